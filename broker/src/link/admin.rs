@@ -90,7 +90,9 @@ fn check_limits(spec: &LinkSpec) -> Result<(), String> {
 
 /// Checks that the source is reachable, recent enough, and not this cluster. Returns its cluster id.
 async fn probe(broker: &Broker, source: &LinkSource) -> Result<String, String> {
-    let connection = source.cluster.any().await.map_err(|error| error.to_string())?;
+    let connection = source.cluster.any().await.map_err(|error| {
+        format!("{error}; check the link's address, security.protocol, trust store and credentials")
+    })?;
     let fetch = connection.versions().of(ApiKey::Fetch as i16);
     if fetch.is_none_or(|versions| *versions.end() < FETCH_VERSION_MIN) {
         return Err("a link requires brokers of Apache Kafka 2.1 or later".into());

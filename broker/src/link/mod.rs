@@ -40,7 +40,7 @@ use crate::controller::StopLinkedTopic;
 use crate::node::Broker;
 use crate::node::links::LinkSource;
 
-/// The delay before the tasks of a link start again, after a panic or after its certificates could not be read.
+/// The delay before the tasks of a link start again, after a panic or after its secrets could not be decrypted.
 const RESTART_DELAY: Duration = Duration::from_secs(5);
 
 /// Runs the tasks of all links, and restarts those of a link whose definition changes. Aborting it aborts all of them.

@@ -4,8 +4,6 @@
 //! encrypted with `password.encoder.secret`. Each has its own AES-256-GCM key: the HMAC-SHA256 of a random salt under that secret. The
 //! stored value is the salt, the ciphertext and the tag, in Base64.
 
-use std::path::Path;
-
 use aws_lc_rs::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use aws_lc_rs::hmac;
 use base64::Engine;
@@ -60,16 +58,16 @@ pub(super) fn open(stored: &[LinkSetting], config: &BrokerConfig) -> Result<Sett
     Ok(settings)
 }
 
-/// Limits the files that a setting makes the broker read.
+/// Rejects a setting that would make the broker read one of its files.
 fn check_location(key: &str, value: &str) -> Result<(), String> {
     // The broker would send the content of any of its files to a server that the request names (CVE-2025-27817).
     let is_http = ["http://", "https://"].iter().any(|scheme| value.starts_with(scheme));
     if key.ends_with(".url") && !is_http {
         return Err(format!("{key} of a link must be an http or https URL"));
     }
-    // Reading a device or a pipe might never end.
-    if key.ends_with(".location") && !value.is_empty() && !Path::new(value).is_file() {
-        return Err(format!("invalid {key}={value}: it must be a file on every broker"));
+    // The link could otherwise authenticate with the broker's own key. `sapwood link` sends the content of such files instead.
+    if key.ends_with(".location") {
+        return Err(format!("a link cannot have {key}: give certificates and keys as PEM text"));
     }
     Ok(())
 }

@@ -92,7 +92,7 @@ pub(crate) struct Selection {
 }
 
 impl Broker {
-    /// Returns the source of a link. The first call after a change to the link reads its certificates.
+    /// Returns the source of a link.
     pub(crate) fn link_source(&self, name: &str) -> Result<Arc<LinkSource>, Refusal> {
         // The image is read under the lock, so that a slow caller cannot bring back an older definition.
         let mut open = self.sources.open.lock();

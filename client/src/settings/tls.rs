@@ -7,7 +7,7 @@ use rustls::pki_types::CertificateDer;
 use super::table::{Effect, Setting, row};
 use super::{InvalidSetting, Settings};
 use crate::cluster::ClusterOptions;
-use crate::tls::{BadStore, Identity, Passwords, Store, TlsOptions};
+use crate::tls::{BadStore, Identity, Passwords, Store, TlsOptions, certificates_text, private_key_text};
 
 pub(super) const DEFERRED: &[Effect] = &[Effect::Cluster(|_, _| Ok(()))];
 
@@ -28,6 +28,22 @@ pub(super) const ROWS: &[Setting] = &[
 ];
 
 impl Settings {
+    /// Replaces the files of certificates and keys with their content, so that the settings also work on other machines. A private key is
+    /// decrypted, and the passwords of the files are removed.
+    pub fn embed_files(&mut self) -> Result<(), InvalidSetting> {
+        let (trusted, identity) = (self.trusted()?, self.identity()?);
+        let is_for_file = |key: &str| key.ends_with(".location") || key.ends_with(".password");
+        self.values.retain(|key, _| !(key.starts_with("ssl.") && is_for_file(key)));
+        if let Some(trusted) = trusted {
+            self.values.insert("ssl.truststore.certificates", certificates_text(&trusted));
+        }
+        if let Some(Identity { chain, key }) = identity {
+            self.values.insert("ssl.keystore.certificate.chain", certificates_text(&chain));
+            self.values.insert("ssl.keystore.key", private_key_text(&key));
+        }
+        Ok(())
+    }
+
     /// Uses TLS for connections, if the security protocol asks for it.
     pub(super) fn secure(&self, options: &mut ClusterOptions) -> Result<(), InvalidSetting> {
         let protocol = self.get("security.protocol").unwrap_or_default().to_ascii_uppercase();
@@ -43,7 +59,10 @@ impl Settings {
         let tcp = Arc::clone(&options.platform.connector);
         let refused = |error: rustls::Error| InvalidSetting::File {
             path: "the certificates".into(),
-            cause: error.to_string(),
+            cause: match error {
+                rustls::Error::General(text) => text,
+                other => other.to_string(),
+            },
         };
         options.platform.connector = Arc::new(tls.over(tcp).map_err(refused)?);
         Ok(())

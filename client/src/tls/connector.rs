@@ -71,6 +71,10 @@ fn roots(trusted: Option<Vec<CertificateDer<'static>>>) -> Result<RootCertStore,
             // Skip certificates that are not readable, as other programs do.
             let known = rustls_native_certs::load_native_certs().certs;
             roots.add_parsable_certificates(known);
+            if roots.is_empty() {
+                let why = "the system has no trusted authorities; set ssl.truststore.location";
+                return Err(Error::General(why.into()));
+            }
         }
     }
     Ok(roots)
@@ -133,7 +137,8 @@ fn explained(error: &Error) -> String {
     use CertificateError as Bad;
     match error {
         Error::InvalidMessage(_) => "it does not speak TLS".into(),
-        Error::InvalidCertificate(Bad::UnknownIssuer) => {
+        // The signature is bad if a trusted authority has the issuer's name, but another key.
+        Error::InvalidCertificate(Bad::UnknownIssuer | Bad::BadSignature) => {
             "its certificate is not signed by a trusted authority".into()
         }
         Error::InvalidCertificate(Bad::NotValidForNameContext { presented, .. })

@@ -12,6 +12,7 @@ mod store;
 
 pub use connector::{Tls, TlsOptions, check_host, why};
 pub use expiry::ends;
+pub(crate) use pem::{certificates_text, private_key_text};
 pub use read_ahead::ReadAhead;
 pub use records::poll_read_record;
 pub use store::{BadStore, Identity, Passwords, Store, Unreadable};

@@ -42,6 +42,26 @@ pub(super) fn private_key(
     Ok(None)
 }
 
+/// Returns certificates as text on one line.
+pub(crate) fn certificates_text(certificates: &[CertificateDer<'_>]) -> String {
+    let sections = certificates.iter().map(|one| section_text("CERTIFICATE", one));
+    sections.collect::<Vec<_>>().join(" ")
+}
+
+/// Returns a private key as text on one line, without encryption.
+pub(crate) fn private_key_text(key: &PrivateKeyDer<'_>) -> String {
+    let label = match key {
+        PrivateKeyDer::Pkcs1(_) => "RSA PRIVATE KEY",
+        PrivateKeyDer::Sec1(_) => "EC PRIVATE KEY",
+        _ => "PRIVATE KEY",
+    };
+    section_text(label, key.secret_der())
+}
+
+fn section_text(label: &str, content: &[u8]) -> String {
+    format!("-----BEGIN {label}----- {} -----END {label}-----", STANDARD.encode(content))
+}
+
 /// Decrypts a PKCS#8 key. Only PBES2 with AES is supported.
 fn decrypt(der: &[u8], password: Option<&str>) -> Result<PrivateKeyDer<'static>, Unreadable> {
     AnyRef::from_der(der).map_err(|_| Unreadable::Damaged("encrypted private key".into()))?;

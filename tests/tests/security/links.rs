@@ -1,5 +1,7 @@
 //! Links: their permissions, their secrets, and a source with users and ACLs.
 
+mod tls;
+
 use std::path::Path;
 
 use base64::Engine;

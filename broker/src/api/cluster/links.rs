@@ -54,7 +54,7 @@ fn authorized(field: Bytes, rights: &Rights) -> Result<LinkRequest, Refusal> {
         .require_or_cluster(Operation::DescribeConfigs, cluster, CLUSTER_NAME, of_brokers)
         .map_err(denied)?;
     let request = decode(field)?;
-    // A link creates topics and ACLs, changes quotas, and reads the broker's certificates, so a change takes both permissions.
+    // A link creates topics and ACLs, and changes quotas, so a change takes both permissions.
     if !matches!(request, LinkRequest::Describe(_)) {
         rights.require(Operation::Alter, cluster, CLUSTER_NAME).map_err(denied)?;
         rights.require(Operation::AlterConfigs, cluster, CLUSTER_NAME).map_err(denied)?;

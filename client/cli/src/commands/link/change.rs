@@ -24,7 +24,7 @@ pub struct Change {
     /// Name of the link
     #[arg(value_name = "LINK")]
     name: String,
-    /// Only these topics [default: all topics of the link]
+    /// Change only these topics [default: all topics of the link]
     #[arg(short, long = "topic", value_name = "TOPIC,…", value_delimiter = ',')]
     topics: Vec<String>,
     /// Only run the checks
@@ -103,7 +103,7 @@ impl Change {
         if let Some(failed) = checks.iter().find(|check| !check.passed) {
             return Err(Failure::failed(format!("cannot {action} link \"{}\"", self.name))
                 .because(reason(failed))
-                .advise("run it again when the checks can pass; `--wait 10m` waits for that"));
+                .advise("remove the cause, or add `--wait 10m` to wait until the checks pass"));
         }
         if is_table {
             writeln!(out, "{}", self.outcome(action))?;

@@ -20,7 +20,7 @@ pub(super) struct Definition {
     /// Bootstrap brokers of the source [default: bootstrap.servers in --source-config]
     #[arg(long, value_name = "HOST:PORT,…")]
     source: Option<String>,
-    /// File with client settings for the source; paths in it must exist on every Sapwood broker
+    /// File with client settings for the source; the link stores the certificates and keys that it names
     #[arg(long, value_name = "FILE")]
     source_config: Option<PathBuf>,
     /// Client setting for the source; may be given more than once
@@ -91,6 +91,7 @@ impl Definition {
         for (key, value) in &self.source_settings {
             given.set(key, value)?;
         }
+        given.embed_files()?;
         spec.settings.retain(|setting| given.get(&setting.key).is_none());
         if let Some(hidden) = spec.settings.iter().find(|kept| Settings::is_secret(&kept.key)) {
             return Err(Failure::usage(format!("{} must be given again", hidden.key))

@@ -4,13 +4,13 @@ use std::io::Write;
 use std::ops::ControlFlow;
 
 use clap::Args;
-use client::admin::{Admin, LinkDescription};
+use client::admin::{Admin, LinkDescription, LinkSetting};
 use protocol::ids::TimestampMs;
 
 use super::{require_link, summary};
 use crate::brokers::BrokerArgs;
 use crate::failure::Failure;
-use crate::output::{Cell, Column, Listing, OutputArgs, Page};
+use crate::output::{Cell, Column, Listing, OutputArgs, Page, counted};
 use crate::watch::WatchArgs;
 
 /// The arguments.
@@ -77,7 +77,7 @@ impl Describe {
 
 fn facts(link: &LinkDescription) -> Page {
     let spec = &link.spec;
-    let settings = spec.settings.iter().map(|one| format!("{}={}", one.key, one.value));
+    let settings = spec.settings.iter().map(setting);
     Page::new("link", spec.name.as_str())
         .fact("source", spec.bootstrap.as_str())
         .fact("source_cluster", link.source_cluster_id.as_str())
@@ -93,6 +93,14 @@ fn facts(link: &LinkDescription) -> Page {
         .wide_fact("fetch_size_bytes", Cell::bytes(spec.fetch_bytes_max.map(i64::from)))
         .fact("states", summary::states(link))
         .fact("lag", summary::link_lag(link))
+}
+
+/// Formats a client setting. Certificates are too long to show, so they are counted.
+fn setting(LinkSetting { key, value }: &LinkSetting) -> String {
+    match value.matches("-----BEGIN CERTIFICATE").count() {
+        0 => format!("{key}={value}"),
+        count => format!("{key}=[{}]", counted(count, "certificate")),
+    }
 }
 
 fn topics(link: &LinkDescription) -> Listing {
