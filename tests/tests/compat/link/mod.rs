@@ -3,6 +3,7 @@
 mod clients;
 mod commands;
 mod copying;
+mod load;
 mod migration;
 mod releases;
 mod secured;
