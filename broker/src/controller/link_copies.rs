@@ -18,8 +18,8 @@ use super::{
 use crate::machine::Now;
 use crate::metadata::codec::structs;
 use crate::metadata::{
-    AclRecord, ConfigRecord, ConfigResource, ConfigValues, Image, LinkedItem, LinkedItemRecord, LinkedTopic,
-    LinkedTopicRecord, Quota, ResourceKind, Topic,
+    AclRecord, ConfigRecord, ConfigResource, ConfigValues, Image, LinkedItem, LinkedItemRecord,
+    LinkedTopic, LinkedTopicRecord, Quota, ResourceKind, Topic,
 };
 
 /// A request to make topics here match those of a link's source.

@@ -7,7 +7,9 @@ use rustls::pki_types::CertificateDer;
 use super::table::{Effect, Setting, row};
 use super::{InvalidSetting, Settings};
 use crate::cluster::ClusterOptions;
-use crate::tls::{BadStore, Identity, Passwords, Store, TlsOptions, certificates_text, private_key_text};
+use crate::tls::{
+    BadStore, Identity, Passwords, Store, TlsOptions, certificates_text, private_key_text,
+};
 
 pub(super) const DEFERRED: &[Effect] = &[Effect::Cluster(|_, _| Ok(()))];
 

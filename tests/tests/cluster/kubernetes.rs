@@ -187,8 +187,7 @@ fn brokers_on_kubernetes_advertise_their_external_addresses() {
     // The chart's own authority, password and encoder secret outlast an upgrade.
     let secured =
         format!("{install} --namespace other --create-namespace --set security.enabled=true");
-    let secrets =
-        "kubectl --namespace other get secret sapwood-{admin,encoder,tls,guard} -o jsonpath={..data}";
+    let secrets = "kubectl --namespace other get secret sapwood-{admin,encoder,tls,guard} -o jsonpath={..data}";
     let first = node.shell(&format!("{secured} > /dev/null 2>&1; {secrets}"));
     node.shell(&format!("{secured} && helm test sapwood --namespace other"));
     assert_eq!(node.shell(secrets), first);

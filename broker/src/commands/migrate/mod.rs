@@ -53,7 +53,8 @@ impl Migrate {
         let wanted = self.wanted()?;
         let cluster = self.brokers.cluster()?;
         let settings = self.brokers.settings()?;
-        let protocol = settings.get("security.protocol").unwrap_or("PLAINTEXT").to_ascii_uppercase();
+        let protocol =
+            settings.get("security.protocol").unwrap_or("PLAINTEXT").to_ascii_uppercase();
         let has_key = ["ssl.keystore.location", "ssl.keystore.key", "ssl.key.location"]
             .iter()
             .any(|key| settings.get(key).is_some());

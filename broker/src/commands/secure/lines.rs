@@ -50,7 +50,10 @@ impl<'a> ClusterSettings<'a> {
             hosts: addresses.into_iter().map(|address| address.host).collect(),
             admin: password("admin")?,
             broker: password("broker")?,
-            encoder_secret: brokers.iter().find_map(|file| file.get(ENCODER_SECRET)).map(Into::into),
+            encoder_secret: brokers
+                .iter()
+                .find_map(|file| file.get(ENCODER_SECRET))
+                .map(Into::into),
         })
     }
 
