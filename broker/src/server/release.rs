@@ -7,6 +7,7 @@ use std::process::ExitCode;
 
 use cli::Failure;
 use protocol::ids::NodeId;
+use storage::compact::swap;
 use storage::dir::{
     self, ClusterId, DirectoryId, Folder, KEPT_METADATA_DIR, KafkaDir, METADATA_DIR, Owner, Stage,
 };
@@ -232,7 +233,13 @@ fn read_dir(path: &Path, config: &BrokerConfig) -> Result<KafkaDir, Failure> {
 /// Refuses the directories in a log dir that Kafka cannot take over.
 fn check_folders(log_dir: &Path) -> Result<(), Failure> {
     for entry in OsDisk.list(log_dir).map_err(unreadable)?.iter().filter(|entry| entry.is_dir) {
+        let path = log_dir.join(&entry.name);
         let (problem, advice) = match Folder::parse(&entry.name) {
+            Some(Folder::Partition(_))
+                if swap::is_unfinished(&OsDisk, &path).map_err(unreadable)? =>
+            {
+                ("has an interrupted compaction", "start the node, and stop it cleanly")
+            }
             Some(Folder::Future(_)) => (
                 "is an unfinished move between log directories",
                 "start the node, and stop it when the move has finished",
@@ -242,7 +249,6 @@ fn check_folders(log_dir: &Path) -> Result<(), Failure> {
             }
             _ => continue,
         };
-        let path = log_dir.join(&entry.name);
         return Err(Failure::failed(format!("{} {problem}", path.display())).advise(advice));
     }
     Ok(())

@@ -181,6 +181,12 @@ pub fn finish<D: Disk>(disk: &D, dir: &Path) -> Result<(), CompactError> {
     Ok(())
 }
 
+/// Returns whether a partition's directory has `.swap` files. Kafka swaps segments in different steps, so only the program that wrote
+/// these files can complete the swap safely.
+pub fn is_unfinished<D: Disk>(disk: &D, dir: &Path) -> io::Result<bool> {
+    Ok(disk.list(dir)?.iter().any(|entry| entry.name.ends_with(FileState::Swap.suffix())))
+}
+
 /// Removes the files of an unfinished rewrite, if there are any.
 pub(crate) fn remove_cleaned<D: Disk>(disk: &D, dir: &Path, base: Offset) -> io::Result<()> {
     for kind in [Log, TransactionIndex] {

@@ -73,6 +73,11 @@ fn a_stopped_node_is_released_with_its_metadata() {
     fs::create_dir(log_dir.join("lost+found")).expect("a directory");
     refuses(&broker, "4.4", "lost+found is not a partition");
     fs::remove_dir(log_dir.join("lost+found")).expect("the directory is empty");
+    let swap = log_dir.join("orders-0/00000000000000000000.log.swap");
+    fs::create_dir_all(log_dir.join("orders-0")).expect("the partition");
+    fs::write(&swap, "").expect("a file");
+    refuses(&broker, "4.4", "orders-0 has an interrupted compaction");
+    fs::remove_file(swap).expect("the file");
 
     let dry = release(&broker, &["--kafka", "4.4", "--dry-run"]);
     assert!(dry.code == Some(0) && dry.out.contains("write.caching of topic orders"), "{dry:?}");

@@ -12,6 +12,7 @@ use cli::output::{counted, size};
 use protocol::batch::{BatchError, HEADER_LEN};
 use protocol::ids::{NodeId, Offset, TopicName, TopicPartition};
 use storage::checkpoint::{Checkpoint, partition_metadata};
+use storage::compact::swap;
 use storage::dir::{Folder, KafkaDir};
 use storage::disk::{Disk, OpenMode, OsDisk, OsFile};
 use storage::segment::name::{FileKind, FileName, FileState};
@@ -41,6 +42,7 @@ pub(super) struct Replicas {
     /// All partitions on the disks, including unassigned ones.
     seen: BTreeSet<TopicPartition>,
     duplicates: Vec<TopicPartition>,
+    unfinished_swaps: Vec<TopicPartition>,
     leftovers: Vec<String>,
 }
 
@@ -63,8 +65,11 @@ impl Replicas {
         for dir in &dirs.logs {
             replicas.scan_dir(dir, image, me)?;
         }
-        // A running broker has not written its clean shutdown marker yet.
-        replicas.recovery_bytes = replicas.recovery_bytes.filter(|_| !dirs.is_in_use);
+        // A running broker finishes its compactions, and writes the clean shutdown marker when it stops.
+        if dirs.is_in_use {
+            replicas.recovery_bytes = None;
+            replicas.unfinished_swaps.clear();
+        }
         problems.extend(replicas.check_files());
         problems.extend(replicas.check_state());
         problems.extend(replicas.check_in_sync(image, me));
@@ -104,7 +109,10 @@ impl Replicas {
         recovery_point: Option<Offset>,
     ) -> io::Result<()> {
         let topic = id.topic.clone();
-        self.present.insert(id);
+        self.present.insert(id.clone());
+        if swap::is_unfinished(&OsDisk, path)? {
+            self.unfinished_swaps.push(id);
+        }
         let segments = Segment::list(path)?;
         self.bytes += segments.iter().map(|segment| segment.bytes).sum::<u64>();
         if let Some(point) = recovery_point {
@@ -143,6 +151,13 @@ impl Replicas {
                 "Move the outdated directories out of log.dirs",
             )
         });
+        let swaps = named(&self.unfinished_swaps).map(|partitions| {
+            Problem::error(
+                format!("partitions with an interrupted compaction: {partitions}"),
+                "only Kafka can complete it safely",
+                "Start Kafka, and stop it cleanly",
+            )
+        });
         let leftovers = named(&self.leftovers).map(|names| {
             Problem::error(
                 format!("directories that are not replicas of this node: {names}"),
@@ -151,7 +166,7 @@ impl Replicas {
             )
             .with_severity(Severity::Warning)
         });
-        [old_formats, duplicates, leftovers].into_iter().flatten()
+        [old_formats, duplicates, swaps, leftovers].into_iter().flatten()
     }
 
     fn check_state(&self) -> impl Iterator<Item = Problem> {

@@ -228,3 +228,13 @@ fn a_controller_must_be_configured_with_all_voters() {
     append_voters(&node, &[1, 2, 3, 4, 5]);
     assert_finds(&dry_run(&node), "refused", "has 5 voters, but the configuration has 1");
 }
+
+/// Sapwood would take Kafka's `.log.swap` for a swap whose old segments are gone, and keep these segments and their indexes.
+#[test]
+fn an_interrupted_compaction_is_refused() {
+    let dir = TempDir::new().expect("a directory");
+    let [node, ..] = three_nodes(&dir);
+    let segment = node.log_dir().join("rounds-0/00000000000000000000.log");
+    fs::copy(&segment, segment.with_extension("log.swap")).expect("a copy");
+    assert_finds(&dry_run(&node), "refused", "an interrupted compaction: rounds-0");
+}
