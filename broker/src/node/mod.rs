@@ -47,6 +47,7 @@ pub(crate) mod topic;
 mod traffic;
 mod transaction_verification;
 pub(crate) mod transactions;
+mod truncation;
 pub(crate) mod wake_queue;
 mod work_queue;
 

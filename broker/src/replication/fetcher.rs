@@ -20,7 +20,7 @@ use super::session::{FetchKind, Session};
 use crate::node::Broker;
 use crate::node::following::Source;
 use crate::node::hosted::Hosted;
-use crate::partition::{LeaderOffsets, Truncation, TruncationError};
+use crate::partition::{LeaderOffsets, Truncation};
 
 /// The time for which a partition is paused after an error on the leader or on this broker.
 const PAUSE: Duration = Duration::from_millis(200);
@@ -296,17 +296,10 @@ impl Fetcher {
         epoch: LeaderEpoch,
         truncation: Truncation,
     ) -> Result<(), String> {
-        let held = Arc::clone(hosted);
-        let work = move |broker: &Arc<Broker>| {
-            // Must be taken before the partition's lock, in the same order as when checkpoints are written.
-            let guard = broker.partitions.logs.lock_checkpoints_of(&held);
-            let lower = |end| broker.partitions.logs.lower(&guard, &held.id, end);
-            held.lock()
-                .map_err(TruncationError::NotFollowing)?
-                .truncate_to_leader(epoch, truncation, lower)
-        };
-        let truncated = self.broker.blocking(work).await.map_err(|error| error.to_string())?;
-        match truncated {
+        let truncating = self.broker.truncate_log(hosted, move |partition, lower| {
+            partition.truncate_to_leader(epoch, truncation, lower)
+        });
+        match truncating.await {
             Ok(end) => {
                 info!(partition = %hosted.id, ?truncation, end = end.get(), "truncated a replica to where it matches its leader");
                 self.source.note(hosted.key());
@@ -316,11 +309,8 @@ impl Fetcher {
                 Ok(())
             }
             Err(error) => {
-                if let Some(failure) = error.disk_failure() {
-                    self.broker.partitions.fail_log_dir(hosted.log_dir(), "truncate", failure);
-                }
                 warn!(partition = %hosted.id, %error, "cannot truncate a replica");
-                Err(error.to_string())
+                Err(error)
             }
         }
     }

@@ -4,7 +4,7 @@
 //! difference suggests that the topic was recreated, so copying stops and an operator decides.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use client::admin::{Admin, Isolation, OffsetAt};
 use client::offsets::{EpochEnd, ReadEpoch, epoch_ends};
@@ -12,8 +12,6 @@ use protocol::ids::{LeaderEpoch, Offset, TopicPartition};
 
 use super::{Copier, Work};
 use crate::link::stop_topic;
-use crate::node::Broker;
-use crate::partition::TruncationError;
 
 impl Copier {
     /// Asks the source where the epoch of each partition's last record ends (KIP-320).
@@ -27,7 +25,7 @@ impl Copier {
                 // The log is empty, or its last record has not come from the source.
                 self.note_aligned(work);
             } else if leader != LeaderEpoch::NONE && leader < read {
-                self.is_stale.store(true, std::sync::atomic::Ordering::Relaxed);
+                self.is_stale.store(true, Ordering::Relaxed);
                 let problem = format!(
                     "the source reports leader epoch {leader}, but the copy has epoch {read}"
                 );
@@ -109,14 +107,10 @@ impl Copier {
     /// Truncates the log to `offset`, or restarts it there.
     async fn move_end(&mut self, (assigned, at): &Work, offset: Offset) {
         let (hosted, at) = (&assigned.hosted, *at);
-        let held = Arc::clone(hosted);
-        let work = move |broker: &Arc<Broker>| {
-            // Must be taken before the partition's lock, in the same order as when checkpoints are written.
-            let guard = broker.partitions.logs.lock_checkpoints_of(&held);
-            let lower = |end| broker.partitions.logs.lower(&guard, &held.id, end);
-            held.lock().map_err(TruncationError::NotFollowing)?.align_with_source(at, offset, lower)
-        };
-        let moved = self.broker.blocking(work).await.expect("a truncation does not panic");
+        let moving = self.broker.truncate_log(hosted, move |partition, lower| {
+            partition.align_with_source(at, offset, lower)
+        });
+        let moved = moving.await;
         let (id, was) = (&hosted.id, at.end);
         match moved {
             Ok(end) if end < was => {
@@ -133,12 +127,7 @@ impl Copier {
                     ));
                 }
             }
-            Err(error) => {
-                if let Some(failure) = error.disk_failure() {
-                    self.broker.partitions.fail_log_dir(hosted.log_dir(), "truncate", failure);
-                }
-                self.fail(hosted.key(), format!("cannot truncate the log: {error}"));
-            }
+            Err(error) => self.fail(hosted.key(), format!("cannot truncate the log: {error}")),
         }
     }
 }

@@ -244,7 +244,7 @@ pub(super) const FAULTS: &[Planted] = &[
     Planted {
         fault: "a truncation does not lower the recovery point",
         by: By::Cluster,
-        file: "broker/src/replication/fetcher.rs",
+        file: "broker/src/node/truncation.rs",
         place: "let lower = |end| «broker.partitions.logs.lower(&guard, &held.id, end)»;",
         wrong: "Ok(())",
     },
