@@ -13,7 +13,7 @@ use std::io;
 
 use bytes::Bytes;
 use protocol::ErrorCode;
-use protocol::batch::{Stamp, batches};
+use protocol::batch::{RecordBatch, Stamp, batches};
 use protocol::ids::{LeaderEpoch, Offset, TimestampMs};
 use storage::disk::Disk;
 
@@ -104,7 +104,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         if self.copy_position() != Some(at) || at.is_truncated {
             return Err(CopyError::Outdated);
         }
-        let records = shifted(source.records, source.epoch_shift);
+        let records = with_local_epochs(source.records, source.epoch_shift, self.log.latest_epoch());
         let epochs =
             batches(records.clone()).flatten().map(|batch| batch.header().partition_leader_epoch);
         if let Some(epoch) = epochs.max().filter(|epoch| *epoch >= at.leader_epoch) {
@@ -149,8 +149,12 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
 }
 
 /// Adds `shift` to the leader epoch of each batch. The checksum does not cover that field.
-fn shifted(records: Bytes, shift: i32) -> Bytes {
-    if shift == 0 {
+///
+/// A batch that was converted from format 0 or 1 has no epoch, but replicas need one to find where their logs diverge. It gets the lowest
+/// epoch that it can have had: that of the record before it, or else the source's first. `latest` is the last epoch in the log.
+fn with_local_epochs(records: Bytes, shift: i32, mut latest: LeaderEpoch) -> Bytes {
+    let has_epoch = |batch: &RecordBatch| batch.header().partition_leader_epoch.get() >= 0;
+    if shift == 0 && batches(records.clone()).flatten().all(|batch| has_epoch(&batch)) {
         return records;
     }
     let mut out = Vec::with_capacity(records.len());
@@ -158,9 +162,12 @@ fn shifted(records: Bytes, shift: i32) -> Bytes {
         // The append reports the error.
         let Ok(batch) = batch else { return records };
         let header = batch.header();
-        let leader_epoch =
-            LeaderEpoch(header.partition_leader_epoch.get().max(0).saturating_add(shift));
-        let stamp = Stamp { base_offset: header.base_offset, leader_epoch, log_append_time: None };
+        latest = match has_epoch(&batch) {
+            true => LeaderEpoch(header.partition_leader_epoch.get().saturating_add(shift)),
+            false => latest.max(LeaderEpoch(shift)),
+        };
+        let stamp =
+            Stamp { base_offset: header.base_offset, leader_epoch: latest, log_append_time: None };
         batch.stamped(stamp).parts().iter().for_each(|part| out.extend_from_slice(part));
     }
     out.into()
@@ -192,7 +199,7 @@ mod tests {
             .become_leader(Leadership::alone(NodeId(1), LeaderEpoch(epoch)), Instant::default());
     }
 
-    fn batch(offset: i64, epoch: i32) -> protocol::batch::RecordBatch {
+    fn batch(offset: i64, epoch: i32) -> RecordBatch {
         let mut batch = BatchBuilder::new(BatchOptions::default());
         batch.append(TimestampMs(0), None, Some(b"x"), &[]);
         let (base_offset, leader_epoch) = (Offset(offset), LeaderEpoch(epoch));
@@ -238,6 +245,16 @@ mod tests {
         copy(&mut partition, 0, 4, 0).expect("copied");
         copy(&mut partition, 1, 1, 5).expect("copied");
         assert_eq!(partition.log().latest_epoch(), LeaderEpoch(6));
+    }
+
+    #[test]
+    fn a_batch_without_an_epoch_gets_that_of_the_record_before_it() {
+        let mut partition = linked(9);
+        for (offset, epoch) in [(0, -1), (1, 4), (2, -1)] {
+            copy(&mut partition, offset, epoch, 0).expect("copied");
+        }
+        let epochs = [0, 1, 2].map(|offset| partition.log().epochs().epoch_at(Offset(offset)));
+        assert_eq!(epochs, [0, 4, 4].map(|epoch| Some(LeaderEpoch(epoch))));
     }
 
     #[test]

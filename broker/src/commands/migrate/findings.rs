@@ -63,7 +63,7 @@ pub(super) fn of(source: &Source, method: Method) -> Vec<Finding> {
         Method::Link => [link(source), switch_back(source), inherited_settings(source)].concat(),
     };
     findings.extend(changed_defaults(source));
-    findings.extend(old_formats(source));
+    findings.extend(old_formats(source, method));
     findings.extend(broker_settings(source));
     findings.extend(kerberos(source));
     findings.extend(topic_settings(source, method));
@@ -182,13 +182,20 @@ fn differing_default(key: &str, value: &str) -> Option<(&'static str, String)> {
     row.broker_key.filter(|_| ours != value).map(|broker_key| (broker_key, ours))
 }
 
-fn old_formats(source: &Source) -> Option<Finding> {
+fn old_formats(source: &Source, method: Method) -> Option<Finding> {
     let is_old = |value: &str| ["0.8", "0.9", "0.10"].iter().any(|old| value.starts_with(old));
     let old = source.topics_with("message.format.version", is_old);
-    (!old.is_empty()).then(|| {
-        Finding::new(Impact::Action, topics(&old), "Sapwood stores only records of format 2")
-            .advise("Raise message.format.version, and wait until the old records have expired")
-    })
+    let (detail, advice) = match method {
+        Method::Adopt => (
+            "adoption requires records of format 2",
+            "Raise message.format.version and wait until the old records have expired, or use a link",
+        ),
+        Method::Link => (
+            "the source still writes format 0 or 1, which has no headers or idempotence",
+            "Raise message.format.version before you join or switch; the link converts the older records",
+        ),
+    };
+    (!old.is_empty()).then(|| Finding::new(Impact::Action, topics(&old), detail).advise(advice))
 }
 
 fn broker_settings(source: &Source) -> Vec<Finding> {

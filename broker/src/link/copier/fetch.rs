@@ -3,21 +3,22 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use bytes::Bytes;
 use client::cluster::Lane;
-use protocol::batch::BatchError;
+use protocol::batch::BatchHeader;
+use protocol::batch::message_set::fetched_to_batches;
 use protocol::fields::text;
 use protocol::ids::{Offset, PartitionIndex, TopicId};
 use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use protocol::messages::fetch_response::PartitionData;
 use protocol::messages::{BrokerId, FetchRequest, FetchResponse};
 use protocol::{ApiKey, ErrorCode, Isolation};
-use storage::log::AppendError as LogError;
 use tokio::time::sleep;
 
 use super::{Copier, Work};
 use crate::node::following::Key;
 use crate::node::links::CopyProgress;
-use crate::partition::{AppendError, CopyError, SourceRecords};
+use crate::partition::{CopyError, SourceRecords};
 
 /// The limit on the size of a response, unless the link sets its own.
 const FETCH_BYTES_DEFAULT: i32 = 8 << 20;
@@ -55,7 +56,7 @@ impl Copier {
                     .for_each(|(one, _)| self.fail_at_source(one.hosted.key(), &error));
             }
         };
-        let (bytes, out_of_range) = self.handle_response(partitions, response);
+        let (bytes, out_of_range) = self.handle_response(partitions, response).await;
         if let Some(rate) = rate {
             self.source.throttle.note(bytes, rate, clock.instant());
         }
@@ -128,7 +129,7 @@ impl Copier {
     }
 
     /// Returns the number of bytes in the response, and the partitions whose offset is outside the source's log.
-    fn handle_response(
+    async fn handle_response(
         &mut self,
         partitions: Vec<Work>,
         response: FetchResponse,
@@ -146,7 +147,7 @@ impl Copier {
                 bytes += data.records.as_ref().map_or(0, |records| records.len());
                 let doing = || format!("fetch {} from the source", work.0.hosted.id);
                 match client::Error::check(data.error_code, None, doing) {
-                    Ok(()) => self.append(&work, data),
+                    Ok(()) => self.append(&work, data).await,
                     Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => {
                         out_of_range.push(work)
                     }
@@ -157,10 +158,27 @@ impl Copier {
         (bytes, out_of_range)
     }
 
-    fn append(&mut self, (assigned, at): &Work, data: PartitionData) {
-        let (hosted, key) = (&assigned.hosted, assigned.hosted.key());
+    /// Returns fetched records as batches. The source's log may also have messages of formats 0 and 1.
+    async fn batches(&self, fetched: Bytes, from: Offset) -> Result<Bytes, String> {
+        let needs_conversion = !fetched.is_empty() && BatchHeader::read(&fetched).is_err();
+        let convert = move || fetched_to_batches(&fetched, from).map_err(|error| error.message);
+        if !needs_conversion {
+            return convert();
+        }
+        self.broker.blocking(move |_| convert()).await.map_err(|error| error.to_string())?
+    }
+
+    async fn append(&mut self, (assigned, at): &Work, data: PartitionData) {
+        let (hosted, key, end) = (&assigned.hosted, assigned.hosted.key(), at.end);
+        let records = match self.batches(data.records.unwrap_or_default(), end).await {
+            Ok(records) => records,
+            Err(why) => {
+                let problem = format!("cannot convert the source's records at offset {end}: {why}");
+                return self.fail(key, problem);
+            }
+        };
         let records = SourceRecords {
-            records: data.records.unwrap_or_default(),
+            records,
             start: Offset(data.log_start_offset),
             epoch_shift: assigned.epoch_shift,
         };
@@ -195,7 +213,7 @@ impl Copier {
             Err(CopyError::LaterEpoch(epoch)) => self.state(key).seen_epoch = Some(epoch),
             Err(CopyError::Append(error)) => {
                 self.broker.partitions.append_failed(hosted, &error);
-                self.fail(key, explain(&error, at.end));
+                self.fail(key, format!("cannot append the source's records at offset {end}: {error}"));
             }
         }
     }
@@ -204,16 +222,6 @@ impl Copier {
 /// Returns the memory for one fetch. Clients have priority: the copiers of all links share half of the budget that requests leave unused.
 fn memory_share(budget: i64, used: i64, copiers: i64) -> i64 {
     (budget.saturating_sub(used) / 2 / copiers.max(1)).max(SHARE_BYTES_MIN)
-}
-
-fn explain(error: &AppendError, offset: Offset) -> String {
-    match error {
-        AppendError::Log(LogError::Corrupt(BatchError::Magic(format))) => format!(
-            "the source has records of format {format} at or after offset {offset}, and a link copies only format 2; copying continues \
-             once the source has deleted them"
-        ),
-        other => format!("cannot append the source's records at offset {offset}: {other}"),
-    }
 }
 
 #[cfg(test)]

@@ -45,7 +45,8 @@ pub(super) async fn locate(copier: &Copier, hosted: &Hosted) -> Result<Position,
     };
     let identity =
         |it: &BatchHeader| (it.base_offset, it.last_offset_delta, it.producer_id, it.max_timestamp);
-    // Retention or compaction may have removed or rewritten the batch on either side. It cannot be compared then.
+    // Retention or compaction may have removed or rewritten the batch on either side. It cannot be compared then. Nor can a
+    // message of format 0 or 1, which has no header.
     let is_whole =
         |it: &BatchHeader| it.base_offset <= last && it.record_count - 1 == it.last_offset_delta;
     let ours = copier.read(hosted, last, ReadLimits { max_bytes: 1, up_to, at_least_one: true });

@@ -141,7 +141,7 @@ impl Replicas {
             Problem::error(
                 format!("topics with records of message format 0 or 1: {topics}"),
                 "Sapwood stores only format 2, which Kafka has written since 0.11",
-                "Delete these records with kafka-delete-records.sh, or wait until they expire",
+                "Move with a link, which converts them, or delete them with kafka-delete-records.sh",
             )
         });
         let duplicates = named(&self.duplicates).map(|partitions| {
