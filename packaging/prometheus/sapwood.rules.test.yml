@@ -453,3 +453,21 @@ tests:
     promql_expr_test:
       - *silent_at_first
       - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodSeriesDropped"}', value: 1}]}
+
+  - name: the source of a link is unreachable, at first only briefly
+    interval: 1m
+    input_series:
+      - {series: 'sapwood_link_problems{job="sapwood", instance="a", link="kafka"}', values: 0x3 2x3 0x11 2x39}
+      - {series: 'sapwood_link_problems{job="sapwood", instance="b", link="kafka"}', values: 0x19 1x39}
+    promql_expr_test:
+      - *silent_at_first
+      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodLinkProblem", link="kafka"}', value: 1}]}
+
+  - name: a link stops copying a topic
+    interval: 1m
+    input_series:
+      - {series: 'sapwood_link_stopped_topics{job="sapwood", instance="a", link="kafka"}', values: 0x19 1x39}
+      - {series: 'sapwood_link_stopped_topics{job="sapwood", instance="b", link="kafka"}', values: 0x19 1x39}
+    promql_expr_test:
+      - *silent_at_first
+      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodLinkTopicStopped", link="kafka"}', value: 1}]}

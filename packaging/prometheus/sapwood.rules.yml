@@ -365,3 +365,23 @@ groups:
           summary: A metrics page omits {{ $value }} series
           description: A metric has too many series. Dashboards and alerts do not see the omitted ones.
           runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodseriesdropped{{ end }}'
+
+  - name: sapwood-links
+    rules:
+      - alert: SapwoodLinkProblem
+        expr: group by (job, namespace, cluster, link) (sapwood_link_problems > 0)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Link {{ $labels.link }} cannot copy everything
+          description: Its source may be unreachable. Run `sapwood link describe {{ $labels.link }}` to see the problems.
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodlinkproblem{{ end }}'
+
+      - alert: SapwoodLinkTopicStopped
+        expr: max by (job, namespace, cluster, link) (sapwood_link_stopped_topics) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Topics that link {{ $labels.link }} no longer copies: {{ $value }}"
+          description: They keep their records, but get no new ones from the source.
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodlinktopicstopped{{ end }}'

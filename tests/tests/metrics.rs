@@ -294,6 +294,7 @@ async fn the_metrics_of_a_link_follow_it_through_a_switch_and_the_loss_of_its_so
     reaches("forwarded_requests_total", ",api=\"Produce\"", |count| count > 0.0).await;
     reaches("copied_bytes_total", "", |bytes| bytes > 0.0).await;
     reaches("lag_records", partition, |lag| lag == 0.0).await;
+    let joined = Samples::of(http).expect("the page");
 
     change(LinkAction::Switch).await;
     write().await;
@@ -301,6 +302,7 @@ async fn the_metrics_of_a_link_follow_it_through_a_switch_and_the_loss_of_its_so
     reaches("copied_back_bytes_total", "", |bytes| bytes > 0.0).await;
     reaches("copy_back_lag_records", partition, |lag| lag == 0.0).await;
     reaches("problems", "", |count| count == 0.0).await;
+    assert_every_link_metric_is_on(&[joined, Samples::of(http).expect("the page")]);
 
     drop(old);
     write().await;
@@ -314,4 +316,14 @@ async fn the_metrics_of_a_link_follow_it_through_a_switch_and_the_loss_of_its_so
         Samples::of(http).is_ok_and(|page| page.of_metric("sapwood_link_topics").next().is_none())
     };
     wait::until_async("the metrics to disappear", LIMIT, is_gone).await.expect("in time");
+}
+
+/// Covers the metrics that the other tests leave out because their brokers have no link.
+fn assert_every_link_metric_is_on(pages: &[Samples]) {
+    let absent: Vec<&str> = rows::all()
+        .flat_map(names)
+        .filter(|name| name.starts_with(OF_LINKS))
+        .filter(|name| pages.iter().all(|page| page.of_metric(name).next().is_none()))
+        .collect();
+    assert_eq!(absent, Vec::<&str>::new(), "these metrics have no value");
 }

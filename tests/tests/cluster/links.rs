@@ -1,6 +1,7 @@
 //! Links whose source is another Sapwood cluster. The tests with Apache Kafka as the source are in `compat`.
 
 use std::collections::BTreeMap;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
 use std::time::Duration;
 
@@ -12,8 +13,9 @@ use client::cluster::Wanted;
 use client::offsets::Isolation;
 use client::producer::{ProducerOptions, Record};
 use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TimestampMs, TopicName};
+use sapwood_tests::metrics::Samples;
 use sapwood_tests::peers::earlier_release;
-use sapwood_tests::process::{Cluster, Sapwood, run_sapwood, wait};
+use sapwood_tests::process::{Cluster, Sapwood, free_port, run_sapwood, wait};
 use sapwood_tests::test_client::{TestClient, partition};
 
 use super::succeeds_in_time;
@@ -260,7 +262,12 @@ async fn a_copy_keeps_the_gaps_of_compaction_and_hides_aborted_records() {
 #[tokio::test]
 #[ignore = "slow: two clusters of three brokers"]
 async fn every_replica_of_a_copy_is_truncated_after_an_unclean_election_at_the_source() {
-    let [mut old, mut new] = [(); 2].map(|()| Cluster::start(3).expect("three brokers"));
+    let pages = [(); 3].map(|()| SocketAddr::from((Ipv4Addr::LOCALHOST, free_port())));
+    let mut old = Cluster::start(3).expect("three brokers");
+    let new = Cluster::start_with(3, |id, properties| {
+        properties.set("http.listener", &pages[id - 1].to_string());
+    });
+    let mut new = new.expect("three brokers");
     let source = TestClient::to(old.brokers[2].address());
     let here = TestClient::to(new.brokers[0].address());
     let create = "topic create orders --replica-assignment 1:2 -c min.insync.replicas=1";
@@ -283,6 +290,11 @@ async fn every_replica_of_a_copy_is_truncated_after_an_unclean_election_at_the_s
     let expected = content(&source, &topic).await;
     assert_eq!(content(&here, &topic).await, expected);
     assert!(has_event(&here, "truncated orders-0 from offset 15 to 10").await);
+    let truncated = pages.iter().map(|http| {
+        let page = Samples::of(*http).expect("the metrics");
+        page.get("sapwood_link_truncated_records_total{link=\"old\"}").expect("the counter")
+    });
+    assert_eq!(truncated.sum::<f64>(), 5.0);
 
     let first = leader(&new.brokers[0], &topic).await.expect("the copy has a leader");
     new.brokers[first - 1].kill();

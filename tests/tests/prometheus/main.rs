@@ -159,11 +159,14 @@ async fn every_expression_of_dashboards_and_alerts_has_data() {
     assert!(unhealthy.is_empty(), "{unhealthy:?}");
     let of_rules =
         rules.iter().flat_map(|rule| selectors(rule["query"].as_str().expect("a query")));
-    let names =
-        rows::all().flat_map(names).filter(|name| !name.starts_with(OF_LINKS)).map(str::to_owned);
+    let names = rows::all().flat_map(names).map(str::to_owned);
     let theirs = JMX.iter().chain(EXPORTER).map(|expression| (*expression).to_owned());
     let all = expressions(&dashboard).into_iter().chain(variables(&dashboard));
     let all = all.chain(of_rules).chain(names).chain(theirs);
+    // This broker has no link. A test in metrics.rs covers the metrics of links.
+    let needs_link =
+        |query: &str| query.starts_with(OF_LINKS) && rows::all().any(|row| row.name == query);
+    let all = all.filter(|query| !needs_link(query));
     // This broker has no certificate. The tests of `situations` cover the panels that need one.
     let needs_tls = |query: &str| query.contains("certificate_expiry") && query.contains("> 0");
     let all: Vec<String> = all.filter(|query| query != AFTER_A_LOSS && !needs_tls(query)).collect();
