@@ -104,7 +104,8 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         if self.copy_position() != Some(at) || at.is_truncated {
             return Err(CopyError::Outdated);
         }
-        let records = with_local_epochs(source.records, source.epoch_shift, self.log.latest_epoch());
+        let records =
+            with_local_epochs(source.records, source.epoch_shift, self.log.latest_epoch());
         let epochs =
             batches(records.clone()).flatten().map(|batch| batch.header().partition_leader_epoch);
         if let Some(epoch) = epochs.max().filter(|epoch| *epoch >= at.leader_epoch) {

@@ -213,7 +213,10 @@ impl Copier {
             Err(CopyError::LaterEpoch(epoch)) => self.state(key).seen_epoch = Some(epoch),
             Err(CopyError::Append(error)) => {
                 self.broker.partitions.append_failed(hosted, &error);
-                self.fail(key, format!("cannot append the source's records at offset {end}: {error}"));
+                self.fail(
+                    key,
+                    format!("cannot append the source's records at offset {end}: {error}"),
+                );
             }
         }
     }

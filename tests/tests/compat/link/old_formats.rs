@@ -110,8 +110,9 @@ fn write(
     std::fs::write(&file, lines.concat())?;
     partitions.try_for_each(|partition| {
         let (codec, file) = (CODECS[partition], file.path().display());
-        let words =
-            format!("topic produce {topic} -q -k : -p {partition} -z {codec} --file {file} {flags}");
+        let words = format!(
+            "topic produce {topic} -q -k : -p {partition} -z {codec} --file {file} {flags}"
+        );
         run_sapwood(bootstrap, &words).map(drop)
     })
 }
