@@ -111,7 +111,18 @@ fn replicas_keep_every_record_in_any_order_of_messages() {
 #[test]
 fn links_keep_every_record_through_switches_and_faults() {
     let counts = judge("links", &LINK_SEEDS, Scale::Link);
-    assert!(counts.is_none_or(|all| all.contains_key("switch") && all.contains_key("switch back")));
+    let kinds =
+        ["switch", "switch back", "fault at the source", "fault here", "run without faults"];
+    assert_occurred(counts.as_ref(), &kinds, 1);
+}
+
+/// Asserts that each kind of event has occurred at least `min` times, unless other seeds were selected.
+fn assert_occurred(counts: Option<&BTreeMap<&str, u32>>, kinds: &[&str], min: u32) {
+    let Some(counts) = counts else { return };
+    for kind in kinds {
+        let count = counts.get(kind).copied().unwrap_or(0);
+        assert!(count >= min, "{kind:?} occurred {count} times, fewer than {min}: {counts:?}");
+    }
 }
 
 /// Checks that no seed breaks a promise. For the default seeds, returns how often each kind of fault occurred, because runs without faults
@@ -160,7 +171,13 @@ fn ten_thousand_seeds_pass() {
 #[test]
 #[ignore = "slow tier"]
 fn many_migrations_pass() {
-    judge("links", &(LINK_SEEDS.end..100), Scale::Link);
+    let counts = judge("links", &(LINK_SEEDS.end..100), Scale::Link);
+    let common = ["switch", "switch back", "fault at the source", "fault here"];
+    assert_occurred(counts.as_ref(), &common, 50);
+    let faults = ["power cut", "kill", "cut connections", "late source", "lossy source"];
+    assert_occurred(counts.as_ref(), &faults, 10);
+    let cases = ["run without faults", "writer before a switch", "writer after a switch"];
+    assert_occurred(counts.as_ref(), &cases, 5);
 }
 
 #[test]

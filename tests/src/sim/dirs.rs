@@ -58,7 +58,7 @@ pub(super) async fn fail(
     disk.set_broken(&dir, true);
     fleet.supervise(Instant::now() + lasts).await;
     fleet.processes[victim].die(Crash::Killed);
-    world.note(Event::UnsyncedLost);
+    world.note(Event::UnsyncedLost(world.name));
     disk.set_broken(&dir, false);
     fleet.start().await;
 }

@@ -238,7 +238,7 @@ async fn fail_once(world: &World, fleet: &mut Fleet, victim: usize, fault: Fault
     fleet.supervise(Instant::now() + Duration::from_secs(5)).await;
     fleet.processes[victim].die(Crash::Killed);
     // The next process does not see the data of the failed sync.
-    world.note(Event::UnsyncedLost);
+    world.note(Event::UnsyncedLost(world.name));
     disk.clear_faults();
     if is_sync {
         disk.set_latency(Work::Sync, Duration::ZERO);

@@ -28,6 +28,26 @@ pub(super) enum Promise {
     UntilPowerCut,
 }
 
+/// The behavior of group members.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum Conduct {
+    /// They commit often, but may give up a partition or die without a commit.
+    #[default]
+    Careless,
+    /// They commit rarely, but always before they give up a partition. In a run without faults, they must read no record twice.
+    Careful,
+}
+
+impl Conduct {
+    /// Draws whether a member commits after a poll.
+    pub(super) fn commits(self, rng: &mut SmallRng) -> bool {
+        match self {
+            Self::Careless => rng.random_ratio(2, 3),
+            Self::Careful => rng.random_ratio(1, 8),
+        }
+    }
+}
+
 /// The settings of a writer.
 #[derive(Clone, Debug)]
 pub(super) struct WriterPlan {
@@ -78,6 +98,7 @@ pub(super) struct Plan {
     pub(super) is_cooperative: bool,
     /// The number of members in the group with the consumer protocol (KIP-848).
     pub(super) subscribers: u32,
+    pub(super) conduct: Conduct,
     /// The number of clients that copy all records of the `events` topic in transactions.
     pub(super) copiers: u32,
     /// The `transaction.version`. In version 1, all transactions of a producer share an epoch, so a delayed request may become part of a
@@ -129,6 +150,7 @@ impl Plan {
             members,
             is_cooperative,
             subscribers: [0, 0, 0, 1, 2][rng.random_range(0..5)],
+            conduct: Conduct::Careless,
             copiers,
             transaction_version: rng.random_range(1..3),
             operator: OperatorPlan::draw(&mut rng, is_cluster),
@@ -145,7 +167,7 @@ impl Plan {
     }
 
     /// Draws the plans of a link's source and of its new cluster. The second one also selects the clients. The two lowest bits of the seed
-    /// say which of them have several nodes.
+    /// say which of them have several nodes. Every fifth seed has no faults.
     pub(super) fn of_link(seed: u64) -> [Self; 2] {
         let mut rng = SmallRng::seed_from_u64(seed);
         let length = Duration::from_secs(rng.random_range(20..36));
@@ -159,8 +181,25 @@ impl Plan {
         here.shape.latency_max = here.shape.latency_max.min(source.shape.latency_max);
         // Transactions rule out switching back, so few runs have them.
         here.copiers /= 2;
-        source.misbehave(&mut rng);
+        if seed.is_multiple_of(5) {
+            source.calm_down(&mut rng);
+            here.calm_down(&mut rng);
+        } else {
+            source.misbehave(&mut rng);
+        }
         [source, here]
+    }
+
+    /// Removes the faults, and selects careful members with both group protocols.
+    fn calm_down(&mut self, rng: &mut SmallRng) {
+        self.faults.clear();
+        (self.members, self.subscribers, self.copiers, self.conduct) = (2, 2, 0, Conduct::Careful);
+        // On slower machines, a switch could hold requests for longer than the short sessions of the members last.
+        self.shape.latency_max = self.shape.latency_max.min(Duration::from_millis(20));
+        self.shape.work_max = self.shape.work_max.min(Duration::from_millis(15));
+        // With the default delay, a switch may begin while a group is still rejoining after the previous one.
+        let delay_ms = *[0, 3_000].choose(rng).expect("not empty");
+        self.settings.push(format!("group.initial.rebalance.delay.ms={delay_ms}"));
     }
 
     /// Adds the faults that make a source respond late, or lose records that consumers have read.

@@ -268,7 +268,7 @@ impl Process {
             Crash::Killed => self.disk.kill(),
             Crash::PowerCut => {
                 self.disk.crash(self.seed(500));
-                self.world.note(Event::UnsyncedLost);
+                self.world.note(Event::UnsyncedLost(self.world.name));
             }
         }
         let Some(node) = self.running.take() else { return };

@@ -13,7 +13,7 @@ use tokio::sync::watch;
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::check::{Content, Copied, Group, Place};
+use super::check::{Content, Copied, Generations, Group, Place};
 use super::clients::{
     COPIERS, GROUP, Member, Reader, SUBSCRIBERS, churn_topics, copy, elect_uncleanly, operate,
     subscribe, write,
@@ -175,7 +175,7 @@ impl Workload {
         replicas::converge(world, &self.admin, HEALING).await;
         if world.shape.roles.len() > 1 {
             // A new leader may lack records that the old one has acknowledged with `acks=1`.
-            world.note(Event::UnsyncedLost);
+            world.note(Event::UnsyncedLost(world.name));
         }
         let all = partitions().collect();
         let Some(logs) = read(world, &self.admin, all, Isolation::ReadUncommitted).await else {
@@ -231,10 +231,16 @@ impl Workload {
 fn begin_members(world: &World, plan: &Plan, done: &watch::Sender<bool>) -> JoinSet<()> {
     let mut members = JoinSet::new();
     for id in (MEMBERS_FROM..).take(plan.members as usize) {
-        members.spawn(Member::work(world.clone(), id, plan.is_cooperative, done.subscribe()));
+        members.spawn(Member::work(
+            world.clone(),
+            id,
+            plan.is_cooperative,
+            plan.conduct,
+            done.subscribe(),
+        ));
     }
     for id in (SUBSCRIBERS_FROM..).take(plan.subscribers as usize) {
-        members.spawn(subscribe(world.clone(), id, done.subscribe()));
+        members.spawn(subscribe(world.clone(), id, plan.conduct, done.subscribe()));
     }
     for id in (COPIERS_FROM..).take(plan.copiers as usize) {
         members.spawn(copy(world.clone(), id, done.subscribe()));
@@ -244,13 +250,15 @@ fn begin_members(world: &World, plan: &Plan, done: &watch::Sender<bool>) -> Join
 
 /// Returns the groups that read all events.
 pub(super) fn groups(plan: &Plan) -> Vec<Group> {
-    let ids = |from, count| (from..from + count).collect();
-    let classic = Group { name: GROUP, members: ids(MEMBERS_FROM, plan.members), is_classic: true };
-    let subscribers = Group {
-        name: SUBSCRIBERS,
-        members: ids(SUBSCRIBERS_FROM, plan.subscribers),
-        is_classic: false,
+    let group = |name, from: u32, count: u32, generations| Group {
+        name,
+        members: (from..from + count).collect(),
+        generations,
+        conduct: plan.conduct,
     };
+    let classic = group(GROUP, MEMBERS_FROM, plan.members, Generations::Shared);
+    let subscribers =
+        group(SUBSCRIBERS, SUBSCRIBERS_FROM, plan.subscribers, Generations::PerMember);
     [classic, subscribers].into_iter().filter(|group| !group.members.is_empty()).collect()
 }
 

@@ -6,10 +6,10 @@ use std::time::Duration;
 use protocol::ErrorCode;
 use protocol::ids::{Offset, TopicPartition};
 
-use super::{Evidence, Group, Violation};
+use super::{Evidence, Generations, Group, Violation};
 use crate::sim::history::Event;
 
-pub(in crate::sim) const ONE_OWNER: &str = "a partition has one owner";
+const ONE_OWNER: &str = "a partition has one owner";
 
 /// The longest time that an unanswered request may remain in flight.
 const IN_FLIGHT_MAX: Duration = Duration::from_secs(60);
@@ -20,11 +20,15 @@ pub(super) fn check(evidence: &Evidence<'_>) -> Vec<Violation> {
 
 fn check_group(evidence: &Evidence<'_>, group: &Group) -> Vec<Violation> {
     let commits = commits(evidence, group);
-    let mut violations = two_owners(evidence, group);
-    violations.extend(match group.is_classic {
-        true => late_commits(evidence, group, &commits),
-        false => commits_for_others(evidence, group, &commits),
-    });
+    let mut violations = match group.generations {
+        Generations::Shared => {
+            [two_owners(evidence, group), late_commits(evidence, group, &commits)].concat()
+        }
+        Generations::PerMember => {
+            [two_owners(evidence, group), commits_for_others(evidence, group, &commits)].concat()
+        }
+        Generations::PerCluster => interleaved_commits(evidence, &commits),
+    };
     violations.extend(commits_that_went_back(evidence, group, &commits));
     violations
 }
@@ -98,8 +102,8 @@ fn recreated(evidence: &Evidence<'_>, group: &Group) -> Duration {
                     continue;
                 };
                 // The new group may reach the same generation. Within one generation, a classic member never gains a partition.
-                let has_gained =
-                    group.is_classic && partitions.iter().any(|one| !owned.contains(one));
+                let has_gained = group.generations == Generations::Shared
+                    && partitions.iter().any(|one| !owned.contains(one));
                 if before > generation || before == generation && has_gained {
                     at = timed.at;
                 }
@@ -192,6 +196,33 @@ fn commits_for_others(
         }
     }
     violations
+}
+
+/// Finds two owners without comparing generations. A member owns a partition from its assignment until its last accepted commit under
+/// that assignment, so no commit of another member may be accepted in between.
+fn interleaved_commits(evidence: &Evidence<'_>, commits: &[Commit<'_>]) -> Vec<Violation> {
+    let accepted = || commits.iter().filter(|commit| commit.is_accepted);
+    let interleaved = accepted().filter_map(|commit| {
+        let assigned = evidence.events.iter().take(commit.position).rposition(
+            |timed| matches!(timed.event, Event::Owns { member, .. } if member == commit.member),
+        )?;
+        let mut between = accepted().filter(|other| {
+            other.member != commit.member
+                && other.position > assigned
+                && other.settled < commit.asked
+        });
+        between.find_map(|other| {
+            let partition = commit.offsets.keys().find(|of| other.offsets.contains_key(*of))?;
+            let found = format!(
+                "at {:.3} s member {} committed for {partition}, although member {} had done so since its assignment",
+                commit.asked.as_secs_f64(),
+                commit.member,
+                other.member
+            );
+            Some(Violation { promise: ONE_OWNER, found })
+        })
+    });
+    interleaved.collect()
 }
 
 /// Finds fetched offsets that are older than the last commit known to have taken effect. In a cluster, a former coordinator that is cut off

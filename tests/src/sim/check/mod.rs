@@ -16,10 +16,9 @@ use std::time::Duration;
 use protocol::ids::{Offset, TopicPartition};
 
 use super::history::{Event, Mark, Timed};
-use super::plan::{Promise, SETTINGS};
+use super::plan::{Conduct, Promise, SETTINGS};
 
 pub(super) use copies::{Copied, Place};
-pub(super) use groups::ONE_OWNER;
 
 /// A promise that was broken.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -47,8 +46,19 @@ pub(super) struct Content {
 pub(super) struct Group {
     pub(super) name: &'static str,
     pub(super) members: Vec<u32>,
-    /// In the classic protocol all members are in the same generation. In the consumer protocol (KIP-848) each has its own epoch.
-    pub(super) is_classic: bool,
+    pub(super) generations: Generations,
+    pub(super) conduct: Conduct,
+}
+
+/// The way in which the generations of a group order its assignments.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Generations {
+    /// All members are in the same generation, as in the classic protocol.
+    Shared,
+    /// Each member has its own epoch, as in the consumer protocol (KIP-848).
+    PerMember,
+    /// They cannot be compared: the group moves between two clusters, and each cluster counts on its own.
+    PerCluster,
 }
 
 /// The input of the check.

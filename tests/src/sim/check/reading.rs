@@ -1,4 +1,4 @@
-//! Reading: no reader skips a record, and each eventually reads everything in the log.
+//! Reading: no reader skips a record, and each eventually reads everything in the log. A careful group reads each record only once.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,6 +6,7 @@ use protocol::ids::{Offset, TopicPartition};
 
 use super::{Evidence, Group, Violation, is_compacted};
 use crate::sim::history::{Event, Mark};
+use crate::sim::plan::Conduct;
 
 const PROMISE: &str = "no reader skips a record";
 
@@ -59,17 +60,20 @@ fn check_reader(evidence: &Evidence<'_>, who: u32) -> Vec<Violation> {
     violations
 }
 
-/// Checks that every record was read by at least one member of the group.
+/// Checks that every record was read by a member of the group, and only once if the members are careful.
 fn check_group(evidence: &Evidence<'_>, group: &Group) -> Vec<Violation> {
-    let mut seen = BTreeSet::new();
+    let (mut seen, mut violations) = (BTreeSet::new(), Vec::new());
     for timed in evidence.events {
         if let Event::Read { reader, partition, offset, mark } = &timed.event
             && group.members.contains(reader)
+            && !seen.insert((partition, *offset, *mark))
+            && group.conduct == Conduct::Careful
         {
-            seen.insert((partition, *offset, *mark));
+            let (name, at) = (group.name, timed.at.as_secs_f64());
+            let found = format!("at {at:.3} s group {name} read {partition}@{offset} again");
+            violations.push(Violation { promise: "a careful group reads no record twice", found });
         }
     }
-    let mut violations = Vec::new();
     for (partition, content) in evidence.logs.iter().filter(|(of, _)| !is_compacted(of)) {
         let missed =
             content.records.iter().find(|(at, mark)| !seen.contains(&(partition, **at, **mark)));

@@ -41,7 +41,7 @@ pub(super) fn check(evidence: &Evidence<'_>) -> Vec<Violation> {
 
 /// Returns the acknowledged records that must not be lost. A record written with acks=1 may be lost in a power cut.
 fn acknowledged<'a>(evidence: &'a Evidence<'_>) -> Vec<Acknowledged<'a>> {
-    let is_loss = |event: &Event| matches!(event, Event::UnsyncedLost);
+    let is_loss = |event: &Event| matches!(event, Event::UnsyncedLost(_));
     let last_loss = evidence.events.iter().rposition(|timed| is_loss(&timed.event));
     let still_counts = |(at, mark): (usize, Mark)| match evidence.promises.get(&mark.writer) {
         Some(Promise::UntilPowerCut) => last_loss.is_none_or(|loss| at > loss),

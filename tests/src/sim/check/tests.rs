@@ -22,6 +22,9 @@ struct Case {
     events: Vec<Timed>,
     log: Vec<Option<Mark>>,
     copies: Vec<Place>,
+    /// True if the groups move between clusters.
+    is_linked: bool,
+    conduct: Conduct,
 }
 
 fn partition(topic: &str) -> TopicPartition {
@@ -100,6 +103,12 @@ impl Case {
             originals: (0..self.log.len()).map(place).collect(),
             copies: self.copies.clone(),
         });
+        let group = |name, members: [u32; 2], generations| Group {
+            name,
+            members: members.to_vec(),
+            generations: if self.is_linked { Generations::PerCluster } else { generations },
+            conduct: self.conduct,
+        };
         let evidence = Evidence {
             promises: [
                 (ONCE, Promise::Once),
@@ -114,8 +123,8 @@ impl Case {
             reader_of_copies: READER_OF_COPIES,
             readers: vec![READER],
             groups: vec![
-                Group { name: GROUP, members: MEMBERS.to_vec(), is_classic: true },
-                Group { name: "subscribers", members: SUBSCRIBERS.to_vec(), is_classic: false },
+                group(GROUP, MEMBERS, Generations::Shared),
+                group("subscribers", SUBSCRIBERS, Generations::PerMember),
             ],
             takeover: Duration::ZERO,
         };
@@ -146,9 +155,11 @@ fn only_the_loss_of_promised_records_is_reported() {
     assert_eq!(misplaced.broken(), ["no acknowledged record is lost"]);
     let given_up = good().then(Event::GivenUp { mark: mark(ONCE, 2), why: "late".into() });
     assert_eq!(given_up.all_read().broken(), [""; 0]);
-    let before_the_cut = good().acknowledged(UNTIL_POWER_CUT, 0, 3).then(Event::UnsyncedLost);
+    let before_the_cut =
+        good().acknowledged(UNTIL_POWER_CUT, 0, 3).then(Event::UnsyncedLost("sapwood"));
     assert_eq!(before_the_cut.all_read().broken(), [""; 0]);
-    let after_the_cut = good().then(Event::UnsyncedLost).acknowledged(UNTIL_POWER_CUT, 0, 3);
+    let after_the_cut =
+        good().then(Event::UnsyncedLost("sapwood")).acknowledged(UNTIL_POWER_CUT, 0, 3);
     assert_eq!(after_the_cut.all_read().broken(), ["no acknowledged record is lost"]);
 }
 
@@ -233,6 +244,28 @@ fn a_partition_may_have_only_one_owner_per_generation() {
     assert_eq!(anew.broken(), [""; 0], "the next group with this name starts with generation 1");
     let with_offsets = good().all_read().owns(one, 1).commits(one, 1, 1).committed(one, false);
     assert!(over(with_offsets).owns(other, 1).broken().contains(&promise), "it has offsets");
+}
+
+#[test]
+fn a_group_that_changes_clusters_may_repeat_generations_but_not_share_a_partition() {
+    let [one, other] = MEMBERS;
+    let linked = Case { is_linked: true, ..good() }.all_read().owns(one, 5);
+    let taken = linked.owns(other, 5).commits(other, 5, 1).committed(other, false);
+    let commits = |case: Case, generation, is_refused| {
+        case.commits(one, generation, 2).committed(one, is_refused).broken()
+    };
+    assert_eq!(commits(taken.clone(), 5, false), ["a partition has one owner"]);
+    assert_eq!(commits(taken.clone(), 5, true), [""; 0], "the commit was refused");
+    assert_eq!(commits(taken.owns(one, 1), 1, false), [""; 0], "it has the partition again");
+}
+
+#[test]
+fn only_a_careless_group_may_read_a_record_twice() {
+    let once = |conduct| Case { conduct, ..good() }.all_read();
+    let twice = |conduct| once(conduct).read(MEMBERS[1], 2, ONCE, 1).broken();
+    assert_eq!(once(Conduct::Careful).broken(), [""; 0]);
+    assert_eq!(twice(Conduct::Careful), ["a careful group reads no record twice"]);
+    assert_eq!(twice(Conduct::Careless), [""; 0]);
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use client::consumer::{Assignor, Consumer, ConsumerOptions};
+use client::consumer::{Assignor, Consumer, ConsumerOptions, GroupMetadata};
 use client::offsets::OffsetAt;
 use protocol::ids::TopicName;
 use rand::rngs::SmallRng;
@@ -10,11 +10,14 @@ use rand::{RngExt, SeedableRng};
 use tokio::sync::watch;
 
 use crate::sim::history::{Event, Mark};
-use crate::sim::plan::EVENTS;
+use crate::sim::plan::{Conduct, EVENTS};
 use crate::sim::world::World;
 
 /// The group of all members.
 pub(in crate::sim) const GROUP: &str = "workers";
+
+/// An interval of automatic commits that outlasts a run. The consumer then makes them only before it gives up partitions.
+const ONLY_ON_REVOCATION: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// The state of a member.
 #[derive(Debug)]
@@ -23,18 +26,19 @@ pub(in crate::sim) struct Member {
     id: u32,
     consumer: Consumer,
     rng: SmallRng,
-    /// The generation and the number of partitions that were last recorded in the history.
-    known: Option<(i32, usize)>,
+    conduct: Conduct,
+    /// The identity and the number of partitions when the assignment was last recorded in the history.
+    known: Option<(GroupMetadata, usize)>,
     /// True if records were read since the last commit.
     owes: bool,
 }
 
 impl Member {
-    fn join(world: &World, id: u32, life: u32, is_cooperative: bool) -> Self {
+    fn join(world: &World, id: u32, life: u32, is_cooperative: bool, conduct: Conduct) -> Self {
         let assignor = if is_cooperative { Assignor::CooperativeSticky } else { Assignor::Range };
         let options = ConsumerOptions {
             reset: Some(OffsetAt::Start),
-            auto_commit: None,
+            auto_commit: (conduct == Conduct::Careful).then_some(ONLY_ON_REVOCATION),
             assignors: vec![assignor],
             session_timeout: Duration::from_secs(6),
             heartbeat_interval: Duration::from_secs(2),
@@ -46,7 +50,7 @@ impl Member {
         let topic = TopicName::new(EVENTS).expect("a valid topic name");
         consumer.subscribe([topic]).expect("it has a group id");
         let rng = SmallRng::seed_from_u64(world.seed_of(u64::from(id * 100 + life) + 3_000));
-        Self { world: world.clone(), id, consumer, rng, known: None, owes: false }
+        Self { world: world.clone(), id, consumer, rng, conduct, known: None, owes: false }
     }
 
     /// Consumes as a group member until `done` is true. Sometimes the member dies or leaves, and rejoins as a new member.
@@ -54,24 +58,32 @@ impl Member {
         world: World,
         id: u32,
         is_cooperative: bool,
+        conduct: Conduct,
         mut done: watch::Receiver<bool>,
     ) {
         for life in 0.. {
-            let mut member = Self::join(&world, id, life, is_cooperative);
+            let mut member = Self::join(&world, id, life, is_cooperative, conduct);
             let polls = member.rng.random_range(15..100);
             for _ in 0..polls {
                 if *done.borrow_and_update() {
-                    let _ = member.consumer.close().await;
-                    return;
+                    return member.leave().await;
                 }
                 member.turn().await;
                 let work = Duration::from_millis(member.rng.random_range(0..500));
                 tokio::time::sleep(work).await;
             }
-            if member.rng.random() {
-                let _ = member.consumer.close().await;
+            if conduct == Conduct::Careful || member.rng.random() {
+                member.leave().await;
             }
         }
+    }
+
+    async fn leave(mut self) {
+        // A rebalance in progress may reject the commit.
+        while self.conduct == Conduct::Careful && self.owes {
+            self.turn().await;
+        }
+        let _ = self.consumer.close().await;
     }
 
     async fn turn(&mut self) {
@@ -93,7 +105,7 @@ impl Member {
             });
         }
         self.owes |= !records.is_empty();
-        if self.owes && self.rng.random_ratio(2, 3) {
+        if self.owes && self.conduct.commits(&mut self.rng) {
             self.commit().await;
         }
     }
@@ -101,9 +113,9 @@ impl Member {
     fn note_ownership(&mut self) {
         let partitions = self.consumer.assignment();
         let Some(generation) = self.consumer.generation() else { return };
-        let now = (generation, partitions.len());
-        if self.known != Some(now) {
-            self.known = Some(now);
+        let now = self.consumer.group_metadata().ok().map(|identity| (identity, partitions.len()));
+        if self.known != now {
+            self.known = now;
             self.world.note(Event::Owns { member: self.id, generation, partitions });
         }
     }

@@ -22,7 +22,7 @@ use tokio::sync::watch;
 use tokio::time::sleep;
 
 use crate::sim::history::{Event, Mark};
-use crate::sim::plan::EVENTS;
+use crate::sim::plan::{Conduct, EVENTS};
 use crate::sim::world::World;
 
 /// The group of all subscribers.
@@ -38,6 +38,7 @@ struct Subscriber {
     cluster: Cluster,
     consumer: Consumer,
     rng: SmallRng,
+    conduct: Conduct,
     member: StrBytes,
     /// The member epoch, or 0 while the subscriber is not in the group.
     epoch: i32,
@@ -47,9 +48,14 @@ struct Subscriber {
 }
 
 /// Consumes as a group member until `done` is true. Sometimes the member dies or leaves, and rejoins as a new member.
-pub(in crate::sim) async fn subscribe(world: World, id: u32, mut done: watch::Receiver<bool>) {
+pub(in crate::sim) async fn subscribe(
+    world: World,
+    id: u32,
+    conduct: Conduct,
+    mut done: watch::Receiver<bool>,
+) {
     for life in 0.. {
-        let mut subscriber = Subscriber::begin(&world, id, life);
+        let mut subscriber = Subscriber::begin(&world, id, life, conduct);
         for _ in 0..subscriber.rng.random_range(15..100) {
             if *done.borrow_and_update() {
                 return subscriber.leave().await;
@@ -57,14 +63,14 @@ pub(in crate::sim) async fn subscribe(world: World, id: u32, mut done: watch::Re
             subscriber.turn().await;
             sleep(Duration::from_millis(subscriber.rng.random_range(100..600))).await;
         }
-        if subscriber.rng.random() {
+        if conduct == Conduct::Careful || subscriber.rng.random() {
             subscriber.leave().await;
         }
     }
 }
 
 impl Subscriber {
-    fn begin(world: &World, id: u32, life: u32) -> Self {
+    fn begin(world: &World, id: u32, life: u32, conduct: Conduct) -> Self {
         let options = ConsumerOptions {
             reset: Some(OffsetAt::Start),
             auto_commit: None,
@@ -78,6 +84,7 @@ impl Subscriber {
             consumer: Consumer::new(cluster.clone(), options),
             cluster,
             rng: SmallRng::seed_from_u64(world.seed_of(u64::from(id * 100 + life) + 7_000)),
+            conduct,
             member: StrBytes::from_string(format!("subscriber-{id}-{life}")),
             epoch: 0,
             reads: Vec::new(),
@@ -117,7 +124,7 @@ impl Subscriber {
             }
             Err(error) => self.world.broken(format!("subscriber {} failed: {error}", self.id)),
         }
-        if self.rng.random_ratio(2, 3) {
+        if self.conduct.commits(&mut self.rng) {
             self.commit().await;
         }
     }
@@ -186,6 +193,9 @@ impl Subscriber {
     }
 
     async fn leave(&mut self) {
+        if self.conduct == Conduct::Careful {
+            self.commit().await;
+        }
         let request = ConsumerGroupHeartbeatRequest::default()
             .with_group_id(group().into())
             .with_member_id(self.member.clone())

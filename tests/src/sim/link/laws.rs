@@ -1,6 +1,6 @@
 //! The laws of a link, in addition to the [promises](crate::sim::check) that every cluster gives to its clients.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use client::admin::Admin;
@@ -48,17 +48,22 @@ pub(super) async fn watch(pair: &Pair) {
 #[derive(Default)]
 struct Commits {
     logs: BTreeMap<TopicPartition, SavedLogs>,
-    /// The highest known end of each partition. A power cut may shorten a log after a valid commit.
+    /// The highest known end of each partition. A power cut may shorten a log after a valid commit, and so may the truncation of a copy.
     ends: BTreeMap<TopicPartition, Offset>,
-    /// The number of losses of unsynced data at the previous check.
+    /// The number of times that this cluster had lost unsynced data at the previous check.
     losses: usize,
 }
 
 impl Commits {
     fn check(&mut self, world: &World) {
-        let losses = world.history.count(&Event::UnsyncedLost);
+        let losses = world.history.count(&Event::UnsyncedLost(world.name));
         // The log may have grown and shrunk again since the previous check.
-        let is_excused = std::mem::replace(&mut self.losses, losses) < losses;
+        let has_just_lost = std::mem::replace(&mut self.losses, losses) < losses;
+        for of in events(EVENTS) {
+            let now = longest(world, &of);
+            let end = self.ends.entry(of).or_default();
+            *end = now.max(*end);
+        }
         for log in partitions_of(TopicName::CONSUMER_OFFSETS, COORDINATORS) {
             let saved = self.logs.entry(log.clone()).or_default();
             for id in world.shape.brokers() {
@@ -67,10 +72,7 @@ impl Commits {
             for (_, fact) in saved.ever() {
                 let Fact::Commit { group, of, offset } = fact else { continue };
                 let end = self.ends.entry(of.clone()).or_default();
-                if *end < *offset {
-                    *end = longest(world, of).max(*end);
-                }
-                if *end < *offset && !is_excused {
+                if *end < *offset && !has_just_lost && !awaits_retries(world) {
                     let side = world.name;
                     world.broken(format!(
                         "{side}: group {group} is at {of}@{offset}, but the log ends at {end}"
@@ -80,6 +82,23 @@ impl Commits {
             }
         }
     }
+}
+
+/// Returns whether a record that was sent before this cluster's last loss is still unacknowledged. A consumer may have read it, and may
+/// commit its offset before the producer has sent it again.
+fn awaits_retries(world: &World) -> bool {
+    let (mut in_flight, mut at_loss) = (BTreeSet::new(), BTreeSet::new());
+    for timed in world.history.events() {
+        match timed.event {
+            Event::Sent(mark) => in_flight.extend([mark]),
+            Event::Acknowledged { mark, .. } | Event::GivenUp { mark, .. } => {
+                in_flight.remove(&mark);
+            }
+            Event::UnsyncedLost(name) if name == world.name => at_loss.clone_from(&in_flight),
+            _ => {}
+        }
+    }
+    !at_loss.is_disjoint(&in_flight)
 }
 
 /// Finds the records of moving clients that have failed. The faults are shorter than the delivery timeout, so none may fail.
@@ -103,7 +122,7 @@ pub(super) async fn converge(pair: &Pair, counts: &mut FaultCounts) -> Logs {
     let journal = || partitions_of(JOURNAL, JOURNAL_PARTITIONS);
     loop {
         let stopped = pair.linked(JOURNAL).and_then(|topic| topic.stopped);
-        let has_lost = source.history.count(&Event::UnsyncedLost) > 0
+        let has_lost = source.history.count(&Event::UnsyncedLost(source.name)) > 0
             || journal().any(|of| source.durability.has_restarted(&of));
         if let Some(why) = stopped.as_ref().filter(|_| !has_lost) {
             here.broken(format!("the copy of the journal has stopped without a cause: {why}"));

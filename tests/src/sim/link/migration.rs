@@ -17,7 +17,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::{Pair, laws};
-use crate::sim::check::Group;
+use crate::sim::check::{Generations, Group};
 use crate::sim::clients::{
     COPIERS, GROUP, Member, Reader, SUBSCRIBERS, copy, elect_uncleanly, subscribe, write,
     write_while,
@@ -34,19 +34,21 @@ const LINK: &str = "old";
 /// The time limit for each step of the migration, including the faults that delay it.
 pub(super) const PATIENCE: Duration = Duration::from_secs(150);
 
+/// The number of switches that may be needed until one reports a direct writer.
+const INTRUSION_ATTEMPTS: u32 = 3;
+
 /// The writers that connect to the source, and those that connect here.
 const OLD_WRITER: (u32, Promise) = (0, Promise::Once);
 const NEW_WRITERS: [(u32, Promise); 2] = [(1, Promise::Once), (2, Promise::AtLeastOnce)];
 /// The source may lose the records of this writer.
 const JOURNAL_WRITER: (u32, Promise) = (3, Promise::UntilPowerCut);
-/// The writer that the source gains at the end.
+/// The first of the two writers that the source gains at the end.
 const INTRUDER: (u32, Promise) = (4, Promise::Once);
 
+/// The ids of the members of each group: one at the source, one that starts here, and one that replaces the first.
+const MEMBER_IDS: [u32; 3] = [10, 11, 12];
+const SUBSCRIBER_IDS: [u32; 3] = [20, 21, 22];
 /// The ids of the other clients.
-const OLD_MEMBER: u32 = 10;
-const NEW_MEMBER: u32 = 11;
-const OLD_SUBSCRIBER: u32 = 20;
-const NEW_SUBSCRIBER: u32 = 21;
 const OPERATOR: u32 = 70;
 const COPIER: u32 = 80;
 
@@ -55,13 +57,12 @@ pub(super) fn promises() -> BTreeMap<u32, Promise> {
     NEW_WRITERS.into_iter().chain([OLD_WRITER]).collect()
 }
 
-/// Returns the groups. Each has a member in both clusters.
+/// Returns the groups. Each has members in both clusters.
 pub(super) fn groups(plan: &Plan) -> Vec<Group> {
-    let classic = Group { name: GROUP, members: vec![OLD_MEMBER, NEW_MEMBER], is_classic: true };
-    let members = vec![OLD_SUBSCRIBER, NEW_SUBSCRIBER];
-    let subscribers = Group { name: SUBSCRIBERS, members, is_classic: false };
-    let all = [(classic, plan.members), (subscribers, plan.subscribers)];
-    all.into_iter().filter(|(_, count)| *count > 0).map(|(group, _)| group).collect()
+    let all = [(GROUP, MEMBER_IDS, plan.members), (SUBSCRIBERS, SUBSCRIBER_IDS, plan.subscribers)];
+    let (generations, conduct) = (Generations::PerCluster, plan.conduct);
+    let used = all.into_iter().filter(|(.., count)| *count > 0);
+    used.map(|(name, ids, _)| Group { name, members: ids.to_vec(), generations, conduct }).collect()
 }
 
 /// A migration in progress.
@@ -147,7 +148,10 @@ impl Migration {
         }
         done.send_replace(true);
         finish(&here, "a member", &mut members).await;
-        Box::pin(self.intrude()).await;
+        // Transactions prevent a switch back in any case.
+        if self.plan.copiers == 0 {
+            Box::pin(self.intrude()).await;
+        }
         (found, self.counts)
     }
 
@@ -163,7 +167,7 @@ impl Migration {
         let (mut old, is_moved) = (JoinSet::new(), watch::Sender::new(false));
         let moved_at = Instant::now() + self.plan.length / 3;
         old.spawn(write(source.clone(), writer(OLD_WRITER, EVENTS), moved_at));
-        self.begin_members(&source, [OLD_MEMBER, OLD_SUBSCRIBER], &mut old, &is_moved);
+        self.begin_members(&source, 0, &mut old, &is_moved);
         sleep(self.rng.random_range(Duration::ZERO..self.plan.length / 4)).await;
         self.reach(LinkAction::Join, LinkState::Joined).await;
         for one in NEW_WRITERS {
@@ -171,32 +175,31 @@ impl Migration {
             writers
                 .spawn(write_while(here.clone(), writer(one, EVENTS), move || !*stopped.borrow()));
         }
-        self.begin_members(&here, [NEW_MEMBER, NEW_SUBSCRIBER], members, done);
+        self.begin_members(&here, 1, members, done);
         if self.plan.copiers > 0 {
             members.spawn(copy(here.clone(), COPIER, done.subscribe()));
         }
         sleep_until(moved_at).await;
         is_moved.send_replace(true);
         finish(&here, "a client of the source", &mut old).await;
+        self.begin_members(&here, 2, members, done);
     }
 
+    /// Starts the `nth` member of each group.
     fn begin_members(
         &self,
         side: &World,
-        [member, subscriber]: [u32; 2],
+        nth: usize,
         tasks: &mut JoinSet<()>,
         done: &watch::Sender<bool>,
     ) {
-        if self.plan.members > 0 {
-            tasks.spawn(Member::work(
-                side.clone(),
-                member,
-                self.plan.is_cooperative,
-                done.subscribe(),
-            ));
+        let Plan { members, subscribers, is_cooperative, conduct, .. } = self.plan;
+        if members > 0 {
+            let id = MEMBER_IDS[nth];
+            tasks.spawn(Member::work(side.clone(), id, is_cooperative, conduct, done.subscribe()));
         }
-        if self.plan.subscribers > 0 {
-            tasks.spawn(subscribe(side.clone(), subscriber, done.subscribe()));
+        if subscribers > 0 {
+            tasks.spawn(subscribe(side.clone(), SUBSCRIBER_IDS[nth], conduct, done.subscribe()));
         }
     }
 
@@ -250,22 +253,36 @@ impl Migration {
         outcome
     }
 
-    /// Lets a client write to the source directly, and checks that a switch in either direction then changes nothing.
+    /// Lets a client write to the source directly. A switch in either direction must then change nothing, and name that as the reason.
     async fn intrude(&mut self) {
         let (source, state) = (self.pair.source.clone(), self.pair.state());
-        let action = match state {
-            Some(LinkState::Joined) => LinkAction::Switch,
-            _ => LinkAction::SwitchBack,
+        let (action, reason, kind) = match state {
+            Some(LinkState::Joined) => {
+                (LinkAction::Switch, "write to the source directly", "writer before a switch")
+            }
+            _ => (LinkAction::SwitchBack, "has written to the source", "writer after a switch"),
         };
+        // The source has the first records before the switch begins, and gains more while it runs.
+        let plan = writer(INTRUDER, EVENTS);
+        Box::pin(write(source.clone(), plan.clone(), Instant::now() + Duration::from_secs(1)))
+            .await;
         let mut intruder = JoinSet::new();
-        intruder.spawn(write(source.clone(), writer(INTRUDER, EVENTS), Instant::now() + PATIENCE));
-        sleep(Duration::from_secs(2)).await;
-        let (outcome, now) = (self.change(action).await, self.pair.state());
-        if outcome.is_ok() || now != state {
-            source.broken(format!(
-                "{action} with a direct writer: {outcome:?}, from {state:?} to {now:?}"
-            ));
+        intruder
+            .spawn(write_while(source.clone(), WriterPlan { id: plan.id + 1, ..plan }, || true));
+        // Another check may fail before the link has noticed the writer.
+        for attempt in 1..=INTRUSION_ATTEMPTS {
+            let (outcome, now) = (self.change(action).await, self.pair.state());
+            match &outcome {
+                Err(why) if now == state && why.contains(reason) => break,
+                Err(_) if now == state && attempt < INTRUSION_ATTEMPTS => {}
+                _ => {
+                    return source.broken(format!(
+                        "{action} with a direct writer: {outcome:?}, from {state:?} to {now:?}"
+                    ));
+                }
+            }
         }
+        self.counts.insert(kind, 1);
     }
 }
 

@@ -2,7 +2,8 @@
 //!
 //! The clients of `events` move from the source to the new cluster, which is called "here" ([`migration`]). The `journal` is only copied,
 //! so the source may lose its records. Delays and silence on the shared network make the source respond late. At the end, the source
-//! gains a writer. [`laws`] has the checks that only apply to links.
+//! gains a writer. Some runs have no faults, and their groups must read no record twice. [`laws`] has the checks that only apply to
+//! links.
 
 mod laws;
 mod migration;
@@ -16,7 +17,7 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use self::migration::Migration;
-use super::check::{Evidence, ONE_OWNER};
+use super::check::Evidence;
 use super::durability::Durability;
 use super::fleet::Fleet;
 use super::history::{Event, trace};
@@ -84,8 +85,6 @@ pub(super) async fn simulate(seed: u64) -> Outcome {
         takeover: Duration::ZERO,
     };
     let mut violations = evidence.violations();
-    // Owners are compared by generation, and the generations of a group start again whenever its coordinator changes clusters.
-    violations.retain(|violation| violation.promise != ONE_OWNER);
     violations.extend(laws::failed_writes(&evidence));
     Outcome { seed, trace: trace(&events), events, fault_counts, violations }
 }
@@ -106,7 +105,11 @@ async fn run_to_the_end(
             let at_source = Box::pin(inject_faults(&pair.source, &mut old, &plans[0]));
             let at_here = Box::pin(inject_faults(&pair.here, &mut new, &plans[1]));
             let (at_source, at_here) = join(at_source, at_here).await;
-            for (kind, count) in at_source.into_iter().chain(at_here) {
+            let totals: [(_, u32); 2] = [
+                ("fault at the source", at_source.values().sum()),
+                ("fault here", at_here.values().sum()),
+            ];
+            for (kind, count) in at_source.into_iter().chain(at_here).chain(totals) {
                 *fault_counts.entry(kind).or_default() += count;
             }
             calm.notify_one();
@@ -120,6 +123,7 @@ async fn run_to_the_end(
         };
         *found = ended.0;
         fault_counts.extend(ended.1);
+        fault_counts.insert("run without faults", u32::from(plans[1].faults.is_empty()));
     }
     for fleet in [&mut new, &mut old] {
         fleet.stop().await;
