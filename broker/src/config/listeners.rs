@@ -67,6 +67,11 @@ impl HostPort {
             None => Ok(Self { host: host.into(), port }),
         }
     }
+
+    /// Returns the host and the port to bind. An empty host means all interfaces.
+    pub(crate) fn to_bind(&self) -> (&str, u16) {
+        (if self.host.is_empty() { "0.0.0.0" } else { self.host.as_str() }, self.port)
+    }
 }
 
 impl fmt::Display for HostPort {

@@ -12,13 +12,13 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
 use socket2::SockRef;
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 use tracing::{debug, warn};
 
 use super::state::Console;
 use crate::auth::PrincipalCell;
-use crate::config::{HostPort, HttpListener};
+use crate::config::HttpListener;
+use crate::net::port::Port;
 use crate::net::tls::ServerTls;
 use crate::platform::watch;
 
@@ -31,14 +31,10 @@ const HEAD_WAIT: Duration = Duration::from_secs(10);
 /// The time after which the kernel closes a connection whose client does not read.
 const UNREAD_WAIT: Duration = Duration::from_secs(30);
 
-/// The pause after a failed accept, to avoid a busy loop.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
-
 /// A port that is bound but not served yet.
 #[derive(Debug)]
 pub(crate) struct Bound {
-    socket: TcpListener,
-    address: SocketAddr,
+    port: Port,
     tls: Option<Arc<ServerTls>>,
 }
 
@@ -49,8 +45,8 @@ pub(crate) async fn bind(
     tls: Option<Arc<ServerTls>>,
 ) -> io::Result<Option<Bound>> {
     let Some(address) = &wanted.address else { return Ok(None) };
-    match bind_to(address, tls).await {
-        Ok(bound) => Ok(Some(bound)),
+    match Port::bind("http.listener", address).await {
+        Ok(port) => Ok(Some(Bound { port, tls })),
         Err(error) if wanted.is_default() => {
             warn!(
                 %address, %error,
@@ -62,22 +58,15 @@ pub(crate) async fn bind(
     }
 }
 
-async fn bind_to(address: &HostPort, tls: Option<Arc<ServerTls>>) -> io::Result<Bound> {
-    let host = if address.host.is_empty() { "0.0.0.0" } else { &address.host };
-    let socket = TcpListener::bind((host, address.port)).await?;
-    let address = socket.local_addr()?;
-    Ok(Bound { socket, address, tls })
-}
-
 impl Bound {
     /// Returns the address of the port.
     pub(crate) fn address(&self) -> SocketAddr {
-        self.address
+        self.port.address
     }
 
     /// Serves until the broker has stopped. Open connections are then closed.
     pub(crate) fn serve(self, console: Console) -> JoinHandle<()> {
-        spawn_until_stopped(console.stopping.clone(), accept(self.socket, self.tls, console))
+        spawn_until_stopped(console.stopping.clone(), accept(self.port, self.tls, console))
     }
 }
 
@@ -96,33 +85,26 @@ pub(super) fn spawn_until_stopped(
     })
 }
 
-async fn accept(socket: TcpListener, tls: Option<Arc<ServerTls>>, console: Console) {
+async fn accept(port: Port, tls: Option<Arc<ServerTls>>, console: Console) {
     let mut open = Vec::new();
     let stopped = console.stopping.clone();
     let router = console.router();
     loop {
-        match socket.accept().await {
-            Ok((stream, from)) => {
-                // If this fails, a client that does not read keeps its connection.
-                let _ = SockRef::from(&stream).set_tcp_user_timeout(Some(UNREAD_WAIT));
-                let service = TowerToHyperService::new(router.clone().layer(Extension(from)));
-                make_room(&mut open);
-                let task = match &tls {
-                    None => spawn_until_stopped(stopped.clone(), serve(stream, service)),
-                    Some(tls) => {
-                        let stream = tls.secure(stream, PrincipalCell::default());
-                        spawn_until_stopped(stopped.clone(), serve(stream, service))
-                    }
-                };
-                open.push((from.ip(), task));
-                // Yield, because an aborted task closes its socket only when the runtime next schedules it.
-                tokio::task::yield_now().await;
+        let (stream, from) = port.accept().await;
+        // If this fails, a client that does not read keeps its connection.
+        let _ = SockRef::from(&stream).set_tcp_user_timeout(Some(UNREAD_WAIT));
+        let service = TowerToHyperService::new(router.clone().layer(Extension(from)));
+        make_room(&mut open);
+        let task = match &tls {
+            None => spawn_until_stopped(stopped.clone(), serve(stream, service)),
+            Some(tls) => {
+                let stream = tls.secure(stream, PrincipalCell::default());
+                spawn_until_stopped(stopped.clone(), serve(stream, service))
             }
-            Err(error) => {
-                warn!(%error, "cannot accept a connection on http.listener");
-                tokio::time::sleep(ACCEPT_PAUSE).await;
-            }
-        }
+        };
+        open.push((from.ip(), task));
+        // Yield, because an aborted task closes its socket only when the runtime next schedules it.
+        tokio::task::yield_now().await;
     }
 }
 

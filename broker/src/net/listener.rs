@@ -22,7 +22,7 @@ use crate::telemetry::choices::RefuseReason;
 use crate::telemetry::{Choice, ListenerMetrics};
 
 /// The pause after a failed accept (no descriptors left): retrying at once would only spin.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
+pub(super) const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
 /// The interval at which an idle listener checks its certificate, so that the metric of its expiry follows a renewal.
 const EXPIRY_INTERVAL: Duration = Duration::from_secs(5);

@@ -13,6 +13,7 @@ pub(crate) mod listener;
 pub(crate) mod memory;
 mod outbox;
 pub(crate) mod permit;
+pub(crate) mod port;
 pub(crate) mod principal;
 pub(crate) mod provider;
 mod reloaded;

@@ -56,10 +56,8 @@ pub(super) async fn bind_all(config: &BrokerConfig) -> Result<Vec<Bound>, StartE
             address: format!("{}:{}", listener.bind.host, listener.bind.port),
             error,
         };
-        let host =
-            if listener.bind.host.is_empty() { "0.0.0.0" } else { listener.bind.host.as_str() };
         let mut addresses =
-            tokio::net::lookup_host((host, listener.bind.port)).await.map_err(failed)?;
+            tokio::net::lookup_host(listener.bind.to_bind()).await.map_err(failed)?;
         let address =
             addresses.next().ok_or_else(|| failed(std::io::ErrorKind::AddrNotAvailable.into()))?;
         let socket = listener::bind(address, &options).map_err(failed)?;

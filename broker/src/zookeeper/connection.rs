@@ -3,7 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::{Buf, Bytes, BytesMut};
+use bytes::Bytes;
+use protocol::frame::{FrameDecoder, FrameError, FrameLimits, SIZE_LEN};
 use protocol::zookeeper::{Handshake, Malformed, Request};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -17,25 +18,23 @@ use crate::znode::Failure;
 /// The time within which a client must send its handshake.
 const HANDSHAKE_TIME: Duration = Duration::from_secs(5);
 /// The maximum size of a handshake. A real one has 45 bytes.
-const HANDSHAKE_BYTES_MAX: usize = 128;
+const HANDSHAKE_LIMITS: FrameLimits = FrameLimits { frame_len_max: 128 };
 /// The maximum size of a request.
-const REQUEST_BYTES_MAX: usize = 512 << 10;
-/// The size by which the read buffer grows. Memory is taken as bytes arrive, not when a frame declares them.
-const READ_BYTES: usize = 4096;
+const REQUEST_LIMITS: FrameLimits = FrameLimits { frame_len_max: 512 << 10 };
 
 /// The reason why a connection ends; `None` if it is not worth a log message.
 struct Closed(Option<String>);
 
 struct Socket {
     stream: TcpStream,
-    buffer: BytesMut,
+    frames: FrameDecoder,
 }
 
 /// Serves a connection until it ends. Its session lives on until it is closed or expires.
 pub(super) async fn serve(stream: TcpStream, service: Arc<Service>, peer: Arc<Peer>) {
     // If this fails, responses are merely delayed.
     let _ = stream.set_nodelay(true);
-    let mut socket = Socket { stream, buffer: BytesMut::new() };
+    let mut socket = Socket { stream, frames: FrameDecoder::new(HANDSHAKE_LIMITS) };
     if let Err(Closed(Some(why))) = Box::pin(converse(&mut socket, &service, &peer)).await {
         service.report(peer.address, &why);
     }
@@ -43,12 +42,15 @@ pub(super) async fn serve(stream: TcpStream, service: Arc<Service>, peer: Arc<Pe
 
 async fn converse(socket: &mut Socket, service: &Service, peer: &Peer) -> Result<(), Closed> {
     let deadline = Instant::now() + HANDSHAKE_TIME;
-    socket.fill(4, deadline).await?;
+    while socket.frames.buffered() < SIZE_LEN {
+        socket.receive(deadline).await?;
+    }
     // Health checks send this word instead of a frame.
-    if socket.buffer.starts_with(b"ruok") {
+    if socket.frames.space().starts_with(b"ruok") {
         return socket.write(b"imok", HANDSHAKE_TIME).await;
     }
-    let frame = socket.read(HANDSHAKE_BYTES_MAX, deadline).await?;
+    let frame = socket.read(deadline).await?;
+    socket.frames.set_limits(REQUEST_LIMITS);
     let handshake = Handshake::decode_request(&frame)?;
     peer.admit().await;
     match Box::pin(Handler::attach(service, peer, &handshake)).await {
@@ -71,7 +73,7 @@ async fn serve_session(
     loop {
         socket.write(&std::mem::take(&mut handler.output), limit).await?;
         let frame = tokio::select! {
-            frame = socket.read(REQUEST_BYTES_MAX, deadline) => frame?,
+            frame = socket.read(deadline) => frame?,
             () = wake.notified() => {
                 handler.collect_events()?;
                 continue;
@@ -91,34 +93,30 @@ async fn serve_session(
 
 impl Socket {
     /// Returns the next frame, without its length. No bytes are lost if the future is dropped.
-    async fn read(&mut self, bytes_max: usize, deadline: Instant) -> Result<Bytes, Closed> {
-        self.fill(4, deadline).await?;
-        let length = (&self.buffer[..]).get_u32() as usize;
-        if length > bytes_max {
-            let why =
-                format!("a frame declares {length} bytes, but at most {bytes_max} are allowed");
-            return Err(Closed(Some(why)));
+    async fn read(&mut self, deadline: Instant) -> Result<Bytes, Closed> {
+        loop {
+            if let Some(frame) = self.frames.take()? {
+                return Ok(frame);
+            }
+            self.receive(deadline).await?;
         }
-        self.fill(4 + length, deadline).await?;
-        self.buffer.advance(4);
-        Ok(self.buffer.split_to(length).freeze())
     }
 
-    /// Reads until the buffer has this many bytes.
-    async fn fill(&mut self, bytes: usize, deadline: Instant) -> Result<(), Closed> {
-        while self.buffer.len() < bytes {
-            self.buffer.reserve(READ_BYTES);
-            let read = timeout_at(deadline, self.stream.read_buf(&mut self.buffer)).await;
-            if !matches!(read, Ok(Ok(1..))) {
-                return Err(Closed(None));
-            }
-        }
-        Ok(())
+    /// Reads at least one byte.
+    async fn receive(&mut self, deadline: Instant) -> Result<(), Closed> {
+        let read = timeout_at(deadline, self.stream.read_buf(self.frames.space())).await;
+        if matches!(read, Ok(Ok(1..))) { Ok(()) } else { Err(Closed(None)) }
     }
 
     async fn write(&mut self, bytes: &[u8], limit: Duration) -> Result<(), Closed> {
         let written = timeout(limit, self.stream.write_all(bytes)).await;
         if matches!(written, Ok(Ok(()))) { Ok(()) } else { Err(Closed(None)) }
+    }
+}
+
+impl From<FrameError> for Closed {
+    fn from(error: FrameError) -> Self {
+        Self(Some(error.to_string()))
     }
 }
 

@@ -4,34 +4,28 @@ use std::collections::BTreeMap;
 use std::io;
 use std::net::IpAddr;
 use std::sync::Arc;
-use std::time::Duration;
 
-use tokio::net::TcpListener;
 use tokio::task::{JoinHandle, JoinSet};
-use tracing::{info, warn};
+use tracing::info;
 
 use super::peer::Peer;
 use super::service::Service;
 use super::{connection, log};
 use crate::config::HostPort;
+use crate::net::port;
 use crate::node::Broker;
 use crate::platform::watch;
 
-/// The pause after a failed accept, to avoid a busy loop.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
-
 /// A port that is bound but not served yet.
 #[derive(Debug)]
-pub(crate) struct Port(TcpListener);
+pub(crate) struct Port(port::Port);
 
 impl Port {
-    /// Binds an address. An empty host means all interfaces.
+    /// Binds the address in `zookeeper.listener`.
     pub(crate) async fn bind(address: &HostPort) -> io::Result<Self> {
-        let host = if address.host.is_empty() { "0.0.0.0" } else { &address.host };
-        let socket = TcpListener::bind((host, address.port)).await?;
-        let address = socket.local_addr()?;
-        info!(%address, "listening for ZooKeeper clients");
-        Ok(Self(socket))
+        let port = port::Port::bind("zookeeper.listener", address).await?;
+        info!(address = %port.address, "listening for ZooKeeper clients");
+        Ok(Self(port))
     }
 
     /// Serves until the broker begins to stop. Its clients can then resume their sessions on another broker.
@@ -66,20 +60,13 @@ async fn follow_metadata(service: &Service) {
     }
 }
 
-async fn accept(socket: &TcpListener, service: &Arc<Service>) {
+async fn accept(port: &port::Port, service: &Arc<Service>) {
     // Dropping the set ends the connections.
     let mut connections = JoinSet::new();
     // Each connection holds one reference to its peer.
     let mut peers = BTreeMap::<IpAddr, Arc<Peer>>::new();
     loop {
-        let (stream, from) = match socket.accept().await {
-            Ok(accepted) => accepted,
-            Err(error) => {
-                warn!(%error, "cannot accept a connection on zookeeper.listener");
-                tokio::time::sleep(ACCEPT_PAUSE).await;
-                continue;
-            }
-        };
+        let (stream, from) = port.accept().await;
         while connections.try_join_next().is_some() {}
         let address = from.ip().to_canonical();
         peers.retain(|other, peer| *other == address || Arc::strong_count(peer) > 1);

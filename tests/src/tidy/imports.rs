@@ -135,7 +135,7 @@ const MODULES: &[(&str, &[&str])] = &[
             "telemetry",
         ],
     ),
-    ("zookeeper", &["platform", "metadata", "znode", "node", "config"]),
+    ("zookeeper", &["platform", "metadata", "znode", "node", "net", "config"]),
     (
         "server",
         &[
