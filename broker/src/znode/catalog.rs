@@ -4,13 +4,11 @@ use protocol::ids::{NodeId, PartitionIndex};
 use protocol::zookeeper::{Event, EventKind};
 use serde_json::{Map, Value, json};
 
+use super::LOG_TOPIC;
 use super::path::{self, Area, METADATA};
 use super::view::View;
 use super::watches::{Watch, WatchKind};
 use crate::metadata::{Image, Partition, Topic};
-
-/// The topic that holds the service's log. It is hidden, so that consumers with a wildcard do not read it.
-pub(crate) const LOG_TOPIC: &str = "__zookeeper";
 
 /// The nodes of one image.
 #[derive(Clone, Copy, Debug)]
@@ -83,6 +81,7 @@ impl Catalog<'_> {
         Some(Event { kind, path: watch.path.clone() })
     }
 
+    /// Returns all topics except the log, which consumers with a wildcard must not read.
     fn topics(&self) -> impl Iterator<Item = &Topic> {
         let topics = self.image.topics().iter().map(|topic| &**topic);
         topics.filter(|topic| topic.name.as_str() != LOG_TOPIC)

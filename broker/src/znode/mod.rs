@@ -27,3 +27,8 @@ pub(crate) use path::Area;
 pub(crate) use store::{Entry, LogRecord, Outcome, Store};
 pub(crate) use view::View;
 pub(crate) use watches::{Watch, WatchKind, Watches};
+
+/// The topic that holds the log.
+pub(crate) const LOG_TOPIC: &str = "__zookeeper";
+/// The client id of the service. Brokers accept changes to the log from no other.
+pub(crate) const CLIENT_ID: &str = "sapwood-zookeeper";

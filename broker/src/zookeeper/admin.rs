@@ -10,8 +10,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
 use super::service::{all, failure};
-use crate::znode::Failure;
-use crate::znode::catalog::LOG_TOPIC;
+use crate::znode::{Failure, LOG_TOPIC};
 
 /// The maximum size of the settings of a new topic, which a connection keeps in memory.
 const CONFIG_BYTES_MAX: usize = 16 << 10;

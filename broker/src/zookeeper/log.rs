@@ -14,8 +14,7 @@ use tokio::time::sleep;
 use tracing::warn;
 
 use super::service::{REQUEST_TIME, Service, all, encode};
-use crate::znode::catalog::LOG_TOPIC;
-use crate::znode::{Command, Expiry, Failure, LogRecord, Store};
+use crate::znode::{Command, Expiry, Failure, LOG_TOPIC, LogRecord, Store};
 
 /// The interval at which sessions and the size of the log are checked.
 const TICK: Duration = Duration::from_millis(250);
@@ -37,9 +36,14 @@ pub(super) async fn follow(service: &Service) {
         let Some(topic) = topic_id(service) else { continue };
         let followed = Box::pin(follow_topic(service, topic)).await;
         service.state().restore(Store::default());
-        if let Err(error) = followed {
+        if let Err(error) = followed
+            && topic_id(service) == Some(topic)
+        {
             warn!(%error, "the ZooKeeper service cannot read {LOG_TOPIC}, and will try again");
             sleep(POLL_TIME).await;
+        }
+        if topic_id(service) != Some(topic) {
+            warn!("{LOG_TOPIC} was deleted, so all ZooKeeper sessions and stored nodes are lost");
         }
     }
 }
@@ -113,12 +117,15 @@ fn topic_id(service: &Service) -> Option<TopicId> {
     service.broker.image().topic(LOG_TOPIC).map(|topic| topic.id)
 }
 
-/// Creates the ACL of the log when the service starts, and whenever it has been deleted.
+/// Creates the ACL of the log when the service starts. Restores it, and the settings of the topic, whenever they have been changed.
 pub(super) async fn protect(service: &Service) {
     let mut images = service.broker.controller.subscribe();
     loop {
         if let Err(Failure::Unavailable(why)) = service.protect_log().await {
             warn!(why, "the ZooKeeper service accepts no clients, and will try again");
+            sleep(REQUEST_TIME).await;
+        } else if let Err(error) = Box::pin(service.restore_log_settings()).await {
+            warn!(%error, "the ZooKeeper service cannot restore the settings of {LOG_TOPIC}, and will try again");
             sleep(REQUEST_TIME).await;
         } else if images.changed().await.is_err() {
             return;

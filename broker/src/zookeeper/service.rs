@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use client::admin::{Acl, Admin, NewTopic};
+use client::admin::{Acl, Admin, ConfigChange, NewTopic, Resource};
 use client::error::Kind;
 use client::producer::{Producer, ProducerOptions, Record};
 use client::{Cluster, ClusterOptions, Error};
@@ -19,8 +19,7 @@ use tracing::warn;
 use super::state::State;
 use crate::metadata::AclEntry;
 use crate::node::Broker;
-use crate::znode::catalog::LOG_TOPIC;
-use crate::znode::{Command, Entry, Failure, LogRecord, Outcome};
+use crate::znode::{CLIENT_ID, Command, Entry, Failure, LOG_TOPIC, LogRecord, Outcome};
 
 /// The time limit for a change, and for a request to a broker.
 pub(super) const REQUEST_TIME: Duration = Duration::from_secs(10);
@@ -125,7 +124,7 @@ impl Service {
         })
     }
 
-    /// Creates the log's topic, unless it exists. It is replicated like the offsets of groups, and only snapshots shorten it.
+    /// Creates the log's topic, unless it exists. It is replicated like the offsets of groups.
     pub(super) async fn create_log(&self) -> Result<(), Failure> {
         self.protect_log().await?;
         let image = self.broker.image();
@@ -134,19 +133,31 @@ impl Service {
         }
         let brokers = i16::try_from(image.brokers().len()).unwrap_or(i16::MAX);
         let replicas = self.broker.config().groups.offsets_topic_replication_factor.min(brokers);
-        let topics = [NewTopic::new(LOG_TOPIC)
-            .partitions(1)
-            .replicas(replicas)
-            .config("cleanup.policy", "delete")
-            .config("retention.ms", "-1")
-            .config("retention.bytes", "-1")
-            .config("max.message.bytes", RECORD_BYTES_MAX.to_string())
-            .config("segment.bytes", RECORD_BYTES_MAX.to_string())
-            .config("unclean.leader.election.enable", "false")];
+        let topic = NewTopic::new(LOG_TOPIC).partitions(1).replicas(replicas);
+        let topics = [NewTopic { configs: log_settings(), ..topic }];
         match Box::pin(self.admin.create_topics(&topics, false)).await.and_then(all) {
             Err(error) if error.kind() != Kind::AlreadyExists => Err(log_failure(&error)),
             _ => Ok(()),
         }
+    }
+
+    /// Restores the settings of the log's topic, if it exists and they differ.
+    pub(super) async fn restore_log_settings(&self) -> Result<(), Error> {
+        let image = self.broker.image();
+        let current = image.configs().of_topic(&self.log.topic);
+        let is_set = |key: &str, wanted: &str| {
+            current.and_then(|values| values.get(key)).is_some_and(|value| **value == *wanted)
+        };
+        let changes: Vec<_> = log_settings()
+            .into_iter()
+            .filter(|(key, value)| !is_set(key, value))
+            .map(|(key, value)| (key, ConfigChange::Set(value)))
+            .collect();
+        if changes.is_empty() || image.topic(LOG_TOPIC).is_none() {
+            return Ok(());
+        }
+        warn!(?changes, "the ZooKeeper service is restoring the settings of {LOG_TOPIC}");
+        self.admin.alter_configs(&Resource::Topic(LOG_TOPIC.to_owned()), &changes, false).await
     }
 
     /// Logs why a client's request or connection has failed, at most once a second.
@@ -159,9 +170,23 @@ impl Service {
     }
 }
 
+/// Returns the settings of the log's topic. They ensure that a snapshot fits into a record, and that only snapshots shorten the log.
+fn log_settings() -> Vec<(String, String)> {
+    let record_bytes = RECORD_BYTES_MAX.to_string();
+    let settings = [
+        ("cleanup.policy", "delete"),
+        ("retention.ms", "-1"),
+        ("retention.bytes", "-1"),
+        ("max.message.bytes", record_bytes.as_str()),
+        ("segment.bytes", record_bytes.as_str()),
+        ("unclean.leader.election.enable", "false"),
+    ];
+    settings.into_iter().map(|(key, value)| (key.to_owned(), value.to_owned())).collect()
+}
+
 /// Returns the options for the service's connections to the brokers.
 pub(super) fn client_options(broker: &Broker) -> ClusterOptions {
-    let mut options = broker.client_options("sapwood-zookeeper");
+    let mut options = broker.client_options(CLIENT_ID);
     options.operation_timeout = REQUEST_TIME;
     options.connection.request_timeout = REQUEST_TIME;
     options

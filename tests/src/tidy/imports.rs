@@ -97,6 +97,7 @@ const MODULES: &[(&str, &[&str])] = &[
     (
         "api",
         &[
+            "znode",
             "switch",
             "link",
             "platform",

@@ -13,6 +13,7 @@ use protocol::messages::delete_records_response::{
 use protocol::messages::{DeleteRecordsRequest, DeleteRecordsResponse};
 use tokio::time::{Instant, timeout_at};
 
+use super::writer::Writer;
 use crate::api::prelude::*;
 use crate::metadata::TopicRef;
 use crate::node::Broker;
@@ -33,7 +34,7 @@ impl Api for DeleteRecordsRequest {
         let topics = request.topics.into_iter().enumerate().map(|(topic_position, topic)| {
             let partitions = topic.partitions.iter().enumerate().map(|(position, wanted)| {
                 let index = PartitionIndex(wanted.partition_index);
-                let deleted = delete(call.broker, &topic.name, index, Offset(wanted.offset));
+                let deleted = delete(&call, &topic.name, index, Offset(wanted.offset));
                 let result =
                     DeleteRecordsPartitionResult::default().with_partition_index(index.get());
                 match deleted {
@@ -134,14 +135,15 @@ fn with_outcome(
 }
 
 fn delete(
-    broker: &Broker,
+    call: &Call<'_>,
     topic: &str,
     index: PartitionIndex,
     before: Offset,
 ) -> Result<(Arc<Hosted>, Deletion), ErrorCode> {
-    if TopicName::new(topic).is_ok_and(|name| name.is_internal()) {
-        return Err(ErrorCode::InvalidTopicException);
+    if let Ok(name) = TopicName::new(topic) {
+        Writer::of(call).check(&name)?;
     }
+    let broker = call.broker;
     let topics = broker.partitions.registry.topics();
     let topic = TopicRef::Name(topic);
     if topics.topic(topic).is_some_and(|topic| !topic.config.cleanup_policy.delete) {

@@ -7,6 +7,7 @@ mod leader_hints;
 mod list_offsets;
 mod offset_for_leader_epoch;
 pub(super) mod produce;
+mod writer;
 
 use protocol::{Isolation, messages};
 

@@ -21,6 +21,7 @@ use crate::metadata::{Image, Partition, Topic};
 use crate::node::Broker;
 use crate::node::recently_failed::SUSPICION;
 use crate::node::rights::Rights;
+use crate::znode::LOG_TOPIC;
 
 /// A requested topic.
 enum RequestedTopic {
@@ -159,6 +160,10 @@ fn asked(request: &MetadataRequest, version: i16) -> Option<Vec<RequestedTopic>>
 fn to_create(image: &Image, rights: &Rights, asked: &mut RequestedTopic) -> Option<TopicName> {
     let RequestedTopic::Name(name) = asked else { return None };
     let missing = image.topic(name).is_none().then(|| TopicName::new(name).ok()).flatten()?;
+    if missing.as_str() == LOG_TOPIC {
+        // The ZooKeeper service creates its log itself. The default replication factor may be too low for it.
+        return None;
+    }
     let allowed =
         rights.require_or_cluster(Operation::Create, ResourceType::Topic, name, Operation::Create);
     if allowed.is_err() {

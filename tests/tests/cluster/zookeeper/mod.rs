@@ -1,6 +1,7 @@
 //! The ZooKeeper service, on the wire. The numbers are those of ZooKeeper's protocol.
 
 mod hostile;
+mod log;
 
 use std::process::Command;
 
@@ -8,7 +9,7 @@ use client::admin::{CommittedOffset, NewTopic};
 use protocol::ids::{Offset, TopicName};
 use sapwood_tests::peers::FakeClock;
 use sapwood_tests::process::lab::Lab;
-use sapwood_tests::process::{Cluster, CmdOutput, Sapwood, run_sapwood, wait};
+use sapwood_tests::process::{Cluster, CmdOutput, Sapwood, wait};
 use sapwood_tests::test_client::{TestClient, partition};
 use sapwood_tests::zookeeper::{EPHEMERAL, LIMIT, SEQUENTIAL, Session, ZkClient, address, enable};
 use serde_json::{Value, json};
@@ -228,8 +229,4 @@ async fn the_log_is_shortened_and_a_restart_restores_the_tree_from_its_snapshot(
     let mut client = ZkClient::attach(&broker, &client.session, 40_000).expect("the session");
     assert_eq!(client.get("/early", false), Ok("kept".into()));
     assert_eq!(client.get("/busy", false), Ok("last".into()));
-
-    run_sapwood(&broker.address().to_string(), "topic delete __zookeeper --yes").expect("deleted");
-    let is_empty = || (ZkClient::to(&broker).exists("/busy", false) == Err(NO_NODE)).then_some(());
-    wait::until("an empty tree", LIMIT, is_empty).expect("the service starts again");
 }

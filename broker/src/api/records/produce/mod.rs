@@ -30,6 +30,7 @@ use self::pending_acks::PendingAcks;
 use self::records::{INLINE_UNPACKED_MAX, Records, Refused};
 use self::response::{close_with, refusal, without_response};
 use super::leader_hints;
+use super::writer::Writer;
 use crate::api::meter::Meter;
 use crate::api::prelude::*;
 use crate::machine::MarkerCursor;
@@ -101,6 +102,7 @@ fn produce(
         broker: Arc::clone(call.broker),
         listener: Arc::clone(&call.peer.listener),
         version: call.version(),
+        writer: Writer::of(call),
         acks,
         silence: (acks == Some(Acks::All)).then(|| call.broker.peers.silence()),
         timeout: duration(request.timeout_ms),
@@ -149,6 +151,7 @@ struct ProduceContext {
     /// The listener that the client is connected to.
     listener: Arc<str>,
     version: i16,
+    writer: Writer,
     /// `None` if the number in the request is invalid.
     acks: Option<Acks>,
     /// The nodes that have stopped responding, and so cannot acknowledge the records. Only set for `acks=all`.
@@ -219,9 +222,7 @@ impl ProduceContext {
         let index = PartitionIndex(data.index);
         let missing = || self.why_missing(reference, index);
         let topic = topic.ok_or_else(missing)?;
-        if topic.name.is_internal() {
-            return Err(ErrorCode::InvalidTopicException.into());
-        }
+        self.writer.check(&topic.name)?;
         let hosted = Arc::clone(topic.partition(index).ok_or_else(missing)?);
         let rules = produce_rules(&topic.config, self.version, self.broker.date());
         let bytes = data.records.unwrap_or_default();
