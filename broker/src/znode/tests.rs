@@ -70,6 +70,24 @@ fn a_full_address_leaves_room_for_others() {
 }
 
 #[test]
+fn a_full_tree_has_room_for_an_address_that_stores_little() {
+    let mut store = Store::default();
+    let greedy = ["a", "b", "c", "d", "e"].map(|address| open(&mut store, address));
+    for session in greedy {
+        for (index, bytes) in [60_000; 40].into_iter().chain([0; 300]).enumerate() {
+            drop(change(&mut store, session, ephemeral(&format!("/{}-{index}", session.0), bytes)));
+        }
+    }
+    assert!(change(&mut store, greedy[4], ephemeral("/more", 1000)).is_err());
+
+    let other = open(&mut store, "f");
+    change(&mut store, other, ephemeral("/other", 60_000)).expect("room in the reserve");
+    assert!(change(&mut store, other, ephemeral("/more", 60_000)).is_err());
+    let same_size = Change::SetData { path: "/1-40".to_owned(), data: None, version: -1 };
+    change(&mut store, greedy[0], same_size).expect("a change that needs no room");
+}
+
+#[test]
 fn a_snapshot_restores_the_store() {
     let mut store = Store::default();
     let session = open(&mut store, "a");

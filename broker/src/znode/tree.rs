@@ -13,8 +13,12 @@ use super::failure::Failure;
 use super::path::split;
 use super::view::View;
 
-/// The maximum size of the tree. A snapshot is at most twice as large.
+/// The maximum size of the tree, without the reserve. A snapshot is at most twice as large as the tree.
 const BYTES_MAX: usize = 8 << 20;
+/// The room beyond [`BYTES_MAX`] for addresses that store little, so that consumers can still register after others have filled the tree.
+const RESERVE_BYTES: usize = 2 << 20;
+/// The charge up to which an address may use the reserve.
+const ADDRESS_RESERVE_BYTES: usize = 64 << 10;
 /// The maximum size of the nodes that are charged to one address.
 const ADDRESS_BYTES_MAX: usize = 2 << 20;
 /// The size that a node is charged besides its path and its data.
@@ -207,11 +211,13 @@ impl Tree {
 
     /// Checks that an address may be charged `own_growth` more bytes, and that the tree may grow by `growth`.
     fn check_room(&self, address: &str, own_growth: usize, growth: usize) -> Result<(), Failure> {
-        let charged = self.charges.get(address).copied().unwrap_or(0);
-        let (nodes, limit) = if charged.saturating_add(own_growth) > ADDRESS_BYTES_MAX {
+        let charged = self.charges.get(address).copied().unwrap_or(0).saturating_add(own_growth);
+        let bytes_max =
+            BYTES_MAX + if charged <= ADDRESS_RESERVE_BYTES { RESERVE_BYTES } else { 0 };
+        let (nodes, limit) = if charged > ADDRESS_BYTES_MAX {
             ("the nodes written from this address", ADDRESS_BYTES_MAX)
-        } else if self.bytes().saturating_add(growth) > BYTES_MAX {
-            ("all nodes together", BYTES_MAX)
+        } else if growth > 0 && self.bytes().saturating_add(growth) > bytes_max {
+            ("all nodes together", bytes_max)
         } else {
             return Ok(());
         };
