@@ -13,7 +13,6 @@ mod call;
 mod cluster;
 mod configs;
 mod convert;
-mod converted;
 mod forward;
 mod groups;
 mod meter;

@@ -13,7 +13,6 @@ use tracing::warn;
 use super::access::{Amendments, Gate};
 use super::call::{Api, Call, DESCRIPTIONS_MAX, RawResponse, Stage};
 use super::cluster::api_versions;
-use super::converted::counted;
 use super::meter::Meter;
 use super::peer::{EndpointType, Peer};
 use super::relay::Relayed;
@@ -174,6 +173,8 @@ fn process<A: Api>(
         let authorized = authorize(&mut request, version, &call.rights);
         authorized.map_err(|denial| Rejection::new(version, denial.code(), &denial))
     });
+    let converted = A::has_converted_records(version)
+        .then(|| (Arc::clone(&call.broker.partitions.converted), call.peer.address.ip()));
     let (stage, amendments) = match admitted {
         Ok(amendments) => (handle(call, request), Some(amendments)),
         Err(rejection) => (request.refuse(&rejection), None),
@@ -186,10 +187,8 @@ fn process<A: Api>(
             stopwatch.stop();
             A::each_error(&response, &mut |code| stopwatch.count_error(code));
             let chunks = encode::<A>(version, correlation_id, &response);
-            match A::has_converted_records(version) {
-                true => chunks.into_iter().map(|one| counted(one, &stopwatch.metrics)).collect(),
-                false => chunks,
-            }
+            let Some((memory, address)) = converted else { return chunks };
+            chunks.into_iter().map(|chunk| memory.counted(address, chunk)).collect()
         })
     }))
 }

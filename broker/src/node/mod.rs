@@ -11,6 +11,7 @@ mod checkpoints;
 mod client_options;
 pub(crate) mod client_quotas;
 pub(crate) mod clock_check;
+pub(crate) mod converted;
 pub(crate) mod coordinator_map;
 pub(crate) mod coordinators;
 mod creation;

@@ -10,6 +10,7 @@ use protocol::ErrorCode;
 use protocol::ids::TopicPartition;
 use storage::log::Lost;
 
+use super::converted::ConvertedMemory;
 use super::disk_space::{DiskSpace, WriteMode};
 use super::fetch_sessions::Sessions;
 use super::flush_queue::FlushQueue;
@@ -49,6 +50,8 @@ pub(crate) struct Partitions {
     pub(crate) conversions: WorkQueue,
     /// The conversions that would delay those in `conversions`.
     pub(crate) large_conversions: WorkQueue,
+    /// The unsent responses to those clients. Their budget is as large as that for requests.
+    pub(crate) converted: Arc<ConvertedMemory>,
     clock: Clock,
     settings: Arc<ArcSwap<Settings>>,
     metrics: Arc<Metrics>,
@@ -79,6 +82,7 @@ impl Partitions {
             decompressions: WorkQueue::new(&platform.workers),
             conversions: WorkQueue::new(&platform.workers),
             large_conversions: WorkQueue::new(&platform.workers),
+            converted: ConvertedMemory::new(config.network.queued_max_request_bytes, metrics),
             clock: platform.clock,
             settings: Arc::clone(settings),
             metrics: Arc::clone(metrics),

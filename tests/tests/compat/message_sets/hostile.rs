@@ -9,6 +9,7 @@ use protocol::batch::Compression;
 use protocol::batch::compression::compress;
 use sapwood_tests::process::{peak_bytes, wait};
 use sapwood_tests::raw_client::frame;
+use tokio::net::TcpSocket;
 
 use super::{Fixture, LIMIT, fetch, produce, zeros};
 
@@ -107,24 +108,30 @@ fn bombs_do_not_delay_other_old_clients() {
     it.broker.kill();
 }
 
-/// Regression: each of these connections kept 8 MiB, without a limit for all of them.
-#[test]
-fn consumers_that_never_read_hold_limited_memory() {
+/// Regression: each of these connections kept 8 MiB, without a limit for all of them. Later, the limit stalled other consumers.
+#[tokio::test]
+async fn consumers_that_never_read_hold_limited_memory_and_do_not_stall_other_addresses() {
     const HELD: &str = "sapwood_converted_response_bytes";
     let mut it = Fixture::with_topic("unread -p 1");
     it.write(9, &produce("unread", vec![(0, zeros(Compression::None, 200_000)); 40]));
+    it.write(9, &produce("unread", [(0, zeros(Compression::Lz4, 600_000))]));
     let request = fetch("unread", 0, i32::MAX);
-    let stall = |_| {
-        let mut attacker = TcpStream::connect(it.broker.address()).expect("the broker accepts");
+    let mut attackers = Vec::new();
+    for _ in 0..60 {
+        let socket = TcpSocket::new_v4().expect("a socket");
+        socket.bind("127.0.0.2:0".parse().expect("an address")).expect("a loopback address");
+        let attacker = socket.connect(it.broker.address()).await.expect("the broker accepts");
+        let mut attacker = attacker.into_std().expect("a socket");
+        attacker.set_nonblocking(false).expect("a mode");
         attacker.set_read_timeout(Some(LIMIT)).expect("a read timeout");
         attacker.write_all(&frame(0, &request)).expect("the request is sent");
         attacker.peek(&mut [0]).expect("the response begins");
-        attacker
-    };
-    let attackers: Vec<_> = (0..60).map(stall).collect();
+        attackers.push(attacker);
+    }
     let held = it.metric(HELD);
     assert!(held > 0.0 && held < 256e6, "the responses hold {held} bytes");
-    assert!(!it.read(0, &request).expect("no error").is_empty(), "other consumers get no records");
+    let large = it.read(0, &fetch("unread", 40, i32::MAX)).expect("no error");
+    assert!(!large.is_empty(), "another consumer does not get the compressed batch");
     drop(attackers);
     let is_free = || (it.metric(HELD) < 1.0).then_some(());
     wait::until("the memory to be freed", LIMIT, is_free).expect("no response is left");

@@ -6,6 +6,7 @@
 //! A message set cannot represent a transaction marker or a batch that compaction has emptied, so the consumer cannot advance past them.
 //! If a read yields nothing else, the broker therefore reads further. Otherwise, the consumer would repeat the same fetch forever.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -17,7 +18,6 @@ use protocol::messages::FetchResponse;
 use storage::disk::AnyDisk;
 
 use super::{Attempt, FetchContext};
-use crate::api::converted::{counted, is_memory_scarce};
 use crate::node::Broker;
 use crate::node::hosted::{Hosted, Partition, Topics};
 use crate::partition::{Fetch, Fetched, PartitionRequest};
@@ -35,8 +35,8 @@ const SKIPS_MAX: usize = 1_000;
 const SKIPS_PER_CONVERSION: usize = SKIPS_MAX / 8;
 
 impl FetchContext {
-    /// Runs the fetch, and converts its records.
-    pub(super) async fn converted(mut self, format: Format) -> FetchResponse {
+    /// Runs the fetch, and converts its records for the consumer at this address.
+    pub(super) async fn converted(mut self, format: Format, address: IpAddr) -> FetchResponse {
         let metrics = Arc::clone(&self.broker.metrics);
         let _waiting = metrics.totals.waiting_fetches.hold();
         // The response stays in memory until the consumer has read it.
@@ -49,7 +49,7 @@ impl FetchContext {
             false => 0,
         };
         wanted.rotate_left(first);
-        let mut attempt = self.read_messages(format).await;
+        let mut attempt = self.read_messages(format, address).await;
         attempt.results.rotate_right(first);
         self.respond(attempt)
     }
@@ -72,7 +72,7 @@ impl FetchContext {
     }
 
     /// Reads and converts until there is something to report, or the time is up.
-    async fn read_messages(&mut self, format: Format) -> Attempt {
+    async fn read_messages(&mut self, format: Format, address: IpAddr) -> Attempt {
         let deadline = tokio::time::Instant::now() + self.wait;
         let mut skips_left = SKIPS_MAX;
         loop {
@@ -84,7 +84,8 @@ impl FetchContext {
             let wanted = self.responder.wanted_mut().iter().map(|(_, wanted)| *wanted).collect();
             let left = self.limits.bytes_max;
             let (broker, skips) = (Arc::clone(&self.broker), Vec::new());
-            let round = Round { broker, format, attempt, wanted, left, skips, large: None };
+            let round =
+                Round { broker, format, address, attempt, wanted, left, skips, large: None };
             let partitions = &self.broker.partitions;
             let mut round = partitions.conversions.run(move || round.convert_small()).await;
             if round.large.is_some() {
@@ -119,6 +120,8 @@ impl Attempt {
 struct Round {
     broker: Arc<Broker>,
     format: Format,
+    /// The address of the consumer.
+    address: IpAddr,
     attempt: Attempt,
     /// The requests, in the order of the attempt's results.
     wanted: Vec<PartitionRequest>,
@@ -142,7 +145,8 @@ struct Skip {
 impl Round {
     /// Replaces the batches of each partition with a message set.
     fn convert_small(mut self) -> Self {
-        let len_max = if is_memory_scarce(&self.broker) { SCARCE_LEN_MAX } else { SMALL_LEN_MAX };
+        let is_scarce = self.broker.partitions.converted.is_scarce(self.address);
+        let len_max = if is_scarce { SCARCE_LEN_MAX } else { SMALL_LEN_MAX };
         let mut budget = Budget::for_batches_up_to(len_max);
         for place in 0..self.wanted.len() {
             let Ok(records) = &mut self.attempt.results[place].outcome else { continue };
@@ -156,7 +160,7 @@ impl Round {
 
     fn convert_large(mut self) -> Self {
         if let Some((place, stored)) = self.large.take()
-            && !is_memory_scarce(&self.broker)
+            && !self.broker.partitions.converted.is_scarce(self.address)
             && !self.convert(place, stored, &mut Budget::for_batches_up_to(UNPACKED_LEN_MAX))
         {
             self.attempt.results[place].outcome = Err(ErrorCode::UnsupportedForMessageFormat);
@@ -177,7 +181,8 @@ impl Round {
             Ok(set) => {
                 self.left = self.left.saturating_sub(set.messages.len());
                 records.hosted.metrics.fetch_conversions.add(set.count);
-                records.bytes = counted(set.messages.into(), &self.broker.metrics);
+                records.bytes =
+                    self.broker.partitions.converted.counted(self.address, set.messages.into());
             }
             Err(BatchError::Compression(CompressionError::TooLarge { .. })) => return false,
             Err(_) => *outcome = Err(ErrorCode::CorruptMessage),

@@ -120,7 +120,7 @@ impl Api for FetchRequest {
         };
         let stage = match Format::of_fetch(version) {
             None => fetch.first_attempt(),
-            Some(format) => Stage::waiting(fetch.converted(format)),
+            Some(format) => Stage::waiting(fetch.converted(format, call.peer.address.ip())),
         };
         let Some(meter) = meter else { return stage };
         stage.map(move |response| {
