@@ -6,7 +6,7 @@
 use bytes::Bytes;
 use protocol::ErrorCode;
 use protocol::batch::validate::{RecordError, Rejected, Rules, Valid, produced};
-use protocol::batch::{RecordBatch, batches};
+use protocol::batch::{Compression, RecordBatch, batches};
 
 use crate::controller::check_unlinked;
 use crate::machine::Producer;
@@ -71,6 +71,10 @@ impl Records {
         rules: Rules,
         left: &mut usize,
     ) -> Result<Self, Refused> {
+        if *left == 0 && !is_uncompressed_batch(&bytes) {
+            // A codec decodes a whole block of up to 4 MiB before it notices the limit, and a request may have many partitions.
+            return Ok(Self::Deferred(bytes, rules));
+        }
         let here = Rules { unpacked_len_max: rules.unpacked_len_max.min(*left), ..rules };
         match produced(bytes.clone(), &here) {
             Ok(Valid { batch, unpacked_len }) => {
@@ -114,9 +118,14 @@ impl Records {
     }
 }
 
+fn is_uncompressed_batch(bytes: &Bytes) -> bool {
+    let first = batches(bytes.clone()).next().and_then(Result::ok);
+    first.is_some_and(|batch| batch.header().compression() == Compression::None)
+}
+
 #[cfg(test)]
 mod tests {
-    use protocol::batch::{BatchBuilder, BatchOptions, Compression};
+    use protocol::batch::{BatchBuilder, BatchOptions};
     use protocol::ids::{Offset, TimestampMs};
 
     use super::*;
@@ -149,6 +158,16 @@ mod tests {
         assert!(Records::validate_inline(packed(700_000), rules, &mut left).is_err());
         let second = Records::validate_inline(packed(700_000), rules, &mut left);
         assert!(second.is_ok_and(|records| !records.is_validated()));
+    }
+
+    /// Regression: the first block of each further partition was still decompressed.
+    #[test]
+    fn compressed_records_are_not_examined_without_a_budget() {
+        let mut damaged = packed(1000).to_vec();
+        *damaged.last_mut().expect("a byte") ^= 1;
+        let records = Records::validate_inline(damaged.into(), Rules::at(TimestampMs(0)), &mut 0);
+        let refused = records.expect("deferred").into_batch().err();
+        assert_eq!(refused.map(|refused| refused.code), Some(ErrorCode::CorruptMessage));
     }
 
     #[test]
