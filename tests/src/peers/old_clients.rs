@@ -35,6 +35,12 @@ impl Peer {
         Self::jvm("storm", "storm", "Spout", &jars)
     }
 
+    /// Runs the consumer of Logstash's input with `zk_connect`, with the program `tests/peers/old-logstash/Input.java`.
+    pub fn old_logstash_input() -> Result<Self> {
+        let jars = commands::maven("old-logstash", &["org.apache.kafka:kafka_2.10:0.8.2.2"])?;
+        Self::jvm("old-logstash", "old-logstash", "Input", &jars)
+    }
+
     /// Runs `tests/peers/python/<script>` with this client (`name==version`) and its codecs.
     pub fn old_python(client: &str, script: &str) -> Result<Self> {
         let name = format!("old-{}", client.replace("==", "-"));

@@ -1,4 +1,4 @@
-//! The consumers and tools that find everything through ZooKeeper: those of Kafka 0.8.2 and 2.8, and Storm's old spout.
+//! The consumers and tools that find everything through ZooKeeper: those of Kafka 0.8.2 and 2.8, Logstash's old input, and Storm's spout.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
@@ -121,7 +121,7 @@ fn old_consumer(dir: &TempDir, name: &str, zookeeper: &str, options: &str) -> Ch
 }
 
 #[tokio::test]
-#[ignore = "slow: starts six JVMs"]
+#[ignore = "slow: starts five JVMs"]
 async fn a_high_level_consumer_and_a_current_java_client_read_a_topic_that_both_releases_wrote() {
     let (broker, dir) = (Sapwood::start_with(enable), TempDir::new().expect("a directory"));
     let broker = broker.expect("a broker");
@@ -162,12 +162,6 @@ async fn a_high_level_consumer_and_a_current_java_client_read_a_topic_that_both_
     write(&kafka, &topic, 100..110).await;
     let line = "--group old --from-beginning --max-messages 10";
     assert_eq!(read_currently(line), Vec::from_iter(100..110));
-
-    // Logstash makes the same calls for `white_list` and `reset_beginning`.
-    let options = "--whitelist log.* --from-beginning --delete-consumer-offsets --max-messages 110";
-    let mut consumer = old_consumer(&dir, "again", &zookeeper, options);
-    consumer.wait(LIMIT).expect("the consumer ends");
-    assert_eq!(numbers(&consumer.output()), Vec::from_iter(0..110));
 }
 
 #[tokio::test]
@@ -206,6 +200,32 @@ async fn high_level_consumers_share_a_topic_while_each_broker_and_one_of_them_fa
     write(&kafka, &topic, 30..40).await;
     await_commits(&kafka, "old", 40).await;
     assert_eq!(numbers(&(first.output() + &second.output())), Vec::from_iter(0..40));
+}
+
+#[tokio::test]
+#[ignore = "slow: starts three JVMs"]
+async fn the_consumer_of_logstashs_old_input_reads_resumes_and_resets() {
+    let broker = Sapwood::start_with(enable).expect("a broker");
+    let kafka = TestClient::to(broker.address());
+    let logs = kafka.create(NewTopic::new("logs").partitions(4)).await.expect("a topic");
+    let other = kafka.create(NewTopic::new("other").partitions(4)).await.expect("a topic");
+    write(&kafka, &other, 100..110).await;
+    // The first session creates the log, which may exceed the plugin's timeout on a busy machine.
+    ZkClient::to(&broker).close();
+    let runs = [
+        ("topic_id logs 3 false", 0..20, 0..20),
+        ("white_list log.* 2 false", 20..30, 20..30),
+        ("black_list other 3 true", 30..40, 0..40),
+    ];
+    for (options, written, expected) in runs {
+        write(&kafka, &logs, written).await;
+        let mut input = Peer::old_logstash_input().expect("the consumer").into_command();
+        input.arg(address(&broker).to_string()).args(options.split(' '));
+        input.arg(expected.len().to_string());
+        let output = ran(options, &mut input, LIMIT).expect("the consumer ends");
+        assert_eq!(numbers(&output), Vec::from_iter(expected.clone()), "{options}: {output}");
+        await_commits(&kafka, "logstash", expected.end.into()).await;
+    }
 }
 
 #[tokio::test]
