@@ -18,6 +18,7 @@ use crate::node::hosted::Hosted;
 /// Returns the end of the source's log, if that log is a prefix of the one here.
 pub(super) async fn locate(copier: &Copier, hosted: &Hosted) -> Result<Position, Failure> {
     let (broker, cluster, of) = (&copier.broker, &copier.cluster, &hosted.id);
+    let own_epoch = copier.own_epoch(hosted)?;
     let view = cluster.refresh(Wanted::one(&of.topic)).await?;
     broker.check_source(&copier.source, &view).map_err(Failure::Temporary)?;
     let linked = broker.image().links().topic(hosted.topic_id).cloned();
@@ -43,8 +44,9 @@ pub(super) async fn locate(copier: &Copier, hosted: &Hosted) -> Result<Position,
     } else {
         Box::pin(Peek::batch_header(cluster, of, last)).await?
     };
-    let identity =
-        |it: &BatchHeader| (it.base_offset, it.last_offset_delta, it.producer_id, it.max_timestamp);
+    let identity = |it: &BatchHeader| {
+        (it.base_offset, it.last_offset_delta, it.producer_id, it.base_sequence, it.max_timestamp)
+    };
     // Retention or compaction may have removed or rewritten the batch on either side. It cannot be compared then. Nor can a
     // message of format 0 or 1, which has no header.
     let is_whole =
@@ -53,7 +55,7 @@ pub(super) async fn locate(copier: &Copier, hosted: &Hosted) -> Result<Position,
     let ours = ours.await?.first().map(|batch| *batch.header());
     match (ours.filter(is_whole), theirs.filter(is_whole)) {
         (Some(ours), Some(theirs)) if identity(&ours) != identity(&theirs) => Err(diverged()),
-        _ => Ok(Position { end, leader, epoch }),
+        _ => Ok(Position { end, leader, epoch, own_epoch, accepted_bytes_max: 0 }),
     }
 }
 

@@ -40,6 +40,10 @@ struct Position {
     end: Offset,
     leader: NodeId,
     epoch: LeaderEpoch,
+    /// The leader epoch here. In a later one, another broker may have copied more.
+    own_epoch: LeaderEpoch,
+    /// The size of the largest batch that the source has accepted since the position was looked up.
+    accepted_bytes_max: usize,
 }
 
 /// The state of a partition that is copied back.
@@ -79,7 +83,13 @@ pub(super) async fn run(broker: &Arc<Broker>) {
     loop {
         let image = Arc::clone(&images.borrow_and_update());
         let is_switched = |id| image.links().topic(id).is_some_and(|it| !it.state.is_copy());
-        broker.switching.copy_back_errors.lock().retain(|(id, _), _| is_switched(*id));
+        // A former leader may have mistaken its successor for another producer.
+        let is_led = |id, index| {
+            let partition = image.topics().by_id(id).and_then(|topic| topic.partition(index));
+            partition.is_some_and(|it| it.leader == Some(broker.node_id))
+        };
+        let errors = &broker.switching.copy_back_errors;
+        errors.lock().retain(|(id, index), _| is_switched(*id) && is_led(*id, *index));
         let sources: Vec<_> =
             image.links().iter().filter_map(|it| broker.link_source(&it.spec.name).ok()).collect();
         copiers.retain(|copier| sources.iter().any(|source| Arc::ptr_eq(source, &copier.source)));
@@ -202,6 +212,14 @@ impl Copier {
             Some((Arc::clone(hosted), durable))
         });
         led.collect()
+    }
+
+    /// Returns this broker's leader epoch in a partition. Fails if another broker may be leading it, and copying the same batches.
+    fn own_epoch(&self, hosted: &Hosted) -> Result<LeaderEpoch, Failure> {
+        if self.broker.peers.may_be_fenced() {
+            return Err(temporary("this broker cannot reach a controller"));
+        }
+        Ok(hosted.lock().map_err(temporary)?.leader().map_err(temporary)?.epoch())
     }
 
     /// Reads batches, beginning with the one that contains an offset or else the next. Returns none if the offset is outside the log.

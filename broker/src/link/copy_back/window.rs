@@ -2,12 +2,16 @@
 //!
 //! A produce request has room for one batch of each partition. The first request therefore carries the first batch of every window, and
 //! the others follow on the same connection without waiting. The source handles them in order.
+//!
+//! If the source rejected a batch and accepted the next, that one would get the wrong offset. A batch that is larger than any that the
+//! source has accepted since the last failure therefore ends its window. In particular, the first batch after a failure is sent alone.
 
 use std::time::Duration;
 
 use bytes::Bytes;
 use client::Error;
 use client::cluster::Lane;
+use client::connection::Connection;
 use protocol::ApiKey;
 use protocol::batch::{BatchHeader, HEADER_LEN, RecordBatch, TimestampType};
 use protocol::fields::text;
@@ -47,12 +51,14 @@ pub(super) async fn copy<'a>(
 ) -> Vec<(&'a Hosted, Result<Position, Failure>)> {
     let (mut results, mut left) = (Vec::new(), due.iter());
     while left.len() > 0 {
+        // Connecting may take long, so it comes before `read` checks the leadership.
+        let connection = Box::pin(copier.cluster.node(leader, Lane::Fetch)).await;
         let (mut windows, mut bytes) = (Vec::new(), 0);
         while bytes < ROUND_TRIP_BYTES
             && windows.len() < WINDOWS_MAX
             && let Some(&(hosted, at, up_to)) = left.next()
         {
-            match read(copier, hosted, at.end, up_to).await {
+            match read(copier, hosted, at, up_to).await {
                 Ok(batches) => {
                     bytes += batches.iter().map(RecordBatch::size_in_bytes).sum::<usize>();
                     windows.push(Window { hosted, at, batches });
@@ -60,7 +66,10 @@ pub(super) async fn copy<'a>(
                 Err(failure) => results.push((hosted, Err(failure))),
             }
         }
-        let responses = Box::pin(produce(copier, leader, &windows)).await;
+        let responses = match connection {
+            Ok(connection) => Box::pin(produce(&connection, &windows)).await,
+            Err(error) => Err(error),
+        };
         for window in windows {
             let result = responses.as_ref().map_err(temporary).and_then(|it| window.advance(it));
             if result.is_ok() {
@@ -77,12 +86,19 @@ pub(super) async fn copy<'a>(
 async fn read(
     copier: &Copier,
     hosted: &Hosted,
-    from: Offset,
+    at: Position,
     up_to: Offset,
 ) -> Result<Vec<RecordBatch>, Failure> {
+    let from = at.end;
     let limits = ReadLimits { max_bytes: WINDOW_BYTES_MAX, up_to, at_least_one: true };
     let (read, mut window) = (copier.read(hosted, from, limits).await?, Vec::<RecordBatch>::new());
+    if copier.own_epoch(hosted)? != at.own_epoch {
+        return Err(temporary("its leader epoch has changed"));
+    }
     for batch in read.into_iter().take(BATCHES_MAX) {
+        if window.last().is_some_and(|last| last.size_in_bytes() > at.accepted_bytes_max) {
+            break;
+        }
         let next = window.last().map_or(from, |last| last.header().next_offset());
         match check_copyable(batch.header(), next) {
             Ok(()) => window.push(batch),
@@ -111,11 +127,9 @@ fn check_copyable(header: &BatchHeader, next: Offset) -> Result<(), String> {
 
 /// Returns one response for each position in the windows.
 async fn produce(
-    copier: &Copier,
-    leader: NodeId,
+    connection: &Connection,
     windows: &[Window<'_>],
 ) -> Result<Vec<ProduceResponse>, Error> {
-    let connection = copier.cluster.node(leader, Lane::Fetch).await?;
     let version =
         connection.versions().pick_up_to(ApiKey::Produce, BY_NAME_MAX, connection.address())?;
     let count = windows.iter().map(|window| window.batches.len()).max().unwrap_or(0);
@@ -175,7 +189,9 @@ impl Window<'_> {
             match Error::check(result.error_code, result.error_message.as_deref(), doing) {
                 Err(error) => outcome = outcome.and(Err(error)),
                 Ok(()) if appended == offset => {
-                    outcome = Ok(Position { end: batch.header().next_offset(), ..self.at });
+                    let end = batch.header().next_offset();
+                    let accepted_bytes_max = self.at.accepted_bytes_max.max(batch.size_in_bytes());
+                    outcome = Ok(Position { end, accepted_bytes_max, ..self.at });
                 }
                 Ok(()) => {
                     let cause = match outcome {
