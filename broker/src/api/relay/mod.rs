@@ -29,7 +29,7 @@ use super::peer::Identity;
 use crate::metadata::Image;
 use crate::node::Broker;
 use crate::node::rights::Rights;
-use crate::switch::HOLD_MAX;
+use crate::switch::{HOLD_MAX, Place};
 
 /// The interval at which a held request of a transactional producer asks again whether its transaction is open. The request that opens
 /// the transaction may still have been on its way to the source.
@@ -84,31 +84,32 @@ impl Relay {
         is_held: impl Fn(&Arc<Image>) -> bool,
     ) -> Option<Admission> {
         let mut images = self.broker.controller.subscribe();
-        let (deadline, mut is_open) = (Instant::now() + HOLD_MAX, false);
+        let deadline = Instant::now() + HOLD_MAX;
         while Instant::now() < deadline {
             let gate = Arc::clone(&self.broker.switching.gate);
             let pass = timeout_at(deadline, gate.read_owned()).await.ok()?;
             let image = Arc::clone(&images.borrow_and_update());
-            if !is_held(&image) || (is_open && self.broker.switching.is_at_source(&image)) {
+            // The pass is kept while the source is asked, so that the switch cannot finish between its answer and the request.
+            if !is_held(&image)
+                || timeout_at(deadline, self.is_open(transactional_id, &image)).await.ok()?
+            {
                 return Some((pass, image));
             }
             drop(pass);
-            is_open = match transactional_id {
-                Some(id) => timeout_at(deadline, self.is_open(id, &image)).await.ok()?,
-                None => false,
-            };
-            if !is_open && let Ok(changed) = timeout(OPEN_CHECK_INTERVAL, images.changed()).await {
+            if let Ok(changed) = timeout(OPEN_CHECK_INTERVAL, images.changed()).await {
                 changed.ok()?;
             }
         }
         None
     }
 
-    /// Returns whether the source coordinates an open transaction of this id. A source before Kafka 3.0 cannot tell.
-    async fn is_open(&self, id: &str, image: &Arc<Image>) -> bool {
+    /// Returns whether the switch waits for an open transaction of this id. A source before Kafka 3.0 cannot tell. A switch that leaves
+    /// the coordinators at the source does not wait, because the transaction may add a held topic at any time.
+    async fn is_open(&self, id: Option<&str>, image: &Arc<Image>) -> bool {
         let coordination = self.broker.switching.coordination(image);
-        let at_source = coordination.filter(|it| it.place.is_at_source());
-        let Some(Ok(source)) = at_source.map(|it| self.broker.link_source(&it.link)) else {
+        let moving = coordination.filter(|it| it.place == Place::MovingHere);
+        let (Some(id), Some(Ok(source))) = (id, moving.map(|it| self.broker.link_source(&it.link)))
+        else {
             return false;
         };
         let admin = Admin::new(source.cluster.clone());

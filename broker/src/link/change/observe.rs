@@ -128,10 +128,12 @@ impl Scope {
             }
         }
         let (names, now) = (self.names(), self.broker.date());
+        // Every transactional id moves back, and the source could mistake an EndTxn for a retry of its own last one.
+        let all_move = direction == Direction::Back && self.moves_coordinators();
         for (id, open) in transactions(handing_over, OPEN).await? {
             // A transaction that has only offsets so far may be about to write to any topic.
             let mut topics = open.partitions.iter().map(|of| &of.topic);
-            if topics.clone().all(|it| it.is_internal()) || topics.any(|it| names.contains(it)) {
+            if all_move || topics.clone().all(|it| it.is_internal()) || topics.any(|it| names.contains(it)) {
                 let age = open.started.map_or(0, |at| now.get().saturating_sub(at.get()));
                 seen.open_transactions
                     .push((id, Duration::from_millis(age.try_into().unwrap_or(0))));
