@@ -10,6 +10,7 @@ mod coordinators;
 mod list_offsets;
 mod message_sets;
 mod produce;
+mod sequences;
 mod topic_data;
 mod upstream;
 mod versions;

@@ -16,6 +16,7 @@ use protocol::messages::{ProduceRequest, ProduceResponse};
 use tokio::time::{Instant, sleep};
 use tracing::debug;
 
+use super::sequences::Sequences;
 use super::topic_data::{add, failed, find, lookup, merged};
 use super::upstream::Failure;
 use super::{Relay, Relayed, message_sets, versions, while_running};
@@ -60,6 +61,8 @@ impl Relay {
         };
         let id = request.transactional_id.as_ref().map(|id| id.as_str());
         let Some((pass, image)) = self.admit(id, is_held).await else {
+            let sequences = Sequences::of(&self.broker, &request.topic_data, &self.broker.image());
+            sequences.defer_all(self.broker.date());
             let why = "A link is being switched.";
             let rejection = Rejection::new(self.head.version, ErrorCode::NotLeaderOrFollower, &why);
             return request.refuse(&rejection);
@@ -73,9 +76,11 @@ impl Relay {
             PRODUCE_BATCHES_SINCE.. => (topics, Vec::new()),
             old => message_sets::convert(&self.broker, topics, old, Arc::clone(&image)).await,
         };
-        let Some(forwarded) = self.forward(&request, topics, &image).await else {
+        let sequences = Sequences::of(&self.broker, &topics, &image);
+        let Some(forwarded) = self.forward(&request, topics, &sequences, &image).await else {
             return Stage::Close(Failure::RENEGOTIATE.into());
         };
+        sequences.note(&forwarded, &image, self.broker.date());
         results.extend(forwarded);
         if is_source_transaction(&self.broker, &request, &image) {
             results.extend(request.topic_data.drain(..).map(|data| outside_link(&data, &image)));
@@ -111,6 +116,7 @@ impl Relay {
         &self,
         original: &ProduceRequest,
         topics: Vec<TopicProduceData>,
+        sequences: &Sequences,
         image: &Image,
     ) -> Option<Vec<TopicProduceResponse>> {
         // Only one link at a time has joined topics.
@@ -120,7 +126,7 @@ impl Relay {
             let unavailable = |data| failed(data, ErrorCode::LeaderNotAvailable, None);
             return Some(topics.iter().map(unavailable).collect());
         };
-        let (by_leader, mut results) = self.by_leader(&source, topics, image);
+        let (by_leader, mut results) = self.by_leader(&source, topics, sequences, image);
         let sending = by_leader.into_iter().map(|(leader, topics)| {
             // The ledger needs the offset of every batch, and a switch must know when the source has it.
             let request = ProduceRequest::default()
@@ -156,6 +162,7 @@ impl Relay {
         &self,
         source: &LinkSource,
         topics: Vec<TopicProduceData>,
+        sequences: &Sequences,
         image: &Image,
     ) -> (BTreeMap<NodeId, Vec<TopicProduceData>>, Vec<TopicProduceResponse>) {
         let (mut by_leader, mut results) = (BTreeMap::<_, Vec<_>>::new(), Vec::new());
@@ -170,6 +177,9 @@ impl Relay {
                     // The leader keeps the partition's ledger.
                     Some(here) if here.leader != Some(self.broker.node_id) => {
                         Err(ErrorCode::NotLeaderOrFollower)
+                    }
+                    Some(_) if sequences.overtakes((topic.id, index), self.broker.date()) => {
+                        Err(ErrorCode::NotEnoughReplicas)
                     }
                     Some(_) => there.ok_or(ErrorCode::LeaderNotAvailable),
                 };
