@@ -33,12 +33,14 @@ pub(crate) async fn run(broker: Arc<Broker>) {
             // The last image of a failed node still has the link, so the loop would spin.
             has_failed = ended => if has_failed { return },
             () = expire_holds(&broker) => {}
+            () = Box::pin(remove_stale_fences(&broker)) => {}
             () = Box::pin(learn_versions(&broker)) => {}
             () = Box::pin(copy_back::run(&broker)) => {}
             () = Box::pin(copy_offsets_back(&broker)) => {}
         }
         broker.switching.ledgers.lock().clear();
         broker.switching.copy_back_errors.lock().clear();
+        broker.switching.stale_fences.lock().clear();
     }
 }
 
@@ -49,19 +51,44 @@ async fn expire_holds(broker: &Broker) {
         sleep(INTERVAL).await;
         for request in expired_holds(broker, &mut first_seen) {
             let (link, state) = (Arc::clone(&request.link), request.to);
-            let image = broker.image();
-            let topics = request.topics.iter().filter_map(|(id, _)| image.topics().by_id(*id));
-            let names: BTreeSet<TopicName> = topics.map(|topic| topic.name.clone()).collect();
             if matches!(broker.controller.submit(request).await, Ok(Ok(())))
                 && let Ok(source) = broker.link_source(&link)
             {
                 source.report(format!("a switch was abandoned; its topics are {state} again"));
-                if state == LinkState::Joined
-                    && let Err(problem) = Box::pin(fence::remove(&source, &names)).await
-                {
-                    source.report(problem);
-                }
             }
+            if state == LinkState::Joined {
+                // The switch may also have fenced topics that were only copied, and those have no hold.
+                let unswitched = linked_partitions(broker, &link, LinkState::is_copy);
+                let names = unswitched.into_iter().map(|of| of.topic);
+                broker.switching.stale_fences.lock().extend(names);
+            }
+        }
+    }
+}
+
+/// Removes the fences that switches have left behind. A topic that is in a hold waits for its outcome.
+async fn remove_stale_fences(broker: &Broker) {
+    loop {
+        sleep(INTERVAL).await;
+        let links: Vec<_> = broker.image().links().iter().map(|it| it.spec.name.clone()).collect();
+        for link in links {
+            let Ok(source) = broker.link_source(&link) else { continue };
+            let (image, mut due) = (broker.image(), BTreeSet::<TopicName>::new());
+            broker.switching.stale_fences.lock().retain(|name| {
+                let linked = image.topic(name).and_then(|topic| image.links().topic(topic.id));
+                let Some(linked) = linked else { return false };
+                if *linked.link == *link
+                    && matches!(linked.state, LinkState::Copying | LinkState::Joined)
+                {
+                    due.insert(name.clone());
+                }
+                linked.state != LinkState::Switched
+            });
+            let problem = match due.is_empty() {
+                true => None,
+                false => Box::pin(fence::remove(broker, &source, &due)).await.err(),
+            };
+            source.set_problems("removing the fence", problem.into_iter().collect());
         }
     }
 }

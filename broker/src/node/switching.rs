@@ -1,12 +1,13 @@
 //! The state that a broker keeps while it forwards requests to the source of a link, or copies records back to it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
 use client::connection::Versions;
 use parking_lot::Mutex;
 use protocol::batch::batches;
+use protocol::ids::TopicName;
 use tokio::sync::{RwLock, Semaphore};
 
 use super::following::Key;
@@ -31,6 +32,8 @@ pub(crate) struct Switching {
     pub(crate) ledgers: Mutex<BTreeMap<Key, Ledger>>,
     /// The partitions that are no longer copied back, each with the reason.
     pub(crate) copy_back_errors: Mutex<BTreeMap<Key, String>>,
+    /// The topics that may still have a fence at the source, although their switch has failed or was reversed.
+    pub(crate) stale_fences: Mutex<BTreeSet<TopicName>>,
     /// The groups whose coordinator moves in the most recent switch.
     pub(crate) arrivals: Mutex<Arrivals>,
     /// The API versions of the source, from the most recent connection to it.
@@ -47,6 +50,7 @@ impl Default for Switching {
             gate: Arc::default(),
             ledgers: Mutex::default(),
             copy_back_errors: Mutex::default(),
+            stale_fences: Mutex::default(),
             arrivals: Mutex::default(),
             source_versions: Mutex::default(),
             upstream_permits: Arc::new(Semaphore::new(UPSTREAM_CONNECTIONS_MAX)),

@@ -14,6 +14,7 @@ use protocol::ErrorCode;
 use protocol::acl::{Operation, PatternType, Permission, ResourceType};
 use protocol::ids::TopicName;
 
+use crate::node::Broker;
 use crate::node::links::LinkSource;
 
 /// The prefix of a marker's principal. The fenced principal follows it.
@@ -40,11 +41,13 @@ pub(super) async fn add(source: &LinkSource, topics: &BTreeSet<TopicName>) -> Re
     Ok(())
 }
 
-/// Removes the fence from these topics, if they have one.
+/// Removes the fence from these topics, if they have one. Until that has succeeded, [`upkeep`](crate::link::upkeep) tries again.
 pub(in crate::link) async fn remove(
+    broker: &Broker,
     source: &LinkSource,
     topics: &BTreeSet<TopicName>,
 ) -> Result<(), String> {
+    broker.switching.stale_fences.lock().extend(topics.iter().cloned());
     let failed = |error: Error| format!("cannot remove the fence at the source: {error}");
     let admin = Admin::new(source.cluster.clone());
     let cannot_be_fenced = [ErrorCode::SecurityDisabled, ErrorCode::ClusterAuthorizationFailed];
@@ -63,6 +66,7 @@ pub(in crate::link) async fn remove(
             admin.delete_acls(&filters).await.map_err(failed)?;
         }
     }
+    broker.switching.stale_fences.lock().retain(|topic| !topics.contains(topic));
     Ok(())
 }
 

@@ -108,17 +108,20 @@ impl Driver {
         let [before, held, _] = self.states;
         let allocated = self.scope.producer_ids_from().await;
         self.producer_ids_from = allocated.map_err(|error| error.to_string())?;
-        if self.scope.change.fence {
-            self.has_fenced = true;
-            fence::add(&self.scope.source, &self.scope.names()).await?;
-            sleep(FENCE_DELAY).await;
-        }
         let topics = self.scope.versions(|state| state == before);
         self.submit(self.scope.request(topics, held)).await??;
         let image = self.scope.broker.image();
         for (topic, linked) in self.scope.topics.iter_mut().filter(|it| it.1.state == before) {
             let now = image.links().topic(topic.id).filter(|now| now.state == held);
             linked.clone_from(now.ok_or("the hold has expired")?);
+        }
+        // The fence comes second, because only the expiry of a hold removes it if this broker stops.
+        if self.scope.change.fence {
+            let names = self.scope.names();
+            self.scope.broker.switching.stale_fences.lock().retain(|name| !names.contains(name));
+            self.has_fenced = true;
+            fence::add(&self.scope.source, &names).await?;
+            sleep(FENCE_DELAY).await;
         }
         Ok(())
     }
@@ -147,7 +150,7 @@ impl Driver {
             self.scope.source.report(format!("{problem}: {why}"));
         }
         if self.direction == Direction::Back
-            && let Err(problem) = fence::remove(&self.scope.source, &self.scope.names()).await
+            && let Err(problem) = self.remove_fence().await
         {
             self.scope.source.report(problem);
         }
@@ -174,9 +177,13 @@ impl Driver {
             return Err("the controller did not respond".into());
         }
         if self.has_fenced {
-            fence::remove(&self.scope.source, &self.scope.names()).await?;
+            self.remove_fence().await?;
         }
         Ok(Event::Done)
+    }
+
+    async fn remove_fence(&self) -> Result<(), String> {
+        fence::remove(&self.scope.broker, &self.scope.source, &self.scope.names()).await
     }
 
     /// Returns the controller's decision. The outer error means that there was no response.
