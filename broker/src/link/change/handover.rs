@@ -1,6 +1,6 @@
 //! The handover: copies group offsets and transactional ids to the cluster that takes over.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use client::Error;
 use client::admin::Admin;
@@ -117,18 +117,38 @@ pub(in crate::link) async fn copy_offsets(
     rewind: Rewind,
 ) -> Vec<Error> {
     let ends = Box::pin(ends(read_at, partitions, Isolation::ReadUncommitted)).await;
-    let (ends, mut groups) = match (ends, from.list_groups().await) {
-        (Ok(ends), Ok(groups)) => (ends, groups),
+    let (ends, listed) = match (ends, link_groups(from, source).await) {
+        (Ok(ends), Ok(listed)) => (ends, listed),
         (Err(error), _) | (_, Err(error)) => return vec![error],
     };
-    groups.retain(|it| source.groups.has(&it.group));
-    let mut failures = Vec::new();
+    // No broker lists a group whose coordinator is down or moving. A handover therefore also asks for those that it has copied before.
+    let known = match rewind {
+        Rewind::Yes => link_groups(to, source).await,
+        Rewind::No => Ok(BTreeSet::new()),
+    };
+    let known = match known {
+        Ok(known) => known,
+        Err(error) => return vec![error],
+    };
+    let (groups, mut failures) = (Vec::from_iter(listed.union(&known)), Vec::new());
     for groups in groups.chunks(CONCURRENT_MAX) {
         let copying: Vec<_> =
-            groups.iter().map(|it| copy_group(from, to, &it.group, &ends, rewind)).collect();
-        failures.extend(join_all(copying).await.into_iter().filter_map(Result::err));
+            groups.iter().map(|group| copy_group(from, to, group, &ends, rewind)).collect();
+        let copied = join_all(copying).await;
+        for (group, result) in groups.iter().zip(copied) {
+            let Err(error) = result else { continue };
+            // The link cannot have copied a group that it may not describe.
+            if listed.contains(*group) || error.code() != Some(ErrorCode::GroupAuthorizationFailed) {
+                failures.push(error);
+            }
+        }
     }
     failures
+}
+
+async fn link_groups(admin: &Admin, source: &LinkSource) -> Result<BTreeSet<String>, Error> {
+    let names = admin.list_groups().await?.into_iter().map(|it| it.group);
+    Ok(names.filter(|name| source.groups.has(name)).collect())
 }
 
 async fn copy_group(
