@@ -1,8 +1,10 @@
 //! Joins and switches links whose source is another Sapwood cluster. The tests with Apache Kafka as the source are in `compat`.
 
 mod failures;
+mod handover;
 mod members;
 mod old_clients;
+mod relay;
 mod rights;
 
 use std::cell::Cell;
@@ -35,6 +37,11 @@ impl Joined {
 
     async fn with_partitions(count: i32) -> Self {
         let (old, new) = (Sapwood::start().expect("a source"), Sapwood::start().expect("a broker"));
+        Self::of(old, new, count).await
+    }
+
+    /// Creates the topic at `old`, and joins it at `new`.
+    async fn of(old: Sapwood, new: Sapwood, count: i32) -> Self {
         let (source, here) = (TestClient::to(old.address()), TestClient::to(new.address()));
         let topic =
             source.create(NewTopic::new("orders").partitions(count)).await.expect("a topic");

@@ -41,7 +41,7 @@ pub(super) async fn add(source: &LinkSource, topics: &BTreeSet<TopicName>) -> Re
     Ok(())
 }
 
-/// Removes the fence from these topics, if they have one. Until that has succeeded, [`upkeep`](crate::link::upkeep) tries again.
+/// Removes the fence from these topics, if they have one. Until that has succeeded, a background task tries again.
 pub(in crate::link) async fn remove(
     broker: &Broker,
     source: &LinkSource,

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use client::admin::{LinkAction, LinkDescription, LinkState};
-use client::producer::ProducerOptions;
+use client::admin::{Acl, AclFilter, ConfigChange, LinkAction, LinkChange, LinkDescription, LinkState, Resource};
+use client::producer::{ProducerOptions, Record};
 use protocol::ids::PartitionIndex;
 use sapwood_tests::process::wait;
 use sapwood_tests::test_client::{TestClient, partition};
@@ -15,22 +15,32 @@ impl Joined {
         self.here.admin().describe_links(Some("old")).await.expect("the link").remove(0)
     }
 
+    pub(super) async fn source_acls(&self) -> Vec<Acl> {
+        self.source.admin().describe_acls(&AclFilter::default()).await.expect("the ACLs")
+    }
+
     /// Starts a switch, which an open transaction delays, and kills the broker during the hold. Returns false if the switch ended first.
-    async fn kill_during_hold(&mut self) -> bool {
+    pub(super) async fn kill_during_hold(&mut self, fence: bool) -> bool {
+        let acls = if fence { self.source_acls().await } else { Vec::new() };
         let producer = self.here.leave_open("t", self.record(-1)).await.expect("a transaction");
         let holding = async {
             // The switch occupies the ordinary connection.
             let watcher = TestClient::to(self.brokers[1].address());
             loop {
                 let links = watcher.admin().describe_links(Some("old")).await.expect("the link");
-                if links[0].topics[0].state == LinkState::Switching {
+                // The fence for one user has an entry and a marker.
+                if links[0].topics[0].state == LinkState::Switching
+                    && (!fence || self.source_acls().await.len() == acls.len() + 2)
+                {
                     break;
                 }
                 tokio::time::sleep(Duration::from_millis(20)).await;
             }
         };
+        let (admin, action) = (self.here.admin(), LinkAction::Switch);
+        let change = LinkChange { link: "old".into(), action, fence, ..LinkChange::default() };
         let is_held = tokio::select! {
-            _ = self.try_change(LinkAction::Switch, false) => false,
+            _ = admin.change_link(change) => false,
             () = holding => true,
         };
         if is_held {
@@ -47,7 +57,7 @@ impl Joined {
 async fn the_hold_of_an_abandoned_switch_expires_and_loses_nothing() {
     let mut link = Joined::start().await;
     link.here.write([link.record(0)]).await.expect("a record");
-    wait::until_async("a hold", LIMIT, async || link.kill_during_hold().await)
+    wait::until_async("a hold", LIMIT, async || link.kill_during_hold(false).await)
         .await
         .expect("in time");
     link.here.write([link.record(1)]).await.expect("the write waits for the end of the hold");
@@ -101,4 +111,30 @@ async fn a_write_to_the_source_after_the_switch_is_reported_and_rules_out_switch
     let failed = link.try_change(LinkAction::SwitchBack, false).await;
     assert!(failed.iter().any(|check| check.text.contains("another producer")), "{failed:?}");
     assert_eq!(link.values(&link.here).await, [0, 1]);
+}
+
+/// Regression: the record after the rejected one was sent without waiting, and took its offset.
+#[tokio::test]
+#[ignore = "slow: restarts the source"]
+async fn copying_back_waits_at_a_batch_that_is_too_large_for_the_source() {
+    let mut link = Joined::start().await;
+    link.change(LinkAction::Switch).await;
+    let topic = Resource::Topic("orders".into());
+    let limit = |change| [("max.message.bytes".to_owned(), change)];
+    let lower = limit(ConfigChange::Set("500".into()));
+    link.source.admin().alter_configs(&topic, &lower, false).await.expect("a lower limit");
+    link.brokers[0].kill();
+    let large = Record::new(link.topic.clone(), format!("{:01000}", 2));
+    for record in [link.record(0), link.record(1), large, link.record(3)] {
+        link.here.write([record]).await.expect("the source is not needed");
+    }
+    link.brokers[0].restart().expect("a restart");
+    let is_reported =
+        async || link.describe().await.problems.iter().any(|it| it.contains("write offset 2"));
+    wait::until_async("a report", LIMIT, is_reported).await.expect("in time");
+    assert_eq!(link.values(&link.source).await, [0, 1]);
+    let default = limit(ConfigChange::Delete);
+    link.source.admin().alter_configs(&topic, &default, false).await.expect("the default limit");
+    link.await_ends(4).await;
+    assert_eq!(link.values(&link.source).await, [0, 1, 2, 3]);
 }

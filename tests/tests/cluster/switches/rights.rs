@@ -1,8 +1,10 @@
 //! The ACLs of this cluster apply to forwarded requests, and a fence locks producers out of the source.
 
+use protocol::ids::TopicName;
 use sapwood_tests::process::{CmdOutput, Properties, Sapwood, run_sapwood, wait};
+use sapwood_tests::test_client::TestClient;
 
-use super::LIMIT;
+use super::{Joined, LIMIT};
 
 /// The exit code of a command that is not authorized.
 const DENIED: Option<i32> = Some(4);
@@ -41,6 +43,7 @@ fn start() -> (Sapwood, Sapwood) {
         "user create alice --password a-long-secret",
         "acl create --allow link --topic * --operation read,write,describe-configs",
         "acl create --allow link --group * --operation read",
+        "acl create --allow link --transactional-id * --operation write",
         "acl create --allow link --cluster --operation describe,describe-configs,alter",
         "acl create --allow alice --topic orders --producer",
     ] {
@@ -80,4 +83,18 @@ fn forwarded_requests_need_permissions_here_and_a_fence_lasts_until_the_switch_b
     assert_eq!(administer(&old, "acl list"), acls);
     assert_eq!(as_alice(&old, &write), Some(0));
     assert_eq!(count(&old), 4);
+}
+
+#[tokio::test]
+#[ignore = "slow: waits until a hold expires"]
+async fn the_fence_of_an_abandoned_switch_is_removed() {
+    let (old, new) = start();
+    let (source, here) = (TestClient::to(old.address()), TestClient::to(new.address()));
+    let topic = TopicName::new("orders").expect("a valid name");
+    let mut link = Joined { source, here, topic, brokers: [old, new] };
+    let acls = link.source_acls().await;
+    let is_killed = async || link.kill_during_hold(true).await;
+    wait::until_async("a fence", LIMIT, is_killed).await.expect("in time");
+    let is_removed = async || link.source_acls().await == acls;
+    wait::until_async("the removal", LIMIT, is_removed).await.expect("in time");
 }

@@ -1,0 +1,63 @@
+//! Forwarded records, while the source or the controllers are unavailable.
+
+use protocol::ErrorCode;
+use protocol::batch::{BatchBuilder, BatchOptions};
+use protocol::ids::{Offset, ProducerEpoch, ProducerId, Sequence, TimestampMs};
+use protocol::messages::ProduceRequest;
+use sapwood_tests::process::{Cluster, Sapwood, signal, wait};
+use sapwood_tests::raw_client::{RawClient, one_record};
+use sapwood_tests::raw_producer::write;
+
+use super::{Joined, LIMIT};
+
+const VERSION: i16 = 9;
+
+/// Returns a request of an idempotent producer, whose record has its sequence as its value.
+fn numbered(sequence: i32) -> ProduceRequest {
+    let mut batch = BatchBuilder::new(BatchOptions {
+        producer_id: ProducerId(7),
+        producer_epoch: ProducerEpoch(0),
+        base_sequence: Sequence(sequence),
+        ..BatchOptions::default()
+    });
+    batch.append(TimestampMs(wait::wall_ms()), None, Some(sequence.to_string().as_bytes()), &[]);
+    let mut request = one_record("orders", 30_000);
+    request.topic_data[0].partition_data[0].records =
+        Some(batch.build(Offset::ZERO).expect("a batch").into_bytes());
+    request
+}
+
+/// Regression: the source did not know the producer, and appended its second batch first.
+#[tokio::test]
+#[ignore = "slow: restarts the source"]
+async fn a_batch_does_not_overtake_one_that_could_not_be_forwarded() {
+    let mut link = Joined::start().await;
+    let mut client = RawClient::connect(link.brokers[1].address());
+    link.brokers[0].kill();
+    assert!(write(&mut client, VERSION, &numbered(0)).is_retriable());
+    link.brokers[0].restart().expect("a restart");
+    link.here.write([link.record(-1)]).await.expect("forwarding works again");
+    assert_eq!(write(&mut client, VERSION, &numbered(1)), ErrorCode::NotEnoughReplicas);
+    for sequence in [0, 1] {
+        assert!(write(&mut client, VERSION, &numbered(sequence)).is_none());
+    }
+    assert_eq!(link.values(&link.source).await, [-1, 0, 1]);
+}
+
+/// A switch does not wait for a fenced broker, and would miss the records that it acknowledges.
+#[tokio::test]
+#[ignore = "slow: waits for a session timeout"]
+async fn a_broker_that_may_be_fenced_forwards_nothing() {
+    let mut cluster = Cluster::with_controllers(1).expect("a cluster");
+    let link = Joined::of(Sapwood::start().expect("a source"), cluster.brokers.remove(0), 1).await;
+    let mut client = RawClient::connect(link.brokers[1].address());
+    link.here.write([link.record(-1)]).await.expect("a record");
+    cluster.controllers.iter().for_each(|controller| signal::freeze(controller.pid()));
+    // The source appends this batch only once.
+    let is_refused = || (!write(&mut client, VERSION, &numbered(0)).is_none()).then_some(());
+    wait::until_slowly("a refusal", LIMIT, is_refused).expect("in time");
+    assert_eq!(write(&mut client, VERSION, &one_record("orders", 30_000)), ErrorCode::RequestTimedOut);
+    cluster.controllers.iter().for_each(|controller| signal::thaw(controller.pid()));
+    link.here.write([link.record(1)]).await.expect("forwarding works again");
+    assert_eq!(link.values(&link.source).await, [-1, 0, 1]);
+}
