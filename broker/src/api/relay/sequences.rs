@@ -63,7 +63,9 @@ impl Sequences {
                 let Ok(mut partition) = hosted.lock() else { continue };
                 if result.error_code == 0 {
                     partition.note_forwarded(first);
-                } else if ErrorCode::from_code(result.error_code).is_some_and(ErrorCode::is_retriable) {
+                } else if ErrorCode::from_code(result.error_code)
+                    .is_some_and(ErrorCode::is_retriable)
+                {
                     partition.defer(first, now);
                 }
             }

@@ -138,7 +138,8 @@ pub(in crate::link) async fn copy_offsets(
         for (group, result) in groups.iter().zip(copied) {
             let Err(error) = result else { continue };
             // The link cannot have copied a group that it may not describe.
-            if listed.contains(*group) || error.code() != Some(ErrorCode::GroupAuthorizationFailed) {
+            if listed.contains(*group) || error.code() != Some(ErrorCode::GroupAuthorizationFailed)
+            {
                 failures.push(error);
             }
         }

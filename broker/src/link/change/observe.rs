@@ -133,7 +133,10 @@ impl Scope {
         for (id, open) in transactions(handing_over, OPEN).await? {
             // A transaction that has only offsets so far may be about to write to any topic.
             let mut topics = open.partitions.iter().map(|of| &of.topic);
-            if all_move || topics.clone().all(|it| it.is_internal()) || topics.any(|it| names.contains(it)) {
+            if all_move
+                || topics.clone().all(|it| it.is_internal())
+                || topics.any(|it| names.contains(it))
+            {
                 let age = open.started.map_or(0, |at| now.get().saturating_sub(at.get()));
                 seen.open_transactions
                     .push((id, Duration::from_millis(age.try_into().unwrap_or(0))));

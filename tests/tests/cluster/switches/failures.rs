@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use client::admin::{Acl, AclFilter, ConfigChange, LinkAction, LinkChange, LinkDescription, LinkState, Resource};
+use client::admin::{
+    Acl, AclFilter, ConfigChange, LinkAction, LinkChange, LinkDescription, LinkState, Resource,
+};
 use client::producer::{ProducerOptions, Record};
 use protocol::ids::PartitionIndex;
 use sapwood_tests::process::wait;

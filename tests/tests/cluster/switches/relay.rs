@@ -56,7 +56,10 @@ async fn a_broker_that_may_be_fenced_forwards_nothing() {
     // The source appends this batch only once.
     let is_refused = || (!write(&mut client, VERSION, &numbered(0)).is_none()).then_some(());
     wait::until_slowly("a refusal", LIMIT, is_refused).expect("in time");
-    assert_eq!(write(&mut client, VERSION, &one_record("orders", 30_000)), ErrorCode::RequestTimedOut);
+    assert_eq!(
+        write(&mut client, VERSION, &one_record("orders", 30_000)),
+        ErrorCode::RequestTimedOut
+    );
     cluster.controllers.iter().for_each(|controller| signal::thaw(controller.pid()));
     link.here.write([link.record(1)]).await.expect("forwarding works again");
     assert_eq!(link.values(&link.source).await, [-1, 0, 1]);
