@@ -121,7 +121,10 @@ fn write(
 fn await_same(migration: &Migration, topic: &str, count: usize) {
     let mut last = None;
     let same = wait::until_slowly(&format!("the same records in {topic}"), LIMIT, || {
-        let both = (records(&migration.source, topic)?, records(&migration.target, topic)?);
+        // librdkafka reports the missing timestamp of format 0 as 0. A batch has −1 in its place.
+        let there = records(&migration.source, topic)?.into_iter();
+        let there: Vec<String> = there.map(|line| line.replace(" at 0", " at -1")).collect();
+        let both = (there, records(&migration.target, topic)?);
         let (there, here) = last.insert(both);
         (there == here && here.len() == count).then_some(())
     });
@@ -134,7 +137,7 @@ fn await_same(migration: &Migration, topic: &str, count: usize) {
 fn records(bootstrap: &str, topic: &str) -> Option<Vec<String>> {
     let root = Root::unpacked("kcat", &["kcat", "librdkafka1", "libyajl2"]).expect("kcat unpacks");
     let mut kcat = root.command("usr/bin/kcat");
-    kcat.args(["-C", "-e", "-q", "-b", bootstrap, "-t", topic, "-f", "%p:%o:%T:%k:%s\\n"]);
+    kcat.args(["-C", "-e", "-q", "-b", bootstrap, "-t", topic, "-f", "%p:%o:%k:%s at %T\\n"]);
     let printed = ran("kcat", &mut kcat, LIMIT).ok()?;
     let mut lines: Vec<String> = printed.lines().map(Into::into).collect();
     lines.sort();
