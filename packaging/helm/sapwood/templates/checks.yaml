@@ -33,7 +33,7 @@
   {{- fail (printf "the certificate's common name %s is longer than 64 bytes. Set a shorter fullnameOverride" (include "sapwood.globalName" .)) }}
 {{- end }}
 {{- if hasKey .Values.config "password.encoder.secret" }}
-  {{- fail "the chart reads password.encoder.secret from a Secret. Remove it from config; security.encoderSecret can name your own Secret" }}
+  {{- fail "the chart sets config.password.encoder.secret itself. Remove it, and name your own Secret in security.encoderSecret" }}
 {{- end }}
 {{- range $key, $_ := .Values.config }}
   {{- if regexMatch `^((node|broker)\.id|process\.roles|(advertised\.)?listeners|listener\.security\.protocol\.map|(controller|inter\.broker)\.listener\.names?|controller\.quorum\.(voters|bootstrap\.servers)|log\.dirs?|http\.listener|super\.users)$` $key }}
