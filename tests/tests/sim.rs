@@ -176,7 +176,8 @@ fn many_migrations_pass() {
     assert_occurred(counts.as_ref(), &common, 50);
     let faults = ["power cut", "kill", "cut connections", "late source", "lossy source"];
     assert_occurred(counts.as_ref(), &faults, 10);
-    let cases = ["run without faults", "writer before a switch", "writer after a switch"];
+    let cases =
+        ["run without faults", "truncated copy", "writer before a switch", "writer after a switch"];
     assert_occurred(counts.as_ref(), &cases, 5);
 }
 
