@@ -6,7 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use protocol::control::Outcome;
 use protocol::fields::Tags;
-use protocol::ids::{NodeId, ProducerEpoch, ProducerId, TimestampMs, TopicId};
+use protocol::ids::{NodeId, ProducerEpoch, ProducerId, TimestampMs, TopicId, TopicName};
 use protocol::messages::{DescribeClusterRequest, DescribeClusterResponse};
 use tokio::time::{sleep, timeout};
 
@@ -104,8 +104,13 @@ pub(crate) async fn handle(broker: &Arc<Broker>, field: Bytes) -> DescribeCluste
                 drop(source.offsets.lock().await);
                 Ok(Vec::new())
             }
-            PeerRequest::Announce((groups, to_source)) => {
-                let now = broker.platform.clock.instant();
+            PeerRequest::Announce((mut groups, to_source)) => {
+                let (image, now) = (broker.image(), broker.platform.clock.instant());
+                // A later coordinator would not know which members have released their partitions, and would revoke the new ones.
+                groups.retain(|group| {
+                    let coordinator = image.coordinator(TopicName::CONSUMER_OFFSETS, &group.id);
+                    coordinator.is_some_and(|(_, leader)| leader == Some(broker.node_id))
+                });
                 broker.switching.arrivals.lock().announce(groups, to_source, now);
                 Ok(Vec::new())
             }

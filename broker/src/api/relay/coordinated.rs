@@ -156,6 +156,8 @@ impl Coordinated for HeartbeatRequest {
 }
 
 impl Coordinated for LeaveGroupRequest {
+    const IS_HELD: bool = true;
+
     id!(group_id);
 
     fn arrive(&mut self, group: &mut ArrivingGroup, _: i16, _: Instant) -> Arrival<Self::Response> {
