@@ -12,7 +12,7 @@ use crate::config::HostPort;
 /// A bound port.
 #[derive(Debug)]
 pub(crate) struct Port {
-    /// The address that it is bound to.
+    /// The local address.
     pub(crate) address: SocketAddr,
     socket: TcpListener,
     /// The configuration key of the address.

@@ -30,5 +30,5 @@ pub(crate) use watches::{Watch, WatchKind, Watches};
 
 /// The topic that holds the log.
 pub(crate) const LOG_TOPIC: &str = "__zookeeper";
-/// The client id of the service. Brokers accept changes to the log from no other.
+/// The client id of the service. Brokers reject changes to the log from any other client id.
 pub(crate) const CLIENT_ID: &str = "sapwood-zookeeper";

@@ -54,7 +54,7 @@ impl Writer {
         Self { child: child.expect("librdkafka"), _dir: dir }
     }
 
-    /// Waits until as many more records are acknowledged as it writes in this time.
+    /// Waits until this duration's worth of further records has been acknowledged.
     fn write_for_seconds(&mut self, seconds: u64) {
         let mut goal = None;
         let written = wait::until_slowly("more records", LIMIT, || {
@@ -65,7 +65,7 @@ impl Writer {
         assert!(written.is_ok(), "{}", self.child.output_tail());
     }
 
-    /// Stops it, and returns the number of records in the topic.
+    /// Stops the producer, and returns the number of records in the topic.
     fn stop(mut self) -> u64 {
         let status = self.child.stop(LIMIT).expect("the producer stops");
         assert!(status.success(), "{}", self.child.output_tail());
