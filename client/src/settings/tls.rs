@@ -35,7 +35,10 @@ impl Settings {
     pub fn embed_files(&mut self) -> Result<(), InvalidSetting> {
         let (trusted, identity) = (self.trusted()?, self.identity()?);
         let is_for_file = |key: &str| key.ends_with(".location") || key.ends_with(".password");
-        self.values.retain(|key, _| !(key.starts_with("ssl.") && is_for_file(key)));
+        // A key without its certificate stays encrypted.
+        let is_needed = |key: &str| key == "ssl.key.password" && identity.is_none();
+        self.values
+            .retain(|key, _| is_needed(key) || !(key.starts_with("ssl.") && is_for_file(key)));
         if let Some(trusted) = trusted {
             self.values.insert("ssl.truststore.certificates", certificates_text(&trusted));
         }
