@@ -381,7 +381,8 @@ async fn new_controllers_become_voters_once_the_number_of_voters_stays_odd() {
 
 #[tokio::test(start_paused = true)]
 async fn an_interrupted_change_of_voters_is_completed() {
-    for millis in 0..10 {
+    // A request that is dropped at once is still waiting for its turn, and has not begun a change.
+    for millis in 1..=10 {
         let quorum = Quorum::begin(millis).await;
         let leader = quorum.leader().await;
         let gone = MEMBERS.into_iter().find(|id| *id != leader).expect("three members");
@@ -398,10 +399,12 @@ async fn an_interrupted_change_of_voters_is_completed() {
 async fn concurrent_changes_all_take_effect_and_do_not_wait_for_a_dead_node() {
     for seed in 0..5 {
         let mut quorum = Quorum::begin(seed).await;
+        let leader = quorum.leader().await;
         for id in [4, 5] {
             quorum.open_with(id, &[], endpoints(id)).await;
         }
-        let host = quorum.hosts().remove(0);
+        let host = quorum.network.0.lock().hosts[&leader].clone();
+        let gone: Vec<i32> = MEMBERS.into_iter().filter(|id| *id != leader).collect();
         let add = |id: i32| {
             let member =
                 Member { node_id: NodeId(id), endpoints: endpoints(id), features: Vec::new() };
@@ -410,13 +413,13 @@ async fn concurrent_changes_all_take_effect_and_do_not_wait_for_a_dead_node() {
         let remove = |id: i32| host.remove_voter(NodeId(id), directory(id as u128));
         // The first request is abandoned while its change may be in progress.
         let _ = timeout(Duration::from_millis(3 * seed), add(6)).await;
-        let others = async { futures::join!(add(4), remove(2), add(5), remove(3)) };
+        let others = async { futures::join!(add(4), remove(gone[0]), add(5), remove(gone[1])) };
         let (dead, others) = futures::join!(add(6), timeout(Duration::from_secs(5), others));
         assert_eq!(others, Ok((Ok(()), Ok(()), Ok(()), Ok(()))), "seed {seed}");
         let refusal = dead.expect_err("node 6 is not running").to_string();
         assert!(refusal.contains("has not copied the metadata log"), "seed {seed}: {refusal}");
         let voters: BTreeSet<_> = host.quorum().voters.iter().map(|voter| voter.id).collect();
-        assert_eq!(voters, BTreeSet::from([1, 4, 5].map(NodeId)), "seed {seed}");
+        assert_eq!(voters, BTreeSet::from([leader, 4, 5].map(NodeId)), "seed {seed}");
     }
 }
 
