@@ -1,7 +1,9 @@
 //! `kill -9` at each step of the command and of the first start. strace sends the signal when the process enters a system call.
 
 use super::{LIMIT, adopt, assert_keeps_everything, contents, refused, start_all, three_nodes};
-use sapwood_tests::process::{Child, CmdOutput, Properties, Sapwood, binary, is_serving, wait};
+use sapwood_tests::process::{
+    Child, CmdOutput, Properties, Sapwood, is_serving, sapwood_command, wait,
+};
 use std::fs;
 use std::process::Command;
 use tempfile::TempDir;
@@ -12,8 +14,12 @@ fn killed_at(calls: &str, nth: usize) -> Command {
     // With -D, `sapwood` is the direct child process.
     strace.args(["-D", "-f", "-qq", "-o", "/dev/null", "-e", &format!("trace={calls}")]);
     strace.args(["-e", &format!("inject={calls}:signal=KILL:when={nth}")]);
-    // The variable selects the binary under test, but the broker would take it for a setting.
-    strace.arg(binary().expect("the binary")).env_remove("SAPWOOD_BINARY");
+    let sapwood = sapwood_command().expect("the binary");
+    strace.arg(sapwood.get_program());
+    // The broker would take the tests' own variables for settings.
+    for (removed, _) in sapwood.get_envs() {
+        strace.env_remove(removed);
+    }
     strace
 }
 
