@@ -5,7 +5,7 @@ use protocol::messages::{ApiKey, DescribeClusterRequest};
 
 use super::Admin;
 use crate::address::Address;
-use crate::cluster::Lane;
+use crate::cluster::{Lane, Wanted};
 use crate::connection::handshake::Versions;
 use crate::error::Error;
 
@@ -70,7 +70,26 @@ impl Admin {
                 brokers,
             })
         };
-        self.cluster.retrying(ask).await
+        match self.cluster.retrying(ask).await {
+            Err(Error::Unsupported { .. }) => self.describe_from_metadata().await,
+            described => described,
+        }
+    }
+
+    /// Describes a cluster from before Kafka 2.8, which has neither DescribeCluster nor fenced brokers.
+    async fn describe_from_metadata(&self) -> Result<ClusterDescription, Error> {
+        let view = self.cluster.refresh(Wanted::Brokers).await?;
+        let brokers = view.brokers.values().map(|broker| RegisteredBroker {
+            id: broker.id,
+            address: broker.address.clone(),
+            rack: broker.rack.clone(),
+            fenced: false,
+        });
+        Ok(ClusterDescription {
+            id: view.cluster_id.clone().unwrap_or_default(),
+            controller: view.controller,
+            brokers: brokers.collect(),
+        })
     }
 
     /// Returns the API versions of one broker. Connects to the address that it advertises.
