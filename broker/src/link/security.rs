@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use client::Error;
 use client::admin::{Acl, AclFilter, Admin};
 use protocol::ErrorCode;
 use protocol::acl::Permission;
@@ -19,6 +20,9 @@ use crate::node::links::LinkSource;
 
 /// The number of changes in one request to the controller.
 const CHANGES_PER_REQUEST: usize = 1_000;
+/// The problem that a link reports if its source has no DescribeClientQuotas.
+const NO_QUOTA_API: &str = "quotas are not copied: the source cannot describe them (Kafka 2.6 or later can); \
+    set them here, and run `sapwood link update` with --skip-quotas";
 
 /// ACL entries and quotas, the latter with their values.
 type Items = BTreeMap<LinkedItem, Option<Quota>>;
@@ -110,6 +114,7 @@ async fn read(source: &LinkSource) -> Found {
                 entities.iter().for_each(|(parts, values)| found.add_quotas(parts, values));
                 found.has_quotas = true;
             }
+            Err(Error::Unsupported { .. }) => found.problems.push(NO_QUOTA_API.into()),
             Err(error) => found.problems.push(format!("quotas are not copied: {error}")),
         }
     }
