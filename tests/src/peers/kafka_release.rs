@@ -11,6 +11,8 @@ const FORMAT_LIMIT: Duration = Duration::from_secs(180);
 const CLUSTER_ID: &str = "c2Fwd29vZC1saW5rLXRlcw";
 /// Kafka 4 uses log4j to manage its log levels, but does not declare the dependency.
 const LOG4J: &str = "org.apache.logging.log4j:log4j-core:2.25.4";
+/// Releases before Kafka 2.4 come with ZooKeeper 3.4, whose client does not work with Java 17.
+const ZOOKEEPER: &str = "org.apache.zookeeper:zookeeper:3.5.9";
 
 /// An installed release.
 #[derive(Debug)]
@@ -21,9 +23,12 @@ pub struct KafkaRelease {
 impl KafkaRelease {
     /// Installs a release, such as `3.9.1`, unless it is installed already.
     pub fn install(release: &str) -> Result<Self> {
-        let broker = format!("org.apache.kafka:kafka_2.13:{release}");
-        let name = format!("kafka-broker-{release}");
-        Ok(Self { jars: commands::maven(&name, &[&broker, commands::JAVA_LOGGER, LOG4J])? })
+        let is_before_2_4 = ["2.1.", "2.2.", "2.3."].iter().any(|it| release.starts_with(it));
+        let scala = if is_before_2_4 { "2.12" } else { "2.13" };
+        let broker = format!("org.apache.kafka:kafka_{scala}:{release}");
+        let mut artifacts = vec![broker.as_str(), commands::JAVA_LOGGER, LOG4J];
+        artifacts.extend(is_before_2_4.then_some(ZOOKEEPER));
+        Ok(Self { jars: commands::maven(&format!("kafka-broker-{release}"), &artifacts)? })
     }
 
     /// Formats the directories of a node, with these additional flags of `kafka-storage.sh format`.

@@ -36,7 +36,9 @@ impl Migration {
     pub(super) fn between(kafka: KafkaCluster, sapwood: Cluster) -> Self {
         let (source, target) = (kafka.bootstrap(), sapwood.bootstrap());
         let migration = Self { kafka, sapwood, source, target };
-        migration.on_source(&format!("topic create {TOPIC} -p 3"));
+        // Kafka accepts a request for the default replication factor only since 2.4.
+        let replicas = migration.kafka.properties(1).get("default.replication.factor");
+        migration.on_source(&format!("topic create {TOPIC} -p 3 -r {replicas}"));
         migration
     }
 

@@ -4,9 +4,17 @@ use sapwood_tests::peers::Library;
 use sapwood_tests::process::wait;
 use serde_json::Value;
 
-use super::migration::{LIMIT, Migration, TOPIC, WITH_EPOCH, WITHOUT_EPOCH, await_leader, json};
+use super::migration::{
+    LIMIT, Migration, TOPIC, WITH_EPOCH, WITHOUT_EPOCH, await_leader, await_output, json,
+};
 use super::services::Services;
 use crate::migrate::assert_recommends;
+
+#[test]
+#[ignore = "slow: starts two brokers of Apache Kafka"]
+fn kafka_2_1_moves_in_while_leaders_die() {
+    move_in("2.1.1", "link");
+}
 
 #[test]
 #[ignore = "slow: starts two brokers of Apache Kafka"]
@@ -36,6 +44,10 @@ fn kafka_4_3_moves_in_while_leaders_die() {
 fn move_in(release: &str, recommended: &str) {
     let mut migration = Migration::start(release, 2);
     assert_recommends(&migration.source, &release[..3], recommended);
+    if release < "2.6" {
+        await_output(&migration.target, "link describe kafka", "--skip-quotas");
+        migration.on_target("link update kafka --skip-quotas");
+    }
     let mut services = Services::start(&[Library::BusyPython], &migration.source);
     kill_kafka_leader(&mut migration, &mut services);
     kill_sapwood_leader(&mut migration, &mut services);
@@ -44,7 +56,10 @@ fn move_in(release: &str, recommended: &str) {
     let are_copied =
         || (committed(&migration.target) == committed(&migration.source)).then_some(());
     wait::until_slowly("the same offsets in both clusters", LIMIT, are_copied).expect("in time");
-    assert_eq!(topic_id(&migration.target), topic_id(&migration.source));
+    // Topics have had ids since Kafka 2.8.
+    if release >= "2.8" {
+        assert_eq!(topic_id(&migration.target), topic_id(&migration.source));
+    }
 
     migration.on_target("link join kafka");
     services.add(Library::BusyPython, &migration.target);

@@ -1,5 +1,6 @@
-//! A source with users and ACLs. The link has only the permissions that `docs/moving-in.md` lists.
+//! A source with TLS, users and ACLs. The link has only the permissions that `docs/moving-in.md` lists.
 
+use sapwood_tests::authority::{Authority, text};
 use sapwood_tests::peers::{Copiers, KafkaCluster, apache};
 use sapwood_tests::process::{Cluster, CmdOutput, Properties, wait};
 
@@ -16,8 +17,10 @@ const PERMISSIONS: [&str; 5] = [
 #[test]
 #[ignore = "slow: starts Apache Kafka"]
 fn users_acls_and_transactions_move_in_behind_a_fence() {
-    let kafka = KafkaCluster::start_with(apache::VERSION, 1, Properties::enable_scram_and_acls);
-    let sapwood = Cluster::start_with(1, |_, properties| properties.enable_scram_and_acls());
+    let authority = Authority::new("ours").expect("an authority");
+    let kafka = KafkaCluster::start_with(apache::VERSION, 1, |it| secure(it, &authority));
+    let sapwood = Cluster::start_with(1, |_, properties| secure(properties, &authority));
+    let alice = login("-X", "alice", &authority);
     let migration = Migration::between(kafka.expect("Apache Kafka"), sapwood.expect("Sapwood"));
     let source = migration.kafka.properties(1).scram_address().to_owned();
     let target = migration.sapwood.brokers[0].properties().scram_address();
@@ -30,8 +33,8 @@ fn users_acls_and_transactions_move_in_behind_a_fence() {
         migration.on_source(&format!("acl create {permission}"));
     }
     migration.on_source("topic create from to -p 4");
-    await_write(&source, Some(0));
-    migration.link(&format!("--source {source} {}", login("--source-setting", "link")));
+    await_write(&source, &alice, Some(0));
+    migration.link(&format!("--source {source} {}", login("--source-setting", "link", &authority)));
     import_users(&migration);
     await_output(&migration.target, "acl list", "alice");
 
@@ -43,18 +46,30 @@ fn users_acls_and_transactions_move_in_behind_a_fence() {
     let mut copiers = Copiers::of(migration.target.clone()).expect("librdkafka");
     copiers.fill(400..800);
     copiers.finish(800);
-    await_write(target, Some(0));
+    await_write(target, &alice, Some(0));
     copiers.fill(800..4_000);
     migration.switch("switch --fence");
     copiers.fill(4_000..4_400);
     copiers.finish(4_400);
     copiers.assert_never_restarted();
 
-    await_write(&source, Some(4));
-    await_write(target, Some(0));
+    await_write(&source, &alice, Some(4));
+    await_write(target, &alice, Some(0));
     assert!(!migration.on_target("acl list").contains("fence"));
     let refused = output(&migration.target, "link switch-back kafka --dry-run");
     assert!(refused.code == Some(1) && refused.out.contains("transaction"), "{refused:#?}");
+}
+
+/// Enables ACLs, and adds a listener that requires TLS and SCRAM.
+fn secure(properties: &mut Properties, authority: &Authority) {
+    properties.enable_scram_and_acls();
+    let identity = authority.sign("broker", &["127.0.0.1"]).expect("a certificate");
+    let protocols = properties.get("listener.security.protocol.map");
+    let protocols = protocols.replace("SASL_PLAINTEXT", "SASL_SSL");
+    properties
+        .set("listener.security.protocol.map", &protocols)
+        .set("ssl.keystore.type", "PEM")
+        .set("ssl.keystore.location", &text(&identity));
 }
 
 fn import_users(migration: &Migration) {
@@ -66,9 +81,10 @@ fn import_users(migration: &Migration) {
 }
 
 /// Returns the client settings of a user, each after `flag`.
-fn login(flag: &str, user: &str) -> String {
+fn login(flag: &str, user: &str, authority: &Authority) -> String {
     let settings = [
-        "security.protocol=SASL_PLAINTEXT",
+        "security.protocol=SASL_SSL",
+        &format!("ssl.truststore.location={}", text(&authority.certificate())),
         "sasl.mechanism=SCRAM-SHA-256",
         &format!("sasl.username={user}"),
         &format!("sasl.password=secret-of-{user}"),
@@ -76,12 +92,12 @@ fn login(flag: &str, user: &str) -> String {
     settings.map(|setting| format!("{flag} {setting}")).join(" ")
 }
 
-/// Writes a record as alice, until the command has this exit code.
-fn await_write(bootstrap: &str, code: Option<i32>) {
+/// Writes a record with these client settings, until the command has this exit code.
+fn await_write(bootstrap: &str, settings: &str, code: Option<i32>) {
     let record = tempfile::NamedTempFile::new().expect("a file");
     std::fs::write(&record, "hello\n").expect("a record");
     let file = record.path().display();
-    let words = format!("topic produce {TOPIC} --file {file} {}", login("-X", "alice"));
+    let words = format!("topic produce {TOPIC} --file {file} {settings}");
     let mut last: Option<CmdOutput> = None;
     let has_code = || (last.insert(output(bootstrap, &words)).code == code).then_some(());
     let written = wait::until_slowly("the outcome of a write", LIMIT, has_code);
