@@ -66,6 +66,7 @@ pub use logins::Logins;
 pub use per_address::PerAddress;
 pub use problem::{ConfigError, Problem, Severity};
 pub use quorum::{BootstrapServers, InitialControllers, Voter, Voters};
+pub use removed::selects_old_format;
 pub use roles::Roles;
 pub use row::{Class, InheritedRow, Row, Section, Update};
 pub use rows::{Audit, Authorization, ClientAuth, Oauth, Tls};

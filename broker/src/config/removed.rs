@@ -116,6 +116,12 @@ pub const REMOVED: &[RemovedKey] = &[
 pub(super) const REMOVED_TOPIC_KEYS: &[&str] =
     &["message.format.version", "message.timestamp.difference.max.ms"];
 
+/// Returns whether a topic key of Kafka 3 or earlier, with this value, selects message format 0 or 1.
+pub fn selects_old_format(key: &str, value: &str) -> bool {
+    key == "message.format.version"
+        && ["0.8", "0.9", "0.10"].iter().any(|release| value.starts_with(release))
+}
+
 /// Returns the entry of a removed broker key.
 pub(super) fn removed(key: &str) -> Option<&'static RemovedKey> {
     REMOVED.iter().find(|removed| removed.key == key)

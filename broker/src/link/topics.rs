@@ -14,7 +14,7 @@ use crate::node::Broker;
 use crate::node::links::LinkSource;
 
 /// The number of topics in one request to the source or to the controller.
-const TOPICS_PER_REQUEST: usize = 100;
+pub(super) const TOPICS_PER_REQUEST: usize = 100;
 
 /// The number of consecutive rounds in which the source must deny that a topic exists. One broker's metadata may be out of date.
 const MISSING_ROUNDS: u32 = 3;

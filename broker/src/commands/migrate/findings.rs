@@ -183,8 +183,8 @@ fn differing_default(key: &str, value: &str) -> Option<(&'static str, String)> {
 }
 
 fn old_formats(source: &Source, method: Method) -> Option<Finding> {
-    let is_old = |value: &str| ["0.8", "0.9", "0.10"].iter().any(|old| value.starts_with(old));
-    let old = source.topics_with("message.format.version", is_old);
+    let key = "message.format.version";
+    let old = source.topics_with(key, |value| config::selects_old_format(key, value));
     let (detail, advice) = match method {
         Method::Adopt => (
             "adoption requires records of format 2",

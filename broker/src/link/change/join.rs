@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use client::Error;
-use client::admin::ListedTransaction;
+use client::admin::{ConfigEntry, ListedTransaction, Resource};
 use protocol::ErrorCode;
 use protocol::ids::TopicPartition;
 use protocol::link::{LinkCheck, LinkState};
@@ -14,8 +14,10 @@ use tracing::{info, warn};
 use super::check;
 use super::groups::{active_groups, list_transactions};
 use super::scope::{Scope, linked_partitions};
+use crate::config::selects_old_format;
 use crate::controller::{ChangeLinkState, Refusal};
 use crate::link::peer::{PeerRequest, Report};
+use crate::link::topics::TOPICS_PER_REQUEST;
 use crate::node::switching::RELAY_PREFIX;
 use crate::switch::list;
 
@@ -25,10 +27,10 @@ const PROPAGATION_BACKOFF: Duration = Duration::from_millis(500);
 
 pub(super) async fn join(scope: Scope) -> Result<Vec<LinkCheck>, Refusal> {
     let producer_ids_from = scope.producer_ids_from().await.map_err(unavailable)?;
-    let checks = match scope.moves_coordinators() {
-        true => local_clients(&scope).await.map_err(unavailable)?,
-        false => Vec::new(),
-    };
+    let mut checks = vec![source_formats(&scope).await.map_err(unavailable)?];
+    if scope.moves_coordinators() {
+        checks.extend(local_clients(&scope).await.map_err(unavailable)?);
+    }
     let request = scope.request(scope.versions(|_| true), LinkState::Joined);
     apply(&scope, ChangeLinkState { producer_ids_from, ..request }, checks).await
 }
@@ -47,6 +49,29 @@ pub(super) async fn leave(scope: Scope) -> Result<Vec<LinkCheck>, Refusal> {
         checks.push(check("no group member is connected through this cluster", problem));
     }
     apply(&scope, scope.request(scope.versions(|_| true), LinkState::Copying), checks).await
+}
+
+/// Checks that the source stores forwarded batches unchanged. With an old format, it would reject idempotent producers and headers, and a
+/// switch could not tell forwarded records from those of a direct writer.
+async fn source_formats(scope: &Scope) -> Result<LinkCheck, Error> {
+    let is_old = |entry: &ConfigEntry| {
+        entry.value.as_deref().is_some_and(|value| selects_old_format(&entry.name, value))
+    };
+    let mut old = Vec::new();
+    for topics in scope.topics.chunks(TOPICS_PER_REQUEST) {
+        let resources: Vec<Resource> =
+            topics.iter().map(|(topic, _)| Resource::Topic(topic.name.to_string())).collect();
+        let describe = || scope.there.describe_configs(&resources);
+        for (resource, entries) in scope.source.cluster.retrying(describe).await? {
+            if entries?.iter().any(is_old) {
+                old.push(resource.to_string());
+            }
+        }
+    }
+    let problem = list(old.into_iter()).map(|topics| {
+        format!("message.format.version is below 0.11 for {topics}. Raise it at the source, or join only the other topics with --topic.")
+    });
+    Ok(check("the source writes message format 2", problem))
 }
 
 /// Checks that joining takes no group or transactional id away from clients that use this cluster already.

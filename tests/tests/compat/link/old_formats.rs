@@ -6,7 +6,7 @@ use anyhow::Result;
 use sapwood_tests::peers::{KafkaCluster, debian::Root};
 use sapwood_tests::process::{Cluster, ran, run_sapwood, wait};
 
-use super::migration::{LIMIT, Migration};
+use super::migration::{LIMIT, Migration, output};
 
 /// The codec of each partition.
 const CODECS: [&str; 4] = ["none", "gzip", "snappy", "lz4"];
@@ -52,6 +52,7 @@ fn old_message_formats_are_copied_at_the_same_offsets_and_the_topics_can_switch(
         raise_format(&migration, topic, 0..2, &[30, 31]);
         await_same(&migration, topic, count + 2 * 2);
     }
+    assert_only_current_formats_can_join(&migration);
     migration.switch("switch");
     for (topic, count) in [("format-0", 4 * 14), ("format-1", 4 * 12)] {
         write(&migration.target, topic, 0..4, &[40, 41], NEW_PRODUCER).expect("records");
@@ -60,6 +61,15 @@ fn old_message_formats_are_copied_at_the_same_offsets_and_the_topics_can_switch(
     migration.switch("switch-back --topic format-0 --topic format-1");
     write(&migration.source, "format-0", 0..4, &[50], NEW_PRODUCER).expect("records");
     await_same(&migration, "format-0", 4 * 17);
+}
+
+/// By now, only the topic `append-time` is still written in an old format.
+fn assert_only_current_formats_can_join(migration: &Migration) {
+    let rejected = output(&migration.target, "link join kafka");
+    assert_eq!(rejected.code, Some(1), "{rejected:#?}");
+    assert!(rejected.err.contains("below 0.11 for topic \"append-time\". Raise"), "{rejected:#?}");
+    assert!(!migration.on_target("link describe kafka").contains("joined"));
+    migration.on_target("link join kafka --dry-run --topic format-0,format-1,mixed");
 }
 
 fn write_mixed(migration: &Migration) {

@@ -47,6 +47,10 @@ fn move_in(release: &str, recommended: &str) {
     if release < "2.6" {
         await_output(&migration.target, "link describe kafka", "--skip-quotas");
         migration.on_target("link update kafka --skip-quotas");
+        let is_cleared = || {
+            (!migration.on_target("link describe kafka").contains("cannot describe")).then_some(())
+        };
+        wait::until_slowly("the end of the quota problem", LIMIT, is_cleared).expect("in time");
     }
     let mut services = Services::start(&[Library::BusyPython], &migration.source);
     kill_kafka_leader(&mut migration, &mut services);
