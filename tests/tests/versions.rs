@@ -82,6 +82,21 @@ fn every_advertised_version_is_served() {
     assert_eq!(asked.advertised.rest(), [0_i16; 0], "these APIs are advertised but not tested");
 }
 
+/// Java clients 3.3 to 3.7 cannot parse a response that has a feature with the minimum level 0 (KAFKA-17011).
+#[test]
+fn features_that_can_be_disabled_are_listed_only_from_version_4_of_api_versions() {
+    let broker = Sapwood::start().expect("a broker");
+    let controller = broker.properties().get("controller.quorum.bootstrap.servers");
+    for address in [broker.address(), controller.parse().expect("an address")] {
+        let lowest = |version| {
+            let answer = RawClient::connect(address).ask(version, &api_versions());
+            answer.supported_features.iter().map(|feature| feature.min_version).min()
+        };
+        assert!(lowest(3) >= Some(1), "{:?}", lowest(3));
+        assert_eq!(lowest(4), Some(0));
+    }
+}
+
 /// Controllers serve administrators (KIP-919), but not producers and consumers.
 #[test]
 fn a_controller_serves_only_the_apis_that_it_advertises() {

@@ -27,6 +27,9 @@ use crate::raft::RaftHost;
 /// The maximum length of the name or version of a client's software.
 const SOFTWARE_LENGTH_MAX: usize = 128;
 
+/// The first version whose clients accept a feature with the minimum level 0. Java clients 3.3 to 3.7 reject the whole response (KAFKA-17011).
+const LEVEL_ZERO_SINCE: i16 = 4;
+
 impl Api for ApiVersionsRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=5;
     const ON_CONTROLLERS: bool = true;
@@ -59,6 +62,9 @@ impl Api for ApiVersionsRequest {
         }
         if call.version() >= 3 {
             response = with_features(response, &call.broker.controller);
+        }
+        if call.version() < LEVEL_ZERO_SINCE {
+            response.supported_features.retain(|feature| feature.min_version > 0);
         }
         narrow_versions(call.broker, call.peer, &mut response);
         Stage::Ready(response)
