@@ -1,7 +1,9 @@
 //! Clients that lie, stall, flood and never read. After each attack, the broker must still serve, and its memory use must stay bounded.
 
 use protocol::StrBytes;
-use protocol::messages::{DescribeGroupsRequest, DescribeQuorumRequest, GroupId};
+use protocol::messages::{
+    DescribeGroupsRequest, DescribeQuorumRequest, GroupId, InitProducerIdRequest, TransactionalId,
+};
 use sapwood_tests::peers::{Broker, Kind};
 use sapwood_tests::process::{is_serving, resident_bytes, wait};
 use sapwood_tests::raw_client::{self, RawClient};
@@ -180,6 +182,27 @@ fn requests_with_invalid_utf_8_are_answered() {
         let is_named = answer.windows(replaced.len()).any(|bytes| bytes == replaced);
         assert!(is_named, "version {version}: {answer:?}");
     }
+}
+
+/// Flexible versions can encode a longer string than the records of the coordinators can. Such an id once made a coordinator panic.
+#[test]
+fn strings_of_more_than_32_767_bytes_are_refused() {
+    let siege = Siege::new();
+    let answer = |id: &str, is_utf_8: bool| {
+        let request = InitProducerIdRequest::default()
+            .with_transactional_id(Some(TransactionalId(StrBytes::from_string(id.to_owned()))))
+            .with_transaction_timeout_ms(1000);
+        let mut frame = raw_client::frame(4, &request);
+        if !is_utf_8 {
+            // The replacement for each of these bytes has three bytes.
+            frame[100..200].fill(0xe9);
+        }
+        RawClient::connect(siege.address()).try_send(&frame)
+    };
+    let longest = "t".repeat(32_767);
+    assert!(answer(&longest, true).is_some());
+    assert_eq!(answer(&format!("{longest}t"), true), None);
+    assert_eq!(answer(&longest, false), None);
 }
 
 #[test]

@@ -40,6 +40,8 @@ const COST_PER_BYTE: usize = 36;
 /// The memory that decoding may allocate regardless of the body's size. At least 12 bytes of a frame precede the body, so this stays
 /// within the limit of 40 times the frame's size.
 const COST_BASE: usize = 448;
+/// The maximum length of a string, as in Kafka. Flexible versions could encode more, but older versions and stored records cannot.
+const STRING_BYTES_MAX: usize = i16::MAX as usize;
 
 /// The reason why a body is rejected before it is decoded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -71,6 +73,9 @@ pub enum GuardProblem {
     /// The field is null, but not nullable.
     #[error("it must not be null")]
     Null,
+    /// The string has this many bytes, which is more than Kafka allows.
+    #[error("it has {0} bytes, but the limit is {STRING_BYTES_MAX}")]
+    TooLong(usize),
     /// The text is not UTF-8.
     #[error("it is not UTF-8")]
     Text,
@@ -175,6 +180,9 @@ impl Walk<'_> {
             false => i64::from(i16::from_be_bytes(self.take()?)),
         };
         let Some(len) = self.length(len, nullable)? else { return Ok(()) };
+        if len > STRING_BYTES_MAX {
+            return Err(GuardProblem::TooLong(len));
+        }
         let text = self.rest.get(..len).ok_or(GuardProblem::Truncated)?;
         if std::str::from_utf8(text).is_err() {
             let sanitized = self.sanitized.as_mut().ok_or(GuardProblem::Text)?;
