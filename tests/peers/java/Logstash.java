@@ -11,6 +11,7 @@ import java.util.TreeMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
+import java.util.function.IntConsumer;
 import java.util.regex.Pattern;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.NewTopic;
@@ -102,12 +103,18 @@ public final class Logstash {
 
     /** The output's loop: sends a whole batch, then waits for each record. */
     private void ship(Properties settings, String topic, List<Peer.Line> lines) throws Exception {
+        ship(settings, topic, lines, start -> {});
+    }
+
+    /** Calls {@code inFlight} with the first line number of each batch, before it waits for the batch. */
+    private void ship(Properties settings, String topic, List<Peer.Line> lines, IntConsumer inFlight) throws Exception {
         try (KafkaProducer<String, String> producer = new KafkaProducer<>(settings)) {
             for (int start = 0; start < lines.size(); start += BATCH) {
                 List<Future<RecordMetadata>> sent = new ArrayList<>();
                 for (Peer.Line line : lines.subList(start, Math.min(start + BATCH, lines.size()))) {
                     sent.add(producer.send(Peer.toRecord(topic, line)));
                 }
+                inFlight.accept(start);
                 for (Future<RecordMetadata> one : sent) one.get();
             }
         }
@@ -384,6 +391,40 @@ public final class Logstash {
         logstash.readAll(topic, lines, Map.of("group.protocol", "consumer"));
     }
 
+    /**
+     * Kills the coordinator of the input's group while a batch is in flight. The topic must exist, and {@code PEER_PID_<node id>} holds
+     * the process id of each broker. The output uses acks=all, because a leader may lose records that it acknowledged with acks=1.
+     */
+    private static void failover(String bootstrap, List<Peer.Line> lines, String topic) throws Exception {
+        Logstash logstash = new Logstash(bootstrap);
+        Indexer[] indexers = new Indexer[3];
+        for (int thread = 0; thread < 3; thread++) indexers[thread] = new Indexer(logstash.input(topic, thread), topic);
+        Peer.until("three threads to share", () -> share(8, indexers));
+        ProcessHandle coordinator = logstash.coordinator(topic);
+        Properties settings = logstash.output();
+        settings.put("acks", "all");
+        // The plugin's releases with the Java client 3.4 do not linger.
+        settings.put("linger.ms", "0");
+        logstash.ship(settings, topic, lines, start -> {
+            if (start / BATCH == lines.size() / BATCH / 2) coordinator.destroyForcibly();
+        });
+        Peer.until("all records", () -> ordered(indexers).size() >= lines.size());
+        for (Indexer indexer : indexers) indexer.leave();
+        Peer.check(ordered(indexers), lines);
+        Map<String, Integer> partitions = new TreeMap<>();
+        for (ConsumerRecord<String, String> found : ordered(indexers)) {
+            int first = partitions.computeIfAbsent(found.key(), key -> found.partition());
+            Peer.expect(first == found.partition(), "the key " + found.key() + " is in two partitions");
+        }
+    }
+
+    private ProcessHandle coordinator(String group) throws Exception {
+        try (Admin admin = Admin.create(Peer.client(bootstrap))) {
+            int id = admin.describeConsumerGroups(List.of(group)).all().get().get(group).coordinator().id();
+            return ProcessHandle.of(Long.parseLong(System.getenv("PEER_PID_" + id))).orElseThrow();
+        }
+    }
+
     public static void main(String[] arguments) throws Exception {
         Map<String, Peer.Scenario> scenarios = new LinkedHashMap<>();
         for (String codec : List.of("none", "gzip", "snappy", "lz4", "zstd")) scenarios.put("codec-" + codec, codec(codec));
@@ -403,6 +444,7 @@ public final class Logstash {
         scenarios.put("too-large", Logstash::tooLarge);
         scenarios.put("transactions", Logstash::transactions);
         scenarios.put("group-kip848", Logstash::kip848);
+        scenarios.put("failover", Logstash::failover);
         Peer.main(arguments, scenarios);
     }
 }
