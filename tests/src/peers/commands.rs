@@ -46,30 +46,39 @@ pub(super) fn npm_install(dir: &Path, packages: &[&str]) -> Result<()> {
 
 /// Returns a directory with the jars of these artifacts (`group:artifact:version`, optionally with a classifier) and their dependencies.
 pub fn maven(name: &str, artifacts: &[&str]) -> Result<PathBuf> {
-    install::once(name, &artifacts.join(" "), |dir| {
-        let pom = dir.join("pom.xml");
-        fs::write(&pom, project(name, artifacts)).context("write the pom")?;
-        let mut mvn = Command::new("mvn");
-        mvn.args(["--batch-mode", "--quiet", "--file"])
-            .arg(&pom)
-            .arg("dependency:copy-dependencies");
-        ran("mvn", mvn.arg(format!("-DoutputDirectory={}", dir.display())), LIMIT).map(drop)
-    })
+    let list: String = artifacts.iter().map(|artifact| element("dependency", artifact)).collect();
+    let project = format!("<dependencies>{list}</dependencies>");
+    install::once(name, &artifacts.join(" "), |dir| run_maven(dir, &project, "copy-dependencies"))
 }
 
-fn project(name: &str, artifacts: &[&str]) -> String {
-    let dependencies: String = artifacts.iter().map(|artifact| dependency(artifact)).collect();
-    format!(
-        "<project><modelVersion>4.0.0</modelVersion><groupId>sapwood.peers</groupId><artifactId>{name}</artifactId>\
-         <version>1</version><dependencies>{dependencies}</dependencies></project>"
-    )
+/// Like [`maven`], but without dependencies, and the artifacts may be several versions of one library.
+pub(super) fn maven_jars(name: &str, artifacts: &[String]) -> Result<PathBuf> {
+    let list: String = artifacts.iter().map(|artifact| element("artifactItem", artifact)).collect();
+    let project = format!(
+        "<build><plugins><plugin><artifactId>maven-dependency-plugin</artifactId>\
+         <configuration><artifactItems>{list}</artifactItems></configuration></plugin></plugins></build>"
+    );
+    install::once(name, &artifacts.join(" "), |dir| run_maven(dir, &project, "copy"))
 }
 
-fn dependency(artifact: &str) -> String {
+/// Runs a goal of Maven's dependency plugin, which copies jars to `dir`.
+fn run_maven(dir: &Path, project: &str, goal: &str) -> Result<()> {
+    let pom = dir.join("pom.xml");
+    let text = format!(
+        "<project><modelVersion>4.0.0</modelVersion><groupId>sapwood.peers</groupId><artifactId>peer</artifactId>\
+         <version>1</version>{project}</project>"
+    );
+    fs::write(&pom, text).context("write the pom")?;
+    let mut mvn = Command::new("mvn");
+    mvn.args(["--batch-mode", "--quiet", "--file"]).arg(&pom).arg(format!("dependency:{goal}"));
+    ran("mvn", mvn.arg(format!("-DoutputDirectory={}", dir.display())), LIMIT).map(drop)
+}
+
+fn element(tag: &str, artifact: &str) -> String {
     let names = ["groupId", "artifactId", "version", "classifier"];
     let parts = names.iter().zip(artifact.split(':'));
     let parts: String = parts.map(|(name, part)| format!("<{name}>{part}</{name}>")).collect();
-    format!("<dependency>{parts}</dependency>")
+    format!("<{tag}>{parts}</{tag}>")
 }
 
 /// Builds the Go program under `tests/peers/<source>` with the modules that its `go.mod` pins.

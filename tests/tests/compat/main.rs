@@ -15,6 +15,7 @@ mod mirror;
 mod node;
 mod old_clients;
 mod python;
+mod releases;
 mod rust;
 mod security;
 mod streams;
