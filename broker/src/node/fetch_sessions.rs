@@ -160,6 +160,8 @@ pub(crate) struct SessionRequest {
     pub(crate) wanted: Vec<(Key, PartitionRequest)>,
     pub(crate) forgotten: Vec<Key>,
     pub(crate) principal: Arc<str>,
+    /// True if the request names topics by their ids.
+    pub(crate) uses_topic_ids: bool,
     /// False if the requested partitions must not be cached in a session. The client then gets no session, or loses its current one.
     pub(crate) may_keep: bool,
     /// True for a follower, which always gets a session.
@@ -189,8 +191,9 @@ impl Sessions {
 
     /// Finds, creates or ends the session that a fetch names.
     pub(crate) fn open(&self, now: Instant, opening: SessionRequest) -> Result<Opened, ErrorCode> {
-        let SessionRequest { id, epoch, wanted, forgotten, principal, may_keep, is_replica } =
-            opening;
+        let SessionRequest {
+            id, epoch, wanted, forgotten, principal, may_keep, is_replica, ..
+        } = opening;
         let mut slots = self.slots.lock();
         let own = slots
             .get(&id)
@@ -215,6 +218,11 @@ impl Sessions {
         let mut known = session.lock();
         if known.next_epoch != epoch {
             return Err(ErrorCode::InvalidFetchSessionEpoch);
+        }
+        // A response has either names or ids, so it could not identify the partitions that the other kind of request has added.
+        let is_by_id = known.partitions.first().map(|(key, _)| matches!(key.0, TopicKey::Id(_)));
+        if is_by_id.is_some_and(|is_by_id| is_by_id != opening.uses_topic_ids) {
+            return Err(ErrorCode::FetchSessionTopicIdError);
         }
         known.next_epoch = next_epoch(epoch);
         known.used_at = now;
@@ -292,6 +300,7 @@ mod tests {
             wanted,
             forgotten,
             principal: "User:ada".into(),
+            uses_topic_ids: false,
             may_keep: true,
             is_replica: false,
         }

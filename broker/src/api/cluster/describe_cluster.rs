@@ -50,6 +50,8 @@ impl Api for DescribeClusterRequest {
             .with_cluster_authorized_operations(allowed.bits());
         if request.endpoint_type != here.code() {
             let (code, message) = mismatch(request.endpoint_type);
+            // The specific errors exist since version 1 (KIP-919).
+            let code = if call.version() == 0 { ErrorCode::InvalidRequest } else { code };
             return Stage::Ready(
                 response
                     .with_error_code(code.code())

@@ -22,20 +22,25 @@ impl Api for DescribeClientQuotasRequest {
 
     fn handle(call: Call<'_>, request: Self) -> Stage<DescribeClientQuotasResponse> {
         let response = DescribeClientQuotasResponse::default().with_error_message(None);
-        let is_known = |component: &ComponentData| {
-            QuotaEntity::TYPES.contains(&&*component.entity_type)
-                && (EXACT..=ANY).contains(&component.match_type)
-        };
-        if !request.components.iter().all(is_known) {
-            let message = "The filter has an unknown entity type or match type.";
-            let rejection = Rejection::new(call.version(), ErrorCode::InvalidRequest, &message);
-            return request.refuse(&rejection);
+        if let Some((code, message)) = request.components.iter().find_map(fault) {
+            let message = Some(StrBytes::from_static_str(message));
+            let response = response.with_error_code(code.code()).with_error_message(message);
+            return Stage::Ready(response.with_entries(None));
         }
         let image = call.broker.image();
         let matching = image.quotas().iter().filter(|(entity, _)| matches_filter(&request, entity));
         let entries = matching.map(|(entity, values)| entry(entity, values)).collect();
         Stage::Ready(response.with_entries(Some(entries)))
     }
+}
+
+/// Returns the reason why a component of the filter is refused, if it is.
+fn fault(component: &ComponentData) -> Option<(ErrorCode, &'static str)> {
+    if !(EXACT..=ANY).contains(&component.match_type) {
+        return Some((ErrorCode::InvalidRequest, "The filter has an unknown match type."));
+    }
+    let is_known = QuotaEntity::TYPES.contains(&&*component.entity_type);
+    (!is_known).then_some((ErrorCode::UnsupportedVersion, "The filter has an unknown entity type."))
 }
 
 /// Returns whether the entity matches every component of the filter and, with `strict`, has no other parts.

@@ -108,7 +108,7 @@ fn member_of(version: i16, member: DescribedConsumer, image: &Image) -> Member {
         .with_client_id(wire(&subscription.client_id))
         .with_client_host(wire(&subscription.client_host))
         .with_subscribed_topic_names(topics.collect())
-        .with_subscribed_topic_regex(text(subscription.pattern))
+        .with_subscribed_topic_regex(Some(text(subscription.pattern).unwrap_or_default()))
         .with_assignment(assignment(current.assigned.into_keys(), image))
         .with_target_assignment(assignment(target.into_iter(), image));
     if version >= 1 { entry.with_member_type(kind) } else { entry }

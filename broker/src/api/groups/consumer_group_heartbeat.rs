@@ -100,7 +100,11 @@ fn heartbeat(
     let group: GroupId = copied(&request.group_id);
     let session_timeout = group_duration(broker, &group, "consumer.session.timeout.ms");
     let member_id = match request.member_id.is_empty() {
-        // In version 0 the broker may choose the id.
+        // Only in version 0 may the broker choose the id (KIP-1082).
+        true if call.version() >= 1 => {
+            let message = "Since version 1, the member must generate its own id.";
+            return Err(Refused { error: ErrorCode::InvalidRequest, message: message.into() });
+        }
         true if request.member_epoch == 0 => broker.platform.random.uuid().to_string().into(),
         _ => copied(&request.member_id),
     };
@@ -162,6 +166,8 @@ fn refusal(refused: &Refused) -> ConsumerGroupHeartbeatResponse {
 }
 
 fn response(reply: ConsumerHeartbeatReply, interval: Duration) -> ConsumerGroupHeartbeatResponse {
+    // A member that has left sends no further heartbeats.
+    let interval = if reply.epoch < 0 { Duration::ZERO } else { interval };
     let assignment = reply.assigned.map(|places| {
         let places: Vec<_> = places.into_iter().collect();
         let topics = places.chunk_by(|one, other| one.0 == other.0).map(|places| {

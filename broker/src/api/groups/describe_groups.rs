@@ -70,7 +70,7 @@ fn described(version: i16, group: DescribedGroup, allowed: Operations) -> WireGr
         }
         error => entry.with_error_code(error.code()),
     };
-    let may_know = matches!(group.error, ErrorCode::None | ErrorCode::GroupIdNotFound);
+    let may_know = entry.error_code == 0;
     entry.with_authorized_operations(allowed.if_requested(version >= 3 && may_know).bits())
 }
 
@@ -104,7 +104,7 @@ mod tests {
         };
         assert_eq!(entry(2), (0, "Dead".into(), i32::MIN));
         assert_eq!(entry(5), (0, "Dead".into(), 3400));
-        assert_eq!(entry(6), (ErrorCode::GroupIdNotFound.code(), "Dead".into(), 3400));
+        assert_eq!(entry(6), (ErrorCode::GroupIdNotFound.code(), "Dead".into(), i32::MIN));
     }
 
     #[test]

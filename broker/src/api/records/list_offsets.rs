@@ -53,6 +53,17 @@ const EARLIEST_LOCAL: i64 = -4;
 const LATEST_TIERED: i64 = -5;
 const EARLIEST_PENDING_UPLOAD: i64 = -6;
 
+/// Returns whether the version knows this timestamp. Each special timestamp has its own version (KIP-734, KIP-405, KIP-1005, KIP-1023).
+fn is_supported(version: i16, timestamp: i64) -> bool {
+    match timestamp {
+        MAX_TIMESTAMP => version >= 7,
+        EARLIEST_LOCAL => version >= 8,
+        LATEST_TIERED => version >= 9,
+        EARLIEST_PENDING_UPLOAD => version >= 11,
+        _ => timestamp >= EARLIEST,
+    }
+}
+
 /// Decodes the timestamp of a request. Returns `None` for the offsets that exist only with tiered storage.
 fn sought(timestamp: i64, isolation: Isolation) -> Result<Option<OffsetSpec>, ErrorCode> {
     match timestamp {
@@ -71,6 +82,7 @@ fn list(broker: &Broker, version: i16, request: ListOffsetsRequest) -> ListOffse
     let topics = request.topics.into_iter().map(|topic| {
         let partitions = topic.partitions.iter().flat_map(|wanted| {
             let found = match version {
+                _ if !is_supported(version, wanted.timestamp) => Err(ErrorCode::UnsupportedVersion),
                 0 => before(broker, &topic.name, wanted),
                 _ => listed(broker, &topic.name, wanted, isolation).map(|listed| vec![listed]),
             };

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use protocol::ids::{NodeId, PartitionIndex, TopicId};
 use protocol::messages::create_topics_request::CreatableTopic;
 use protocol::messages::create_topics_response::{CreatableTopicConfigs, CreatableTopicResult};
-use protocol::messages::{CreateTopicsRequest, CreateTopicsResponse, TopicName as WireName};
+use protocol::messages::{CreateTopicsRequest, CreateTopicsResponse};
 
 use crate::api::call::CHANGES_MAX;
 use crate::api::configs::alter_configs::warn_of_removed_keys;
@@ -62,8 +62,6 @@ impl Api for CreateTopicsRequest {
         warn_of_removed_keys(set.map(|config| &*config.name));
         let meter = Meter::of(&call).filter(|_| !request.validate_only);
         Stage::running(async move {
-            let names: Vec<WireName> =
-                request.topics.iter().map(|topic| topic.name.clone()).collect();
             let validate_only = request.validate_only;
             let topics = request.topics.iter().map(|topic| {
                 let new = new_topic(&broker, topic);
@@ -77,11 +75,12 @@ impl Api for CreateTopicsRequest {
                 let created = outcomes.iter().flatten().map(|topic| topic.name.clone()).collect();
                 broker.await_hosted(created).await;
             }
-            let results = names
+            let results = request
+                .topics
                 .into_iter()
                 .zip(outcomes)
-                .filter(once(|(name, _): &(WireName, _)| name.clone()))
-                .map(|(name, outcome)| result(&broker, version, name, outcome));
+                .filter(once(|(asked, _): &(CreatableTopic, _)| asked.name.clone()))
+                .map(|(asked, outcome)| result(&broker, version, &asked, outcome));
             CreateTopicsResponse::default()
                 .with_topics(results.collect())
                 .with_throttle_time_ms(Meter::throttle_time_of(meter.as_ref()))
@@ -122,30 +121,34 @@ fn new_topic(broker: &Broker, topic: &CreatableTopic) -> NewTopic {
 fn result(
     broker: &Broker,
     version: i16,
-    name: WireName,
+    asked: &CreatableTopic,
     outcome: Result<CreatedTopic, Refusal>,
 ) -> CreatableTopicResult {
-    let result = CreatableTopicResult::default().with_name(name).with_error_message(None);
+    let result =
+        CreatableTopicResult::default().with_name(asked.name.clone()).with_error_message(None);
     match outcome {
         Ok(created) => {
-            let configs = (version >= CONFIGS_SINCE).then(|| configs(broker, &created));
+            let configs = (version >= CONFIGS_SINCE).then(|| configs(broker, asked));
             result
                 .with_topic_id(created.id.0)
                 .with_num_partitions(created.partitions)
                 .with_replication_factor(created.replication_factor)
                 .with_configs(configs)
         }
-        Err(refusal) => with_outcome!(result, Err(refusal))
-            .with_num_partitions(-1)
-            .with_replication_factor(-1)
-            .with_configs(None),
+        Err(refusal) => {
+            with_outcome!(result, Err(refusal)).with_num_partitions(-1).with_replication_factor(-1)
+        }
     }
 }
 
-fn configs(broker: &Broker, created: &CreatedTopic) -> Vec<CreatableTopicConfigs> {
-    let image = broker.image();
-    let nothing = ConfigValues::new();
-    let set = image.configs().of_topic(&created.name).map_or(&nothing, |values| values);
+/// Describes the configuration of a new topic. A topic that was only validated is not in the metadata, so the request supplies its values.
+fn configs(broker: &Broker, asked: &CreatableTopic) -> Vec<CreatableTopicConfigs> {
+    let set = asked.configs.iter().filter_map(|config| {
+        Some((config.name.as_str().into(), config.value.as_ref()?.trim().into()))
+    });
+    let (image, requested): (_, ConfigValues) = (broker.image(), set.collect());
+    let stored = image.topic(&asked.name).and_then(|topic| image.configs().of_topic(&topic.name));
+    let set = stored.map_or(&requested, |values| values);
     let configs = describe::topic(broker.settings().layers(), set).into_iter().map(|entry| {
         CreatableTopicConfigs::default()
             .with_name(StrBytes::from_static_str(entry.name))

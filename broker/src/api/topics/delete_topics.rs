@@ -18,6 +18,8 @@ use crate::node::rights::Rights;
 
 /// The first version whose clients understand THROTTLING_QUOTA_EXCEEDED (KIP-599).
 const QUOTA_ERROR_SINCE: i16 = 5;
+/// The first version whose clients understand TOPIC_DELETION_DISABLED (KIP-322).
+const DISABLED_ERROR_SINCE: i16 = 3;
 
 impl Api for DeleteTopicsRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=6;
@@ -76,7 +78,7 @@ impl Api for DeleteTopicsRequest {
             let outcomes = decide(&broker, admitted.collect(), delete).await;
             let named = once(|(topic, _): &(TopicRef, _)| topic.clone());
             let responses = topics.into_iter().zip(outcomes).filter(named);
-            let responses = responses.map(|(asked, outcome)| result(asked, outcome));
+            let responses = responses.map(|(asked, outcome)| result(version, asked, outcome));
             DeleteTopicsResponse::default()
                 .with_responses(responses.collect())
                 .with_throttle_time_ms(Meter::throttle_time_of(meter.as_ref()))
@@ -96,13 +98,20 @@ fn asked(request: DeleteTopicsRequest, version: i16) -> Vec<TopicRef> {
     topics.collect()
 }
 
-fn result(asked: TopicRef, outcome: Result<DeletedTopic, Refusal>) -> DeletableTopicResult {
+fn result(
+    version: i16,
+    asked: TopicRef,
+    outcome: Result<DeletedTopic, Refusal>,
+) -> DeletableTopicResult {
     let name = |text: &str| Some(WireName(wire(text)));
     match outcome {
         Ok(deleted) => DeletableTopicResult::default()
             .with_name(name(&deleted.name))
             .with_topic_id(deleted.id.0),
-        Err(refusal) => {
+        Err(mut refusal) => {
+            if refusal.code == ErrorCode::TopicDeletionDisabled && version < DISABLED_ERROR_SINCE {
+                refusal.code = ErrorCode::InvalidRequest;
+            }
             let result = with_outcome!(DeletableTopicResult::default(), Err(refusal));
             match asked {
                 TopicRef::Name(text) => result.with_name(name(&text)),

@@ -14,6 +14,7 @@ use protocol::messages::metadata_response::{
 use protocol::messages::{self, BrokerId, MetadataRequest, MetadataResponse};
 use tokio::time::timeout;
 
+use super::unlisted;
 use crate::api::operations::{self, Operations};
 use crate::api::prelude::*;
 use crate::api::shape::{keep_first, push};
@@ -22,6 +23,9 @@ use crate::node::Broker;
 use crate::node::recently_failed::SUSPICION;
 use crate::node::rights::Rights;
 use crate::znode::LOG_TOPIC;
+
+/// The first version that may name a topic by its id. Versions 10 and 11 have the field, but their responses need a name.
+const IDS_SINCE: i16 = 12;
 
 /// A requested topic.
 enum RequestedTopic {
@@ -47,12 +51,18 @@ impl Api for MetadataRequest {
     fn refuse_items(self, rejection: &Rejection, response: &mut MetadataResponse) {
         for topic in rejection.among(self.topics.unwrap_or_default()) {
             let result = push(&mut response.topics);
+            let name =
+                topic.name.or_else(|| (rejection.version < IDS_SINCE).then(Default::default));
             (result.name, result.topic_id, result.error_code) =
-                (topic.name, topic.topic_id, rejection.code.code());
+                (name, topic.topic_id, rejection.code.code());
         }
     }
 
     fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
+        if has_early_ids(self, gate.version) {
+            // The handler refuses the whole request.
+            return Ok(());
+        }
         let lists_all = named(self, gate.version).is_none();
         if !lists_all {
             gate.each(
@@ -90,6 +100,9 @@ impl Api for MetadataRequest {
     fn handle(call: Call<'_>, request: Self) -> Stage<MetadataResponse> {
         let version = call.version();
         let (mut asked, image) = (asked(&request, version), call.broker.image());
+        if has_early_ids(&request, version) {
+            return request.refuse(&Rejection::new(version, ErrorCode::InvalidRequest, &""));
+        }
         // Clients cannot disable auto-creation before version 4.
         let may_create = (version < 4 || request.allow_auto_topic_creation)
             && call.broker.config().topics.auto_create_topics_enable;
@@ -105,16 +118,18 @@ impl Api for MetadataRequest {
         if missing.is_empty() {
             let suspected = broker.peers.recently_failed.now(broker.platform.clock.instant());
             if suspected.is_empty() {
-                return Stage::Ready(to_response(&broker, &image, &listener, asked, allowed));
+                return Stage::Ready(to_response(
+                    &broker, &image, &listener, version, asked, allowed,
+                ));
             }
             return Stage::waiting(async move {
                 await_successors(&broker, &suspected).await;
-                to_response(&broker, &broker.image(), &listener, asked, allowed)
+                to_response(&broker, &broker.image(), &listener, version, asked, allowed)
             });
         }
         Stage::running(async move {
             broker.auto_create(missing).await;
-            to_response(&broker, &broker.image(), &listener, asked, allowed)
+            to_response(&broker, &broker.image(), &listener, version, asked, allowed)
         })
     }
 }
@@ -141,6 +156,12 @@ struct Allowed {
 /// Returns the topics that a request names; `None` means all topics, for which version 0 uses an empty list.
 fn named(request: &MetadataRequest, version: i16) -> Option<&Vec<MetadataRequestTopic>> {
     request.topics.as_ref().filter(|topics| version > 0 || !topics.is_empty())
+}
+
+/// Returns whether the request names a topic by its id, although its version does not allow that.
+fn has_early_ids(request: &MetadataRequest, version: i16) -> bool {
+    let is_id = |topic: &MetadataRequestTopic| topic.name.is_none() || !topic.topic_id.is_nil();
+    version < IDS_SINCE && request.topics.iter().flatten().any(is_id)
 }
 
 fn name(name: &Option<messages::TopicName>) -> &str {
@@ -176,6 +197,7 @@ fn to_response(
     broker: &Broker,
     image: &Image,
     listener: &str,
+    version: i16,
     asked: Option<Vec<RequestedTopic>>,
     allowed: Allowed,
 ) -> MetadataResponse {
@@ -193,8 +215,12 @@ fn to_response(
         .with_controller_id(BrokerId(broker.node_id.get()))
         .with_cluster_authorized_operations(allowed.cluster.bits())
         .with_topics(topics);
+    unlisted::hide_leaders(image, listener, version, &mut response);
     if broker.peers.redirects_clients() {
         redirect_clients(BrokerId(broker.node_id.get()), &mut response);
+    }
+    if version == 0 {
+        unlisted::hide_replicas(&mut response);
     }
     response
 }

@@ -8,6 +8,7 @@ mod describe_topic_partitions;
 mod elect_leaders;
 mod list_partition_reassignments;
 mod metadata;
+mod unlisted;
 
 use protocol::messages;
 

@@ -11,7 +11,7 @@ use protocol::messages::{
     TopicName as WireTopicName, TxnOffsetCommitRequest, TxnOffsetCommitResponse,
 };
 
-use super::{compatible_error, producer};
+use super::producer;
 use crate::api::prelude::*;
 use crate::group::{
     CommitPartition, CommitTopic, Generation, OffsetCommit, OffsetCommitReply, StageOffsets,
@@ -33,15 +33,21 @@ impl Api for TxnOffsetCommitRequest {
         Stage::running(async move {
             match verify_partition(&broker, &request, version >= TXN_V2_SINCE).await {
                 Ok(verified_at) => staged.verified_at = verified_at,
-                Err(error) => {
-                    return respond(&request, |_, _| compatible_error(error, version >= 2));
+                // TRANSACTION_ABORTABLE lets the client abort and continue, whereas INVALID_TXN_STATE is fatal.
+                Err(ErrorCode::InvalidTxnState) if version >= ABORTABLE_SINCE => {
+                    return respond(version, &request, |_, _| ErrorCode::TransactionAbortable);
                 }
+                Err(error) => return respond(version, &request, |_, _| error),
             }
-            to_response(&request, &broker.coordinators.groups.ask(staged).await)
+            to_response(version, &request, &broker.coordinators.groups.ask(staged).await)
         })
     }
 }
 
+/// The first version whose clients all retry after COORDINATOR_LOAD_IN_PROGRESS (KAFKA-7296).
+const LOADING_SINCE: i16 = 2;
+/// The first version whose clients understand TRANSACTION_ABORTABLE (KIP-890).
+const ABORTABLE_SINCE: i16 = 4;
 /// The first version whose producers add the offsets partition to a transaction implicitly (KIP-890).
 const TXN_V2_SINCE: i16 = 5;
 
@@ -111,15 +117,22 @@ fn staged(request: &TxnOffsetCommitRequest, image: &Image) -> StageOffsets {
 }
 
 fn respond(
+    version: i16,
     request: &TxnOffsetCommitRequest,
     code: impl Fn(&str, PartitionIndex) -> ErrorCode,
 ) -> TxnOffsetCommitResponse {
     let topics = request.topics.iter().map(|topic| {
         let partitions = topic.partitions.iter().map(|partition| {
             let index = partition.partition_index;
+            let code = match code(&topic.name, PartitionIndex(index)) {
+                ErrorCode::CoordinatorLoadInProgress if version < LOADING_SINCE => {
+                    ErrorCode::CoordinatorNotAvailable
+                }
+                other => other,
+            };
             TxnOffsetCommitResponsePartition::default()
                 .with_partition_index(index)
-                .with_error_code(code(&topic.name, PartitionIndex(index)).code())
+                .with_error_code(code.code())
         });
         TxnOffsetCommitResponseTopic::default()
             .with_name(WireTopicName(wire(&topic.name)))
@@ -130,10 +143,11 @@ fn respond(
 
 /// Returns the response. Partitions that do not exist were not passed to the coordinator, and are reported as unknown.
 fn to_response(
+    version: i16,
     request: &TxnOffsetCommitRequest,
     reply: &OffsetCommitReply,
 ) -> TxnOffsetCommitResponse {
-    respond(request, |name, index| {
+    respond(version, request, |name, index| {
         let topic = reply.topics.iter().find(|topic| *topic.name == *name);
         let partitions = topic.into_iter().flat_map(|topic| &topic.partitions);
         let found = partitions.filter(|(known, _)| *known == index).map(|(_, error)| *error).next();

@@ -73,6 +73,7 @@ pub(super) fn session_request(
         wanted,
         forgotten,
         principal,
+        uses_topic_ids: version >= 13,
         may_keep: true,
         is_replica: matches!(reader, Reader::Replica { .. }),
     }

@@ -15,7 +15,7 @@ use uuid::Uuid;
 use super::results::{PartitionResult, Records};
 use crate::api::convert::wire;
 use crate::node::fetch_sessions::{Key, Opened, SentState, Session, TopicKey};
-use crate::partition::{PartitionRequest, Reader};
+use crate::partition::{Isolation, PartitionRequest, Reader};
 
 /// Returns the size of each topic's records, with the topic's name and id.
 pub(super) fn sizes(response: &FetchResponse) -> impl Iterator<Item = (&str, Uuid, usize)> {
@@ -137,7 +137,9 @@ fn partition(
     });
     match outcome {
         Ok((records, aborted)) => {
-            let aborted = aborted.map(|aborted| {
+            // A `read_committed` consumer gets a list even if there are no records.
+            let is_committed = matches!(reader, Reader::Consumer(Isolation::ReadCommitted));
+            let aborted = aborted.or_else(|| is_committed.then(Vec::new)).map(|aborted| {
                 let aborted = aborted.iter().map(|one| {
                     AbortedTransaction::default()
                         .with_producer_id(ProducerId(one.producer_id.get()))

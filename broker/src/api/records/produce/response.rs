@@ -13,9 +13,7 @@ pub(super) fn refusal(version: i16, index: i32, refused: Refused) -> PartitionPr
     let records = refused.records.into_iter().filter(|_| version >= 8).map(|record| {
         BatchIndexAndErrorMessage::default()
             .with_batch_index(record.batch_index)
-            .with_batch_index_error_message(
-                (version >= 9).then(|| StrBytes::from_string(record.message)),
-            )
+            .with_batch_index_error_message(Some(StrBytes::from_string(record.message)))
     });
     let code = match refused.code {
         // Older clients do not know this error, and would not retry.
