@@ -5,6 +5,7 @@
 pub mod acl;
 pub mod batch;
 pub mod clock_skew;
+pub mod commit_time;
 pub mod consumer;
 pub mod control;
 pub mod coordinator;

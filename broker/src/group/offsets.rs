@@ -179,6 +179,7 @@ fn fetched_partition(partition: PartitionIndex, commit: &CommittedOffset) -> Fet
         offset: commit.offset,
         leader_epoch: commit.leader_epoch,
         metadata: commit.metadata.clone(),
+        committed: Some(commit.committed),
         error: ErrorCode::None,
     }
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use client::admin::{Committed, CommittedOffset};
 use protocol::acl::{Operation, ResourceType};
 use protocol::ids::{Offset, PartitionIndex, TopicName, TopicPartition};
-use protocol::zookeeper::Code;
+use protocol::zookeeper::{Code, Stat};
 
 use super::peer::Peer;
 use super::service::{Service, all, failure};
@@ -32,7 +32,7 @@ pub(super) async fn view(peer: &Peer, names: &[&str]) -> Result<Option<View>, Fa
         ["consumers", group] | ["consumers", group, "offsets", ..] => (group, &names[2..]),
         _ => return Ok(None),
     };
-    let fetched = peer.admin.committed_offsets(group).await.map_err(failure)?;
+    let (fetched, times) = peer.admin.timed_offsets(group).await.map_err(failure)?;
     peer.charge(OFFSET_BYTES * fetched.len());
     let offsets: BTreeMap<TopicPartition, Offset> =
         fetched.into_iter().filter_map(|(of, committed)| Some((of, committed?.offset))).collect();
@@ -44,8 +44,12 @@ pub(super) async fn view(peer: &Peer, names: &[&str]) -> Result<Option<View>, Fa
             View::parent(partitions.map(|of| of.partition.get()))
         }
         _ => {
-            let offset = partition(names).ok().and_then(|(_, of)| offsets.get(&of));
-            return Ok(offset.map(|offset| View::leaf(&offset.get())));
+            let Ok((_, of)) = partition(names) else { return Ok(None) };
+            let time = times.get(&of).map_or(0, |time| time.get());
+            let history = Stat { ctime: time, mtime: time, ..Stat::default() };
+            return Ok(offsets
+                .get(&of)
+                .map(|offset| View { history, ..View::leaf(&offset.get()) }));
         }
     };
     Ok(Some(view).filter(|view| !view.children.is_empty()))

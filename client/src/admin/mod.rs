@@ -40,7 +40,7 @@ use crate::error::Error;
 use crate::wire::millis;
 
 pub use crate::offsets::{
-    Committed, CommittedOffset, GroupOffsets, Isolation, ListedOffset, OffsetAt,
+    CommitTimes, Committed, CommittedOffset, GroupOffsets, Isolation, ListedOffset, OffsetAt,
 };
 pub use acls::{Acl, AclFilter, PatternFilter};
 pub use cluster::{ClusterDescription, RegisteredBroker};

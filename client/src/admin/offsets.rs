@@ -13,7 +13,9 @@ use protocol::messages::{OffsetCommitRequest, OffsetDeleteRequest};
 use super::{Admin, Each, text};
 use crate::cluster::CoordinatorType;
 use crate::error::Error;
-use crate::offsets::{self, Committed, GroupOffsets, Isolation, ListedOffset, OffsetAt};
+use crate::offsets::{
+    self, CommitTimes, Committed, GroupOffsets, Isolation, ListedOffset, OffsetAt,
+};
 use crate::wire::by_topic;
 
 /// The last version of OffsetCommit that has a retention time (KIP-211).
@@ -68,6 +70,15 @@ impl Admin {
         self.cluster
             .on_coordinator(CoordinatorType::Group, group, |_, connection| async move {
                 offsets::fetch_all(&connection, group).await
+            })
+            .await
+    }
+
+    /// Like [`Admin::committed_offsets`], with the times of the commits. It needs Sapwood, or Kafka 3.0, which reports no times.
+    pub async fn timed_offsets(&self, group: &str) -> Result<(GroupOffsets, CommitTimes), Error> {
+        self.cluster
+            .on_coordinator(CoordinatorType::Group, group, |_, connection| async move {
+                offsets::fetch_timed(&connection, group).await
             })
             .await
     }

@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use protocol::StrBytes;
 use protocol::fields::text;
-use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicName, TopicPartition};
+use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TimestampMs, TopicName, TopicPartition};
 use protocol::messages::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
@@ -12,6 +11,7 @@ use protocol::messages::offset_fetch_request::{
     OffsetFetchRequestGroup, OffsetFetchRequestTopic, OffsetFetchRequestTopics,
 };
 use protocol::messages::{ApiKey, OffsetFetchRequest, OffsetFetchResponse};
+use protocol::{StrBytes, commit_time};
 
 use super::listed::Isolation;
 use crate::connection::Connection;
@@ -43,6 +43,9 @@ pub type Committed = BTreeMap<TopicPartition, CommittedOffset>;
 /// for partitions that they have not read.
 pub type GroupOffsets = BTreeMap<TopicPartition, Option<CommittedOffset>>;
 
+/// The times at which a group has committed its offsets. Only Sapwood reports them.
+pub type CommitTimes = BTreeMap<TopicPartition, TimestampMs>;
+
 /// The first version that can request all partitions.
 const ALL_TOPICS: i16 = 2;
 /// The first version that can wait for pending transactions (KIP-447).
@@ -53,6 +56,24 @@ const BATCHED: i16 = 8;
 /// Fetches all committed offsets of a group.
 pub(crate) async fn fetch_all(connection: &Connection, group: &str) -> Result<GroupOffsets, Error> {
     fetch(connection, group, None, Isolation::ReadUncommitted).await
+}
+
+/// Like [`fetch_all`], with the times of the commits. The broker must support OffsetFetch v8.
+pub(crate) async fn fetch_timed(
+    connection: &Connection,
+    group: &str,
+) -> Result<(GroupOffsets, CommitTimes), Error> {
+    let request = batched(group, None).with_unknown_tagged_fields(commit_time::question());
+    let response = connection.call(&request).await?;
+    let topics = response.groups.iter().flat_map(|group| &group.topics);
+    let times = topics.flat_map(|topic| {
+        topic.partitions.iter().filter_map(|one| {
+            let topic = TopicName::new(&topic.name).ok()?;
+            let of = TopicPartition { topic, partition: PartitionIndex(one.partition_index) };
+            Some((of, commit_time::of(&one.unknown_tagged_fields)?))
+        })
+    });
+    Ok((from_wire(group, &response)?, times.collect()))
 }
 
 /// Fetches a group's committed offsets for these partitions. With [`Isolation::ReadCommitted`], this fails with a

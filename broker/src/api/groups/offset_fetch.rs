@@ -2,6 +2,7 @@
 //!
 //! Before version 8 a request names one group (KIP-709). Since version 10 it names topics by id (KIP-848).
 
+use protocol::commit_time;
 use protocol::ids::{PartitionIndex, TopicId, TopicName};
 use protocol::messages::offset_fetch_response::{
     OffsetFetchResponseGroup, OffsetFetchResponsePartition, OffsetFetchResponsePartitions,
@@ -99,10 +100,22 @@ impl Api for OffsetFetchRequest {
         let fetches = fetches
             .map(|(asked, refused)| (group::OffsetFetch { require_stable, ..asked }, refused));
         let (asked, refused): (Vec<_>, Vec<_>) = fetches.unzip();
+        let wants_times = commit_time::is_asked(&request.unknown_tagged_fields);
         ask_each(&call, asked.into_iter(), move |replies| {
-            response(version, replies.into_iter().zip(refused), &image)
+            let replies = replies
+                .into_iter()
+                .map(|reply| if wants_times { reply } else { without_times(reply) });
+            response(version, replies.zip(refused), &image)
         })
     }
+}
+
+/// Removes the times of the commits, which Kafka does not send.
+fn without_times(mut reply: OffsetFetchReply) -> OffsetFetchReply {
+    for partition in reply.topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
+        partition.committed = None;
+    }
+    reply
 }
 
 /// Gives an error to each partition without a committed offset, as clients of version 0 expect.
@@ -273,6 +286,7 @@ fn group_result(
                 .with_committed_leader_epoch(fetched.leader_epoch.get())
                 .with_metadata(Some(wire(&fetched.metadata)))
                 .with_error_code(fetched.error.code())
+                .with_unknown_tagged_fields(commit_time::to_fields(fetched.committed))
         });
         let topic = OffsetFetchResponseTopics::default().with_partitions(partitions.collect());
         match version {
@@ -332,6 +346,7 @@ mod tests {
             offset: Offset(5),
             leader_epoch: LeaderEpoch(3),
             metadata: "m".into(),
+            committed: None,
             error: ErrorCode::None,
         };
         let topic = FetchedTopic { name: logs(), id: TopicId::ZERO, partitions: vec![fetched] };

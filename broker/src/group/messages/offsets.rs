@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use protocol::ErrorCode;
 use protocol::control::EndTransactionMarker;
-use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId, TopicName};
+use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TimestampMs, TopicId, TopicName};
 
 use crate::group::ids::{Generation, GroupId, InstanceId, MemberId};
 use crate::machine::{MarkerCursor, Producer};
@@ -175,6 +175,8 @@ pub struct FetchedPartition {
     pub leader_epoch: LeaderEpoch,
     /// The text that the consumer attached.
     pub metadata: Arc<str>,
+    /// The time of the commit, if there is one.
+    pub committed: Option<TimestampMs>,
     /// The error for this partition.
     pub error: ErrorCode,
 }
@@ -192,6 +194,7 @@ impl FetchedPartition {
             offset: Offset(-1),
             leader_epoch: LeaderEpoch::NONE,
             metadata: "".into(),
+            committed: None,
             error,
         }
     }

@@ -113,6 +113,38 @@ async fn topics_and_offsets_are_those_of_the_cluster() {
     assert_eq!(client.set(path, "44", -1), Ok(()), "a consumer outlives its topic");
 }
 
+/// Burrow discards offsets that seem old, and previously found no consumers, because all times were 0.
+#[tokio::test]
+async fn an_offset_has_the_time_of_its_commit() {
+    let broker = broker();
+    let (mut client, admin) = (ZkClient::to(&broker), TestClient::to(broker.address()).admin());
+    client.create("/config/topics/t", r#"{"config":{}}"#, 0).expect("the settings");
+    client.create("/brokers/topics/t", r#"{"partitions":{"0":[1]}}"#, 0).expect("the topic");
+    let path = "/consumers/g/offsets/t/0";
+    // The first two times in a Stat are ctime and mtime.
+    let times = |client: &mut ZkClient, path: &str| {
+        let stat = client.call(3, |to| to.string(path).flag(false)).expect(path);
+        [16, 24].map(|at| i64::from_be_bytes(stat[at..at + 8].try_into().expect("eight bytes")))
+    };
+    let now = |client: &mut ZkClient| {
+        let created = client.create("/clock", "", SEQUENTIAL).expect("a stored node");
+        times(client, &created)[1]
+    };
+    let of = partition(&TopicName::new("t").expect("a name"), 0);
+    for is_current_client in [false, true] {
+        let before = now(&mut client);
+        if is_current_client {
+            let offsets = [(of.clone(), CommittedOffset::at(Offset(2)))].into();
+            admin.commit_offsets("g", &offsets).await.expect("a commit");
+        } else {
+            client.set(path, "1", -1).expect("a commit");
+        }
+        let (after, [created, modified]) = (now(&mut client), times(&mut client, path));
+        assert!((before..=after).contains(&modified), "{modified} is not in {before}..={after}");
+        assert_eq!(created, modified);
+    }
+}
+
 #[test]
 fn the_tutorials_command_creates_a_topic() {
     let (broker, dir) = (broker(), TempDir::new().expect("a directory"));
