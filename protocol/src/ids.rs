@@ -189,13 +189,18 @@ impl TopicName {
 
     /// Returns whether this topic stores the broker's own state. Clients can read it, but not write to it.
     pub fn is_internal(&self) -> bool {
-        matches!(self.as_str(), Self::CONSUMER_OFFSETS | Self::TRANSACTION_STATE)
+        matches!(
+            self.as_str(),
+            Self::CONSUMER_OFFSETS | Self::TRANSACTION_STATE | Self::SHARE_GROUP_STATE
+        )
     }
 
     /// The topic in which group coordinators store their state.
     pub const CONSUMER_OFFSETS: &'static str = "__consumer_offsets";
     /// The topic in which transaction coordinators store their state.
     pub const TRANSACTION_STATE: &'static str = "__transaction_state";
+    /// The topic in which Kafka stores the state of share groups. Sapwood does not use it, but Kafka would after a move back.
+    const SHARE_GROUP_STATE: &'static str = "__share_group_state";
 }
 
 impl std::ops::Deref for TopicName {

@@ -183,3 +183,47 @@ fn a_list_config_has_a_maximum_length() {
     let refused = append(50_000);
     assert_eq!(refused.error_code, ErrorCode::InvalidConfig.code(), "{refused:?}");
 }
+
+/// Previously, clients could write to `__share_group_state`, and add any internal topic to a transaction.
+#[test]
+fn clients_cannot_change_the_records_of_any_internal_topic() {
+    use add_partitions_to_txn_request::AddPartitionsToTxnTopic;
+    use delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
+    use produce_request::{PartitionProduceData, TopicProduceData};
+
+    let (_broker, mut client) = begin(&[]);
+    for name in ["__share_group_state", "__consumer_offsets", "__transaction_state"] {
+        let new = CreatableTopic::default().with_name(topic(name)).with_num_partitions(1);
+        let create =
+            CreateTopicsRequest::default().with_topics(vec![new.with_replication_factor(1)]);
+        assert_eq!(client.ask(7, &create.with_timeout_ms(5000)).topics[0].error_code, 0, "{name}");
+        let all = client.ask(12, &MetadataRequest::default().with_topics(None)).topics;
+        assert!(all.iter().any(|one| one.name == Some(topic(name)) && one.is_internal), "{name}");
+
+        let data = TopicProduceData::default()
+            .with_name(topic(name))
+            .with_partition_data(vec![PartitionProduceData::default()]);
+        let produce = ProduceRequest::default().with_acks(1).with_topic_data(vec![data]);
+        let code = client.ask(9, &produce).responses[0].partition_responses[0].error_code;
+        assert_eq!(code, ErrorCode::InvalidTopicException.code(), "{name}");
+
+        let records = DeleteRecordsTopic::default()
+            .with_name(topic(name))
+            .with_partitions(vec![DeleteRecordsPartition::default()]);
+        let delete = DeleteRecordsRequest::default().with_topics(vec![records]);
+        let code = client.ask(2, &delete).topics[0].partitions[0].error_code;
+        assert_eq!(code, ErrorCode::InvalidTopicException.code(), "{name}");
+
+        let added = |name| {
+            AddPartitionsToTxnTopic::default().with_name(topic(name)).with_partitions(vec![0])
+        };
+        let add = AddPartitionsToTxnRequest::default()
+            .with_v3_and_below_transactional_id(TransactionalId(text("id")))
+            .with_v3_and_below_topics(vec![added(name), added("t")]);
+        let results = client.ask(3, &add).results_by_topic_v3_and_below;
+        let codes: Vec<i16> =
+            results.iter().map(|one| one.results_by_partition[0].partition_error_code).collect();
+        let expected = [ErrorCode::TopicAuthorizationFailed, ErrorCode::OperationNotAttempted];
+        assert_eq!(codes, expected.map(ErrorCode::code), "{name}");
+    }
+}

@@ -89,6 +89,9 @@ impl Api for AddPartitionsToTxnRequest {
             });
         }
         let topics = request.v3_and_below_topics;
+        if named(&topics).any(|one| one.topic.is_internal()) {
+            return Stage::Ready(to_response(&topics, refused_as_internal));
+        }
         let partitions = match partitions(&topics, &broker.image()) {
             Ok(partitions) => partitions,
             Err(missing) => {
@@ -130,6 +133,14 @@ fn partitions(
 fn refused(missing: &BTreeSet<TopicPartition>, one: &TopicPartition) -> ErrorCode {
     match missing.contains(one) {
         true => ErrorCode::UnknownTopicOrPartition,
+        false => ErrorCode::OperationNotAttempted,
+    }
+}
+
+/// Returns Kafka's error code for one partition of a client's request that names an internal topic.
+fn refused_as_internal(one: &TopicPartition) -> ErrorCode {
+    match one.topic.is_internal() {
+        true => ErrorCode::TopicAuthorizationFailed,
         false => ErrorCode::OperationNotAttempted,
     }
 }
