@@ -1,28 +1,79 @@
-//! The signals that stop a broker or a development cluster.
+//! The signals that a broker or a development cluster receives. By default, each of them would kill the process without a word.
 
-use std::io;
+use std::task::Poll;
+use std::{fs, future, io};
 
+use rustix::process::Signal as Number;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
-/// The signals that ask the process to stop: SIGTERM and SIGINT.
+/// The signals that ask the process to stop. SIGXCPU announces SIGKILL.
+const STOPPING: &[(&str, Number)] = &[
+    ("SIGTERM", Number::TERM),
+    ("SIGINT", Number::INT),
+    ("SIGHUP", Number::HUP),
+    ("SIGXCPU", Number::XCPU),
+];
+
+/// The signals that are only logged. Operators send SIGQUIT to Kafka for a thread dump, and log rotation often sends SIGUSR1.
+/// With SIGXFSZ, the write that has exceeded the limit fails too.
+const HARMLESS: &[(&str, Number)] = &[
+    ("SIGQUIT", Number::QUIT),
+    ("SIGUSR1", Number::USR1),
+    ("SIGUSR2", Number::USR2),
+    ("SIGALRM", Number::ALARM),
+    ("SIGXFSZ", Number::XFSZ),
+];
+
+/// A listener for the signals that ask the process to stop.
 pub(super) struct StopSignals {
-    terminate: Signal,
-    interrupt: Signal,
+    stopping: Listeners,
+    harmless: Listeners,
 }
 
 impl StopSignals {
     pub(super) fn listen() -> io::Result<Self> {
-        Ok(Self {
-            terminate: signal(SignalKind::terminate())?,
-            interrupt: signal(SignalKind::interrupt())?,
-        })
+        let stopping =
+            STOPPING.iter().filter(|(_, number)| *number != Number::HUP || !may_ignore_hangup());
+        Ok(Self { stopping: Listeners::new(stopping)?, harmless: Listeners::new(HARMLESS.iter())? })
     }
 
-    /// Waits for a signal, and returns its name.
+    /// Waits for a signal that asks the process to stop, and returns its name.
     pub(super) async fn recv(&mut self) -> &'static str {
-        tokio::select! {
-            _ = self.terminate.recv() => "SIGTERM",
-            _ = self.interrupt.recv() => "SIGINT",
+        loop {
+            tokio::select! {
+                name = self.stopping.next() => return name,
+                signal = self.harmless.next() => tracing::warn!(signal, "ignoring a signal; SIGTERM stops the broker"),
+            }
         }
     }
+}
+
+/// Several signals, with their names.
+struct Listeners(Vec<(&'static str, Signal)>);
+
+impl Listeners {
+    fn new<'a>(signals: impl Iterator<Item = &'a (&'static str, Number)>) -> io::Result<Self> {
+        let listeners = signals
+            .map(|(name, number)| Ok((*name, signal(SignalKind::from_raw(number.as_raw()))?)));
+        listeners.collect::<io::Result<_>>().map(Self)
+    }
+
+    async fn next(&mut self) -> &'static str {
+        future::poll_fn(|context| {
+            let received = self
+                .0
+                .iter_mut()
+                .find_map(|(name, signal)| signal.poll_recv(context).is_ready().then_some(*name));
+            received.map_or(Poll::Pending, Poll::Ready)
+        })
+        .await
+    }
+}
+
+/// Returns whether the process may have been started with SIGHUP ignored, as by `nohup`. A listener would undo that.
+fn may_ignore_hangup() -> bool {
+    let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
+    let mask = mask.and_then(|mask| u128::from_str_radix(mask.trim(), 16).ok());
+    mask.is_none_or(|mask| mask & (1 << (Number::HUP.as_raw() - 1)) != 0)
 }

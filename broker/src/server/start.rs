@@ -209,6 +209,7 @@ async fn run_until_asked<T>(
         running = Running::start(settings) => running?,
         // Startup may be interrupted at any step: the next start continues from the state on disk.
         why = stop.recv() => {
+            tracing::info!(why, "stopping");
             supervisor::stopping(why);
             return Ok(());
         }

@@ -62,7 +62,8 @@ pub(super) fn begin(format: LogFormat, usual: &str) {
         .unwrap_or_else(|| usual_levels(usual).parse().expect("the default levels are valid"));
     let (filter, handle) = reload::Layer::new(levels.clone());
     let log = tracing_subscriber::registry().with(filter);
-    let lines = fmt::layer().with_writer(io::stderr);
+    // A failed write must not be reported on the same stream: that would panic once the terminal is gone.
+    let lines = fmt::layer().with_writer(io::stderr).log_internal_errors(false);
     let done = if format.is_json() {
         log.with(lines.event_format(JsonLines)).try_init()
     } else {
