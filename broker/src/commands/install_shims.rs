@@ -13,6 +13,8 @@ use super::kafka_scripts;
 
 /// Create Kafka's scripts (kafka-topics.sh and the others) in a directory, as links to this binary
 ///
+/// Each script also gets Confluent's name, without .sh.
+///
 /// Put the directory first in PATH, or use it where a program asks for Kafka's bin directory. Some
 /// programs ask for the parent of that directory (KAFKA_HOME, or KAFKA_PATH in librdkafka's test
 /// suite). For these, create the links in X/bin and give the program X. Existing files are kept,
@@ -41,8 +43,8 @@ impl InstallShims {
         let mut names: Vec<&str> = names.collect();
         names.sort_unstable();
         let mut failed = Ok(());
-        for name in names {
-            let path = self.dir.join(format!("{name}.sh"));
+        for name in names.into_iter().flat_map(|name| [format!("{name}.sh"), name.to_owned()]) {
+            let path = self.dir.join(name);
             match self.link(&binary, &path) {
                 Ok(outcome) => writeln!(out, "{outcome} {}", path.display())?,
                 // Continue with the other links.

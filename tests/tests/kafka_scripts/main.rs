@@ -25,6 +25,7 @@ mod normal;
 mod row;
 mod stage;
 mod transactions;
+mod tutorials;
 
 use bench::Bench;
 use row::words;
@@ -106,11 +107,6 @@ fn a_class_runs_by_name_and_replacements_for_outdated_options_are_suggested() {
         script("kafka-consumer-groups.sh", "--zookeeper 127.0.0.1:1 --list --new-consumer");
     assert!(
         answer.contains("    kafka-consumer-groups.sh --bootstrap-server 127.0.0.1:9092 --list\n"),
-        "{answer}"
-    );
-    let (_, answer, _) = script("kafka-get-offsets.sh", "--broker-list b:9092 --topic logs");
-    assert!(
-        answer.contains("    kafka-get-offsets.sh --bootstrap-server b:9092 --topic logs\n"),
         "{answer}"
     );
 }

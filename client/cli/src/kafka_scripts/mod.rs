@@ -14,7 +14,7 @@
 //!   json.rs              the JSON files of tools
 //!   link.rs              the connection to the cluster, with --command-config
 //!   settings.rs          the properties of Kafka's clients, based on client::settings
-//!   removed_flags.rs     options that Kafka 4 has removed, and their replacements
+//!   removed_flags.rs     options that Kafka has removed, and their replacements
 //!   screen.rs            standard output and standard error
 //!   stop.rs              the reasons why a tool ends early
 //!   table.rs             the tables of newer tools

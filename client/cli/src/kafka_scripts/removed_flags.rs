@@ -1,123 +1,161 @@
-//! Options that Kafka 4 has removed but old guides still mention, with the command line to use instead.
+//! Options that Kafka has removed but old guides still use.
 //!
-//! Kafka's own tools only print `zookeeper is not a recognized option` and a stack trace. Here `--zookeeper` still works if it
-//! can be used to find the brokers.
+//! Kafka's own tools only print `zookeeper is not a recognized option` and a stack trace. Here they still work, with a note.
 
-use super::jopt::Parser;
 use super::zookeeper::{BROKER_PORT, find_brokers};
+use crate::terminal::note;
 
-/// A removed option.
-struct RemovedFlag {
-    name: &'static str,
-    why: &'static str,
-    /// The replacement, which also determines whether the option had an argument.
-    replacement: Replacement,
+/// The meaning of a removed option today.
+#[derive(Clone, Copy)]
+enum Fate {
+    /// This option takes the same argument.
+    Renamed(&'static str),
+    /// The argument has the addresses of ZooKeeper after this prefix. They lead to the brokers.
+    Zookeeper(&'static str),
+    /// The option has no argument, and no effect in these scripts.
+    IdleFlag(&'static [&'static str]),
+    /// The option has an argument, and no effect in this script.
+    IdleValue(&'static str),
 }
 
-enum Replacement {
-    /// `--bootstrap-server` with the same argument.
-    Bootstrap,
-    /// `--bootstrap-server` with the same host and the default broker port.
-    BootstrapAtHost,
-    /// No replacement. The option had no argument.
-    Nothing,
-}
+const BOOTSTRAP: &str = "bootstrap-server";
+const CONSUMERS: &[&str] =
+    &["kafka-console-consumer", "kafka-consumer-groups", "kafka-consumer-perf-test"];
 
-const REMOVED: &[RemovedFlag] = &[
-    RemovedFlag {
-        name: "zookeeper",
-        why: "Kafka 4.0 and later do not use ZooKeeper; tools connect to the brokers",
-        replacement: Replacement::BootstrapAtHost,
-    },
-    RemovedFlag {
-        name: "broker-list",
-        why: "every tool uses --bootstrap-server for the brokers",
-        replacement: Replacement::Bootstrap,
-    },
-    RemovedFlag {
-        name: "new-consumer",
-        why: "Kafka 2.0 and later have only one consumer",
-        replacement: Replacement::Nothing,
-    },
+const REMOVED: &[(&str, Fate)] = &[
+    ("zookeeper", Fate::Zookeeper("")),
+    ("authorizer-properties", Fate::Zookeeper("zookeeper.connect=")),
+    ("broker-list", Fate::Renamed(BOOTSTRAP)),
+    ("whitelist", Fate::Renamed("include")),
+    ("new-consumer", Fate::IdleFlag(CONSUMERS)),
+    ("new-producer", Fate::IdleFlag(&["kafka-console-producer"])),
+    ("old-producer", Fate::IdleFlag(&["kafka-console-producer"])),
+    ("force", Fate::IdleFlag(&["kafka-topics", "kafka-configs"])),
+    ("authorizer", Fate::IdleValue("kafka-acls")),
+    ("queue-size", Fate::IdleValue("kafka-console-producer")),
+    ("queue-enqueuetimeout-ms", Fate::IdleValue("kafka-console-producer")),
+    ("threads", Fate::IdleValue("kafka-consumer-perf-test")),
+    ("num-fetch-threads", Fate::IdleValue("kafka-consumer-perf-test")),
+    ("offsets", Fate::IdleValue("kafka-get-offsets")),
+    ("max-wait-ms", Fate::IdleValue("kafka-get-offsets")),
 ];
 
-/// Returns a message that suggests a corrected command line, if the rejected one contains a removed option.
-pub(super) fn instead(parser: &Parser, words: &[String]) -> Option<String> {
-    let (first, _) = words.iter().find_map(|word| find(parser, word))?;
-    let (name, why) = (first.name, first.why);
-    Some(format!("--{name} was removed: {why}. Use instead:{}", suggestion(parser, words)))
+/// A script, as far as its removed options depend on it.
+pub(super) struct Tool<'a> {
+    /// The name without the file extension.
+    pub(super) script: &'a str,
+    /// Returns whether the script has the option with this name.
+    pub(super) knows: &'a dyn Fn(&str) -> bool,
 }
 
-/// Returns the command line with `--bootstrap-server` in place of `--zookeeper`, or a message if the brokers cannot be found.
-/// Returns `None` if there is nothing to replace.
-pub(super) fn through_zookeeper(
-    parser: &Parser,
-    words: &[String],
-) -> Option<Result<Vec<String>, String>> {
-    if has_bootstrap(words) || !parser.knows("bootstrap-server") {
-        return None;
+/// A removed option on a command line.
+struct Found<'a> {
+    name: &'static str,
+    fate: Fate,
+    /// The argument, without the prefix of [`Fate::Zookeeper`]; empty for a flag.
+    value: &'a str,
+    /// The words before the option.
+    before: &'a [String],
+    /// The words after the option and its argument.
+    after: &'a [String],
+}
+
+impl Tool<'_> {
+    /// Returns the command line in today's form, and prints a note for each change. The error explains why the brokers cannot be found.
+    pub(super) fn modernize(&self, words: &[String]) -> Result<Vec<String>, String> {
+        let mut words = words.to_vec();
+        while let Some(found) = self.first(&words) {
+            words = match found.fate {
+                Fate::Zookeeper(_) if !has_option(&words, BOOTSTRAP) => {
+                    let brokers = find_brokers(found.value).map_err(|error| format!(
+                        "Cannot find the brokers through ZooKeeper at {}: {error}. Set zookeeper.listener on the brokers, or use instead:{}",
+                        found.value,
+                        self.suggestion(&found)
+                    ))?;
+                    found.replaced_by(BOOTSTRAP, &brokers)
+                }
+                Fate::Renamed(new) if !has_option(&words, new) => {
+                    note(format!("--{} was removed from Kafka; using --{new}.", found.name));
+                    found.replaced_by(new, found.value)
+                }
+                _ => {
+                    note(format!("--{} was removed from Kafka; ignoring it.", found.name));
+                    found.removed()
+                }
+            };
+        }
+        Ok(words)
     }
-    let (at, attached) = words.iter().enumerate().find_map(|(at, word)| {
-        let (removed, value) = find(parser, word)?;
-        matches!(removed.replacement, Replacement::BootstrapAtHost).then_some((at, value))
-    })?;
-    let (connect, rest) = match attached {
-        Some(value) => (value, at + 1),
-        None => (words.get(at + 1)?.as_str(), at + 2),
-    };
-    Some(match find_brokers(connect) {
-        Ok(brokers) => {
-            let option = ["--bootstrap-server".to_owned(), brokers];
-            Ok([&words[..at], option.as_slice(), &words[rest..]].concat())
+
+    /// Returns a command line without ZooKeeper and other removed options, as a paragraph.
+    fn suggestion(&self, zookeeper: &Found<'_>) -> String {
+        let mut words = zookeeper.replaced_by(BOOTSTRAP, &at_broker_port(zookeeper.value));
+        while let Some(found) = self.first(&words) {
+            words = match found.fate {
+                Fate::Renamed(new) if !has_option(&words, new) => {
+                    found.replaced_by(new, found.value)
+                }
+                _ => found.removed(),
+            };
         }
-        Err(error) => Err(format!(
-            "Cannot find the brokers through ZooKeeper at {connect}: {error}. Set zookeeper.listener on the brokers, or use instead:{}",
-            suggestion(parser, words)
-        )),
-    })
-}
+        let words: Vec<String> = words.iter().map(|word| quoted(word)).collect();
+        format!("\n\n    {}.sh {}\n", self.script, words.join(" "))
+    }
 
-/// Returns the corrected command line, as a paragraph.
-fn suggestion(parser: &Parser, words: &[String]) -> String {
-    format!("\n\n    {}.sh {}\n", parser.script(), rewritten(parser, words).join(" "))
-}
+    fn first<'a>(&self, words: &'a [String]) -> Option<Found<'a>> {
+        (0..words.len()).find_map(|at| self.found(&words[..at], &words[at], &words[at + 1..]))
+    }
 
-fn has_bootstrap(words: &[String]) -> bool {
-    words.iter().any(|word| word.starts_with("--bootstrap-server"))
-}
-
-/// Returns the removed option that `word` names, and the value after `=`, if any. Ignores options that the tool still has.
-fn find<'a>(parser: &Parser, word: &'a str) -> Option<(&'static RemovedFlag, Option<&'a str>)> {
-    let name = word.strip_prefix("--").or_else(|| word.strip_prefix('-'))?;
-    let (name, value) = match name.split_once('=') {
-        Some((name, value)) => (name, Some(value)),
-        None => (name, None),
-    };
-    let removed = REMOVED.iter().find(|removed| removed.name == name && !parser.knows(name))?;
-    Some((removed, value))
-}
-
-fn rewritten(parser: &Parser, words: &[String]) -> Vec<String> {
-    let mut line: Vec<String> = Vec::new();
-    let mut rest = words.iter();
-    while let Some(word) = rest.next() {
-        let Some((removed, value)) = find(parser, word) else {
-            line.push(quoted(word));
-            continue;
+    fn found<'a>(
+        &self,
+        before: &'a [String],
+        word: &'a str,
+        after: &'a [String],
+    ) -> Option<Found<'a>> {
+        let (name, attached) = option(word)?;
+        let &(name, fate) = REMOVED
+            .iter()
+            .find(|(removed, fate)| *removed == name && self.had(*fate) && !(self.knows)(name))?;
+        let (value, after) = match (fate, attached) {
+            (Fate::IdleFlag(_), _) => ("", after),
+            (_, Some(value)) => (value, after),
+            (_, None) => after.split_first().map(|(value, after)| (value.as_str(), after))?,
         };
-        if matches!(removed.replacement, Replacement::Nothing) {
-            continue;
-        }
-        let value = value.map(str::to_owned).or_else(|| rest.next().cloned()).unwrap_or_default();
-        let brokers = match removed.replacement {
-            Replacement::BootstrapAtHost => at_broker_port(&value),
+        let value = match fate {
+            Fate::Zookeeper(prefix) => value.strip_prefix(prefix)?,
             _ => value,
         };
-        if !has_bootstrap(words) {
-            line.extend(["--bootstrap-server".into(), quoted(&brokers)]);
+        Some(Found { name, fate, value, before, after })
+    }
+
+    fn had(&self, fate: Fate) -> bool {
+        match fate {
+            Fate::Renamed(new) => (self.knows)(new),
+            Fate::Zookeeper(_) => (self.knows)(BOOTSTRAP),
+            Fate::IdleFlag(scripts) => scripts.contains(&self.script),
+            Fate::IdleValue(script) => script == self.script,
         }
     }
-    line
+}
+
+impl Found<'_> {
+    fn replaced_by(&self, name: &str, value: &str) -> Vec<String> {
+        [self.before, &[format!("--{name}"), value.to_owned()], self.after].concat()
+    }
+
+    fn removed(&self) -> Vec<String> {
+        [self.before, self.after].concat()
+    }
+}
+
+/// Returns the name of the option in `word`, and the value after `=`, if any.
+fn option(word: &str) -> Option<(&str, Option<&str>)> {
+    let name = word.strip_prefix("--").or_else(|| word.strip_prefix('-'))?;
+    Some(name.split_once('=').map_or((name, None), |(name, value)| (name, Some(value))))
+}
+
+fn has_option(words: &[String], wanted: &str) -> bool {
+    words.iter().filter_map(|word| option(word)).any(|(name, _)| name == wanted)
 }
 
 /// Replaces the ports in a list like `zk1:2181,zk2:2181/chroot` with the broker port.
@@ -143,24 +181,25 @@ fn quoted(word: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::jopt::{Opt, Parser};
     use super::*;
 
-    fn answer(line: &str) -> Option<String> {
-        const CREATE: Opt = Opt::flag("create", "");
-        let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
-        instead(&Parser::new("kafka-topics", &[CREATE]), &words)
+    const ACLS: Tool<'_> = Tool { script: "kafka-acls", knows: &|name| name == BOOTSTRAP };
+
+    fn words(line: &str) -> Vec<String> {
+        line.split(' ').map(str::to_owned).collect()
     }
 
     #[test]
-    fn removed_flags_suggest_the_new_command_line() {
-        let told =
-            answer("--create --zookeeper zk:2181/kafka --topic a --config x=1").expect("hint");
-        let line =
-            "    kafka-topics.sh --create --bootstrap-server zk:9092 --topic a --config x=1\n";
-        assert!(told.starts_with("--zookeeper was removed: ") && told.ends_with(line), "{told}");
-        let told = answer("--broker-list=a:1,b:2 --x a|b").expect("hint");
-        assert!(told.contains("kafka-topics.sh --bootstrap-server a:1,b:2 --x 'a|b'\n"), "{told}");
-        assert_eq!(answer("--create --nope"), None);
+    fn the_suggestion_has_no_removed_option_and_is_quoted() {
+        let words =
+            words("--authorizer-properties zookeeper.connect=zk:2181/kafka --authorizer A --x a|b");
+        let told = ACLS.suggestion(&ACLS.first(&words).expect("a removed option"));
+        assert_eq!(told.trim(), "kafka-acls.sh --bootstrap-server zk:9092 --x 'a|b'");
+    }
+
+    #[test]
+    fn options_that_the_script_never_had_are_kept() {
+        let line = words("--whitelist a --threads 1 --authorizer-properties a=b --broker-list");
+        assert_eq!(ACLS.modernize(&line), Ok(line));
     }
 }

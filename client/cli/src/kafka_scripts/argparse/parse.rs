@@ -7,6 +7,7 @@ use super::page::{Level, width};
 use super::wrap::wrap;
 use super::{Arg, Parser, Takes, Type, VERSION};
 use crate::kafka_scripts::Screen;
+use crate::kafka_scripts::removed_flags::Tool;
 
 /// A parsed command line.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -73,6 +74,9 @@ impl Parser {
         screen: &mut Screen,
         complaint: impl Fn(&State<'_>, &Invalid) -> String,
     ) -> Result<Parsed, Refused> {
+        let knows = |name: &str| self.args.iter().any(|arg| arg.name() == format!("--{name}"));
+        let modern = Tool { script: self.prog, knows: &knows }.modernize(words);
+        let words = &modern.map_err(|why| screen.complain_text(why)).or(Err(Refused::Invalid))?;
         let mut state = State {
             level: Level { parser: self, command: None },
             parsed: Parsed::default(),

@@ -2,7 +2,7 @@
 
 use super::{Opt, Parser, Takes};
 use crate::kafka_scripts::{
-    Stop, Thrown, hash_map_order, hash_order, java::string_hash, removed_flags,
+    Stop, Thrown, hash_map_order, hash_order, java::string_hash, removed_flags::Tool,
 };
 
 /// A parsed command line.
@@ -30,9 +30,9 @@ fn unrecognized(name: &str) -> Thrown {
 impl Parser {
     /// Parses the command line. Values are only validated when they are read.
     pub fn parse(&self, words: &[String]) -> Result<Parsed, Stop> {
-        self.read(words).or_else(|thrown| match removed_flags::through_zookeeper(self, words) {
-            Some(replaced) => self.parse(&replaced.map_err(Stop::Instead)?),
-            None => Err(removed_flags::instead(self, words).map_or(thrown.into(), Stop::Instead)),
+        self.read(words).or_else(|_| {
+            let tool = Tool { script: self.script(), knows: &|name| self.knows(name) };
+            Ok(self.read(&tool.modernize(words).map_err(Stop::Instead)?)?)
         })
     }
 
