@@ -128,3 +128,13 @@ fn every_message_in_the_error_index_exists_in_the_code() {
     }
     assert!(count > 20, "only {count} messages");
 }
+
+/// The default of Debian's Prometheus is `/var/lib/prometheus`, so it panics for an ordinary user.
+#[test]
+fn examples_that_start_prometheus_name_its_data_directory() {
+    let examples = examples();
+    let lines = examples.iter().flat_map(|example| example.text.lines());
+    let starts: Vec<&str> = lines.filter(|line| line.starts_with("prometheus ")).collect();
+    assert!(!starts.is_empty());
+    assert!(starts.iter().all(|line| line.contains(" --storage.tsdb.path ")), "{starts:?}");
+}
