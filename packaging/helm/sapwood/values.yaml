@@ -1,19 +1,35 @@
 # docs/kubernetes.md explains these values, and values.schema.json checks them.
 
+# A parent chart can name this value in the `condition` of its dependency.
+enabled: true
+# The values of a parent chart. This chart reads imageRegistry, imagePullSecrets, and storageClass or defaultStorageClass.
+global: {}
+
 # The number of brokers. Change it with `helm upgrade`, which moves the partitions, and not with `kubectl scale`.
 replicas: 3
 # The number of brokers, from the first, that are also controllers: 1, 3 or 5. It cannot change after the installation.
 controllers: 3
 
 image:
+  # This value, or global.imageRegistry, replaces the registry in `repository`.
+  registry: ""
   repository: localhost/sapwood
   # The default is the chart's appVersion.
   tag: ""
+  # A digest, such as sha256:…, takes precedence over the tag.
+  digest: ""
   pullPolicy: IfNotPresent
   pullSecrets: []
+# More pull secrets, under the name that most charts use.
+imagePullSecrets: []
 
 # The name of the objects. The default is the release's name, followed by "-sapwood" unless it contains that word.
 fullnameOverride: ""
+# This value replaces "sapwood" in that default, and in the label app.kubernetes.io/name. It cannot change after the installation.
+nameOverride: ""
+# Labels for all objects and pods, and annotations for all objects.
+commonLabels: {}
+commonAnnotations: {}
 clusterDomain: cluster.local
 
 # Keys of server.properties, such as `log.retention.hours: 72`. A change restarts the brokers one at a time.

@@ -81,6 +81,8 @@ fn the_chart_explains_values_that_cannot_work() {
         ("replicas=2", "replicas=2 is below controllers=3"),
         ("controllers=2", "controllers"),
         ("replica=4", "replica"),
+        ("enabled=false", "condition: sapwood.enabled"),
+        ("image.digest=latest", "digest"),
         ("fullnameOverride=a.b", "invalid name \"a.b\""),
         ("external.type=NodePort", "open to everyone"),
         ("external.type=LoadBalancer,security.enabled=true", "needs external.domain"),
@@ -103,6 +105,58 @@ fn the_brokers_get_a_generated_encoder_secret_unless_the_values_name_one() {
         let (_, output) = helm_with("template sapwood", &values);
         assert!(output.contains(&format!("{{name: \"{name}\", key: secret}}")), "{output}");
         assert_eq!(output.contains("  name: sapwood-encoder\n"), value.is_empty(), "{output}");
+    }
+}
+
+/// Renders a chart that has ours as a dependency, with a condition.
+fn as_subchart(values: &str) -> String {
+    let dir = tempfile::tempdir().expect("a directory");
+    let parent = "{apiVersion: v2, name: shop, version: 1.0.0, dependencies: [{name: sapwood, version: '*', condition: sapwood.enabled}]}";
+    fs::write(dir.path().join("Chart.yaml"), parent).expect("a file");
+    fs::create_dir(dir.path().join("charts")).expect("a directory");
+    let ours = workspace().join("packaging/helm/sapwood");
+    std::os::unix::fs::symlink(ours, dir.path().join("charts/sapwood")).expect("a link");
+    let mut helm = Command::new(helm().expect("Helm"));
+    helm.args(["template", "shop", "--set", values]).arg(dir.path());
+    ran("helm", &mut helm, LIMIT).expect(values)
+}
+
+#[test]
+fn the_chart_works_as_a_subchart_with_global_values() {
+    assert!(!as_subchart("sapwood.enabled=false").contains("kind:"));
+    let digest = format!("sha256:{}", "a".repeat(64));
+    let rendered = as_subchart(&format!(
+        "sapwood.enabled=true,sapwood.guard.enabled=false,sapwood.nameOverride=kafka,sapwood.image.digest={digest},\
+         sapwood.image.repository=old.example:5000/team/sapwood,sapwood.image.tag=7,sapwood.image.pullSecrets[0].name=own,\
+         global.imageRegistry=new.example,global.imagePullSecrets[0]=shared,global.storageClass=fast,global.other=1"
+    ));
+    let image = format!("image: \"new.example/team/sapwood:7@{digest}\"");
+    assert_eq!(rendered.matches(&image).count(), rendered.matches(" image: ").count());
+    for part in [
+        image.as_str(),
+        r#"imagePullSecrets: [{"name":"shared"},{"name":"own"}]"#,
+        "storageClassName: \"fast\"",
+        "  name: shop-kafka\n",
+        r#""app.kubernetes.io/name":"kafka""#,
+    ] {
+        assert!(rendered.contains(part), "{part} in {rendered}");
+    }
+}
+
+#[test]
+fn common_labels_and_annotations_reach_all_objects_and_no_selector() {
+    let values = "commonLabels.team=a,commonAnnotations.owner=b,monitoring.labels.team=a,external.annotations.owner=b,\
+                  security.enabled=true,external.type=LoadBalancer,external.domain=example.org,\
+                  monitoring.podMonitor=true,monitoring.prometheusRule=true,monitoring.dashboard=true";
+    let (is_ok, rendered) = helm_with("template sapwood", values);
+    assert!(is_ok, "{rendered}");
+    for object in rendered.split("\n---\n").filter(|object| object.contains("\nkind: ")) {
+        for line in ["\n    team: a\n", "\n    owner: b\n", "\n    helm.sh/chart: sapwood-"] {
+            assert_eq!(format!("{object}\n").matches(line).count(), 1, "{line} in {object}");
+        }
+        // Kubernetes cannot change a selector, so only the labels of the pods may have them.
+        let (pods, inline) = (object.matches(" template:\n"), object.matches(r#""team":"a""#));
+        assert_eq!(pods.count(), inline.count(), "{object}");
     }
 }
 

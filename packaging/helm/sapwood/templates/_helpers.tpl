@@ -1,5 +1,10 @@
+{{- define "sapwood.application" -}}
+{{ .Values.nameOverride | default "sapwood" }}
+{{- end }}
+
 {{- define "sapwood.name" -}}
-{{- .Values.fullnameOverride | default (ternary .Release.Name (printf "%s-sapwood" .Release.Name) (contains "sapwood" .Release.Name)) -}}
+{{- $application := include "sapwood.application" . -}}
+{{- .Values.fullnameOverride | default (ternary .Release.Name (printf "%s-%s" .Release.Name $application) (contains $application .Release.Name)) -}}
 {{- end }}
 
 {{/* The domain below which each broker has its pod's name. */}}
@@ -9,24 +14,40 @@
 
 {{/* Takes (list $ COMPONENT). */}}
 {{- define "sapwood.selector" -}}
-app.kubernetes.io/name: sapwood
+app.kubernetes.io/name: {{ include "sapwood.application" (first .) | quote }}
 app.kubernetes.io/instance: {{ (first .).Release.Name | quote }}
 app.kubernetes.io/component: {{ last . }}
 {{- end }}
 
-{{/* The name, namespace and labels of an object. Takes (list $ SUFFIX). */}}
-{{- define "sapwood.metadata" -}}
-name: {{ include "sapwood.name" (first .) }}{{ last . }}
-namespace: {{ (first .).Release.Namespace | quote }}
-{{ include "sapwood.labels" (first .) }}
+{{/* The labels of a pod. Selectors cannot change, so they lack commonLabels. Takes (list $ COMPONENT). */}}
+{{- define "sapwood.podLabels" -}}
+{{- $own := ternary (first .).Values.podLabels dict (eq (last .) "broker") -}}
+{{ merge (include "sapwood.selector" . | fromYaml) $own (first .).Values.commonLabels | toJson }}
 {{- end }}
 
-{{- define "sapwood.labels" -}}
+{{/*
+The name, namespace, labels and annotations of an object. More annotations can follow it. Takes (list $ SUFFIX), and optionally a
+third item with more `labels` or `annotations` from the values.
+*/}}
+{{- define "sapwood.metadata" -}}
+name: {{ include "sapwood.name" (first .) }}{{ index . 1 }}
+namespace: {{ (first .).Release.Namespace | quote }}
+{{ include "sapwood.labelsAndAnnotations" (list (first .) (index (append . dict) 2)) }}
+{{- end }}
+
+{{/* Takes (list $ MORE). */}}
+{{- define "sapwood.labelsAndAnnotations" -}}
+{{- $root := first . -}}
+{{- $own := dict
+  "app.kubernetes.io/name" (include "sapwood.application" $root)
+  "app.kubernetes.io/instance" $root.Release.Name
+  "app.kubernetes.io/version" ($root.Chart.AppVersion | replace "+" "_")
+  "app.kubernetes.io/managed-by" $root.Release.Service
+  "helm.sh/chart" (printf "%s-%s" $root.Chart.Name $root.Chart.Version | replace "+" "_" | trunc 63 | trimSuffix "-") -}}
 labels:
-  app.kubernetes.io/name: sapwood
-  app.kubernetes.io/instance: {{ .Release.Name | quote }}
-  app.kubernetes.io/version: {{ .Chart.AppVersion | replace "+" "_" | quote }}
-  app.kubernetes.io/managed-by: {{ .Release.Service }}
+  {{- merge $own ((last .).labels | default dict) $root.Values.commonLabels | toYaml | nindent 2 }}
+annotations:
+  {{- with merge dict ((last .).annotations | default dict) $root.Values.commonAnnotations }}{{ toYaml . | nindent 2 }}{{ end }}
 {{- end }}
 
 {{/* The name of an object outside of namespaces. Neither part can contain a dot, so releases cannot collide. */}}
@@ -67,7 +88,11 @@ controllers={{ .Values.controllers }}, security.enabled={{ .Values.security.enab
 # Kubernetes would describe a Service named sapwood in variables such as SAPWOOD_PORT, which the broker reads as its configuration.
 enableServiceLinks: false
 securityContext: {{ toJson .Values.podSecurityContext }}
-imagePullSecrets: {{ toJson .Values.image.pullSecrets }}
+{{- $secrets := list }}
+{{- range concat (.Values.global.imagePullSecrets | default list) .Values.imagePullSecrets .Values.image.pullSecrets }}
+  {{- $secrets = append $secrets (ternary (dict "name" .) . (kindIs "string" .)) }}
+{{- end }}
+imagePullSecrets: {{ uniq $secrets | toJson }}
 nodeSelector: {{ toJson .Values.nodeSelector }}
 tolerations: {{ toJson .Values.tolerations }}
 {{- with .Values.priorityClassName }}
@@ -75,9 +100,18 @@ priorityClassName: {{ . }}
 {{- end }}
 {{- end }}
 
+{{- define "sapwood.image" -}}
+{{- $repository := .Values.image.repository -}}
+{{- with .Values.global.imageRegistry | default .Values.image.registry -}}
+  {{- /* The first part of a repository is a registry if it has a dot or a port, or is localhost. */ -}}
+  {{- $repository = printf "%s/%s" . (regexReplaceAll "^([^/]*[.:][^/]*|localhost)/" $repository "") -}}
+{{- end -}}
+{{ $repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}{{ with .Values.image.digest }}@{{ . }}{{ end }}
+{{- end }}
+
 {{/* The fields that all containers share. */}}
 {{- define "sapwood.container" -}}
-image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
+image: {{ include "sapwood.image" . | quote }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 terminationMessagePolicy: FallbackToLogsOnError
 securityContext:

@@ -5,7 +5,6 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   {{- include "sapwood.metadata" (list . "") | nindent 2 }}
-  annotations:
     sapwood/fixed-values: {{ include "sapwood.fixedValues" . | quote }}
 spec:
   replicas: {{ .Values.replicas }}
@@ -16,7 +15,7 @@ spec:
     matchLabels: {{ toJson $selector }}
   template:
     metadata:
-      labels: {{ merge (dict) $selector .Values.podLabels | toJson }}
+      labels: {{ include "sapwood.podLabels" (list . "broker") }}
       annotations:
         sapwood/config-checksum: {{ include "sapwood.properties" (list . true) | sha256sum | quote }}
         {{- with .Values.external.nodePort }}
@@ -138,7 +137,7 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: {requests: {storage: {{ .Values.storage.size | quote }}}}
-        {{- with .Values.storage.className }}
+        {{- with .Values.storage.className | default .Values.global.storageClass | default .Values.global.defaultStorageClass }}
         storageClassName: {{ quote . }}
         {{- end }}
 ---

@@ -9,7 +9,6 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   {{- include "sapwood.metadata" (list . "-check-config") | nindent 2 }}
-  annotations:
     helm.sh/hook: pre-upgrade
     helm.sh/hook-weight: "-2"
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
@@ -22,7 +21,6 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   {{- include "sapwood.metadata" (list . "-check-config") | nindent 2 }}
-  annotations:
     helm.sh/hook: pre-upgrade
     helm.sh/hook-weight: "-1"
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
@@ -31,7 +29,7 @@ spec:
   backoffLimit: 0
   template:
     metadata:
-      labels: {{ include "sapwood.selector" (list . "job") | fromYaml | toJson }}
+      labels: {{ include "sapwood.podLabels" (list . "job") }}
     spec:
       {{- include "sapwood.pod" . | nindent 6 }}
       automountServiceAccountToken: false

@@ -1,6 +1,9 @@
 {{- /* Rules that involve several values, which values.schema.json could not explain. */ -}}
 {{- $name := include "sapwood.name" . }}
 {{- $external := .Values.external }}
+{{- if eq (toString .Values.enabled) "false" }}
+  {{- fail "enabled=false has no effect by itself. Add `condition: sapwood.enabled` to the dependency in the parent's Chart.yaml" }}
+{{- end }}
 {{- if not (regexMatch "^[a-z]([a-z0-9-]{0,38}[a-z0-9])?$" $name) }}
   {{- fail (printf "invalid name %q: it must be at most 40 lower-case letters, digits or hyphens, and begin with a letter. Set fullnameOverride" $name) }}
 {{- end }}

@@ -19,8 +19,7 @@
 apiVersion: v1
 kind: Service
 metadata:
-  {{- include "sapwood.metadata" (list $ $suffix) | nindent 2 }}
-  annotations: {{ toJson $annotations }}
+  {{- include "sapwood.metadata" (list $ $suffix (dict "annotations" $annotations)) | nindent 2 }}
 spec:
   type: {{ ternary "ClusterIP" $external.type (eq $external.type "TLSRoute") }}
   {{- if eq $external.type "LoadBalancer" }}

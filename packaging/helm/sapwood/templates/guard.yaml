@@ -9,7 +9,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
 metadata:
   name: {{ include "sapwood.globalName" . }}
-  {{- include "sapwood.labels" . | nindent 2 }}
+  {{- include "sapwood.labelsAndAnnotations" (list . dict) | nindent 2 }}
 webhooks:
   - name: {{ $host }}
     admissionReviewVersions: [v1]
@@ -66,7 +66,7 @@ spec:
   selector: {matchLabels: {{ $selector }}}
   template:
     metadata:
-      labels: {{ $selector }}
+      labels: {{ include "sapwood.podLabels" (list . "guard") }}
     spec:
       {{- include "sapwood.pod" . | nindent 6 }}
       serviceAccountName: {{ $name }}-tools

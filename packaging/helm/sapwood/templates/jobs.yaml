@@ -1,11 +1,10 @@
 {{- $name := include "sapwood.name" . }}
-{{- $labels := include "sapwood.selector" (list . "job") | fromYaml | toJson }}
+{{- $labels := include "sapwood.podLabels" (list . "job") }}
 {{- if .Values.hooks.preUpgrade }}
 apiVersion: batch/v1
 kind: Job
 metadata:
   {{- include "sapwood.metadata" (list . "-pre-upgrade") | nindent 2 }}
-  annotations:
     helm.sh/hook: pre-upgrade,pre-rollback
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
     helm.sh/hook-output-log-policy: hook-failed
@@ -35,7 +34,6 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   {{- include "sapwood.metadata" (list . "-post-upgrade") | nindent 2 }}
-  annotations:
     helm.sh/hook: post-install,post-upgrade,post-rollback
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
     helm.sh/hook-output-log-policy: hook-failed

@@ -5,8 +5,7 @@
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
-  {{- include "sapwood.metadata" (list . "") | nindent 2 }}
-    {{- with $monitoring.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+  {{- include "sapwood.metadata" (list . "" (dict "labels" $monitoring.labels)) | nindent 2 }}
 spec:
   selector:
     matchLabels:
@@ -33,8 +32,7 @@ spec:
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
-  {{- include "sapwood.metadata" (list . "") | nindent 2 }}
-    {{- with $monitoring.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+  {{- include "sapwood.metadata" (list . "" (dict "labels" $monitoring.labels)) | nindent 2 }}
 spec:
   {{- /* A browser cannot reach a pod by its name, so the default is the address of `kubectl port-forward`. */}}
   {{- $url := $monitoring.runbookUrl | default (printf "%s://localhost:9644/runbooks" (ternary "https" "http" .Values.security.enabled)) }}
@@ -46,8 +44,7 @@ spec:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  {{- include "sapwood.metadata" (list . "-dashboard") | nindent 2 }}
-    {{- with $monitoring.dashboardLabels }}{{ toYaml . | nindent 4 }}{{ end }}
+  {{- include "sapwood.metadata" (list . "-dashboard" (dict "labels" $monitoring.dashboardLabels)) | nindent 2 }}
 data:
   sapwood.json: {{ .Files.Get "files/sapwood.json" | toJson }}
 {{- end }}

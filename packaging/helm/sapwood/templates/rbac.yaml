@@ -12,7 +12,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: {{ include "sapwood.globalName" . }}
-  {{- include "sapwood.labels" . | nindent 2 }}
+  {{- include "sapwood.labelsAndAnnotations" (list . dict) | nindent 2 }}
 rules:
   - {apiGroups: [""], resources: [nodes], verbs: [get]}
 ---
@@ -20,7 +20,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
   name: {{ include "sapwood.globalName" . }}
-  {{- include "sapwood.labels" . | nindent 2 }}
+  {{- include "sapwood.labelsAndAnnotations" (list . dict) | nindent 2 }}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ include "sapwood.globalName" . }}}
 subjects: [{kind: ServiceAccount, name: {{ $name }}, namespace: {{ quote .Release.Namespace }}}]
 {{- end }}

@@ -8,7 +8,7 @@ apiVersion: v1
 kind: Secret
 metadata:
   {{- include "sapwood.metadata" (list . "-encoder") | nindent 2 }}
-  annotations: {helm.sh/resource-policy: keep}
+    helm.sh/resource-policy: keep
 data:
   secret: {{ dig "data" "secret" (randAlphaNum 32 | b64enc) $existing }}
 {{- end }}
@@ -23,7 +23,7 @@ apiVersion: v1
 kind: Secret
 metadata:
   {{- include "sapwood.metadata" (list $ (printf "-%s" $user)) | nindent 2 }}
-  annotations: {helm.sh/resource-policy: keep}
+    helm.sh/resource-policy: keep
 type: kubernetes.io/basic-auth
 data:
   username: {{ b64enc $user }}
@@ -49,7 +49,7 @@ apiVersion: v1
 kind: Secret
 metadata:
   {{- include "sapwood.metadata" (list . "-tls") | nindent 2 }}
-  annotations: {helm.sh/resource-policy: keep}
+    helm.sh/resource-policy: keep
 type: kubernetes.io/tls
 {{- /* The console is reached through `kubectl port-forward`. */}}
 {{- $hosts := printf "%s localhost" (include "sapwood.hosts" .) }}

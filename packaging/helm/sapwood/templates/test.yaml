@@ -3,7 +3,6 @@ apiVersion: v1
 kind: Pod
 metadata:
   {{- include "sapwood.metadata" (list . "-test") | nindent 2 }}
-  annotations:
     helm.sh/hook: test
 spec:
   {{- include "sapwood.pod" . | nindent 2 }}
