@@ -145,7 +145,6 @@ fn a_key_is_explained() {
     for told in [
         "The time that records are kept",
         "unit         milliseconds",
-        "at least -1",
         "at run time, for one broker or for all",
         "supported",
         "topic key    retention.ms",
@@ -154,6 +153,8 @@ fn a_key_is_explained() {
     ] {
         assert!(output.out.contains(told), "{told:?} is missing from\n{}", output.out);
     }
+    let limited = sapwood(&["server", "config", "explain", "retention.ms"]).out;
+    assert!(limited.contains("at least -1"), "{limited}");
     let both = sapwood(&["server", "config", "explain", "compression.type", "-o", "json"]);
     let owners: Vec<Value> =
         json(&both).as_array().expect("a list").iter().map(|page| page["of"].clone()).collect();
@@ -293,7 +294,7 @@ fn a_broker_uses_provided_values_and_clients_cannot_read_them() {
             .set("config.providers", "env")
             .set("config.providers.env.class", &format!("{PROVIDERS}.EnvVarConfigProvider"))
             .set("num.partitions", "${env:PARTITIONS}")
-            .set("ssl.provider", "${env:SECRET}");
+            .set("ssl.secure.random.implementation", "${env:SECRET}");
     })
     .expect("a broker");
     let client = with_providers("bootstrap.servers=${env:POD_BROKER}");
@@ -312,13 +313,19 @@ fn a_broker_uses_provided_values_and_clients_cannot_read_them() {
 
     let describe = "cluster config list --broker 1 -o json";
     let described = succeed(describe).out;
-    assert!(described.contains("ssl.provider") && !described.contains("hunter2"), "{described}");
-    succeed("cluster config set --broker 1 ssl.provider=${env:SECRET}");
+    assert!(
+        described.contains("ssl.secure.random.implementation") && !described.contains("hunter2"),
+        "{described}"
+    );
+    succeed("cluster config set --broker 1 ssl.secure.random.implementation=${env:SECRET}");
     let described = succeed(describe).out;
     assert!(described.contains("${env:SECRET}") && !described.contains("hunter2"), "{described}");
     assert_ne!(run("cluster config set --broker 1 config.providers=file").code, Some(0));
     let log = fs::read_to_string(broker.properties().dir().join("broker.log")).expect("the log");
-    assert!(log.contains("ssl.provider=${env:SECRET}") && !log.contains("hunter2"), "{log}");
+    assert!(
+        log.contains("ssl.secure.random.implementation=${env:SECRET}") && !log.contains("hunter2"),
+        "{log}"
+    );
 }
 
 /// A node of a cluster of three that causes no warnings.

@@ -88,7 +88,7 @@ pub fn check(target: Target, key: &str, value: &str) -> Result<(), AlterError> {
         why,
     })?;
     match row.class {
-        Class::Refused(why) if row.default != Some(value.trim()) => {
+        Class::Refused(why) if !row.is_default(value) => {
             Err(AlterError::Refused { key: key.into(), value: value.into(), why })
         }
         _ => Ok(()),

@@ -2,8 +2,6 @@
 //!
 //! A check is data, not a closure, so that one row can both reject an invalid value and describe the valid ones in `docs/configuration.md`.
 
-use std::collections::BTreeSet;
-
 use super::value::{Kind, Value, members};
 
 /// The valid values of a key.
@@ -21,10 +19,12 @@ pub enum Check {
     Fraction(f64, f64),
     /// One of these strings.
     OneOf(&'static [&'static str]),
-    /// A list of distinct members from this set.
+    /// One of these strings in any case, or nothing.
+    AnyCase(&'static [&'static str]),
+    /// A list of members from this set.
     Among(&'static [&'static str]),
-    /// A list of distinct members.
-    Distinct,
+    /// A list that is empty or has a member from this set.
+    Including(&'static [&'static str]),
     /// Any text that is not empty.
     NotEmpty,
     /// Comma-separated `partition:broker` pairs, `*` for all, or nothing.
@@ -59,8 +59,13 @@ impl Check {
             }
             Self::Fraction(low, high) => f64::parse(text).is_ok_and(|n| (low..=high).contains(&n)),
             Self::OneOf(texts) => texts.contains(&text.trim()),
-            Self::Among(texts) => distinct(text) && members(text).all(|m| texts.contains(&m)),
-            Self::Distinct => distinct(text),
+            Self::AnyCase(texts) => {
+                texts.iter().chain(&[""]).any(|one| one.eq_ignore_ascii_case(text.trim()))
+            }
+            Self::Among(texts) => members(text).all(|m| texts.contains(&m)),
+            Self::Including(texts) => {
+                members(text).next().is_none() || members(text).any(|m| texts.contains(&m))
+            }
             Self::NotEmpty => !text.trim().is_empty(),
             Self::Replicas => is_replica_list(text),
         }
@@ -75,17 +80,13 @@ impl Check {
             Self::BetweenOr(low, high, other) => format!("from {low} to {high}, or {other}"),
             Self::Fraction(low, high) => format!("from {low} to {high}"),
             Self::OneOf(texts) => format!("one of {}", texts.join(", ")),
-            Self::Among(texts) => format!("any of {}, each at most once", texts.join(", ")),
-            Self::Distinct => "a list without duplicates".into(),
+            Self::AnyCase(texts) => format!("{}, or empty", texts.join(", ")),
+            Self::Among(texts) => format!("any of {}", texts.join(", ")),
+            Self::Including(texts) => format!("a list with {}, or empty", texts.join(" or ")),
             Self::NotEmpty => "not empty".into(),
             Self::Replicas => "empty, *, or a comma-separated list of partition:broker".into(),
         }
     }
-}
-
-fn distinct(text: &str) -> bool {
-    let mut seen = BTreeSet::new();
-    members(text).all(|member| seen.insert(member))
 }
 
 fn is_replica_list(text: &str) -> bool {
@@ -120,20 +121,20 @@ mod tests {
     }
 
     #[test]
-    fn lists_reject_unknown_members_and_duplicates() {
+    fn lists_reject_unknown_members() {
         let policies = Check::Among(&["compact", "delete"]);
         assert!(policies.accepts(Kind::List, "compact,delete").is_ok());
         assert!(policies.accepts(Kind::List, "").is_ok());
-        assert!(policies.accepts(Kind::List, "delete,delete").is_err());
+        assert!(policies.accepts(Kind::List, "delete,delete").is_ok());
         assert!(policies.accepts(Kind::List, "purge").is_err());
     }
 
     #[test]
     fn throttled_replicas_are_pairs_of_numbers() {
-        for good in ["", "*", "0:1", "0:1, 1:2"] {
+        for good in ["", "*", "0:1", "0:1, 1:2", "0:1,"] {
             assert!(Check::Replicas.accepts(Kind::List, good).is_ok(), "{good}");
         }
-        for bad in ["0", "a:1", "0:1,", "0:1:2"] {
+        for bad in ["0", "a:1", "0:1:2"] {
             assert!(Check::Replicas.accepts(Kind::List, bad).is_err(), "{bad}");
         }
     }

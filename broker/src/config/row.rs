@@ -89,6 +89,14 @@ impl Row {
         self.doc.contains("Sapwood-specific")
     }
 
+    /// Returns whether `text` is the default, in any spelling.
+    pub fn is_default(&self, text: &str) -> bool {
+        self.default.is_some_and(|default| match self.kind {
+            Kind::Boolean => default.eq_ignore_ascii_case(text.trim()),
+            _ => default == text.trim(),
+        })
+    }
+
     /// Checks that `text` is a valid value. The error says why it is not.
     pub fn accepts(&self, text: &str) -> Result<(), String> {
         self.check.accepts(self.kind, text)

@@ -124,7 +124,7 @@ topic_keys! {
     retention_ms: i64 = "retention.ms", at_least(-1), from("log.retention.ms", |broker| broker.log.retention_ms());
     /// The maximum size of a partition before its oldest segments are deleted, in bytes; −1 for no limit. The limit applies to each
     /// partition, not to the whole topic.
-    retention_bytes: i64 = "retention.bytes", at_least(-1), from("log.retention.bytes", |broker| broker.log.retention_bytes);
+    retention_bytes: i64 = "retention.bytes", Check::Any, from("log.retention.bytes", |broker| broker.log.retention_bytes);
     /// The maximum size of a segment, in bytes. Retention deletes whole segments, so it is more precise with smaller ones.
     segment_bytes: Count<i32> = "segment.bytes", at_least(1_048_576), from("log.segment.bytes", |broker| broker.log.segment_bytes);
     /// The time after which a new segment is started even if the active one is not full, in milliseconds, so that retention can delete the

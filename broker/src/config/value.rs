@@ -7,6 +7,7 @@
 //! In Kafka, a duration is a number whose unit is part of the key's name. [`Ms`] and the like parse it into a [`Duration`], and [`Count`]
 //! parses a size into a `usize`, so that the rest of the broker does not deal with units or with negative numbers that mean "unlimited".
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::marker::PhantomData;
 use std::time::Duration;
@@ -157,6 +158,19 @@ time! {
     Minutes, 60_000
 }
 
+/// A minimum time in milliseconds. Negative numbers mean zero.
+#[derive(Debug)]
+pub struct MinimumMs;
+
+impl Value for MinimumMs {
+    const KIND: Kind = Kind::Int;
+    type Read = Duration;
+
+    fn parse(text: &str) -> Result<Duration, String> {
+        Ok(Duration::from_millis(u64::try_from(i32::parse(text)?).unwrap_or(0)))
+    }
+}
+
 /// A limit on a size or a number of items. Negative numbers mean "unlimited".
 #[derive(Debug)]
 pub struct Count<N>(PhantomData<N>);
@@ -175,8 +189,10 @@ impl Value for f64 {
     type Read = Self;
 
     fn parse(text: &str) -> Result<Self, String> {
-        match text.trim().parse::<Self>() {
-            Ok(number) if number.is_finite() => Ok(number),
+        // Java allows the suffix of a literal.
+        let text = text.trim();
+        match text.strip_suffix(['d', 'D', 'f', 'F']).unwrap_or(text).parse::<Self>() {
+            Ok(number) if !number.is_nan() => Ok(number.clamp(Self::MIN, Self::MAX)),
             _ => Err("it must be a number (double)".into()),
         }
     }
@@ -239,10 +255,10 @@ impl Value for Secret {
     }
 }
 
-/// Splits a list like Kafka: at commas, with surrounding whitespace removed. Empty text is an empty list.
+/// Splits a list at commas, and removes surrounding whitespace. It skips repeated members like Kafka 4, and empty ones like Kafka 3.
 pub(super) fn members(text: &str) -> impl Iterator<Item = &str> {
-    let text = text.trim();
-    text.split(',').map(str::trim).filter(move |_| !text.is_empty())
+    let mut seen = BTreeSet::new();
+    text.split(',').map(str::trim).filter(move |member| !member.is_empty() && seen.insert(*member))
 }
 
 /// Defines an enum whose variants are parsed from fixed strings.

@@ -4,13 +4,12 @@ use std::time::Duration;
 
 use protocol::frame::FrameLimits;
 
-/// The maximum size of a request from a client that has not authenticated. Kafka's limit is the same (`sasl.server.max.receive.size`).
-const UNAUTHENTICATED_BYTES_MAX: usize = 512 << 10;
-
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Limits {
     /// `socket.request.max.bytes`.
     pub(crate) request_bytes_max: usize,
+    /// The same limit for a client that has yet to authenticate: `sasl.server.max.receive.size`.
+    pub(crate) login_bytes_max: usize,
     /// The maximum idle time between two requests: `connections.max.idle.ms`.
     pub(crate) idle: Duration,
     /// The time allowed for the first request to arrive while connection slots are scarce: `connection.first.request.timeout.ms`.
@@ -22,7 +21,7 @@ pub(crate) struct Limits {
 
 impl Limits {
     pub(super) fn frames(&self, is_known: bool) -> FrameLimits {
-        let limit = if is_known { usize::MAX } else { UNAUTHENTICATED_BYTES_MAX };
+        let limit = if is_known { usize::MAX } else { self.login_bytes_max };
         FrameLimits { frame_len_max: self.request_bytes_max.min(limit) }
     }
 }

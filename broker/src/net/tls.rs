@@ -121,7 +121,8 @@ fn acceptor(settings: &Tls) -> Loaded<TlsAcceptor> {
 
 fn versions(settings: &Tls) -> Vec<&'static SupportedProtocolVersion> {
     let all = [("TLSv1.3", &version::TLS13), ("TLSv1.2", &version::TLS12)];
-    let is_enabled = |name: &str| settings.ssl_enabled_protocols.iter().any(|one| one == name);
+    let enabled = &settings.ssl_enabled_protocols;
+    let is_enabled = |name: &str| enabled.is_empty() || enabled.iter().any(|one| one == name);
     all.into_iter().filter(|(name, _)| is_enabled(name)).map(|(_, version)| version).collect()
 }
 

@@ -198,10 +198,16 @@ impl Session {
         let forgotten = gone.into_iter().map(|(topic, partition)| {
             ForgottenTopic::default().with_topic_id(topic.0).with_partitions(vec![partition.get()])
         });
-        let wait =
-            if kind == FetchKind::Long { limits.replica_fetch_wait_max } else { Duration::ZERO };
-        let bytes =
-            if kind == FetchKind::Short { 0 } else { limits.replica_fetch_response_max_bytes };
+        let wait = if kind == FetchKind::Long {
+            limits.replica_fetch_wait_max.max(Duration::from_millis(1))
+        } else {
+            Duration::ZERO
+        };
+        let bytes = if kind == FetchKind::Short {
+            0
+        } else {
+            limits.replica_fetch_response_max_bytes.max(1)
+        };
         let replica = ReplicaState::default()
             .with_replica_id(BrokerId(broker.node_id.get()))
             .with_replica_epoch(broker.epoch());

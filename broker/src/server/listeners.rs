@@ -271,6 +271,7 @@ impl SharedResources {
         });
         let limits = Limits {
             request_bytes_max: network.socket_request_max_bytes,
+            login_bytes_max: network.sasl_server_max_receive_size,
             idle: network.connections_max_idle,
             first_request: network.connection_first_request_timeout,
             request: network.connection_stall_timeout,

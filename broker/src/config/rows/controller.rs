@@ -22,7 +22,7 @@ section! {
     controller_quorum_auto_join_enable: bool = "controller.quorum.auto.join.enable", "true", Check::Any, READ_ONLY;
     /// The listeners for controllers, as a comma-separated list of names. They are used for Raft and for requests that brokers forward, and
     /// are never advertised to clients.
-    controller_listener_names: Vec<String> = "controller.listener.names", "", Check::Distinct, READ_ONLY;
+    controller_listener_names: Vec<String> = "controller.listener.names", "", Check::Any, READ_ONLY;
     /// The directory for the metadata log. If it is not set, this is the directory in `log.dirs` that already has the metadata log, or the
     /// first one.
     metadata_log_dir: Option<String> = "metadata.log.dir", null, Check::NotEmpty, READ_ONLY;

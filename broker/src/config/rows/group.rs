@@ -6,19 +6,19 @@ use super::reasons::{
 };
 use crate::config::check::{Check, at_least};
 use crate::config::row::{CLUSTER_WIDE, READ_ONLY, section};
-use crate::config::value::{Count, Minutes, Ms};
+use crate::config::value::{Count, MinimumMs, Minutes, Ms};
 
 section! {
     /// Consumer groups, and the topic `__consumer_offsets`, which stores them.
     Groups, "Consumer groups";
 
     /// The minimum session timeout that a member can request, in milliseconds.
-    group_min_session_timeout: Ms<i32> = "group.min.session.timeout.ms", "6000", at_least(0), READ_ONLY;
+    group_min_session_timeout: MinimumMs = "group.min.session.timeout.ms", "6000", Check::Any, READ_ONLY;
     /// The maximum session timeout that a member can request, in milliseconds.
     group_max_session_timeout: Ms<i32> = "group.max.session.timeout.ms", "1800000", at_least(0), READ_ONLY;
     /// The time that an empty group waits for more members after the first one joins, before it assigns partitions, in milliseconds. A
     /// longer delay avoids rebalances when many consumers start; 0 is useful for tests.
-    group_initial_rebalance_delay: Ms<i32> = "group.initial.rebalance.delay.ms", "3000", at_least(0), READ_ONLY;
+    group_initial_rebalance_delay: MinimumMs = "group.initial.rebalance.delay.ms", "3000", Check::Any, READ_ONLY;
     /// The maximum number of members in a group.
     group_max_size: Count<i32> = "group.max.size", "2147483647", at_least(1), READ_ONLY;
     /// The maximum size of the metadata that a client attaches to a committed offset, in bytes.

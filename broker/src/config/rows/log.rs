@@ -16,14 +16,14 @@ section! {
     /// The directories for partitions, as a comma-separated list. A new partition is created in the directory with the fewest partitions.
     /// If neither `log.dirs` nor `log.dir` is set, the directory is `$XDG_DATA_HOME/sapwood` or `~/.local/share/sapwood`. A service
     /// without a home directory uses `/var/lib/sapwood`. Unlike in Kafka, the default is never a temporary directory.
-    log_dirs: Option<Vec<String>> = "log.dirs", null, Check::Distinct, READ_ONLY;
+    log_dirs: Option<Vec<String>> = "log.dirs", null, Check::Any, READ_ONLY;
     /// The entries of `log.dirs` that get no new replicas, or `*` for all (KIP-1066). Their existing replicas stay in service. A broker
     /// whose directories are all cordoned gets no replicas from topic creation or from reassignments.
-    cordoned_log_dirs: Vec<String> = "cordoned.log.dirs", "", Check::Distinct, PER_BROKER;
+    cordoned_log_dirs: Vec<String> = "cordoned.log.dirs", "", Check::Any, PER_BROKER;
     /// The ids of log directories that are lost for good. A broker refuses to start without one of its directories, unless the id is
     /// listed here; its error message shows the id. The replicas of a lost directory are copied from other brokers. Partitions without
     /// another replica lose their records. Sapwood-specific.
-    log_dirs_lost: Vec<String> = "log.dirs.lost", "", Check::Distinct, READ_ONLY;
+    log_dirs_lost: Vec<String> = "log.dirs.lost", "", Check::Any, READ_ONLY;
     /// The maximum size of a segment, in bytes.
     segment_bytes: Count<i32> = "log.segment.bytes", "1073741824", at_least(1_048_576), CLUSTER_WIDE;
     /// The time after which a new segment is started even if the active one is not full, in milliseconds. If it is not set,
@@ -38,14 +38,14 @@ section! {
     roll_jitter_hours: i32 = "log.roll.jitter.hours", "0", at_least(0), READ_ONLY;
     /// The time that records are kept, in milliseconds; −1 for no limit. A segment is deleted once its newest record is older than this.
     /// If this key is not set, `log.retention.minutes` is used, or else `log.retention.hours`.
-    retention_ms: Option<i64> = "log.retention.ms", null, at_least(-1), CLUSTER_WIDE;
+    retention_ms: Option<i64> = "log.retention.ms", null, Check::Any, CLUSTER_WIDE;
     /// The time that records are kept, in minutes, if `log.retention.ms` is not set.
-    retention_minutes: Option<i32> = "log.retention.minutes", null, at_least(-1), READ_ONLY;
+    retention_minutes: Option<i32> = "log.retention.minutes", null, Check::Any, READ_ONLY;
     /// The time that records are kept, in hours, if neither `log.retention.ms` nor `log.retention.minutes` is set.
-    retention_hours: i32 = "log.retention.hours", "168", at_least(-1), READ_ONLY;
+    retention_hours: i32 = "log.retention.hours", "168", Check::Any, READ_ONLY;
     /// The maximum size of a partition before its oldest segments are deleted, in bytes; −1 for no limit. The limit applies to each
     /// partition, not to the whole topic.
-    retention_bytes: i64 = "log.retention.bytes", "-1", at_least(-1), CLUSTER_WIDE;
+    retention_bytes: i64 = "log.retention.bytes", "-1", Check::Any, CLUSTER_WIDE;
     /// The interval between checks for segments to delete, in milliseconds.
     retention_check_interval: Ms<i64> = "log.retention.check.interval.ms", "300000", at_least(1), READ_ONLY;
     /// The cleanup policy for old records. `delete` deletes segments that exceed the retention time or size; `compact` keeps the latest
@@ -95,7 +95,7 @@ section! {
     /// `log.flush.scheduler.interval.ms` is used.
     flush_interval_ms: Option<i64> = "log.flush.interval.ms", null, at_least(0), CLUSTER_WIDE;
     /// The flush interval that applies if `log.flush.interval.ms` is not set, in milliseconds.
-    flush_scheduler_interval_ms: i64 = "log.flush.scheduler.interval.ms", "9223372036854775807", at_least(1), READ_ONLY;
+    flush_scheduler_interval_ms: i64 = "log.flush.scheduler.interval.ms", "9223372036854775807", at_least(0), READ_ONLY;
     /// The interval at which recovery points are saved, in milliseconds. After a crash, only records after the recovery point are scanned.
     flush_offset_checkpoint_interval: Ms<i32> = "log.flush.offset.checkpoint.interval.ms", "60000", at_least(0), READ_ONLY;
     /// The number of threads that open and recover partitions at startup. At least 16 are used, because they mostly wait for the disk.
@@ -120,7 +120,7 @@ section! {
     cleaner_backoff: Ms<i64> = "log.cleaner.backoff.ms", "15000", at_least(0), CLUSTER_WIDE;
     /// The total memory for the key maps of compaction, in bytes. Each key takes 24 bytes. Keys that do not fit are left for the next
     /// round.
-    cleaner_dedupe_buffer_size: Count<i64> = "log.cleaner.dedupe.buffer.size", "134217728", at_least(4096), CLUSTER_WIDE;
+    cleaner_dedupe_buffer_size: Count<i64> = "log.cleaner.dedupe.buffer.size", "134217728", at_least(0), CLUSTER_WIDE;
     /// The maximum total rate at which compaction reads and writes, in bytes per second.
     cleaner_io_max_bytes_per_second: f64 = "log.cleaner.io.max.bytes.per.second", "1.7976931348623157E308", Check::Any, CLUSTER_WIDE;
     /// The time that a tombstone is kept after compaction has first processed it, in milliseconds.

@@ -15,6 +15,8 @@ mod node;
 mod oauth;
 #[cfg(test)]
 mod oracle;
+#[cfg(test)]
+mod oracle_values;
 mod quotas;
 pub(super) mod reasons;
 mod replication;

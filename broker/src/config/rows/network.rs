@@ -49,9 +49,12 @@ section! {
     connection_stall_timeout: Ms<i64> = "connection.stall.timeout.ms", "60000", at_least(1), READ_ONLY;
     /// The maximum size of a request, in bytes. A connection that sends a larger one is closed before any memory is allocated.
     socket_request_max_bytes: Count<i32> = "socket.request.max.bytes", "104857600", at_least(1), READ_ONLY;
+    /// The maximum size of a request from a client that has yet to authenticate, in bytes.
+    sasl_server_max_receive_size: Count<i32> = "sasl.server.max.receive.size", "524288", Check::Any, READ_ONLY;
     /// The maximum total size of all requests in memory, in bytes. When it is reached, the broker stops reading requests, so that slow
-    /// disks and fast clients cause back pressure instead of filling the memory. −1 means no limit, which is Kafka's default.
-    queued_max_request_bytes: Count<i64> = "queued.max.request.bytes", "134217728", at_least(-1), READ_ONLY;
+    /// disks and fast clients cause back pressure instead of filling the memory. 0 or −1 means no limit, which is Kafka's default.
+    /// If this key is not set, the limit is at least `socket.request.max.bytes`.
+    queued_max_request_bytes: Count<i64> = "queued.max.request.bytes", "134217728", Check::Any, READ_ONLY;
     /// The size of a connection's send buffer in the kernel, in bytes; −1 lets the system adjust it. Kafka's default is 102400, which slows
     /// down fast connections.
     socket_send_buffer_bytes: i32 = "socket.send.buffer.bytes", "-1", at_least(-1), READ_ONLY;
@@ -71,7 +74,7 @@ section! {
 
     no_effect {
         /// The maximum time that the broker waits for the response to its own requests, in milliseconds.
-        "request.timeout.ms": Int = "30000", at_least(1), READ_ONLY, FIXED_TIMEOUTS;
+        "request.timeout.ms": Int = "30000", Check::Any, READ_ONLY, FIXED_TIMEOUTS;
         /// The number of threads that read requests from the network and send responses.
         "num.network.threads": Int = "3", at_least(1), CLUSTER_WIDE, NO_JVM;
         /// The maximum number of queued requests before the broker stops reading.
@@ -80,9 +83,19 @@ section! {
         "socket.connection.setup.timeout.ms": Long = "10000", Check::Any, READ_ONLY, FIXED_TIMEOUTS;
         /// The maximum timeout for connecting to another node, in milliseconds.
         "socket.connection.setup.timeout.max.ms": Long = "30000", Check::Any, READ_ONLY, FIXED_TIMEOUTS;
-    }
-    refused {
         /// The listeners that open before the broker has loaded the cluster's metadata.
         "early.start.listeners": List = null, Check::Any, READ_ONLY, NO_EARLY_START;
+    }
+}
+
+impl Network {
+    /// Gives `queued.max.request.bytes` the meaning that it has in Kafka, where neither 0 nor the default rejects any request.
+    pub(in crate::config) fn with_usable_queue(mut self, is_set: bool) -> Self {
+        self.queued_max_request_bytes = match self.queued_max_request_bytes {
+            0 => usize::MAX,
+            bytes if is_set => bytes,
+            bytes => bytes.max(self.socket_request_max_bytes),
+        };
+        self
     }
 }

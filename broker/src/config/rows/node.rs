@@ -41,15 +41,13 @@ section! {
 
     no_effect {
         /// The maximum time for a starting broker to register with the controller, in milliseconds.
-        "initial.broker.registration.timeout.ms": Int = "60000", at_least(1), READ_ONLY, NO_STARTUP_TIMEOUT;
+        "initial.broker.registration.timeout.ms": Int = "60000", Check::Any, READ_ONLY, NO_STARTUP_TIMEOUT;
         /// The number of threads for background tasks.
         "background.threads": Int = "10", at_least(1), CLUSTER_WIDE, NO_JVM;
         /// The number of threads that process requests.
         "num.io.threads": Int = "8", at_least(1), CLUSTER_WIDE, NO_JVM;
         /// The maximum time for a broker to start, in milliseconds.
         "server.max.startup.time.ms": Long = "9223372036854775807", at_least(0), READ_ONLY, NO_STARTUP_TIMEOUT;
-    }
-    refused {
         /// If true, unstable API versions are advertised.
         "unstable.api.versions.enable": Boolean = "false", Check::Any, READ_ONLY, UNSTABLE;
         /// If true, unstable feature levels can be used.

@@ -4,12 +4,30 @@ use crate::config::check::Check;
 use crate::config::row::{READ_ONLY, section};
 use crate::config::value::{Ms, Secret};
 
-use super::reasons::BUILT_IN_VALIDATOR;
+use super::reasons::{BUILT_IN_LOGIN, BUILT_IN_VALIDATOR};
 
-/// The current and former names of the Kafka class that Sapwood's validator replaces.
+/// The current and former names of Kafka's own classes that check credentials. Sapwood has the same checks built in.
 const VALIDATORS: &[&str] = &[
     "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler",
     "org.apache.kafka.common.security.oauthbearer.secured.OAuthBearerValidatorCallbackHandler",
+    "org.apache.kafka.common.security.plain.internals.PlainServerCallbackHandler",
+    "org.apache.kafka.common.security.scram.internals.ScramServerCallbackHandler",
+];
+/// Kafka's own classes that validate tokens.
+const TOKEN_VALIDATORS: &[&str] = &[
+    "org.apache.kafka.common.security.oauthbearer.DefaultJwtValidator",
+    "org.apache.kafka.common.security.oauthbearer.BrokerJwtValidator",
+];
+/// Kafka's own classes that log in with a token.
+const LOGINS: &[&str] = &[
+    "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler",
+    "org.apache.kafka.common.security.oauthbearer.secured.OAuthBearerLoginCallbackHandler",
+];
+/// Kafka's own classes that fetch tokens as Sapwood does.
+const RETRIEVERS: &[&str] = &[
+    "org.apache.kafka.common.security.oauthbearer.DefaultJwtRetriever",
+    "org.apache.kafka.common.security.oauthbearer.ClientCredentialsJwtRetriever",
+    "org.apache.kafka.common.security.oauthbearer.FileJwtRetriever",
 ];
 
 section! {
@@ -47,5 +65,11 @@ section! {
     no_effect {
         /// The class that validates credentials. Kafka configurations set it to the class that validates tokens with a provider's keys.
         "sasl.server.callback.handler.class": Class = null, Check::OneOf(VALIDATORS), READ_ONLY, BUILT_IN_VALIDATOR;
+        /// A plug-in for SASL logins.
+        "sasl.login.callback.handler.class": Class = null, Check::AnyCase(LOGINS), READ_ONLY, BUILT_IN_LOGIN;
+        /// A plug-in that fetches OAuth tokens.
+        "sasl.oauthbearer.jwt.retriever.class": Class = "org.apache.kafka.common.security.oauthbearer.DefaultJwtRetriever", Check::AnyCase(RETRIEVERS), READ_ONLY, BUILT_IN_LOGIN;
+        /// A plug-in that validates OAuth tokens.
+        "sasl.oauthbearer.jwt.validator.class": Class = "org.apache.kafka.common.security.oauthbearer.DefaultJwtValidator", Check::AnyCase(TOKEN_VALIDATORS), READ_ONLY, BUILT_IN_VALIDATOR;
     }
 }

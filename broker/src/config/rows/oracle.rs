@@ -53,11 +53,11 @@ const NOT_DYNAMIC: &[&str] = &[
     "ssl.truststore.password",
 ];
 
-struct KafkaKey {
+pub(super) struct KafkaKey {
     owner: &'static str,
-    key: &'static str,
+    pub(super) key: &'static str,
     kind: &'static str,
-    default: &'static str,
+    pub(super) default: &'static str,
     update: &'static str,
 }
 
@@ -70,7 +70,7 @@ fn kafka_keys() -> impl Iterator<Item = KafkaKey> {
     })
 }
 
-fn of(owner: &str) -> Vec<KafkaKey> {
+pub(super) fn of(owner: &str) -> Vec<KafkaKey> {
     kafka_keys().filter(|kafka| kafka.owner == owner).collect()
 }
 

@@ -1,5 +1,7 @@
 //! Reasons why a key has no effect or is refused. Messages and the documentation show them next to the key.
 
+pub(super) const BUILT_IN_LOGIN: &str =
+    "the broker always gets its own tokens from sasl.oauthbearer.token.endpoint.url";
 pub(super) const BUILT_IN_VALIDATOR: &str =
     "tokens are always validated with their provider's keys";
 pub(super) const BY_FEATURE: &str =

@@ -7,7 +7,7 @@ use super::reasons::{
 use crate::config::balance::BalanceMode;
 use crate::config::check::{Check, at_least};
 use crate::config::row::{CLUSTER_WIDE, READ_ONLY, section};
-use crate::config::value::{Count, Ms, Seconds};
+use crate::config::value::{Count, MinimumMs, Ms, Seconds};
 
 section! {
     /// Replication between brokers, acknowledgements, and leader elections.
@@ -19,11 +19,11 @@ section! {
     /// The time after which a follower that has not caught up with the leader is removed from the in-sync replicas, in milliseconds.
     replica_lag_time_max: Ms<i64> = "replica.lag.time.max.ms", "30000", at_least(1), READ_ONLY;
     /// The maximum time that a follower's fetch request waits at the leader for new records, in milliseconds.
-    replica_fetch_wait_max: Ms<i32> = "replica.fetch.wait.max.ms", "500", at_least(1), READ_ONLY;
+    replica_fetch_wait_max: MinimumMs = "replica.fetch.wait.max.ms", "500", Check::Any, READ_ONLY;
     /// The maximum size of the records that a follower fetches from one partition per request, in bytes.
     replica_fetch_max_bytes: Count<i32> = "replica.fetch.max.bytes", "1048576", at_least(0), READ_ONLY;
     /// The maximum size of the records that a follower fetches per request, in bytes.
-    replica_fetch_response_max_bytes: Count<i32> = "replica.fetch.response.max.bytes", "10485760", at_least(1), READ_ONLY;
+    replica_fetch_response_max_bytes: Count<i32> = "replica.fetch.response.max.bytes", "10485760", at_least(0), READ_ONLY;
     /// The maximum time between a follower's attempts to connect to an unreachable leader, in milliseconds.
     replica_fetch_backoff: Ms<i32> = "replica.fetch.backoff.ms", "1000", at_least(0), READ_ONLY;
     /// The maximum time that a follower waits for the leader's response in addition to `replica.fetch.wait.max.ms`, in milliseconds.
@@ -66,7 +66,7 @@ section! {
 
     no_effect {
         /// The interval at which high watermarks are saved, in milliseconds.
-        "replica.high.watermark.checkpoint.interval.ms": Long = "5000", at_least(1), READ_ONLY, WITH_RECOVERY_POINTS;
+        "replica.high.watermark.checkpoint.interval.ms": Long = "5000", Check::Any, READ_ONLY, WITH_RECOVERY_POINTS;
         /// The number of connections for fetching from each leader.
         "num.replica.fetchers": Int = "1", at_least(1), CLUSTER_WIDE, ONE_FETCHER;
         /// The minimum size of a fetch response to a follower, in bytes, unless `replica.fetch.wait.max.ms` has passed.

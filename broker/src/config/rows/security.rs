@@ -1,6 +1,6 @@
 //! Kafka's other security keys, which Sapwood does not use.
 
-use super::reasons::{NO_JAVA_CLASSES, NO_JVM, NO_SASL};
+use super::reasons::{NO_JAVA_CLASSES, NO_SASL};
 use crate::config::check::{Check, between};
 use crate::config::row::{PER_BROKER, READ_ONLY, chapter};
 
@@ -11,8 +11,6 @@ chapter! {
     no_effect {
         /// The SASL mechanism for connections to controllers.
         "sasl.mechanism.controller.protocol": String = "GSSAPI", Check::Any, READ_ONLY, NO_SASL;
-        /// The maximum size of a SASL message from a client, in bytes.
-        "sasl.server.max.receive.size": Int = "524288", Check::Any, READ_ONLY, NO_SASL;
         /// The Kerberos service name of the brokers. Sapwood's brokers use other mechanisms to authenticate to each other.
         "sasl.kerberos.service.name": String = null, Check::Any, PER_BROKER, NO_SASL;
         /// The path of the Kerberos command `kinit`.
@@ -61,29 +59,21 @@ chapter! {
         "sasl.oauthbearer.assertion.claim.nbf.seconds": Int = "60", between(0, 3600), READ_ONLY, NO_SASL;
         /// The subject in assertions for an OAuth provider.
         "sasl.oauthbearer.assertion.claim.sub": String = null, Check::Any, READ_ONLY, NO_SASL;
-        /// A file with a prepared assertion for an OAuth provider.
-        "sasl.oauthbearer.assertion.file": String = null, Check::Any, READ_ONLY, NO_SASL;
-        /// The file with the private key that signs assertions.
-        "sasl.oauthbearer.assertion.private.key.file": String = null, Check::Any, READ_ONLY, NO_SASL;
         /// The passphrase of the private key that signs assertions.
         "sasl.oauthbearer.assertion.private.key.passphrase": Password = null, Check::Any, READ_ONLY, NO_SASL;
         /// A file with the static parts of assertions.
         "sasl.oauthbearer.assertion.template.file": String = null, Check::Any, READ_ONLY, NO_SASL;
-        /// Classes that add security providers to the JVM.
-        "security.providers": String = null, Check::Any, READ_ONLY, NO_JVM;
     }
     refused {
-        /// A plug-in that determines the user of a connection.
-        "principal.builder.class": Class = "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder", Check::Any, READ_ONLY, NO_JAVA_CLASSES;
+        /// Classes that add security providers to the JVM.
+        "security.providers": String = null, Check::Any, READ_ONLY, NO_JAVA_CLASSES;
+        /// A file with a prepared assertion for an OAuth provider.
+        "sasl.oauthbearer.assertion.file": String = null, Check::Any, READ_ONLY, NO_SASL;
+        /// The file with the private key that signs assertions.
+        "sasl.oauthbearer.assertion.private.key.file": String = null, Check::Any, READ_ONLY, NO_SASL;
         /// A plug-in for SASL clients.
         "sasl.client.callback.handler.class": Class = null, Check::Any, READ_ONLY, NO_SASL;
-        /// A plug-in for SASL logins.
-        "sasl.login.callback.handler.class": Class = null, Check::Any, READ_ONLY, NO_SASL;
         /// A plug-in that refreshes SASL logins.
         "sasl.login.class": Class = null, Check::Any, READ_ONLY, NO_SASL;
-        /// A plug-in that fetches OAuth tokens.
-        "sasl.oauthbearer.jwt.retriever.class": Class = "org.apache.kafka.common.security.oauthbearer.DefaultJwtRetriever", Check::Any, READ_ONLY, NO_SASL;
-        /// A plug-in that validates OAuth tokens.
-        "sasl.oauthbearer.jwt.validator.class": Class = "org.apache.kafka.common.security.oauthbearer.DefaultJwtValidator", Check::Any, READ_ONLY, NO_SASL;
     }
 }

@@ -8,6 +8,11 @@ use std::fmt;
 
 use super::reasons::{FORMAT_DETECTED, NEWEST_TLS_VERSION, NO_JAVA_CLASSES, NO_JVM};
 
+/// The formats of stores that Sapwood reads.
+const FORMATS: &[&str] = &["JKS", "PKCS12", "PEM"];
+/// The JVM's own key and trust managers. Others come from plug-ins, which may enforce more.
+const MANAGERS: &[&str] = &["PKIX", "SunPKIX", "SunX509", "NewSunX509", "X509", "X.509"];
+
 choice! {
     /// The TLS client authentication mode (`ssl.client.auth`).
     ClientAuth {
@@ -52,27 +57,27 @@ section! {
     /// The rules that map the distinguished name of a client certificate to a user name, such as `RULE:^CN=(.*?),.*$/$1/L,DEFAULT`, as in
     /// Kafka (KIP-371).
     ssl_principal_mapping_rules: String = "ssl.principal.mapping.rules", "DEFAULT", Check::Any, READ_ONLY;
-    /// The enabled TLS versions. Versions before TLS 1.2 are insecure and not supported.
-    ssl_enabled_protocols: Vec<String> = "ssl.enabled.protocols", "TLSv1.2,TLSv1.3", Check::Among(&["TLSv1.2", "TLSv1.3"]), READ_ONLY;
+    /// The enabled TLS versions; empty for both. Versions before TLS 1.2 are insecure, and stay disabled even if they are listed, as in Java.
+    ssl_enabled_protocols: Vec<String> = "ssl.enabled.protocols", "TLSv1.2,TLSv1.3", Check::Including(&["TLSv1.2", "TLSv1.3"]), READ_ONLY;
     /// The enabled cipher suites, by their IANA names. If the list is empty, all supported ones are enabled; each of them is secure.
     ssl_cipher_suites: Vec<String> = "ssl.cipher.suites", "", Check::Any, READ_ONLY;
     /// The method for verifying another broker's host name. With `https`, the certificate must match the host name that is used to connect.
     /// If the value is empty, any trusted certificate is accepted.
-    ssl_endpoint_identification_algorithm: String = "ssl.endpoint.identification.algorithm", "https", Check::OneOf(&["https", ""]), READ_ONLY;
+    ssl_endpoint_identification_algorithm: String = "ssl.endpoint.identification.algorithm", "https", Check::AnyCase(&["https"]), READ_ONLY;
 
     no_effect {
         /// The newest TLS version that is used.
         "ssl.protocol": String = "TLSv1.3", Check::Any, PER_BROKER, NEWEST_TLS_VERSION;
         /// The file format of the keystore.
-        "ssl.keystore.type": String = "JKS", Check::Any, PER_BROKER, FORMAT_DETECTED;
+        "ssl.keystore.type": String = "JKS", Check::AnyCase(FORMATS), PER_BROKER, FORMAT_DETECTED;
         /// The file format of the truststore.
-        "ssl.truststore.type": String = "JKS", Check::Any, PER_BROKER, FORMAT_DETECTED;
+        "ssl.truststore.type": String = "JKS", Check::AnyCase(FORMATS), PER_BROKER, FORMAT_DETECTED;
         /// The algorithm of the JVM's key manager.
-        "ssl.keymanager.algorithm": String = "SunX509", Check::Any, PER_BROKER, NO_JVM;
+        "ssl.keymanager.algorithm": String = "SunX509", Check::AnyCase(MANAGERS), PER_BROKER, NO_JVM;
         /// The algorithm of the JVM's trust manager.
-        "ssl.trustmanager.algorithm": String = "PKIX", Check::Any, PER_BROKER, NO_JVM;
+        "ssl.trustmanager.algorithm": String = "PKIX", Check::AnyCase(MANAGERS), PER_BROKER, NO_JVM;
         /// The JVM's security provider for TLS.
-        "ssl.provider": String = null, Check::Any, PER_BROKER, NO_JVM;
+        "ssl.provider": String = null, Check::AnyCase(&["SunJSSE"]), PER_BROKER, NO_JVM;
         /// The JVM's random number generator for TLS.
         "ssl.secure.random.implementation": String = null, Check::Any, PER_BROKER, NO_JVM;
         /// If true, a certificate can be replaced by one with another distinguished name.
@@ -81,6 +86,8 @@ section! {
         "ssl.allow.san.changes": Boolean = "false", Check::Any, READ_ONLY, "a new certificate may always have other names";
     }
     refused {
+        /// A plug-in that determines the user of a connection.
+        "principal.builder.class": Class = "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder", Check::Any, READ_ONLY, NO_JAVA_CLASSES;
         /// A plug-in that implements TLS.
         "ssl.engine.factory.class": Class = null, Check::Any, READ_ONLY, NO_JAVA_CLASSES;
     }

@@ -78,8 +78,13 @@ pub(crate) fn serve_with(
     Served { client, closed, _shutdown: shutdown }
 }
 
-pub(crate) const LENIENT: Limits =
-    Limits { request_bytes_max: 1000, idle: LONG, first_request: LONG, request: LONG };
+pub(crate) const LENIENT: Limits = Limits {
+    request_bytes_max: 1000,
+    login_bytes_max: 1000,
+    idle: LONG,
+    first_request: LONG,
+    request: LONG,
+};
 
 impl Served {
     async fn send(&mut self, requests: &[&str]) {
