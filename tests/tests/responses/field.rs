@@ -45,7 +45,7 @@ const HOUR_MS: i64 = 3_600_000;
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Field {
     Value(String),
-    Parts(BTreeMap<String, Field>),
+    Parts(BTreeMap<String, Self>),
 }
 
 impl Field {
