@@ -167,8 +167,8 @@ fn removed_configs_are_ignored_and_values_are_trimmed() {
 fn a_list_config_has_a_maximum_length() {
     use incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
     let (_broker, mut client) = begin(&[]);
-    let mut append = |members: usize| {
-        let list: Vec<_> = (0..members).map(|number| format!("h{number}:*")).collect();
+    let mut append = |partitions: std::ops::Range<u32>| {
+        let list: Vec<_> = partitions.map(|partition| format!("{partition}:1")).collect();
         let change = AlterableConfig::default()
             .with_name(text("leader.replication.throttled.replicas"))
             .with_config_operation(APPEND)
@@ -180,8 +180,11 @@ fn a_list_config_has_a_maximum_length() {
         let alter = IncrementalAlterConfigsRequest::default().with_resources(vec![of]);
         client.ask(1, &alter).responses.remove(0)
     };
-    let refused = append(50_000);
+    // The decoder limits each string, so a list can only grow too long in several steps.
+    assert_eq!(append(0..4000).error_code, 0);
+    let refused = append(4000..8000);
     assert_eq!(refused.error_code, ErrorCode::InvalidConfig.code(), "{refused:?}");
+    assert!(refused.error_message.is_some_and(|why| why.contains("the maximum is 32767")));
 }
 
 /// Previously, clients could write to `__share_group_state`, and add any internal topic to a transaction.
@@ -226,4 +229,24 @@ fn clients_cannot_change_the_records_of_any_internal_topic() {
         let expected = [ErrorCode::TopicAuthorizationFailed, ErrorCode::OperationNotAttempted];
         assert_eq!(codes, expected.map(ErrorCode::code), "{name}");
     }
+}
+
+/// Java cannot decode a string of more than 32,767 bytes.
+#[test]
+fn an_error_message_that_quotes_the_request_stays_decodable() {
+    let (_broker, mut client) = begin(&[]);
+    let long = text(&"x".repeat(32_767));
+    let user = describe_user_scram_credentials_request::UserName::default().with_name(long.clone());
+    let users = DescribeUserScramCredentialsRequest::default().with_users(Some(vec![user]));
+    let message = client.ask(0, &users).results.remove(0).error_message;
+    assert_eq!(message.map(|message| message.len()), Some(32_767));
+
+    let groups = DescribeGroupsRequest::default().with_groups(vec![GroupId(long.clone())]);
+    let describe = || {
+        client.ask(3, &FindCoordinatorRequest::default().with_key(long.clone()));
+        let group = client.ask(6, &groups).groups.remove(0);
+        group.error_message.filter(|_| group.error_code == ErrorCode::GroupIdNotFound.code())
+    };
+    let message = wait::until("the coordinator", Duration::from_secs(60), describe);
+    assert_eq!(message.expect("an error message").len(), 32_767);
 }

@@ -4,9 +4,12 @@ use std::time::Duration;
 
 use protocol::StrBytes;
 
-/// Copies a string into a message.
+use crate::machine::fields::TEXT_BYTES_MAX;
+
+/// Copies a string into a message. An error message may quote the request, so the string is cut to
+/// the length that clients can decode.
 pub(super) fn wire(text: &str) -> StrBytes {
-    StrBytes::from_string(text.to_owned())
+    StrBytes::from_string(text[..text.floor_char_boundary(TEXT_BYTES_MAX)].to_owned())
 }
 
 /// Converts a timeout. A negative one expires at once.

@@ -8,6 +8,8 @@ use std::hash::Hash;
 
 use protocol::{ErrorCode, StrBytes};
 
+use super::convert::wire;
+
 /// An error for a request, or for some of its items.
 #[derive(Debug)]
 pub(super) struct Rejection {
@@ -21,7 +23,7 @@ pub(super) struct Rejection {
 
 impl Rejection {
     pub(super) fn new(version: i16, code: ErrorCode, message: &impl ToString) -> Self {
-        let message = Some(StrBytes::from_string(message.to_string()));
+        let message = Some(wire(&message.to_string()));
         Self { version, code, message, items_max: usize::MAX }
     }
 

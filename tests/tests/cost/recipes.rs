@@ -233,7 +233,9 @@ fn transactions(sender: &mut impl Sender) {
         let request = ListTransactionsRequest::default();
         match (version, items.kind) {
             (2.., Kind::Parts) => {
-                let pattern = StrBytes::from_string(r"(\w{1,50}){1,20}".repeat(items.size));
+                // This is the longest pattern that the decoder accepts.
+                let pattern =
+                    StrBytes::from_string(r"(\w{1,50}){1,20}".repeat(items.size.min(2047)));
                 request.with_transactional_id_pattern(Some(pattern))
             }
             (_, Kind::OnePart) => request,

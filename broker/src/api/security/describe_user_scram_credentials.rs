@@ -48,7 +48,7 @@ fn result(user: &str, known: Option<&Credentials>) -> DescribeUserScramCredentia
             format!("Attempt to describe a user credential that does not exist: {user:?}");
         return result
             .with_error_code(ErrorCode::ResourceNotFound.code())
-            .with_error_message(Some(StrBytes::from_string(message)));
+            .with_error_message(Some(wire(&message)));
     };
     let info = known.iter().map(|(hash, credential)| {
         CredentialInfo::default()
