@@ -20,6 +20,11 @@ impl BrokerHandle {
         self.0.set(Arc::downgrade(broker)).expect("a node joins once");
     }
 
+    /// Returns whether the node has become part of a cluster.
+    pub(crate) fn is_set(&self) -> bool {
+        self.0.get().is_some()
+    }
+
     /// Audits the denial of an inter-node message. The audit log only exists once the node has joined.
     pub(crate) fn audit_denial(&self, peer: &Peer) {
         let Some(broker) = self.0.get().and_then(Weak::upgrade) else { return };

@@ -16,6 +16,7 @@ mod convert;
 mod forward;
 mod groups;
 mod meter;
+mod node_login;
 mod operations;
 mod pattern;
 mod peer;
@@ -34,6 +35,7 @@ use self::pipeline::Row;
 
 pub(crate) use self::broker_handle::BrokerHandle;
 pub(crate) use self::call::RawResponse;
+pub(crate) use self::node_login::log_in_node;
 pub(crate) use self::peer::{Origin, Peer};
 pub(crate) use self::pipeline::Dispatcher;
 

@@ -217,6 +217,7 @@ fn plain(logins: &Logins, users: &Users, token: &[u8]) -> Option<Step> {
     let is_correct = is_password(std::iter::once(logins), users, user, password);
     let source = match logins.password(user) {
         Some(_) => Credential::Configuration,
+        None if logins.rejects_stored_users => return None,
         None => Credential::User(user.into()),
     };
     (is_well_formed && is_same_user && is_correct)

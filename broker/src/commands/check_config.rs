@@ -112,7 +112,7 @@ fn row(entry: &Entry) -> [Cell; 7] {
     let page = catalogue::find(entry.key).into_iter().find(|page| page.owner == Owner::Broker);
     let page = page.expect("every entry of a report has a broker's row");
     [
-        entry.key.into(),
+        entry.full_key.as_str().into(),
         entry.value.as_deref().into(),
         entry.origin.as_ref().map_or("default".into(), ToString::to_string).into(),
         page.row.default.into(),

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use cli::warnings::Advertised;
+use client::sasl::Jaas;
 use protocol::cordon;
 
 use super::cluster::Cluster;
@@ -143,7 +144,7 @@ impl BrokerConfig {
             reader.report(problem);
         }
         if !class.is_empty() {
-            check_controllers(reader, &self.cluster.listeners);
+            check_controllers(reader, &self.cluster.listeners, &self.authorization);
         }
     }
 
@@ -192,6 +193,12 @@ impl BrokerConfig {
         self.check_authorizer(reader);
         self.check_loopback(reader);
         self.check_cordon(reader);
+        if let Some(Err(why)) =
+            self.node.initial_scram_users.as_ref().map(|line| Jaas::parse(line.reveal()))
+        {
+            let example = "Example: ScramLoginModule required user_ada=\"a password\";";
+            reader.report(Problem::error("initial.scram.users", why.to_string(), example));
+        }
         self.zookeeper.check(&self.cluster, reader);
         let queued = self.network.queued_max_request_bytes;
         let largest = self.network.socket_request_max_bytes;

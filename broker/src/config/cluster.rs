@@ -29,6 +29,8 @@ pub struct Cluster {
     pub inter_broker: ListenerName,
     /// The certificates for connections to controllers, if they use TLS.
     pub to_controllers: Option<Tls>,
+    /// The credentials for connections to controllers, if they use SASL.
+    pub controller_login: Option<Login>,
     /// The controllers of a static quorum (`controller.quorum.voters`).
     pub voters: Vec<Voter>,
     /// The addresses for finding the controllers of a dynamic quorum (`controller.quorum.bootstrap.servers`). If `voters` is
@@ -78,11 +80,7 @@ impl Cluster {
         }
         check_controller_listeners(reader, node, controller, &listeners);
         check_quorum(reader, node, controller, node_id);
-        let has_controller_listener = listeners.iter().any(|listener| listener.for_controllers);
-        let bootstrap = match has_controller_listener || !node.process_roles.controller {
-            true => controller.controller_quorum_bootstrap_servers.0.clone(),
-            false => Vec::new(),
-        };
+        let bootstrap = controller.controller_quorum_bootstrap_servers.0.clone();
         let log_dirs = log_dirs(reader, log);
         let metadata_log_dir = match &controller.metadata_log_dir {
             Some(dir) => PathBuf::from(dir),
@@ -94,6 +92,7 @@ impl Cluster {
             listeners,
             inter_broker,
             to_controllers: listener_tls::to_controllers(reader, network, controller),
+            controller_login: logins::to_controllers(reader, network, controller),
             voters,
             bootstrap,
             log_dirs,
@@ -156,7 +155,7 @@ fn listeners(reader: &mut Reader<'_>, network: &Network, controller: &Controller
     }
     check_ports(reader, network);
     check_advertised(reader, network);
-    listener_tls::check(reader, &for_controllers, &listeners);
+    listener_tls::check(reader, &for_controllers, &listeners, network);
     listeners
 }
 
@@ -325,7 +324,7 @@ fn check_quorum(reader: &mut Reader<'_>, node: &Node, controller: &Controller, i
             "Set controller.quorum.bootstrap.servers=host:9093",
         ));
     }
-    let names_others = voters.len() > 1 || servers.len() > 1;
+    let names_others = voters.len() > 1 || !servers.is_empty();
     if roles.controller && names_others && controller.controller_listener_names.is_empty() {
         reader.report(Problem::error(
             "controller.listener.names is not set",

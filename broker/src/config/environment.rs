@@ -8,6 +8,8 @@
 
 /// The prefix of the variables of Kafka's images.
 pub(super) const KAFKA_PREFIX: &str = "KAFKA_";
+/// The prefix of the variables of Bitnami's image.
+pub(super) const BITNAMI_PREFIX: &str = "KAFKA_CFG_";
 /// The prefix of Sapwood's own variables.
 pub(super) const SAPWOOD_PREFIX: &str = "SAPWOOD_";
 
@@ -58,11 +60,15 @@ fn describes_service(variable: &str, value: &str) -> bool {
 
 /// Returns the key that a variable sets, if any.
 pub(super) fn key(variable: &str, value: &str) -> Option<String> {
-    if NOT_KEYS.contains(&variable) || describes_service(variable, value) {
+    if NOT_KEYS.contains(&variable)
+        || super::images::reads(variable)
+        || describes_service(variable, value)
+    {
         return None;
     }
     let rest = variable
-        .strip_prefix(KAFKA_PREFIX)
+        .strip_prefix(BITNAMI_PREFIX)
+        .or_else(|| variable.strip_prefix(KAFKA_PREFIX))
         .or_else(|| variable.strip_prefix(SAPWOOD_PREFIX))
         .filter(|rest| !rest.is_empty())?;
     Some(

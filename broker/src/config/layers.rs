@@ -20,6 +20,8 @@ pub enum Origin {
     Environment(String),
     /// `--override` on the command line.
     Override,
+    /// A convention of Kafka's container images.
+    Image,
 }
 
 impl fmt::Display for Origin {
@@ -28,6 +30,7 @@ impl fmt::Display for Origin {
             Self::File(path, line) => write!(f, "{}:{line}", path.display()),
             Self::Environment(name) => write!(f, "the environment variable {name}"),
             Self::Override => f.write_str("--override"),
+            Self::Image => f.write_str("the container image"),
         }
     }
 }

@@ -45,6 +45,18 @@ choice! {
     }
 }
 
+impl SecurityProtocol {
+    /// Returns whether connections are encrypted.
+    pub(super) const fn uses_tls(self) -> bool {
+        matches!(self, Self::Ssl | Self::SaslSsl)
+    }
+
+    /// Returns whether clients must authenticate with SASL.
+    pub(super) const fn uses_sasl(self) -> bool {
+        matches!(self, Self::SaslPlaintext | Self::SaslSsl)
+    }
+}
+
 /// A host and a port.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct HostPort {

@@ -4,7 +4,7 @@
 //! `check-config` prints it, and the broker logs it at start.
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 
 use client::properties;
@@ -12,74 +12,23 @@ use client::properties;
 use super::broker::BrokerConfig;
 use super::classify::{KeyKind, broker_keys, classify};
 use super::environment;
+use super::images::{self, Translation};
 use super::layers::{Layers, Origin, StaticValue};
 use super::problem::{ConfigError, Problem, Severity};
 use super::provided;
 use super::row::{Class, Row};
 use super::rows::{Oauth, SECTIONS, Sasl, Tls};
 use super::settings::Settings;
+use super::sources::{Sources, read_file};
 use super::suggest;
-
-/// The sources of a broker's static configuration.
-#[derive(Clone, Debug, Default)]
-pub struct Sources {
-    /// The path and content of the file.
-    pub file: Option<(PathBuf, Vec<u8>)>,
-    /// The environment, in which `KAFKA_*` and `SAPWOOD_*` variables set keys. Configuration providers may read the others.
-    pub environment: Vec<(String, String)>,
-    /// `key=value` pairs from the command line. The last one for a key is used.
-    pub overrides: Vec<String>,
-    /// True if unknown keys are only warnings.
-    pub lenient: bool,
-    /// The directory for logs if no key sets one.
-    pub data_directory: PathBuf,
-}
-
-impl Sources {
-    /// Returns the sources of this process: its environment, and the file if there is one.
-    pub fn of_process(
-        file: Option<&Path>,
-        overrides: Vec<String>,
-        lenient: bool,
-    ) -> Result<Self, ConfigError> {
-        let environment: Vec<(String, String)> = std::env::vars_os()
-            .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
-            .collect();
-        let data_directory = data_directory(&environment);
-        let file = file.map(read_file).transpose()?;
-        Ok(Self { file, environment, overrides, lenient, data_directory })
-    }
-}
-
-fn read_file(path: &Path) -> Result<(PathBuf, Vec<u8>), ConfigError> {
-    let bytes = std::fs::read(path).map_err(|error| ConfigError {
-        problems: vec![Problem::error(
-            format!("the configuration {} cannot be read", path.display()),
-            error.to_string(),
-            "Use a file that exists and that this user can read",
-        )],
-    })?;
-    Ok((path.to_path_buf(), bytes))
-}
-
-/// Returns the directory for logs if no key sets one: in the user's data directory, or `/var/lib/sapwood` if the user has none.
-pub fn data_directory(environment: &[(String, String)]) -> PathBuf {
-    let variable = |name: &str| {
-        let found = environment.iter().find(|(key, value)| key == name && !value.is_empty());
-        found.map(|(_, value)| PathBuf::from(value))
-    };
-    let home = variable("HOME").filter(|home| home != Path::new("/"));
-    let user = variable("XDG_DATA_HOME")
-        .filter(|path| path.is_absolute())
-        .or_else(|| home.map(|home| home.join(".local/share")));
-    user.map_or_else(|| PathBuf::from("/var/lib/sapwood"), |path| path.join("sapwood"))
-}
 
 /// The effective value of a key, and its source.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
     /// The name of the key.
     pub key: &'static str,
+    /// The name with its prefix, if the value is for one listener; otherwise the same as `key`.
+    pub full_key: String,
     /// The effective value; `None` for null, `[hidden]` for a secret. A provided value is shown as it was written.
     pub value: Option<String>,
     /// The source of the value; `None` if it is the default.
@@ -91,7 +40,7 @@ pub struct Entry {
 /// The result of checking a configuration.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Report {
-    /// All broker keys, in the order of `docs/configuration.md`.
+    /// All broker keys, in the order of `docs/configuration.md`, and then the keys of single listeners.
     pub entries: Vec<Entry>,
     /// The problems that were found.
     pub problems: Vec<Problem>,
@@ -142,7 +91,21 @@ pub fn load(sources: &Sources) -> Loaded {
     let mut problems = Vec::new();
     let mut settings = written(sources, &mut problems);
     provided::resolve(&mut settings, &sources.environment, &mut problems);
-    settings.retain(|key, setting| is_applied(key, setting, sources.lenient, &mut problems));
+    // A mounted file was written for Kafka, which ignores unknown keys.
+    let lenient = sources.lenient
+        || (sources.own_file().is_none() && images::mounted_file(&sources.environment).is_some());
+    let has_listeners = settings.contains_key("listeners");
+    settings.retain(|key, setting| {
+        let known = problems.len();
+        let is_applied = is_applied(key, setting, lenient, &mut problems);
+        if is_stray(key, setting, has_listeners) {
+            problems
+                .iter_mut()
+                .skip(known)
+                .for_each(|problem| problem.severity = Severity::Warning);
+        }
+        is_applied
+    });
     let layers = Layers::new(settings, sources.data_directory.clone());
     let (config, more) = BrokerConfig::read(&layers);
     problems.extend(more);
@@ -150,6 +113,18 @@ pub fn load(sources: &Sources) -> Loaded {
     problems.sort_by_key(|problem| std::cmp::Reverse(problem.severity));
     let report = Report { entries: entries(&layers), problems };
     Loaded { layers, config, report }
+}
+
+/// Returns whether a `KAFKA_*` variable sets a key that Kafka ignores too. Other programs often share these variables with the broker.
+fn is_stray(key: &str, setting: &StaticValue, has_listeners: bool) -> bool {
+    let is_superseded = has_listeners
+        && ["port", "host.name", "advertised.host.name", "advertised.port"].contains(&key);
+    is_kafka_variable(setting)
+        && (is_superseded || matches!(classify(key), KeyKind::Topic(_) | KeyKind::Elsewhere(_)))
+}
+
+fn is_kafka_variable(setting: &StaticValue) -> bool {
+    matches!(&setting.origin, Origin::Environment(name) if name.starts_with(environment::KAFKA_PREFIX))
 }
 
 /// Returns the problems of one broker key, regardless of the other keys.
@@ -167,17 +142,30 @@ pub fn problems_of(key: &str, value: &str) -> Vec<Problem> {
     problems
 }
 
-/// Returns the effective value of each key. In increasing precedence: file, `KAFKA_*`, `SAPWOOD_*`, `--override`.
+/// Returns the effective value of each key. In increasing precedence: file, `KAFKA_CFG_*`, `KAFKA_*`, `SAPWOOD_*`, `--override`.
 fn written(sources: &Sources, problems: &mut Vec<Problem>) -> BTreeMap<String, StaticValue> {
     let mut settings = BTreeMap::new();
-    from_file(sources, &mut settings, problems);
-    for prefix in [environment::KAFKA_PREFIX, environment::SAPWOOD_PREFIX] {
-        for (name, value) in sources.environment.iter().filter(|(name, _)| name.starts_with(prefix))
-        {
-            if let Some(key) = environment::key(name, value) {
-                let origin = Origin::Environment(name.clone());
-                settings.insert(key, StaticValue::new(value, origin));
-            }
+    if let Some((path, bytes)) = sources.own_file() {
+        from_file(path, bytes, &mut settings, problems);
+    } else if let Some(mounted) = images::mounted_file(&sources.environment) {
+        match read_file(&mounted) {
+            Ok((path, bytes)) => from_file(&path, &bytes, &mut settings, problems),
+            Err(error) => problems.extend(error.problems),
+        }
+    }
+    let mut variables: Vec<_> = sources.environment.iter().collect();
+    variables.sort_by_key(|(name, _)| {
+        (
+            name.starts_with(environment::SAPWOOD_PREFIX),
+            !name.starts_with(environment::BITNAMI_PREFIX),
+        )
+    });
+    for (name, value) in variables {
+        if let Some(key) = environment::key(name, value) {
+            let new = StaticValue::new(value, Origin::Environment(name.clone()));
+            let conflict = |old| images::refusals::conflict(&key, old, &new, sources.lenient);
+            problems.extend(settings.get(&key).and_then(conflict));
+            settings.insert(key, new);
         }
     }
     for text in &sources.overrides {
@@ -193,15 +181,18 @@ fn written(sources: &Sources, problems: &mut Vec<Problem>) -> BTreeMap<String, S
             )),
         }
     }
+    let mut translation =
+        Translation { environment: &sources.environment, settings: &mut settings, problems };
+    translation.apply(sources.own_file().is_some(), &sources.data_directory);
     settings
 }
 
 fn from_file(
-    sources: &Sources,
+    path: &Path,
+    bytes: &[u8],
     settings: &mut BTreeMap<String, StaticValue>,
     problems: &mut Vec<Problem>,
 ) {
-    let Some((path, bytes)) = &sources.file else { return };
     let properties = match properties::parse(&properties::decode(bytes)) {
         Ok(properties) => properties,
         Err(malformed) => {
@@ -214,7 +205,7 @@ fn from_file(
         }
     };
     for property in properties {
-        let origin = Origin::File(path.clone(), property.line);
+        let origin = Origin::File(path.into(), property.line);
         let setting = StaticValue::new(property.value, origin);
         if let Some(earlier) = settings.insert(property.key.clone(), setting) {
             problems.push(
@@ -278,7 +269,7 @@ fn is_for_listeners(row: &Row) -> bool {
 fn check_support(row: &'static Row, setting: &StaticValue, problems: &mut Vec<Problem>) -> bool {
     let hidden = if row.is_sensitive() { "[hidden]" } else { setting.as_written().trim() };
     let place = format!("{}={hidden} ({})", row.key, setting.origin);
-    let is_default = row.default.is_some_and(|default| default == setting.text.trim());
+    let is_default = row.is_default(&setting.text);
     match row.class {
         Class::Supported => true,
         Class::NoEffect(why) => {
@@ -331,20 +322,25 @@ fn topic_key_problem(broker_key: Option<&str>, place: String) -> Problem {
 /// Reports an unknown key as an error, since the operator expects it to have an effect. Unknown `KAFKA_*`
 /// variables are only warnings, because all kinds of programs use them.
 fn unknown(key: &str, setting: &StaticValue, place: String, lenient: bool) -> Problem {
-    let is_kafka_variable = matches!(&setting.origin, Origin::Environment(name) if name.starts_with(environment::KAFKA_PREFIX));
-    let severity = if lenient || is_kafka_variable { Severity::Warning } else { Severity::Error };
+    let severity =
+        if lenient || is_kafka_variable(setting) { Severity::Warning } else { Severity::Error };
     let remedy = suggest::offer(key, broker_keys());
     Problem::error(place, "unknown key", remedy).with_severity(severity)
 }
 
 fn entries(layers: &Layers) -> Vec<Entry> {
-    let entry = |row: &Row| {
-        let setting = layers.statics().get(row.key);
+    let entry = |(full_key, row): (&str, &Row)| {
+        let setting = layers.statics().get(full_key);
         let value = setting.map(|setting| setting.as_written().trim()).or(row.default);
         let shown =
             value.map(|text| if row.is_sensitive() { "[hidden]".into() } else { text.to_owned() });
         let origin = setting.map(|setting| setting.origin.clone());
-        Entry { key: row.key, value: shown, origin, class: row.class }
+        Entry { key: row.key, full_key: full_key.into(), value: shown, origin, class: row.class }
     };
-    SECTIONS.iter().flat_map(|section| section.rows).map(entry).collect()
+    let general = SECTIONS.iter().flat_map(|section| section.rows).map(|row| (row.key, row));
+    let of_listeners = layers.statics().keys().filter_map(|key| match classify(key) {
+        KeyKind::Listener(row) => Some((key.as_str(), row)),
+        _ => None,
+    });
+    general.chain(of_listeners).map(entry).collect()
 }

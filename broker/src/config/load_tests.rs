@@ -3,9 +3,10 @@
 use protocol::ids::NodeId;
 
 use super::layers::Origin;
-use super::load::{Loaded, Sources, load};
+use super::load::{Loaded, load};
 use super::problem::{ConfigError, Severity};
 use super::settings::Settings;
+use super::sources::Sources;
 
 /// The `server.properties` that Kafka ships for a combined broker and controller.
 const KAFKA_SERVER_PROPERTIES: &str = "\

@@ -12,7 +12,7 @@ use super::listeners::{ListenerName, SecurityProtocol};
 use super::local_names::LocalNames;
 use super::problem::{Problem, Severity};
 use super::reader::Reader;
-use super::rows::{Oauth, Sasl};
+use super::rows::{Controller, Network, Oauth, Sasl};
 
 /// The SASL settings of a listener.
 #[derive(Clone, PartialEq, Default)]
@@ -21,6 +21,8 @@ pub struct Logins {
     pub mechanisms: Vec<Mechanism>,
     /// The PLAIN passwords by user. Users that are stored in the cluster are not listed here.
     users: BTreeMap<String, String>,
+    /// True if PLAIN accepts only `users`, and not the users that are stored in the cluster.
+    pub rejects_stored_users: bool,
     /// The credentials of this broker.
     pub own: Option<Login>,
     /// The time after which clients must reauthenticate, by mechanism. Without an entry, sessions do not expire.
@@ -107,26 +109,56 @@ pub(super) fn of_listener(
     protocol: SecurityProtocol,
     for_controllers: bool,
 ) -> Option<Logins> {
-    if !matches!(protocol, SecurityProtocol::SaslPlaintext | SecurityProtocol::SaslSsl) {
+    if !protocol.uses_sasl() {
         return None;
     }
-    let found = match for_controllers {
-        true => Err(Problem::error(
-            format!("the listener {name} uses {protocol}"),
-            "controllers connect to each other before any users are known, so they need certificates",
-            "Use SSL for it, with ssl.client.auth=required",
-        )),
-        false => reader.for_listener(name, |reader| read(reader, name)),
-    };
+    let found = reader.for_listener(name, |reader| read(reader, name, for_controllers));
     Some(found.unwrap_or_else(|problem| {
         reader.report(problem);
         Logins::default()
     }))
 }
 
-fn read(reader: &mut Reader<'_>, name: &ListenerName) -> Result<Logins, Problem> {
-    let sasl = Sasl::read(reader);
+/// Returns the credentials for connections to controllers, if their listener uses SASL. A node that is only a broker needs them too.
+pub(super) fn to_controllers(
+    reader: &mut Reader<'_>,
+    network: &Network,
+    controller: &Controller,
+) -> Option<Login> {
+    let name = ListenerName::new(controller.controller_listener_names.first()?);
+    network.listener_security_protocol_map.of(&name).filter(|protocol| protocol.uses_sasl())?;
+    let mechanism = Sasl::read(reader).sasl_mechanism_controller_protocol;
+    if Mechanism::from_name(&mechanism) != Some(Mechanism::Plain) {
+        reader.report(Problem::error(
+            format!("sasl.mechanism.controller.protocol={mechanism}, for the listener {name}"),
+            "controllers connect to each other before the cluster has stored any users",
+            "Set it to PLAIN, or use SSL for the listener, with ssl.client.auth=required",
+        ));
+        return None;
+    }
+    let line = reader.for_listener(&name, |reader| {
+        reader.for_mechanism(Mechanism::Plain, |reader| reader.written("sasl.jaas.config"))
+    });
     let mut logins = Logins::default();
+    logins.add(Mechanism::Plain, &line.and_then(|line| Jaas::parse(line).ok()).unwrap_or_default());
+    if logins.own.is_none() {
+        reader.report(Problem::error(
+            format!("listener.name.{}.plain.sasl.jaas.config", name.as_str().to_ascii_lowercase()),
+            "it has no username and password for connections to controllers",
+            "Example: org.apache.kafka.common.security.plain.PlainLoginModule required username=\"node\" password=\"a password\" user_node=\"a password\";",
+        ));
+    }
+    logins.own
+}
+
+fn read(
+    reader: &mut Reader<'_>,
+    name: &ListenerName,
+    for_controllers: bool,
+) -> Result<Logins, Problem> {
+    let sasl = Sasl::read(reader);
+    let rejects_stored_users = for_controllers || !sasl.sasl_plain_stored_users_enable;
+    let mut logins = Logins { rejects_stored_users, ..Logins::default() };
     for mechanism in &sasl.sasl_enabled_mechanisms {
         let known = by_name(mechanism).map_err(|why| {
             Problem::error(

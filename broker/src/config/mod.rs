@@ -18,6 +18,7 @@ mod cluster;
 pub mod describe;
 pub mod document;
 mod environment;
+mod images;
 mod layers;
 mod listener;
 mod listener_tls;
@@ -39,6 +40,7 @@ mod roles;
 mod row;
 pub mod rows;
 mod settings;
+mod sources;
 mod suggest;
 mod synonyms;
 mod target;
@@ -57,7 +59,7 @@ pub use listeners::{
     Endpoint, Endpoints, GraphiteAddress, HostPort, HttpListener, ListenerName, OptionalListener,
     ProtocolMap, SecurityProtocol,
 };
-pub use load::{Entry, Loaded, Report, Sources, data_directory, load, problems_of};
+pub use load::{Entry, Loaded, Report, load, problems_of};
 #[cfg(any(test, feature = "gssapi"))]
 pub use local_names::LocalNames;
 #[cfg(feature = "gssapi")]
@@ -71,6 +73,7 @@ pub use roles::Roles;
 pub use row::{Class, InheritedRow, Row, Section, Update};
 pub use rows::{Audit, Authorization, ClientAuth, Oauth, Tls};
 pub use settings::Settings;
+pub use sources::{Sources, data_directory};
 pub use target::Target;
 pub use throttled::ThrottledReplicas;
 pub use topic::{TOPIC_ROWS, TopicConfig, required_in_sync};

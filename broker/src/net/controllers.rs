@@ -7,41 +7,73 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
 use protocol::header;
 use protocol::ids::NodeId;
 
 use super::connection::RequestHandler;
-use crate::api::{BrokerHandle, Peer, RawResponse};
-use crate::auth::{Authorizer, Requester};
+use crate::api::{BrokerHandle, Peer, RawResponse, log_in_node};
+use crate::auth::{Authorizer, Requester, Session};
+use crate::config::{Authorization, BrokerConfig, ListenerName};
+use crate::metadata::Image;
+use crate::platform::Platform;
 use crate::raft::{RAFT_API, RaftHost};
 
 /// Handles the requests of one connection.
 pub(crate) struct ControllerHandler {
     host: Arc<RaftHost>,
-    /// `None` if everything is allowed.
-    authorizer: Option<Arc<Authorizer>>,
+    admission: Arc<NodeAdmission>,
     /// The node at the other end, once it has identified itself.
     sender: Option<NodeId>,
     broker_handle: BrokerHandle,
     peer: Peer,
 }
 
+/// Decides which peers may send inter-node messages.
+pub(crate) struct NodeAdmission {
+    /// `None` if everything is allowed.
+    authorizer: Option<Authorizer>,
+    rules: Authorization,
+    /// The controller listeners that do not authenticate their peers.
+    open: Vec<ListenerName>,
+    platform: Platform,
+}
+
+impl NodeAdmission {
+    pub(crate) fn new(config: &BrokerConfig, platform: Platform) -> Self {
+        let open = config.cluster.listeners.iter().filter(|one| !one.facts(true).authenticates);
+        let open = open.map(|listener| listener.name.clone()).collect();
+        let rules = config.authorization.clone();
+        Self { authorizer: Authorizer::of(&rules), rules, open, platform }
+    }
+
+    fn is_logged_in(&self, peer: &Peer, image: &Image) -> bool {
+        let is_valid =
+            |session: &Session| session.why_invalid(image, self.platform.clock.instant()).is_none();
+        peer.login.is_accepted() && peer.login.session().is_none_or(is_valid)
+    }
+
+    fn is_node(&self, peer: &Peer, image: &Image) -> bool {
+        let Some(authorizer) = &self.authorizer else { return true };
+        let requester = Requester { principal: &peer.principal(), host: peer.address.ip() };
+        if !self.open.iter().any(|name| name.as_str() == &*peer.listener) {
+            return authorizer.allows_node(image.acls(), requester);
+        }
+        // Nodes cannot prove who they are here, so `allow.everyone.if.no.acl.found` applies to them, as in Kafka.
+        let cluster = (ResourceType::Cluster, CLUSTER_NAME);
+        self.rules.trusts_anonymous_nodes()
+            || authorizer.allows(image.acls(), requester, Operation::ClusterAction, cluster)
+    }
+}
+
 impl ControllerHandler {
     pub(crate) fn new(
         host: Arc<RaftHost>,
-        authorizer: Option<Arc<Authorizer>>,
+        admission: Arc<NodeAdmission>,
         broker_handle: BrokerHandle,
         peer: Peer,
     ) -> Self {
-        Self { host, authorizer, sender: None, broker_handle, peer: peer.on_controller_listener() }
-    }
-
-    fn is_from_node(&self) -> bool {
-        self.authorizer.as_ref().is_none_or(|authorizer| {
-            let requester =
-                Requester { principal: &self.peer.principal(), host: self.peer.address.ip() };
-            authorizer.allows_node(self.host.image().acls(), requester)
-        })
+        Self { host, admission, sender: None, broker_handle, peer: peer.on_controller_listener() }
     }
 }
 
@@ -59,12 +91,19 @@ impl RequestHandler for ControllerHandler {
         let mut message = request.clone();
         let head = match header::decode_request_head(&mut message) {
             Ok(head) if head.api_key == RAFT_API => head,
+            Ok(_) if !self.peer.login.is_accepted() && !self.broker_handle.is_set() => {
+                return log_in_node(&self.admission.platform, &mut self.peer, request);
+            }
             Ok(_) => return self.broker_handle.dispatch(&mut self.peer, request),
             Err(error) => {
                 return RawResponse::Close(format!("cannot decode the request header: {error}"));
             }
         };
-        if !self.is_from_node() {
+        let image = self.host.image();
+        if !self.admission.is_logged_in(&self.peer, &image) {
+            return RawResponse::Close("an inter-node message needs a valid SASL login".into());
+        }
+        if !self.admission.is_node(&self.peer, &image) {
             self.broker_handle.audit_denial(&self.peer);
             let principal = self.peer.principal();
             return RawResponse::Close(format!(
@@ -99,8 +138,9 @@ mod tests {
     async fn raft_messages_use_kafkas_frames_and_other_requests_need_a_cluster() {
         let host = raft::test_support::alone().await;
         let peer = Peer::new(([127, 0, 0, 1], 1).into(), "CONTROLLER".into(), Arc::default());
+        let admission = Arc::new(NodeAdmission::new(&BrokerConfig::default(), Platform::system()));
         let served = serve_with(
-            ControllerHandler::new(host, None, BrokerHandle::default(), peer),
+            ControllerHandler::new(host, admission, BrokerHandle::default(), peer),
             LENIENT,
             1,
         );

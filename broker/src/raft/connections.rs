@@ -16,6 +16,7 @@ use std::time::Duration;
 use client::Address;
 use client::connection::{Connection, ConnectionOptions};
 use client::platform::Connector;
+use client::sasl::Login;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
@@ -56,10 +57,13 @@ struct OpenConnection {
 }
 
 impl ControllerConnections {
-    /// Creates an empty set of connections.
-    pub fn new(connector: Arc<dyn Connector>) -> Self {
-        let options =
-            ConnectionOptions { connect_timeout: CONNECT_WAIT_MAX, ..ConnectionOptions::default() };
+    /// Creates an empty set of connections. Each connection authenticates with `login`, if there is one.
+    pub fn new(connector: Arc<dyn Connector>, login: Option<Login>) -> Self {
+        let options = ConnectionOptions {
+            connect_timeout: CONNECT_WAIT_MAX,
+            login,
+            ..ConnectionOptions::default()
+        };
         Self { connector, options, open: Arc::default() }
     }
 
@@ -90,7 +94,14 @@ impl ControllerConnections {
         let stream = timeout(limit, self.connector.connect(address)).await;
         let stream = stream.map_err(|_| refused(format!("connecting to {address} timed out")))?;
         let stream = stream.map_err(|error| refused(format!("{address}: {error}")))?;
-        let connection = Connection::raw(stream, address.clone(), self.options.clone());
+        let (peer, options) = (address.clone(), self.options.clone());
+        let connection = match options.login {
+            None => Connection::raw(stream, peer, options),
+            Some(_) => timeout(limit, Connection::over(stream, peer, options))
+                .await
+                .map_err(|_| refused(format!("authenticating with {address} timed out")))?
+                .map_err(|error| refused(error.to_string()))?,
+        };
         // A concurrent call may have connected first. Its connection is replaced here, and closes when that call completes.
         let opened = OpenConnection { connection: connection.clone(), silent_since: None };
         self.open.lock().insert(key.clone(), opened);

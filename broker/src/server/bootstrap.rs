@@ -8,11 +8,13 @@ use std::path::Path;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use client::sasl::Jaas;
 use client::sasl::scram::{Keys, ScramHash};
 use storage::dir::OpenError;
 use storage::disk::{AnyDisk, Disk, OsDisk, read_file, write_file};
 use uuid::Uuid;
 
+use crate::config::Secret;
 use crate::controller::UserChange;
 use crate::metadata::ScramCredential;
 use crate::metadata::codec::{Field, Reader};
@@ -46,6 +48,25 @@ impl BootstrapMetadata {
             user.credentials.push((hash, Some(credential)));
         }
         Ok(Self { users: users.into_values().collect(), levels })
+    }
+
+    /// Adds the users of `initial.scram.users`, unless the dir was formatted with them.
+    pub(super) fn with_users(mut self, line: Option<&Secret>) -> Self {
+        let jaas = line.and_then(|line| Jaas::parse(line.reveal()).ok()).unwrap_or_default();
+        let iterations = NonZeroU32::new(ITERATIONS).expect("it is not 0");
+        for (option, password) in &jaas.options {
+            let Some(name) = option.strip_prefix("user_") else { continue };
+            let credential = |hash: ScramHash| {
+                let salt = Uuid::new_v4().into_bytes().to_vec();
+                let keys = Keys::of(hash, &hash.salt(password, &salt, iterations));
+                (hash, Some(ScramCredential { salt, iterations: ITERATIONS, keys }))
+            };
+            if self.users.iter().all(|known| *known.user != *name) {
+                let credentials = ScramHash::ALL.map(credential).into();
+                self.users.push(UserChange { user: name.into(), credentials });
+            }
+        }
+        self
     }
 
     /// Stores the bootstrap metadata in a metadata dir that has no log yet.

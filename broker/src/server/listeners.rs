@@ -16,11 +16,11 @@ use super::error::StartError;
 use super::node::{Node, OpenedNode};
 use super::registration::host_name;
 use crate::api::Dispatcher;
-use crate::auth::{Authorizer, ListenerAuth, PrincipalCell};
+use crate::auth::{ListenerAuth, PrincipalCell};
 use crate::config::{BrokerConfig, Listener, Settings};
 use crate::metadata::Endpoint;
 use crate::net::connection::Limits;
-use crate::net::controllers::ControllerHandler;
+use crate::net::controllers::{ControllerHandler, NodeAdmission};
 use crate::net::listener::{self, AcceptDelay, Connections, HandlerFactory, Shared, SocketOptions};
 use crate::net::memory::MemoryBudget;
 use crate::net::permit::{ConnectionCounts, ConnectionLimits};
@@ -158,10 +158,11 @@ fn for_clients(broker: &Arc<Broker>) -> HandlerFactory {
 
 fn for_controllers(node: &OpenedNode) -> HandlerFactory {
     let (controller, broker_handle) = (Arc::clone(&node.controller), node.broker_handle.clone());
-    let authorizer = Authorizer::of(&node.settings.load().broker().authorization).map(Arc::new);
+    let admission =
+        Arc::new(NodeAdmission::new(node.settings.load().broker(), node.platform.clone()));
     Arc::new(move |peer| {
-        let (host, authorizer) = (Arc::clone(&controller), authorizer.clone());
-        Box::new(ControllerHandler::new(host, authorizer, broker_handle.clone(), peer))
+        let (host, admission) = (Arc::clone(&controller), Arc::clone(&admission));
+        Box::new(ControllerHandler::new(host, admission, broker_handle.clone(), peer))
     })
 }
 

@@ -58,6 +58,7 @@ impl MetadataDir {
             BootstrapMetadata::default()
         } else {
             BootstrapMetadata::read(disk, &path)?
+                .with_users(config.node.initial_scram_users.as_ref())
         };
         Ok(Self { has_log, adopted, initial, bootstrap, path, own })
     }

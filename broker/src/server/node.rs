@@ -47,7 +47,7 @@ const NOT_REGISTERED: i64 = -1;
 /// but has not joined a cluster yet, or has not heard from the cluster since startup.
 #[derive(Debug)]
 pub struct OpenedNode {
-    platform: Platform,
+    pub(super) platform: Platform,
     pub(super) settings: Arc<ArcSwap<Settings>>,
     metadata: MetadataDir,
     logs: Logs,
@@ -336,11 +336,10 @@ async fn open_controller(
         controller: Arc::new(controller),
         rules: Arc::new(Rows(Arc::clone(settings))),
         platform: platform.clone(),
-        transport: Arc::new(ControllerConnections::new(connector(
-            "the controllers",
-            config.cluster.to_controllers.as_ref(),
-            platform,
-        )?)),
+        transport: Arc::new(ControllerConnections::new(
+            connector("the controllers", config.cluster.to_controllers.as_ref(), platform)?,
+            config.cluster.controller_login.clone(),
+        )),
     };
     Ok(RaftHost::open(platform.disk.clone(), options, deps).await?)
 }

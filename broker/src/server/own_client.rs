@@ -36,6 +36,7 @@ pub(crate) fn own_client(config: &BrokerConfig) -> Result<Cluster, TlsError> {
         cluster.to_brokers()
     } else {
         options.endpoint_type = EndpointType::Controllers;
+        options.connection.login.clone_from(&cluster.controller_login);
         cluster.to_controllers.as_ref()
     };
     options.platform.connector = tls::connector(certificates, &options.platform.connector)?;

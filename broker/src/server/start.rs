@@ -129,9 +129,21 @@ pub fn run(arguments: &StartArguments) -> ExitCode {
         Ok(sources) => serve(&sources, |running| {
             let addresses = running.addresses();
             note(format!("sapwood {} serves on {addresses}", env!("CARGO_PKG_VERSION")));
+            if sources.is_in_image() {
+                announce_as_kafka(&sources);
+            }
         }),
         Err(error) => fail(exit::CONFIGURATION, &error.to_string()),
     }
+}
+
+/// Prints the phrases that Testcontainers and start-up scripts wait for in the log of Kafka's images.
+fn announce_as_kafka(sources: &Sources) {
+    let id = load(sources).config().cluster.node_id;
+    note(format!(
+        "for tools that wait for Kafka: [KafkaServer id={id}] started. Transitioning from RECOVERY to RUNNING. \
+         [KafkaRaftServer nodeId={id}] Kafka Server started"
+    ));
 }
 
 /// Raises the limit on file descriptors as far as the system allows. Connections would soon use up a shell's usual 1,024.

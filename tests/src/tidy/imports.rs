@@ -117,7 +117,7 @@ const MODULES: &[(&str, &[&str])] = &[
             "telemetry",
         ],
     ),
-    ("net", &["platform", "api", "auth", "raft", "config", "telemetry"]),
+    ("net", &["platform", "metadata", "api", "auth", "raft", "config", "telemetry"]),
     (
         "console",
         &[

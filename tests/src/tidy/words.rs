@@ -14,6 +14,9 @@ const MACHINE_PATHS: &[&str] = &[
     concat!("/tm", "p/"),
 ];
 
+/// The data directories of Kafka's container images, which are the same on every machine.
+const IMAGE_PATHS: &[&str] = &["/tmp/kafka-logs", "/tmp/kraft-combined-logs"];
+
 /// Macros that mark unfinished code.
 const UNFINISHED: &[&str] = &["todo!", "unimplemented!", "dbg!"];
 
@@ -39,8 +42,10 @@ pub fn machine_paths(files: &[(String, String)]) -> Vec<Finding> {
 fn begins_a_path(line: &str, place: &str) -> bool {
     line.match_indices(place).any(|(at, _)| {
         let before = line[..at].chars().next_back();
-        !before
-            .is_some_and(|c| c.is_alphanumeric() || matches!(c, '_' | '-' | '.' | '~' | '}' | '$'))
+        !IMAGE_PATHS.iter().any(|path| line[at..].starts_with(path))
+            && !before.is_some_and(|c| {
+                c.is_alphanumeric() || matches!(c, '_' | '-' | '.' | '~' | '}' | '$')
+            })
     })
 }
 

@@ -12,6 +12,7 @@ use crate::node::audit::Interface;
 
 impl Api for SaslAuthenticateRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=2;
+    const ON_CONTROLLERS: bool = true;
     const BEFORE_AUTHENTICATION: bool = true;
 
     shape!(error_code, error_message);

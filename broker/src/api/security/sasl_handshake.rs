@@ -10,6 +10,7 @@ use crate::auth::Framing;
 
 impl Api for SaslHandshakeRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=1;
+    const ON_CONTROLLERS: bool = true;
     const BEFORE_AUTHENTICATION: bool = true;
 
     shape!(error_code);

@@ -15,11 +15,20 @@ section! {
     super_users: String = "super.users", "", Check::Any, READ_ONLY;
     /// If true, all users can access resources that have no ACLs.
     allow_everyone_if_no_acl_found: bool = "allow.everyone.if.no.acl.found", "false", Check::Any, READ_ONLY;
+    /// If true, a controller listener that does not authenticate its peers treats all of them as nodes of the cluster. Anyone who can
+    /// connect to it can then change users and ACLs, so only set this on a network that you trust. Sapwood-specific.
+    controller_listener_allow_anonymous: bool = "controller.listener.allow.anonymous", "false", Check::Any, READ_ONLY;
 }
 
 impl Authorization {
     /// Returns the principals in `super.users`.
     pub fn super_users(&self) -> impl Iterator<Item = &str> {
         self.super_users.split(';').map(str::trim).filter(|name| !name.is_empty())
+    }
+
+    /// Returns whether the configuration trusts everyone who connects to a controller listener that does not authenticate its peers.
+    pub fn trusts_anonymous_nodes(&self) -> bool {
+        self.controller_listener_allow_anonymous
+            || self.super_users().any(|user| user == "User:ANONYMOUS")
     }
 }

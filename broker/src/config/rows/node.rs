@@ -4,7 +4,7 @@ use super::reasons::{NO_JVM, NO_STARTUP_TIMEOUT, UNSTABLE};
 use crate::config::check::{Check, at_least};
 use crate::config::roles::Roles;
 use crate::config::row::{CLUSTER_WIDE, READ_ONLY, section};
-use crate::config::value::Ms;
+use crate::config::value::{Ms, Secret};
 
 section! {
     /// The identity of this process in the cluster, and its roles.
@@ -21,6 +21,9 @@ section! {
     /// The cluster ID for formatting empty log directories: 22 characters of URL-safe base64. If it is not set, a new cluster gets a random
     /// ID. Directories that belong to another cluster are always rejected. Sapwood-specific.
     cluster_id: Option<String> = "cluster.id", null, Check::NotEmpty, READ_ONLY;
+    /// The SCRAM users that a new cluster begins with, as a JAAS line: `ScramLoginModule required user_ada="password";`. It has no effect
+    /// once the cluster exists. Set it on all controllers. Sapwood-specific.
+    initial_scram_users: Option<Secret> = "initial.scram.users", null, Check::Any, READ_ONLY;
     /// The rack, availability zone or data centre of this broker. The replicas of a partition are spread over racks, and consumers that set
     /// `client.rack` can read from a replica nearby.
     broker_rack: Option<String> = "broker.rack", null, Check::Any, READ_ONLY;

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use super::super::alter::check;
-use super::super::load::{Loaded, Sources, load};
 use super::super::problem::Severity;
 use super::super::row::{Class, Row};
 use super::super::target::Target;
 use super::super::topic::TopicConfig;
+use super::super::{Loaded, Sources, load};
 use super::broker_rows;
 
 const FAILS_IN_KAFKA: &str = "Kafka fails later, while it starts or when it uses the value";
@@ -51,7 +51,6 @@ const SAFELY_IGNORED: &[(&str, &str)] = &[
     ("remote.log.metadata.manager.listener.name", "remote storage is refused"),
     ("sasl.kerberos.", "they tune a broker's own login with Kerberos, which it does not use"),
     ("sasl.login.", "they tune the timing of a broker's own login"),
-    ("sasl.mechanism.controller.protocol", "it does not decide who may connect"),
     ("sasl.oauthbearer.assertion.", "the keys that enable assertions are refused"),
     ("sasl.oauthbearer.header.urlencode", "it concerns a broker's own login"),
     ("sasl.oauthbearer.jwks.endpoint.retry.", "they are pauses"),

@@ -28,4 +28,10 @@ section! {
     /// The mechanism for connections between brokers. `GSSAPI` is not supported for these connections: if it is set, the first enabled
     /// mechanism that has a `username` is used instead.
     sasl_mechanism_inter_broker_protocol: String = "sasl.mechanism.inter.broker.protocol", "GSSAPI", Check::Any, PER_BROKER;
+    /// If true, `PLAIN` also accepts the users that are stored in the cluster for SCRAM. It never does on a controller listener. The
+    /// default is false for a listener whose users come from a JAAS file or from Bitnami's variables. Sapwood-specific.
+    sasl_plain_stored_users_enable: bool = "sasl.plain.stored.users.enable", "true", Check::Any, READ_ONLY;
+    /// The mechanism for connections to controllers, if their listener uses SASL. Only `PLAIN` with users from the configuration is
+    /// supported, because controllers connect to each other before the cluster has stored any users.
+    sasl_mechanism_controller_protocol: String = "sasl.mechanism.controller.protocol", "GSSAPI", Check::Any, READ_ONLY;
 }

@@ -9,8 +9,6 @@ chapter! {
     "Other security keys";
 
     no_effect {
-        /// The SASL mechanism for connections to controllers.
-        "sasl.mechanism.controller.protocol": String = "GSSAPI", Check::Any, READ_ONLY, NO_SASL;
         /// The Kerberos service name of the brokers. Sapwood's brokers use other mechanisms to authenticate to each other.
         "sasl.kerberos.service.name": String = null, Check::Any, PER_BROKER, NO_SASL;
         /// The path of the Kerberos command `kinit`.

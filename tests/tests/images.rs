@@ -1,0 +1,384 @@
+//! Starts brokers with the variables and mounted files of Kafka's container images, in a directory that stands for the image's root.
+
+use std::fs;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::process::Command;
+use std::time::Duration;
+
+use protocol::messages::{
+    DescribeClusterRequest, DescribeQuorumRequest, SaslAuthenticateRequest, SaslHandshakeRequest,
+};
+use sapwood_tests::process::{Child, CmdOutput, free_port, sapwood_command, wait};
+use sapwood_tests::raw_client::{RawClient, frame};
+use tempfile::TempDir;
+
+const LIMIT: Duration = Duration::from_secs(60);
+const CLUSTER_ID: &str = "MkU3OEVBNTcwNTJENDM2Qk";
+const AUTHORIZER: &str =
+    "AUTHORIZER_CLASS_NAME=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+
+/// The files and variables of a container.
+struct Container {
+    root: TempDir,
+    variables: Vec<(String, String)>,
+}
+
+impl Container {
+    /// `lines` has a `NAME=value` on each line, and `prefix` is put before each name.
+    fn new(prefix: &str, lines: &str) -> Self {
+        Self { root: TempDir::new().expect("a directory"), variables: Vec::new() }
+            .with(prefix, lines)
+    }
+
+    fn with(mut self, prefix: &str, lines: &str) -> Self {
+        let pairs = lines.lines().filter_map(|line| line.trim().split_once('='));
+        self.variables.extend(pairs.map(|(name, value)| (format!("{prefix}{name}"), value.into())));
+        self
+    }
+
+    fn path(&self, path: &str) -> PathBuf {
+        self.root.path().join(path.trim_start_matches('/'))
+    }
+
+    fn file(self, path: &str, content: &str) -> Self {
+        let path = self.path(path);
+        fs::create_dir_all(path.parent().expect("a directory")).expect("the directory");
+        fs::write(path, content).expect("the file");
+        self
+    }
+
+    fn volume(self, path: &str) -> Self {
+        let table = format!(
+            "1 0 0:1 / / rw - overlay overlay rw\n2 1 0:2 /volume {path} rw - ext4 /dev/vda rw\n"
+        );
+        self.file("/proc/self/mountinfo", &table)
+    }
+
+    fn command(&self, words: &[&str]) -> Command {
+        let mut command = sapwood_command().expect("the binary");
+        command
+            .env("SAPWOOD_IMAGE_ROOT", self.root.path())
+            .env("XDG_DATA_HOME", self.path("/var/lib"));
+        command.env("SAPWOOD_HTTP_LISTENER", "").envs(self.variables.clone()).args(words);
+        command
+    }
+
+    /// Returns whether the broker would start, and the settings and problems that `check-config` prints.
+    fn check(&self) -> (bool, String) {
+        let output =
+            CmdOutput::by(&mut self.command(&["server", "check-config"])).expect("it runs");
+        (output.code == Some(0), output.out + &output.err)
+    }
+
+    fn assert_has(&self, key: &str, value: &str) {
+        let (starts, report) = self.check();
+        let has = |line: &str| line.starts_with(&format!("{key} ")) && line.contains(value);
+        assert!(starts && report.lines().any(has), "{key}={value}\n{report}");
+    }
+
+    fn assert_refused(&self, remedy: &str) {
+        let (starts, report) = self.check();
+        assert!(!starts && report.contains(remedy), "{report}");
+    }
+
+    fn spawn(&self) -> Child {
+        Child::start("sapwood", &mut self.command(&["server", "start"]), &self.path("log"))
+            .expect("it starts")
+    }
+}
+
+/// Waits for the line that Testcontainers waits for.
+fn ready(broker: Child) -> Child {
+    let has_line =
+        || broker.output().contains("Transitioning from RECOVERY to RUNNING").then_some(());
+    assert!(wait::until("the broker", LIMIT, has_line).is_ok(), "{}", broker.output_tail());
+    broker
+}
+
+fn local(port: u16) -> SocketAddr {
+    ([127, 0, 0, 1], port).into()
+}
+
+/// Returns whether a user may create a topic.
+fn creates_topic(port: u16, mechanism: &str, user: &str, password: &str) -> bool {
+    let dir = TempDir::new().expect("a directory");
+    let file = dir.path().join("client.properties");
+    let login = format!(
+        "security.protocol=SASL_PLAINTEXT\nsasl.mechanism={mechanism}\n\
+         sasl.jaas.config=LoginModule required username=\"{user}\" password=\"{password}\";"
+    );
+    fs::write(&file, login).expect("the file");
+    let mut command = sapwood_command().expect("the binary");
+    command.args([
+        "topic",
+        "create",
+        &format!("{user}-{mechanism}"),
+        "-b",
+        &local(port).to_string(),
+    ]);
+    CmdOutput::by(command.arg("--command-config").arg(file)).expect("it runs").code == Some(0)
+}
+
+#[test]
+fn three_nodes_with_bitnamis_variables_form_one_secured_cluster() {
+    let ports = [(); 3].map(|()| (free_port(), free_port()));
+    let voters = ports.iter().enumerate().map(|(id, (_, port))| format!("{id}@{}", local(*port)));
+    let voters = voters.collect::<Vec<_>>().join(",");
+    let node = |id: usize| {
+        let (clients, controllers) = (local(ports[id].0), local(ports[id].1));
+        let keys = format!(
+            "NODE_ID={id}
+             PROCESS_ROLES=controller,broker
+             CONTROLLER_QUORUM_VOTERS={voters}
+             LISTENERS=INTERNAL://{clients},CONTROLLER://{controllers}
+             LISTENER_SECURITY_PROTOCOL_MAP=INTERNAL:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT
+             CONTROLLER_LISTENER_NAMES=CONTROLLER
+             INTER_BROKER_LISTENER_NAME=INTERNAL
+             SASL_MECHANISM_CONTROLLER_PROTOCOL=PLAIN
+             SASL_MECHANISM_INTER_BROKER_PROTOCOL=PLAIN
+             SUPER_USERS=User:ada;User:node;User:quorum
+             {AUTHORIZER}"
+        );
+        let users = format!(
+            "KRAFT_CLUSTER_ID={CLUSTER_ID}
+             CLIENT_USERS=ada,bob
+             CLIENT_PASSWORDS=hers,his
+             INTER_BROKER_USER=node
+             INTER_BROKER_PASSWORD=one
+             CONTROLLER_USER=quorum
+             CONTROLLER_PASSWORD=t\"wo"
+        );
+        Container::new("KAFKA_CFG_", &keys).with("KAFKA_", &users).volume("/bitnami")
+    };
+    let nodes = [0, 1, 2].map(node);
+    let _brokers = nodes.each_ref().map(Container::spawn).map(ready);
+
+    let port = ports[0].0;
+    let mut ada = RawClient::log_in(local(port), "ada", "hers");
+    let mut whole = || {
+        Some(ada.ask(0, &DescribeClusterRequest::default())).filter(|all| all.brokers.len() == 3)
+    };
+    assert_eq!(
+        &*wait::until("three brokers", LIMIT, &mut whole).expect("one cluster").cluster_id,
+        CLUSTER_ID
+    );
+    assert!(nodes.iter().all(|node| node.path("/bitnami/kafka/data/meta.properties").exists()));
+    for mechanism in ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"] {
+        assert!(creates_topic(port, mechanism, "ada", "hers"), "{mechanism}");
+    }
+    assert!(!creates_topic(port, "PLAIN", "bob", "his"), "no ACL allows it");
+
+    let mut client = RawClient::connect(local(ports[0].1));
+    client.ask(1, &SaslHandshakeRequest::default().with_mechanism("PLAIN".into()));
+    let login = SaslAuthenticateRequest::default().with_auth_bytes("\0ada\0hers".into());
+    assert_ne!(client.ask(1, &login).error_code, 0, "ada is not a user of the controller listener");
+
+    // Without a login, the controller listener serves neither administrators nor nodes.
+    let controller = local(ports[0].1);
+    let request = frame(0, &DescribeQuorumRequest::default());
+    assert_eq!(RawClient::connect(controller).try_send(&request), None);
+    RawClient::log_in(controller, "quorum", "t\"wo").send(&request);
+    let inter_node = b"\0\0\0\x0bSW\0\0\0\0\0\x01\0\0\xff";
+    assert_eq!(RawClient::connect(controller).try_send(inter_node), None);
+    assert!(RawClient::log_in(controller, "quorum", "t\"wo").try_send(inter_node).is_some());
+}
+
+#[test]
+fn a_jaas_file_in_kafka_opts_names_the_users() {
+    let port = free_port();
+    let jaas = r#"
+        // The brokers' section.
+        sasl_plaintext.KafkaServer {
+            org.apache.kafka.common.security.plain.PlainLoginModule required /* user_eve="x" */
+            username="ada" password="h//e;}rs" user_ada="h//e;}rs";
+        };
+        KafkaServer { org.apache.kafka.common.security.plain.PlainLoginModule required user_bob="his"; };
+        Client { org.apache.zookeeper.server.auth.DigestLoginModule required username="zk"; };"#;
+    let keys = format!(
+        "LISTENERS=SASL_PLAINTEXT://{}
+         INTER_BROKER_LISTENER_NAME=SASL_PLAINTEXT
+         SASL_ENABLED_MECHANISMS=PLAIN
+         CFG_NUM_PARTITIONS=2",
+        local(port)
+    );
+    let container = Container::new("KAFKA_", &keys).file("/jaas.conf", jaas);
+    let option = format!(
+        "OPTS=-Xmx1G -Djava.security.auth.login.config={}",
+        container.path("/jaas.conf").display()
+    );
+    let container = container.with("KAFKA_", &option);
+    let broker = ready(container.spawn());
+    assert!(creates_topic(port, "PLAIN", "ada", "h//e;}rs"));
+    for (user, password) in [("eve", "x"), ("bob", "his"), ("user", "bitnami")] {
+        assert!(!creates_topic(port, "PLAIN", user, password), "{user}");
+    }
+    drop(broker);
+
+    let container = container.file("/jaas.conf", "KafkaServer { com.example.Ldap required; };");
+    container.assert_refused("Use one of Kafka's own login modules");
+    let container = container.file("/jaas.conf", "KafkaServer {");
+    container.assert_refused("its syntax is invalid");
+    fs::remove_file(container.path("/jaas.conf")).expect("the file is removed");
+    container.assert_refused("Mount the file there");
+}
+
+#[test]
+fn the_data_is_on_the_users_volume() {
+    for (volume, dir) in [
+        ("/var/lib/kafka/data", "/var/lib/kafka/data"),
+        ("/var/lib/kafka", "/var/lib/kafka/data"),
+        ("/bitnami/kafka", "/bitnami/kafka/data"),
+        ("/tmp/kraft-combined-logs", "/tmp/kraft-combined-logs"),
+        ("/tmp/kafka-logs", "/tmp/kafka-logs"),
+        ("/tmp", "/var/lib/sapwood"),
+    ] {
+        Container::new("", "").volume(volume).assert_has("log.dirs", dir);
+    }
+    let moved = Container::new("", "")
+        .volume("/var/lib/kafka/data")
+        .file("/var/lib/sapwood/meta.properties", "");
+    moved.assert_refused("Set KAFKA_LOG_DIRS to one of them");
+    let (starts, report) = moved.with("KAFKA_", "LOG_DIRS=/var/tmp/elsewhere").check();
+    assert!(starts && report.contains("it is lost with the container"), "{report}");
+}
+
+#[test]
+fn the_defaults_and_the_mounted_file_of_apaches_image_apply() {
+    Container::new("", "").assert_has("advertised.listeners", "PLAINTEXT://localhost:9092");
+    Container::new("", "CLUSTER_ID=ours").assert_has("cluster.id", "ours");
+    Container::new("KAFKA_", "ADVERTISED_LISTENERS=PLAINTEXT://kafka:29092")
+        .assert_has("listeners", "PLAINTEXT://:29092");
+    for path in ["/mnt/shared/config/server.properties", "/bitnami/kafka/config/server.properties"]
+    {
+        let container = Container::new("KAFKA_", "NUM_PARTITIONS=7")
+            .file(path, "node.id=5\nnum.partitions=3\nconfluent.key=1");
+        container.assert_has("node.id", "5");
+        container.assert_has("num.partitions", "7");
+    }
+}
+
+#[test]
+fn stores_and_their_passwords_are_read_from_the_secrets_directory() {
+    let keys =
+        "LISTENERS=SSL://:9093\nSSL_KEYSTORE_FILENAME=kafka.jks\nSSL_KEYSTORE_CREDENTIALS=password";
+    let container = Container::new("KAFKA_", keys);
+    container.assert_refused("which KAFKA_SSL_KEYSTORE_CREDENTIALS names");
+    container
+        .file("/etc/kafka/secrets/password", "secret\n")
+        .assert_refused("/etc/kafka/secrets/kafka.jks");
+}
+
+#[test]
+fn variables_that_kafka_ignores_are_warnings_and_those_that_cannot_work_are_refused() {
+    let stray = "MAX_MESSAGE_BYTES=1\nRETENTION_MS=1\nLISTENERS=PLAINTEXT://:9092\nADVERTISED_HOST_NAME=kafka";
+    let (starts, report) = Container::new("KAFKA_", stray).check();
+    assert!(starts && report.contains("KAFKA_MAX_MESSAGE_BYTES"), "{report}");
+    for (variables, remedy) in [
+        ("ZOOKEEPER_CONNECT=zookeeper:2181", "Set process.roles"),
+        ("CFG_ZOOKEEPER_CONNECT=zookeeper:2181", "Set process.roles"),
+        ("NODE_ID_COMMAND=hostname", "Set KAFKA_CFG_NODE_ID"),
+        ("LISTENER_NAME_TYPO_SSL_CLIENT_AUTH=required", "Use the name of a listener"),
+        (
+            "CFG_LISTENERS=SASL_PLAINTEXT://:9092\nCLIENT_USERS=a,b\nCLIENT_PASSWORDS=c",
+            "one password for each user",
+        ),
+    ] {
+        Container::new("KAFKA_", variables).assert_refused(remedy);
+    }
+}
+
+#[test]
+fn an_authorizer_with_an_open_controller_listener_needs_the_users_consent() {
+    let keys = format!(
+        "LISTENERS=PLAINTEXT://:9092,CONTROLLER://:9093\nCONTROLLER_LISTENER_NAMES=CONTROLLER\n{AUTHORIZER}"
+    );
+    Container::new("KAFKA_", &keys).assert_refused("controller.listener.allow.anonymous=true");
+    for consent in [
+        "SUPER_USERS=User:ada;User:ANONYMOUS",
+        "ALLOW_EVERYONE_IF_NO_ACL_FOUND=true",
+        "CONTROLLER_LISTENER_ALLOW_ANONYMOUS=true",
+    ] {
+        let (starts, report) = Container::new("KAFKA_", &keys).with("KAFKA_", consent).check();
+        assert!(starts && report.contains("does not authenticate its peers"), "{report}");
+    }
+}
+
+#[test]
+fn no_setting_silently_loses_to_another() {
+    const FILE: &str = "/bitnami/kafka/config/server.properties";
+    let secured =
+        |variables| Container::new("KAFKA_", variables).file(FILE, "listeners=SSL://:9092");
+    secured("CFG_LISTENERS=PLAINTEXT://:9092").assert_refused("Remove one of them");
+    secured("")
+        .file("/mnt/shared/config/server.properties", "node.id=1")
+        .assert_refused("Mount only one");
+    for (variables, remedy) in [
+        ("SUPER_USERS=User:eve\nCFG_SUPER_USERS=User:ada", "Remove one of them"),
+        ("MOUNTED_CONF_DIR=/config", "mount the files in /bitnami/kafka/config"),
+        ("OPTS=-Dcom.sun.net.ssl.checkRevocation=true", "deny revoked principals"),
+        ("CONTROLLER_QUORUM_BOOTSTRAP_SERVERS=other:9093", "Set controller.listener.names"),
+    ] {
+        Container::new("KAFKA_", variables).assert_refused(remedy);
+    }
+}
+
+#[test]
+fn existing_data_is_never_bypassed() {
+    let with_data = |variables, volume, dir: &str| {
+        Container::new("KAFKA_", variables)
+            .volume(volume)
+            .file(&format!("{dir}/meta.properties"), "")
+    };
+    with_data("", "/tmp", "/tmp/kafka-logs").assert_has("log.dirs", "/tmp/kafka-logs");
+    let dir = "/bitnami/kafka/data";
+    with_data("CFG_LOG_DIR=/var/tmp/logs", "/bitnami", dir).assert_has("log.dirs", dir);
+    with_data("LOG_DIRS=/var/tmp/logs", "/bitnami", dir)
+        .assert_refused("Set KAFKA_LOG_DIRS to the volume");
+}
+
+#[test]
+fn plain_accepts_only_the_users_in_bitnamis_variables() {
+    let port = free_port();
+    let keys = format!(
+        "CFG_LISTENERS=INTERNAL://{}
+         CFG_LISTENER_SECURITY_PROTOCOL_MAP=INTERNAL:SASL_PLAINTEXT
+         CFG_INTER_BROKER_LISTENER_NAME=INTERNAL
+         CLIENT_USERS=ada
+         CLIENT_PASSWORDS=secret",
+        local(port)
+    );
+    let container = Container::new("KAFKA_", &keys);
+    container.assert_has("listener.name.internal.plain.sasl.jaas.config", "[hidden]");
+    drop(ready(container.spawn()));
+    fs::remove_file(container.path("log")).expect("the log is removed");
+    let container = container.with("KAFKA_", "CLIENT_USERS=bob");
+    let _broker = ready(container.spawn());
+    assert!(creates_topic(port, "PLAIN", "bob", "secret"));
+    assert!(!creates_topic(port, "PLAIN", "ada", "secret"));
+}
+
+#[test]
+fn the_trust_stores_password_is_only_needed_for_client_certificates() {
+    const WHY: &str = "which KAFKA_SSL_TRUSTSTORE_CREDENTIALS names";
+    let keys = "LISTENERS=SSL://:9093\nSSL_TRUSTSTORE_CREDENTIALS=missing";
+    let container = Container::new("KAFKA_", keys);
+    let (_, report) = container.check();
+    assert!(!report.contains(WHY), "{report}");
+    container.with("KAFKA_", "SSL_CLIENT_AUTH=required").assert_refused(WHY);
+}
+
+#[test]
+fn only_the_listeners_of_confluent_local_default_to_plain_text() {
+    let keys = "LISTENERS=PLAINTEXT://:29092,CONTROLLER://:29093,PLAINTEXT_HOST://:9092";
+    Container::new("KAFKA_", keys).assert_has("controller.listener.names", "CONTROLLER");
+    Container::new("KAFKA_", &keys.replace("PLAINTEXT_HOST", "EXTERNAL"))
+        .assert_refused("has no protocol for EXTERNAL");
+}
+
+#[test]
+fn a_backslash_continues_a_line_of_a_variable() {
+    let mut container = Container::new("", "");
+    container.variables.push(("KAFKA_NUM_PARTITIONS".into(), "1\\\n  7\n".into()));
+    container.assert_has("num.partitions", "17");
+}
