@@ -80,7 +80,9 @@ jobs:
           [[ $version == *-* ]] || tags+=(latest)
           skopeo login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<< "$GH_TOKEN"
           for tag in "${tags[@]}"; do
-            skopeo copy --all --format v2s2 "oci-archive:sapwood-$version-oci.tar" "docker://ghcr.io/${GITHUB_REPOSITORY,,}:$tag"
+            for variant in "" -minimal; do
+              skopeo copy --all --format v2s2 "oci-archive:sapwood-$version$variant-oci.tar" "docker://ghcr.io/${GITHUB_REPOSITORY,,}:$tag$variant"
+            done
           done
       - name: Push the chart
         run: |

@@ -1,9 +1,9 @@
 //! The container image in Podman and Docker, and the Compose files.
 
 use sapwood_tests::packages::{Machine, Packages};
-use sapwood_tests::peers::conda;
 use sapwood_tests::peers::debian::Root;
-use sapwood_tests::process::{ran, workspace};
+use sapwood_tests::peers::{conda, go_program, java_classes, maven, python_packages};
+use sapwood_tests::process::{binary, ran, workspace};
 use serde_json::Value;
 use std::process::Command;
 
@@ -20,7 +20,8 @@ fn with_image() -> Option<Machine> {
     let packages = Packages::around_the_tested_binary("0.0.1").expect("packaging/build");
     let image = packages.image().expect("the image's root");
     // Unlike the shipped binary, the binary under test needs shared libraries.
-    let script = r#"for library in $(ldd image/usr/bin/sapwood | grep -o '/[^ ]*'); do install -D "$library" "image$library"; done
+    let script = r#"for library in $(ldd image/usr/bin/sapwood | grep -o '/[^ ]*'); do
+            [ -L "image-shell$library" ] || [ -e "image-shell$library" ] || install -D "$library" "image$library"; done
         "$0" --name localhost/sapwood:0.0.1 --level 1 --output image.tar "$(dpkg --print-architecture)=.""#;
     let mut shell = Command::new("sh");
     shell
@@ -47,7 +48,7 @@ fn podman_runs_the_image_and_its_health_check() {
     machine.until("podman exec broker sapwood topic create logs");
     assert_eq!(
         machine.sh("stat --format %u /proc/$(podman inspect --format '{{.State.Pid}}' broker)"),
-        "10001\n"
+        "1000\n"
     );
     machine.sh("podman kill --signal STOP broker");
     assert_eq!(machine.sh("podman healthcheck run broker || true"), "unhealthy\n");
@@ -57,8 +58,56 @@ fn podman_runs_the_image_and_its_health_check() {
 
 #[test]
 #[ignore = "slow tier"]
-fn the_compose_files_serve_clients_on_the_host_and_in_containers() {
+fn testcontainers_starts_the_image_in_java_go_and_python() {
+    // Python's module and Java's old class take the tag for a release of Confluent's image.
+    const IMAGE: &str = "localhost/sapwood:7.6.0";
+    const ROUND_TRIP: &str = r#"address=${0#*://}
+        "$BINARY" topic create logs -b "$address"
+        echo returned | "$BINARY" topic produce logs -b "$address"
+        "$BINARY" topic consume logs -g readers -o start -e -b "$address""#;
+
     let Some(machine) = with_image() else { return };
+    machine.sh(&format!("skopeo copy oci-archive:/srv/image.tar containers-storage:{IMAGE}"));
+    machine.sh("printf '[containers]\npids_limit=0\ndefault_sysctls=[]\n' > /etc/containers/containers.conf");
+    machine.sh("mount -t proc proc /proc");
+    machine.sh("systemd-run podman --runtime runc system service --time 0 tcp://127.0.0.1:2375");
+    machine.until("curl --fail --silent http://127.0.0.1:2375/_ping");
+
+    let artifacts =
+        ["org.testcontainers:testcontainers-kafka:2.0.5", "org.slf4j:slf4j-simple:1.7.36"];
+    let jars = maven("testcontainers-java", &artifacts).expect("the Java module");
+    let classes = java_classes("testcontainers", "testcontainers", "Start", &jars).expect("javac");
+    let python = python_packages("testcontainers-python", &["testcontainers==4.15.0"])
+        .expect("the Python module");
+    let go = go_program("testcontainers").expect("the Go module").display().to_string();
+    for (program, containers) in [
+        (vec!["python3", "tests/peers/testcontainers/start.py"], 2),
+        (vec![&go], 1),
+        (vec!["java", "-cp", &classes, "Start"], 4),
+    ] {
+        let mut command = Command::new("nsenter");
+        command
+            .args(["--net", "--target", machine.init()])
+            .args(&program)
+            .args([IMAGE, ROUND_TRIP]);
+        command.current_dir(workspace()).env("PYTHONPATH", &python);
+        command.env("BINARY", binary().expect("the binary"));
+        // The reaper and the start-up checks would download their own images.
+        command.envs([
+            ("DOCKER_HOST", "tcp://127.0.0.1:2375"),
+            ("TESTCONTAINERS_CONNECTION_MODE", "docker_host"),
+            ("TESTCONTAINERS_HOST_OVERRIDE", "127.0.0.1"),
+            ("TESTCONTAINERS_RYUK_DISABLED", "true"),
+            ("TESTCONTAINERS_CHECKS_DISABLE", "true"),
+        ]);
+        let output = ran(program[0], &mut command, LIMIT * 3).expect("the containers serve");
+        assert_eq!(output.matches("returned\n").count(), containers, "{output}");
+    }
+}
+
+/// Boots a machine that has Compose, and the image in Docker.
+fn with_compose() -> Option<Machine> {
+    let machine = with_image()?;
     machine.copy(
         &conda::environment("compose", &["docker-compose=5"])
             .expect("Compose")
@@ -66,7 +115,29 @@ fn the_compose_files_serve_clients_on_the_host_and_in_containers() {
         "usr/local/bin/docker-compose",
     );
     machine.sh("skopeo copy oci-archive:/srv/image.tar docker-daemon:localhost/sapwood:latest");
+    Some(machine)
+}
 
+#[test]
+#[ignore = "slow tier"]
+fn compose_files_for_kafkas_images_work_and_keep_their_data() {
+    let Some(machine) = with_compose() else { return };
+    machine.copy(&workspace().join("tests/peers/compose"), "srv/compose");
+    for image in ["apache", "confluent", "bitnami"] {
+        let compose = format!("docker-compose --file /srv/compose/{image}.yaml");
+        machine.sh(&format!("{compose} up --wait kafka; {compose} run --rm -T init"));
+        machine
+            .sh(&format!("sapwood topic describe logs; echo {image} | sapwood topic produce logs"));
+        machine.sh(&format!("{compose} down; {compose} up --wait kafka"));
+        assert_eq!(machine.sh("sapwood --quiet topic consume logs -o start -e").trim(), image);
+        machine.sh(&format!("{compose} down --volumes"));
+    }
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn the_compose_files_serve_clients_on_the_host_and_in_containers() {
+    let Some(machine) = with_compose() else { return };
     let single = "docker-compose --file /srv/packaging/compose/single.yaml";
     assert_private_and_complete(&machine, single);
     machine.sh(&format!("{single} up --wait"));

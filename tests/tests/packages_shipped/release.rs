@@ -23,6 +23,7 @@ sapwood-1.2.3-linux-aarch64.tar.gz
 sapwood-1.2.3-linux-x86_64-debug.tar.gz
 sapwood-1.2.3-linux-x86_64.cdx.json
 sapwood-1.2.3-linux-x86_64.tar.gz
+sapwood-1.2.3-minimal-oci.tar
 sapwood-1.2.3-oci.tar
 sapwood-1.2.3.tgz
 sapwood_1.2.3_amd64.deb
