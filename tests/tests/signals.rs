@@ -12,7 +12,7 @@ const LIMIT: Duration = Duration::from_secs(60);
 fn start(dir: &TempDir, launcher: &str) -> Child {
     let properties = Properties::alone(dir.path());
     let mut command = Command::new("env");
-    command.current_dir(dir);
+    command.current_dir(dir).env_remove("SAPWOOD_BINARY");
     command
         .args(["--default-signal", "sh", "-c", launcher, "sh"])
         .arg(binary().expect("the binary"));

@@ -303,6 +303,8 @@ fn transactions(asked: &mut Asked) {
 
 /// The APIs that controllers serve too.
 fn controllers(asked: &mut Asked) {
+    asked.every::<SaslHandshakeRequest>(|_| SaslHandshakeRequest::default());
+    asked.every::<SaslAuthenticateRequest>(|_| SaslAuthenticateRequest::default());
     rights(asked);
     asked.every::<ApiVersionsRequest>(|version| {
         if version >= 3 { api_versions() } else { ApiVersionsRequest::default() }
@@ -461,8 +463,6 @@ fn administration(asked: &mut Asked) {
     asked.every::<ListConfigResourcesRequest>(|_| ListConfigResourcesRequest::default());
     asked.every::<AlterReplicaLogDirsRequest>(|_| AlterReplicaLogDirsRequest::default());
     asked.every::<DescribeLogDirsRequest>(|_| DescribeLogDirsRequest::default().with_topics(None));
-    asked.every::<SaslHandshakeRequest>(|_| SaslHandshakeRequest::default());
-    asked.every::<SaslAuthenticateRequest>(|_| SaslAuthenticateRequest::default());
     asked.every::<DeleteTopicsRequest>(|version| match version {
         0..=5 => DeleteTopicsRequest::default().with_topic_names(vec![topic()]),
         _ => {

@@ -34,14 +34,19 @@ pub(crate) struct NodeAdmission {
     /// `None` if everything is allowed.
     authorizer: Option<Authorizer>,
     rules: Authorization,
-    /// The controller listeners that do not authenticate their peers.
+    /// The controller listeners that do not authenticate their peers. One on a loopback address is
+    /// only listed if the configuration trusts anonymous nodes, since it needs no consent to start.
     open: Vec<ListenerName>,
     platform: Platform,
 }
 
 impl NodeAdmission {
     pub(crate) fn new(config: &BrokerConfig, platform: Platform) -> Self {
-        let open = config.cluster.listeners.iter().filter(|one| !one.facts(true).authenticates);
+        let is_trusted = config.authorization.trusts_anonymous_nodes();
+        let open = config.cluster.listeners.iter().filter(|listener| {
+            let facts = listener.facts(true);
+            facts.warning().is_some() || (is_trusted && !facts.authenticates)
+        });
         let open = open.map(|listener| listener.name.clone()).collect();
         let rules = config.authorization.clone();
         Self { authorizer: Authorizer::of(&rules), rules, open, platform }

@@ -8,7 +8,7 @@ use protocol::acl::{Operation, PatternType, Permission, ResourceType};
 use protocol::messages::*;
 use protocol::{ErrorCode, StrBytes};
 use sapwood_tests::process::{CmdOutput, Sapwood, wait};
-use sapwood_tests::raw_client::RawClient;
+use sapwood_tests::raw_client::{RawClient, frame};
 use tempfile::TempDir;
 
 use super::rights::AUTHORIZER;
@@ -246,15 +246,18 @@ fn long_names_do_not_break_the_responses_of_old_versions() {
         .with_host("*".into())
         .with_operation(Operation::Read.code())
         .with_permission_type(Permission::Allow.code());
-    let created = operator.ask(3, &CreateAclsRequest::default().with_creations(vec![acl]));
-    assert_eq!(created.results[0].error_code, ErrorCode::InvalidRequest.code());
+    // As in Kafka, the decoder refuses such a name, so it is never stored.
+    let response = |frame: Vec<u8>| RawClient::connect(stage.broker.address()).try_send(&frame);
+    assert_eq!(response(frame(3, &CreateAclsRequest::default().with_creations(vec![acl]))), None);
 
     let user = alter_client_quotas_request::EntityData::default()
         .with_entity_type("user".into())
         .with_entity_name(Some(long(40_000)));
     let entry = alter_client_quotas_request::EntryData::default().with_entity(vec![user]);
-    let altered = operator.ask(1, &AlterClientQuotasRequest::default().with_entries(vec![entry]));
-    assert_eq!(altered.entries[0].error_code, ErrorCode::InvalidRequest.code());
+    assert_eq!(
+        response(frame(1, &AlterClientQuotasRequest::default().with_entries(vec![entry]))),
+        None
+    );
 }
 
 #[test]
