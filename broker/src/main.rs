@@ -7,9 +7,10 @@ use broker::commands::kafka_scripts;
 use broker::commands::log::LogCommand;
 use broker::commands::{
     CanStop, CheckConfig, Completion, ConfigCommand, Generate, Kubernetes, LinkCommand, Manual,
-    Migrate, Probe, Secure,
+    Probe, RecoverQuorum, Secure,
 };
-use broker::server::{Adopt, DevOptions, RecoverQuorum, Release, start};
+use broker::migration::{Adopt, Migrate, Release};
+use broker::process::{DevOptions, start};
 use clap::{CommandFactory, FromArgMatches, Parser};
 use clap_complete::CompleteEnv;
 use cli::terminal::{self, TerminalArgs};

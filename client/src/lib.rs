@@ -60,7 +60,9 @@ pub mod sasl;
 pub mod settings;
 pub mod tls;
 pub mod url;
+pub mod warnings;
 mod wire;
+pub mod wording;
 
 pub use address::Address;
 pub use cluster::{Cluster, ClusterOptions};

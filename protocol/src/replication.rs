@@ -1,4 +1,5 @@
-//! Tagged fields that Sapwood adds to Kafka's Fetch API for replication. Other software ignores them.
+//! Replication: the rule for `acks=all`, and the tagged fields that Sapwood adds to Kafka's Fetch
+//! API. Other software ignores those fields.
 //!
 //! A follower reports where its log starts and ends on disk, which `acks=all` and DeleteRecords depend on. The leader
 //! reports whether a producer is waiting for records to reach the disk, and the offset up to which all replicas have synced.
@@ -19,6 +20,12 @@ const START_TAG: i32 = TAG + 1;
 
 /// The tag of the offset up to which all replicas have synced. Brokers of earlier releases do not send it.
 const ALL_SYNCED_TAG: i32 = TAG + 2;
+
+/// Returns the number of in-sync replicas that `acks=all` requires: the topic's `min.insync.replicas`, but at most the
+/// number of replicas (KIP-966). Otherwise, a topic with fewer replicas could never be written to.
+pub fn required_in_sync(min_insync_replicas: i32, replicas: usize) -> usize {
+    usize::try_from(min_insync_replicas).unwrap_or(0).min(replicas)
+}
 
 /// Adds the offsets where the follower's log starts and ends on disk.
 pub fn with_on_disk(

@@ -2,7 +2,6 @@
 
 pub mod authority;
 pub mod examples;
-pub mod laws;
 pub mod member;
 pub mod metrics;
 pub mod packages;
@@ -11,12 +10,9 @@ pub mod process;
 pub mod provider;
 pub mod raw_client;
 pub mod raw_producer;
-pub mod script;
 pub mod sim;
 pub mod test_client;
 pub mod tidy;
-#[cfg(test)]
-mod topics;
 pub mod transcript;
 pub mod trial;
 pub mod zookeeper;

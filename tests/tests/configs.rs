@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// Kafka's config keys, each with its kind (such as `topic` or `broker`). The broker's key definitions are checked against the same list.
-const KAFKAS_KEYS: &str = include_str!("../../broker/src/config/testdata/kafka_keys.tsv");
+const KAFKAS_KEYS: &str = include_str!("../../broker/config/src/testdata/kafka_keys.tsv");
 /// A key that exists only for Kafka's own tests. Neither Kafka nor our broker returns it.
 const HIDDEN: &str = "internal.segment.bytes";
 /// Keys that Kafka's list of broker keys omits, because only its authorizer and SASL clients read them.

@@ -1,7 +1,5 @@
 //! Metrics and health checks over HTTP, as monitoring sees them.
 
-use broker::telemetry::MetricRow;
-use broker::telemetry::rows;
 use client::admin::{LinkAction, LinkChange, LinkSpec, NewTopic};
 use client::producer::Record;
 use protocol::StrBytes;
@@ -14,6 +12,8 @@ use sapwood_tests::process::{
 };
 use sapwood_tests::test_client::TestClient;
 use serde_json::Value;
+use server::telemetry::MetricRow;
+use server::telemetry::rows;
 use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};

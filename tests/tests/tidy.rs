@@ -1,9 +1,7 @@
 //! Checks rules that the compiler cannot, for the whole workspace.
 
 use sapwood_tests::tidy::source::{files, sources, workspace};
-use sapwood_tests::tidy::{
-    assert_none, cycles, documents, imports, rings, sizes, uncalled, unread, words,
-};
+use sapwood_tests::tidy::{assert_none, documents, imports, rings, sizes, uncalled, unread, words};
 
 #[test]
 fn rings_1_and_2_use_no_clock_randomness_sockets_or_threads() {
@@ -13,11 +11,6 @@ fn rings_1_and_2_use_no_clock_randomness_sockets_or_threads() {
 #[test]
 fn modules_import_only_what_the_table_allows() {
     assert_none(&imports::findings(&sources()));
-}
-
-#[test]
-fn the_modules_of_the_broker_have_no_import_cycles() {
-    assert_eq!(cycles::files_in_cycles(&sources()), [].into());
 }
 
 #[test]
@@ -96,8 +89,8 @@ fn the_source_files_are_found() {
     };
     assert!(
         has("protocol/src/ids.rs")
-            && has("broker/src/machine/mod.rs")
-            && has("broker/src/config/load.rs")
+            && has("broker/engine/src/machine/mod.rs")
+            && has("broker/config/src/load.rs")
     );
-    assert!(!has("tests/tests/tidy.rs") && !has("broker/src/config/load_tests.rs"));
+    assert!(!has("tests/tests/tidy.rs") && !has("broker/config/src/load_tests.rs"));
 }

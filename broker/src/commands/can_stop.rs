@@ -6,8 +6,8 @@ use clap::Args;
 use cli::Failure;
 use client::admin::Admin;
 
-use crate::server::own_client;
-use crate::server::start::StartArguments;
+use crate::commands::own_client;
+use crate::process::start::StartArguments;
 
 /// Check that the node with this configuration can stop without affecting clients; uses the node's own credentials
 ///

@@ -6,12 +6,12 @@ use std::process::ExitCode;
 
 use cli::Failure;
 use cli::output::{Cell, Column, Listing, OutputArgs, OutputFormat, Page, counted};
+use config::catalogue::{self, Owner};
+use config::{ConfigError, Entry, Problem, Report, Severity, Sources};
+use server::lifecycle::load_checked;
 
 use super::config::labels::class;
 use super::config_warnings;
-use crate::config::catalogue::{self, Owner};
-use crate::config::{ConfigError, Entry, Problem, Report, Severity, Sources};
-use crate::server::load_checked;
 
 /// The arguments of `sapwood server check-config`.
 #[derive(Clone, Debug, clap::Args)]

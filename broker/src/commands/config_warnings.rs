@@ -1,9 +1,8 @@
-//! Applies the rules of [`cli::warnings`] to a configuration, for `sapwood server check-config`.
+//! Applies the rules of [`client::warnings`] to a configuration, for `sapwood server check-config`.
 
-use cli::warnings::{Certificate, Facts, Listener, Load, Replication, Warning};
-
-use crate::config::{BrokerConfig, Problem, Severity};
-use crate::server::certificate_validity;
+use client::warnings::{Certificate, Facts, Listener, Load, Replication, Warning};
+use config::{BrokerConfig, Problem, Severity};
+use server::lifecycle::certificate_validity;
 
 /// Returns the warnings for a configuration with which a broker would start.
 pub(super) fn of(config: &BrokerConfig) -> Vec<Problem> {

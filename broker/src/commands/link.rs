@@ -8,12 +8,12 @@ use std::process::ExitCode;
 use clap::{Args, Subcommand};
 use cli::{BrokerArgs, Failure};
 use client::admin::{Admin, LinkUser};
+use engine::metadata::ScramCredential;
 use protocol::sasl::scram::ScramHash;
 use storage::dir::METADATA_DIR;
 use storage::disk::OsDisk;
 
-use crate::kraft::{self, KafkaMetadata};
-use crate::metadata::ScramCredential;
+use crate::migration::kraft::{self, KafkaMetadata};
 
 /// The commands for links.
 #[derive(Debug, Subcommand)]

@@ -7,7 +7,6 @@
 //! - [`install_shims`]: `sapwood install-shims`, which creates links with the names of those scripts.
 //! - [`CheckConfig`] and [`ConfigCommand`]: `sapwood server check-config` and `sapwood server config explain|list`.
 //! - [`LinkCommand`]: `sapwood link`, which adds `link users` to the commands of the client.
-//! - [`Migrate`]: `sapwood migrate`, which compares a running Kafka cluster with the configuration rules of the broker.
 //! - [`Probe`]: `sapwood server probe`, the health check of a container.
 //! - [`CanStop`]: `sapwood server can-stop`, which passes a connection with the credentials of a node to the checks of the client.
 //! - [`Secure`]: `sapwood server secure`, which creates certificates and the configuration of a broker on a public network.
@@ -27,9 +26,10 @@ mod kubernetes;
 mod link;
 pub mod log;
 mod man;
-mod migrate;
+mod own_client;
 mod probe;
 mod process;
+mod recover_quorum;
 mod secure;
 
 use std::io::{self, Write};
@@ -45,8 +45,9 @@ pub use generate::Generate;
 pub use kubernetes::Kubernetes;
 pub use link::LinkCommand;
 pub use man::Manual;
-pub use migrate::Migrate;
+use own_client::own_client;
 pub use probe::Probe;
+pub use recover_quorum::RecoverQuorum;
 pub use secure::Secure;
 
 /// Runs a command that prints to standard output, and reports its failure on standard error.

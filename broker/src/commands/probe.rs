@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use clap::Args;
 use cli::Failure;
+use config::{HostPort, load};
 
 use super::process::{Process, brokers};
-use crate::config::{HostPort, load};
 
 /// The time within which a broker must respond. It is less than the timeout of the container's health check.
 const TIMEOUT: Duration = Duration::from_secs(4);

@@ -4,12 +4,12 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use cli::terminal::TerminalArgs;
+use config::{Sources, data_directory};
 use rustix::process::{Pid, getuid};
 
 use crate::commands::kafka_scripts::server_start;
-use crate::config::{Sources, data_directory};
-use crate::server::DevOptions;
-use crate::server::start::StartArguments;
+use crate::process::DevOptions;
+use crate::process::start::StartArguments;
 
 /// The command line, environment and working directory of a process.
 #[derive(Clone, Debug, Default)]
@@ -143,8 +143,9 @@ impl Process {
 mod tests {
     use std::fs;
 
+    use config::load;
+
     use super::*;
-    use crate::config::load;
 
     #[test]
     fn brokers_are_distinguished_from_other_commands() {

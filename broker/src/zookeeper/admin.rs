@@ -10,7 +10,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
 use super::service::{all, failure};
-use crate::znode::{Failure, LOG_TOPIC};
+use crate::zookeeper::tree::{Failure, LOG_TOPIC};
 
 /// The maximum size of the settings of a new topic, which a connection keeps in memory.
 const CONFIG_BYTES_MAX: usize = 16 << 10;

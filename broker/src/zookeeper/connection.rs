@@ -13,7 +13,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 use super::handler::Handler;
 use super::peer::Peer;
 use super::service::Service;
-use crate::znode::Failure;
+use crate::zookeeper::tree::Failure;
 
 /// The time within which a client must send its handshake.
 const HANDSHAKE_TIME: Duration = Duration::from_secs(5);

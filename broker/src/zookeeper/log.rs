@@ -14,7 +14,7 @@ use tokio::time::sleep;
 use tracing::warn;
 
 use super::service::{REQUEST_TIME, Service, all, encode};
-use crate::znode::{Command, Expiry, Failure, LOG_TOPIC, LogRecord, Store};
+use crate::zookeeper::tree::{Command, Expiry, Failure, LOG_TOPIC, LogRecord, Store};
 
 /// The interval at which sessions and the size of the log are checked.
 const TICK: Duration = Duration::from_millis(250);
@@ -31,7 +31,7 @@ const LARGE_RECORD_BYTES: usize = 256 << 10;
 
 /// Applies the log to the store. Starts again if the topic is replaced, or if records were deleted before this broker read them.
 pub(super) async fn follow(service: &Service) {
-    let mut images = service.broker.controller.subscribe();
+    let mut images = service.broker.controller().subscribe();
     while images.wait_for(|image| image.topic(LOG_TOPIC).is_some()).await.is_ok() {
         let Some(topic) = topic_id(service) else { continue };
         let followed = Box::pin(follow_topic(service, topic)).await;
@@ -106,7 +106,7 @@ async fn extent(service: &Service) -> Result<(Offset, Offset), Error> {
 /// Decodes a record. All brokers skip one that is invalid, so they still agree.
 fn decode(service: &Service, record: &Record) -> Option<LogRecord> {
     let value = record.value.as_deref().unwrap_or_default();
-    let workers = &service.broker.platform.workers;
+    let workers = &service.broker.platform().workers;
     let decode = || serde_json::from_slice::<LogRecord>(value);
     let decoded = workers.block_in_place_if(value.len() > LARGE_RECORD_BYTES, decode);
     let offset = record.offset.get();
@@ -119,7 +119,7 @@ fn topic_id(service: &Service) -> Option<TopicId> {
 
 /// Creates the ACL of the log when the service starts. Restores it, and the settings of the topic, whenever they have been changed.
 pub(super) async fn protect(service: &Service) {
-    let mut images = service.broker.controller.subscribe();
+    let mut images = service.broker.controller().subscribe();
     loop {
         if let Err(Failure::Unavailable(why)) = service.protect_log().await {
             warn!(why, "the ZooKeeper service accepts no clients, and will try again");
@@ -138,7 +138,7 @@ pub(super) async fn expire_sessions(service: &Service) {
     let mut expiry = Expiry::default();
     loop {
         sleep(TICK).await;
-        let due = expiry.due(&service.state().store, service.broker.platform.clock.instant());
+        let due = expiry.due(&service.state().store, service.broker.platform().clock.instant());
         if due.is_empty() {
             continue;
         }
@@ -174,7 +174,7 @@ fn due_snapshot(service: &Service) -> Option<Store> {
 
 async fn write_snapshot(service: &Service, store: Store) -> Result<(), Error> {
     let before = BTreeMap::from([(service.log.clone(), Some(Offset(store.zxid())))]);
-    let workers = &service.broker.platform.workers;
+    let workers = &service.broker.platform().workers;
     let value = workers.block_in_place_if(true, || encode(&LogRecord::Snapshot(store)));
     service.append(value).await?;
     sleep(DELETION_DELAY).await;

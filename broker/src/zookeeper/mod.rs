@@ -6,7 +6,7 @@
 //!                                └─► offsets   the offsets of groups, with OffsetFetch and OffsetCommit
 //! ```
 //!
-//! The rules are in [`crate::znode`]. docs/decisions/zookeeper-service.md explains the design.
+//! The rules are in [`crate::zookeeper::tree`]. docs/decisions/zookeeper-service.md explains the design.
 
 mod admin;
 mod connection;
@@ -17,5 +17,6 @@ mod peer;
 mod port;
 mod service;
 mod state;
+mod tree;
 
 pub(crate) use port::Port;

@@ -12,8 +12,8 @@ use protocol::zookeeper::{Code, Stat};
 
 use super::peer::Peer;
 use super::service::{Service, all, failure};
-use crate::znode::catalog::number;
-use crate::znode::{Failure, View};
+use crate::zookeeper::tree::catalog::number;
+use crate::zookeeper::tree::{Failure, View};
 
 /// The bytes that a peer is charged for each offset that is fetched for it.
 const OFFSET_BYTES: usize = 4;

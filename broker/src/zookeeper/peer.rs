@@ -9,12 +9,12 @@ use client::Cluster;
 use client::admin::Admin;
 use parking_lot::Mutex;
 use protocol::impersonation::Impersonation;
+use server::node::Broker;
+use server::node::access::audit::{ANONYMOUS, Client, Interface};
+use server::node::access::permissions::Rights;
 use tokio::time::{Instant, sleep_until};
 
 use super::service::client_options;
-use crate::node::Broker;
-use crate::node::audit::{ANONYMOUS, Client, Interface};
-use crate::node::rights::Rights;
 
 /// The time that each request is charged, which allows 5,000 requests a second.
 const REQUEST_COST: Duration = Duration::from_micros(200);

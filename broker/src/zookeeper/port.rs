@@ -5,16 +5,16 @@ use std::io;
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use config::HostPort;
+use platform::watch;
+use server::net::port;
+use server::node::Broker;
 use tokio::task::{JoinHandle, JoinSet};
 use tracing::info;
 
 use super::peer::Peer;
 use super::service::Service;
 use super::{connection, log};
-use crate::config::HostPort;
-use crate::net::port;
-use crate::node::Broker;
-use crate::platform::watch;
 
 /// A port that is bound but not served yet.
 #[derive(Debug)]
@@ -54,7 +54,7 @@ impl Port {
 
 /// Fires the watches on brokers and topics as soon as the metadata changes.
 async fn follow_metadata(service: &Service) {
-    let mut images = service.broker.controller.subscribe();
+    let mut images = service.broker.controller().subscribe();
     while images.changed().await.is_ok() {
         drop(service.state());
     }

@@ -8,18 +8,18 @@ use client::admin::{Acl, Admin, ConfigChange, NewTopic, Resource};
 use client::error::Kind;
 use client::producer::{Producer, ProducerOptions, Record};
 use client::{Cluster, ClusterOptions, Error};
+use engine::metadata::AclEntry;
 use parking_lot::{Mutex, MutexGuard};
 use protocol::acl::{ANY, ANY_USER, Operation, PatternType, Permission, ResourceType};
 use protocol::ids::{PartitionIndex, TopicName, TopicPartition};
 use protocol::zookeeper::Code;
+use server::node::Broker;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout};
 use tracing::warn;
 
 use super::state::State;
-use crate::metadata::AclEntry;
-use crate::node::Broker;
-use crate::znode::{CLIENT_ID, Command, Entry, Failure, LOG_TOPIC, LogRecord, Outcome};
+use crate::zookeeper::tree::{CLIENT_ID, Command, Entry, Failure, LOG_TOPIC, LogRecord, Outcome};
 
 /// The time limit for a change, and for a request to a broker.
 pub(super) const REQUEST_TIME: Duration = Duration::from_secs(10);
@@ -78,7 +78,7 @@ impl Service {
         command: Command,
         limit: Duration,
     ) -> Result<Outcome, Failure> {
-        let (id, time_ms) = (self.broker.platform.random.seed(), self.broker.date().get());
+        let (id, time_ms) = (self.broker.platform().random.seed(), self.broker.date().get());
         let (sender, applied) = oneshot::channel();
         self.state().waiting.insert(id, sender);
         let written = async {
@@ -110,7 +110,7 @@ impl Service {
             AclEntry { principal: ANY_USER.into(), host: ANY.into(), operation, permission };
         let image = self.broker.image();
         let exists = image.acls().applicable_to(resource, LOG_TOPIC).any(|other| *other == entry);
-        if exists || self.broker.access.authorizer.is_none() {
+        if exists || self.broker.authorizer().is_none() {
             return Ok(());
         }
         let (name, principal, host) = (LOG_TOPIC.into(), ANY_USER.into(), ANY.into());

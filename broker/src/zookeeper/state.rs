@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use engine::metadata::Image;
 use protocol::zookeeper::Event;
 use tokio::sync::{Notify, oneshot};
 
-use crate::metadata::Image;
-use crate::znode::catalog::Catalog;
-use crate::znode::{ConnectionId, Entry, Failure, Outcome, Store, Watches};
+use crate::zookeeper::tree::catalog::Catalog;
+use crate::zookeeper::tree::{ConnectionId, Entry, Failure, Outcome, Store, Watches};
 
 /// See the module documentation.
 #[derive(Debug, Default)]

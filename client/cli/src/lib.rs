@@ -32,7 +32,6 @@ mod record_json;
 mod signals;
 pub mod terminal;
 mod unprinted;
-pub mod warnings;
 mod watch;
 pub mod yaml;
 

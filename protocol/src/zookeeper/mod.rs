@@ -11,6 +11,11 @@ pub use jute::{Malformed, Reader, Writer};
 pub use request::{CreateMode, Handshake, Request, op};
 pub use response::{Code, Event, EventKind, Response, Stat};
 
+/// The topic that holds the log of Sapwood's ZooKeeper service.
+pub const LOG_TOPIC: &str = "__zookeeper";
+/// The client id of the service. Brokers reject changes to the log from any other client id.
+pub const CLIENT_ID: &str = "sapwood-zookeeper";
+
 /// The version in a request that matches every version of a node.
 pub const ANY_VERSION: i32 = -1;
 

@@ -1,6 +1,6 @@
 //! Decisions: the rules that the controller must follow for every partition, even if breaking them does not lose records at once.
 
-use broker::metadata::{Image, Partition};
+use engine::metadata::{Image, Partition};
 use protocol::ids::{NodeId, TopicName};
 
 use super::shape::Shape;

@@ -16,7 +16,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use broker::metadata::{Image, Partition, Reassignment};
+use engine::metadata::{Image, Partition, Reassignment};
 use parking_lot::Mutex;
 use protocol::ids::{NodeId, Offset, TopicName, TopicPartition};
 use tokio::sync::Notify;

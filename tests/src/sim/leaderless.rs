@@ -1,6 +1,6 @@
 //! Finds partitions that have no leader even though a complete replica is alive.
 
-use broker::metadata::Image;
+use engine::metadata::Image;
 use protocol::ids::NodeId;
 
 /// Returns the partitions that have no leader `now`, although their leader from `before` the blackout is alive. Only that leader counts,

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, Weak};
 
-use broker::metadata::Image;
-use broker::raft::RaftHost;
+use engine::metadata::Image;
 use parking_lot::Mutex;
 use protocol::ids::NodeId;
+use raft::RaftHost;
 
 /// A handle to the newest image. Clones share their state.
 #[derive(Clone, Default)]

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use broker::metadata::Image;
+use engine::metadata::Image;
 use storage::disk::{Fault, MemDisk, Work};
 use tokio::time::{Instant, sleep};
 

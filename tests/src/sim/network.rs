@@ -8,7 +8,6 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use broker::server::StreamListener;
 use client::Address;
 use client::platform::{Connector, Stream};
 use futures::FutureExt;
@@ -16,6 +15,7 @@ use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
+use server::lifecycle::StreamListener;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, ReadHalf, WriteHalf};
 use tokio::task::AbortHandle;
 use tokio::time::Instant;

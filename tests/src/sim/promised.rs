@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use broker::txn::State;
+use engine::txn::State;
 use protocol::ids::{Offset, ProducerId, TimestampMs, TopicPartition};
 
 use super::check::is_compacted;

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use broker::metadata::Image;
 use bytes::Bytes;
 use client::admin::Admin;
 use client::offsets::{Isolation, OffsetAt};
+use engine::metadata::Image;
 use protocol::batch::batches;
 use protocol::control::EndTransactionMarker;
 use protocol::ids::{NodeId, Offset, TopicPartition};

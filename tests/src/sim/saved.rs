@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use broker::txn::Transaction;
-use broker::{group, txn};
 use bytes::Bytes;
+use engine::txn::Transaction;
+use engine::{group, txn};
 use protocol::batch::{RecordBatch, batches};
 use protocol::ids::{NodeId, Offset, ProducerId, TopicName, TopicPartition};
 use storage::disk::Saved;

@@ -5,32 +5,23 @@
 //! a `HashMap`, whose order differs from run to run.
 
 use super::Finding;
-use super::imports::has_path_start;
 use super::source::Source;
 
 /// The paths that belong to rings 1 and 2: directories, or single files without the `.rs` extension.
+/// Cargo and Clippy check the crate `engine`.
 const RINGS: &[&str] = &[
     "protocol/src",
     "storage/src",
-    "broker/src/machine",
-    "broker/src/metadata",
-    "broker/src/kraft",
-    "broker/src/controller",
-    "broker/src/group",
-    "broker/src/txn",
-    "broker/src/auth",
-    "broker/src/quota",
-    "broker/src/znode",
-    "broker/src/switch",
-    "broker/src/partition",
-    "broker/src/coordinator",
+    "broker/server/src/auth",
+    "broker/src/migration/kraft",
+    "broker/src/zookeeper/tree",
 ];
 
 /// The manifest that names all dependencies of the workspace.
 const MANIFEST: &str = include_str!("../../../Cargo.toml");
 
 /// The crates that rings 1 and 2 may use. Every other dependency of the workspace is forbidden, including new ones.
-const CRATES: &str = "protocol storage kafka_protocol bytes uuid thiserror tracing arc_swap base64 serde serde_json \
+const CRATES: &str = "protocol storage engine config kafka_protocol bytes uuid thiserror tracing arc_swap base64 serde serde_json \
                       crc_fast crc32fast flate2 lz4_flex twox_hash snap zstd aws_lc_rs jsonwebtoken libgssapi proptest";
 
 /// The parts of the language, of `std` and of the allowed crates that rings 1 and 2 must not use, each with the reason.
@@ -136,6 +127,15 @@ fn mentions(source: &Source) -> Vec<Finding> {
     findings
 }
 
+/// Returns whether the line has a path that begins with `name::`, and does not merely contain it.
+fn has_path_start(line: &str, name: &str) -> bool {
+    let start = format!("{name}::");
+    line.match_indices(&start).any(|(at, _)| {
+        let before = line[..at].chars().next_back();
+        !before.is_some_and(|c| c.is_alphanumeric() || matches!(c, '_' | ':' | '.'))
+    }) && !line.trim_start().starts_with("mod ")
+}
+
 /// Returns whether `word` occurs in `text`, and not just as part of a longer name.
 pub(super) fn has_word(text: &str, word: &str) -> bool {
     let is_name = |c: char| c.is_alphanumeric() || c == '_';
@@ -217,10 +217,10 @@ mod tests {
 
     #[test]
     fn clocks_are_allowed_only_in_the_shell() {
-        assert_eq!(count_findings("broker/src/group/x.rs", "let a = Instant::now();"), 1);
-        assert_eq!(count_findings("broker/src/net/x.rs", "let a = Instant::now();"), 0);
+        assert_eq!(count_findings("broker/server/src/auth/x.rs", "let a = Instant::now();"), 1);
+        assert_eq!(count_findings("broker/server/src/net/x.rs", "let a = Instant::now();"), 0);
         assert_eq!(
-            count_findings("broker/src/group/x.rs", "// Instant::now()\nlet random = 1;"),
+            count_findings("broker/server/src/auth/x.rs", "// Instant::now()\nlet random = 1;"),
             0
         );
     }
@@ -246,8 +246,9 @@ mod tests {
     #[test]
     fn iterating_over_a_hash_map_is_reported_but_lookups_are_not() {
         let declared = "struct A { members: HashMap<u8, u8>, sorted: BTreeMap<u8, u8> }\n";
-        let walk =
-            |line: &str| count_findings("broker/src/group/x.rs", &format!("{declared}{line}"));
+        let walk = |line: &str| {
+            count_findings("broker/server/src/auth/x.rs", &format!("{declared}{line}"))
+        };
         assert_eq!(walk("for (a, b) in &self.members {"), 1);
         assert_eq!(walk("self.members.values().count()"), 1);
         assert_eq!(walk("self.members.get(&1)"), 0);
@@ -259,13 +260,13 @@ mod tests {
     fn only_listed_crates_may_be_used_in_the_rings() {
         for name in ["client", "cli", "tokio", "rand", "tokio_rustls"] {
             assert_eq!(
-                count_findings("broker/src/auth/x.rs", &format!("use {name}::x;")),
+                count_findings("broker/server/src/auth/x.rs", &format!("use {name}::x;")),
                 1,
                 "{name}"
             );
         }
         assert_eq!(
-            count_findings("broker/src/auth/x.rs", "use protocol::sasl; let client = 1;"),
+            count_findings("broker/server/src/auth/x.rs", "use protocol::sasl; let client = 1;"),
             0
         );
     }

@@ -5,17 +5,16 @@
 
 use std::collections::BTreeSet;
 
-use broker::config::rows::SECTIONS;
-use broker::config::{Row, TOPIC_ROWS};
+use config::rows::SECTIONS;
+use config::{Row, TOPIC_ROWS};
 
 use super::rings::has_word;
 use super::source::Source;
 
 /// The supported keys whose fields are never read. Topic keys have the prefix `topic `.
 pub fn unread(sources: &[Source]) -> BTreeSet<String> {
-    let inside = |source: &&Source| source.path.starts_with("broker/src/");
-    let outside =
-        |source: &&Source| inside(source) && !source.path.starts_with("broker/src/config/");
+    let inside = |source: &&Source| source.path.starts_with("broker/");
+    let outside = |source: &&Source| inside(source) && !source.path.starts_with("broker/config/");
     let broker: Vec<&Source> = sources.iter().filter(inside).collect();
     let users: Vec<&Source> = sources.iter().filter(outside).collect();
     let rows = SECTIONS.iter().flat_map(|section| section.rows);

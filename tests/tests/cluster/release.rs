@@ -49,7 +49,7 @@ fn dump(dir: &Path, files: &str) -> String {
 /// `dump.txt` is the output of Kafka's own tool.
 #[test]
 fn kafka_dump_log_prints_cluster_metadata_like_kafkas_own_tool() {
-    let dir = workspace().join("broker/src/kraft/testdata/kafka-4.4");
+    let dir = workspace().join("broker/src/migration/kraft/testdata/kafka-4.4");
     let expected = fs::read_to_string(dir.join("dump.txt")).expect("the expected output");
     for part in expected.split("Dumping ").skip(1) {
         let file = part.lines().next().expect("a file name");

@@ -4,7 +4,6 @@ mod hung_disk;
 mod situations;
 mod targets;
 
-use broker::telemetry::{MetricRow, rows};
 use regex::Regex;
 use sapwood_tests::metrics::{AFTER_A_LOSS, MetricsFixture, OF_LINKS};
 use sapwood_tests::peers::go_program;
@@ -12,6 +11,7 @@ use sapwood_tests::peers::prometheus::{Prometheus, lint, promtool};
 use sapwood_tests::process::http::get;
 use sapwood_tests::process::{CmdOutput, workspace};
 use serde_json::Value;
+use server::telemetry::{MetricRow, rows};
 use std::collections::BTreeSet;
 use std::fs;
 use std::process::Command;
@@ -186,7 +186,7 @@ async fn every_expression_of_dashboards_and_alerts_has_data() {
 
 /// The names under which Prometheus stores a metric.
 fn names(row: &MetricRow) -> Vec<&'static str> {
-    use broker::telemetry::MetricKind;
+    use server::telemetry::MetricKind;
     match row.kind {
         MetricKind::Histogram => Vec::new(),
         _ => [row.name].into_iter().chain(row.aliases.iter().map(|alias| alias.name)).collect(),

@@ -4,10 +4,10 @@ use std::io::Write;
 
 use cli::Failure;
 use cli::output::{Cell, OutputArgs, Page};
+use config::Severity;
+use config::catalogue::{self, Owner, RemovedKey};
 
 use super::labels::{class, owner, range, reason};
-use crate::config::Severity;
-use crate::config::catalogue::{self, Owner, RemovedKey};
 
 /// The arguments of `sapwood server config explain`.
 #[derive(Debug, clap::Args)]

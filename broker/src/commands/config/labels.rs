@@ -1,7 +1,7 @@
 //! The properties of a configuration key, as text.
 
-use crate::config::catalogue::{Owner, Page};
-use crate::config::{Check, Class};
+use config::catalogue::{Owner, Page};
+use config::{Check, Class};
 
 /// Returns the owner of a key, in a word or two.
 pub(super) fn owner(owner: Owner) -> &'static str {

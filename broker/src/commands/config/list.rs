@@ -4,10 +4,10 @@ use std::io::Write;
 
 use cli::Failure;
 use cli::output::{Column, Listing, OutputArgs};
+use config::catalogue::{Page, pages};
 use regex::Regex;
 
 use super::labels::{class, owner, range};
-use crate::config::catalogue::{Page, pages};
 
 /// The arguments of `sapwood server config list`.
 #[derive(Debug, clap::Args)]

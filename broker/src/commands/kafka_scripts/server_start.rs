@@ -11,7 +11,7 @@ use std::process::{Command, ExitCode, Stdio};
 
 use cli::kafka_scripts::Script;
 
-use crate::server::start::{self, StartArguments};
+use crate::process::start::{self, StartArguments};
 
 /// `kafka-server-start.sh`.
 pub(super) const SCRIPT: Script =

@@ -8,10 +8,10 @@
 use std::process::ExitCode;
 
 use cli::kafka_scripts::Script;
+use config::load;
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::commands::process::{Process, brokers};
-use crate::config::load;
 
 /// `kafka-server-stop.sh`.
 pub(super) const SCRIPT: Script = Script { name: "kafka-server-stop", classes: &[], run };

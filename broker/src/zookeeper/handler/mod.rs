@@ -19,7 +19,7 @@ use super::admin::NewTopicConfig;
 use super::peer::Peer;
 use super::service::{REQUEST_TIME, Service};
 use super::state::State;
-use crate::znode::{
+use crate::zookeeper::tree::{
     Change, Command, ConnectionId, Data, Expiry, Failure, Outcome, SessionId, WatchKind, path,
 };
 
@@ -57,7 +57,7 @@ impl<'a> Handler<'a> {
         peer: &'a Peer,
         handshake: &Handshake<'_>,
     ) -> Result<Self, Failure> {
-        let random = &service.broker.platform.random;
+        let random = &service.broker.platform().random;
         let (connection, fresh) = (ConnectionId(random.seed()), random.uuid().into_bytes());
         let password = if handshake.session == 0 { fresh.as_slice() } else { handshake.password };
         let secret = Data(digest(&SHA256, password).as_ref().to_vec());

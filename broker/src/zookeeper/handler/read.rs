@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use protocol::zookeeper::{Code, Event, EventKind, Stat};
 
 use super::Handler;
-use crate::znode::{Area, Failure, View, Watch, WatchKind, path};
 use crate::zookeeper::offsets;
 use crate::zookeeper::state::State;
+use crate::zookeeper::tree::{Area, Failure, View, Watch, WatchKind, path};
 
 /// The bytes that a peer is charged for each child of a node that it reads, besides the name.
 const CHILD_BYTES: usize = 16;

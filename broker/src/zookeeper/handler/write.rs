@@ -3,7 +3,7 @@
 use protocol::zookeeper::{ANY_VERSION, Code, CreateMode, Stat};
 
 use super::Handler;
-use crate::znode::{Area, Change, Data, Failure, Outcome, path};
+use crate::zookeeper::tree::{Area, Change, Data, Failure, Outcome, path};
 use crate::zookeeper::{admin, offsets};
 
 /// The maximum size of the data of a stored node.

@@ -7,7 +7,6 @@
 mod cell;
 mod listing;
 mod page;
-mod size;
 mod table;
 
 use std::io::{self, Write};
@@ -17,9 +16,9 @@ use serde::Serialize;
 use serde_json::Value;
 
 pub use cell::Cell;
+pub use client::wording::{counted, shortened, size};
 pub use listing::{Column, Listing};
 pub use page::Page;
-pub use size::size;
 pub use table::Columns;
 
 /// An output format.
@@ -106,20 +105,4 @@ pub fn yaml(out: &mut (dyn Write + Send), value: &impl Serialize) -> io::Result<
 /// Returns a key without its `_ms` suffix, for use as a heading. Durations show their unit in the cell instead.
 fn plain(key: &'static str) -> &'static str {
     key.strip_suffix("_ms").unwrap_or(key)
-}
-
-/// Formats a count: `1 partition`, `2 partitions`.
-pub fn counted(count: usize, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
-}
-
-/// Keeps the first three names, and replaces the rest with a count.
-pub fn shortened(mut names: Vec<String>) -> Vec<String> {
-    const NAMED_MAX: usize = 3;
-    let more = names.len().saturating_sub(NAMED_MAX);
-    names.truncate(NAMED_MAX);
-    if more > 0 {
-        names.push(format!("and {more} more"));
-    }
-    names
 }

@@ -10,7 +10,7 @@ mod migration;
 
 use std::time::Duration;
 
-use broker::metadata::LinkedTopic;
+use engine::metadata::LinkedTopic;
 use futures::future::join;
 use protocol::link::LinkState;
 use tokio::sync::Notify;

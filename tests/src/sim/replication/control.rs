@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use broker::controller::{AnyConfig, Ask, Controller, CreateTopics, Input, NewTopic, Options};
-use broker::machine::{Effects, Instant, Machine, Now, Ticket};
-use broker::metadata::{Image, Partition};
+use engine::controller::{AnyConfig, Ask, Controller, CreateTopics, Input, NewTopic, Options};
+use engine::machine::{Effects, Instant, Machine, Now, Ticket};
+use engine::metadata::{Image, Partition};
 use protocol::ids::{NodeId, PartitionIndex, TimestampMs, TopicId};
 use uuid::Uuid;
 

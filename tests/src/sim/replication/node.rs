@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::task::Waker;
 
-use broker::machine::Instant;
-use broker::metadata::Image;
-use broker::partition::{IsrProposal, Partition};
-use broker::reconcile::{Action, Local, LocalPartition, LocalTopic, Origin, Role, plan};
+use engine::machine::Instant;
+use engine::metadata::Image;
+use engine::partition::{IsrProposal, Partition};
+use engine::reconcile::{Action, Local, LocalPartition, LocalTopic, Origin, Role, plan};
 use protocol::ErrorCode;
 use protocol::batch::batches;
 use protocol::ids::{LeaderEpoch, NodeId, Offset, TimestampMs, TopicPartition};

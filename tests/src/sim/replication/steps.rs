@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use broker::controller::{
+use engine::controller::{
     AlterPartition, AlterReassignments, BrokerGone, ElectLeaders, Heartbeat, IsrChange, Reassign,
     RegisterBroker, ReplicasLost, UnregisterBroker,
 };
-use broker::partition::{
+use engine::partition::{
     Fetch, IsrProposal, LeaderOffsets, Offsets, PartitionRequest, ProposalStatus, Reader,
     Truncation,
 };

@@ -47,7 +47,7 @@ fn a_link_is_created_described_updated_and_finished() {
     assert_eq!(link["topics"].as_array().map(Vec::len), Some(1), "{link:#}");
     assert_eq!(link["topics"][0]["state"], "copying");
 
-    let metadata = workspace().join("broker/src/kraft/testdata/kafka-4.4");
+    let metadata = workspace().join("broker/src/migration/kraft/testdata/kafka-4.4");
     let import = format!("link users kafka --from {}", metadata.display());
     assert!(run_sapwood(&target, &import).expect("users").starts_with("imported user"));
     await_output(&target, &import, "kept user");

@@ -3,15 +3,15 @@
 use std::path::{Path, PathBuf};
 
 use cli::kafka_scripts::{Screen, Thrown};
+use config::{BrokerConfig, InitialControllers};
 use protocol::ids::NodeId;
+use server::lifecycle::{BootstrapMetadata, set_initial_controllers};
 use storage::dir::{ClusterId, DirectoryId, Identity, LogDir, Owner};
 use storage::disk::OsDisk;
 use uuid::Uuid;
 
 use super::releases::terse;
-use crate::config::{BrokerConfig, InitialControllers};
-use crate::kraft::releases::{FEATURES, Release};
-use crate::server::{BootstrapMetadata, set_initial_controllers};
+use crate::migration::kraft::releases::{FEATURES, Release};
 
 const FILE_NAME: &str = "meta.properties";
 

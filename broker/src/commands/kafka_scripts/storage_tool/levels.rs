@@ -1,10 +1,10 @@
 //! The feature levels that `format` gives a new cluster: `--release-version` and `--feature`.
 
 use cli::kafka_scripts::Thrown;
+use engine::metadata::{KNOWN_FEATURES, METADATA_VERSION, MetadataVersion};
 
 use super::releases::{self, terse};
-use crate::kraft::releases::{FEATURES, LATEST, Release};
-use crate::metadata::{KNOWN_FEATURES, METADATA_VERSION, MetadataVersion};
+use crate::migration::kraft::releases::{FEATURES, LATEST, Release};
 
 /// Kafka features whose level is fixed in Sapwood, with the levels that `format` accepts. Both levels of `kraft.version` are accepted,
 /// because static and dynamic quorums are always supported.

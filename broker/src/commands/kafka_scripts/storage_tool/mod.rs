@@ -13,12 +13,12 @@ use std::process::ExitCode;
 
 use cli::kafka_scripts::argparse::{Parsed, Refused};
 use cli::kafka_scripts::{Screen, Script, Thrown, start};
+use config::{BrokerConfig, InitialControllers, Sources, load};
 use protocol::ids::TopicId;
+use server::lifecycle::BootstrapMetadata;
 use uuid::Uuid;
 
-use crate::config::{BrokerConfig, InitialControllers, Sources, load};
-use crate::kraft::releases::LATEST;
-use crate::server::BootstrapMetadata;
+use crate::migration::kraft::releases::LATEST;
 use options::PARSER;
 
 /// `kafka-storage.sh`.
@@ -61,7 +61,7 @@ fn configuration(parsed: &Parsed) -> Result<std::sync::Arc<BrokerConfig>, Thrown
     if !Path::new(&file).exists() {
         return Err(Thrown::new("java.nio.file.NoSuchFileException", file));
     }
-    let wrong = |error: crate::config::ConfigError| {
+    let wrong = |error: config::ConfigError| {
         Thrown::new("org.apache.kafka.common.config.ConfigException", error.to_string())
     };
     // Kafka ignores unknown keys.

@@ -2,7 +2,7 @@
 
 use cli::kafka_scripts::Thrown;
 
-use crate::kraft::releases::{self, FEATURES, RELEASES, Release};
+use crate::migration::kraft::releases::{self, FEATURES, RELEASES, Release};
 
 /// The highest level of each of [`FEATURES`].
 const HIGHEST: [i16; 6] = [1, 2, 1, 1, 2, 1];

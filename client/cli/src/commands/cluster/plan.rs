@@ -3,13 +3,13 @@
 use std::io::Write;
 
 use clap::{Args, value_parser};
+use client::warnings::{Facts, Load, REPLICAS_PER_BROKER, Replication};
 
 use crate::args::DurationArg;
 use crate::failure::Failure;
 use crate::output::{Cell, Column, Listing, OutputArgs, counted, size};
 use crate::quantity::scaled;
 use crate::terminal::note;
-use crate::warnings::{Facts, Load, REPLICAS_PER_BROKER, Replication};
 
 const MIB: f64 = 1024.0 * 1024.0;
 /// The bytes that the batch format adds to a typical record.

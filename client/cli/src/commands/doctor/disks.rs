@@ -1,13 +1,13 @@
 //! Checks the brokers' log directories for failures, low free space and missing records.
 
 use client::admin::{Admin, LogDir, LogDirPartition};
+use client::warnings::Disk;
 use futures::future::join_all;
 use protocol::ids::NodeId;
 use protocol::lost_records::LostRecords;
 
 use super::finding::Finding;
 use crate::commands::cluster::survey::Survey;
-use crate::warnings::Disk;
 
 /// Checks each log directory of each broker that responds.
 pub(super) async fn all(admin: &Admin, survey: &Survey) -> Vec<Finding> {

@@ -1,6 +1,6 @@
 //! The results of checks.
 
-use crate::warnings::Warning;
+use client::warnings::Warning;
 
 /// The verdict of a check, in the order of severity.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

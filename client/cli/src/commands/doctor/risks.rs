@@ -1,4 +1,4 @@
-//! Collects the facts for [`crate::warnings`] from the brokers that respond. The disks have a check of their own.
+//! Collects the facts for [`client::warnings`] from the brokers that respond. The disks have a check of their own.
 //!
 //! Errors are ignored: other checks report brokers that fail, and the user may not be authorized to read settings.
 
@@ -8,6 +8,7 @@ use std::time::Duration;
 use client::address::Address;
 use client::admin::{Admin, ConfigEntry, Resource};
 use client::cluster::{Broker, ClusterOptions};
+use client::warnings::{Advertised, Certificate, Clock, Facts, Listener, Load, Replication, Topic};
 use futures::future::join_all;
 use protocol::ids::NodeId;
 use tokio::time::timeout;
@@ -16,7 +17,6 @@ use super::finding::Finding;
 use crate::clock::now;
 use crate::commands::cluster::survey::{CONNECT_TIMEOUT, Survey};
 use crate::commands::topic::facts::TopicConfigs;
-use crate::warnings::{Advertised, Certificate, Clock, Facts, Listener, Load, Replication, Topic};
 
 /// Checks the addresses and certificates of the brokers, which needs no permissions.
 pub(super) async fn of_connections(options: &ClusterOptions, survey: &Survey) -> Vec<Finding> {

@@ -1,0 +1,346 @@
+//! Validates the configuration changes of CreateTopics, AlterConfigs and IncrementalAlterConfigs.
+//!
+//! These are pure functions from the old overrides to the new ones. The controller stores their result.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use protocol::error::ErrorCode;
+use protocol::{ConfigOperation, ConfigSource};
+
+use super::classify::{broker_keys, topic_keys};
+use super::describe::inherited_text;
+use super::layers::{Layers, Overrides};
+use super::problem::{Problem, Severity};
+use super::removed::REMOVED_TOPIC_KEYS;
+use super::resources::{CLIENT_METRICS_ROWS, GROUP_ROWS};
+use super::row::{Class, Row, Update};
+use super::rows::{Groups, broker_rows};
+use super::suggest;
+use super::synonyms;
+use super::target::Target;
+use super::topic::TopicConfig;
+use super::value::{Kind, members};
+
+/// The reason why a configuration change is rejected. The text is sent to the client.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[expect(missing_docs, reason = "the text of each variant says what its parts are")]
+pub enum AlterError {
+    /// The key does not exist.
+    #[error("Unknown configuration key {key}. {offer}")]
+    Unknown { key: String, offer: String },
+    /// The value is not valid for this key.
+    #[error("Invalid value {value:?} for configuration {key}: {why}")]
+    Invalid { key: String, value: String, why: String },
+    /// The key exists, but this release does not support it.
+    #[error("Configuration {key} cannot be set to {value:?}: {why}")]
+    Refused { key: String, value: String, why: &'static str },
+    /// The key is read-only, or cannot be set for all brokers at once.
+    #[error("Configuration {key} cannot be altered {place}")]
+    NotHere { key: String, place: String },
+    /// APPEND or SUBTRACT was used on a key that is not a list.
+    #[error(
+        "Configuration {key} is of type {kind}, not a list: APPEND and SUBTRACT are not allowed"
+    )]
+    NotAList { key: String, kind: &'static str },
+    /// Two overrides contradict each other.
+    #[error("{0}")]
+    Contradiction(String),
+}
+
+impl AlterError {
+    /// Returns Kafka's error code.
+    pub const fn code(&self) -> ErrorCode {
+        match self {
+            Self::NotHere { .. } => ErrorCode::InvalidRequest,
+            _ => ErrorCode::InvalidConfig,
+        }
+    }
+}
+
+/// Returns the definition ([`Row`]) of `key` for `target`.
+pub fn row(target: Target, key: &str) -> Result<&'static Row, AlterError> {
+    let row = match target {
+        Target::Topic => TopicConfig::row(key).map(|topic| &topic.row),
+        Target::Broker | Target::EveryBroker => broker_rows().get(key),
+        Target::Group => GROUP_ROWS.iter().map(|group| &group.row).find(|row| row.key == key),
+        Target::ClientMetrics => CLIENT_METRICS_ROWS.iter().find(|row| row.key == key),
+    };
+    row.ok_or_else(|| AlterError::Unknown { key: key.into(), offer: offer(target, key) })
+}
+
+fn offer(target: Target, key: &str) -> String {
+    match target {
+        Target::Topic => suggest::offer(key, topic_keys()),
+        Target::Broker | Target::EveryBroker => suggest::offer(key, broker_keys()),
+        Target::Group => suggest::offer(key, GROUP_ROWS.iter().map(|group| group.row.key)),
+        Target::ClientMetrics => suggest::offer(key, CLIENT_METRICS_ROWS.iter().map(|row| row.key)),
+    }
+}
+
+/// Checks that `key` may be set to `value` for `target`.
+pub fn check(target: Target, key: &str, value: &str) -> Result<(), AlterError> {
+    let row = row(target, key)?;
+    check_place(target, row)?;
+    row.accepts(value).map_err(|why| AlterError::Invalid {
+        key: key.into(),
+        value: if row.is_sensitive() { "[hidden]".into() } else { value.into() },
+        why,
+    })?;
+    match row.class {
+        Class::Refused(why) if !row.is_default(value) => {
+            Err(AlterError::Refused { key: key.into(), value: value.into(), why })
+        }
+        _ => Ok(()),
+    }
+}
+
+fn check_place(target: Target, row: &Row) -> Result<(), AlterError> {
+    let place = match (target, row.update) {
+        (Target::Broker | Target::EveryBroker, Update::ReadOnly) => {
+            match synonyms::primary_of(row.key) {
+                Some(primary) => format!("while the broker runs. Use {primary} instead"),
+                None => "while the broker runs".into(),
+            }
+        }
+        (Target::EveryBroker, Update::PerBroker) => "for all brokers at once".into(),
+        _ => return Ok(()),
+    };
+    Err(AlterError::NotHere { key: row.key.into(), place })
+}
+
+/// Returns whether this is a topic key that Kafka has removed. Tools that create topics still send such keys: they are
+/// accepted, but not stored.
+pub fn is_removed_key(target: Target, key: &str) -> bool {
+    target == Target::Topic && REMOVED_TOPIC_KEYS.contains(&key)
+}
+
+/// Checks that the overrides of a topic do not contradict each other. Each override must already be valid on its own.
+pub fn check_together(overrides: &impl Overrides) -> Result<(), AlterError> {
+    let number = |key: &str, default: i64| {
+        overrides.value(key).and_then(|text| text.trim().parse().ok()).unwrap_or(default)
+    };
+    let (low, high) =
+        (number("min.compaction.lag.ms", 0), number("max.compaction.lag.ms", i64::MAX));
+    if low > high {
+        return Err(AlterError::Contradiction(format!(
+            "min.compaction.lag.ms={low} must not be greater than max.compaction.lag.ms={high}"
+        )));
+    }
+    Ok(())
+}
+
+/// Checks the overrides of a consumer group (KIP-848) for contradictions. Keys without an override take their value from `all`.
+pub fn check_group_together(overrides: &impl Overrides, all: &Groups) -> Result<(), AlterError> {
+    let time = |key: &str, of_all: Duration| {
+        let own = overrides.value(key).and_then(|text| text.trim().parse().ok());
+        own.unwrap_or(of_all.as_millis())
+    };
+    let heartbeat = time("consumer.heartbeat.interval.ms", all.group_consumer_heartbeat_interval);
+    let session = time("consumer.session.timeout.ms", all.group_consumer_session_timeout);
+    if heartbeat >= session {
+        return Err(AlterError::Contradiction(format!(
+            "consumer.session.timeout.ms={session} must be greater than consumer.heartbeat.interval.ms={heartbeat}, or members would be removed between heartbeats"
+        )));
+    }
+    Ok(())
+}
+
+/// Applies an operation to a key. Returns the new override, or `None` if there is none.
+///
+/// `current` is the current override. Without one, APPEND and SUBTRACT start from the inherited value, so that appending
+/// `compact` to a topic that inherits `delete` results in both.
+pub fn apply(
+    layers: &Layers,
+    target: Target,
+    key: &str,
+    operation: ConfigOperation,
+    current: Option<&str>,
+    value: Option<&str>,
+) -> Result<Option<String>, AlterError> {
+    if is_removed_key(target, key) {
+        return Ok(None);
+    }
+    let row = row(target, key)?;
+    check_place(target, row)?;
+    let value = value.unwrap_or_default();
+    let list = match operation {
+        ConfigOperation::Delete => return Ok(None),
+        ConfigOperation::Set => {
+            check(target, key, value)?;
+            return Ok(Some(value.trim().into()));
+        }
+        ConfigOperation::Append | ConfigOperation::Subtract if row.kind != Kind::List => {
+            return Err(AlterError::NotAList { key: key.into(), kind: row.kind.name() });
+        }
+        // The result would reveal the provided value.
+        ConfigOperation::Append | ConfigOperation::Subtract
+            if current.is_none() && layers.template(key, ConfigSource::Static).is_some() =>
+        {
+            let place = "with APPEND or SUBTRACT, because a configuration provider sets it";
+            return Err(AlterError::NotHere { key: key.into(), place: place.into() });
+        }
+        ConfigOperation::Append | ConfigOperation::Subtract => {
+            let now = current
+                .map_or_else(|| inherited_text(layers, target, row.key), |text| Some(text.into()));
+            combined(&now.unwrap_or_default(), operation, value)
+        }
+    };
+    check(target, key, &list)?;
+    Ok(Some(list))
+}
+
+/// Appends to or subtracts from a list. Duplicates are dropped, and the order is kept.
+fn combined(list: &str, operation: ConfigOperation, value: &str) -> String {
+    let mut left_out: BTreeSet<&str> = match operation {
+        ConfigOperation::Subtract => members(value).collect(),
+        _ => BTreeSet::new(),
+    };
+    let added = Some(value).filter(|_| operation == ConfigOperation::Append);
+    let all = members(list).chain(added.into_iter().flat_map(members));
+    all.filter(|member| left_out.insert(member)).collect::<Vec<_>>().join(",")
+}
+
+/// Returns the valid values of a dynamic layer. Invalid values are left out and reported.
+pub(crate) fn valid_overrides(
+    layer: &impl Overrides,
+    problems: &mut Vec<Problem>,
+) -> BTreeMap<String, String> {
+    let mut valid = BTreeMap::new();
+    for key in layer.keys() {
+        let value = layer.value(key).unwrap_or_default();
+        match check(Target::Broker, key, value) {
+            Ok(()) => drop(valid.insert(key.to_owned(), value.to_owned())),
+            Err(error) => problems.push(
+                Problem::error(
+                    format!("the dynamic value of {key}"),
+                    error.to_string(),
+                    "Delete it, or set a valid value",
+                )
+                .with_severity(Severity::Warning),
+            ),
+        }
+    }
+    valid
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn incremental(
+        key: &str,
+        op: ConfigOperation,
+        current: Option<&str>,
+        value: &str,
+    ) -> Result<Option<String>, AlterError> {
+        apply(&Layers::default(), Target::Topic, key, op, current, Some(value))
+    }
+
+    #[test]
+    fn appending_starts_from_the_inherited_value() {
+        let appended = incremental("cleanup.policy", ConfigOperation::Append, None, "compact");
+        assert_eq!(appended, Ok(Some("delete,compact".into())));
+        let again =
+            incremental("cleanup.policy", ConfigOperation::Append, Some("compact"), "compact");
+        assert_eq!(again, Ok(Some("compact".into())));
+        let less = incremental(
+            "cleanup.policy",
+            ConfigOperation::Subtract,
+            Some("compact,delete"),
+            "delete",
+        );
+        assert_eq!(less, Ok(Some("compact".into())));
+    }
+
+    #[test]
+    fn only_lists_can_be_appended_to() {
+        let refusal = incremental("retention.ms", ConfigOperation::Append, None, "1")
+            .expect_err("not a list");
+        assert_eq!(refusal.code(), ErrorCode::InvalidConfig);
+        assert!(refusal.to_string().contains("type long"), "{refusal}");
+    }
+
+    #[test]
+    fn deleting_restores_the_inherited_value() {
+        assert_eq!(incremental("retention.ms", ConfigOperation::Delete, Some("5"), ""), Ok(None));
+        assert!(incremental("no.such.key", ConfigOperation::Delete, None, "").is_err());
+    }
+
+    #[test]
+    fn the_error_for_an_unknown_topic_key_suggests_a_similar_one() {
+        let refusal = check(Target::Topic, "retention.sm", "1").expect_err("unknown");
+        assert_eq!(
+            refusal.to_string(),
+            "Unknown configuration key retention.sm. Did you mean retention.ms?"
+        );
+        assert_eq!(refusal.code(), ErrorCode::InvalidConfig);
+    }
+
+    #[test]
+    fn the_error_for_a_value_out_of_range_states_the_range() {
+        let refusal = check(Target::Topic, "retention.ms", "-2").expect_err("too low");
+        assert_eq!(
+            refusal.to_string(),
+            "Invalid value \"-2\" for configuration retention.ms: it must be at least -1"
+        );
+        assert!(check(Target::Topic, "remote.storage.enable", "true").is_err());
+        assert_eq!(check(Target::Topic, "remote.storage.enable", "false"), Ok(()));
+    }
+
+    #[test]
+    fn removed_topic_keys_are_accepted_but_not_stored() {
+        let set = |key, value| incremental(key, ConfigOperation::Set, None, value);
+        assert_eq!(set("message.format.version", "2.8"), Ok(None));
+        assert_eq!(set("retention.ms", " 5 "), Ok(Some("5".into())));
+    }
+
+    /// Regression test: a list of 0.4 MB took half a minute, which blocked all metadata changes.
+    #[test]
+    fn long_lists_are_combined_quickly() {
+        let many: Vec<_> = (0..100_000).map(|number| number.to_string()).collect();
+        let (all, half) = (many.join(","), many[..50_000].join(","));
+        assert_eq!(combined(&half, ConfigOperation::Append, &all), all);
+        assert_eq!(combined(&all, ConfigOperation::Subtract, &half), many[50_000..].join(","));
+    }
+
+    #[test]
+    fn contradictions_between_keys_are_rejected() {
+        let together = |pairs: [(&str, &str); 2]| {
+            let overrides: BTreeMap<String, String> =
+                pairs.iter().map(|(key, value)| ((*key).into(), (*value).into())).collect();
+            check_together(&overrides)
+        };
+        let lag = [("min.compaction.lag.ms", "10"), ("max.compaction.lag.ms", "5")];
+        assert!(together(lag).is_err());
+        // Valid, as in Kafka, whose minimum `segment.bytes` is 12 bytes less than its default `max.message.bytes`. A batch that is larger
+        // than a segment is rejected when it is appended.
+        let size = [("segment.bytes", "1048576"), ("max.message.bytes", "1048588")];
+        assert_eq!(together(size), Ok(()));
+    }
+
+    #[test]
+    fn the_session_timeout_must_exceed_the_heartbeat_interval() {
+        let all = crate::BrokerConfig::default().groups;
+        let with = |key: &str, value: &str| {
+            let overrides = BTreeMap::from([(key.to_owned(), value.to_owned())]);
+            check_group_together(&overrides, &all)
+        };
+        assert_eq!(with("consumer.session.timeout.ms", "6000"), Ok(()));
+        // An operator might assume that the unit is seconds.
+        let refused = with("consumer.session.timeout.ms", "45")
+            .expect_err("the heartbeat interval is 5,000 ms");
+        assert_eq!(refused.code(), ErrorCode::InvalidConfig);
+        assert!(with("consumer.heartbeat.interval.ms", "45000").is_err());
+    }
+
+    #[test]
+    fn broker_keys_can_be_altered_at_run_time_as_in_kafka() {
+        assert_eq!(check(Target::EveryBroker, "log.retention.ms", "5"), Ok(()));
+        assert_eq!(check(Target::EveryBroker, "num.io.threads", "16"), Ok(()));
+        let fixed = check(Target::Broker, "log.dirs", "x").expect_err("read-only");
+        assert_eq!(fixed.code(), ErrorCode::InvalidRequest);
+        let own = check(Target::EveryBroker, "ssl.provider", "x").expect_err("per broker");
+        assert_eq!(own.code(), ErrorCode::InvalidRequest);
+    }
+}

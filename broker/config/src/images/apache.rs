@@ -1,0 +1,110 @@
+//! The conventions that `apache/kafka` and `confluentinc/cp-kafka` share.
+
+use super::Translation;
+use crate::environment::KAFKA_PREFIX;
+use crate::layers::Origin;
+use crate::listeners::Endpoints;
+use crate::value::Value;
+
+/// The directory in which the images look for key stores and their passwords.
+const SECRETS: &str = "/etc/kafka/secrets";
+
+/// The variables that name a store in [`SECRETS`], with their keys.
+const STORES: [(&str, &str); 2] = [
+    ("KAFKA_SSL_KEYSTORE_FILENAME", "ssl.keystore.location"),
+    ("KAFKA_SSL_TRUSTSTORE_FILENAME", "ssl.truststore.location"),
+];
+
+/// The variables that name a file in [`SECRETS`] with a password, with their keys.
+const PASSWORDS: [(&str, &str); 3] = [
+    ("KAFKA_SSL_KEYSTORE_CREDENTIALS", "ssl.keystore.password"),
+    ("KAFKA_SSL_KEY_CREDENTIALS", "ssl.key.password"),
+    ("KAFKA_SSL_TRUSTSTORE_CREDENTIALS", "ssl.truststore.password"),
+];
+
+pub(super) fn reads(variable: &str) -> bool {
+    STORES.iter().chain(&PASSWORDS).any(|(name, _)| *name == variable)
+}
+
+/// Sets the locations and passwords of the stores. A node without TLS may share these variables, but not the files.
+pub(super) fn keystores(image: &mut Translation<'_>) {
+    if !image.listeners().values().any(|protocol| protocol.uses_tls()) {
+        return;
+    }
+    let secrets = image.path(SECRETS);
+    for (variable, key) in STORES {
+        if let Some(file) = image.variable(variable) {
+            image.set(key, secrets.join(file).to_string_lossy(), variable);
+        }
+    }
+    let checks_clients = matches!(image.get("ssl.client.auth"), Some("required" | "requested"));
+    for (variable, key) in PASSWORDS {
+        // The images only need the trust store's password if clients are asked for certificates.
+        let is_needed = checks_clients || key != "ssl.truststore.password";
+        let file = image.variable(variable).filter(|file| is_needed || secrets.join(file).exists());
+        if let Some(password) = file.and_then(|file| image.read(&secrets.join(file), variable)) {
+            image.set(key, password.trim_end_matches(['\r', '\n']), variable);
+        }
+    }
+}
+
+/// Sets the cluster id. Other programs also use the name `CLUSTER_ID`, so it only counts in an image or next to Kafka's variables.
+pub(super) fn cluster_id(image: &mut Translation<'_>) {
+    let is_kafkas =
+        |key: &String| image.variable_of(key).is_some_and(|name| name.starts_with(KAFKA_PREFIX));
+    if image.root().is_none() && !image.settings.keys().any(is_kafkas) {
+        return;
+    }
+    for variable in ["KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID", "CLUSTER_ID"] {
+        if let Some(id) = image.variable(variable) {
+            image.set("cluster.id", id, variable);
+        }
+    }
+}
+
+/// Sets the listeners that the images default to.
+pub(super) fn listeners(image: &mut Translation<'_>) {
+    if image.variable_of("advertised.listeners").is_some()
+        && image.get("advertised.listeners") == Some("")
+    {
+        image.settings.remove("advertised.listeners");
+    }
+    if image.root().is_none() {
+        return;
+    }
+    embedded_zookeeper(image);
+    confluent_local(image);
+    if image.get("listeners").is_some() {
+        return;
+    }
+    // The container's own name is random, and a client on the host cannot resolve it.
+    image.set_default("advertised.listeners", "PLAINTEXT://localhost:9092", Origin::Image);
+    let advertised = image.variable("KAFKA_ADVERTISED_LISTENERS").map(Endpoints::parse);
+    if let Some(Ok(Endpoints(advertised))) = advertised {
+        let bound = advertised.iter().map(|one| format!("{}://:{}", one.name, one.address.port));
+        image.set("listeners", bound.collect::<Vec<_>>().join(","), "KAFKA_ADVERTISED_LISTENERS");
+    }
+}
+
+/// Sets the protocols that `confluentinc/confluent-local` defaults to, if the listeners are exactly its three.
+fn confluent_local(image: &mut Translation<'_>) {
+    let Some(Ok(Endpoints(own))) = image.get("listeners").map(Endpoints::parse) else { return };
+    let mut names: Vec<&str> = own.iter().map(|one| one.name.as_str()).collect();
+    names.sort_unstable();
+    if names == ["CONTROLLER", "PLAINTEXT", "PLAINTEXT_HOST"] {
+        let map = "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,PLAINTEXT_HOST:PLAINTEXT";
+        image.set_default("listener.security.protocol.map", map, Origin::Image);
+        image.set_default("controller.listener.names", "CONTROLLER", Origin::Image);
+    }
+}
+
+/// Replaces the ZooKeeper that Testcontainers starts in the broker's container with the broker's own ZooKeeper service. If a real
+/// ZooKeeper runs at that address, other brokers may share it. The port is then in use, and this broker does not start.
+fn embedded_zookeeper(image: &mut Translation<'_>) {
+    const VARIABLE: &str = "KAFKA_ZOOKEEPER_CONNECT";
+    let port = image.variable(VARIABLE).and_then(|address| address.strip_prefix("localhost:"));
+    if let Some(port) = port.filter(|port| port.parse::<u16>().is_ok()) {
+        image.settings.remove("zookeeper.connect");
+        image.set("zookeeper.listener", format!("127.0.0.1:{port}"), VARIABLE);
+    }
+}

@@ -1,0 +1,130 @@
+//! The JAAS file that `-Djava.security.auth.login.config` names.
+//!
+//! As in Kafka, a listener uses the section `<listener>.KafkaServer`, or else `KafkaServer`. The key `sasl.jaas.config` takes precedence.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use client::sasl::Jaas;
+
+use super::{Translation, listener_key};
+use crate::layers::Origin;
+use crate::problem::Problem;
+
+const PROPERTY: &str = "-Djava.security.auth.login.config=";
+
+/// The variables with options for the JVM.
+pub(super) const OPTIONS: [&str; 5] = [
+    "KAFKA_OPTS",
+    "EXTRA_ARGS",
+    "KAFKA_JVM_PERFORMANCE_OPTS",
+    "KAFKA_HEAP_OPTS",
+    "JAVA_TOOL_OPTIONS",
+];
+
+/// The files that Bitnami's image uses without that property.
+const BITNAMI_FILES: [&str; 2] =
+    ["/bitnami/kafka/config/kafka_jaas.conf", "/opt/bitnami/kafka/config/kafka_jaas.conf"];
+
+/// The login modules that the broker implements, with their mechanisms.
+const MODULES: [(&str, &[&str]); 4] = [
+    ("PlainLoginModule", &["plain"]),
+    ("ScramLoginModule", &["scram-sha-256", "scram-sha-512"]),
+    ("OAuthBearerLoginModule", &["oauthbearer"]),
+    ("Krb5LoginModule", &["gssapi"]),
+];
+
+/// Sets `sasl.jaas.config` of the listeners from the file. Returns whether there is a file.
+pub(super) fn read(image: &mut Translation<'_>) -> bool {
+    let mut listeners = image.listeners();
+    listeners.retain(|_, protocol| protocol.uses_sasl());
+    let Some((path, variable)) = find(image).filter(|_| !listeners.is_empty()) else {
+        return false;
+    };
+    let Some(text) = image.read(&path, variable) else { return true };
+    let refuse = |why: String, remedy| {
+        Problem::error(format!("the JAAS file {}", path.display()), why, remedy)
+    };
+    let Some(sections) = parse(&text) else {
+        let example = "Example: KafkaServer { org.apache.kafka.common.security.plain.PlainLoginModule required user_ada=\"a password\"; };";
+        image.problems.push(refuse("its syntax is invalid".into(), example));
+        return true;
+    };
+    for name in listeners.keys() {
+        image.reject_stored_users(name);
+        let own = sections.get(&format!("{}.KafkaServer", name.as_str().to_ascii_lowercase()));
+        for (module, line) in own.or_else(|| sections.get("KafkaServer")).into_iter().flatten() {
+            let Some((_, mechanisms)) = MODULES.iter().find(|(class, _)| module.ends_with(class))
+            else {
+                let why = format!("Sapwood cannot load the Java class {module}");
+                image.problems.push(refuse(why, "Use one of Kafka's own login modules"));
+                continue;
+            };
+            for mechanism in *mechanisms {
+                let key = listener_key(name, &format!("{mechanism}.sasl.jaas.config"));
+                image.set_default(&key, line, Origin::Environment(variable.into()));
+            }
+        }
+    }
+    true
+}
+
+/// Returns the file, and the variable that names it.
+fn find(image: &Translation<'_>) -> Option<(PathBuf, &'static str)> {
+    let mounted = BITNAMI_FILES.iter().map(|path| image.path(path)).find(|path| path.exists());
+    let named = OPTIONS.into_iter().find_map(|variable| {
+        let words =
+            image.variable(variable)?.split_whitespace().map(|word| word.trim_matches(['"', '\'']));
+        let path = words.rev().find_map(|word| word.strip_prefix(PROPERTY))?;
+        Some((path.trim_start_matches(['=', '"', '\'']).trim_start_matches("file:"), variable))
+    });
+    // Older releases of Bitnami's image created their file from variables, and Compose files still name it.
+    let named = named.filter(|(path, _)| !BITNAMI_FILES.contains(path));
+    let named = named.map(|(path, variable)| (PathBuf::from(path), variable));
+    named.or_else(|| Some((mounted.filter(|_| image.root().is_some())?, "KAFKA_OPTS")))
+}
+
+/// Returns the entries of each section, as the class of the login module and the whole entry. `None` if the syntax is invalid.
+fn parse(text: &str) -> Option<BTreeMap<String, Vec<(String, String)>>> {
+    let mut sections = BTreeMap::new();
+    let (mut rest, mut pending) = (text, String::new());
+    let mut open: Option<(String, Vec<_>)> = None;
+    while let Some(first) = rest.chars().next() {
+        let (token, after) = rest.split_at(token_length(rest)?);
+        rest = after;
+        match (first, &mut open) {
+            ('/', _) if token.len() > 1 => pending.push(' '),
+            ('{', None) => {
+                open = Some((std::mem::take(&mut pending).trim().to_owned(), Vec::new()))
+            }
+            (';', Some((_, entries))) => {
+                let line = std::mem::take(&mut pending).trim().to_owned() + ";";
+                entries.push((Jaas::parse(&line).ok()?.module, line));
+            }
+            ('}', Some(_)) if pending.trim().is_empty() => sections.extend(open.take()),
+            (';', None) if pending.trim().is_empty() => {}
+            ('{' | '}' | ';', _) => return None,
+            _ => pending.push_str(token),
+        }
+    }
+    (open.is_none() && pending.trim().is_empty()).then_some(sections)
+}
+
+/// Returns the length of the comment, quoted text or single character at the start. `None` if it has no end.
+fn token_length(text: &str) -> Option<usize> {
+    if text.starts_with("//") {
+        Some(text.find('\n').unwrap_or(text.len()))
+    } else if let Some(comment) = text.strip_prefix("/*") {
+        comment.find("*/").map(|end| end + 4)
+    } else if let Some(quoted) = text.strip_prefix('"') {
+        let mut is_escaped = false;
+        let end = quoted.find(|c| {
+            let is_end = c == '"' && !is_escaped;
+            is_escaped = c == '\\' && !is_escaped;
+            is_end
+        });
+        end.map(|end| end + 2)
+    } else {
+        text.chars().next().map(char::len_utf8)
+    }
+}

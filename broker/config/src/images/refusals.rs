@@ -1,0 +1,70 @@
+//! Inputs that the broker refuses, because it could not give them the effect that they have in Kafka.
+
+use super::{Translation, jaas_file, mounted_files};
+use crate::environment::KAFKA_PREFIX;
+use crate::layers::{Origin, StaticValue};
+use crate::problem::Problem;
+
+/// Parts of the keys that decide who may do what.
+const ACCESS_KEYS: [&str; 5] = ["allow.everyone", "authorizer.", "sasl.", "ssl.", "super.users"];
+
+/// Parts of the keys for listeners, cluster membership and the place of the data.
+const CLUSTER_KEYS: [&str; 6] =
+    ["listener", "controller.quorum", "node.id", "process.roles", "log.dir", "security."];
+
+/// Options that make the JVM reject revoked certificates.
+const REVOCATION_OPTIONS: [&str; 2] = ["checkRevocation=true", "enableCRLDP=true"];
+
+/// Refuses a variable that replaces an important setting, if Kafka might ignore that variable.
+/// Bitnami's image and `kafka-server-start.sh` (`is_kafkas_script`) prefer the file.
+pub(crate) fn conflict(
+    key: &str,
+    old: &StaticValue,
+    new: &StaticValue,
+    is_kafkas_script: bool,
+) -> Option<Problem> {
+    let is_among = |parts: &[&str]| parts.iter().any(|part| key.contains(part));
+    let is_ambiguous = match &old.origin {
+        Origin::File(path, _) => {
+            (is_kafkas_script || path.iter().any(|part| part == "bitnami"))
+                && (is_among(&ACCESS_KEYS) || is_among(&CLUSTER_KEYS))
+        }
+        _ => is_among(&ACCESS_KEYS),
+    };
+    let is_kafkas =
+        matches!(&new.origin, Origin::Environment(name) if name.starts_with(KAFKA_PREFIX));
+    (is_ambiguous && is_kafkas && old.text.trim() != new.text.trim()).then(|| {
+        let why = format!("{} and {} give it different values", old.origin, new.origin);
+        Problem::error(key, why, "Remove one of them")
+    })
+}
+
+/// Refuses a mounted configuration file that the broker would not read.
+pub(super) fn check_mounted_files(image: &mut Translation<'_>) {
+    const MOVED: &str = "KAFKA_MOUNTED_CONF_DIR";
+    if image.variable(MOVED).is_some_and(|dir| !dir.ends_with("/bitnami/kafka/config")) {
+        let remedy = "Remove it, and mount the files in /bitnami/kafka/config";
+        image.problems.push(Problem::error(MOVED, "Sapwood does not read that directory", remedy));
+    }
+    let mut files = image.root().into_iter().flat_map(mounted_files);
+    let Some(first) = files.next() else { return };
+    for other in files.filter(|other| std::fs::read(other).ok() != std::fs::read(&first).ok()) {
+        let what = format!("{} and {} differ", first.display(), other.display());
+        let why = "the broker reads only one configuration file";
+        image.problems.push(Problem::error(what, why, "Mount only one of them"));
+    }
+}
+
+/// Refuses options for the JVM without which the broker would admit more clients.
+pub(super) fn check_java_options(image: &mut Translation<'_>) {
+    for variable in jaas_file::OPTIONS {
+        let options = image.variable(variable).unwrap_or_default();
+        for option in REVOCATION_OPTIONS.iter().filter(|option| options.contains(**option)) {
+            image.problems.push(Problem::error(
+                format!("{option} in {variable}"),
+                "Sapwood does not check whether a certificate is revoked",
+                "Remove the option, and deny revoked principals with ACLs",
+            ));
+        }
+    }
+}

@@ -1,0 +1,95 @@
+//! The TLS settings of listeners. Keys for a single listener take precedence over the keys for all listeners.
+
+use super::listener::Listener;
+use super::listeners::{ListenerName, SecurityProtocol};
+use super::problem::{Problem, Severity};
+use super::reader::Reader;
+use super::rows::{Authorization, ClientAuth, Controller, Network, Tls};
+
+/// Rejects settings for listeners that do not exist, and `ssl.client.auth=required` if no listener uses TLS.
+pub(crate) fn check(
+    reader: &mut Reader<'_>,
+    for_controllers: &[ListenerName],
+    listeners: &[Listener],
+    network: &Network,
+) {
+    let exists = |name: &ListenerName| {
+        // Nodes with different roles often share their settings, so a listener in the map may belong to another node.
+        let is_mapped = network.listener_security_protocol_map.0.contains_key(name)
+            && reader.is_set("listener.security.protocol.map");
+        is_mapped
+            || for_controllers.contains(name)
+            || listeners.iter().any(|listener| listener.name == *name)
+            || *name == ListenerName::new(HTTP)
+    };
+    let statics = reader.layers().statics();
+    let stray = statics.iter().filter_map(|(key, setting)| {
+        let (name, general) = key.strip_prefix("listener.name.")?.split_once('.')?;
+        let name = Some(ListenerName::new(name)).filter(|name| !exists(name))?;
+        // Whichever listener was meant, it already has this value.
+        let is_harmless = statics.get(general).is_some_and(|all| all.text == setting.text);
+        let why = format!("there is no listener {name}");
+        let problem =
+            Problem::error(key.as_str(), why, "Use the name of a listener, in lower case");
+        Some(problem.with_severity(if is_harmless { Severity::Warning } else { Severity::Error }))
+    });
+    for problem in stray.collect::<Vec<_>>() {
+        reader.report(problem);
+    }
+    let required = reader.read::<ClientAuth>("ssl.client.auth");
+    if required == ClientAuth::Required && listeners.iter().all(|listener| listener.tls.is_none()) {
+        reader.report(Problem::error(
+            "ssl.client.auth=required",
+            "no listener uses TLS, so clients would not be asked for a certificate",
+            "Use SSL for a listener, or remove it",
+        ));
+    }
+}
+
+/// Rejects controller listeners that other machines can use without a certificate. With an authorizer, all their peers
+/// would be `User:ANONYMOUS`, so granting the nodes the permission that they need would grant it to everyone.
+/// If the configuration grants everyone that permission anyway, this is only a warning.
+pub(crate) fn check_controllers(
+    reader: &mut Reader<'_>,
+    listeners: &[Listener],
+    rules: &Authorization,
+) {
+    let is_open = rules.trusts_anonymous_nodes() || rules.allow_everyone_if_no_acl_found;
+    let severity = if is_open { Severity::Warning } else { Severity::Error };
+    for listener in listeners.iter().filter(|one| one.for_controllers) {
+        if listener.facts(true).warning().is_some() {
+            let Listener { name, bind, .. } = listener;
+            let key = format!("listener.name.{}.ssl.client.auth", name.as_str().to_lowercase());
+            reader.report(Problem::error(
+                format!("listeners={name}://{bind}"),
+                "authorizer.class.name is set, but this controller listener does not authenticate its peers",
+                format!(
+                    "Map {name} to SSL and set {key}=required, or use SASL with PLAIN. A single node can bind it to localhost instead. \
+                     To trust everyone who can connect to it, set controller.listener.allow.anonymous=true"
+                ),
+            ).with_severity(severity));
+        }
+    }
+}
+
+/// The listener name for the certificates of `http.listener`.
+pub(crate) const HTTP: &str = "HTTP";
+
+pub(crate) fn tls(
+    reader: &mut Reader<'_>,
+    name: &ListenerName,
+    protocol: SecurityProtocol,
+) -> Option<Tls> {
+    protocol.uses_tls().then(|| reader.for_listener(name, Tls::read))
+}
+
+/// Returns the TLS settings for connections to controllers. They also apply to a node that has no controller listener.
+pub(crate) fn to_controllers(
+    reader: &mut Reader<'_>,
+    network: &Network,
+    controller: &Controller,
+) -> Option<Tls> {
+    let name = ListenerName::new(controller.controller_listener_names.first()?);
+    let protocol = network.listener_security_protocol_map.of(&name)?;
+    tls(reader, &name, protocol)
+}

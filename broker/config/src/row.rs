@@ -1,0 +1,224 @@
+//! The definition of a configuration key.
+//!
+//! [`section!`] turns a table of rows into a struct with a typed field for each supported key, and into the list of [`Row`]s
+//! that the loader, DescribeConfigs, `check-config` and `docs/configuration.md` use. The doc comment of a row is also the
+//! key's paragraph in `docs/configuration.md` and the text that DescribeConfigs sends.
+
+use super::check::Check;
+use super::value::Kind;
+
+/// A configuration key.
+#[derive(Clone, Copy, Debug)]
+pub struct Row {
+    /// The name: Kafka's, or Sapwood's own in the same style.
+    pub key: &'static str,
+    /// The type.
+    pub kind: Kind,
+    /// The default, as Kafka writes it; `None` is Kafka's null.
+    pub default: Option<&'static str>,
+    /// The valid values.
+    pub check: Check,
+    /// The scope in which a running broker accepts a new value.
+    pub update: Update,
+    /// The level of support.
+    pub class: Class,
+    /// The description, in sentences.
+    pub doc: &'static str,
+    /// The name of the typed field, for supported keys. A test checks that the broker reads it.
+    pub field: Option<&'static str>,
+}
+
+/// A topic or group key, which may inherit its default from a broker key.
+#[derive(Clone, Copy, Debug)]
+pub struct InheritedRow {
+    /// The row of the key. A topic key has no default of its own if a broker key provides one.
+    pub row: Row,
+    /// The broker key whose value applies if there is no override.
+    pub broker_key: Option<&'static str>,
+}
+
+/// The level of support for a key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Class {
+    /// The key is supported.
+    Supported,
+    /// The key is accepted for compatibility with files written for Kafka, but has no effect. The text says why.
+    NoEffect(&'static str),
+    /// The broker does not start if the value differs from the default: ignoring it could silently reduce safety or drop a
+    /// requested feature. The text says what is missing.
+    Refused(&'static str),
+}
+
+/// The scope in which a running broker accepts a new value for a key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Update {
+    /// None: a change requires a restart.
+    ReadOnly,
+    /// A single broker.
+    PerBroker,
+    /// A single broker, or all brokers as a cluster-wide default.
+    ClusterWide,
+}
+
+/// A change requires a restart.
+pub(crate) const READ_ONLY: Update = Update::ReadOnly;
+/// The key may be altered for a single broker.
+pub(crate) const PER_BROKER: Update = Update::PerBroker;
+/// The key may be altered for a single broker or for all brokers.
+pub(crate) const CLUSTER_WIDE: Update = Update::ClusterWide;
+
+/// A chapter of the configuration: one struct, and one chapter of `docs/configuration.md`.
+#[derive(Clone, Copy, Debug)]
+pub struct Section {
+    /// The title.
+    pub title: &'static str,
+    /// The introduction to the chapter.
+    pub about: &'static str,
+    /// The keys, in reading order.
+    pub rows: &'static [Row],
+}
+
+impl Row {
+    /// Returns whether the value must never be shown.
+    pub const fn is_sensitive(&self) -> bool {
+        matches!(self.kind, Kind::Password)
+    }
+
+    /// Returns whether Kafka lacks this key.
+    pub fn is_sapwood_specific(&self) -> bool {
+        self.doc.contains("Sapwood-specific")
+    }
+
+    /// Returns whether `text` is the default, in any spelling.
+    pub fn is_default(&self, text: &str) -> bool {
+        self.default.is_some_and(|default| match self.kind {
+            Kind::Boolean => default.eq_ignore_ascii_case(text.trim()),
+            _ => default == text.trim(),
+        })
+    }
+
+    /// Checks that `text` is a valid value. The error says why it is not.
+    pub fn accepts(&self, text: &str) -> Result<(), String> {
+        self.check.accepts(self.kind, text)
+    }
+}
+
+/// Converts the default of a row, which is a string literal or `null`, to an `Option`.
+macro_rules! default_text {
+    (null) => {
+        None
+    };
+    ($text:literal) => {
+        Some($text)
+    };
+}
+
+/// Converts the rows of a table to a constant slice.
+macro_rules! rows {
+    (
+        supported {$(
+            $(#[doc = $doc:expr])+
+            $field:ident: $type:ty = $key:literal, $default:tt, $check:expr, $update:expr;
+        )*}
+        no_effect {$(
+            $(#[doc = $idle_doc:expr])+
+            $idle_key:literal: $idle_kind:ident = $idle_default:tt, $idle_check:expr, $idle_update:expr, $idle_why:expr;
+        )*}
+        refused {$(
+            $(#[doc = $refused_doc:expr])+
+            $refused_key:literal: $refused_kind:ident = $refused_default:tt, $refused_check:expr, $refused_update:expr, $refused_why:expr;
+        )*}
+    ) => {
+        &[
+            $($crate::row::Row {
+                key: $key,
+                kind: <$type as $crate::value::Value>::KIND,
+                default: $crate::row::default_text!($default),
+                check: $check,
+                update: $update,
+                class: $crate::row::Class::Supported,
+                doc: concat!($($doc),+),
+                field: Some(stringify!($field)),
+            },)*
+            $($crate::row::Row {
+                key: $idle_key,
+                kind: $crate::value::Kind::$idle_kind,
+                default: $crate::row::default_text!($idle_default),
+                check: $idle_check,
+                update: $idle_update,
+                class: $crate::row::Class::NoEffect($idle_why),
+                doc: concat!($($idle_doc),+),
+                field: None,
+            },)*
+            $($crate::row::Row {
+                key: $refused_key,
+                kind: $crate::value::Kind::$refused_kind,
+                default: $crate::row::default_text!($refused_default),
+                check: $refused_check,
+                update: $refused_update,
+                class: $crate::row::Class::Refused($refused_why),
+                doc: concat!($($refused_doc),+),
+                field: None,
+            },)*
+        ]
+    };
+}
+
+/// Defines a table of broker keys with typed fields. See the module's documentation.
+macro_rules! section {
+    (
+        $(#[doc = $about:expr])+
+        $name:ident, $title:literal;
+        $(
+            $(#[doc = $doc:expr])+
+            $field:ident: $type:ty = $key:literal, $default:tt, $check:expr, $update:expr;
+        )+
+        $(no_effect { $($idle:tt)* })?
+        $(refused { $($refused:tt)* })?
+    ) => {
+        $(#[doc = $about])+
+        #[derive(Clone, Debug, PartialEq)]
+        pub struct $name { $( $(#[doc = $doc])+ pub $field: <$type as $crate::value::Value>::Read, )+ }
+
+        impl $name {
+            /// The definition of this chapter.
+            pub const SECTION: $crate::row::Section = $crate::row::Section {
+                title: $title,
+                about: concat!($($about),+),
+                rows: $crate::row::rows! {
+                    supported { $( $(#[doc = $doc])+ $field: $type = $key, $default, $check, $update; )+ }
+                    no_effect { $($($idle)*)? }
+                    refused { $($($refused)*)? }
+                },
+            };
+
+            /// Reads all typed fields of this chapter.
+            pub(crate) fn read(reader: &mut $crate::reader::Reader<'_>) -> Self {
+                Self { $($field: reader.read::<$type>($key),)+ }
+            }
+        }
+    };
+}
+
+/// Defines a table of broker keys that are not supported.
+macro_rules! chapter {
+    (
+        $(#[doc = $about:expr])+
+        $title:literal;
+        no_effect { $($idle:tt)* }
+        $(refused { $($refused:tt)* })?
+    ) => {
+        $(#[doc = $about])+
+        pub(crate) const SECTION: $crate::row::Section = $crate::row::Section {
+            title: $title,
+            about: concat!($($about),+),
+            rows: $crate::row::rows! {
+                supported {}
+                no_effect { $($idle)* }
+                refused { $($($refused)*)? }
+            },
+        };
+    };
+}
+
+pub(crate) use {chapter, default_text, rows, section};

@@ -1,0 +1,108 @@
+//! The rows of all broker keys, by chapter.
+//!
+//! Each chapter is a flat table, with its keys in reading order. Any key that is not in one of the tables is unknown: a file
+//! that sets it is refused, with suggestions of similar names.
+
+mod audit;
+mod authorization;
+mod controller;
+mod delegation;
+mod group;
+mod links;
+mod log;
+mod network;
+mod node;
+mod oauth;
+#[cfg(test)]
+mod oracle;
+#[cfg(test)]
+mod oracle_values;
+mod quotas;
+pub(crate) mod reasons;
+mod replication;
+mod sasl;
+mod security;
+mod share;
+mod telemetry;
+mod tiers;
+mod tls;
+mod topics;
+mod transactions;
+mod zookeeper;
+
+use std::collections::BTreeMap;
+use std::sync::OnceLock;
+
+pub use audit::Audit;
+pub use authorization::Authorization;
+pub use controller::Controller;
+pub use delegation::Delegation;
+pub use group::Groups;
+pub use links::Links;
+pub use log::Log;
+pub use network::Network;
+pub use node::Node;
+pub use oauth::Oauth;
+pub use replication::Replication;
+pub use sasl::Sasl;
+pub use telemetry::Telemetry;
+pub use tls::{ClientAuth, Tls};
+pub use topics::Topics;
+pub use transactions::Transactions;
+pub use zookeeper::Zookeeper;
+
+use super::row::{Row, Section};
+
+/// All chapters of broker keys, in the order of `docs/configuration.md`.
+pub const SECTIONS: &[Section] = &[
+    Node::SECTION,
+    Network::SECTION,
+    Log::SECTION,
+    Topics::SECTION,
+    Replication::SECTION,
+    Controller::SECTION,
+    Groups::SECTION,
+    Transactions::SECTION,
+    Tls::SECTION,
+    Sasl::SECTION,
+    Oauth::SECTION,
+    Delegation::SECTION,
+    Authorization::SECTION,
+    Audit::SECTION,
+    security::SECTION,
+    quotas::SECTION,
+    Telemetry::SECTION,
+    Links::SECTION,
+    Zookeeper::SECTION,
+    tiers::SECTION,
+    share::SECTION,
+];
+
+/// Returns the rows of all broker keys, by key.
+pub fn broker_rows() -> &'static BTreeMap<&'static str, Row> {
+    static ROWS: OnceLock<BTreeMap<&'static str, Row>> = OnceLock::new();
+    ROWS.get_or_init(|| {
+        SECTIONS.iter().flat_map(|section| section.rows).map(|row| (row.key, *row)).collect()
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_key_has_one_row_with_a_valid_default_and_documentation() {
+        let rows: Vec<&Row> = SECTIONS.iter().flat_map(|section| section.rows).collect();
+        assert_eq!(rows.len(), broker_rows().len(), "a key has more than one row");
+        for row in rows {
+            if let Some(default) = row.default {
+                assert_eq!(row.accepts(default), Ok(()), "{}", row.key);
+            }
+            assert!(
+                row.doc.trim().ends_with('.'),
+                "{}: its documentation does not end with a full stop",
+                row.key
+            );
+        }
+    }
+}

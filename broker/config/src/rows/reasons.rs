@@ -1,0 +1,68 @@
+//! Reasons why a key has no effect or is refused. Messages and the documentation show them next to the key.
+
+pub(super) const BUILT_IN_LOGIN: &str =
+    "the broker always gets its own tokens from sasl.oauthbearer.token.endpoint.url";
+pub(super) const BUILT_IN_VALIDATOR: &str =
+    "tokens are always validated with their provider's keys";
+pub(super) const BY_FEATURE: &str =
+    "both protocols are enabled; the consumer protocol requires the feature group.version";
+pub(super) const CLEANER_BUFFERS: &str =
+    "compaction uses buffers of 1 MB, and fills a key map to 90%";
+pub(super) const DIR_FAILURE: &str = "a failed log directory does not stop the broker";
+pub(super) const FIXED_TIMEOUTS: &str = "the timeouts for connections to other nodes are fixed";
+pub(super) const FORMAT_DETECTED: &str =
+    "the format is detected from the file, and a changed file is always accepted";
+pub(super) const IMMEDIATE_ELECTION: &str =
+    "if enabled, an unclean election happens as soon as no other replica can lead";
+pub(crate) const INLINE_ASSIGNMENT: &str =
+    "assignments are computed immediately, in the heartbeat that requires them";
+pub(super) const INLINE_COORDINATOR: &str =
+    "a coordinator runs on the thread of its partition, and writes immediately";
+pub(super) const KERNEL_BUFFERS: &str =
+    "the kernel sizes the buffers of connections to other nodes";
+pub(super) const LIMITED_BY_SIZE: &str =
+    "requests in progress are limited by their size, with queued.max.request.bytes";
+pub(super) const MIGRATION: &str = "a group can always have members of both protocols";
+pub(super) const NEWEST_TLS_VERSION: &str =
+    "the newest version in ssl.enabled.protocols that both sides support is used";
+pub(super) const NO_EARLY_START: &str =
+    "all listeners open when the broker is ready to serve clients";
+pub(super) const NO_FETCH_MINIMUM: &str =
+    "a leader responds to its followers as soon as it has a record";
+pub(super) const NO_GROUP_LIMITS: &str = "there are no separate limits for the settings of a group";
+pub(super) const NO_JAVA_CLASSES: &str = "Sapwood cannot load Java classes, and ignoring this one would silently disable what it enforces";
+pub(super) const NO_JVM: &str = "Sapwood has no JVM, and sizes its thread pools itself";
+pub(super) const NO_OWN_THREAD: &str = "this task needs no thread or timer of its own";
+pub(super) const NO_PURGATORY: &str =
+    "completed requests are removed immediately, so there is nothing to purge";
+pub(crate) const NO_PUSH: &str = "clients are not asked for metrics";
+pub(super) const NO_QUOTAS: &str =
+    "rates are not sampled: a client above its quota is paused until it has made up for the excess";
+pub(super) const NO_SASL: &str = "this part of SASL is not implemented yet";
+pub(crate) const NO_SHARE: &str = "share groups are not implemented yet";
+pub(super) const NO_STARTUP_TIMEOUT: &str =
+    "the broker reports its progress while it starts, and takes as long as the recovery needs";
+pub(crate) const NO_STREAMS: &str = "streams groups (KIP-1071) are not implemented yet; without them, Kafka Streams uses classic groups";
+pub(super) const NO_TASK_DELAY: &str = "background tasks run as soon as there is work";
+pub(crate) const NO_TIERS: &str = "tiered storage is not implemented: all segments are local";
+pub(super) const NO_TXN: &str = "two-phase commits (KIP-939) are not implemented yet";
+pub(super) const ONE_FETCHER: &str =
+    "a follower uses one connection to each leader for all partitions";
+pub(super) const PATTERNS: &str =
+    "patterns are matched again as soon as topics are created or deleted";
+pub(super) const PLAIN_COUNTERS: &str =
+    "metrics are exported as plain counters; rates are calculated by the monitoring system";
+pub(super) const PREALLOCATED: &str =
+    "segments are preallocated in steps that grow with the write rate of the partition";
+pub(super) const QUORUM_BYTES: &str = "controllers choose the size of their fetches themselves";
+pub(super) const QUORUM_TIMES: &str =
+    "the timeouts of controllers are fixed: they elect a leader within two seconds";
+pub(super) const SAMPLES: &str = "the processing times of the controller are available as metrics";
+pub(super) const SNAPSHOTS: &str =
+    "the metadata log is truncated at each snapshot, and only contains later records";
+pub(super) const SNAPSHOTS_BY_SIZE: &str =
+    "snapshots only depend on metadata.log.max.record.bytes.between.snapshots";
+pub(super) const UNCOMPRESSED: &str = "group records are small and are not compressed";
+pub(super) const UNSTABLE: &str = "there are no unstable versions to enable";
+pub(super) const WITH_RECOVERY_POINTS: &str =
+    "this checkpoint has no timer of its own: it is written together with the recovery points";

@@ -1,0 +1,50 @@
+//! Metrics and the HTTP listener.
+
+use super::reasons::{NO_PUSH, PLAIN_COUNTERS};
+use crate::check::{Check, at_least};
+use crate::listeners::{GraphiteAddress, HttpListener};
+use crate::row::{CLUSTER_WIDE, READ_ONLY, section};
+use crate::value::Ms;
+
+section! {
+    /// Prometheus metrics, health checks and web pages are served over HTTP. Metrics can also be pushed to Graphite.
+    Telemetry, "Metrics, health checks and web pages";
+
+    /// The address for metrics, health checks and web pages, as `host:port` or `https://host:port`; empty to disable the listener. HTTPS
+    /// uses the certificate in `ssl.keystore.location` or `listener.name.http.ssl.keystore.location`. Without `authorizer.class.name`, the
+    /// listener requires no authentication: anyone who can reach it can [read all topics](page.md#who-can-see-it). If the default port is
+    /// in use, the broker logs a warning and starts without this listener. Sapwood-specific.
+    http_listener: HttpListener = "http.listener", "127.0.0.1:9644", Check::Any, READ_ONLY;
+    /// Controls whether the web console can make changes: `read-only`, `read-write`, or `auto`, which allows changes if users must log in
+    /// (`authorizer.class.name`) or if `http.listener` is a loopback address and no listener uses TLS or SASL. ACLs apply in every
+    /// mode. Sapwood-specific.
+    http_console_mode: String = "http.console.mode", "auto", Check::OneOf(&["auto", "read-only", "read-write"]), READ_ONLY;
+    /// The sets of additional metric names that existing dashboards use: `jmx` for the JMX exporter with Strimzi's rules, `exporter` for
+    /// kafka_exporter. Sapwood-specific.
+    metrics_compat: Vec<String> = "metrics.compat", "jmx,exporter", Check::Among(&["jmx", "exporter"]), READ_ONLY;
+
+    /// The address of a Graphite server to which metrics are pushed, as `host:port`; empty for none. It must accept Carbon's plaintext
+    /// protocol. Metrics are sent under Sapwood's own names, and their labels become parts of the path. Sapwood-specific.
+    metrics_graphite: GraphiteAddress = "metrics.graphite", "", Check::Any, READ_ONLY;
+    /// The prefix of all metric names in Graphite. Use a different one for each broker. Sapwood-specific.
+    metrics_graphite_prefix: String = "metrics.graphite.prefix", "sapwood", Check::Any, READ_ONLY;
+    /// The interval at which metrics are pushed to Graphite, in milliseconds. Sapwood-specific.
+    metrics_graphite_interval: Ms<i64> = "metrics.graphite.interval.ms", "10000", at_least(100), READ_ONLY;
+
+    no_effect {
+        /// Classes that receive all metrics.
+        "metric.reporters": List = "", Check::Any, CLUSTER_WIDE, PLAIN_COUNTERS;
+        /// Classes that receive Kafka's older kind of metrics.
+        "kafka.metrics.reporters": List = "", Check::Any, READ_ONLY, PLAIN_COUNTERS;
+        /// The interval at which `kafka.metrics.reporters` receive metrics, in seconds.
+        "kafka.metrics.polling.interval.secs": Int = "10", at_least(1), READ_ONLY, PLAIN_COUNTERS;
+        /// The number of samples for the rate of a metric.
+        "metrics.num.samples": Int = "2", at_least(1), READ_ONLY, PLAIN_COUNTERS;
+        /// The duration of each sample for the rate of a metric, in milliseconds.
+        "metrics.sample.window.ms": Long = "30000", at_least(1), READ_ONLY, PLAIN_COUNTERS;
+        /// The level of detail of metrics: `INFO`, `DEBUG` or `TRACE`.
+        "metrics.recording.level": String = "INFO", Check::Any, READ_ONLY, PLAIN_COUNTERS;
+        /// The maximum size of the metrics that a client pushes at once (KIP-714), in bytes.
+        "telemetry.max.bytes": Int = "1048576", at_least(1), READ_ONLY, NO_PUSH;
+    }
+}

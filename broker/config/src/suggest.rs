@@ -1,0 +1,29 @@
+//! Suggests known names similar to an unknown one.
+
+/// The similarity, from 0 to 1, above which a key is suggested. It is high because many keys have most of their words in common.
+const SIMILARITY_MIN: f64 = 0.72;
+
+/// Returns a sentence that suggests the most similar names, or says that there are none.
+pub(crate) fn offer<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> String {
+    let nearest = client::nearest::nearest_with(SIMILARITY_MIN, name, known);
+    if nearest.is_empty() {
+        "There is no key with a similar name".into()
+    } else {
+        format!("Did you mean {}?", nearest.join(" or "))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_typo_finds_the_key() {
+        let known = ["log.dirs", "log.dir", "num.partitions", "retention.ms"];
+        let offer = |name| offer(name, known.into_iter());
+        assert_eq!(offer("num.partition"), "Did you mean num.partitions?");
+        assert_eq!(offer("retnetion.ms"), "Did you mean retention.ms?");
+        assert_eq!(offer("Log.Dirs"), "Did you mean log.dirs or log.dir?");
+        assert_eq!(offer("quite.another.thing"), "There is no key with a similar name");
+    }
+}

@@ -1,0 +1,264 @@
+//! The configuration of a topic: its overrides on top of the broker's values.
+//!
+//! Most topic keys inherit their default from a broker key. A row of the table below names both, so that a change of the
+//! broker's value reaches all topics without an override.
+
+use super::broker::BrokerConfig;
+use super::check::{Check, at_least, between};
+use super::layers::Overrides;
+use super::row::{CLUSTER_WIDE, Class, InheritedRow, Row, default_text};
+use super::rows::reasons::NO_TIERS;
+use super::throttled::ThrottledReplicas;
+use super::value::{CleanupPolicy, CompressionType, Count, MessageTimestampType, Value};
+
+macro_rules! inherited {
+    ($broker:ident, $type:ty, from($key:literal, $value:expr)) => {{
+        let value: fn(&BrokerConfig) -> $type = $value;
+        value($broker)
+    }};
+    ($broker:ident, $type:ty, fixed($text:literal)) => {
+        <$type as Value>::parse($text).expect("the default is valid")
+    };
+}
+
+macro_rules! broker_key {
+    (from($key:literal, $value:expr)) => {
+        Some($key)
+    };
+    (fixed($text:tt)) => {
+        None
+    };
+}
+
+macro_rules! fixed_text {
+    (from($key:literal, $value:expr)) => {
+        None
+    };
+    (fixed($text:tt)) => {
+        default_text!($text)
+    };
+}
+
+macro_rules! topic_keys {
+    (
+        $(
+            $(#[doc = $doc:expr])+
+            $field:ident: $type:ty = $key:literal, $check:expr, $inherit:ident $arguments:tt;
+        )*
+        no_effect {$(
+            $(#[doc = $idle_doc:expr])+
+            $idle_key:literal: $idle_kind:ident = $idle_check:expr, $idle_inherit:ident $idle_arguments:tt, $idle_why:expr;
+        )*}
+        refused {$(
+            $(#[doc = $refused_doc:expr])+
+            $refused_key:literal: $refused_kind:ident = $refused_check:expr, $refused_inherit:ident $refused_arguments:tt, $refused_why:expr;
+        )*}
+    ) => {
+        /// The supported keys of a topic, typed: the topic's overrides, or else the broker's values.
+        #[derive(Clone, Debug, PartialEq)]
+        pub struct TopicConfig { $( $(#[doc = $doc])+ pub $field: <$type as Value>::Read, )* }
+
+        impl TopicConfig {
+            /// Applies the overrides to the broker's values. Never fails, because the overrides have already been accepted.
+            /// An override that this release cannot parse is ignored.
+            pub fn resolve(broker: &BrokerConfig, overrides: &impl Overrides) -> Self {
+                Self {$(
+                    $field: overrides
+                        .value($key)
+                        .and_then(|text| <$type as Value>::parse(text).ok())
+                        .unwrap_or_else(|| inherited!(broker, <$type as Value>::Read, $inherit $arguments)),
+                )*}
+            }
+        }
+
+        /// All topic keys, in the order of `docs/configuration.md`.
+        pub const TOPIC_ROWS: &[InheritedRow] = &[
+            $(InheritedRow {
+                row: Row {
+                    key: $key,
+                    kind: <$type as Value>::KIND,
+                    default: fixed_text!($inherit $arguments),
+                    check: $check,
+                    update: CLUSTER_WIDE,
+                    class: Class::Supported,
+                    doc: concat!($($doc),+),
+                    field: Some(stringify!($field)),
+                },
+                broker_key: broker_key!($inherit $arguments),
+            },)*
+            $(InheritedRow {
+                row: Row {
+                    key: $idle_key,
+                    kind: crate::value::Kind::$idle_kind,
+                    default: fixed_text!($idle_inherit $idle_arguments),
+                    check: $idle_check,
+                    update: CLUSTER_WIDE,
+                    class: Class::NoEffect($idle_why),
+                    doc: concat!($($idle_doc),+),
+                    field: None,
+                },
+                broker_key: broker_key!($idle_inherit $idle_arguments),
+            },)*
+            $(InheritedRow {
+                row: Row {
+                    key: $refused_key,
+                    kind: crate::value::Kind::$refused_kind,
+                    default: fixed_text!($refused_inherit $refused_arguments),
+                    check: $refused_check,
+                    update: CLUSTER_WIDE,
+                    class: Class::Refused($refused_why),
+                    doc: concat!($($refused_doc),+),
+                    field: None,
+                },
+                broker_key: broker_key!($refused_inherit $refused_arguments),
+            },)*
+        ];
+    };
+}
+
+topic_keys! {
+    /// The cleanup policy for old records. `delete` deletes segments that exceed the retention time or size; `compact` keeps the latest
+    /// record of each key. Both can be combined. If the list is empty, all records are kept.
+    cleanup_policy: CleanupPolicy = "cleanup.policy", Check::Among(CleanupPolicy::TEXTS), from("log.cleanup.policy", |broker| broker.log.cleanup_policy);
+    /// The time that records are kept, in milliseconds; −1 for no limit. A segment is deleted once its newest record is older than this.
+    retention_ms: i64 = "retention.ms", at_least(-1), from("log.retention.ms", |broker| broker.log.retention_ms());
+    /// The maximum size of a partition before its oldest segments are deleted, in bytes; −1 for no limit. The limit applies to each
+    /// partition, not to the whole topic.
+    retention_bytes: i64 = "retention.bytes", Check::Any, from("log.retention.bytes", |broker| broker.log.retention_bytes);
+    /// The maximum size of a segment, in bytes. Retention deletes whole segments, so it is more precise with smaller ones.
+    segment_bytes: Count<i32> = "segment.bytes", at_least(1_048_576), from("log.segment.bytes", |broker| broker.log.segment_bytes);
+    /// The time after which a new segment is started even if the active one is not full, in milliseconds, so that retention can delete the
+    /// records of a topic with little traffic.
+    segment_ms: i64 = "segment.ms", at_least(1), from("log.roll.ms", |broker| broker.log.roll_ms());
+    /// The maximum random time that is subtracted from `segment.ms`, in milliseconds.
+    segment_jitter_ms: i64 = "segment.jitter.ms", at_least(0), from("log.roll.jitter.ms", |broker| broker.log.roll_jitter_ms());
+    /// The maximum size of an index file, in bytes. A new segment is started when the index is full.
+    segment_index_bytes: Count<i32> = "segment.index.bytes", at_least(4), from("log.index.size.max.bytes", |broker| broker.log.index_size_max_bytes);
+    /// The distance between two index entries, in bytes of records.
+    index_interval_bytes: Count<i32> = "index.interval.bytes", at_least(0), from("log.index.interval.bytes", |broker| broker.log.index_interval_bytes);
+    /// The maximum size of a record batch as it is stored, in bytes. If the batch is compressed, this is its compressed size.
+    max_message_bytes: Count<i32> = "max.message.bytes", at_least(0), from("message.max.bytes", |broker| broker.log.message_max_bytes);
+    /// The maximum size of a single record in a compressed batch after decompression, in bytes. Records in uncompressed batches are only
+    /// limited by the size of the batch.
+    max_decompressed_message_bytes: Count<i32> = "max.decompressed.message.bytes", between(1, 2_147_483_639), from("max.decompressed.message.bytes", |broker| broker.log.max_decompressed_message_bytes);
+    /// If false, consumers from before Kafka 0.11 get the error `UNSUPPORTED_VERSION` instead of converted records. Kafka removed this
+    /// key in 4.0, so it is Sapwood-specific.
+    message_downconversion_enable: bool = "message.downconversion.enable", Check::Any, from("log.message.downconversion.enable", |broker| broker.log.message_downconversion_enable);
+    /// The source of record timestamps: the producer's clock (`CreateTime`), or the broker's clock at the time of the append
+    /// (`LogAppendTime`).
+    message_timestamp_type: MessageTimestampType = "message.timestamp.type", Check::OneOf(MessageTimestampType::TEXTS), from("log.message.timestamp.type", |broker| broker.log.message_timestamp_type);
+    /// The maximum time by which a producer's timestamp can precede the broker's clock, in milliseconds. Records with earlier timestamps
+    /// are rejected.
+    message_timestamp_before_max_ms: i64 = "message.timestamp.before.max.ms", at_least(0), from("log.message.timestamp.before.max.ms", |broker| broker.log.message_timestamp_before_max_ms);
+    /// The maximum time by which a producer's timestamp can be ahead of the broker's clock, in milliseconds. Records with later timestamps
+    /// are rejected.
+    message_timestamp_after_max_ms: i64 = "message.timestamp.after.max.ms", at_least(0), from("log.message.timestamp.after.max.ms", |broker| broker.log.message_timestamp_after_max_ms);
+    /// The compression of stored batches. `producer` keeps the producer's compression. Otherwise, the broker recompresses batches that
+    /// arrive with another compression.
+    compression_type: CompressionType = "compression.type", Check::OneOf(CompressionType::TEXTS), from("compression.type", |broker| broker.log.compression_type);
+    /// The gzip compression level, if the broker compresses; −1 for gzip's default.
+    compression_gzip_level: i32 = "compression.gzip.level", Check::BetweenOr(1, 9, -1), from("compression.gzip.level", |broker| broker.log.compression_gzip_level);
+    /// The lz4 compression level, if the broker compresses.
+    compression_lz4_level: i32 = "compression.lz4.level", between(1, 17), from("compression.lz4.level", |broker| broker.log.compression_lz4_level);
+    /// The zstd compression level, if the broker compresses.
+    compression_zstd_level: i32 = "compression.zstd.level", between(-131_072, 22), from("compression.zstd.level", |broker| broker.log.compression_zstd_level);
+    /// The minimum number of in-sync replicas for produce requests with `acks=all`. If there are fewer, such requests are rejected.
+    min_insync_replicas: i32 = "min.insync.replicas", at_least(1), from("min.insync.replicas", |broker| broker.replication.min_insync_replicas);
+    /// If true, a replica that lacks acknowledged records can become the leader if no other one is available. This trades durability for
+    /// availability.
+    unclean_leader_election_enable: bool = "unclean.leader.election.enable", Check::Any, from("unclean.leader.election.enable", |broker| broker.replication.unclean_leader_election_enable);
+    /// If false, records with `acks=all` are acknowledged when they are on disk. If true, they are acknowledged when all in-sync replicas
+    /// have them, as in Kafka: a power failure that hits all of these replicas at once can lose up to a minute of acknowledged records, or
+    /// half a second if `flush.ms` or `flush.messages` is set. Sapwood-specific.
+    write_caching: bool = "write.caching", Check::Any, from("log.write.caching", |broker| broker.log.write_caching);
+    /// The number of records after which Kafka flushes a partition. Sapwood ignores the number and flushes every half second. If
+    /// `write.caching` is true, these flushes happen only if this key or `flush.ms` is set.
+    flush_messages: i64 = "flush.messages", at_least(1), from("log.flush.interval.messages", |broker| broker.log.flush_interval_messages);
+    /// The time after which Kafka flushes a partition, in milliseconds. Sapwood ignores the time and flushes every half second. If
+    /// `write.caching` is true, these flushes happen only if this key or `flush.messages` is set.
+    flush_ms: i64 = "flush.ms", at_least(0), from("log.flush.interval.ms", |broker| broker.log.flush_ms());
+    /// The time that the files of a deleted segment are kept for current readers, in milliseconds.
+    file_delete_delay_ms: i64 = "file.delete.delay.ms", at_least(0), from("log.segment.delete.delay.ms", |broker| broker.log.segment_delete_delay_ms);
+    /// The time that a tombstone (a record without a value) is kept after compaction has first processed it, in milliseconds. Consumers
+    /// must read it within this time to learn of the deletion.
+    delete_retention_ms: i64 = "delete.retention.ms", at_least(0), from("log.cleaner.delete.retention.ms", |broker| broker.log.cleaner_delete_retention_ms);
+    /// The minimum time that a record remains uncompacted, in milliseconds.
+    min_compaction_lag_ms: i64 = "min.compaction.lag.ms", at_least(0), from("log.cleaner.min.compaction.lag.ms", |broker| broker.log.cleaner_min_compaction_lag_ms);
+    /// The maximum time that a record remains uncompacted, in milliseconds. The active segment is rolled early enough to meet this limit.
+    max_compaction_lag_ms: i64 = "max.compaction.lag.ms", at_least(1), from("log.cleaner.max.compaction.lag.ms", |broker| broker.log.cleaner_max_compaction_lag_ms);
+    /// The minimum fraction of a log that must be uncompacted before the log is compacted again.
+    min_cleanable_dirty_ratio: f64 = "min.cleanable.dirty.ratio", Check::Fraction(0.0, 1.0), from("log.cleaner.min.cleanable.ratio", |broker| broker.log.cleaner_min_cleanable_ratio);
+    /// The replicas that `leader.replication.throttled.rate` limits when they send records to a follower that is not in sync:
+    /// `partition:broker` pairs, or `*` for all.
+    leader_replication_throttled_replicas: ThrottledReplicas = "leader.replication.throttled.replicas", Check::Replicas, fixed("");
+    /// The replicas that `follower.replication.throttled.rate` applies to while they are not in sync: `partition:broker` pairs, or `*` for
+    /// all.
+    follower_replication_throttled_replicas: ThrottledReplicas = "follower.replication.throttled.replicas", Check::Replicas, fixed("");
+
+    no_effect {
+        /// If true, segment files are created with their full size.
+        "preallocate": Boolean = Check::Any, from("log.preallocate", ()), "segments are preallocated in steps that grow with the write rate of the partition";
+        /// The time that a segment is kept locally after it was copied to remote storage, in milliseconds; −2 to use `retention.ms`.
+        "local.retention.ms": Long = at_least(-2), from("log.local.retention.ms", ()), NO_TIERS;
+        /// The maximum size of a partition on the local disk after segments were copied to remote storage, in bytes; −2 to use
+        /// `retention.bytes`.
+        "local.retention.bytes": Long = at_least(-2), from("log.local.retention.bytes", ()), NO_TIERS;
+        /// The minimum age of a segment before it is copied to remote storage, in milliseconds.
+        "remote.copy.lag.ms": Long = at_least(-1), from("log.remote.copy.lag.ms", ()), NO_TIERS;
+        /// The minimum amount of newer data that must follow a segment before it is copied to remote storage, in bytes.
+        "remote.copy.lag.bytes": Long = at_least(-1), from("log.remote.copy.lag.bytes", ()), NO_TIERS;
+        /// If true, no further segments are copied to remote storage.
+        "remote.log.copy.disable": Boolean = Check::Any, fixed("false"), NO_TIERS;
+        /// If true, remote segments are deleted when remote storage is disabled for the topic.
+        "remote.log.delete.on.disable": Boolean = Check::Any, fixed("false"), NO_TIERS;
+    }
+    refused {
+        /// If true, old segments are moved to remote storage.
+        "remote.storage.enable": Boolean = Check::Any, fixed("false"), NO_TIERS;
+        /// If true, share groups can send records that they cannot process to this topic.
+        "errors.deadletterqueue.group.enable": Boolean = Check::Any, fixed("false"), "share groups are not implemented yet";
+    }
+}
+
+impl TopicConfig {
+    /// Returns the row of a topic key.
+    pub fn row(key: &str) -> Option<&'static InheritedRow> {
+        TOPIC_ROWS.iter().find(|topic_row| topic_row.row.key == key)
+    }
+}
+
+impl Default for TopicConfig {
+    /// Returns the configuration of a topic without overrides on a broker without any settings. For tests.
+    fn default() -> Self {
+        let none: std::collections::BTreeMap<String, String> = std::collections::BTreeMap::new();
+        Self::resolve(&BrokerConfig::default(), &none)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use super::*;
+
+    fn overrides(pairs: &[(&str, &str)]) -> BTreeMap<String, String> {
+        pairs.iter().map(|(key, value)| ((*key).into(), (*value).into())).collect()
+    }
+
+    #[test]
+    fn a_topic_inherits_keys_without_an_override() {
+        let broker = BrokerConfig::default();
+        let topic = TopicConfig::resolve(&broker, &overrides(&[("retention.ms", "1000")]));
+        assert_eq!(topic.retention_ms, 1000);
+        assert_eq!(topic.segment_ms, 7 * 24 * 3_600_000);
+        assert_eq!(topic.max_message_bytes, 1_048_588);
+        assert!(!topic.write_caching);
+    }
+
+    #[test]
+    fn an_override_that_cannot_be_parsed_is_ignored() {
+        let topic =
+            TopicConfig::resolve(&BrokerConfig::default(), &overrides(&[("retention.ms", "soon")]));
+        assert_eq!(topic.retention_ms, 604_800_000);
+    }
+}

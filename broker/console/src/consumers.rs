@@ -1,0 +1,122 @@
+//! The consumer groups of the whole cluster and their lag, as far as the visitor may see them.
+
+use std::collections::BTreeSet;
+
+use client::Error;
+use client::admin::{GroupDescription, Isolation, ListedGroup};
+use client::cluster::Wanted;
+use protocol::ErrorCode;
+use protocol::ids::{Offset, TopicName, TopicPartition};
+
+use super::inquiry::Inquiry;
+
+/// The maximum number of groups that a page describes.
+const GROUPS_MAX: usize = 1000;
+
+/// A group with its committed offsets.
+#[derive(Debug)]
+pub(crate) struct GroupLag {
+    pub(crate) description: GroupDescription,
+    /// The committed offsets, sorted by partition.
+    pub(crate) positions: Vec<Position>,
+}
+
+/// The committed offset of a group in a partition.
+#[derive(Debug)]
+pub(crate) struct Position {
+    pub(crate) partition: TopicPartition,
+    pub(crate) committed: Offset,
+    /// The start and end offset of the partition; `None` if its leader has not answered.
+    pub(crate) extent: Option<(Offset, Offset)>,
+}
+
+impl Position {
+    /// Returns the number of records after the committed offset.
+    pub(crate) fn lag(&self) -> Option<i64> {
+        self.extent.map(|extent| between(self.committed, extent))
+    }
+}
+
+/// Returns the lag of a committed offset. Records that retention has deleted do not count, and the offset may be past the end of the log.
+pub(crate) fn between(committed: Offset, (start, end): (Offset, Offset)) -> i64 {
+    (end.get() - committed.max(start).get()).max(0)
+}
+
+impl GroupLag {
+    /// Returns the lag, summed over the partitions in which it is known.
+    pub(crate) fn lag(&self) -> i64 {
+        self.positions.iter().filter_map(Position::lag).sum()
+    }
+
+    /// Returns whether the lag is known in every partition.
+    pub(crate) fn is_complete(&self) -> bool {
+        self.positions.iter().all(|position| position.extent.is_some())
+    }
+
+    /// Returns the topics in which the group has offsets.
+    pub(crate) fn topics(&self) -> Vec<&TopicName> {
+        let topics = self.positions.chunk_by(|a, b| a.partition.topic == b.partition.topic);
+        topics.map(|positions| &positions[0].partition.topic).collect()
+    }
+}
+
+/// Returns the groups whose names `is_wanted` accepts, with the most lag first. A topic limits the result to the offsets in that topic.
+pub(crate) async fn groups(
+    inquiry: &Inquiry,
+    topic: Option<&TopicName>,
+    is_wanted: impl Fn(&str) -> bool,
+) -> Vec<GroupLag> {
+    let lists = inquiry.reachable.iter().map(|id| inquiry.admin.list_groups_of(*id)).collect();
+    let mut listed: Vec<ListedGroup> = inquiry.get_all(lists).await.into_iter().flatten().collect();
+    listed.retain(|one| is_wanted(&one.group));
+    listed.sort_by(|a, b| a.group.cmp(&b.group));
+    listed.dedup_by(|a, b| a.group == b.group);
+    if listed.len() > GROUPS_MAX {
+        let all = listed.len();
+        inquiry.note(format!("Only the first {GROUPS_MAX} of {all} groups are included."));
+        listed.truncate(GROUPS_MAX);
+    }
+    let requests = listed.iter().map(|one| describe(inquiry, &one.group)).collect();
+    let mut groups = inquiry.get_all(requests).await;
+    if let Some(topic) = topic {
+        groups.retain_mut(|group| {
+            group.positions.retain(|position| position.partition.topic == *topic);
+            !group.positions.is_empty()
+        });
+    }
+    add_extents(inquiry, &mut groups).await;
+    groups.sort_by_cached_key(|group| (-group.lag(), group.description.group.clone()));
+    groups
+}
+
+/// Returns one group.
+pub(crate) async fn group(inquiry: &Inquiry, name: &str) -> Result<GroupLag, Error> {
+    let mut group = inquiry.ask(describe(inquiry, name)).await?;
+    add_extents(inquiry, std::slice::from_mut(&mut group)).await;
+    Ok(group)
+}
+
+async fn describe(inquiry: &Inquiry, name: &str) -> Result<GroupLag, Error> {
+    let missing =
+        || Error::refused(format!("describe group \"{name}\""), ErrorCode::GroupIdNotFound, None);
+    let (_, description) =
+        inquiry.admin.describe_groups(&[name]).await?.pop().ok_or_else(missing)?;
+    let description = description?;
+    let offsets = inquiry.admin.committed_offsets(name).await?.into_iter();
+    let positions = offsets.filter_map(|(partition, committed)| {
+        Some(Position { partition, committed: committed?.offset, extent: None })
+    });
+    Ok(GroupLag { description, positions: positions.collect() })
+}
+
+async fn add_extents(inquiry: &Inquiry, groups: &mut [GroupLag]) {
+    let partitions: BTreeSet<TopicPartition> =
+        groups.iter().flat_map(|group| &group.positions).map(|at| at.partition.clone()).collect();
+    let mut topics: Vec<TopicName> = partitions.iter().map(|of| of.topic.clone()).collect();
+    topics.dedup();
+    inquiry.get(inquiry.cluster().refresh(Wanted::Topics(topics))).await;
+    let extents = inquiry.extents(&Vec::from_iter(partitions), Isolation::ReadUncommitted).await;
+    for position in groups.iter_mut().flat_map(|group| &mut group.positions) {
+        position.extent = extents.get(&position.partition).copied();
+    }
+}

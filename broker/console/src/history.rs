@@ -1,0 +1,283 @@
+//! The last hour of traffic, for the charts.
+//!
+//! Counters are sampled every [`SAMPLE_INTERVAL`]. The difference from the last sample is the current rate, and the mean of
+//! [`SAMPLES_PER_POINT`] samples is a point of the chart. A topic has points from its first traffic until it has been idle for
+//! an hour. At most [`TOPICS_MAX`] topics have points.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+/// The interval between samples.
+pub(crate) const SAMPLE_INTERVAL: Duration = Duration::from_secs(2);
+const SAMPLES_PER_POINT: u32 = 5;
+/// The time that a point covers.
+pub(crate) const POINT: Duration =
+    Duration::from_secs(SAMPLE_INTERVAL.as_secs() * SAMPLES_PER_POINT as u64);
+/// The number of points in an hour.
+pub(crate) const POINTS: usize = 360;
+/// The maximum number of topics with a chart. Each chart takes 6 KB.
+pub(crate) const TOPICS_MAX: usize = 1000;
+
+/// Counters at one moment.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Counts {
+    pub(crate) records_in: u64,
+    pub(crate) bytes_in: u64,
+    pub(crate) bytes_out: u64,
+    /// Only counted for the whole broker.
+    pub(crate) requests: u64,
+}
+
+/// The counters of [`Counts`], converted to rates per second.
+#[derive(Clone, Copy, Debug, Default, Deserialize, PartialEq, Serialize)]
+#[serde(default)]
+pub(crate) struct Rates {
+    pub(crate) records_in: f32,
+    pub(crate) bytes_in: f32,
+    pub(crate) bytes_out: f32,
+    pub(crate) requests: f32,
+}
+
+impl std::ops::AddAssign for Rates {
+    fn add_assign(&mut self, other: Self) {
+        self.records_in += other.records_in;
+        self.bytes_in += other.bytes_in;
+        self.bytes_out += other.bytes_out;
+        self.requests += other.requests;
+    }
+}
+
+impl Rates {
+    fn between(before: Counts, after: Counts, seconds: f32) -> Self {
+        let rate = |before: u64, after: u64| after.saturating_sub(before) as f32 / seconds;
+        Self {
+            records_in: rate(before.records_in, after.records_in),
+            bytes_in: rate(before.bytes_in, after.bytes_in),
+            bytes_out: rate(before.bytes_out, after.bytes_out),
+            requests: rate(before.requests, after.requests),
+        }
+    }
+}
+
+/// The counters of the broker or a topic over time.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Track {
+    last: Counts,
+    /// The counters at the last point.
+    drawn: Counts,
+    now: Rates,
+    points: VecDeque<Rates>,
+}
+
+impl Track {
+    /// Adds up the rates of several brokers over time. Each list is sorted oldest first, and ends now.
+    pub(crate) fn sum<'a>(histories: impl IntoIterator<Item = &'a [Rates]>) -> Self {
+        let mut points = VecDeque::new();
+        for history in histories {
+            while points.len() < history.len().min(POINTS) {
+                points.push_front(Rates::default());
+            }
+            points.iter_mut().rev().zip(history.iter().rev()).for_each(|(sum, one)| *sum += *one);
+        }
+        Self { points, ..Self::default() }
+    }
+
+    fn begin(counts: Counts) -> Self {
+        Self { last: counts, drawn: counts, ..Self::default() }
+    }
+
+    fn sample(&mut self, counts: Counts, seconds: f32) {
+        self.now = Rates::between(self.last, counts, seconds);
+        self.last = counts;
+    }
+
+    fn draw(&mut self, seconds: f32) {
+        if self.points.len() == POINTS {
+            self.points.pop_front();
+        }
+        self.points.push_back(Rates::between(self.drawn, self.last, seconds));
+        self.drawn = self.last;
+    }
+
+    /// Skips a point.
+    fn skip(&mut self) {
+        self.drawn = self.last;
+    }
+
+    /// Returns whether there was any traffic since the last point.
+    fn has_moved(&self) -> bool {
+        self.drawn != self.last
+    }
+
+    /// Returns whether there was no traffic for an hour.
+    fn is_flat(&self) -> bool {
+        self.points.len() == POINTS && self.points.iter().all(|rates| *rates == Rates::default())
+    }
+
+    /// Returns whether there is a chart to draw.
+    pub(crate) fn has_points(&self) -> bool {
+        !self.points.is_empty()
+    }
+
+    /// Returns the current rates.
+    pub(crate) fn now(&self) -> Rates {
+        self.now
+    }
+
+    /// Returns the rates of the last hour, oldest first.
+    pub(crate) fn rates(&self) -> Vec<Rates> {
+        self.points.iter().copied().collect()
+    }
+
+    /// Returns one of the rates over the last hour, oldest first.
+    pub(crate) fn points(&self, of: impl Fn(&Rates) -> f32) -> Vec<f32> {
+        self.points.iter().map(of).collect()
+    }
+}
+
+/// The traffic history of the broker and of its topics: one `Track` for each.
+#[derive(Debug, Default)]
+pub(crate) struct History {
+    all: Track,
+    topics: BTreeMap<Arc<str>, Track>,
+    samples: u32,
+    since_drawn: f32,
+}
+
+impl History {
+    /// Adds a sample, taken `seconds` after the last one.
+    pub(crate) fn sample(&mut self, seconds: f32, all: Counts, topics: &[(Arc<str>, Counts)]) {
+        self.all.sample(all, seconds);
+        let is_there: BTreeMap<&str, Counts> =
+            topics.iter().map(|(name, counts)| (&**name, *counts)).collect();
+        self.topics.retain(|name, _| is_there.contains_key(&**name));
+        for (name, counts) in topics {
+            self.sample_topic(name, *counts, seconds);
+        }
+        self.samples += 1;
+        self.since_drawn += seconds;
+        if self.samples == SAMPLES_PER_POINT {
+            self.all.draw(self.since_drawn);
+            self.draw_topics(self.since_drawn);
+            (self.samples, self.since_drawn) = (0, 0.0);
+        }
+    }
+
+    fn sample_topic(&mut self, name: &Arc<str>, counts: Counts, seconds: f32) {
+        if let Some(track) = self.topics.get_mut(name) {
+            track.sample(counts, seconds);
+        } else if counts != Counts::default() {
+            // Start from the current counts, because it is unknown when the earlier traffic occurred.
+            self.topics.insert(Arc::clone(name), Track::begin(counts));
+        }
+    }
+
+    fn draw_topics(&mut self, seconds: f32) {
+        let mut charts = self.topics.values().filter(|track| track.has_points()).count();
+        for track in self.topics.values_mut() {
+            if track.has_points() {
+                track.draw(seconds);
+                if track.is_flat() {
+                    track.points = VecDeque::new();
+                }
+            } else if track.has_moved() && charts < TOPICS_MAX {
+                track.draw(seconds);
+                charts += 1;
+            } else {
+                track.skip();
+            }
+        }
+    }
+
+    /// Returns the track of the whole broker.
+    pub(crate) fn all(&self) -> &Track {
+        &self.all
+    }
+
+    /// Returns the current rates of the topics that have traffic.
+    pub(crate) fn busy_topics(&self) -> BTreeMap<Arc<str>, Rates> {
+        let busy = self.topics.iter().filter(|(_, track)| track.now != Rates::default());
+        busy.map(|(name, track)| (Arc::clone(name), track.now)).collect()
+    }
+
+    /// Returns the track of a topic, if it had any traffic.
+    pub(crate) fn topic(&self, name: &str) -> Option<&Track> {
+        self.topics.get(name)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn counts(records_in: u64) -> Counts {
+        Counts { records_in, ..Counts::default() }
+    }
+
+    #[test]
+    fn rates_are_measured_between_samples_and_a_point_is_the_mean_of_five() {
+        let mut history = History::default();
+        for (sample, records) in [10, 20, 20, 20, 50].into_iter().enumerate() {
+            history.sample(2.0, counts(records), &[]);
+            assert_eq!(history.all().points(|_| 0.0).len(), usize::from(sample == 4));
+        }
+        assert_eq!(history.all().now().records_in, 15.0);
+        assert_eq!(history.all().points(|rates| rates.records_in), [5.0]);
+    }
+
+    #[test]
+    fn an_hour_is_kept() {
+        let mut history = History::default();
+        for sample in 0..(POINTS as u64 + 7) * u64::from(SAMPLES_PER_POINT) {
+            history.sample(2.0, counts(sample * 4), &[]);
+        }
+        let points = history.all().points(|rates| rates.records_in);
+        assert_eq!((points.len(), points[0]), (POINTS, 2.0));
+    }
+
+    #[test]
+    fn a_topic_is_tracked_from_its_first_traffic_until_its_deletion() {
+        let mut history = History::default();
+        let name: Arc<str> = "a".into();
+        history.sample(1.0, counts(0), &[(name.clone(), counts(0))]);
+        assert!(history.topic("a").is_none());
+        history.sample(1.0, counts(7), &[(name.clone(), counts(7))]);
+        history.sample(1.0, counts(9), &[(name.clone(), counts(9))]);
+        assert_eq!(history.topic("a").map(|track| track.now().records_in), Some(2.0));
+        history.sample(1.0, counts(9), &[]);
+        assert!(history.topic("a").is_none());
+    }
+
+    #[test]
+    fn a_topic_without_traffic_for_an_hour_gives_up_its_chart() {
+        let mut history = History::default();
+        let names: Vec<Arc<str>> = (0..=TOPICS_MAX).map(|at| format!("{at:04}").into()).collect();
+        let mut sent = vec![1; names.len()];
+        let mut point = |history: &mut History, busy: std::ops::Range<usize>| {
+            sent[busy].iter_mut().for_each(|records| *records += 1);
+            let topics: Vec<_> =
+                names.iter().cloned().zip(sent.iter().copied().map(counts)).collect();
+            (0..SAMPLES_PER_POINT).for_each(|_| history.sample(2.0, counts(0), &topics));
+        };
+        let has_chart =
+            |history: &History, at: usize| history.topic(&names[at]).is_some_and(Track::has_points);
+        point(&mut history, 0..0);
+        point(&mut history, 0..TOPICS_MAX + 1);
+        assert!(has_chart(&history, 0) && !has_chart(&history, TOPICS_MAX));
+        (0..POINTS).for_each(|_| point(&mut history, 1..2));
+        assert!(!has_chart(&history, 0) && has_chart(&history, 1));
+        point(&mut history, TOPICS_MAX..TOPICS_MAX + 1);
+        assert!(has_chart(&history, TOPICS_MAX));
+    }
+
+    #[test]
+    fn a_falling_counter_gives_no_negative_rate() {
+        let mut history = History::default();
+        history.sample(1.0, counts(9), &[]);
+        history.sample(1.0, counts(3), &[]);
+        assert_eq!(history.all().now().records_in, 0.0);
+    }
+}

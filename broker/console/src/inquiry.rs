@@ -1,0 +1,211 @@
+//! An inquiry: the requests that one page sends to the cluster, within a common deadline.
+//!
+//! An inquiry first finds out which brokers answer, and then asks only those. A request that fails or takes too long leaves a note,
+//! which the page shows above the data that did arrive.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use client::admin::{Admin, Isolation, OffsetAt};
+use client::cluster::{Lane, Topic, Wanted};
+use client::{Cluster, Error};
+use futures::future::{join, join_all};
+use futures::stream::{self, StreamExt};
+use parking_lot::Mutex;
+use protocol::ids::{NodeId, Offset, TopicName, TopicPartition};
+use protocol::messages::MetadataRequest;
+use server::node::Broker;
+use tokio::time::{Instant, timeout, timeout_at};
+
+/// The time limit for all requests of a page.
+const PAGE_TIME: Duration = Duration::from_secs(3);
+/// The time limit for one step of a page, so that a slow step leaves time for the others.
+const STEP_TIME: Duration = Duration::from_millis(1500);
+/// The time within which a broker must answer in order to be asked anything else.
+const PROBE_TIME: Duration = Duration::from_secs(1);
+/// The maximum number of notes on a page.
+const NOTES_MAX: usize = 8;
+/// The maximum number of concurrent requests in a step.
+const CONCURRENT_MAX: usize = 32;
+
+/// An offset for each partition whose leader has answered.
+pub(crate) type Offsets = BTreeMap<TopicPartition, Offset>;
+
+/// See the module documentation.
+#[derive(Debug)]
+pub(crate) struct Inquiry {
+    pub(crate) admin: Admin,
+    /// The brokers that answer.
+    pub(crate) reachable: BTreeSet<NodeId>,
+    deadline: Instant,
+    notes: Mutex<Vec<String>>,
+}
+
+impl Inquiry {
+    /// Starts the clock, and probes all brokers. Fails if not even this broker answers.
+    pub(crate) async fn begin(broker: &Broker, cluster: Cluster) -> Result<Self, Error> {
+        let mut inquiry = Self {
+            admin: Admin::new(cluster.clone()),
+            reachable: BTreeSet::new(),
+            deadline: Instant::now() + PAGE_TIME,
+            notes: Mutex::default(),
+        };
+        let view = inquiry.ask(cluster.refresh(Wanted::Brokers)).await?;
+        let ids: Vec<NodeId> = broker.image().brokers().iter().map(|one| one.id).collect();
+        let probes: Vec<_> = ids.iter().map(|id| probe(&cluster, *id)).collect();
+        for (id, probed) in ids.iter().zip(join_all(probes).await) {
+            let why = match probed {
+                Ok(()) => {
+                    inquiry.reachable.insert(*id);
+                    continue;
+                }
+                Err(_) if !view.brokers.contains_key(id) => "is down".to_owned(),
+                Err(error) => format!("does not answer ({error})"),
+            };
+            inquiry.note(format!("Broker {id} {why}. Data that only it has is missing."));
+        }
+        Ok(inquiry)
+    }
+
+    pub(crate) fn cluster(&self) -> &Cluster {
+        self.admin.cluster()
+    }
+
+    /// Returns the time at which a step that begins now must end.
+    pub(crate) fn step_deadline(&self) -> Instant {
+        self.deadline.min(Instant::now() + STEP_TIME)
+    }
+
+    /// Runs one step within its time limit.
+    pub(crate) async fn ask<T>(
+        &self,
+        step: impl Future<Output = Result<T, Error>>,
+    ) -> Result<T, Error> {
+        let answer = timeout_at(self.step_deadline(), Box::pin(step)).await;
+        answer.unwrap_or_else(|_| Err(timed_out(STEP_TIME)))
+    }
+
+    /// Like [`Self::ask`], but notes a failure.
+    pub(crate) async fn get<T>(&self, step: impl Future<Output = Result<T, Error>>) -> Option<T> {
+        self.ask(step).await.inspect_err(|error| self.note(sentence(error))).ok()
+    }
+
+    /// Runs requests concurrently, as one step. Returns the results of those that succeed in time, in any order.
+    pub(crate) async fn get_all<T>(
+        &self,
+        requests: Vec<impl Future<Output = Result<T, Error>>>,
+    ) -> Vec<T> {
+        let mut answers = Vec::with_capacity(requests.len());
+        let mut pending = stream::iter(requests).buffer_unordered(CONCURRENT_MAX);
+        let step = async {
+            while let Some(answer) = pending.next().await {
+                answers.extend(answer.inspect_err(|error| self.note(sentence(error))));
+            }
+            Ok(())
+        };
+        self.get(step).await;
+        answers
+    }
+
+    /// Returns a topic with its current leaders.
+    pub(crate) async fn topic(&self, name: &str) -> Result<Arc<Topic>, Error> {
+        self.ask(require_topic(self.cluster(), name)).await
+    }
+
+    /// Lists an offset of each partition that has a reachable leader. The partitions' topics must be in the cluster's view.
+    pub(crate) async fn offsets(
+        &self,
+        partitions: &[TopicPartition],
+        at: OffsetAt,
+        isolation: Isolation,
+    ) -> Offsets {
+        let mut requests = Vec::new();
+        for led in self.by_leader(partitions).into_values() {
+            let wanted: BTreeMap<_, _> = led.into_iter().map(|of| (of, at)).collect();
+            requests.push(async move { self.admin.list_offsets(&wanted, isolation).await });
+        }
+        let mut offsets = Offsets::new();
+        for (of, listed) in self.get_all(requests).await.into_iter().flatten() {
+            match listed {
+                Ok(listed) => offsets.extend(listed.offset.map(|offset| (of, offset))),
+                Err(error) => self.note(sentence(&error)),
+            }
+        }
+        offsets
+    }
+
+    /// Returns the start and end offset of each partition that has a reachable leader.
+    pub(crate) async fn extents(
+        &self,
+        partitions: &[TopicPartition],
+        isolation: Isolation,
+    ) -> BTreeMap<TopicPartition, (Offset, Offset)> {
+        let starts = self.offsets(partitions, OffsetAt::Start, isolation);
+        let (starts, ends) = join(starts, self.offsets(partitions, OffsetAt::End, isolation)).await;
+        let extent = |(of, start): (TopicPartition, Offset)| {
+            let end = *ends.get(&of)?;
+            Some((of, (start.min(end), end)))
+        };
+        starts.into_iter().filter_map(extent).collect()
+    }
+
+    /// Groups partitions by their leaders, and leaves out those without a reachable one.
+    pub(crate) fn by_leader(
+        &self,
+        partitions: &[TopicPartition],
+    ) -> BTreeMap<NodeId, Vec<TopicPartition>> {
+        let view = self.cluster().view();
+        let mut led = BTreeMap::<_, Vec<_>>::new();
+        for of in partitions {
+            match view.partition(of).map(|partition| partition.leader) {
+                Some(Some(leader)) if self.reachable.contains(&leader) => {
+                    led.entry(leader).or_default().push(of.clone());
+                }
+                Some(None) => self.note(format!("Some partitions of {} have no leader.", of.topic)),
+                _ => {}
+            }
+        }
+        led
+    }
+
+    pub(crate) fn note(&self, note: String) {
+        let mut notes = self.notes.lock();
+        if notes.len() < NOTES_MAX && !notes.contains(&note) {
+            notes.push(note);
+        }
+    }
+
+    /// Returns the reasons why the page is incomplete.
+    pub(crate) fn notes(&self) -> Vec<String> {
+        self.notes.lock().clone()
+    }
+}
+
+/// Fetches the metadata of a topic. Fails if the topic does not exist, or if the user may not describe it.
+pub(crate) async fn require_topic(cluster: &Cluster, name: &str) -> Result<Arc<Topic>, Error> {
+    let doing = || format!("find topic \"{name}\"");
+    let missing = || Error::refused(doing(), protocol::ErrorCode::UnknownTopicOrPartition, None);
+    let name = TopicName::new(name).map_err(|_| missing())?;
+    let view = cluster.require(std::slice::from_ref(&name)).await?;
+    view.topics.get(&name).cloned().ok_or_else(missing)
+}
+
+async fn probe(cluster: &Cluster, id: NodeId) -> Result<(), Error> {
+    let request = MetadataRequest::default().with_topics(Some(Vec::new()));
+    let call = async { cluster.node(id, Lane::Ordinary).await?.call(&request).await.map(drop) };
+    timeout(PROBE_TIME, call).await.unwrap_or_else(|_| Err(timed_out(PROBE_TIME)))
+}
+
+pub(crate) fn timed_out(after: Duration) -> Error {
+    Error::TimedOut { doing: "waiting for a broker".into(), after }
+}
+
+/// Formats an error as a sentence.
+pub(crate) fn sentence(error: &Error) -> String {
+    let mut text = format!("{error}.");
+    if let Some(first) = text.get_mut(..1) {
+        first.make_ascii_uppercase();
+    }
+    text
+}

@@ -1,0 +1,248 @@
+//! The observer: keeps this broker's history and events, and answers the questions of all consoles in the cluster.
+
+use std::net::SocketAddr;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use bytes::Bytes;
+use engine::machine::Instant;
+use futures::future::{BoxFuture, join_all};
+use parking_lot::Mutex;
+use protocol::ids::NodeId;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use server::node::Broker;
+use server::node::peers::clock_check::Skew;
+use server::node::peers::reports::Reporter;
+use tokio::time::timeout;
+
+use super::cached::Cached;
+use super::events::{Events, EventsCopy};
+use super::groups::{self, Group};
+use super::history::{History, SAMPLE_INTERVAL, Track};
+use super::lag::{self, Extents, LagReport, Wanted};
+use super::lag_history::LagHistory;
+use super::report::{LogDir, Report, Usage};
+
+/// The time that a broker waits for its own disks and coordinators before it answers without them.
+const MEASURE_WAIT: Duration = Duration::from_millis(800);
+
+/// The time that a [`LagReport`] waits for the leaders. It is shorter than [`MEASURE_WAIT`], so that a silent leader hides no group.
+const EXTENTS_WAIT: Duration = Duration::from_millis(500);
+
+/// The time that a broker may take to answer.
+pub(crate) const ANSWER_WAIT: Duration = Duration::from_secs(2);
+
+/// The time that a fenced broker may take. It is probably down, and should not slow down every page.
+const FENCED_WAIT: Duration = Duration::from_millis(300);
+
+/// The size of the largest answer that is parsed on a thread that also serves clients.
+const INLINE_BYTES_MAX: usize = 128 * 1024;
+
+/// See the module documentation.
+#[derive(Debug, Default)]
+pub(crate) struct Observer {
+    pub(crate) history: Arc<Mutex<History>>,
+    pub(crate) events: Mutex<Events>,
+    pub(crate) lag_history: Mutex<LagHistory>,
+    /// The time when the broker began to serve clients.
+    pub(crate) since: OnceLock<Instant>,
+    http: Option<SocketAddr>,
+    usage: Cached<Usage>,
+    lag: Cached<LagReport>,
+}
+
+/// A question to a broker.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+pub(crate) enum Question {
+    /// Asks for its [`Report`].
+    Report,
+    /// Asks for its [`LagReport`].
+    Lag,
+    /// Asks for the [`Extents`] of these partitions.
+    Extents(Wanted),
+    /// Asks for its samples of the lag of this group.
+    LagHistory(String),
+    /// Asks for the traffic of this topic over the last hour.
+    TopicHistory(String),
+    /// Asks for the recent requests for changes, each with its age in milliseconds.
+    Requesters,
+    /// Asks for a copy of its events.
+    Events,
+}
+
+/// A broker's reaction to a question.
+#[derive(Debug)]
+pub(crate) enum Answer<T> {
+    Given(T),
+    /// The broker is up, but runs an older release or has refused the question.
+    Withheld,
+    /// The broker did not respond in time.
+    Silence,
+}
+
+impl<T> Answer<T> {
+    pub(crate) fn given(self) -> Option<T> {
+        match self {
+            Self::Given(answer) => Some(answer),
+            Self::Withheld | Self::Silence => None,
+        }
+    }
+}
+
+/// Asks all registered brokers at once, including this one.
+pub(crate) async fn ask_all<T: DeserializeOwned>(
+    broker: &Arc<Broker>,
+    question: &Question,
+) -> Vec<(NodeId, Answer<T>)> {
+    let ask_one = |(id, is_fenced): (NodeId, bool)| async move {
+        let wait = if is_fenced { FENCED_WAIT } else { ANSWER_WAIT };
+        let wait = if id == broker.node_id() { Duration::MAX } else { wait };
+        (id, ask(broker, id, question, wait).await)
+    };
+    let all: Vec<_> = broker.image().brokers().iter().map(|one| (one.id, one.fenced)).collect();
+    join_all(all.into_iter().map(ask_one)).await
+}
+
+/// Asks one broker, which may be this one.
+async fn ask<T: DeserializeOwned>(
+    broker: &Arc<Broker>,
+    id: NodeId,
+    question: &Question,
+    wait: Duration,
+) -> Answer<T> {
+    // Extents have their own connection, because they would otherwise queue behind a `Lag` question that waits for a silent broker.
+    let task = if matches!(question, Question::Extents(_)) { "lag" } else { "console" };
+    let question = encode(question).unwrap_or_default();
+    let answer = async {
+        match id == broker.node_id() {
+            true => Ok(Arc::clone(broker).report(question).await),
+            false => Box::pin(broker.ask_for_report(task, id, question)).await,
+        }
+    };
+    let Ok(Ok(json)) = timeout(wait, answer).await else { return Answer::Silence };
+    let answer = json.and_then(|json| {
+        let parse = || serde_json::from_slice(&json).ok();
+        broker.platform().workers.block_in_place_if(json.len() > INLINE_BYTES_MAX, parse)
+    });
+    answer.map_or(Answer::Withheld, Answer::Given)
+}
+
+/// Returns the groups that this broker coordinates, with their lag in each partition whose leader answers within `wait`.
+pub(crate) async fn groups_with_lag(broker: &Arc<Broker>, wait: Duration) -> Vec<Group> {
+    let mut groups = groups::survey(broker).await;
+    let ask_leader = |(id, wanted): (NodeId, Wanted)| async move {
+        ask::<Extents>(broker, id, &Question::Extents(wanted), wait).await.given()
+    };
+    let wanted = lag::by_leader(&broker.image(), &groups);
+    let answers = join_all(wanted.into_iter().map(ask_leader)).await;
+    lag::fill(&mut groups, &Vec::from_iter(answers.into_iter().flatten()));
+    groups
+}
+
+/// Asks all brokers, and returns the answers that they give.
+pub(crate) async fn answers<T: DeserializeOwned>(
+    broker: &Arc<Broker>,
+    question: &Question,
+) -> Vec<T> {
+    ask_all(broker, question).await.into_iter().filter_map(|(_, answer)| answer.given()).collect()
+}
+
+fn encode(value: &impl Serialize) -> Option<Bytes> {
+    serde_json::to_vec(value).ok().map(Bytes::from)
+}
+
+impl Reporter for Observer {
+    fn answer(
+        self: Arc<Self>,
+        broker: Arc<Broker>,
+        question: Bytes,
+    ) -> BoxFuture<'static, Option<Bytes>> {
+        Box::pin(async move {
+            match serde_json::from_slice(&question).ok()? {
+                Question::Report => encode(&self.report(&broker).await),
+                Question::Lag => {
+                    let measure = move || async move {
+                        Some(LagReport::of(groups_with_lag(&broker, EXTENTS_WAIT).await))
+                    };
+                    encode(&self.lag.get(MEASURE_WAIT, measure).await?)
+                }
+                Question::Extents(wanted) => {
+                    let answer = broker.blocking(|broker| encode(&lag::extents(broker, wanted)));
+                    answer.await.ok()?
+                }
+                Question::LagHistory(group) => encode(&self.lag_history.lock().of(&group)),
+                Question::TopicHistory(topic) => {
+                    encode(&self.history.lock().topic(&topic).map(Track::rates).unwrap_or_default())
+                }
+                Question::Events => {
+                    let copy = self.events.lock().copy();
+                    encode(&copy)
+                }
+                Question::Requesters => {
+                    let all = broker.requesters().all().into_iter();
+                    let now = broker.platform().clock.instant();
+                    let aged = all.map(|(at, request)| (now.since(at).as_millis() as u64, request));
+                    encode(&aged.collect::<Vec<_>>())
+                }
+            }
+        })
+    }
+}
+
+impl Observer {
+    /// Creates the observer of a broker whose HTTP port has this address.
+    pub(crate) fn new(http: Option<SocketAddr>) -> Self {
+        Self { http, ..Self::default() }
+    }
+
+    /// Copies the events of the broker that remembers the most, so that they outlast a rolling restart.
+    pub(crate) async fn copy_events(&self, broker: &Arc<Broker>) {
+        // A cluster without topics is new, and has no history.
+        if broker.image().topics().partition_count() == 0 {
+            return;
+        }
+        // This broker's own start causes events. Let the others record them first.
+        tokio::time::sleep(SAMPLE_INTERVAL).await;
+        let asked = broker.date();
+        let answers = ask_all::<EventsCopy>(broker, &Question::Events).await.into_iter();
+        let copies = answers.filter_map(|(id, answer)| Some((id, answer.given()?)));
+        if let Some((id, copy)) = copies.min_by_key(|(_, copy)| copy.complete_since) {
+            self.events.lock().adopt(id, copy, asked);
+        }
+    }
+
+    async fn report(&self, broker: &Arc<Broker>) -> Report {
+        let measured = Arc::clone(broker);
+        let measure =
+            move || async move { measured.blocking(|broker| Usage::measure(broker)).await.ok() };
+        let usage = self.usage.get(MEASURE_WAIT, measure).await;
+        let (now, listeners) = (broker.platform().clock.now(), broker.metrics().listeners.all());
+        let certificates =
+            listeners.iter().map(|(name, of)| (Arc::clone(name), of.certificate_expiry.get()));
+        let (config, has_authorizer) = (broker.config(), broker.authorizer().is_some());
+        let facts = config.cluster.listeners.iter().map(|listener| listener.facts(has_authorizer));
+        let open = facts.filter(|of| !of.authenticates).map(|of| (of.name, of.bind_host));
+        let fenced_since = self.events.lock().fenced_since();
+        let history = self.history.lock();
+        Report {
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            uptime_seconds: self.since.get().map_or(0, |since| now.instant.since(*since).as_secs()),
+            http: self.http,
+            is_https: config.telemetry.http_listener.is_secure,
+            is_active_controller: broker.controller().is_leader(),
+            clock_ahead_ms: broker.clock_check().skew(now).map_or(0, Skew::ahead_ms),
+            is_clock_wrong: broker.clock_check().wrong_by(now).is_some(),
+            has_authorizer,
+            open_listeners: open.collect(),
+            connections: listeners.iter().map(|(_, listener)| listener.connections.get()).sum(),
+            certificates: certificates.filter(|(_, expiry)| *expiry > 0).collect(),
+            fenced_since,
+            rates: history.all().now(),
+            history: history.all().rates(),
+            topic_rates: history.busy_topics(),
+            log_dirs: LogDir::all(broker),
+            usage,
+        }
+    }
+}

@@ -1,0 +1,143 @@
+//! `/access` and `/topics/{topic}/acls`: the users, ACLs and quotas of the cluster, and the ACLs of a topic.
+
+use axum::extract::Path;
+use client::Error;
+use client::admin::{Acl, AclFilter, Credentials, Each, PatternFilter, QuotaEntity, QuotaValues};
+use futures::future::join3;
+use maud::{Markup, html};
+use protocol::acl::{PatternType, ResourceType};
+
+use super::controls::badge;
+use super::layout::{in_path, layout, scrolling_table};
+use super::numbers;
+use super::topic::heading;
+use super::visit::{Refusal, Visit};
+use crate::inquiry::sentence;
+
+/// The maximum number of rows in a table.
+const ROWS_MAX: usize = 1000;
+
+pub(super) async fn page(visit: Visit) -> Result<Markup, Refusal> {
+    let inquiry = visit.inquire().await?;
+    let (admin, any, part) = (&inquiry.admin, AclFilter::default(), visit.fields.text("q").trim());
+    let (all_users, all_acls, all_quotas) = Box::pin(join3(
+        inquiry.ask(admin.describe_users(&[])),
+        inquiry.ask(admin.describe_acls(&any)),
+        inquiry.ask(admin.describe_quotas(&[])),
+    ))
+    .await;
+    let config = visit.broker.config();
+    let super_users: Vec<&str> = config.authorization.super_users().collect();
+    let has_authorizer = visit.broker.authorizer().is_some();
+    let content = html! {
+        h1 { "Users, ACLs and quotas" }
+        @if has_authorizer {
+            p { "You are logged in as " code { (visit.user.principal) } @if super_users.contains(&&*visit.user.principal) { ", a super user" } "." }
+        }
+        form.filter method="get" action="/access" role="search" {
+            input type="search" name="q" value=(part) placeholder="Part of a user or resource" aria-label="Part of a user or resource";
+            button { "Filter" }
+        }
+        h2 { "Users" }
+        (section(all_users.map(|all| users(all, part))))
+        h2 { "Access control lists" }
+        (acl_section(&visit, all_acls, part))
+        h2 { "Quotas" }
+        (section(all_quotas.map(|all| quotas(all, part))))
+        h2 { "On the command line" }
+        pre.command { "sapwood user create NAME\nsapwood acl create --allow NAME --operation read --topic TOPIC\nsapwood quota --help" }
+    };
+    Ok(layout("Users, ACLs and quotas", "/access", &content))
+}
+
+/// Renders the ACLs that apply to a topic: by its name, by a prefix, or by the wildcard.
+pub(super) async fn of_topic(Path(name): Path<String>, visit: Visit) -> Result<Markup, Refusal> {
+    let inquiry = visit.inquire().await?;
+    inquiry.topic(&name).await?;
+    let filter = AclFilter {
+        resource: Some(ResourceType::Topic),
+        name: Some(name.clone()),
+        pattern: PatternFilter::Match,
+        ..AclFilter::default()
+    };
+    let matching = inquiry.ask(inquiry.admin.describe_acls(&filter)).await;
+    let content = html! {
+        (heading(&name, "ACLs"))
+        (acl_section(&visit, matching, ""))
+        h2 { "On the command line" }
+        pre.command { "sapwood acl create --allow NAME --producer --topic " (name) }
+    };
+    Ok(layout(&name, "/topics", &content))
+}
+
+fn acl_section(visit: &Visit, all: Result<Vec<Acl>, Error>, part: &str) -> Markup {
+    if visit.broker.authorizer().is_some() {
+        return section(all.map(|all| acls(all, part)));
+    }
+    html! { p.quiet { "Every client may do everything, because " code { "authorizer.class.name" } " is not set." } }
+}
+
+fn section(content: Result<Markup, Error>) -> Markup {
+    content.unwrap_or_else(|error| html! { p.quiet { (sentence(&error)) } })
+}
+
+fn table(label: &str, columns: &[&str], rows: &[Markup]) -> Markup {
+    let head = html! { @for column in columns { th scope="col" { (column) } } };
+    html! {
+        @if rows.is_empty() {
+            p.quiet { "None." }
+        } @else {
+            (scrolling_table(label, &head, &html! { @for row in rows.iter().take(ROWS_MAX) { tr { (row) } } }))
+        }
+        @if rows.len() > ROWS_MAX { p.quiet { "The first " (ROWS_MAX) " of " (rows.len()) ". Use the filter to see the others." } }
+    }
+}
+
+fn users(mut users: Each<String, Credentials>, part: &str) -> Markup {
+    users.retain(|(name, _)| name.contains(part.trim_start_matches("User:")));
+    let row = |(name, credentials): &(String, Result<Credentials, Error>)| {
+        html! {
+            td.name { a href={ "/access?q=" (in_path(name)) } { (name) } }
+            td { @for (hash, _) in credentials.iter().flatten() { span.state { (hash.mechanism()) } " " } }
+        }
+    };
+    html! {
+        (table("Users", &["Name", "Mechanisms"], &users.iter().map(row).collect::<Vec<_>>()))
+        p.quiet { "Only users with a SCRAM password are stored in the cluster. Others come from certificates, tokens or configuration files." }
+    }
+}
+
+fn acls(mut acls: Vec<Acl>, part: &str) -> Markup {
+    acls.retain(|acl| acl.principal.contains(part) || acl.name.contains(part));
+    acls.sort_by(|a, b| a.principal.cmp(&b.principal).then_with(|| a.cmp(b)));
+    let row = |acl: &Acl| {
+        html! {
+            td { (acl.principal) }
+            td { (badge(acl.permission.name())) }
+            td { (acl.operation) }
+            td { (acl.resource) }
+            td { code { (acl.name) } @if acl.pattern == PatternType::Prefixed { " " span.state { "prefix" } } }
+            td.host { (acl.host) }
+        }
+    };
+    let columns = ["Principal", "Permission", "Operation", "Resource", "Name", "Host"];
+    table("Access control lists", &columns, &acls.iter().map(row).collect::<Vec<_>>())
+}
+
+fn quotas(quotas: Vec<(QuotaEntity, QuotaValues)>, part: &str) -> Markup {
+    let mut rows = Vec::new();
+    for (entity, values) in quotas {
+        let names = entity
+            .iter()
+            .map(|(kind, name)| format!("{kind} {}", name.as_deref().unwrap_or("(default)")));
+        let entity = names.collect::<Vec<_>>().join(", ");
+        for (key, value) in values.iter().filter(|_| entity.contains(part)) {
+            let limit = match key.ends_with("byte_rate") {
+                true => numbers::bytes_per_second(*value as f32),
+                false => value.to_string(),
+            };
+            rows.push(html! { td.name { (entity) } td { code { (key) } } td { (limit) } });
+        }
+    }
+    table("Quotas", &["Applies to", "Quota", "Limit"], &rows)
+}

@@ -1,0 +1,328 @@
+//! The diagnosis: turns a survey of the cluster into findings, each with a cause, its effects and a remedy.
+//!
+//! Causes are checked from the most general to the most specific. Each one claims the troubled partitions that it explains, so that
+//! a dead broker is one finding instead of one for each symptom. Partitions that no cause claims get findings of their own.
+
+mod effects;
+#[cfg(test)]
+mod tests;
+
+use protocol::ids::{NodeId, PartitionIndex, TopicName, TopicPartition};
+
+use self::effects::Effects;
+use super::words::{self, agree, count, list};
+use crate::condition::{Condition, Troubled};
+use crate::report::LogDir;
+use crate::survey::{Member, Status, Survey};
+
+/// A problem of the cluster.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Finding {
+    pub(super) severity: Severity,
+    /// The cause, in one sentence.
+    pub(super) cause: String,
+    /// Sentences about its effects, the worst first.
+    pub(super) effects: Vec<String>,
+    pub(super) advice: String,
+    /// The path of the page with the details.
+    pub(super) details: String,
+}
+
+/// The severity of a finding, from the worst.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Severity {
+    /// Clients are affected.
+    Critical,
+    /// Clients are served, but the cluster tolerates fewer failures.
+    Degraded,
+    /// Planned work is in progress.
+    Notice,
+}
+
+/// Returns the findings, the worst first. They name only the topics for which `may_name` is true.
+pub(super) fn diagnose(survey: &Survey, may_name: &dyn Fn(&str) -> bool) -> Vec<Finding> {
+    let unexplained = survey.troubled.iter().collect();
+    let mut diagnosis = Diagnosis { survey, may_name, unexplained, findings: Vec::new() };
+    if survey.controller.is_none() {
+        let active = survey.members.iter().find(|member| {
+            member.id != survey.here
+                && member.report.as_ref().is_some_and(|report| report.is_active_controller)
+        });
+        if survey.is_cut_off || active.is_some() {
+            return vec![cut_off(survey.here, active.map(|member| member.id))];
+        }
+        diagnosis.no_controller();
+    } else {
+        diagnosis.down_brokers();
+        diagnosis.down_controllers();
+    }
+    for member in &survey.members {
+        let dirs = member.report.iter().flat_map(|report| &report.log_dirs);
+        let explained = dirs.filter_map(|dir| diagnosis.log_dir(member, dir)).count();
+        if explained == 0 || member.status != Status::ReadOnly {
+            diagnosis.status(member);
+        }
+    }
+    diagnosis.hanging_transactions();
+    diagnosis.remaining_partitions();
+    diagnosis.findings.sort_by_key(|finding| finding.severity);
+    diagnosis.findings
+}
+
+/// Returns the only finding of a node that is cut off, because its view of the other nodes is out of date.
+fn cut_off(here: NodeId, controller: Option<NodeId>) -> Finding {
+    let (cause, effect, advice) = match controller {
+        Some(id) => (
+            format!("This node ({here}) is cut off from the active controller, node {id}."),
+            "Its view of the cluster is out of date. The other nodes may still serve clients.",
+            "Open the console of another broker, and check the network between the nodes.",
+        ),
+        // A machine without power is as silent as one behind a broken network.
+        None => (
+            format!("No other node responds to this node ({here})."),
+            "Either their machines are down, or this node is cut off from them and its view of the cluster is out of date.",
+            "Open the console of another broker. If it loads, check the network between the nodes. Otherwise, start the other nodes.",
+        ),
+    };
+    Finding {
+        severity: Severity::Critical,
+        cause,
+        effects: vec![effect.into()],
+        advice: advice.into(),
+        details: "/brokers".into(),
+    }
+}
+
+struct Diagnosis<'a> {
+    survey: &'a Survey,
+    may_name: &'a dyn Fn(&str) -> bool,
+    unexplained: Vec<&'a Troubled>,
+    findings: Vec<Finding>,
+}
+
+impl<'a> Diagnosis<'a> {
+    fn no_controller(&mut self) {
+        let (survey, down) = (self.survey, self.down());
+        let effects = self.claim(|troubled| troubled.blamed.iter().any(|id| survey.is_down(*id)));
+        let rejecting = survey.troubled.iter().filter(|one| one.condition.rejects_writes()).count();
+        let mut sentences = effects.sentences();
+        if rejecting == survey.partitions && rejecting > 0 {
+            sentences.insert(0, "Nothing can be written with acks=all.".into());
+        }
+        sentences
+            .push("No leader can be elected, and topics and settings cannot be changed.".into());
+        sentences.extend(down.iter().map(|member| self.outage(member)));
+        let cause = match down.len() {
+            0 => "There is no active controller.".to_owned(),
+            _ => format!("{} and there is no active controller.", self.share_down(&down)),
+        };
+        self.add(Severity::Critical, cause, sentences, &quorum_advice(survey), "/brokers");
+    }
+
+    fn down_brokers(&mut self) {
+        let (survey, down) = (self.survey, self.down());
+        let effects = self.claim(|troubled| troubled.blamed.iter().any(|id| survey.is_down(*id)));
+        let mut sentences = effects.sentences();
+        let (cause, details) = match down[..] {
+            [] => return,
+            [only] => (self.outage(only), format!("/brokers/{}", only.id)),
+            _ => {
+                sentences.extend(down.iter().map(|member| self.outage(member)));
+                (format!("{}.", self.share_down(&down)), "/brokers".to_owned())
+            }
+        };
+        let advice = format!(
+            "Start {} {}. If {} running, check the network.",
+            agree(down.len(), "broker", "brokers"),
+            list(down.iter().map(|member| member.id), "and"),
+            agree(down.len(), "it is", "they are"),
+        );
+        self.add(effects.severity(), cause, sentences, &advice, &details);
+    }
+
+    /// Reports the voters that are not brokers. The others have been reported as brokers.
+    fn down_controllers(&mut self) {
+        let survey = self.survey;
+        let silent = survey.voters.iter().filter(|(_, is_silent)| *is_silent);
+        let heard = survey.voters.len() - silent.clone().count();
+        for (id, _) in silent.filter(|(id, _)| survey.member(*id).is_none()) {
+            let cause = format!("Controller {id} does not respond to the active controller.");
+            let (all, needed) = (survey.voters.len(), survey.voters.len() / 2 + 1);
+            let effect =
+                format!("The cluster needs {needed} of its {all} controllers, and has {heard}.");
+            let advice = format!("Start node {id}. If it is running, check the network.");
+            self.add(Severity::Degraded, cause, vec![effect], &advice, "/brokers");
+        }
+    }
+
+    /// Reports a log dir; returns `None` if it works.
+    fn log_dir(&mut self, member: &Member, dir: &LogDir) -> Option<()> {
+        let (problem, advice) = match dir {
+            LogDir { failure: Some(error), .. } => (
+                format!("has failed: {error}"),
+                "Repair or replace the disk, then restart the broker.",
+            ),
+            LogDir { is_hung: true, .. } => ("does not respond".to_owned(), "Check its disk."),
+            LogDir { is_full: true, .. } => (
+                "is full".to_owned(),
+                "Free some space, shorten the retention or move partitions. It accepts records again \
+                 when more than storage.min.free.bytes is free.",
+            ),
+            _ => return None,
+        };
+        let cause = format!("The log dir {} of broker {} {problem}.", dir.path, member.id);
+        self.blame(member, Severity::Degraded, cause, advice);
+        Some(())
+    }
+
+    fn status(&mut self, member: &Member) {
+        let (severity, problem, advice) = match member.status {
+            Status::Up | Status::Down => return,
+            Status::Stopping => (
+                Severity::Notice,
+                "is stopping".to_owned(),
+                "Wait until it is back and in sync before you stop another broker.",
+            ),
+            Status::ReadOnly => (
+                Severity::Degraded,
+                "cannot write, or other brokers cannot reach it".to_owned(),
+                "Check its disks, its advertised.listeners and the network.",
+            ),
+            Status::Fenced => (
+                Severity::Degraded,
+                "is running, but the controller has fenced it".to_owned(),
+                "Check its log, and its connection to the controllers.",
+            ),
+            Status::Silent => (
+                Severity::Degraded,
+                format!("does not respond to node {}", self.survey.here),
+                "If it is down, the controller will fence it in a few seconds. Otherwise check the network.",
+            ),
+        };
+        self.blame(member, severity, format!("{} {problem}.", introduce(member)), advice);
+    }
+
+    fn hanging_transactions(&mut self) {
+        let usages = self.survey.reports().filter_map(|report| report.usage.as_ref());
+        let hanging = usages.flat_map(|usage| &usage.hanging).filter_map(|(topic, index)| {
+            Some(TopicPartition {
+                topic: TopicName::new(topic).ok()?,
+                partition: PartitionIndex(*index),
+            })
+        });
+        let mut hanging: Vec<_> = hanging.collect();
+        if hanging.is_empty() {
+            return;
+        }
+        hanging.sort_by_key(|id| (id.topic.is_internal(), id.clone()));
+        let subject = agree(hanging.len(), "A transaction is", "Transactions are");
+        let statement = format!("{subject} hanging in {}", count(hanging.len(), "partition"));
+        let cause = effects::naming(&statement, &hanging.iter().collect::<Vec<_>>(), self.may_name);
+        let effect = "Consumers with read_committed cannot read past a hanging transaction.".into();
+        let advice = "Run `sapwood txn find-hanging`, then `sapwood txn abort`.";
+        self.add(Severity::Critical, cause, vec![effect], advice, "/transactions");
+    }
+
+    fn remaining_partitions(&mut self) {
+        let mut offline =
+            self.claim(|troubled| troubled.condition == Condition::Offline).sentences();
+        if !offline.is_empty() {
+            let advice = "Check the logs of the brokers that have these partitions. If the last complete replica was on a disk that \
+                          is lost for good, accept the loss with `sapwood topic elect --unclean TOPIC`.";
+            self.add(Severity::Critical, offline.remove(0), offline, advice, "/brokers");
+        }
+        let effects = self.claim(|_| true);
+        let mut sentences = effects.sentences();
+        if !sentences.is_empty() {
+            let advice = "Replicas catch up by themselves after a restart. If this lasts, check the logs \
+                          and the load of the brokers that have these partitions.";
+            self.add(effects.severity(), sentences.remove(0), sentences, advice, "/brokers");
+        }
+        let moving: Vec<_> = self.unexplained.iter().map(|troubled| &troubled.id).collect();
+        if !moving.is_empty() {
+            let statement =
+                format!("A reassignment is moving {}", count(moving.len(), "partition"));
+            let cause = effects::naming(&statement, &moving, self.may_name);
+            let advice = "No action is needed. The old replicas stay in sync until the new ones have caught up.";
+            self.add(Severity::Notice, cause, Vec::new(), advice, "/brokers");
+        }
+    }
+
+    /// Adds a finding about a broker, with the partitions that it troubles.
+    fn blame(&mut self, member: &Member, least: Severity, cause: String, advice: &str) {
+        let effects = self.claim(|troubled| troubled.blamed.contains(&member.id));
+        let severity =
+            if effects.severity() == Severity::Critical { Severity::Critical } else { least };
+        self.add(severity, cause, effects.sentences(), advice, &format!("/brokers/{}", member.id));
+    }
+
+    /// Takes the unexplained partitions that a cause explains. No failure explains a reassignment.
+    fn claim(&mut self, is_explained: impl Fn(&Troubled) -> bool) -> Effects<'a> {
+        let is_claimed =
+            |one: &mut &Troubled| one.condition != Condition::Moving && is_explained(one);
+        Effects {
+            partitions: self.unexplained.extract_if(.., is_claimed).collect(),
+            may_name: self.may_name,
+        }
+    }
+
+    fn add(
+        &mut self,
+        severity: Severity,
+        cause: String,
+        effects: Vec<String>,
+        advice: &str,
+        details: &str,
+    ) {
+        let (advice, details) = (advice.to_owned(), details.to_owned());
+        self.findings.push(Finding { severity, cause, effects, advice, details });
+    }
+
+    fn down(&self) -> Vec<&'a Member> {
+        self.survey.members.iter().filter(|member| member.status == Status::Down).collect()
+    }
+
+    fn share_down(&self, down: &[&Member]) -> String {
+        let all = count(self.survey.members.len(), "broker");
+        format!("{} of {all} {} down", down.len(), agree(down.len(), "is", "are"))
+    }
+
+    fn outage(&self, member: &Member) -> String {
+        let name = introduce(member);
+        match member.fenced_since {
+            Some(at) => {
+                format!("{name} has been down since {}.", words::time(at, self.survey.taken))
+            }
+            None => format!("{name} is down."),
+        }
+    }
+}
+
+/// Names a broker with its address and rack.
+fn introduce(member: &Member) -> String {
+    let rack = member.rack.as_ref().map(|rack| format!(", rack {rack}")).unwrap_or_default();
+    format!("Broker {} ({}{rack})", member.id, member.address)
+}
+
+/// Says which nodes to start so that a majority of the controllers runs.
+fn quorum_advice(survey: &Survey) -> String {
+    let voters: Vec<NodeId> = survey.voters.iter().map(|(id, _)| *id).collect();
+    let majority = voters.len() / 2 + 1;
+    if voters.iter().any(|id| survey.member(*id).is_none()) {
+        let all = list(&voters, "and");
+        return format!(
+            "Check that at least {majority} of the controllers ({all}) run and reach each other."
+        );
+    }
+    let down: Vec<NodeId> = voters.iter().copied().filter(|id| survey.is_down(*id)).collect();
+    start_advice("broker", &down, majority.saturating_sub(voters.len() - down.len()))
+}
+
+/// Says that `needed` of the nodes that are down must be started.
+pub(super) fn start_advice(noun: &str, down: &[NodeId], needed: usize) -> String {
+    match needed {
+        0 => "An election takes a few seconds. If this lasts, check the network between the controllers.".into(),
+        1 => format!("Start {noun} {}.", list(down, "or")),
+        _ => format!("Start {needed} of the {noun}s {}.", list(down, "and")),
+    }
+}

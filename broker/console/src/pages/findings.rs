@@ -1,0 +1,106 @@
+//! Shows findings: in full on the overview, and as a banner on all other pages.
+
+use std::time::Duration;
+
+use axum::extract::{Request, State};
+use axum::http::{Method, StatusCode};
+use axum::middleware::Next;
+use axum::response::{IntoResponse, Response};
+use maud::{Markup, html};
+
+use super::diagnosis::{Finding, Severity, diagnose, start_advice};
+use super::layout::{BANNER, layout, starting};
+use super::viewer::Viewer;
+use super::words::{agree, count, list};
+use crate::startup::MissingQuorum;
+use crate::state::Console;
+
+/// The time that a page waits for its banner. After that it uses the previous survey.
+const BANNER_WAIT: Duration = Duration::from_millis(500);
+
+/// Gives the page its banner. While the broker starts, it responds instead of the page.
+pub(super) async fn with_banner(
+    State(console): State<Console>,
+    viewer: Viewer,
+    request: Request,
+    next: Next,
+) -> Response {
+    let Some(broker) = console.broker() else {
+        return console.missing_quorum().await.map_or_else(starting, |quorum| waiting(&quorum));
+    };
+    if request.method() != Method::GET || request.uri().path() == "/" {
+        return next.run(request).await;
+    }
+    let survey = console.survey(BANNER_WAIT).await;
+    let findings = survey.map(|survey| {
+        survey.work(broker, || diagnose(&survey, &|topic| viewer.may_name_topic(topic)))
+    });
+    BANNER.scope(banner(&findings.unwrap_or_default()), next.run(request)).await
+}
+
+fn banner(findings: &[Finding]) -> Markup {
+    let problems = findings.iter().filter(|finding| finding.severity != Severity::Notice).count();
+    html! {
+        @if let Some(worst) = findings.first().filter(|_| problems > 0) {
+            p class={ "banner " (class(worst.severity)) } role="status" {
+                strong { (worst.cause) } " "
+                a href="/" { @if problems == 1 { "Show the diagnosis" } @else { "Show all " (problems) " problems" } }
+            }
+        }
+    }
+}
+
+/// Renders a finding in full.
+pub(super) fn card(finding: &Finding) -> Markup {
+    html! {
+        section class={ "finding " (class(finding.severity)) } {
+            h2 { (finding.cause) }
+            @if !finding.effects.is_empty() { ul { @for effect in &finding.effects { li { (effect) } } } }
+            p.advice {
+                (with_code(&finding.advice))
+                @if !finding.details.is_empty() { " " a href=(finding.details) { "Details" } }
+            }
+        }
+    }
+}
+
+/// Renders text in which backticks enclose commands.
+pub(super) fn with_code(text: &str) -> Markup {
+    html! {
+        @for (at, part) in text.split('`').enumerate() {
+            @if at % 2 == 1 { code { (part) } } @else { (part) }
+        }
+    }
+}
+
+const fn class(severity: Severity) -> &'static str {
+    match severity {
+        Severity::Critical => "critical",
+        Severity::Degraded => "degraded",
+        Severity::Notice => "planned",
+    }
+}
+
+/// Returns the page of a broker that cannot start without other controllers. It names no addresses, because nobody can log in yet.
+fn waiting(MissingQuorum(voters): &MissingQuorum) -> Response {
+    let down: Vec<_> = voters.iter().filter(|(_, is_up)| !is_up).map(|(id, _)| *id).collect();
+    let majority = voters.len() / 2 + 1;
+    let mut effects = vec!["It serves no clients until a controller is active.".to_owned()];
+    let mut advice = "Start the other controllers that its configuration names.".to_owned();
+    if !voters.is_empty() {
+        effects.push(format!(
+            "An election needs {majority} of {}.",
+            count(voters.len(), "controller")
+        ));
+        advice = start_advice("node", &down, majority.saturating_sub(voters.len() - down.len()));
+    }
+    if !down.is_empty() {
+        let (noun, verb) = (agree(down.len(), "Node", "Nodes"), agree(down.len(), "does", "do"));
+        effects.push(format!("{noun} {} {verb} not accept connections.", list(&down, "and")));
+    }
+    let cause = "This broker is waiting for a majority of the controllers.".to_owned();
+    let finding =
+        Finding { severity: Severity::Critical, cause, effects, advice, details: String::new() };
+    let content = html! { h1 { "The broker is starting" } (card(&finding)) };
+    (StatusCode::SERVICE_UNAVAILABLE, layout("Starting", "/", &content)).into_response()
+}

@@ -1,0 +1,175 @@
+//! `/groups/{group}`: the members of a group, and its committed offsets.
+
+use std::collections::BTreeMap;
+
+use axum::extract::Path;
+use axum::http::StatusCode;
+use axum::response::Redirect;
+use client::admin::GroupMember;
+use client::error::Kind;
+use futures::future::join;
+use maud::{Markup, html};
+use protocol::acl::{Operation, ResourceType};
+use protocol::ids::TopicName;
+
+use super::chart::{Line, chart};
+use super::controls::tabs;
+use super::form::{Done, Form};
+use super::layout::{in_path, scrolling_table};
+use super::visit::{Refusal, Visit, with_notes};
+use super::widgets::title;
+use super::{groups, numbers};
+use crate::consumers::{self, GroupLag, Position};
+use crate::inquiry::Inquiry;
+use crate::lag_history::{self, Samples};
+use crate::observer::{Question, answers};
+
+pub(super) async fn page(Path(name): Path<String>, visit: Visit) -> Result<Markup, Refusal> {
+    let inquiry = visit.inquire().await?;
+    let question = Question::LagHistory(name.clone());
+    let (group, samples) =
+        Box::pin(join(find(&visit, &inquiry, &name), answers(&visit.broker, &question))).await;
+    let group = group?;
+    let description = &group.description;
+    let needs = (Operation::Delete, ResourceType::Group, name.as_str());
+    let warning = "The group loses its committed offsets. Stop its consumers first.";
+    let content = html! {
+        (heading(&name, "Overview"))
+        dl.tiles {
+            div { dt { "State" } dd { (description.state) } }
+            div { dt { "Lag" } dd { (groups::lag(&group)) } }
+            div { dt { "Members" } dd { (description.members.len()) } }
+            div { dt { "Assignor" } dd { @if description.assignor.is_empty() { "–" } @else { (description.assignor) } } }
+            div { dt { "Coordinator" } dd { "Broker\u{a0}" (description.coordinator) } }
+        }
+        (lag_chart(&visit, &group, samples))
+        h2 { "Committed offsets" }
+        (positions(&group))
+        h2 { "Members" }
+        (members(&description.members))
+        h2 { "On the command line" }
+        pre.command { "sapwood group lag " (name) " --watch\nsapwood group seek " (name) " --to start" }
+        (visit.deletion(&format!("/groups/{}/delete", in_path(&name)), needs, warning))
+    };
+    Ok(with_notes(&inquiry, &name, "/groups", &content))
+}
+
+/// Returns a group, or the reason why it cannot be shown.
+pub(super) async fn find(
+    visit: &Visit,
+    inquiry: &Inquiry,
+    name: &str,
+) -> Result<GroupLag, Refusal> {
+    // Looking for a coordinator would create this topic.
+    if visit.broker.image().topic(TopicName::CONSUMER_OFFSETS).is_none() {
+        return Err(Refusal(StatusCode::NOT_FOUND, "The cluster has no groups yet.".into()));
+    }
+    consumers::group(inquiry, name).await.map_err(|error| {
+        let is_outage = matches!(error.kind(), Kind::Unreachable | Kind::Failed);
+        let Refusal(status, why) = error.into();
+        let cause =
+            format!("The group's coordinator is not available. {}", inquiry.notes().join(" "));
+        Refusal(status, if is_outage { format!("{cause} {why}") } else { why })
+    })
+}
+
+/// Renders the name of a group, and the links to its pages. `here` is the label of the current one.
+pub(super) fn heading(name: &str, here: &str) -> Markup {
+    let page =
+        |(path, label): (&str, &str)| (format!("/groups/{}{path}", in_path(name)), label.into());
+    html! { (title("/groups", "Groups", name)) (tabs(&[("", "Overview"), ("/reset", "Reset offsets")].map(page), here)) }
+}
+
+pub(super) async fn delete(Path(name): Path<String>, form: Form) -> Redirect {
+    let change = async {
+        form.confirm(&name)?;
+        let deleted = form.admin.delete_groups(&[&name]).await?;
+        deleted.into_iter().try_for_each(|(_, deleted)| deleted)?;
+        Ok(Done { message: format!("Deleted group {name}."), next: "/groups".into() })
+    };
+    form.finish(&format!("/groups/{}", in_path(&name)), change).await
+}
+
+/// Draws the samples that the brokers have of the group's lag, and ends the line at the current lag.
+fn lag_chart(visit: &Visit, group: &GroupLag, samples: Vec<Samples>) -> Markup {
+    let mut points =
+        lag_history::points(&samples.into_iter().flatten().collect(), visit.broker.date());
+    match points.last_mut() {
+        None => {
+            return html! { p.quiet { "The chart of the lag begins with the coordinator's next sample." } };
+        }
+        Some(last) if group.is_complete() => *last = group.lag() as f32,
+        Some(_) => {}
+    }
+    let lines = [Line { name: "records", points }];
+    html! { div.charts { (chart("Lag over time", &lines, |lag| numbers::whole(lag as i64))) } }
+}
+
+fn positions(group: &GroupLag) -> Markup {
+    if group.positions.is_empty() {
+        return html! { p.quiet { "The group has not committed any offsets." } };
+    }
+    let members = group.description.members.iter();
+    let owners: BTreeMap<_, _> =
+        members.flat_map(|member| member.assignment.iter().map(move |of| (of, member))).collect();
+    let furthest = group.positions.iter().filter_map(Position::lag).max().unwrap_or(0);
+    let head = html! {
+        th scope="col" { "Topic" }
+        th.number scope="col" { "Partition" }
+        th.wide scope="col" { "Consumer" }
+        th.number scope="col" { "Offset" }
+        th.number.wide scope="col" { "End offset" }
+        th.number scope="col" { "Lag" }
+        th.wide scope="col" { "Relative lag" }
+    };
+    let body = html! {
+        @for position in &group.positions {
+            @let (topic, index) = (&position.partition.topic, position.partition.partition);
+            tr {
+                td.name { a href={ "/topics/" (topic) } { (topic) } }
+                td.number { (index) }
+                td.name.wide { @match owners.get(&position.partition) { Some(member) => { (member.client_id) " " span.quiet { (member.host) } } None => "–" } }
+                td.number {
+                    a.cell href={ "/topics/" (topic) "/records?order=oldest&partition=" (index) "&offset=" (position.committed) } {
+                        (numbers::whole(position.committed.get()))
+                    }
+                }
+                @match position.extent.zip(position.lag()) {
+                    Some(((_, end), lag)) => {
+                        td.number.wide { (numbers::whole(end.get())) }
+                        td.number { (numbers::whole(lag)) }
+                        td.wide { meter min="0" max=(furthest.max(1)) value=(lag) { (numbers::whole(lag)) } }
+                    }
+                    None => { td.number.wide { "–" } td.number { "unknown" } td.wide {} }
+                }
+            }
+        }
+    };
+    scrolling_table("Committed offsets", &head, &body)
+}
+
+fn members(members: &[GroupMember]) -> Markup {
+    if members.is_empty() {
+        return html! { p.quiet { "The group has no members." } };
+    }
+    let head = html! {
+        th scope="col" { "Client" }
+        th scope="col" { "Host" }
+        th.wide scope="col" { "Member id" }
+        th scope="col" { "Assignment" }
+    };
+    let body = html! {
+        @for member in members {
+            tr {
+                td { (member.client_id) @if let Some(name) = &member.instance_id { " (" (name) ")" } }
+                td { (member.host) }
+                td.wide { code { (member.member_id) } }
+                td {
+                    @for partition in &member.assignment { span.state { (partition) } " " }
+                    @if member.assignment.is_empty() { "–" }
+                }
+            }
+        }
+    };
+    scrolling_table("Members", &head, &body)
+}

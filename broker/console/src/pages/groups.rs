@@ -1,0 +1,75 @@
+//! `/groups`: the consumer groups of the cluster.
+
+use maud::{Markup, html};
+use protocol::acl::{Operation, ResourceType};
+
+use super::controls::badge;
+use super::layout::{in_path, scrolling_table};
+use super::numbers;
+use super::visit::{Refusal, Visit, with_notes};
+use crate::consumers::{self, GroupLag};
+
+/// The maximum number of topics that a row names.
+const TOPICS_MAX: usize = 3;
+
+pub(super) async fn page(visit: Visit) -> Result<Markup, Refusal> {
+    let inquiry = visit.inquire().await?;
+    let part = visit.fields.text("q").trim();
+    let is_wanted = |group: &str| {
+        group.contains(part) && visit.may(Operation::Describe, ResourceType::Group, group)
+    };
+    let groups = consumers::groups(&inquiry, None, is_wanted).await;
+    let content = html! {
+        h1 { "Consumer groups" }
+        form.filter method="get" action="/groups" role="search" {
+            input type="search" name="q" value=(part) placeholder="Part of a name" aria-label="Part of a name";
+            button { "Filter" }
+        }
+        @if !groups.is_empty() {
+            (table(&groups))
+        } @else if part.is_empty() {
+            p { "There are no consumer groups to show. A group is created by its first consumer:" }
+            pre.command { "sapwood topic consume TOPIC -g GROUP" }
+        } @else {
+            p.quiet { "No group has a name that contains " code { (part) } "." }
+        }
+    };
+    Ok(with_notes(&inquiry, "Groups", "/groups", &content))
+}
+
+/// Renders a table of groups, each with its lag.
+pub(super) fn table(groups: &[GroupLag]) -> Markup {
+    let head = html! {
+        th scope="col" { "Group" }
+        th scope="col" { "State" }
+        th.number.wide scope="col" { "Members" }
+        th.wide scope="col" { "Topics" }
+        th.number.wide scope="col" { "Coordinator" }
+        th.number scope="col" { "Lag" }
+    };
+    let body = html! {
+        @for group in groups {
+            @let (description, topics) = (&group.description, group.topics());
+            tr {
+                td.name { a href={ "/groups/" (in_path(&description.group)) } { (description.group) } }
+                td { (badge(&description.state)) }
+                td.number.wide { (description.members.len()) }
+                td.name.wide {
+                    @for (at, topic) in topics.iter().take(TOPICS_MAX).enumerate() {
+                        @if at > 0 { ", " }
+                        (topic)
+                    }
+                    @if topics.len() > TOPICS_MAX { " and " (topics.len() - TOPICS_MAX) " more" }
+                }
+                td.number.wide { (description.coordinator) }
+                td.number { (lag(group)) }
+            }
+        }
+    };
+    scrolling_table("Consumer groups", &head, &body)
+}
+
+/// Formats the lag of a group, as a lower bound if it is unknown in some partitions.
+pub(super) fn lag(group: &GroupLag) -> String {
+    format!("{}{}", if group.is_complete() { "" } else { "≥\u{a0}" }, numbers::whole(group.lag()))
+}

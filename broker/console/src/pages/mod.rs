@@ -1,0 +1,109 @@
+//! The web pages of the broker.
+//!
+//! Each request renders the whole page on the server. Pages work without JavaScript and load nothing from other hosts. There is
+//! one optional script, which updates a topic's newest records. Pages with forms start from a [`visit::Visit`].
+
+mod access;
+mod broker;
+mod brokers;
+mod chart;
+mod controls;
+mod diagnosis;
+mod events;
+mod findings;
+mod form;
+mod group;
+mod groups;
+mod layout;
+mod new_topic;
+mod numbers;
+mod overview;
+mod record_query;
+mod record_row;
+mod records;
+mod reset;
+mod runbooks;
+mod send;
+mod settings;
+mod tail;
+mod topic;
+mod topic_changes;
+mod topics;
+mod transactions;
+mod viewer;
+mod visit;
+mod warnings;
+mod widgets;
+mod words;
+
+use axum::Router;
+use axum::http::{HeaderValue, header};
+use axum::middleware;
+use axum::response::Response;
+use axum::routing::{MethodRouter, get, post};
+
+use super::state::Console;
+
+/// The content security policy: it forbids external resources, inline scripts and styles, framing, and submitting forms to other hosts.
+const POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; connect-src 'self'; \
+                      base-uri 'none'; form-action 'self'; frame-ancestors 'none'";
+
+/// Returns the routes of all pages.
+pub(crate) fn router(console: &Console) -> Router<Console> {
+    Router::new()
+        .route("/", get(overview::page))
+        .route("/topics", get(topics::page))
+        .route("/topics/{topic}", get(topic::page))
+        .route("/topics/{topic}/tail", get(tail::stream))
+        .route("/brokers", get(brokers::page))
+        .route("/brokers/{id}", get(broker::page))
+        .route("/events", get(events::page))
+        .route("/groups", get(groups::page))
+        .route("/groups/{group}", get(group::page))
+        .route("/transactions", get(transactions::page))
+        .merge(forms())
+        .route_layer(middleware::from_fn_with_state(console.clone(), form::with_result))
+        .route_layer(middleware::from_fn_with_state(console.clone(), findings::with_banner))
+        // This page has no banner, so it is also served while the broker waits for a controller.
+        .route("/runbooks", get(runbooks::page))
+        .route("/forms.css", file("text/css; charset=utf-8", include_str!("forms.css")))
+        .route("/style.css", file("text/css; charset=utf-8", include_str!("style.css")))
+        .route("/tail.js", file("text/javascript; charset=utf-8", include_str!("tail.js")))
+        .route("/icon.svg", file("image/svg+xml", include_str!("icon.svg")))
+        .layer(middleware::map_response(add_security_headers))
+}
+
+/// Returns the routes of the pages with forms, and of the changes that they make.
+fn forms() -> Router<Console> {
+    Router::new()
+        .route("/new-topic", get(new_topic::page).post(new_topic::create))
+        .route("/topics/{topic}/records", get(records::page))
+        .route("/topics/{topic}/records/{partition}/{offset}", get(records::one))
+        .route("/topics/{topic}/send", get(send::page).post(send::send))
+        .route("/topics/{topic}/settings", get(settings::of_topic).post(settings::change_topic))
+        .route("/topics/{topic}/acls", get(access::of_topic))
+        .route("/topics/{topic}/partitions", post(topic_changes::add_partitions))
+        .route("/topics/{topic}/leader", post(topic_changes::move_leader))
+        .route("/topics/{topic}/delete", post(topic_changes::delete))
+        .route("/groups/{group}/reset", get(reset::page).post(reset::apply))
+        .route("/groups/{group}/delete", post(group::delete))
+        .route("/settings", get(settings::of_broker).post(settings::change_broker))
+        .route("/access", get(access::page))
+}
+
+/// Serves an embedded file. Browsers revalidate it on each visit, so that a new version of the broker takes effect at once.
+fn file(content_type: &'static str, content: &'static str) -> MethodRouter<Console> {
+    get(move || async move {
+        ([(header::CONTENT_TYPE, content_type), (header::CACHE_CONTROL, "no-cache")], content)
+    })
+}
+
+async fn add_security_headers(mut response: Response) -> Response {
+    let headers = response.headers_mut();
+    headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(POLICY));
+    headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
+    // With `no-referrer`, browsers would send `Origin: null` with the console's own forms.
+    headers.insert(header::REFERRER_POLICY, HeaderValue::from_static("same-origin"));
+    headers.entry(header::CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
+    response
+}

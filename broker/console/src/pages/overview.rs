@@ -1,0 +1,133 @@
+//! `/`: the state of the whole cluster, beginning with the cause of any problem.
+
+use axum::extract::State;
+use axum::response::{IntoResponse, Response};
+use maud::{Markup, html};
+
+use super::diagnosis::{Finding, Severity, diagnose};
+use super::layout::{in_path, layout, scrolling_table, starting};
+use super::viewer::Viewer;
+use super::widgets::{overloaded, tile};
+use super::words::count;
+use super::{brokers, chart, controls, findings, numbers, topics, warnings};
+use crate::history::{Rates, Track};
+use crate::lag::{self, GroupLag};
+use crate::observer::{Question, answers};
+use crate::report::Report;
+use crate::state::{Console, SURVEY_WAIT};
+use crate::survey::{Status, Survey};
+
+/// The maximum number of topics and of groups in the overview. Their own pages show all of them.
+const SHOWN: usize = 8;
+
+pub(super) async fn page(State(console): State<Console>, viewer: Viewer) -> Response {
+    let Some(broker) = console.broker() else { return starting() };
+    let (survey, lags) = tokio::join!(console.survey(SURVEY_WAIT), answers(broker, &Question::Lag));
+    let Some(survey) = survey else { return overloaded() };
+    let found = survey.work(broker, || diagnose(&survey, &|topic| viewer.may_name_topic(topic)));
+    let mut groups = survey.work(broker, || lag::combine(&lags));
+    groups.retain(|group| viewer.may_name_group(&group.id));
+    let history = Track::sum(survey.reports().map(|report| &report.history[..]));
+    let content = html! {
+        div.title {
+            h1 { "Cluster overview" }
+            p.quiet { code { (broker.cluster_id()) } ", as seen by node " (survey.here) }
+        }
+        (verdict(&survey, &found))
+        (survey.work(broker, || warnings::section(broker, &survey, &viewer)))
+        (tiles(&survey))
+        (chart::load(&history))
+        h2 { "Brokers" }
+        (brokers::table(&survey))
+        h2 { "Busiest topics" }
+        (survey.work(broker, || busiest(&survey, &viewer)))
+        h2 { "Groups with the most lag" }
+        (lagging(&groups[..groups.len().min(SHOWN)]))
+    };
+    layout("Overview", "/", &content).into_response()
+}
+
+fn verdict(survey: &Survey, found: &[Finding]) -> Markup {
+    html! {
+        @if found.iter().all(|finding| finding.severity == Severity::Notice) {
+            section.finding.good {
+                h2 { "The cluster is healthy." }
+                p {
+                    @match survey.members.len() {
+                        1 => "The broker is up",
+                        _ => "All brokers are up",
+                    }
+                    ", and every partition accepts reads and writes."
+                }
+            }
+        }
+        @for finding in found { (findings::card(finding)) }
+    }
+}
+
+fn tiles(survey: &Survey) -> Markup {
+    let mut rates = Rates::default();
+    survey.reports().for_each(|report| rates += report.rates);
+    let connections: i64 = survey.reports().map(|report| report.connections).sum();
+    let stored: u64 = survey.reports().filter_map(Report::stored_bytes).sum();
+    let is_up = |status| !matches!(status, Status::Down | Status::Silent);
+    let up = survey.members.iter().filter(|member| is_up(member.status)).count();
+    html! {
+        dl.tiles {
+            (tile("Brokers up", format!("{up} of {}", survey.members.len())))
+            (tile("Topics", numbers::whole(survey.image.topics().len() as u64)))
+            (tile("Partitions", numbers::whole(survey.partitions as u64)))
+            (tile("Stored", numbers::bytes(stored as f64)))
+            (tile("In", numbers::bytes_per_second(rates.bytes_in)))
+            (tile("Out", numbers::bytes_per_second(rates.bytes_out)))
+            (tile("Records in", numbers::per_second(rates.records_in)))
+            (tile("Connections", numbers::whole(connections)))
+        }
+    }
+}
+
+fn busiest(survey: &Survey, viewer: &Viewer) -> Markup {
+    let listed = topics::list(survey, viewer);
+    let mut busiest: Vec<_> = listed.iter().filter(|topic| !topic.name.is_internal()).collect();
+    let all = count(busiest.len(), "topic");
+    busiest
+        .sort_by(|a, b| b.rates.bytes_in.total_cmp(&a.rates.bytes_in).then(b.bytes.cmp(&a.bytes)));
+    html! {
+        @if busiest.is_empty() {
+            p { "There are no topics to show. Create one:" }
+            pre.command { "sapwood topic create apache_logs -p 8" }
+        } @else {
+            (topics::table(&busiest[..busiest.len().min(SHOWN)], None))
+            @if busiest.len() > SHOWN { p { a href="/topics" { "Show all " (all) } } }
+        }
+    }
+}
+
+fn lagging(groups: &[GroupLag]) -> Markup {
+    if groups.is_empty() {
+        return html! { p.quiet { "No broker reports a consumer group." } };
+    }
+    let head = html! {
+        th scope="col" { "Group" }
+        th scope="col" { "State" }
+        th.number.wide scope="col" { "Members" }
+        th.number scope="col" { "Lag" }
+    };
+    let body = html! {
+        @for group in groups {
+            tr {
+                td.name { a href={ "/groups/" (in_path(&group.id)) } { (group.id) } }
+                td { (controls::badge(&group.state)) }
+                td.number.wide { (group.members) }
+                td.number {
+                    @match (group.is_complete(), group.lag) {
+                        (true, lag) => (numbers::whole(lag)),
+                        (false, 0) => "unknown",
+                        (false, lag) => { "at least " (numbers::whole(lag)) }
+                    }
+                }
+            }
+        }
+    };
+    scrolling_table("Groups with the most lag", &head, &body)
+}

@@ -1,0 +1,184 @@
+//! `/groups/{group}/reset`: resets the offsets of a group. The form commits exactly the offsets that its preview shows.
+
+use std::collections::BTreeMap;
+
+use axum::extract::Path;
+use axum::response::Redirect;
+use client::Error;
+use client::admin::{Committed, CommittedOffset, Isolation, OffsetAt};
+use maud::{Markup, html};
+use protocol::ErrorCode;
+use protocol::acl::{Operation, ResourceType};
+use protocol::ids::{Offset, PartitionIndex, TimestampMs, TopicName, TopicPartition};
+
+use super::form::{Done, Form};
+use super::group::{find, heading};
+use super::layout::{in_path, scrolling_table};
+use super::numbers;
+use super::visit::{Refusal, Visit, with_notes};
+use crate::consumers::{GroupLag, between};
+use crate::inquiry::{Inquiry, sentence};
+use crate::submissions::Fields;
+
+const TARGETS: [(&str, &str); 5] = [
+    ("start", "The start"),
+    ("end", "The end"),
+    ("time", "A time"),
+    ("offset", "An offset"),
+    ("shift", "Current + a number"),
+];
+
+const ACTIVE: &str =
+    "the group has active members, which would overwrite the new offsets: stop its consumers first";
+
+/// The change of one committed offset.
+struct Step {
+    partition: TopicPartition,
+    from: Option<Offset>,
+    to: Offset,
+    /// The lag after the change.
+    lag: i64,
+}
+
+pub(super) async fn page(Path(name): Path<String>, visit: Visit) -> Result<Markup, Refusal> {
+    let inquiry = visit.inquire().await?;
+    let group = find(&visit, &inquiry, &name).await?;
+    let steps = match visit.fields.get("to") {
+        Some(_) => Some(plan(&inquiry, &group, &visit.fields).await),
+        None => None,
+    };
+    let topics = group.topics().into_iter().map(|topic| (topic.as_str(), topic.as_str()));
+    let topics: Vec<_> = [("", "All")].into_iter().chain(topics).collect();
+    let is_active = !group.description.members.is_empty();
+    let content = html! {
+        (heading(&name, "Reset offsets"))
+        @if is_active && !visit.has_failed { p.message.partial { (sentence(&Error::Invalid(ACTIVE.into()))) } }
+        form.fields.panel method="get" action={ "/groups/" (in_path(&name)) "/reset" } {
+            (visit.select("Topic", "topic", &topics))
+            (visit.number("Partition", "partition", 0, "all"))
+            (visit.select("Move to", "to", &TARGETS))
+            (visit.time("Time", "time"))
+            (visit.input("Offset or number", "number", "such as 1200 or -10"))
+            button { "Preview" }
+        }
+        @match &steps {
+            Some(Ok(steps)) => {
+                h2 { "Preview" }
+                (preview(steps))
+                @if !is_active { (confirmation(&visit, &name, steps)) }
+            }
+            Some(Err(error)) => p.message.failed role="alert" { (sentence(error)) },
+            None => p.quiet { "Nothing changes until you confirm the preview." },
+        }
+    };
+    Ok(with_notes(&inquiry, &name, "/groups", &content))
+}
+
+/// Computes the new offset of every selected partition of the group's topics. It is always within the partition's log.
+async fn plan(inquiry: &Inquiry, group: &GroupLag, fields: &Fields) -> Result<Vec<Step>, Error> {
+    let (view, only) = (inquiry.cluster().view(), fields.number("partition")?.map(PartitionIndex));
+    let mut topics = group.topics();
+    topics.retain(|topic| fields.get("topic").is_none_or(|wanted| wanted == topic.as_str()));
+    let topics = topics.into_iter().filter_map(|topic| view.topics.get(topic));
+    let mut partitions: Vec<_> = topics.flat_map(|topic| topic.topic_partitions()).collect();
+    partitions.retain(|of| only.is_none_or(|only| only == of.partition));
+    let needs = |what: &str| Error::Invalid(format!("enter {what}"));
+    let at_time = match fields.text("to") {
+        "time" => {
+            let at = OffsetAt::Timestamp(TimestampMs(fields.time("time")?.ok_or(needs("a time"))?));
+            let wanted: BTreeMap<_, _> = partitions.iter().map(|of| (of.clone(), at)).collect();
+            inquiry.ask(inquiry.admin.list_offsets(&wanted, Isolation::ReadUncommitted)).await?
+        }
+        _ => BTreeMap::new(),
+    };
+    let extents = inquiry.extents(&partitions, Isolation::ReadUncommitted).await;
+    let committed: BTreeMap<_, _> =
+        group.positions.iter().map(|at| (&at.partition, at.committed)).collect();
+    let mut steps = Vec::new();
+    for partition in partitions {
+        let unknown = || Error::Invalid(format!("the leader of {partition} does not answer"));
+        let (start, end) = *extents.get(&partition).ok_or_else(unknown)?;
+        let from = committed.get(&partition).copied();
+        let number = || fields.number::<i64>("number")?.ok_or(needs("an offset or a number"));
+        let to = match (fields.text("to"), from) {
+            ("start", _) => start,
+            ("end", _) => end,
+            ("time", _) => {
+                at_time.get(&partition).ok_or_else(unknown)?.clone()?.offset.unwrap_or(end)
+            }
+            ("offset", _) => Offset(number()?),
+            ("shift", Some(from)) => Offset(from.get().saturating_add(number()?)),
+            ("shift", None) => continue,
+            _ => return Err(needs("the position to move to")),
+        };
+        let to = to.clamp(start, end);
+        steps.push(Step { partition, from, to, lag: between(to, (start, end)) });
+    }
+    if steps.is_empty() {
+        return Err(Error::Invalid("no partition of the group's topics is selected".into()));
+    }
+    Ok(steps)
+}
+
+fn preview(steps: &[Step]) -> Markup {
+    let head = html! {
+        th scope="col" { "Partition" }
+        th.number scope="col" { "Offset now" }
+        th.number scope="col" { "New offset" }
+        th.wide scope="col" { "Effect" }
+        th.number scope="col" { "New lag" }
+    };
+    let body = html! {
+        @for step in steps {
+            tr {
+                td.name { (step.partition) }
+                td.number { @match step.from { Some(from) => (numbers::whole(from.get())), None => "–" } }
+                td.number { strong { (numbers::whole(step.to.get())) } }
+                td.wide {
+                    @match step.from.map(|from| step.to.get() - from.get()) {
+                        Some(0) => span.quiet { "none" },
+                        Some(ahead @ 1..) => { "skips " (numbers::whole(ahead)) }
+                        Some(back) => { "reads " (numbers::whole(-back)) " again" }
+                        None => "first offset",
+                    }
+                }
+                td.number { (numbers::whole(step.lag)) }
+            }
+        }
+    };
+    scrolling_table("Preview", &head, &body)
+}
+
+fn confirmation(visit: &Visit, group: &str, steps: &[Step]) -> Markup {
+    let entry =
+        |step: &Step| format!("{}:{}:{}", step.partition.topic, step.partition.partition, step.to);
+    let controls = html! {
+        input type="hidden" name="offsets" value=(steps.iter().map(entry).collect::<Vec<_>>().join(","));
+        button.primary { "Reset these offsets" }
+    };
+    let needs = (Operation::Read, ResourceType::Group, group);
+    html! { div.below { (visit.form(&format!("/groups/{}/reset", in_path(group)), Some(needs), &controls)) } }
+}
+
+pub(super) async fn apply(Path(name): Path<String>, form: Form) -> Redirect {
+    let page = format!("/groups/{}", in_path(&name));
+    let change = async {
+        let offsets: Option<Committed> =
+            form.fields.text("offsets").split(',').map(entry).collect();
+        let offsets = offsets.ok_or(Error::Invalid("the list of offsets is invalid".into()))?;
+        form.admin.commit_offsets(&name, &offsets).await.map_err(|error| match error.code() {
+            Some(ErrorCode::UnknownMemberId) => Error::Invalid(ACTIVE.into()),
+            _ => error,
+        })?;
+        Ok(Done { message: format!("Reset the offsets of group {name}."), next: page.clone() })
+    };
+    form.finish(&format!("{page}/reset"), change).await
+}
+
+fn entry(text: &str) -> Option<(TopicPartition, CommittedOffset)> {
+    let mut parts = text.splitn(3, ':');
+    let topic = TopicName::new(parts.next()?).ok()?;
+    let partition = PartitionIndex(parts.next()?.parse().ok()?);
+    let offset = parts.next()?.parse().ok().filter(|offset| *offset >= 0)?;
+    Some((TopicPartition { topic, partition }, CommittedOffset::at(Offset(offset))))
+}

@@ -1,0 +1,265 @@
+//! `/topics/{topic}/settings` and `/settings`: the configuration of a topic or broker, and a form that changes a key.
+
+use std::collections::BTreeMap;
+
+use axum::extract::Path;
+use axum::response::Redirect;
+use client::Error;
+use client::admin::{ConfigChange, ConfigEntry, ConfigSource, Resource};
+use config::catalogue::{self, Owner, Page};
+use config::{Class, Update};
+use futures::future::join;
+use maud::{Markup, html};
+use protocol::acl::{Operation, ResourceType};
+use protocol::ids::NodeId;
+
+use super::controls::{Permission, on_cluster, tabs};
+use super::form::{Done, Form};
+use super::layout::{in_path, layout, scrolling_table};
+use super::numbers;
+use super::topic::heading;
+use super::visit::{Refusal, Visit};
+use crate::guard::Mode;
+use crate::inquiry::{Inquiry, sentence};
+use crate::submissions::Fields;
+
+/// The page of one resource's settings.
+struct Sheet<'a> {
+    visit: &'a Visit,
+    /// The path of the page and of its form.
+    path: String,
+    owner: Owner,
+    /// The source of the values that are set on this resource.
+    source: ConfigSource,
+    needs: Permission<'a>,
+}
+
+/// A setting with its documentation.
+type Line<'a> = (&'a ConfigEntry, Option<&'a Page>);
+
+pub(super) async fn of_topic(Path(name): Path<String>, visit: Visit) -> Result<Markup, Refusal> {
+    let inquiry = visit.inquire().await?;
+    inquiry.topic(&name).await?;
+    let resource = Resource::Topic(name.clone());
+    let entries = inquiry.ask(inquiry.admin.describe_configs_with_synonyms(&resource)).await;
+    let sheet = Sheet {
+        visit: &visit,
+        path: format!("/topics/{name}/settings"),
+        owner: Owner::Topic,
+        source: ConfigSource::Topic,
+        needs: (Operation::AlterConfigs, ResourceType::Topic, &name),
+    };
+    let needs = (Operation::Delete, ResourceType::Topic, name.as_str());
+    let content = html! {
+        (heading(&name, "Settings"))
+        (sheet.render(entries))
+        (visit.deletion(&format!("/topics/{name}/delete"), needs, "All records of the topic are deleted on all brokers."))
+    };
+    Ok(layout(&name, "/topics", &content))
+}
+
+pub(super) async fn of_broker(visit: Visit) -> Result<Markup, Refusal> {
+    let (inquiry, id) = (visit.inquire().await?, broker(&visit.fields)?);
+    let (image, here) = (visit.broker.image(), visit.broker.node_id());
+    let example = image.brokers().active().map(|one| one.id).min_by_key(|id| *id != here);
+    let entries = match id {
+        Some(_) => describe(&inquiry, id).await,
+        None => {
+            let (set, own) =
+                Box::pin(join(describe(&inquiry, None), describe(&inquiry, example))).await;
+            set.map(|set| with_unset(set, &own.unwrap_or_default()))
+        }
+    };
+    let sheet = Sheet {
+        visit: &visit,
+        path: "/settings".into(),
+        owner: Owner::Broker,
+        source: if id.is_some() { ConfigSource::Broker } else { ConfigSource::AllBrokers },
+        needs: on_cluster(Operation::AlterConfigs),
+    };
+    let label = |id: Option<NodeId>| id.map_or("All brokers".into(), |id| format!("Broker {id}"));
+    let ids = [None].into_iter().chain(image.brokers().iter().map(|broker| Some(broker.id)));
+    let pages: Vec<_> = ids.map(|id| (broker_page(id), label(id))).collect();
+    let content = html! {
+        h1 { "Broker settings" }
+        (tabs(&pages, &label(id)))
+        @if let (None, Some(example)) = (id, example) {
+            p.quiet { "These keys can be changed for all brokers at once. Until then, they show the values of broker " (example) "." }
+        }
+        (sheet.render(entries))
+    };
+    Ok(layout("Broker settings", "/settings", &content))
+}
+
+/// Returns the broker that the fields name; `None` stands for all brokers.
+fn broker(fields: &Fields) -> Result<Option<NodeId>, Error> {
+    Ok(fields.number("broker")?.map(NodeId))
+}
+
+fn broker_page(id: Option<NodeId>) -> String {
+    id.map_or("/settings".into(), |id| format!("/settings?broker={id}"))
+}
+
+async fn describe(inquiry: &Inquiry, id: Option<NodeId>) -> Result<Vec<ConfigEntry>, Error> {
+    inquiry.ask(inquiry.admin.describe_configs_with_synonyms(&Resource::Broker(id))).await
+}
+
+/// Adds the keys that can be set for all brokers but are not, as one broker has them. DescribeConfigs returns only those that are set.
+fn with_unset(mut entries: Vec<ConfigEntry>, example: &[ConfigEntry]) -> Vec<ConfigEntry> {
+    let rows = catalogue::pages().filter(|page| page.owner == Owner::Broker).map(|page| page.row);
+    for row in rows.filter(|row| row.update == Update::ClusterWide && row.class == Class::Supported)
+    {
+        if entries.iter().all(|entry| entry.name != row.key) {
+            let known = example.iter().find(|entry| entry.name == row.key).cloned();
+            entries.push(known.unwrap_or_else(|| ConfigEntry {
+                name: row.key.into(),
+                value: None,
+                source: ConfigSource::Unknown,
+                read_only: false,
+                sensitive: false,
+                documentation: None,
+                synonyms: Vec::new(),
+            }));
+        }
+    }
+    entries
+}
+
+impl Sheet<'_> {
+    fn render(&self, entries: Result<Vec<ConfigEntry>, Error>) -> Markup {
+        let mut entries = match entries {
+            Ok(entries) => entries,
+            Err(error) => return html! { p.message.partial { (sentence(&error)) } },
+        };
+        let fields = &self.visit.fields;
+        let editor = entries.iter().find(|entry| entry.name == fields.text("key"));
+        let editor = editor.map(|entry| self.editor(entry));
+        entries.retain(|entry| entry.name.contains(fields.text("q").trim()));
+        let pages = catalogue::pages().filter(|page| page.owner == self.owner);
+        let pages: BTreeMap<_, _> = pages.map(|page| (page.row.key, page)).collect();
+        let mut lines: Vec<Line<'_>> =
+            entries.iter().map(|entry| (entry, pages.get(&*entry.name))).collect();
+        lines.sort_by_key(|line| {
+            (section(line), line.0.source != self.source, line.0.name.as_str())
+        });
+        html! {
+            @if let Some(editor) = editor { (editor) }
+            form.filter method="get" action=(self.path) role="search" {
+                input type="search" name="q" value=(fields.text("q")) placeholder="Part of a key" aria-label="Part of a key";
+                (self.broker_field())
+                button { "Filter" }
+            }
+            (self.table(&lines))
+        }
+    }
+
+    fn broker_field(&self) -> Markup {
+        html! { @if let Some(id) = self.visit.fields.get("broker") { input type="hidden" name="broker" value=(id); } }
+    }
+
+    fn table(&self, lines: &[Line<'_>]) -> Markup {
+        let broker = self.visit.fields.get("broker").map(|id| format!("&broker={}", in_path(id)));
+        let (operation, resource, name) = self.needs;
+        let can_change =
+            self.visit.mode == Mode::ReadWrite && self.visit.may(operation, resource, name);
+        let head = html! {
+            th scope="col" { "Key" }
+            th scope="col" { "Value" }
+            th.wide scope="col" { "Source" }
+            th scope="col" { "Details" }
+        };
+        let body = html! {
+            @for (at, line) in lines.iter().enumerate() {
+                @let (entry, page) = line;
+                @if at == 0 || section(&lines[at - 1]) != section(line) {
+                    tr { th colspan="4" scope="colgroup" { (section(line).unwrap_or("Explicitly set")) } }
+                }
+                tr {
+                    td.name.setting title=[page.map(|page| page.row.doc.trim())] { code { (entry.name) } }
+                    td.name.setting { (value(entry, *page)) }
+                    td.wide {
+                        @if entry.source != ConfigSource::Unknown { span.state.good[entry.source == self.source] { (entry.source) } }
+                    }
+                    td {
+                        a href={ (self.path) "?key=" (in_path(&entry.name)) (broker.as_deref().unwrap_or_default()) } {
+                            @if can_change && !entry.read_only { "Change" } @else { "Explain" }
+                        }
+                    }
+                }
+            }
+        };
+        scrolling_table("Settings", &head, &body)
+    }
+
+    /// Renders the description of a key, and the form that changes it.
+    fn editor(&self, entry: &ConfigEntry) -> Markup {
+        let page = catalogue::find(&entry.name).into_iter().find(|page| page.owner == self.owner);
+        let typed = self.visit.has_failed.then(|| self.visit.fields.text("value"));
+        let controls = html! {
+            input type="hidden" name="key" value=(entry.name);
+            (self.broker_field())
+            label {
+                span { "Value" @if let Some(unit) = page.and_then(|page| page.unit()) { ", in " (unit) } }
+                input name="value" type=(if entry.sensitive { "password" } else { "text" }) autocomplete="off"
+                    value=[typed.or(entry.value.as_deref()).filter(|_| !entry.sensitive)];
+            }
+            button.primary { "Save" }
+            @if entry.source == self.source { button name="reset" value="1" { "Reset to the default" } }
+        };
+        html! {
+            section.panel {
+                h2 { code { (entry.name) } }
+                @if let Some(page) = page {
+                    // Code spans are the only Markdown that is worth rendering here.
+                    p { @for (at, part) in page.row.doc.split('`').enumerate() { @if at % 2 == 1 { code { (part) } } @else { (part) } } }
+                    @if let Class::NoEffect(why) = page.row.class { p.bad { "This key has no effect. " (why) } }
+                }
+                @if entry.read_only {
+                    p.quiet { "To change this key, edit the broker's configuration file and restart the broker." }
+                } @else {
+                    (self.visit.form(&self.path, Some(self.needs), &controls))
+                }
+            }
+        }
+    }
+}
+
+/// Returns the heading above a key that has its default value; `None` if the key is set.
+fn section((entry, page): &Line<'_>) -> Option<&'static str> {
+    let chapter = page.filter(|page| page.owner == Owner::Broker).map(|page| page.chapter);
+    let is_default = matches!(entry.source, ConfigSource::Default | ConfigSource::Unknown);
+    is_default.then(|| chapter.unwrap_or("Defaults"))
+}
+
+fn value(entry: &ConfigEntry, page: Option<&Page>) -> Markup {
+    let readable = |value: &str| numbers::setting(&entry.name, value.parse().ok()?, page?.unit());
+    html! {
+        @match entry.value.as_deref() {
+            _ if entry.sensitive => i.quiet { "secret" },
+            None => i.quiet { "not set" },
+            Some("") => i.quiet { "empty" },
+            Some(value) => { code { (value) } @if let Some(readable) = readable(value) { " " span.readable { (readable) } } }
+        }
+    }
+}
+
+pub(super) async fn change_topic(Path(name): Path<String>, form: Form) -> Redirect {
+    let page = format!("/topics/{}/settings", in_path(&name));
+    form.finish(&page, change(&form, Resource::Topic(name), &page)).await
+}
+
+pub(super) async fn change_broker(form: Form) -> Result<Redirect, Refusal> {
+    let id = broker(&form.fields)?;
+    let page = broker_page(id);
+    Ok(form.finish(&page, change(&form, Resource::Broker(id), &page)).await)
+}
+
+async fn change(form: &Form, resource: Resource, page: &str) -> Result<Done, Error> {
+    let key = form.fields.text("key");
+    let (verb, change) = match form.fields.get("reset") {
+        Some(_) => ("Reset", ConfigChange::Delete),
+        None => ("Changed", ConfigChange::Set(form.fields.text("value").to_owned())),
+    };
+    form.admin.alter_configs(&resource, &[(key.to_owned(), change)], false).await?;
+    Ok(Done { message: format!("{verb} {key} of {resource}."), next: page.to_owned() })
+}

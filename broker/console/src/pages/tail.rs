@@ -1,0 +1,102 @@
+//! `/topics/{topic}/tail`: new records, as server-sent events.
+//!
+//! Each event contains the matching records that were appended since the previous event. If there are more than a person can read, the
+//! older ones are skipped, and the event says how many. Nothing is buffered for slow clients: the next read starts only after the previous
+//! event has been sent. The id of an event holds the next offset of each partition, so that a browser that reconnects resumes there.
+
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::extract::Path;
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::sse::{Event, KeepAlive, Sse};
+use axum::response::{IntoResponse, Response};
+use futures::stream::{self, StreamExt};
+use protocol::ids::PartitionIndex;
+use serde::Serialize;
+use tokio::sync::OwnedSemaphorePermit;
+
+use super::record_query::{self, cursor, parse_cursor};
+use super::record_row::rows;
+use super::records::require_read;
+use super::visit::{Refusal, Visit};
+use crate::decode::LISTED_CHARS;
+use crate::search::Search;
+
+/// The pause between reads.
+const PAUSE: Duration = Duration::from_millis(500);
+/// The maximum number of records in an event.
+const RECORDS: usize = 50;
+/// The time after which a stream ends. The browser then reconnects, and its password is checked again.
+const LIFETIME: Duration = Duration::from_secs(300);
+
+struct Tail {
+    visit: Visit,
+    topic: String,
+    search: Search,
+    /// The offsets up to which partitions have been shown.
+    positions: BTreeMap<PartitionIndex, i64>,
+    _permit: OwnedSemaphorePermit,
+}
+
+#[derive(Serialize)]
+struct Update {
+    /// The new rows of the table as HTML, newest first.
+    rows: String,
+    passed_over: i64,
+    /// The reasons why records may be missing.
+    notes: Vec<String>,
+}
+
+pub(super) async fn stream(
+    Path(topic): Path<String>,
+    headers: HeaderMap,
+    visit: Visit,
+) -> Result<Response, Refusal> {
+    visit.inquire().await?.topic(&topic).await?;
+    require_read(&visit, &topic)?;
+    let search =
+        Search { newest_first: true, limit: RECORDS, ..record_query::search(&visit.fields)? };
+    let Ok(permit) = Arc::clone(&visit.console.tails).try_acquire_owned() else {
+        let why = "Too many clients are following topics. Try again later.";
+        return Err(Refusal(StatusCode::SERVICE_UNAVAILABLE, why.into()));
+    };
+    // A browser that reconnects sends the id of the last event.
+    let last = headers.get("last-event-id").and_then(|id| id.to_str().ok());
+    let positions = parse_cursor(last.unwrap_or(visit.fields.text("from")));
+    let tail = Box::new(Tail { visit, topic, search, positions, _permit: permit });
+    let events = stream::unfold(tail, |mut tail| async move {
+        tokio::time::sleep(PAUSE).await;
+        let update = tail.read().await.unwrap_or_else(|Refusal(_, why)| Update {
+            rows: String::new(),
+            passed_over: 0,
+            notes: vec![why],
+        });
+        let id = cursor(tail.positions.iter().map(|(index, offset)| (*index, *offset)));
+        let event = Event::default().id(id).json_data(update).ok()?;
+        Some((Ok::<_, Infallible>(event), tail))
+    });
+    let events = events.take_until(tokio::time::sleep(LIFETIME));
+    Ok(Sse::new(events).keep_alive(KeepAlive::default()).into_response())
+}
+
+impl Tail {
+    /// Returns the records since the positions, and advances the positions to the end.
+    async fn read(&mut self) -> Result<Update, Refusal> {
+        let (inquiry, fields) = (self.visit.inquire().await?, &self.visit.fields);
+        let topic = inquiry.topic(&self.topic).await?;
+        let decoder = record_query::decoder(fields, LISTED_CHARS)?;
+        let mut ranges = record_query::extents(&inquiry, &topic, fields).await?;
+        for (of, range) in &mut ranges {
+            let shown = self.positions.insert(of.partition, range.end);
+            range.start = range.start.max(shown.unwrap_or(range.end));
+        }
+        let found = self.search.run(&inquiry, ranges).await;
+        let passed_over = found.remaining.values().map(|range| range.end - range.start).sum();
+        let rows =
+            rows(&decoder.decode_all(found.records).await, &topic.name, fields).into_string();
+        Ok(Update { rows, passed_over, notes: inquiry.notes() })
+    }
+}

@@ -1,0 +1,192 @@
+//! `/topics/{topic}`: the partitions, consumer groups and newest records of a topic.
+
+use std::collections::BTreeMap;
+
+use axum::extract::Path;
+use client::admin::Isolation;
+use client::cluster::{Partition, Topic};
+use futures::future::join5;
+use maud::{Markup, html};
+use protocol::acl::{Operation, ResourceType};
+use protocol::ids::{NodeId, Offset, TopicPartition};
+
+use super::chart::throughput;
+use super::controls::tabs;
+use super::layout::scrolling_table;
+use super::visit::{Refusal, Visit, with_notes};
+use super::widgets::{tile, title};
+use super::{groups, numbers, records, topic_changes, words};
+use crate::consumers;
+use crate::history::{Rates, Track};
+use crate::inquiry::Inquiry;
+use crate::observer::{Answer, Question, ask_all};
+
+/// The number of records to show.
+const RECORDS: usize = 10;
+
+type Extents = BTreeMap<TopicPartition, (Offset, Offset)>;
+type Sizes = BTreeMap<TopicPartition, i64>;
+
+pub(super) async fn page(Path(name): Path<String>, visit: Visit) -> Result<Markup, Refusal> {
+    let inquiry = visit.inquire().await?;
+    let topic = inquiry.topic(&name).await?;
+    let all: Vec<TopicPartition> = topic.topic_partitions().collect();
+    let may_see = |group: &str| visit.may(Operation::Describe, ResourceType::Group, group);
+    let question = Question::TopicHistory(name.clone());
+    let (extents, sizes, newest, readers, traffic) = Box::pin(join5(
+        inquiry.extents(&all, Isolation::ReadUncommitted),
+        sizes(&inquiry, &all),
+        records::newest(&visit, &inquiry, &topic, RECORDS),
+        consumers::groups(&inquiry, Some(&topic.name), may_see),
+        ask_all(&visit.broker, &question),
+    ))
+    .await;
+    let content = html! {
+        (heading(&name, "Overview"))
+        dl.tiles { (tiles(&topic, &extents, &sizes)) (retention(&visit, &topic)) }
+        (charts(traffic))
+        h2 { "Partitions" }
+        (partitions(&topic, &extents, &sizes))
+        div.actions { (topic_changes::partition_forms(&visit, &topic)) }
+        h2 { "Consumer groups" }
+        @if readers.is_empty() {
+            p.quiet { "No group has committed offsets for this topic." }
+        } @else {
+            (groups::table(&readers))
+        }
+        h2 { "Newest records" }
+        (newest)
+        h2 { "On the command line" }
+        pre.command { "sapwood topic consume " (name) " -o end\nsapwood topic describe " (name) " -p -c" }
+        p.quiet { "Topic id: " code { (topic.id) } }
+    };
+    Ok(with_notes(&inquiry, &name, "/topics", &content))
+}
+
+/// Renders the name of a topic, and the links to its pages. `here` is the label of the current one.
+pub(super) fn heading(name: &str, here: &str) -> Markup {
+    let pages = [
+        ("", "Overview"),
+        ("/records", "Records"),
+        ("/send", "Send"),
+        ("/settings", "Settings"),
+        ("/acls", "ACLs"),
+    ];
+    let pages = pages.map(|(path, label)| (format!("/topics/{name}{path}"), label.to_owned()));
+    html! { (title("/topics", "Topics", name)) (tabs(&pages, here)) }
+}
+
+/// Returns the size of each partition on its leader.
+async fn sizes(inquiry: &Inquiry, all: &[TopicPartition]) -> Sizes {
+    let led = inquiry.by_leader(all);
+    let requests = led.iter().map(|(leader, led)| inquiry.admin.sizes_on(*leader, led)).collect();
+    inquiry.get_all(requests).await.into_iter().flatten().collect()
+}
+
+fn tiles(topic: &Topic, extents: &Extents, sizes: &Sizes) -> Markup {
+    let records: i64 = extents.values().map(|(start, end)| end.get() - start.get()).sum();
+    let count = topic.partitions.len();
+    let at_least = |known: usize| if known < count { "≥\u{a0}" } else { "" };
+    let in_sync =
+        topic.partitions.iter().filter(|one| one.in_sync.len() == one.replicas.len()).count();
+    html! {
+        div { dt { "Records" } dd { (at_least(extents.len())) (numbers::whole(records)) } }
+        div { dt { "Size without replicas" } dd { (at_least(sizes.len())) (numbers::bytes(sizes.values().sum::<i64>() as f64)) } }
+        div { dt { "Partitions" } dd { (numbers::whole(count as u64)) } }
+        div { dt { "Fully in sync" } dd.bad[in_sync < count] { (numbers::whole(in_sync as u64)) } }
+        div { dt { "Replication factor" } dd { (topic.partitions.iter().map(|one| one.replicas.len()).min().unwrap_or(0)) } }
+    }
+}
+
+/// Renders the tiles that say how long records are kept, if the user may see the topic's configuration.
+fn retention(visit: &Visit, topic: &Topic) -> Markup {
+    if !visit.may(Operation::DescribeConfigs, ResourceType::Topic, &topic.name) {
+        return Markup::default();
+    }
+    let config = visit.broker.resolve_topic(&visit.broker.image(), &topic.name);
+    let (policy, ms, bytes) = (&config.cleanup_policy, config.retention_ms, config.retention_bytes);
+    let time = numbers::setting("retention.ms", ms, Some("milliseconds"));
+    html! {
+        (tile("Cleanup policy", match (policy.compact, policy.delete) {
+            (true, true) => "compact, delete",
+            (true, false) => "compact",
+            (false, true) => "delete",
+            (false, false) => "none",
+        }))
+        @if policy.delete {
+            (tile("Retention", time.unwrap_or_else(|| format!("{ms} ms"))))
+            @if bytes >= 0 { (tile("Partition size limit", numbers::bytes(bytes as f64))) }
+        }
+    }
+}
+
+/// Draws the sum of the topic's traffic on all brokers.
+fn charts(answers: Vec<(NodeId, Answer<Vec<Rates>>)>) -> Markup {
+    let (mut histories, mut missing) = (Vec::new(), Vec::new());
+    for (id, answer) in answers {
+        match answer.given() {
+            Some(history) => histories.push(history),
+            None => missing.push(id),
+        }
+    }
+    let track = Track::sum(histories.iter().map(Vec::as_slice));
+    html! {
+        @if track.has_points() {
+            div.charts { (throughput(&track)) }
+            @if !missing.is_empty() {
+                p.quiet {
+                    "The charts leave out " (words::agree(missing.len(), "broker ", "brokers "))
+                    (words::list(&missing, "and")) ", which gave no report."
+                }
+            }
+        }
+    }
+}
+
+/// Renders a table of partitions. Its bars show how evenly they are filled.
+fn partitions(topic: &Topic, extents: &Extents, sizes: &Sizes) -> Markup {
+    let largest = sizes.values().copied().max().unwrap_or(0).max(1);
+    let head = html! {
+        th.number scope="col" { "Partition" }
+        th.number scope="col" { "Leader" }
+        th scope="col" { "Replicas" }
+        th.number.wide scope="col" { "Start offset" }
+        th.number scope="col" { "End offset" }
+        th.number scope="col" { "Size" }
+        th.wide scope="col" { "Relative size" }
+    };
+    let body = html! {
+        @for (of, partition) in topic.topic_partitions().zip(&topic.partitions) {
+            tr {
+                td.number { a.cell href={ "/topics/" (topic.name) "/records?partition=" (of.partition) } { (of.partition) } }
+                td.number { @match partition.leader { Some(leader) => (leader), None => span.bad { "none" } } }
+                td { (replicas(partition)) }
+                @match extents.get(&of) {
+                    Some((start, end)) => {
+                        td.number.wide { (numbers::whole(start.get())) }
+                        td.number { (numbers::whole(end.get())) }
+                    }
+                    None => { td.number.wide { "–" } td.number { "–" } }
+                }
+                @match sizes.get(&of) {
+                    Some(bytes) => {
+                        td.number { (numbers::bytes(*bytes as f64)) }
+                        td.wide { meter min="0" max=(largest) value=(bytes) { (numbers::bytes(*bytes as f64)) } }
+                    }
+                    None => { td.number { "–" } td.wide {} }
+                }
+            }
+        }
+    };
+    scrolling_table("Partitions", &head, &body)
+}
+
+fn replicas(partition: &Partition) -> Markup {
+    let is_in_sync = |id: &NodeId| partition.in_sync.contains(id);
+    html! {
+        @for id in &partition.replicas {
+            @if is_in_sync(id) { span.state { (id) } } @else { span.state.poor { (id) " out of sync" } }
+            " "
+        }
+    }
+}

@@ -1,0 +1,42 @@
+//! The viewer of a page: decides which topics and groups the page may name.
+
+use std::convert::Infallible;
+
+use axum::extract::FromRequestParts;
+use axum::http::request::Parts;
+use protocol::acl::{Operation, ResourceType};
+use server::node::access::permissions::Rights;
+
+use crate::state::Console;
+
+/// The permissions of the user who has requested a page.
+#[derive(Clone, Debug)]
+pub(super) struct Viewer {
+    rights: Option<Rights>,
+    /// True if the broker has no authorizer. Otherwise a request without rights sees no names.
+    is_open: bool,
+}
+
+impl Viewer {
+    pub(super) fn may(&self, operation: Operation, resource: ResourceType, name: &str) -> bool {
+        self.is_open
+            || self.rights.as_ref().is_some_and(|rights| rights.may_see(operation, resource, name))
+    }
+
+    pub(super) fn may_name_topic(&self, name: &str) -> bool {
+        self.may(Operation::Describe, ResourceType::Topic, name)
+    }
+
+    pub(super) fn may_name_group(&self, name: &str) -> bool {
+        self.may(Operation::Describe, ResourceType::Group, name)
+    }
+}
+
+impl FromRequestParts<Console> for Viewer {
+    type Rejection = Infallible;
+
+    async fn from_request_parts(parts: &mut Parts, console: &Console) -> Result<Self, Infallible> {
+        let is_open = console.broker().is_some_and(|broker| broker.authorizer().is_none());
+        Ok(Self { rights: parts.extensions.get().cloned(), is_open })
+    }
+}

@@ -1,0 +1,131 @@
+//! A visit: a request for a page that asks the cluster on behalf of its user.
+
+use std::sync::Arc;
+
+use axum::extract::FromRequestParts;
+use axum::http::StatusCode;
+use axum::http::request::Parts;
+use axum::response::{IntoResponse, Response};
+use client::error::Kind;
+use maud::{Markup, html};
+use protocol::acl::{Operation, ResourceType};
+use protocol::impersonation::Impersonation;
+use server::auth::Requester;
+use server::node::Broker;
+
+use super::layout::layout;
+use crate::guard::Mode;
+use crate::inquiry::{Inquiry, sentence};
+use crate::state::Console;
+use crate::submissions::Fields;
+
+/// See the module documentation.
+#[derive(Debug)]
+pub(super) struct Visit {
+    pub(super) console: Console,
+    pub(super) broker: Arc<Broker>,
+    pub(super) user: Impersonation,
+    pub(super) mode: Mode,
+    /// The fields of the URL's query, and those of a form that has just failed.
+    pub(super) fields: Fields,
+    /// True if the form that has redirected to this page has failed.
+    pub(super) has_failed: bool,
+}
+
+/// A page that says why a request cannot be served.
+#[derive(Debug)]
+pub(super) struct Refusal(pub(super) StatusCode, pub(super) String);
+
+impl FromRequestParts<Console> for Visit {
+    type Rejection = Refusal;
+
+    async fn from_request_parts(parts: &mut Parts, console: &Console) -> Result<Self, Refusal> {
+        // The guard attaches a user only once the broker has started.
+        let Some((broker, user)) =
+            console.broker().zip(parts.extensions.get::<Impersonation>().cloned())
+        else {
+            let why = "The broker is starting. The overview shows what it is waiting for.";
+            return Err(Refusal(StatusCode::SERVICE_UNAVAILABLE, why.into()));
+        };
+        let mode = Mode::of(console, broker);
+        if mode == Mode::Closed {
+            let why = "This port is open to the network without a login, so this page would bypass the TLS or SASL of the broker's \
+                       listeners. Enable access control lists (authorizer.class.name), or set http.listener to a loopback address.";
+            return Err(Refusal(StatusCode::FORBIDDEN, why.into()));
+        }
+        let mut fields = Fields::parse(parts.uri.query().unwrap_or_default().as_bytes());
+        let sent = parts.extensions.remove::<Fields>();
+        let has_failed = sent.is_some();
+        fields.extend(sent.unwrap_or_default());
+        let (console, broker) = (console.clone(), Arc::clone(broker));
+        Ok(Self { console, broker, user, mode, fields, has_failed })
+    }
+}
+
+impl Visit {
+    /// Begins to ask the cluster.
+    pub(super) async fn inquire(&self) -> Result<Inquiry, Refusal> {
+        let cluster = self.console.sessions.for_reading(&self.broker, &self.user);
+        Inquiry::begin(&self.broker, cluster).await.map_err(|error| {
+            // The failure is the broker's own, whatever its error code says.
+            let why =
+                format!("The console cannot use the inter-broker listener. {}", sentence(&error));
+            Refusal(StatusCode::SERVICE_UNAVAILABLE, why)
+        })
+    }
+
+    /// Returns whether the ACLs allow an operation. This only saves requests that would be denied: the brokers make the decisions.
+    pub(super) fn may(&self, operation: Operation, resource: ResourceType, name: &str) -> bool {
+        let requester = Requester { principal: &self.user.principal, host: self.user.address };
+        self.broker.authorizer().is_none_or(|authorizer| {
+            authorizer.allows(self.broker.image().acls(), requester, operation, (resource, name))
+        })
+    }
+}
+
+/// Renders a page below the reasons why it is incomplete. `here` is the path of the active menu entry.
+pub(super) fn with_notes(inquiry: &Inquiry, title: &str, here: &str, content: &Markup) -> Markup {
+    let notes = inquiry.notes();
+    let content = html! {
+        @if !notes.is_empty() {
+            div.message.partial role="status" {
+                strong { "This page is incomplete." }
+                @for note in notes { div { (note) } }
+            }
+        }
+        (content)
+    };
+    layout(title, here, &content)
+}
+
+impl From<client::Error> for Refusal {
+    fn from(error: client::Error) -> Self {
+        let status = match error.kind() {
+            Kind::NotFound => StatusCode::NOT_FOUND,
+            Kind::Denied => StatusCode::FORBIDDEN,
+            Kind::Invalid => StatusCode::BAD_REQUEST,
+            Kind::AlreadyExists | Kind::Unreachable | Kind::Failed => {
+                StatusCode::SERVICE_UNAVAILABLE
+            }
+        };
+        Self(status, sentence(&error))
+    }
+}
+
+impl IntoResponse for Refusal {
+    fn into_response(self) -> Response {
+        let Self(status, why) = self;
+        let title = match status {
+            StatusCode::NOT_FOUND => "Not found",
+            StatusCode::FORBIDDEN => "Not allowed",
+            StatusCode::SERVICE_UNAVAILABLE => "Not available",
+            _ => "Invalid request",
+        };
+        let content = html! {
+            h1 { (title) }
+            p { (why) }
+            p { a href="/" { "Go to the overview" } }
+        };
+        (status, layout(title, "", &content)).into_response()
+    }
+}

@@ -1,0 +1,182 @@
+//! The report of a broker: the part of its state that the metadata does not contain.
+//!
+//! Reports are JSON. Every field has a default and unknown fields are skipped, so brokers of different releases understand each other.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+use server::node::Broker;
+use server::node::partitions::disk_space::space;
+
+use super::history::Rates;
+use super::transactions::blocking_transactions;
+
+/// The maximum number of hanging transactions in a report.
+const HANGING_MAX: usize = 1_000;
+
+/// The report of one broker.
+#[derive(Debug, Default, Deserialize, Serialize)]
+#[serde(default)]
+pub(crate) struct Report {
+    pub(crate) version: String,
+    pub(crate) uptime_seconds: u64,
+    /// The address that the HTTP port is bound to.
+    pub(crate) http: Option<SocketAddr>,
+    pub(crate) is_https: bool,
+    pub(crate) is_active_controller: bool,
+    /// The amount by which its clock is ahead of the other nodes' clocks.
+    pub(crate) clock_ahead_ms: i64,
+    pub(crate) is_clock_wrong: bool,
+    pub(crate) has_authorizer: bool,
+    /// The hosts of the listeners that do not authenticate clients, by listener.
+    pub(crate) open_listeners: BTreeMap<String, String>,
+    pub(crate) connections: i64,
+    /// The expiry time of each listener's certificate, in seconds since the Unix epoch.
+    pub(crate) certificates: BTreeMap<Arc<str>, i64>,
+    /// The time at which it saw each fenced broker being fenced, in milliseconds since the Unix epoch.
+    pub(crate) fenced_since: BTreeMap<i32, i64>,
+    pub(crate) rates: Rates,
+    /// The rates of the last hour, oldest first.
+    pub(crate) history: Vec<Rates>,
+    /// The current rates of the topics that have traffic.
+    pub(crate) topic_rates: BTreeMap<Arc<str>, Rates>,
+    pub(crate) log_dirs: Vec<LogDir>,
+    /// `None` if its disks did not respond in time.
+    pub(crate) usage: Option<Arc<Usage>>,
+}
+
+impl Report {
+    /// Returns the size of all its logs.
+    pub(crate) fn stored_bytes(&self) -> Option<u64> {
+        Some(self.usage.as_ref()?.disks.values().map(|disk| disk.stored_bytes).sum())
+    }
+
+    /// Returns the usage of a log dir.
+    pub(crate) fn disk(&self, dir: &LogDir) -> Option<Disk> {
+        self.usage.as_ref()?.disks.get(&dir.path).copied()
+    }
+}
+
+/// The state of a log dir, as far as it is known without using the disk.
+#[derive(Debug, Default, Deserialize, Serialize)]
+#[serde(default)]
+pub(crate) struct LogDir {
+    pub(crate) path: String,
+    /// The error that took it offline.
+    pub(crate) failure: Option<String>,
+    /// True if it has less than `storage.min.free.bytes` left.
+    pub(crate) is_full: bool,
+    /// True if its disk does not respond.
+    pub(crate) is_hung: bool,
+    pub(crate) growth_bytes_per_day: Option<u64>,
+}
+
+impl LogDir {
+    /// Returns the log dirs of this broker.
+    pub(crate) fn all(broker: &Broker) -> Vec<Self> {
+        let dirs = broker.logs().dirs().enumerate().map(|(number, dir)| Self {
+            path: dir.path().display().to_string(),
+            failure: dir.health().failure().map(|failure| failure.error.clone()),
+            is_full: !broker.disk_space().has_space(number),
+            is_hung: !broker.partitions().is_responsive(number),
+            growth_bytes_per_day: broker.disk_space().growth_bytes_per_day(number),
+        });
+        dirs.collect()
+    }
+}
+
+/// The part of a report that needs the disks and the locks of all partitions.
+#[derive(Debug, Default, Deserialize, Serialize)]
+#[serde(default)]
+pub(crate) struct Usage {
+    /// The usage of each log dir, by its path.
+    pub(crate) disks: BTreeMap<String, Disk>,
+    pub(crate) topics: BTreeMap<String, TopicUsage>,
+    /// The topics and partitions in which a transaction hangs.
+    pub(crate) hanging: Vec<(String, i32)>,
+}
+
+/// The usage of a log dir.
+#[derive(Clone, Copy, Debug, Default, Deserialize, Serialize)]
+#[serde(default)]
+pub(crate) struct Disk {
+    /// The size of the file system; 0 if it cannot be read.
+    pub(crate) total_bytes: u64,
+    pub(crate) free_bytes: u64,
+    /// The size of the logs.
+    pub(crate) stored_bytes: u64,
+    pub(crate) replicas: usize,
+}
+
+/// The replicas of a topic on one broker.
+#[derive(Debug, Default, Deserialize, Serialize)]
+#[serde(default)]
+pub(crate) struct TopicUsage {
+    /// The size of all its replicas.
+    pub(crate) bytes: u64,
+    /// The number of readable records in the partitions that it leads.
+    pub(crate) records: i64,
+    /// The partitions that it should lead, but whose logs are not open.
+    pub(crate) unserved: Vec<i32>,
+    /// The partitions that it leads in a full log dir.
+    pub(crate) full: Vec<i32>,
+}
+
+impl Usage {
+    /// Measures this broker's usage. May block on a disk.
+    pub(crate) fn measure(broker: &Broker) -> Self {
+        let image = broker.image();
+        let disk = |path| {
+            let (total_bytes, free_bytes) = space(path).map_or((0, 0), |of| (of.total, of.usable));
+            Disk { total_bytes, free_bytes, ..Disk::default() }
+        };
+        let mut disks: Vec<Disk> = broker.logs().dirs().map(|dir| disk(dir.path())).collect();
+        let (hosted, mut topics) = (broker.registry().topics(), BTreeMap::new());
+        for topic in image.topics().iter() {
+            let here = topic.numbered().filter(|(_, one)| one.replicas.contains(&broker.node_id()));
+            for (index, partition) in here {
+                let usage: &mut TopicUsage = topics.entry(topic.name.to_string()).or_default();
+                let replica = hosted.by_id(topic.id).and_then(|topic| topic.partition(index));
+                let open = replica.and_then(|one| Some((one.log_dir(), one.lock().ok()?)));
+                if let Some((dir, held)) = &open {
+                    usage.bytes += held.log().size_bytes();
+                    disks[*dir].stored_bytes += held.log().size_bytes();
+                    disks[*dir].replicas += 1;
+                }
+                if partition.leader != Some(broker.node_id()) {
+                    continue;
+                }
+                let Some((dir, held)) = open.filter(|(_, held)| held.leader().is_ok()) else {
+                    usage.unserved.push(index.get());
+                    continue;
+                };
+                usage.records += held.offsets().high_watermark.get() - held.offsets().start.get();
+                if !broker.disk_space().has_space(dir) && !topic.name.is_internal() {
+                    usage.full.push(index.get());
+                }
+            }
+        }
+        let late = blocking_transactions(broker).into_iter().filter(|one| one.is_late(broker));
+        let hanging = late.map(|one| (one.partition.topic.to_string(), one.partition.partition.0));
+        let paths = broker.logs().dirs().map(|dir| dir.path().display().to_string());
+        Self {
+            disks: paths.zip(disks).collect(),
+            topics,
+            hanging: hanging.take(HANGING_MAX).collect(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_report_of_another_release_may_have_more_or_fewer_fields() {
+        let json = r#"{"connections":7,"humidity":[1],"log_dirs":[{"path":"/a","color":"red"}]}"#;
+        let report: Report = serde_json::from_str(json).expect("it is understood");
+        assert_eq!((report.connections, &*report.log_dirs[0].path), (7, "/a"));
+    }
+}

@@ -1,0 +1,71 @@
+//! Sessions: the connections over which the console sends a visitor's requests.
+//!
+//! The console is a Kafka client. It connects to the inter-broker listeners with the broker's credentials, and switches each connection
+//! to the visitor's principal and address before it uses it. ACLs, quotas and the audit log therefore apply as they do to any client
+//! (docs/decisions/console-acts-as-the-user.md).
+
+use std::collections::VecDeque;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use client::Cluster;
+use parking_lot::Mutex;
+use protocol::impersonation::Impersonation;
+use server::node::Broker;
+
+/// The maximum number of sessions that are kept. A session has at most two connections to each broker, and a third one to this broker.
+const SESSIONS_MAX: usize = 16;
+/// The time for which a session is reused.
+const LIFETIME: Duration = Duration::from_secs(60);
+/// The time for which a page retries a request that has failed.
+const RETRY_TIME: Duration = Duration::from_millis(400);
+/// The time limit for a change, and for the response to any request.
+pub(crate) const CHANGE_TIME: Duration = Duration::from_secs(10);
+
+/// The sessions of recent visitors, oldest first.
+#[derive(Debug, Default)]
+pub(crate) struct Sessions(Mutex<VecDeque<Session>>);
+
+#[derive(Debug)]
+struct Session {
+    user: Impersonation,
+    cluster: Cluster,
+}
+
+impl Sessions {
+    /// Returns the connections with which a user reads. Pages share them, so that they need not log in to every broker again.
+    pub(crate) fn for_reading(self: &Arc<Self>, broker: &Broker, user: &Impersonation) -> Cluster {
+        let mut sessions = self.0.lock();
+        if let Some(session) = sessions.iter().find(|session| session.user == *user) {
+            return session.cluster.clone();
+        }
+        if sessions.len() == SESSIONS_MAX {
+            sessions.pop_front();
+        }
+        let cluster = connect(broker, user, RETRY_TIME);
+        sessions.push_back(Session { user: user.clone(), cluster: cluster.clone() });
+        tokio::spawn(expire(Arc::downgrade(self), user.clone()));
+        cluster
+    }
+}
+
+/// Drops a session after its lifetime. Its connections close when the last page that uses them is done.
+async fn expire(sessions: Weak<Sessions>, user: Impersonation) {
+    tokio::time::sleep(LIFETIME).await;
+    if let Some(sessions) = sessions.upgrade() {
+        sessions.0.lock().retain(|session| session.user != user);
+    }
+}
+
+/// Returns connections for one change. They are not shared, because a change that waits for the controller would block other requests.
+pub(crate) fn for_changing(broker: &Broker, user: &Impersonation) -> Cluster {
+    connect(broker, user, CHANGE_TIME / 2)
+}
+
+fn connect(broker: &Broker, user: &Impersonation, retry_time: Duration) -> Cluster {
+    let mut options = broker.client_options("sapwood-console");
+    options.operation_timeout = retry_time;
+    options.connection.request_timeout = CHANGE_TIME;
+    options.connection.impersonation = Some(user.clone());
+    Cluster::lazily(options)
+}

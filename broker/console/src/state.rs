@@ -1,0 +1,138 @@
+//! The state that all handlers of the HTTP port share.
+
+use std::net::SocketAddr;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use client::platform::Connector;
+use platform::watch;
+use raft::RaftHost;
+use server::node::Broker;
+use server::telemetry::Compat;
+use tokio::sync::Semaphore;
+use tokio::task::JoinHandle;
+use tracing::info;
+
+use super::cached::Cached;
+use super::derived::Derived;
+use super::observer::Observer;
+use super::sessions::Sessions;
+use super::startup::{Joining, MissingQuorum};
+use super::submissions::Submissions;
+use super::survey::Survey;
+use super::{events, sampler};
+
+/// The maximum number of browsers that tail topics at once. Each keeps a connection open, and the remaining connections must stay free for
+/// health checks and metrics scrapers.
+const TAILS_MAX: usize = 64;
+
+/// The maximum time that a page waits for the state of the cluster. Brokers that do not respond take less.
+pub(crate) const SURVEY_WAIT: Duration = Duration::from_secs(20);
+
+/// The state behind the pages.
+#[derive(Clone, Debug)]
+pub struct Console {
+    /// Empty until the broker serves clients.
+    pub(crate) broker: Arc<OnceLock<Arc<Broker>>>,
+    /// True once the broker has begun to stop.
+    pub(crate) stopping: watch::Receiver<bool>,
+    pub(crate) compat: Arc<[Compat]>,
+    /// True if the port can only be reached from this machine.
+    pub(crate) is_local: bool,
+    pub(crate) is_https: bool,
+    pub(crate) observer: Arc<Observer>,
+    surveys: Arc<Cached<Survey>>,
+    /// Empty until the metadata log is open.
+    joining: Arc<OnceLock<Joining>>,
+    missing_quorum: Arc<Cached<MissingQuorum>>,
+    pub(crate) derived: Arc<Derived>,
+    /// Permits for browsers that follow a topic.
+    pub(crate) tails: Arc<Semaphore>,
+    pub(crate) sessions: Arc<Sessions>,
+    pub(crate) submissions: Arc<Submissions>,
+}
+
+/// The state of the broker. The numeric values match Kafka's `BrokerState`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum State {
+    /// Log directories are being opened and logs recovered, or the broker waits for the controller.
+    Recovering = 2,
+    /// The broker serves clients.
+    Running = 3,
+    /// The broker is stopping.
+    Stopping = 6,
+}
+
+impl Console {
+    /// Creates the console of a broker that does not serve clients yet.
+    pub fn new(
+        compat: &[Compat],
+        address: Option<SocketAddr>,
+        is_https: bool,
+        stopping: watch::Receiver<bool>,
+    ) -> Self {
+        let observer = Arc::new(Observer::new(address));
+        Self {
+            broker: Arc::default(),
+            stopping,
+            compat: compat.into(),
+            derived: Arc::default(),
+            is_local: address.is_none_or(|address| address.ip().is_loopback()),
+            is_https,
+            observer,
+            surveys: Arc::default(),
+            joining: Arc::default(),
+            missing_quorum: Arc::default(),
+            tails: Arc::new(Semaphore::new(TAILS_MAX)),
+            sessions: Arc::default(),
+            submissions: Arc::default(),
+        }
+    }
+
+    /// Records that the node has opened its metadata log, and is about to join its cluster.
+    pub fn joining(&self, host: &Arc<RaftHost>, connector: Arc<dyn Connector>) {
+        self.joining.get_or_init(|| Joining { host: Arc::clone(host), connector });
+    }
+
+    /// Records that the broker has begun to serve clients. Returns a task that records its history and events until it is aborted.
+    pub fn opened(&self, broker: &Arc<Broker>) -> JoinHandle<()> {
+        let first = self.observer.since.set(broker.platform().clock.instant()).is_ok()
+            && broker.reporter().set(self.observer.clone()).is_ok()
+            && self.broker.set(Arc::clone(broker)).is_ok();
+        assert!(first, "a broker starts once");
+        if broker.authorizer().is_some() {
+            info!("metrics and the console require a user with Describe permission on the cluster");
+        }
+        let sampling = sampler::run(Arc::clone(broker), Arc::clone(&self.observer.history));
+        let (broker, observer) = (Arc::clone(broker), Arc::clone(&self.observer));
+        tokio::spawn(async move {
+            let lag = sampler::run_for_lag(&broker, &observer);
+            let events = events::record(&broker, &observer.events);
+            tokio::join!(sampling, lag, events, observer.copy_events(&broker));
+        })
+    }
+
+    /// Returns the state of the cluster; `None` if the broker is starting, or if the survey takes longer than `wait`.
+    pub(crate) async fn survey(&self, wait: Duration) -> Option<Arc<Survey>> {
+        let broker = self.broker()?;
+        self.surveys.get(wait, || Survey::take(Arc::clone(broker))).await
+    }
+
+    /// Returns the quorum if the broker cannot start without it.
+    pub(crate) async fn missing_quorum(&self) -> Option<Arc<MissingQuorum>> {
+        let joining = self.joining.get()?;
+        self.missing_quorum.get(SURVEY_WAIT, || joining.clone().missing_quorum()).await
+    }
+
+    pub(crate) fn broker(&self) -> Option<&Arc<Broker>> {
+        self.broker.get()
+    }
+
+    pub(crate) fn state(&self) -> State {
+        match (*self.stopping.borrow(), self.broker()) {
+            (true, _) => State::Stopping,
+            (false, None) => State::Recovering,
+            (false, Some(_)) => State::Running,
+        }
+    }
+}

@@ -1,0 +1,174 @@
+//! The state behind forms: the tokens that protect them against cross-site request forgery, and the results of submitted forms.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use aws_lc_rs::hmac;
+use aws_lc_rs::rand::SystemRandom;
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use parking_lot::Mutex;
+
+/// The maximum number of results that wait for their browser to follow the redirect.
+const RESULTS_MAX: usize = 32;
+
+/// See the module documentation.
+#[derive(Debug, Default)]
+pub(crate) struct Submissions {
+    /// The key of the tokens. It is created on first use, and a restart makes the forms of open pages invalid.
+    key: std::sync::OnceLock<hmac::Key>,
+    /// The results, oldest first, each with its id and the principal that may see it.
+    results: Mutex<VecDeque<(String, String, Outcome)>>,
+}
+
+/// The result of a submitted form. The URL of the next page has only its id, so that a link cannot make the console show a message.
+#[derive(Debug)]
+pub(crate) enum Outcome {
+    /// The change was made, as the message says.
+    Done(String),
+    /// The change failed for this reason. The fields fill the form again.
+    Failed(String, Fields),
+}
+
+impl Submissions {
+    /// Returns the token that the forms of this principal must include.
+    pub(crate) fn token(&self, principal: &str) -> String {
+        URL_SAFE_NO_PAD.encode(hmac::sign(self.key(), principal.as_bytes()))
+    }
+
+    pub(crate) fn is_token(&self, principal: &str, token: &str) -> bool {
+        let tag = URL_SAFE_NO_PAD.decode(token).unwrap_or_default();
+        hmac::verify(self.key(), principal.as_bytes(), &tag).is_ok()
+    }
+
+    pub(crate) fn keep(&self, id: &str, principal: &str, outcome: Outcome) {
+        let mut results = self.results.lock();
+        if results.len() == RESULTS_MAX {
+            results.pop_front();
+        }
+        results.push_back((id.to_owned(), principal.to_owned(), outcome));
+    }
+
+    /// Removes a result, so that it is shown only once.
+    pub(crate) fn take(&self, id: &str, principal: &str) -> Option<Outcome> {
+        let mut results = self.results.lock();
+        let at = results.iter().position(|result| result.0 == id && result.1 == principal)?;
+        results.remove(at).map(|(.., outcome)| outcome)
+    }
+
+    fn key(&self) -> &hmac::Key {
+        self.key.get_or_init(|| {
+            let key = hmac::Key::generate(hmac::HMAC_SHA256, &SystemRandom::new());
+            key.expect("the system has a source of randomness")
+        })
+    }
+}
+
+/// The fields of a form or of a URL's query.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Fields(BTreeMap<String, String>);
+
+impl Fields {
+    /// The maximum number of fields. Any further ones are ignored.
+    const COUNT_MAX: usize = 32;
+
+    /// Parses `application/x-www-form-urlencoded` data. Browsers send each line break as CR LF, which becomes LF again.
+    pub(crate) fn parse(data: &[u8]) -> Self {
+        let field = |field: &[u8]| {
+            let (name, value) = field.split_at(memchr::memchr(b'=', field)?);
+            Some((unescape(name), unescape(&value[1..]).replace("\r\n", "\n")))
+        };
+        Self(data.split(|byte| *byte == b'&').take(Self::COUNT_MAX).filter_map(field).collect())
+    }
+
+    /// Returns a field as it was sent; an empty string if it is missing.
+    pub(crate) fn text(&self, name: &str) -> &str {
+        self.0.get(name).map_or("", String::as_str)
+    }
+
+    /// Returns a field without the white space around it; `None` if that leaves nothing.
+    pub(crate) fn get(&self, name: &str) -> Option<&str> {
+        Some(self.text(name).trim()).filter(|text| !text.is_empty())
+    }
+
+    /// Parses a field that holds an integer or nothing.
+    pub(crate) fn number<T: std::str::FromStr>(
+        &self,
+        name: &str,
+    ) -> Result<Option<T>, client::Error> {
+        let parse = |text: &str| {
+            let why =
+                format!("the field \"{name}\" needs a whole number in its range, not \"{text}\"");
+            text.parse().map_err(|_| client::Error::Invalid(why))
+        };
+        self.get(name).map(parse).transpose()
+    }
+
+    /// Parses a field that holds a time or nothing. A time without an offset is in UTC.
+    pub(crate) fn time(&self, name: &str) -> Result<Option<i64>, client::Error> {
+        let parse = |text: &str| {
+            let in_utc = || jiff::tz::Offset::UTC.to_timestamp(text.parse()?);
+            let time = text.parse::<jiff::Timestamp>().or_else(|_| in_utc());
+            let why = format!(
+                "the field \"{name}\" needs a time such as 2026-01-31T14:30, not \"{text}\""
+            );
+            time.map(|time| time.as_millisecond().max(0)).map_err(|_| client::Error::Invalid(why))
+        };
+        self.get(name).map(parse).transpose()
+    }
+
+    /// Parses a field with a `key=value` pair on each line.
+    pub(crate) fn pairs(&self, name: &str) -> Result<Vec<(String, String)>, client::Error> {
+        let pair = |line: &str| {
+            let why =
+                || format!("each line of the field \"{name}\" must be key=value, not \"{line}\"");
+            let (key, value) = line.split_once('=').ok_or_else(|| client::Error::Invalid(why()))?;
+            Ok((key.trim().to_owned(), value.trim().to_owned()))
+        };
+        self.text(name).lines().filter(|line| !line.trim().is_empty()).map(pair).collect()
+    }
+
+    /// Replaces fields with those of `other`.
+    pub(crate) fn extend(&mut self, other: Self) {
+        self.0.extend(other.0);
+    }
+}
+
+fn unescape(mut text: &[u8]) -> String {
+    let mut bytes = Vec::with_capacity(text.len());
+    let digit = |byte: &u8| char::from(*byte).to_digit(16);
+    while let [first, rest @ ..] = text {
+        text = rest;
+        match (first, rest.first().and_then(digit), rest.get(1).and_then(digit)) {
+            (b'%', Some(high), Some(low)) => {
+                bytes.push((high * 16 + low) as u8);
+                text = &rest[2..];
+            }
+            (b'+', ..) => bytes.push(b' '),
+            _ => bytes.push(*first),
+        }
+    }
+    String::from_utf8_lossy(&bytes).into_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn fields_are_unescaped_and_invalid_escapes_are_kept() {
+        let fields = Fields::parse(b"a=x+%C3%A4%3D%0D%0Ay&b=%zz%4&&c&t=1970-01-01T00%3A01");
+        assert_eq!(
+            [fields.text("a"), fields.text("b"), fields.text("c")],
+            ["x ä=\ny", "%zz%4", ""]
+        );
+        assert_eq!(fields.time("t"), Ok(Some(60_000)));
+    }
+
+    #[test]
+    fn a_token_is_valid_only_for_its_principal() {
+        let submissions = Submissions::default();
+        let token = submissions.token("User:ada");
+        assert!(submissions.is_token("User:ada", &token));
+        assert!(!submissions.is_token("User:eve", &token) && !submissions.is_token("User:ada", ""));
+    }
+}

@@ -1,0 +1,79 @@
+//! Completes [reassignments](super::reassignments): removes the old replicas once the new ones are in sync and alive.
+
+use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicId};
+use protocol::replication::required_in_sync;
+
+use super::draft::Draft;
+use super::eligible::{Next, eligible};
+use crate::metadata::{LeaderChange, Partition, PartitionChangeRecord, Reassignment};
+
+/// Finishes the reassignments of all partitions that are ready, after a change of `min.insync.replicas`.
+pub(super) fn finish_all(draft: &mut Draft) {
+    let image = draft.image().clone();
+    for topic in image.topics().iter() {
+        let under_way = topic.numbered().filter(|(_, one)| !one.reassignment.is_none());
+        under_way.for_each(|(index, _)| finish(topic.id, index, draft));
+    }
+}
+
+/// Removes the old replicas of a reassignment if all new ones are in sync and alive.
+pub(super) fn finish(topic: TopicId, index: PartitionIndex, draft: &mut Draft) {
+    let image = draft.image().clone();
+    let Some(topic) = image.topics().by_id(topic) else { return };
+    let partition = topic.partition(index);
+    let Some(partition) = partition.filter(|partition| !partition.reassignment.is_none()) else {
+        return;
+    };
+    let Reassignment { adding, removing } = &partition.reassignment;
+    let isr = without(&partition.isr, removing);
+    let replicas = without(&partition.replicas, removing);
+    // Count only live replicas: a dead one stays in the ISR until the leader removes it, and the old replicas may hold
+    // the only other copies of the data.
+    let alive = |id: &&NodeId| image.brokers().may_lead(**id);
+    let confirmed: Vec<&NodeId> = isr.iter().filter(alive).collect();
+    let required = draft.topic_rules(&topic.name).min_insync_replicas;
+    let are_enough = confirmed.len() >= required_in_sync(required, replicas.len());
+    if !are_enough || !without(adding, removing).iter().all(|id| confirmed.contains(&id)) {
+        return;
+    }
+    let removes_complete = removing.iter().any(|id| is_complete(partition, *id));
+    if removes_complete && !confirmed.iter().any(|id| draft.is_live(**id)) {
+        return draft.postpone(topic.id, index);
+    }
+    let next = Next { isr: &isr, replicas: &replicas, adding: 0 };
+    draft.add(PartitionChangeRecord {
+        leader: next_leadership(partition, &replicas, &isr, draft),
+        eligible: Some(eligible(&topic.name, partition, next, draft)),
+        replicas: Some(replicas.into()),
+        isr: Some(isr.into()),
+        reassignment: Reassignment::none(),
+        ..partition.next_change(topic.id, index)
+    });
+}
+
+/// Returns the new leadership, or `None` if it does not change. Removing a replica bumps the epoch: see [`super::reassignments`].
+pub(super) fn next_leadership(
+    partition: &Partition,
+    replicas: &[NodeId],
+    isr: &[NodeId],
+    draft: &Draft,
+) -> Option<LeaderChange> {
+    let is_removed = |id: &NodeId| !replicas.contains(id);
+    let stays = partition.leader.is_none_or(|leader| isr.contains(&leader));
+    if stays && !partition.replicas.iter().any(is_removed) {
+        return None;
+    }
+    let alive = |id: &NodeId| draft.image().brokers().may_lead(*id);
+    let leader = partition.leader.filter(|leader| isr.contains(leader));
+    let leader = leader.or_else(|| isr.iter().copied().find(alive));
+    Some(LeaderChange { leader, epoch: LeaderEpoch(partition.leader_epoch.get() + 1) })
+}
+
+/// Returns whether a replica is known to have every acknowledged record.
+pub(super) fn is_complete(partition: &Partition, id: NodeId) -> bool {
+    partition.isr.contains(&id) || partition.eligible.contains(&id)
+}
+
+pub(super) fn without(nodes: &[NodeId], those: &[NodeId]) -> Vec<NodeId> {
+    nodes.iter().copied().filter(|id| !those.contains(id)).collect()
+}

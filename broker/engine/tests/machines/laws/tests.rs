@@ -1,0 +1,113 @@
+//! Tests that the checks detect state machines that break the laws, with at least one faulty state machine per law.
+
+use sapwood_engine::machine::Out;
+
+use super::*;
+
+/// A machine that counts. Each flaw breaks one law.
+#[derive(Default)]
+struct Counter {
+    flaw: Flaw,
+    hard: u64,
+    soft: u64,
+    wants: Option<Instant>,
+}
+
+#[derive(Clone, Copy, Default, PartialEq)]
+enum Flaw {
+    #[default]
+    None,
+    /// Changes hard state in `handle`.
+    HandleMoves,
+    /// Changes more hard state than it records.
+    RecordsLess,
+    /// Emits outputs that do not depend on its inputs alone.
+    Chance,
+    /// Is invalid without its soft state.
+    NeedsSoft,
+    /// Asks for ticks forever.
+    Restless,
+}
+
+thread_local! {
+    /// Outside state, which a machine must not read.
+    static NOISE: std::cell::Cell<u64> = const { std::cell::Cell::new(0) };
+}
+
+impl Machine for Counter {
+    type Input = u64;
+    type Record = u64;
+    type Output = u64;
+
+    fn handle(&mut self, now: Now, input: u64, out: &mut Out<Self>) {
+        if self.flaw == Flaw::HandleMoves {
+            self.hard += 1;
+        }
+        if self.flaw == Flaw::Restless {
+            self.wants = Some(now.instant);
+        }
+        self.soft += input;
+        out.record(input);
+        let noise = if self.flaw == Flaw::Chance { NOISE.replace(NOISE.get() + 1) } else { 0 };
+        out.now(self.hard + noise);
+    }
+
+    fn apply(&mut self, record: &u64) {
+        self.hard += record;
+        if self.flaw == Flaw::RecordsLess {
+            self.hard += self.soft;
+        }
+    }
+
+    fn wake_at(&self) -> Option<Instant> {
+        self.wants
+    }
+}
+
+struct Counting(Flaw);
+
+impl Subject for Counting {
+    type Machine = Counter;
+    type Hard = u64;
+
+    fn fresh(&self) -> Counter {
+        Counter { flaw: self.0, ..Counter::default() }
+    }
+
+    fn hard(&self, machine: &Counter) -> u64 {
+        machine.hard
+    }
+
+    fn tick(&self) -> Option<u64> {
+        Some(0)
+    }
+
+    fn check(&self, machine: &Counter) -> Result<(), String> {
+        let is_lost = machine.flaw == Flaw::NeedsSoft && machine.hard > 0 && machine.soft == 0;
+        if is_lost { Err("soft state is lost".into()) } else { Ok(()) }
+    }
+}
+
+fn verdict(flaw: Flaw) -> Result<(), Violation> {
+    let steps: Vec<_> = (1..9).map(|input| Step { wait: Duration::from_secs(1), input }).collect();
+    hold(&Counting(flaw), &steps)
+}
+
+#[test]
+fn a_correct_machine_passes() {
+    assert_eq!(verdict(Flaw::None), Ok(()));
+}
+
+#[test]
+fn each_flaw_is_detected() {
+    for (flaw, word) in [
+        (Flaw::HandleMoves, "handle has changed hard state"),
+        (Flaw::RecordsLess, "replay"),
+        (Flaw::Chance, "determinism"),
+        (Flaw::NeedsSoft, "soft state is lost"),
+        (Flaw::Restless, "forever"),
+    ] {
+        let error = verdict(flaw).expect_err(word);
+        assert!(error.contains(word), "{error}");
+    }
+}

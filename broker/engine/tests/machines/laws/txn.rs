@@ -1,0 +1,357 @@
+//! The transaction coordinator obeys the state machine laws. In addition, no two clients get the same producer id and epoch, and a
+//! transaction's outcome is final.
+//!
+//! As with groups, the generator draws a plan of small numbers, and clients that remember their producer ids turn it into requests.
+//! The transaction markers that the coordinator requests are written after a random delay, or never.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use proptest::prelude::*;
+use protocol::ErrorCode;
+use protocol::control::Outcome;
+use protocol::ids::{PartitionIndex, ProducerEpoch, ProducerId, TopicName, TopicPartition};
+use sapwood_engine::machine::{Machine, Release, Ticket};
+use sapwood_engine::txn::*;
+
+use super::{START, Step, Subject, Violation, World, hold, played, replayed};
+
+/// The coordinator, with limits low enough for a short run to reach them. One of the producer ids has few epochs left.
+struct Transactions(TransactionConfig);
+
+impl Default for Transactions {
+    fn default() -> Self {
+        Self(TransactionConfig {
+            timeout_max: Duration::from_secs(60),
+            id_expiration: Duration::from_secs(200),
+            sweep_interval: Duration::from_secs(50),
+            ..TransactionConfig::default()
+        })
+    }
+}
+
+impl Subject for Transactions {
+    type Machine = Coordinator;
+    type Hard = BTreeMap<TransactionalId, Transaction>;
+
+    fn fresh(&self) -> Coordinator {
+        let mut coordinator = Coordinator::new(self.0.clone());
+        let aged = Producer { id: ProducerId(1_000), epoch: ProducerEpoch(i16::MAX - 6) };
+        let value = Transaction::empty(aged, Duration::from_secs(60), START);
+        coordinator.apply(&Record { id: "bank".into(), value: Some(value) });
+        coordinator
+    }
+
+    fn hard(&self, machine: &Coordinator) -> Self::Hard {
+        machine.stored().clone()
+    }
+
+    fn tick(&self) -> Option<Input> {
+        Some(Input::Tick)
+    }
+
+    fn check(&self, machine: &Coordinator) -> Result<(), String> {
+        machine.check()
+    }
+}
+
+/// A client's next action, encoded in small numbers.
+#[derive(Clone, Copy, Debug)]
+struct Move {
+    wait: u8,
+    kind: u8,
+    client: u8,
+    variant: u8,
+}
+
+fn moves() -> impl Strategy<Value = Vec<Move>> {
+    let one = (0u8..12, 0u8..20, 0u8..4, any::<u8>());
+    let one = one.prop_map(|(wait, kind, client, variant)| Move { wait, kind, client, variant });
+    proptest::collection::vec(one, 1..70)
+}
+
+/// The state of the clients, and the markers that the coordinator has requested. Each transactional id is shared by two clients.
+#[derive(Default)]
+struct Clients {
+    tickets: u64,
+    producers: BTreeMap<u8, Producer>,
+    markers: Vec<Markers>,
+}
+
+const NOBODY: Producer = Producer { id: ProducerId(-1), epoch: ProducerEpoch(0) };
+
+fn id(client: u8) -> TransactionalId {
+    if client.is_multiple_of(2) { "copier" } else { "bank" }.into()
+}
+
+fn partitions(variant: u8) -> BTreeSet<TopicPartition> {
+    let topic = TopicName::new("logs").expect("a topic name");
+    let partition =
+        |partition| TopicPartition { topic: topic.clone(), partition: PartitionIndex(partition) };
+    (0..=i32::from(variant % 3)).map(partition).collect()
+}
+
+impl Clients {
+    fn step(&mut self, of: Move) -> Step<Input> {
+        self.tickets += 1;
+        let wait = Duration::from_millis(u64::from(of.wait).pow(4));
+        Step { wait, input: self.input(of, Ticket(self.tickets)) }
+    }
+
+    fn input(&mut self, of: Move, ticket: Ticket) -> Input {
+        let Move { kind, client, variant, .. } = of;
+        let (id, known) = (id(client), self.producers.get(&client).copied());
+        let producer = known.unwrap_or(NOBODY);
+        let request: Request = match kind {
+            0..=3 => {
+                let timeout = Duration::from_secs(u64::from(variant % 70));
+                let expected = known.filter(|_| variant.is_multiple_of(3));
+                let fresh = ProducerId(i64::try_from(ticket.0).expect("a small number"));
+                InitProducer { id, timeout, expected, fresh }.into()
+            }
+            4..=8 => AddPartitions { id, producer, partitions: partitions(variant) }.into(),
+            9 => VerifyPartitions { id, producer, partitions: partitions(variant) }.into(),
+            10..=13 => {
+                let outcome = if variant < 90 { Outcome::Abort } else { Outcome::Commit };
+                // Half of the requests use transaction version 2.
+                let fresh = ProducerId(i64::try_from(ticket.0).expect("a small number"));
+                let next = producer.next().unwrap_or(Producer::first(fresh));
+                let next = Some(next).filter(|_| variant.is_multiple_of(2));
+                EndTransaction { id, producer, outcome, next }.into()
+            }
+            14 => DescribeTransaction { id }.into(),
+            15 => ListTransactions::default().into(),
+            _ if self.markers.is_empty() => return Input::Tick,
+            _ => {
+                let at = usize::from(variant) % self.markers.len();
+                let written = self.markers.swap_remove(at);
+                return Input::Written(written.id, written.decision);
+            }
+        };
+        Input::Request(ticket, request)
+    }
+}
+
+/// Plays the plan, and returns the inputs of the machine.
+fn run(subject: &Transactions, plan: &[Move]) -> Result<Vec<Step<Input>>, Violation> {
+    let (mut world, mut clients) = (World::new(subject), Clients::default());
+    let (mut senders, mut steps, mut heard) = (BTreeMap::new(), Vec::new(), 0);
+    for of in plan {
+        let step = clients.step(*of);
+        if let Input::Request(ticket, _) = &step.input {
+            senders.insert(*ticket, of.client);
+        }
+        world.step(&step)?;
+        steps.push(step);
+        for (_, output) in &world.said[heard..] {
+            match output {
+                Output::Reply(
+                    ticket,
+                    Reply::InitProducer(Ok(producer)) | Reply::EndTransaction(Ok(producer)),
+                ) => {
+                    clients.producers.insert(senders[ticket], *producer);
+                }
+                Output::Markers(markers) => clients.markers.push(markers.clone()),
+                Output::Reply(..) => {}
+            }
+        }
+        heard = world.said.len();
+    }
+    Ok(steps)
+}
+
+/// The last decision sent to the partitions, by transactional id.
+fn last_decisions(said: &[(Release, Output)]) -> BTreeMap<TransactionalId, u64> {
+    let told = said.iter().filter_map(|(_, output)| match output {
+        Output::Markers(markers) => Some((markers.id.clone(), markers.decision)),
+        Output::Reply(..) => None,
+    });
+    told.collect()
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 300, ..ProptestConfig::default() })]
+
+    #[test]
+    fn the_coordinator_obeys_the_four_laws(plan in moves()) {
+        let subject = Transactions::default();
+        let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
+        hold(&subject, &steps).map_err(TestCaseError::fail)?;
+    }
+
+    #[test]
+    fn every_request_is_answered_once_in_time(plan in moves()) {
+        let subject = Transactions::default();
+        let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
+        let mut world = played(&subject, &steps).map_err(TestCaseError::fail)?;
+        world.wait(Duration::from_secs(20)).map_err(TestCaseError::fail)?;
+        let asked = steps.iter().filter_map(|step| match &step.input {
+            Input::Request(ticket, _) => Some(*ticket),
+            Input::Written(..) | Input::Tick | Input::UndatedTick => None,
+        });
+        let mut open: BTreeSet<_> = asked.collect();
+        for (release, output) in &world.said {
+            let Output::Reply(ticket, reply) = output else { continue };
+            prop_assert!(open.remove(ticket), "{ticket:?} was answered twice");
+            let is_refusal = matches!(
+                reply,
+                Reply::InitProducer(Err(_)) | Reply::AddPartitions(Err(_)) | Reply::EndTransaction(Err(_))
+            );
+            prop_assert!(*release == Release::Committed || is_refusal, "{output:?} was sent before the commit");
+        }
+        prop_assert!(open.is_empty(), "not answered: {open:?}");
+        prop_assert_eq!(world.machine.parked().count(), 0);
+    }
+
+    /// A new producer fences all earlier ones, and the outcome of a transaction is decided once.
+    #[test]
+    fn new_producers_fence_old_ones_and_outcomes_are_final(plan in moves()) {
+        let subject = Transactions::default();
+        let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
+        let world = played(&subject, &steps).map_err(TestCaseError::fail)?;
+        let (mut last, mut before) = (BTreeMap::new(), BTreeMap::new());
+        for Record { id, value } in &world.log {
+            let Some(value) = value else {
+                before.remove(id);
+                continue;
+            };
+            let highest = last.entry(value.producer.id).or_insert(value.producer.epoch);
+            prop_assert!(value.producer.epoch >= *highest, "{id} goes back to {:?}", value.producer);
+            *highest = value.producer.epoch;
+            let earlier: Option<State> = before.insert(id.clone(), value.state);
+            let is_legal = match (earlier, value.state) {
+                (None, state) => state == State::Empty,
+                (Some(State::Preparing(one)), state) => state == State::Complete(one),
+                (Some(State::Ongoing), state) => matches!(state, State::Ongoing | State::Preparing(_)),
+                (Some(_), state) => {
+                    matches!(state, State::Empty | State::Ongoing | State::Complete(Outcome::Abort))
+                }
+            };
+            prop_assert!(is_legal, "{id} goes from {earlier:?} to {:?}", value.state);
+        }
+        for (_, output) in &world.said {
+            let Output::Reply(_, reply) = output else { continue };
+            if let Reply::InitProducer(Ok(producer)) | Reply::EndTransaction(Ok(producer)) = reply {
+                prop_assert!(producer.epoch.get() < i16::MAX, "{producer:?} cannot be fenced");
+            }
+        }
+    }
+
+    /// Two clients with the same transactional id never get the same producer id and epoch: partitions could not tell them apart.
+    #[test]
+    fn no_two_clients_get_the_same_producer_id_and_epoch(plan in moves()) {
+        let subject = Transactions::default();
+        let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
+        let world = played(&subject, &steps).map_err(TestCaseError::fail)?;
+        let sent = plan.iter().zip(&steps).filter_map(|(of, step)| match &step.input {
+            Input::Request(ticket, _) => Some((*ticket, of.client)),
+            Input::Written(..) | Input::Tick | Input::UndatedTick => None,
+        });
+        let senders: BTreeMap<Ticket, u8> = sent.collect();
+        let mut owners = BTreeMap::new();
+        for (_, output) in &world.said {
+            if let Output::Reply(ticket, Reply::InitProducer(Ok(producer)) | Reply::EndTransaction(Ok(producer))) = output {
+                let (client, epoch) = (senders[ticket], (producer.id, producer.epoch));
+                prop_assert_eq!(*owners.entry(epoch).or_insert(client), client, "{:?}", producer);
+            }
+        }
+    }
+
+    /// The acknowledgment of an earlier transaction's markers may arrive late.
+    #[test]
+    fn a_transaction_completes_only_when_its_own_markers_are_written(plan in moves()) {
+        let subject = Transactions::default();
+        let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
+        let mut world = World::new(&subject);
+        for Step { wait, input } in steps {
+            world.wait(wait).map_err(TestCaseError::fail)?;
+            let (before, decided) = (world.machine.stored().clone(), last_decisions(&world.said));
+            world.step(&Step { wait: Duration::ZERO, input: input.clone() }).map_err(TestCaseError::fail)?;
+            for (id, now) in world.machine.stored() {
+                let was = before.get(id).map(|before| before.state);
+                if matches!((was, now.state), (Some(State::Preparing(_)), State::Complete(_))) {
+                    prop_assert_eq!(&input, &Input::Written(id.clone(), decided[id]));
+                }
+            }
+        }
+    }
+
+    /// A producer that ends a transaction and gets a new epoch knows the outcome for certain.
+    #[test]
+    fn a_transaction_has_the_outcome_that_its_producer_was_told(plan in moves()) {
+        let subject = Transactions::default();
+        let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
+        let world = played(&subject, &steps).map_err(TestCaseError::fail)?;
+        let asked = steps.iter().filter_map(|step| match &step.input {
+            Input::Request(ticket, Request::EndTransaction(asked)) => Some((*ticket, asked)),
+            _ => None,
+        });
+        let asked: BTreeMap<Ticket, &EndTransaction> = asked.collect();
+        for (_, output) in &world.said {
+            let Output::Reply(ticket, Reply::EndTransaction(Ok(_))) = output else { continue };
+            let EndTransaction { id, producer, outcome, next: Some(_) } = asked[ticket] else { continue };
+            let of_his = |record: &&Record| {
+                record.id == *id && record.value.as_ref().is_some_and(|value| value.ended_by == Some(*producer))
+            };
+            let ends: BTreeSet<_> = world.log.iter().filter(of_his).filter_map(|record| record.value.as_ref()).map(|value| value.state.name()).collect();
+            let told = [State::Preparing(*outcome).name(), State::Complete(*outcome).name()];
+            prop_assert!(!ends.is_empty() && ends.iter().all(|state| told.contains(state)), "{producer:?} was told {outcome:?}: {ends:?}");
+        }
+    }
+
+    #[test]
+    fn a_compacted_log_restores_the_same_state(plan in moves()) {
+        let subject = Transactions::default();
+        let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
+        let world = played(&subject, &steps).map_err(TestCaseError::fail)?;
+        let keyed = world.log.iter().map(|record| (record.encode().key, record.clone()));
+        let last: BTreeMap<_, _> = keyed.collect();
+        let compacted: Vec<_> = last.into_values().collect();
+        let rebuilt = replayed(&subject, &compacted);
+        prop_assert_eq!(rebuilt.stored(), world.machine.stored());
+    }
+}
+
+/// Checks that the generated plans cover every state and every error.
+#[test]
+fn the_generated_plans_cover_every_state_and_error() {
+    use proptest::strategy::ValueTree;
+    use proptest::test_runner::TestRunner;
+    let subject = Transactions::default();
+    let mut runner = TestRunner::deterministic();
+    let mut seen = BTreeSet::new();
+    for _ in 0..300 {
+        let plan = moves().new_tree(&mut runner).expect("a plan").current();
+        let steps = run(&subject, &plan).expect("the laws hold");
+        let world = played(&subject, &steps).expect("the laws hold");
+        for record in &world.log {
+            seen.insert(record.value.as_ref().map_or("forgotten", |value| value.state.name()));
+        }
+        for (_, output) in &world.said {
+            let Output::Reply(_, reply) = output else { continue };
+            let error = match reply {
+                Reply::InitProducer(Err(error))
+                | Reply::AddPartitions(Err(error))
+                | Reply::EndTransaction(Err(error)) => *error,
+                _ => ErrorCode::None,
+            };
+            seen.insert(error.name());
+        }
+    }
+    let wanted = [
+        "Empty",
+        "Ongoing",
+        "PrepareCommit",
+        "PrepareAbort",
+        "CompleteCommit",
+        "CompleteAbort",
+        "forgotten",
+        "PRODUCER_FENCED",
+        "INVALID_PRODUCER_ID_MAPPING",
+        "INVALID_TXN_STATE",
+        "INVALID_TRANSACTION_TIMEOUT",
+        "CONCURRENT_TRANSACTIONS",
+    ];
+    let missing: Vec<_> = wanted.iter().filter(|name| !seen.contains(*name)).collect();
+    assert!(missing.is_empty(), "not covered: {missing:?}");
+}

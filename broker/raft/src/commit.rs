@@ -1,0 +1,103 @@
+//! Commits the active controller's proposals as Raft entries, replicated to a quorum.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use engine::controller::{LogSpace, Proposal};
+use openraft::errors::{ClientWriteError, ForwardToLeader, LinearizableReadError, RaftError};
+use openraft::{ReadPolicy, ServerState};
+use storage::disk::Disk;
+use tokio::time::timeout;
+
+use super::state_machine::Raft;
+use super::types::{Batch, Types};
+use super::writer::Writer;
+
+/// The maximum time that a stopping leader waits for its successor.
+const HAND_OVER_MAX: Duration = Duration::from_millis(500);
+
+/// The result of a commit.
+pub(crate) enum Outcome {
+    /// The proposal is committed and applied, and this node is still the leader.
+    Done,
+    /// The log has no space. Nothing was written.
+    NoSpace,
+    /// This node is no longer the leader.
+    NotLeader,
+    /// Raft has stopped.
+    Fatal(String),
+}
+
+/// Commits a proposal if the log has room for it.
+pub(crate) async fn commit<D: Disk>(
+    raft: Raft<D>,
+    writer: Writer,
+    headroom: u64,
+    proposal: Proposal,
+) -> Outcome {
+    if proposal.entries.is_empty() {
+        return confirm(raft).await;
+    }
+    let room = writer.room(proposal.bytes() + headroom).await;
+    if !proposal.fits(LogSpace { room, headroom }) {
+        return Outcome::NoSpace;
+    }
+    for records in proposal.entries {
+        if let Err(error) = raft.client_write(Batch { records: records.into() }).await {
+            return error.into();
+        }
+    }
+    Outcome::Done
+}
+
+/// Confirms with a quorum that this node is the leader, and waits until everything committed so far is applied. This costs nothing
+/// if there is only one voter.
+pub(crate) async fn confirm<D: Disk>(raft: Raft<D>) -> Outcome {
+    match raft.ensure_linearizable(ReadPolicy::ReadIndex).await {
+        Ok(_) => Outcome::Done,
+        Err(error) => error.into(),
+    }
+}
+
+impl From<RaftError<Types, ClientWriteError<Types>>> for Outcome {
+    fn from(error: RaftError<Types, ClientWriteError<Types>>) -> Self {
+        match error {
+            RaftError::Fatal(fatal) => Self::Fatal(fatal.to_string()),
+            RaftError::APIError(
+                ClientWriteError::ForwardToLeader(ForwardToLeader { .. })
+                | ClientWriteError::LogEntryDiscarded(_),
+            ) => Self::NotLeader,
+            RaftError::APIError(error) => Self::Fatal(error.to_string()),
+        }
+    }
+}
+
+impl From<RaftError<Types, LinearizableReadError<Types>>> for Outcome {
+    fn from(error: RaftError<Types, LinearizableReadError<Types>>) -> Self {
+        match error {
+            RaftError::Fatal(fatal) => Self::Fatal(fatal.to_string()),
+            RaftError::APIError(_) => Self::NotLeader,
+        }
+    }
+}
+
+/// Transfers the leadership to the most up-to-date voter, so that the others need not wait for a timeout.
+pub(crate) async fn hand_over<D: Disk>(raft: &Raft<D>) {
+    let mut metrics = raft.metrics();
+    let now = metrics.borrow().clone();
+    let voters: BTreeSet<_> = now.membership_config.membership().voter_ids().collect();
+    let others = now.replication.iter().flatten();
+    let others = others.filter(|(id, _)| **id != now.id && voters.contains(*id));
+    let furthest = others.max_by_key(|(_, last)| last.map(|last| last.index));
+    let Some((to, _)) = furthest.filter(|_| now.state == ServerState::Leader) else { return };
+    if raft.trigger().transfer_leader(*to).await.is_ok() {
+        let is_led = async {
+            while metrics.borrow().state == ServerState::Leader {
+                if metrics.changed().await.is_err() {
+                    return;
+                }
+            }
+        };
+        let _ = timeout(HAND_OVER_MAX, is_led).await;
+    }
+}

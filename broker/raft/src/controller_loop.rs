@@ -1,0 +1,402 @@
+//! The loop that runs the active controller: it commits the proposals of [`ActiveController`], and reports the results to it.
+//! An active controller exists only while this node leads. It starts from the committed image, and ends with the leadership.
+
+use std::future::{Future, pending};
+use std::pin::Pin;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::time::Duration;
+
+use engine::controller::{
+    ActiveController, Controller, LogSpace, Request, Submission, SubmitError,
+};
+use engine::metadata::SnapshotSchedule;
+use openraft::ServerState;
+use platform::watch;
+use protocol::ids::NodeId;
+use storage::disk::Disk;
+use tokio::sync::mpsc;
+use tokio::time::{sleep, timeout};
+
+use super::clocks::Clocks;
+use super::commit::{Outcome, commit, confirm, hand_over};
+use super::disk_watchdog;
+use super::failure_detector::FailureDetector;
+use super::host::RaftHost;
+use super::inbox::{ControllerInbox, ReplyTo};
+use super::membership;
+use super::options::{Deps, RaftOptions};
+use super::parts::Parts;
+use super::quorum::QuorumInfo;
+use super::receiver::{self, Heard};
+use super::types::Metrics;
+
+/// The maximum number of waiting requests. Further submissions block.
+const WAITING_MAX: usize = 4_096;
+
+/// The size of the entries that stay in the log after a snapshot, if another node may need them.
+const KEPT_BYTES: usize = 4 << 20;
+
+/// The delay before this node checks again whether it is still the leader during a leadership transfer. The successor may be down.
+const HAND_OVER_CHECK_DELAY: Duration = Duration::from_millis(50);
+
+/// The maximum time that a shutdown waits for a hung disk.
+pub(crate) const CLOSE_WAIT_MAX: Duration = Duration::from_secs(30);
+
+/// The maximum time that a shutdown waits for the current commit. Without a quorum it would never complete.
+const LAST_COMMIT_WAIT_MAX: Duration = Duration::from_secs(5);
+
+/// See the module documentation.
+pub(crate) struct ControllerLoop<D: Disk> {
+    failure_detector: FailureDetector,
+    pub(crate) parts: Parts<D>,
+    deps: Deps,
+    node: NodeId,
+    submissions: mpsc::Receiver<Submission<ReplyTo>>,
+    heartbeats: mpsc::Receiver<Submission<ReplyTo>>,
+    close: watch::Receiver<bool>,
+    closed: watch::Sender<Option<Result<(), String>>>,
+    quorum: watch::Sender<QuorumInfo>,
+    /// True if this node votes and accepts entries.
+    is_participating: watch::Sender<bool>,
+    role: Role,
+    /// The previous leader, and the time at which a leader was last heard from.
+    previous_leader: Option<NodeId>,
+    heard: Heard,
+    /// True if there are other members, so that heartbeats and elections are needed.
+    has_peers: bool,
+    /// True if this node leads and a change of voters is in progress.
+    is_changing: bool,
+    /// The current commit.
+    committing: Option<Committing>,
+    snapshots: SnapshotSchedule,
+    /// The last entry in the newest known snapshot.
+    snapshot: Option<u64>,
+}
+
+/// The role of this node for the metadata.
+enum Role {
+    /// Another node leads, or there is no leader.
+    Standby,
+    /// This node leads in this term, but has not applied all entries of earlier terms yet.
+    CatchingUp(u64),
+    /// This node leads in this term.
+    Active(u64, Box<ActiveController<ReplyTo>>),
+}
+
+type Committing = Pin<Box<dyn Future<Output = Outcome> + Send>>;
+
+impl<D: Disk> ControllerLoop<D> {
+    /// Creates the loop and its handle.
+    pub(crate) fn new(parts: Parts<D>, options: &RaftOptions, deps: Deps) -> (RaftHost, Self) {
+        let (submissions, waiting) = mpsc::channel(WAITING_MAX);
+        let (heartbeats, beats) = mpsc::channel(WAITING_MAX);
+        let (close, closing) = watch::channel(false);
+        let (closed, has_closed) = watch::channel(None);
+        let (quorum, quorum_seen) = watch::channel(QuorumInfo::default());
+        let (clock, heard, clocks) = (deps.platform.clock, Heard::default(), Clocks::default());
+        let inbox =
+            ControllerInbox { clock, submissions, heartbeats, applied: parts.state_machine.next() };
+        let (is_participating, participating) = watch::channel(false);
+        let sources = (&quorum_seen, &heard, &clocks);
+        let local = receiver::new(&parts, options, &deps, &inbox, sources, participating.clone());
+        let failure_detector = FailureDetector {
+            node: options.node_id,
+            inbox: inbox.clone(),
+            images: parts.state_machine.images(),
+            quorum: quorum_seen.clone(),
+            transport: Arc::clone(&deps.transport),
+            local: Arc::clone(&local),
+        };
+        let host = RaftHost {
+            node: options.node_id,
+            images: parts.state_machine.images(),
+            inbox,
+            transport: Arc::clone(&deps.transport),
+            quorum: quorum_seen,
+            local,
+            failure_detector: failure_detector.clone(),
+            is_participating: participating,
+            clocks,
+            has_joined: AtomicBool::new(false),
+            close,
+            closed: has_closed,
+        };
+        let controller = Self {
+            failure_detector,
+            parts,
+            deps,
+            node: options.node_id,
+            submissions: waiting,
+            heartbeats: beats,
+            close: closing,
+            closed,
+            quorum,
+            is_participating,
+            role: Role::Standby,
+            previous_leader: None,
+            heard,
+            has_peers: false,
+            is_changing: false,
+            committing: None,
+            snapshots: SnapshotSchedule::new(options.snapshot_bytes),
+            snapshot: None,
+        };
+        (host, controller)
+    }
+
+    /// Runs until it is told to stop, or Raft fails. Nothing is written after it returns.
+    pub(crate) async fn run(mut self) {
+        let begun = tokio::select! {
+            biased;
+            _ = self.close.changed() => None,
+            begun = self.parts.begin(&self.is_participating) => Some(begun),
+        };
+        let outcome = match begun {
+            Some(Ok(late_answers)) => tokio::select! {
+                biased;
+                Err(why) = late_answers => Err(why),
+                outcome = self.work() => outcome,
+            },
+            begun => begun.map_or(Ok(()), |begun| begun.map(drop)),
+        };
+        if let Err(error) = &outcome {
+            tracing::error!(%error, "the controller has failed");
+        }
+        let closed = timeout(CLOSE_WAIT_MAX, self.finish()).await;
+        let late = |_| Err("the disk of the metadata log is not responding".to_owned());
+        let outcome = outcome.and(closed.unwrap_or_else(late));
+        self.closed.send_replace(Some(outcome));
+    }
+
+    async fn work(&mut self) -> Result<(), String> {
+        let mut metrics = self.parts.raft.metrics();
+        loop {
+            let seen = metrics.borrow_and_update().clone();
+            self.handle_metrics(&seen).await?;
+            self.propose();
+            self.answer();
+            let wake = self.until_wake();
+            tokio::select! {
+                biased;
+                // The host was shut down or dropped.
+                _ = self.close.changed() => return Ok(()),
+                changed = metrics.changed() => changed.map_err(|_| "Raft has stopped")?,
+                Some(heartbeat) = self.heartbeats.recv() => self.take(heartbeat),
+                outcome = outcome_of(&mut self.committing) => self.conclude(outcome)?,
+                Some(first) = self.submissions.recv(), if self.role.is_accepting() => {
+                    self.take(first);
+                    while self.role.is_accepting() && let Ok(next) = self.submissions.try_recv() {
+                        self.take(next);
+                    }
+                }
+                () = sleep(wake) => {}
+            }
+        }
+    }
+
+    /// Completes the current commit, and answers all requests.
+    async fn finish(&mut self) -> Result<(), String> {
+        self.submissions.close();
+        self.heartbeats.close();
+        let finished = match &mut self.committing {
+            Some(committing) => match timeout(LAST_COMMIT_WAIT_MAX, committing).await {
+                Ok(outcome) => self.conclude(outcome),
+                Err(_) => Ok(()),
+            },
+            None => Ok(()),
+        };
+        self.step_down(&SubmitError::Stopped);
+        hand_over(&self.parts.raft).await;
+        let stopped = self.parts.raft.shutdown().await;
+        self.parts.confirmations.flush();
+        self.parts.writer.close().await;
+        self.parts.state_machine.close().await;
+        self.quorum.send_modify(|quorum| quorum.leader = None);
+        finished.and(stopped.map_err(|error| error.to_string()))
+    }
+
+    /// Publishes the state of the quorum, and starts or stops the active controller.
+    async fn handle_metrics(&mut self, metrics: &Metrics) -> Result<(), String> {
+        metrics.running_state.clone().map_err(|fatal| fatal.to_string())?;
+        let quorum = QuorumInfo::of(metrics, &self.parts.addresses, &self.quorum.borrow());
+        let leader = quorum.leader.filter(|leader| *leader != self.node);
+        self.previous_leader = leader.or(self.previous_leader);
+        self.quorum.send_if_modified(|known| std::mem::replace(known, quorum) != *known);
+        let has_peers = metrics.membership_config.membership().nodes().count() > 1;
+        if std::mem::replace(&mut self.has_peers, has_peers) != has_peers {
+            let timers = self.parts.raft.runtime_config();
+            timers.heartbeat(has_peers);
+            timers.elect(has_peers);
+            timers.tick(has_peers);
+            self.watch_disk();
+        }
+        let leads = metrics.state == ServerState::Leader;
+        let is_changing = leads && membership::is_changing(metrics);
+        let was_changing = std::mem::replace(&mut self.is_changing, is_changing);
+        if is_changing && !was_changing {
+            tokio::spawn(Arc::clone(&self.parts.members).complete_change());
+        }
+        let term = leads.then_some(metrics.current_term);
+        if self.role.term() != term {
+            self.step_down(&SubmitError::NotController(leader));
+            if let Some(term) = term {
+                self.role = Role::CatchingUp(term);
+                self.committing = Some(Box::pin(confirm(self.parts.raft.clone())));
+            }
+        }
+        self.snapshot_and_purge(metrics).await
+    }
+
+    /// Triggers a snapshot when one is due, and purges the entries that a snapshot covers.
+    async fn snapshot_and_purge(&mut self, metrics: &Metrics) -> Result<(), String> {
+        let trigger = self.parts.raft.trigger();
+        if self.snapshots.is_due(self.parts.state_machine.unsaved_bytes()) {
+            trigger.snapshot().await.map_err(|fatal| fatal.to_string())?;
+        }
+        let snapshot = metrics.snapshot.map(|last| last.index);
+        if snapshot != self.snapshot {
+            self.snapshot = snapshot;
+            let kept = if self.has_peers { KEPT_BYTES } else { 0 };
+            let upto = snapshot.and_then(|last| self.parts.log.purgeable(last, kept));
+            if let Some(upto) = upto {
+                trigger.purge_log(upto).await.map_err(|fatal| fatal.to_string())?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Watches the disk, to transfer the leadership if it hangs.
+    fn watch_disk(&self) {
+        if let Role::Active(term, _) = &self.role {
+            let (raft, writer) = (self.parts.raft.clone(), self.parts.writer.clone());
+            let disk_timeout = self.deps.controller.session_timeout;
+            tokio::spawn(disk_watchdog::watch(raft, writer, *term, disk_timeout));
+        }
+    }
+
+    fn step_down(&mut self, why: &SubmitError) {
+        self.committing = None;
+        if let Role::Active(_, controller) = std::mem::replace(&mut self.role, Role::Standby) {
+            send_replies(controller.resign(why));
+        }
+    }
+
+    fn take(&mut self, mut submission: Submission<ReplyTo>) {
+        if let Request::UpdateFeatures(request) = &mut submission.request {
+            request.known = membership::known_features(&self.parts.raft.metrics().borrow());
+        }
+        let is_heartbeat = matches!(submission.request, Request::Heartbeat(_));
+        let may_answer = !is_heartbeat || self.quorum.borrow().is_followed();
+        match &mut self.role {
+            Role::Active(_, controller) if may_answer => {
+                controller.submit(self.deps.platform.clock.now(), submission)
+            }
+            Role::Standby | Role::CatchingUp(_) | Role::Active(..) => {
+                let leader = self.quorum.borrow().leader.filter(|leader| *leader != self.node);
+                let refused = Err(SubmitError::NotController(leader));
+                send_replies([(submission.reply_to, refused)]);
+            }
+        }
+    }
+
+    fn propose(&mut self) {
+        let Role::Active(_, controller) = &mut self.role else {
+            return;
+        };
+        let headroom = self.parts.headroom;
+        let space = LogSpace { room: self.parts.writer.room_known(), headroom };
+        if let Some(proposal) = controller.propose(self.deps.platform.clock.now(), space) {
+            let (raft, writer) = (self.parts.raft.clone(), self.parts.writer.clone());
+            self.committing = Some(Box::pin(commit(raft, writer, headroom, proposal)));
+        }
+    }
+
+    fn conclude(&mut self, outcome: Outcome) -> Result<(), String> {
+        self.committing = None;
+        match (outcome, &mut self.role) {
+            (Outcome::Fatal(error), _) => return Err(error),
+            // A leadership transfer is in progress, and the successor has not taken over yet.
+            (Outcome::NotLeader, Role::CatchingUp(_)) => {
+                let raft = self.parts.raft.clone();
+                self.committing = Some(Box::pin(async move {
+                    sleep(HAND_OVER_CHECK_DELAY).await;
+                    confirm(raft).await
+                }));
+            }
+            // If this node still leads, the next iteration of the loop starts a new active controller.
+            (Outcome::NotLeader, _) => {
+                self.step_down(&SubmitError::NotController(None));
+            }
+            (Outcome::Done, Role::CatchingUp(term)) => {
+                let image = (**self.parts.state_machine.images().borrow()).clone();
+                let Deps { controller, rules, .. } = &self.deps;
+                let mut controller = Controller::new(image, controller.clone(), rules.clone());
+                if let (Some(node), Some(heard)) = (self.previous_leader, *self.heard.lock()) {
+                    controller = controller.after(node, heard);
+                }
+                self.role = Role::Active(*term, Box::new(ActiveController::new(controller)));
+                if self.has_peers {
+                    let failure_detector = self.failure_detector.clone();
+                    tokio::spawn(async move { failure_detector.check_all_brokers().await });
+                }
+                self.watch_disk();
+            }
+            (Outcome::Done, Role::Active(_, controller)) => controller.committed(),
+            (Outcome::NoSpace, Role::Active(_, controller)) => {
+                controller.refused(&SubmitError::NoSpace);
+            }
+            (Outcome::Done | Outcome::NoSpace, _) => {}
+        }
+        self.answer();
+        Ok(())
+    }
+
+    fn answer(&mut self) {
+        if let Role::Active(_, controller) = &mut self.role {
+            send_replies(controller.take_answers());
+        }
+    }
+
+    /// Returns how long the controller can stay idle.
+    fn until_wake(&self) -> Duration {
+        const IDLE: Duration = Duration::from_secs(3600);
+        let wake_at = match &self.role {
+            Role::Active(_, controller) => controller.wake_at(),
+            Role::Standby | Role::CatchingUp(_) => None,
+        };
+        wake_at.map_or(IDLE, |at| at.since(self.deps.platform.clock.instant()))
+    }
+}
+
+impl Role {
+    /// Returns the term in which this node leads, if it does.
+    fn term(&self) -> Option<u64> {
+        match self {
+            Self::Standby => None,
+            Self::CatchingUp(term) | Self::Active(term, _) => Some(*term),
+        }
+    }
+
+    /// Returns whether requests can be accepted now. They wait while a new leader catches up.
+    fn is_accepting(&self) -> bool {
+        match self {
+            Self::Standby => true,
+            Self::CatchingUp(_) => false,
+            Self::Active(_, controller) => controller.waiting() < WAITING_MAX,
+        }
+    }
+}
+
+/// Sends the replies. Receivers that have given up are ignored.
+fn send_replies(answers: impl IntoIterator<Item = engine::controller::Answered<ReplyTo>>) {
+    answers.into_iter().for_each(|(reply_to, answer)| drop(reply_to.send(answer)));
+}
+
+/// Waits for the outcome of the current commit, or forever if there is none.
+async fn outcome_of(committing: &mut Option<Committing>) -> Outcome {
+    match committing {
+        Some(committing) => committing.await,
+        None => pending().await,
+    }
+}

@@ -1,0 +1,289 @@
+//! Startup discovery: how a node joins its cluster, or creates one together with others.
+//!
+//! The log identifies its members by directory ids, which a configuration cannot contain before the directories exist.
+//! So a node that is not a member yet asks the controllers in its configuration who they are.
+//!
+//! - If any of them has a log, the cluster exists, and the node asks to join it ([`super::membership`]). It must not create a cluster: a
+//!   node that has lost its disk would otherwise start another cluster under the same name.
+//! - If all have answered and none has a log, the one with the lowest id writes the first entry, which lists them all, and the
+//!   others copy it. If two nodes each wrote a first entry, a disk replaced in between would make their entries differ.
+//! - If controllers have [adopted](super::adopted) the metadata of Apache Kafka, the one with the most recent copy takes the place of the
+//!   one with the lowest id.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use client::platform::is_loopback;
+use engine::metadata::Endpoint;
+use futures::future::{join, join_all};
+use storage::dir::DirectoryId;
+use tokio::task::{AbortHandle, JoinSet};
+use tokio::time::{sleep, timeout};
+
+use super::configured::{ASK_AGAIN, Answers, ConfiguredController, JoinOptions, address};
+use super::host::RaftHost;
+use super::message::{Answer, Fetch, Introduction, Joining, Message, QuorumRole, RelayedMessage};
+use super::network::Lane;
+use super::start_error::StartError;
+use super::types::Member;
+use super::verdict::{Verdict, judge};
+
+/// The timeout for another controller's introduction.
+const ANSWER_WAIT_MAX: Duration = Duration::from_secs(2);
+
+/// The timeout for joining, during which the active controller sends the whole log.
+const JOIN_WAIT_MAX: Duration = Duration::from_secs(60);
+
+/// The delay before a member repeats a request to the active controller.
+const JOIN_AGAIN: Duration = Duration::from_secs(1);
+
+/// The interval at which a member checks its membership.
+const MEMBERSHIP_CHECK_INTERVAL: Duration = Duration::from_secs(5);
+
+/// The number of failed checks after which a member asks to join again.
+const FAILED_CHECKS_MAX: usize = 5;
+
+/// The timeout for fetching a relayed message. Must exceed the time for which the controller holds a fetch open.
+const FETCH_WAIT_MAX: Duration = Duration::from_secs(15);
+
+impl RaftHost {
+    /// Creates a cluster, or waits until this node is a member of one. A node that is a member already only checks that
+    /// the controllers in its configuration belong to the same cluster.
+    pub async fn join_quorum(&self, options: &JoinOptions) -> Result<(), StartError> {
+        let mut is_participating = self.is_participating.clone();
+        let mut me = self.unless_stopped(self.local.introduction().await).await?;
+        // Run both at once, so that an unresponsive machine delays the start only once.
+        let asked = self.ask_all(&me, options);
+        let checked = async { is_participating.wait_for(|yes| *yes).await.map(drop) };
+        let (checked, mut answers) = join(checked, asked).await;
+        if checked.is_err() {
+            return Err(self.why_stopped().await);
+        }
+        if self.unless_stopped(self.local.membership_entry().await).await?.is_some() {
+            return self.check_cluster(&me, options, answers).await;
+        }
+        let mut last_logged = String::new();
+        loop {
+            match judge(&me, self.local.adopted(), options, &answers) {
+                Verdict::Create(founders) => {
+                    self.local.initialize(founders).await.map_err(StartError::Failed)?;
+                }
+                Verdict::Join(members) => {
+                    log_if_new(&mut last_logged, self.request_join(&me, options, members).await)
+                }
+                Verdict::Wait(why) => log_if_new(&mut last_logged, why),
+                Verdict::Refuse(why) => return Err(StartError::Voters(why)),
+                Verdict::OtherCluster(why) => return Err(StartError::OtherControllers(why)),
+            }
+            if self.unless_stopped(self.local.membership_entry().await).await?.is_some() {
+                return Ok(());
+            }
+            sleep(ASK_AGAIN).await;
+            me = self.unless_stopped(self.local.introduction().await).await?;
+            answers = self.ask_all(&me, options).await;
+        }
+    }
+
+    /// Returns Raft's result. An error means that Raft has stopped; in that case, returns the reason why it stopped.
+    async fn unless_stopped<T>(&self, answer: Result<T, String>) -> Result<T, StartError> {
+        match answer {
+            Ok(answer) => Ok(answer),
+            Err(_) => Err(self.why_stopped().await),
+        }
+    }
+
+    /// Asks every other controller in the configuration for its introduction.
+    pub(crate) async fn ask_all<'a>(
+        &self,
+        me: &Introduction,
+        options: &'a JoinOptions,
+    ) -> Answers<'a> {
+        let ask = |named| async move { (named, self.request_introduction(named).await) };
+        let others = options.controllers.iter().filter(|named| named.id != Some(me.node_id));
+        join_all(others.map(ask)).await
+    }
+
+    /// Keeps this node's entry in the membership up to date, until the host stops.
+    pub async fn maintain_membership(&self, options: &JoinOptions) {
+        let (mut last_logged, mut failed_checks) = (String::new(), 0);
+        let has_joined = || self.has_joined.load(Ordering::Acquire);
+        while let (Ok(Some((member, votes))), Ok(me)) =
+            (self.local.membership_entry().await, self.local.introduction().await)
+        {
+            // If the configuration lists a controller with its id, the address comes from there, not from the log.
+            let is_named = options.controllers.iter().any(|named| named.id == Some(me.node_id));
+            let has_moved = member.endpoints != me.endpoints && !is_named;
+            let is_current = !has_moved && member.features == me.features;
+            let is_settled = is_current && (votes || options.role == QuorumRole::Observer);
+            if is_settled && has_joined() && (self.is_leader() || self.local.hears_leader()) {
+                failed_checks = 0;
+                sleep(MEMBERSHIP_CHECK_INTERVAL).await;
+                continue;
+            }
+            failed_checks += 1;
+            // A node that was removed while it was unreachable is not told: its own log still lists it as a member.
+            if !is_settled || failed_checks > FAILED_CHECKS_MAX {
+                let known = self.known_controllers(&options.controllers);
+                log_if_new(&mut last_logged, self.request_join(&me, options, known).await);
+            }
+            sleep(JOIN_AGAIN).await;
+        }
+    }
+
+    /// Asks these controllers to add this node, following their redirects. Returns a log message with the result.
+    async fn request_join(
+        &self,
+        me: &Introduction,
+        options: &JoinOptions,
+        at: Vec<Arc<[Endpoint]>>,
+    ) -> String {
+        let named = options.controllers.iter().find(|named| named.id == Some(me.node_id));
+        let endpoints = named.map_or_else(|| me.endpoints.clone(), |me| me.endpoints.to_vec());
+        let member = Member { node_id: me.node_id, endpoints, features: me.features.clone() };
+        let joining = Joining { directory_id: me.directory_id, member, role: options.role };
+        match self.ask_active(&Message::Join(joining), at).await {
+            Ok(Answer::JoinedAsObserver(why)) => {
+                format!("this node has joined the quorum as an observer: {why}")
+            }
+            Ok(_) => "this node has joined the cluster".into(),
+            Err(why) => format!("this node cannot join the cluster yet: {why}"),
+        }
+    }
+
+    /// Sends a message to the active controller, starting with the controllers in `at` and following their redirects.
+    pub(crate) async fn ask_active(
+        &self,
+        message: &Message,
+        at: Vec<Arc<[Endpoint]>>,
+    ) -> Result<Answer, String> {
+        let (mut next, mut asked, mut refusals) = (VecDeque::from(at), Vec::new(), Vec::new());
+        if self.is_leader() {
+            let answer = self.local.receive(message.encode(None, self.node)).await;
+            match decode_answer(&answer)? {
+                Answer::Redirect(leader) => next.push_front(leader.into()),
+                answer => return Ok(answer),
+            }
+        }
+        while let Some(at) = next.pop_front() {
+            if asked.contains(&at) {
+                continue;
+            }
+            match self.ask_at(&at, Lane::Requests, message, JOIN_WAIT_MAX).await {
+                Ok(Answer::Redirect(leader)) => next.push_front(leader.into()),
+                Ok(answer) => return Ok(answer),
+                Err(why) => refusals.push(format!("{}: {why}", address(&at))),
+            }
+            asked.push(at);
+        }
+        Err(refusals.join("; "))
+    }
+
+    async fn request_introduction(
+        &self,
+        named: &ConfiguredController,
+    ) -> Result<Introduction, String> {
+        let me = self.local.introduction().await?;
+        // A standalone node with an authorizer would refuse its own anonymous connection.
+        if named.endpoints.iter().any(|at| is_own(at, &me.endpoints)) {
+            return Ok(me);
+        }
+        let message = Message::Introduce(me);
+        match self.ask_at(&named.endpoints, Lane::Requests, &message, ANSWER_WAIT_MAX).await? {
+            Answer::Introduced(introduction) => Ok(introduction),
+            _ => Err("unexpected response".into()),
+        }
+    }
+
+    async fn ask_at(
+        &self,
+        at: &Arc<[Endpoint]>,
+        lane: Lane,
+        message: &Message,
+        wait: Duration,
+    ) -> Result<Answer, String> {
+        let call = self.transport.call(at, lane, message.encode(None, self.node));
+        let answer = timeout(wait, call).await.map_err(|_| "no response".to_owned())?;
+        decode_answer(&answer.map_err(|error| error.to_string())?)
+    }
+
+    /// Returns the addresses of the voters and of the controllers in the configuration.
+    pub(crate) fn known_controllers(&self, named: &[ConfiguredController]) -> Vec<Arc<[Endpoint]>> {
+        let quorum = self.quorum.borrow();
+        let voters = quorum.voters.iter().map(|voter| &voter.endpoints);
+        let named = named.iter().map(|named| &named.endpoints);
+        let mut known: Vec<Arc<[Endpoint]>> = Vec::new();
+        for at in voters.chain(named).filter(|at| !at.is_empty()) {
+            if !known.iter().any(|other| address(other) == address(at)) {
+                known.push(Arc::clone(at));
+            }
+        }
+        known
+    }
+
+    /// Fetches relayed messages from controllers that cannot connect to this node. Runs until the host stops.
+    pub async fn fetch_relayed_messages(self: Arc<Self>, options: &JoinOptions) {
+        let Ok(me) = self.local.introduction().await else { return };
+        let mut quorum = self.quorum.clone();
+        // Dropping this future aborts the tasks.
+        let mut fetching = JoinSet::new();
+        let mut from: BTreeMap<String, AbortHandle> = BTreeMap::new();
+        loop {
+            let known = self.known_controllers(&options.controllers);
+            from.retain(|at, task| {
+                let stays = known.iter().any(|known| address(known) == *at);
+                if !stays {
+                    task.abort();
+                }
+                stays
+            });
+            for at in known {
+                from.entry(address(&at)).or_insert_with(|| {
+                    let host = Arc::clone(&self);
+                    fetching.spawn(async move { host.fetch_from(at, me.directory_id).await })
+                });
+            }
+            tokio::select! {
+                changed = quorum.changed() => if changed.is_err() { return },
+                _ = self.stopped() => return,
+            }
+        }
+    }
+
+    async fn fetch_from(&self, at: Arc<[Endpoint]>, me: DirectoryId) {
+        let mut answered = None;
+        loop {
+            let fetch = Fetch { directory_id: me, answered: answered.take() };
+            match self.ask_at(&at, Lane::Relay, &Message::Fetch(fetch), FETCH_WAIT_MAX).await {
+                Ok(Answer::Fetched(Some(RelayedMessage { number, bytes }))) => {
+                    answered =
+                        Some(RelayedMessage { number, bytes: self.local.receive(bytes).await });
+                }
+                Ok(_) => {}
+                Err(_) => sleep(ASK_AGAIN).await,
+            }
+        }
+    }
+}
+
+/// Returns whether an address is certain to be this node's own. An advertised host name may belong to another machine.
+fn is_own(at: &Endpoint, own: &[Endpoint]) -> bool {
+    is_loopback(&at.host) && own.iter().any(|own| own.port == at.port && own.host == at.host)
+}
+
+fn decode_answer(answer: &[u8]) -> Result<Answer, String> {
+    match Answer::decode(answer) {
+        Ok(Answer::Refused(why)) => Err(why.to_string()),
+        Ok(answer) => Ok(answer),
+        Err(error) => Err(error.to_string()),
+    }
+}
+
+/// Logs a message unless it is the same as the last one.
+fn log_if_new(last_logged: &mut String, what: String) {
+    if *last_logged != what {
+        tracing::info!("{what}");
+        *last_logged = what;
+    }
+}

@@ -1,0 +1,91 @@
+//! Quorum recovery: makes a stopped voter the only one, after a majority of the voters is lost for good.
+//!
+//! Raft needs a majority to change its voters, so the change is written straight to the journal, as an entry of a new term. This
+//! gives up Raft's guarantee: entries that only the lost voters had are gone. `docs/decisions/quorum-recovery.md` has the reasons.
+//!
+//! No other member may keep its disk, because it may have acted on those entries. A recovery is therefore limited to clusters in
+//! which the loss of the majority leaves a single node, and the metadata logs of all other members are refused from then on.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+
+use engine::metadata::{
+    Image, LeaderChange, MetadataVersion, PartitionChangeRecord, ProducerIdsRecord, Record, framing,
+};
+use protocol::ids::{LeaderEpoch, ProducerId};
+use storage::dir::DirectoryId;
+use storage::disk::{Disk, write_file};
+
+use super::journal::JournalRecord;
+use super::stopped_log::StoppedLog;
+use super::types::{Batch, Confirmed, Entry, LeaderId, LogId, Membership, Payload, Vote};
+use super::writer::CONFIRMED_FILE;
+
+/// The number of terms that a recovery skips, because the lost voters may have held elections that this node never saw.
+const TERMS_SKIPPED: u64 = 1_000;
+
+/// The number of producer ids that a recovery skips. With a reused id, a new producer's batch could be dropped as a duplicate.
+const PRODUCER_IDS_SKIPPED: i64 = 1 << 32;
+
+/// The number of leader epochs that a recovery skips. With a reused epoch, a replica on a surviving data disk of a lost node
+/// would not notice that its log has diverged from the leader's.
+const LEADER_EPOCHS_SKIPPED: i32 = 100_000;
+
+/// The size of the largest cluster in which the loss of a majority leaves only one node.
+const MEMBERS_MAX: usize = 3;
+
+impl<D: Disk> StoppedLog<D> {
+    /// Returns whether the loss of a majority leaves no node but this one: all members are voters, and there are at most three.
+    pub fn has_single_survivor(&self) -> bool {
+        let members = self.membership.nodes().count();
+        members <= MEMBERS_MAX && self.voters().len() == members
+    }
+
+    /// Makes `me` the only voter. The membership changes last, so that a recovery can be repeated after a crash.
+    pub fn keep_only(mut self, me: DirectoryId) -> io::Result<()> {
+        let members: BTreeMap<_, _> =
+            self.membership.nodes().map(|(id, member)| (*id, member.clone())).collect();
+        members
+            .keys()
+            .filter(|id| **id != me)
+            .for_each(|id| self.log.known.note(*id, Confirmed::abandoned(me)));
+        let membership = Membership::new(vec![BTreeSet::from([me])], members)
+            .map_err(|error| io::Error::other(error.to_string()))?;
+        let voted = self.log.contents.vote.map_or(0, |vote| vote.leader_id.term);
+        let term = voted.max(self.last.leader_id.term) + TERMS_SKIPPED;
+        let entry = |index, payload| {
+            let log_id = LogId { leader_id: LeaderId { term, node_id: me }, index };
+            JournalRecord::Entry(Entry { log_id, payload })
+        };
+        let records = [
+            JournalRecord::Vote(Vote::new(term, me)),
+            entry(self.last.index + 1, Payload::Normal(skip_used_ids(&self.replay()?))),
+            entry(self.last.index + 2, Payload::Membership(membership)),
+        ];
+        write_file(
+            &self.disk,
+            &self.dir.join(CONFIRMED_FILE),
+            self.log.known.to_text().as_bytes(),
+        )?;
+        self.disk.sync_dir(&self.dir)?;
+        self.log.journal.write(&records)?;
+        self.log.journal.sync()
+    }
+}
+
+/// Returns records that skip the producer ids and the leader epochs that the lost voters may have assigned.
+fn skip_used_ids(image: &Image) -> Batch {
+    let next = ProducerId(image.producer_ids().next.get().saturating_add(PRODUCER_IDS_SKIPPED));
+    let mut skips = vec![Record::from(ProducerIdsRecord { next })];
+    for topic in image.topics().iter() {
+        for (index, partition) in topic.numbered() {
+            let epoch = LeaderEpoch(partition.leader_epoch.get() + LEADER_EPOCHS_SKIPPED);
+            let leader = Some(LeaderChange { leader: partition.leader, epoch });
+            let change = partition.next_change(topic.id, index);
+            skips.push(PartitionChangeRecord { leader, ..change }.into());
+        }
+    }
+    let mut records = Vec::new();
+    framing::encode(&skips, MetadataVersion::FIRST, &mut records);
+    Batch { records: records.into() }
+}

@@ -1,0 +1,305 @@
+//! The receiver: answers messages from other members of the quorum.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use engine::machine::Instant;
+use engine::metadata::{Endpoint, Image, KnownFeature};
+use futures::FutureExt;
+use futures::future::BoxFuture;
+use openraft::raft::TransferLeaderRequest;
+use parking_lot::Mutex;
+use platform::{Clock, watch};
+use protocol::ids::NodeId;
+use storage::dir::DirectoryId;
+use storage::disk::Disk;
+
+use super::adopted::{Adopted, AdoptedEnd};
+use super::clocks::Clocks;
+use super::confirmed::Confirmations;
+use super::inbox::ControllerInbox;
+use super::mailboxes::Mailboxes;
+use super::membership::{HEARD_WITHIN, Members};
+use super::message::{
+    Answer, Confirmation, Fetch, Introduction, Message, Remembered, SnapshotChunk, Submit,
+    Submitted,
+};
+use super::options::{Deps, RaftOptions};
+use super::parts::{Parts, initialize};
+use super::quorum::QuorumInfo;
+use super::snapshot::{Snapshot, SnapshotBytes};
+use super::state_machine::Raft;
+use super::types::{Member, Vote, error_text};
+
+/// This node as a member of the quorum, independent of the type of its disk.
+pub(crate) trait LocalMember: Send + Sync {
+    /// Answers an encoded message.
+    fn receive(&self, message: Vec<u8>) -> BoxFuture<'_, Vec<u8>>;
+    /// Writes the first entry of the log, which makes `voters` the voters of a new cluster.
+    fn initialize(
+        &self,
+        voters: BTreeMap<DirectoryId, Member>,
+    ) -> BoxFuture<'_, Result<(), String>>;
+    /// Stands for election to replace a leader whose process has ended. The other voters then need not wait for the
+    /// election timeout.
+    fn take_over(&self) -> BoxFuture<'_, Result<(), String>>;
+    /// Returns this node's introduction.
+    fn introduction(&self) -> BoxFuture<'_, Result<Introduction, String>>;
+    /// Returns this node's entry in the membership and whether it votes, or `None` if it is not a member.
+    fn membership_entry(&self) -> BoxFuture<'_, Result<Option<(Member, bool)>, String>>;
+    /// Returns the metadata that this node has adopted from Apache Kafka.
+    fn adopted(&self) -> Option<&Adopted>;
+    /// Returns the controllers that have introduced themselves to this node.
+    fn introduced(&self) -> Vec<Introduction>;
+    /// Returns whether the active controller still sends this node the metadata log.
+    fn hears_leader(&self) -> bool;
+}
+
+/// The maximum number of introductions that are remembered.
+const INTRODUCTIONS_MAX: usize = 64;
+
+/// The maximum size of a snapshot from another node.
+const SNAPSHOT_BYTES_MAX: usize = 1 << 30;
+
+/// See the module documentation.
+struct Receiver<D: Disk> {
+    node_id: NodeId,
+    me: DirectoryId,
+    raft: Raft<D>,
+    inbox: ControllerInbox,
+    images: watch::Receiver<Arc<Image>>,
+    quorum: watch::Receiver<QuorumInfo>,
+    /// The snapshot that is being received.
+    incoming: Mutex<Option<IncomingSnapshot>>,
+    /// The addresses of this node's controller listener.
+    endpoints: Vec<Endpoint>,
+    /// The features that this release supports.
+    features: Vec<KnownFeature>,
+    mailboxes: Mailboxes,
+    members: Arc<Members<D>>,
+    clock: Clock,
+    clocks: Clocks,
+    heard: Heard,
+    confirmations: Confirmations,
+    /// The cluster id in this node's log dirs, if they already belong to a cluster.
+    cluster_id: Option<Arc<str>>,
+    adopted: Option<Arc<Adopted>>,
+    introduced: Mutex<BTreeMap<DirectoryId, Introduction>>,
+    /// True if this node votes and accepts entries. False until its disk has passed the stale disk check.
+    is_participating: watch::Receiver<bool>,
+}
+
+/// The time at which a leader was last heard from.
+pub(crate) type Heard = Arc<Mutex<Option<Instant>>>;
+
+struct IncomingSnapshot {
+    from: Vote,
+    bytes: Vec<u8>,
+}
+
+/// Creates the receiver, which answers other members.
+pub(crate) fn new<D: Disk>(
+    parts: &Parts<D>,
+    options: &RaftOptions,
+    deps: &Deps,
+    inbox: &ControllerInbox,
+    (quorum, heard, clocks): (&watch::Receiver<QuorumInfo>, &Heard, &Clocks),
+    is_participating: watch::Receiver<bool>,
+) -> Arc<dyn LocalMember> {
+    Arc::new(Receiver {
+        node_id: options.node_id,
+        me: options.directory_id,
+        raft: parts.raft.clone(),
+        inbox: inbox.clone(),
+        images: parts.state_machine.images(),
+        quorum: quorum.clone(),
+        clock: deps.platform.clock,
+        clocks: clocks.clone(),
+        heard: Arc::clone(heard),
+        incoming: Mutex::default(),
+        endpoints: options.endpoints.clone(),
+        features: deps.controller.features.clone(),
+        mailboxes: parts.mailboxes.clone(),
+        confirmations: parts.confirmations.clone(),
+        cluster_id: options.cluster_id.clone(),
+        adopted: options.adopted.clone(),
+        introduced: Mutex::default(),
+        is_participating,
+        members: Arc::clone(&parts.members),
+    })
+}
+
+impl<D: Disk> LocalMember for Receiver<D> {
+    fn receive(&self, message: Vec<u8>) -> BoxFuture<'_, Vec<u8>> {
+        async move {
+            let answer = match Message::decode(&message) {
+                Ok((Some(to), _)) if to != self.me => Err(format!(
+                    "this controller has directory.id {}, but the message is for {to}",
+                    self.me
+                )),
+                Ok((None, message)) if !message.needs_no_receiver_id() => {
+                    Err("the message has no receiver".into())
+                }
+                Ok((_, message)) => self.answer(message).await,
+                Err(error) => Err(error.to_string()),
+            };
+            answer.unwrap_or_else(|why| Answer::Refused(why.into())).encode()
+        }
+        .boxed()
+    }
+
+    fn initialize(
+        &self,
+        voters: BTreeMap<DirectoryId, Member>,
+    ) -> BoxFuture<'_, Result<(), String>> {
+        initialize(&self.raft, voters, self.adopted.as_deref()).boxed()
+    }
+
+    fn take_over(&self) -> BoxFuture<'_, Result<(), String>> {
+        async move {
+            let leader = self.raft.metrics().borrow().vote;
+            // Simulate the request that the leader would have sent during a clean shutdown.
+            let request = TransferLeaderRequest::new(leader, self.me, None);
+            let stands = self.raft.handle_transfer_leader(request).await.map_err(error_text)?;
+            stands.map_err(error_text)
+        }
+        .boxed()
+    }
+
+    fn introduction(&self) -> BoxFuture<'_, Result<Introduction, String>> {
+        async move {
+            // After startup, the image is empty until a leader reports the committed entries.
+            let in_image = self.images.borrow().cluster_id().map(Arc::from);
+            // The image is read first. Otherwise, a founder could report no log at all, and another node would create a cluster too.
+            let has_log = self.raft.is_initialized().await.map_err(error_text)?;
+            let adopted = self.adopted.as_ref().filter(|_| in_image.is_none());
+            Ok(Introduction {
+                node_id: self.node_id,
+                directory_id: self.me,
+                cluster_id: in_image.or_else(|| self.cluster_id.clone()),
+                has_log,
+                endpoints: self.endpoints.clone(),
+                features: self.features.clone(),
+                adopted: AdoptedEnd(adopted.map(|adopted| adopted.end)),
+            })
+        }
+        .boxed()
+    }
+
+    fn membership_entry(&self) -> BoxFuture<'_, Result<Option<(Member, bool)>, String>> {
+        async move {
+            // Read Raft's state directly, because its metrics may not reflect a recent change yet.
+            let current =
+                self.raft.with_raft_state(|state| state.membership_state.effective().clone());
+            let current = current.await.map_err(error_text)?;
+            let membership = current.membership();
+            let votes = membership.voter_ids().any(|voter| voter == self.me);
+            Ok(membership.get_node(&self.me).map(|member| (member.clone(), votes)))
+        }
+        .boxed()
+    }
+
+    fn adopted(&self) -> Option<&Adopted> {
+        self.adopted.as_deref()
+    }
+
+    fn hears_leader(&self) -> bool {
+        let now = self.clock.instant();
+        self.heard.lock().is_some_and(|at| now.since(at) < 2 * HEARD_WITHIN)
+    }
+
+    fn introduced(&self) -> Vec<Introduction> {
+        self.introduced.lock().values().cloned().collect()
+    }
+}
+
+impl<D: Disk> Receiver<D> {
+    async fn answer(&self, message: Message) -> Result<Answer, String> {
+        if message.is_raft_protocol() && !*self.is_participating.borrow() {
+            return Err(
+                "this controller is still starting and does not take part in the quorum yet".into(),
+            );
+        }
+        let raft = &self.raft;
+        Ok(match message {
+            Message::Vote(request) => Answer::Voted(raft.vote(request).await.map_err(error_text)?),
+            Message::PreVote(request) => {
+                Answer::Voted(raft.pre_vote(request).await.map_err(error_text)?)
+            }
+            Message::Append(request) => {
+                *self.heard.lock() = Some(self.clock.instant());
+                Answer::Appended(raft.append_entries(request).await.map_err(error_text)?)
+            }
+            Message::SnapshotChunk(chunk) => self.take(chunk).await?,
+            Message::Submit(Submit { request, wait_ms }) => {
+                let reply = self.inbox.ask(request, Duration::from_millis(wait_ms)).await;
+                Answer::Submitted(Submitted { reply, applied: self.inbox.applied() })
+            }
+            Message::Describe => {
+                Answer::Described(self.quorum.borrow().clone().reported_by(self.node_id))
+            }
+            Message::Recall(member) => {
+                let confirmed = self.confirmations.of(member);
+                Answer::Remembers(Remembered { by: self.node_id, confirmed })
+            }
+            Message::Confirm(Confirmation { member, confirmed }) => {
+                self.confirmations.note(member, confirmed);
+                Answer::Accepted
+            }
+            Message::Introduce(peer) => {
+                self.mailboxes.restarted(peer.directory_id);
+                self.remember(peer);
+                Answer::Introduced(self.introduction().await?)
+            }
+            Message::CompareClocks(reading) => {
+                Answer::ClocksHeard(self.clocks.hear(self.clock.now(), reading))
+            }
+            Message::Join(joining) => self.members.add(joining).await?,
+            Message::Leave(leaving) => self.members.remove(leaving).await?,
+            Message::Fetch(Fetch { directory_id, answered }) => {
+                Answer::Fetched(self.mailboxes.fetch(directory_id, answered).await)
+            }
+            Message::TransferLeader(request) => {
+                let stands = raft.handle_transfer_leader(request).await.map_err(error_text)?;
+                stands.map(|()| Answer::Campaigning).map_err(error_text)?
+            }
+        })
+    }
+
+    fn remember(&self, peer: Introduction) {
+        let mut introduced = self.introduced.lock();
+        if introduced.len() < INTRODUCTIONS_MAX {
+            introduced.insert(peer.directory_id, peer);
+        }
+    }
+
+    /// Assembles the chunks of a snapshot, and installs it after the last one.
+    async fn take(&self, chunk: SnapshotChunk) -> Result<Answer, String> {
+        let SnapshotChunk { vote, meta, at, bytes, is_last } = chunk;
+        let whole = {
+            let mut incoming = self.incoming.lock();
+            if at == 0 {
+                *incoming = Some(IncomingSnapshot { from: vote, bytes: Vec::new() });
+            }
+            let fits = incoming.take().filter(|incoming| {
+                incoming.from == vote
+                    && incoming.bytes.len() as u64 == at
+                    && incoming.bytes.len() + bytes.len() <= SNAPSHOT_BYTES_MAX
+            });
+            let Some(mut snapshot) = fits else {
+                return Err("a snapshot chunk arrived out of order".into());
+            };
+            snapshot.bytes.extend_from_slice(&bytes);
+            if !is_last {
+                *incoming = Some(snapshot);
+                return Ok(Answer::Accepted);
+            }
+            snapshot.bytes
+        };
+        let snapshot = Snapshot { meta, snapshot: SnapshotBytes::received(whole) };
+        let installed =
+            self.raft.install_full_snapshot(vote, snapshot).await.map_err(error_text)?;
+        Ok(Answer::Installed(installed.vote))
+    }
+}

@@ -1,0 +1,158 @@
+//! The stale disk check: a starting member asks the other controllers whether its disk is older than the state that it has
+//! [confirmed](super::confirmed) to them.
+//!
+//! A disk is stale if an operator has restored it from a backup. The check is the first step after the log is
+//! opened. It asks all controllers at once. Those that do not respond in time do not delay the start, since a cluster
+//! must be able to start with a machine missing, but they are asked again.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use engine::metadata::Endpoint;
+use futures::future::join_all;
+use protocol::ids::NodeId;
+use storage::dir::DirectoryId;
+use tokio::time::{sleep, timeout};
+
+use super::addresses::Addresses;
+use super::message::{Answer, Message, Remembered};
+use super::network::{Lane, Transport};
+use super::options::{Deps, METADATA_DIR_NAME, RaftOptions};
+use super::types::{Confirmed, Membership};
+use super::writer::{CONFIRMED_FILE, Writer};
+
+/// The timeout for another controller's response.
+const ANSWER_WAIT_MAX: Duration = Duration::from_secs(2);
+
+/// The delay before silent controllers are asked again. Shorter than an election.
+const ASK_AGAIN: Duration = Duration::from_millis(250);
+
+/// See the module documentation.
+pub(crate) struct StaleDiskCheck {
+    node: NodeId,
+    /// The id and path of the log's directory.
+    directory: (DirectoryId, PathBuf),
+    writer: Writer,
+    /// The first entry that has not been applied, either from a snapshot or from the log.
+    next: Arc<AtomicU64>,
+    /// The addresses of the controllers to ask.
+    controllers: Vec<Arc<[Endpoint]>>,
+    transport: Arc<dyn Transport>,
+}
+
+/// Controllers that have not responded yet.
+type Silent = Vec<Arc<[Endpoint]>>;
+
+impl StaleDiskCheck {
+    /// Creates the check for the log of `writer`. All entries below `next` are applied.
+    pub(crate) fn new(
+        options: &RaftOptions,
+        (writer, next): (Writer, Arc<AtomicU64>),
+        controllers: Vec<Arc<[Endpoint]>>,
+        deps: &Deps,
+    ) -> Self {
+        Self {
+            node: options.node_id,
+            directory: (options.directory_id, options.log_dir.clone()),
+            writer,
+            next,
+            controllers,
+            transport: Arc::clone(&deps.transport),
+        }
+    }
+
+    /// Asks all controllers, and returns those that have not responded.
+    ///
+    /// # Errors
+    /// If the disk is older than the state that this node has confirmed to another controller.
+    pub(crate) async fn run(&self) -> Result<Silent, String> {
+        self.ask_all(self.controllers.clone()).await
+    }
+
+    /// Asks the silent controllers until they respond. This is needed after a power failure, when all members start at the same time.
+    ///
+    /// # Errors
+    /// As for [`StaleDiskCheck::run`].
+    pub(crate) async fn ask_again(&self, mut silent: Silent) -> Result<(), String> {
+        while !silent.is_empty() {
+            sleep(ASK_AGAIN).await;
+            silent = self.ask_all(silent).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns the state of the disk, or `None` if this node has never voted. A snapshot received from a leader may be
+    /// ahead of the journal, so its entries count too.
+    fn on_disk(&self) -> Option<Confirmed> {
+        let next = self.next.load(Ordering::Acquire);
+        let synced = self.writer.synced();
+        synced.map(|synced| Confirmed { entries: synced.entries.max(next), ..synced })
+    }
+
+    async fn ask_all(&self, controllers: Silent) -> Result<Silent, String> {
+        let answers = join_all(controllers.iter().map(|at| self.ask(at))).await;
+        let mut silent = Vec::new();
+        for (at, answer) in controllers.into_iter().zip(answers) {
+            match answer {
+                Some(Answer::Remembers(remembered)) => self.compare(remembered)?,
+                // The other controller's release does not support this message.
+                Some(_) => {}
+                None => silent.push(at),
+            }
+        }
+        Ok(silent)
+    }
+
+    async fn ask(&self, at: &Arc<[Endpoint]>) -> Option<Answer> {
+        let message = Message::Recall(self.directory.0).encode(None, self.node);
+        let answer = timeout(ANSWER_WAIT_MAX, self.transport.call(at, Lane::Urgent, message));
+        Answer::decode(&answer.await.ok()?.ok()?).ok()
+    }
+
+    fn compare(&self, Remembered { by, confirmed }: Remembered) -> Result<(), String> {
+        // By now the disk has everything that this node has confirmed since its start.
+        let on_disk = self.on_disk();
+        if on_disk >= confirmed {
+            return Ok(());
+        }
+        if confirmed.is_some_and(|state| state == Confirmed::abandoned(state.leader)) {
+            return Err(format!(
+                "node {by} has recovered the quorum without this disk, so their metadata and partitions may differ. Keep the disk if you \
+                 need its records, and start this node with an empty one: it copies everything from the others"
+            ));
+        }
+        let (here, there) = (described(on_disk), described(confirmed));
+        let dir = self.directory.1.display();
+        Err(format!(
+            "this disk is out of date: the metadata log in {dir} has {here}, but node {by} remembers {there}. The disk was probably \
+             restored from a copy, so its partitions lack acknowledged records too. Start this node with an empty disk: it copies \
+             everything from the others. If all nodes were restored from copies, delete {METADATA_DIR_NAME}/{CONFIRMED_FILE} on each node instead"
+        ))
+    }
+}
+
+/// Returns the addresses of the other voters and of the controllers in the configuration.
+pub(crate) fn peer_addresses(
+    membership: Option<&Membership>,
+    options: &RaftOptions,
+    addresses: &Addresses,
+) -> Vec<Arc<[Endpoint]>> {
+    let me = options.directory_id;
+    let voters = membership.into_iter().flat_map(|membership| {
+        let voters = membership.voter_ids().filter(move |id| *id != me);
+        voters.filter_map(|id| Some(addresses.learn(id, membership.get_node(&id)?)))
+    });
+    let mut known: Vec<_> = voters.chain(options.controllers.iter().cloned()).collect();
+    let place = |at: &Endpoint| (Arc::clone(&at.host), at.port);
+    let mut seen: BTreeSet<_> = options.endpoints.iter().map(place).collect();
+    known.retain(|at| at.first().is_some_and(|at| seen.insert(place(at))));
+    known
+}
+
+fn described(state: Option<Confirmed>) -> String {
+    let Some(Confirmed { term, entries, .. }) = state else { return "nothing".into() };
+    format!("{entries} entries and a vote in term {term}")
+}

@@ -1,0 +1,244 @@
+//! The verdict of [discovery](super::discovery): the next step of a node that is not a member yet, given the introductions of the others.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use engine::metadata::Endpoint;
+use protocol::ids::NodeId;
+use storage::dir::DirectoryId;
+
+use super::adopted::Adopted;
+use super::cluster_check::belongs_elsewhere;
+use super::configured::{ConfiguredController, JoinOptions, address};
+use super::message::Introduction;
+use super::types::Member;
+
+/// The next step after a round of introductions.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Verdict {
+    /// All have answered, and none has a log: this node creates the cluster, with these voters.
+    Create(BTreeMap<DirectoryId, Member>),
+    /// The cluster exists, and these controllers have its log.
+    Join(Vec<Arc<[Endpoint]>>),
+    /// Another node has to act first.
+    Wait(String),
+    /// The configuration contradicts the answers.
+    Refuse(String),
+    /// The configuration contains a controller of another cluster.
+    OtherCluster(String),
+}
+
+/// Decides the next step. `adopted` is the metadata that this node has adopted.
+pub(crate) fn judge(
+    me: &Introduction,
+    adopted: Option<&Adopted>,
+    options: &JoinOptions,
+    answers: &[(&ConfiguredController, Result<Introduction, String>)],
+) -> Verdict {
+    let mut missing = Vec::new();
+    let mut members = Vec::new();
+    let mut founders = BTreeMap::new();
+    if let Some(named) = options.controllers.iter().find(|named| named.id == Some(me.node_id)) {
+        founders.insert(me.directory_id, founder(me, named));
+    }
+    for (named, answer) in answers {
+        let at = address(&named.endpoints);
+        let other = match answer {
+            Ok(other) => other,
+            Err(why) => {
+                missing.push(match named.id {
+                    Some(id) => format!("{id} ({at}: {why})"),
+                    None => format!("{at} ({why})"),
+                });
+                continue;
+            }
+        };
+        if let Some(verdict) = contradiction(me, named, other) {
+            return verdict;
+        }
+        if other.has_log && other.directory_id != me.directory_id {
+            members.push(Arc::clone(&named.endpoints));
+        }
+        founders.insert(other.directory_id, founder(other, named));
+    }
+    if !members.is_empty() {
+        return Verdict::Join(members);
+    }
+    if !missing.is_empty() {
+        return wait_for(&missing.join(", "), options);
+    }
+    if !options.may_bootstrap || !founders.contains_key(&me.directory_id) {
+        return Verdict::Wait("none of the configured controllers belongs to a cluster yet".into());
+    }
+    let others = answers.iter().filter_map(|(_, answer)| answer.as_ref().ok());
+    let all: Vec<&Introduction> = others.chain([me]).collect();
+    choose_creator(me, adopted, &all, founders)
+}
+
+/// Chooses the controller that creates the cluster: the one with the most recent adopted log, or else the lowest id.
+fn choose_creator(
+    me: &Introduction,
+    adopted: Option<&Adopted>,
+    all: &[&Introduction],
+    founders: BTreeMap<DirectoryId, Member>,
+) -> Verdict {
+    let creator = all.iter().max_by_key(|one| (one.adopted, Reverse(one.node_id)));
+    let creator = creator.map_or(me.node_id, |one| one.node_id);
+    if creator != me.node_id {
+        return Verdict::Wait(format!(
+            "all controllers are up; node {creator} creates the cluster"
+        ));
+    }
+    if founders.values().filter(|member| member.node_id == creator).count() > 1 {
+        return Verdict::Refuse(format!(
+            "two controllers have node.id {creator}; give each controller its own node.id"
+        ));
+    }
+    let adopters = all.iter().filter(|one| one.adopted.0.is_some());
+    let adopters: Vec<NodeId> = adopters.map(|one| one.node_id).collect();
+    match adopted.map(|adopted| adopted.check_majority(&adopters)) {
+        Some(Err(why)) => Verdict::Refuse(why),
+        Some(Ok(())) | None => Verdict::Create(founders),
+    }
+}
+
+fn wait_for(missing: &str, options: &JoinOptions) -> Verdict {
+    Verdict::Wait(match options.may_bootstrap {
+        true => format!("waiting for all controllers to create a new cluster; missing: {missing}"),
+        false => format!(
+            "waiting for a controller to let this node join; missing: {missing}. If a controller closes the connection, its log says why"
+        ),
+    })
+}
+
+/// Returns a verdict if another controller's answer contradicts the configuration.
+fn contradiction(
+    me: &Introduction,
+    named: &ConfiguredController,
+    other: &Introduction,
+) -> Option<Verdict> {
+    let (at, found) = (address(&named.endpoints), other.node_id);
+    if let Some(id) = named.id.filter(|id| found != *id) {
+        let why = format!("expected node {id} at {at}, but found node {found}");
+        return Some(Verdict::Refuse(why));
+    }
+    belongs_elsewhere(me, other, &at).map(Verdict::OtherCluster)
+}
+
+/// Returns a controller's entry in the first membership. The address of a controller with a configured id comes from the configuration.
+fn founder(introduction: &Introduction, named: &ConfiguredController) -> Member {
+    let advertises = named.id.is_none() && !introduction.endpoints.is_empty();
+    let endpoints =
+        if advertises { introduction.endpoints.clone() } else { named.endpoints.to_vec() };
+    Member { node_id: introduction.node_id, endpoints, features: introduction.features.clone() }
+}
+
+#[cfg(test)]
+mod tests {
+    use engine::metadata::Image;
+    use protocol::ids::{LeaderEpoch, Offset};
+
+    use super::*;
+    use crate::adopted::{AdoptedEnd, LogEnd};
+    use crate::message::QuorumRole;
+
+    fn introduction(id: i32, has_log: bool) -> Introduction {
+        let directory_id = DirectoryId::from_random(u128::try_from(id).expect("small") << 8);
+        Introduction {
+            node_id: NodeId(id),
+            directory_id,
+            cluster_id: None,
+            has_log,
+            endpoints: Vec::new(),
+            features: Vec::new(),
+            adopted: AdoptedEnd::default(),
+        }
+    }
+
+    fn options(controllers: Vec<ConfiguredController>) -> JoinOptions {
+        JoinOptions { controllers, may_bootstrap: true, role: QuorumRole::Voter }
+    }
+
+    fn named(id: i32) -> ConfiguredController {
+        ConfiguredController { id: Some(NodeId(id)), endpoints: Vec::new().into() }
+    }
+
+    fn judged(me: i32, answers: [Result<Introduction, String>; 2]) -> Verdict {
+        let options = options([1, 2, 3].map(named).into());
+        let others = options.controllers.iter().filter(|named| named.id != Some(NodeId(me)));
+        judge(&introduction(me, false), None, &options, &others.zip(answers).collect::<Vec<_>>())
+    }
+
+    #[test]
+    fn one_node_creates_the_cluster_once_all_controllers_are_up_and_empty() {
+        let empty = |id| Ok(introduction(id, false));
+        assert!(matches!(judged(1, [empty(2), empty(3)]), Verdict::Create(all) if all.len() == 3));
+        assert!(matches!(judged(2, [empty(1), empty(3)]), Verdict::Wait(_)));
+        assert!(matches!(judged(1, [empty(2), Err("refused".into())]), Verdict::Wait(_)));
+        let there = judged(1, [empty(2), Ok(introduction(3, true))]);
+        assert!(matches!(there, Verdict::Join(members) if members.len() == 1));
+        assert!(matches!(judged(1, [empty(2), empty(5)]), Verdict::Refuse(_)));
+    }
+
+    #[test]
+    fn a_controller_configured_without_an_id_is_identified_by_its_introduction() {
+        let here = || ConfiguredController { id: None, endpoints: Vec::new().into() };
+        let judge = |me: i32, others: &[i32]| {
+            let options = options(others.iter().map(|_| here()).collect());
+            let answers = others.iter().map(|id| Ok(introduction(*id, false)));
+            let answers: Vec<_> = options.controllers.iter().zip(answers).collect();
+            judge(&introduction(me, false), None, &options, &answers)
+        };
+        assert!(matches!(judge(1, &[1]), Verdict::Create(all) if all.len() == 1));
+        assert!(matches!(judge(1, &[1, 2, 3]), Verdict::Create(all) if all.len() == 3));
+        assert!(matches!(judge(2, &[1, 2, 3]), Verdict::Wait(_)));
+        // Node 1 is not one of the configured controllers.
+        assert!(matches!(judge(1, &[2]), Verdict::Wait(_)));
+    }
+
+    #[test]
+    fn controllers_of_different_clusters_do_not_merge() {
+        let of = |id, cluster: &str| Introduction {
+            cluster_id: Some(cluster.into()),
+            ..introduction(id, false)
+        };
+        let options = options([1, 2].map(named).into());
+        let theirs = |theirs| {
+            judge(&of(1, "ours"), None, &options, &[(&options.controllers[1], Ok(of(2, theirs)))])
+        };
+        assert!(matches!(theirs("theirs"), Verdict::OtherCluster(_)));
+        assert!(matches!(theirs("ours"), Verdict::Create(_)));
+    }
+
+    /// Returns the verdicts of three controllers whose adopted logs end at these epochs and offsets.
+    fn after_adoption(ends: [Option<(i32, i64)>; 3]) -> [Verdict; 3] {
+        let options = options([1, 2, 3].map(named).into());
+        let of = |id: i32| {
+            let end = ends[usize::try_from(id - 1).expect("small")];
+            let end = end.map(|end| LogEnd { epoch: LeaderEpoch(end.0), offset: Offset(end.1) });
+            Introduction { adopted: AdoptedEnd(end), ..introduction(id, false) }
+        };
+        [1, 2, 3].map(|me| {
+            let voters = [1, 2, 3].map(NodeId).to_vec();
+            let adopted =
+                of(me).adopted.0.map(|end| Adopted { end, voters, image: Image::default() });
+            let others = options.controllers.iter().zip(1..).filter(|(_, id)| *id != me);
+            let answers: Vec<_> = others.map(|(named, id)| (named, Ok(of(id)))).collect();
+            judge(&of(me), adopted.as_ref(), &options, &answers)
+        })
+    }
+
+    #[test]
+    fn the_most_recent_adopted_log_of_a_majority_founds_the_cluster() {
+        use Verdict::{Create, Refuse, Wait};
+        let longest = after_adoption([Some((4, 70)), Some((4, 70)), Some((4, 71))]);
+        assert!(matches!(longest, [Wait(_), Wait(_), Create(_)]));
+        let latest_epoch = after_adoption([Some((4, 90)), Some((5, 80)), Some((5, 80))]);
+        assert!(matches!(latest_epoch, [Wait(_), Create(_), Wait(_)]));
+        let new_disk = after_adoption([None, Some((4, 70)), Some((4, 60))]);
+        assert!(matches!(new_disk, [Wait(_), Create(_), Wait(_)]));
+        let minority = after_adoption([None, None, Some((4, 70))]);
+        assert!(matches!(minority, [Wait(_), Wait(_), Refuse(_)]));
+    }
+}

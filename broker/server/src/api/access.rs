@@ -1,0 +1,112 @@
+//! Authorization: a [`Gate`] checks a request before its handler runs.
+//!
+//! Items that the client may not access are removed from the request, so the handler never sees them, and their error is the same
+//! whether they exist or not. A response that lists resources is filtered to those that the client may see.
+
+use protocol::message::RequestBody;
+
+use crate::node::access::permissions::{Denial, Rights};
+
+/// Implements the authorization of an [`Api`](super::call::Api).
+///
+/// | declaration | meaning |
+/// |---|---|
+/// | `nothing` | Every authenticated client may send the request. |
+/// | `Alter on Cluster` | The whole request is denied without this permission. |
+/// | `Read on Group(group_id), …` | The whole request is denied without these permissions on the resources that the fields name. |
+/// | `Read on each Topic in topics(name)` | Items are denied one by one. This may follow the other forms after a semicolon. |
+macro_rules! needs {
+    (nothing) => {
+        const NEEDS: &str = "";
+
+        fn authorize(&mut self, _: &mut Gate<'_, Self>) -> Result<(), Denial> {
+            Ok(())
+        }
+    };
+    ($operation:ident on each $($each:tt)+) => {
+        needs!(; $operation on each $($each)+);
+    };
+    (
+        $($operation:ident on $resource:ident $(($field:ident))?),*
+        $(; $each_operation:ident on each $each_resource:ident in $list:ident $(($key:ident))?)?
+    ) => {
+        const NEEDS: &str = concat!(
+            $(stringify!($operation), " on ", stringify!($resource), "; ",)*
+            $(stringify!($each_operation), " on each ", stringify!($each_resource))?
+        );
+
+        fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
+            $(gate.rights.require(Operation::$operation, ResourceType::$resource, needs!(@name self $($field)?))?;)*
+            $(gate.each(self, |request| &mut request.$list, |rights, item| {
+                rights.require(Operation::$each_operation, ResourceType::$each_resource, &(*item)$(.$key)?)
+            });)?
+            Ok(())
+        }
+    };
+    (@name $request:ident) => {
+        protocol::acl::CLUSTER_NAME
+    };
+    (@name $request:ident $field:ident) => {
+        &$request.$field
+    };
+}
+
+pub(super) use needs;
+
+/// The authorization of one request.
+pub(super) struct Gate<'a, A: RequestBody> {
+    pub(super) rights: &'a Rights,
+    /// The version of the request.
+    pub(super) version: i16,
+    pub(super) amendments: Amendments<A>,
+}
+
+/// The changes that authorization makes to the response of the handler.
+pub(super) struct Amendments<A: RequestBody> {
+    pub(super) redaction: Option<Redaction<A::Response>>,
+    /// The denied items, grouped by the reason for the denial. Each group is stored as a request that contains only those items.
+    pub(super) denied: Vec<(Denial, A)>,
+}
+
+type Redaction<R> = Box<dyn FnOnce(&mut R) + Send>;
+
+impl<'a, A: RequestBody + Default + 'static> Gate<'a, A> {
+    pub(super) fn new(rights: &'a Rights, version: i16) -> Self {
+        Self { rights, version, amendments: Amendments { redaction: None, denied: Vec::new() } }
+    }
+
+    /// Removes the items of a list that fail the `check`. The response reports them with their error.
+    pub(super) fn each<T>(
+        &mut self,
+        request: &mut A,
+        list: fn(&mut A) -> &mut Vec<T>,
+        mut check: impl FnMut(&Rights, &T) -> Result<(), Denial>,
+    ) {
+        let (items, denied) = (list(request), &mut self.amendments.denied);
+        let denial = std::cell::Cell::new(None);
+        let is_denied = |item: &mut T| {
+            denial.set(check(self.rights, item).err());
+            denial.get().is_some()
+        };
+        for item in items.extract_if(.., is_denied) {
+            let denial = denial.get().expect("the item was just denied");
+            let known = denied.iter().position(|(known, _)| *known == denial);
+            let index = known.unwrap_or_else(|| {
+                denied.push((denial, A::default()));
+                denied.len() - 1
+            });
+            list(&mut denied[index].1).push(item);
+        }
+    }
+
+    /// Registers `redact`, which removes everything that the client may not see from the handler's response.
+    pub(super) fn redact(
+        &mut self,
+        redact: impl FnOnce(&Rights, &mut A::Response) + Send + 'static,
+    ) {
+        let rights = self.rights.clone();
+        let earlier =
+            self.amendments.redaction.replace(Box::new(move |response| redact(&rights, response)));
+        assert!(earlier.is_none(), "a response is redacted once");
+    }
+}

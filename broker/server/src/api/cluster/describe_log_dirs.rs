@@ -1,0 +1,178 @@
+//! DescribeLogDirs (key 35): returns the log dirs of this broker, with their partitions and free space (KIP-827). For
+//! Sapwood's own clients it adds the end and the traffic of each log, the records that were lost, the growth of each log dir, and the skew
+//! of the broker's clock. It also carries the [reports](crate::node::peers::reports) that brokers give to each other.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use bytes::Bytes;
+use protocol::acl::CLUSTER_NAME;
+use protocol::clock_skew::ClockSkew;
+use protocol::cordon::with_cordon;
+use protocol::ids::TopicName;
+use protocol::log_end::LogEnd;
+use protocol::log_growth::LogGrowth;
+use protocol::lost_records::LostRecords;
+use protocol::messages::describe_log_dirs_request::DescribableLogDirTopic;
+use protocol::messages::describe_log_dirs_response::{
+    DescribeLogDirsPartition, DescribeLogDirsResult, DescribeLogDirsTopic,
+};
+use protocol::messages::{self, DescribeLogDirsRequest, DescribeLogDirsResponse};
+use protocol::traffic::Traffic;
+use storage::log::Lost;
+
+use crate::api::prelude::*;
+use crate::node::Broker;
+use crate::node::partitions::disk_space::space;
+use crate::node::partitions::hosted::Hosted;
+use crate::node::partitions::moves::PendingMove;
+use crate::node::peers::reports::REPORT_TAG;
+
+impl Api for DescribeLogDirsRequest {
+    const VERSIONS: RangeInclusive<i16> = 0..=5;
+
+    errors!(error_code, results.error_code);
+    needs!(Describe on Cluster);
+
+    /// Before version 3 the response has no error code, and clients interpret an empty list as a denial.
+    fn refuse(self, rejection: &Rejection) -> Stage<DescribeLogDirsResponse> {
+        let response = DescribeLogDirsResponse::default();
+        Stage::Ready(if rejection.version >= 3 {
+            response.with_error_code(rejection.code.code())
+        } else {
+            response
+        })
+    }
+
+    fn handle(call: Call<'_>, request: Self) -> Stage<DescribeLogDirsResponse> {
+        if let Some(question) = request.unknown_tagged_fields.get(&REPORT_TAG) {
+            return report(&call, question.clone());
+        }
+        let broker = Arc::clone(call.broker);
+        // Querying the free space of a file system may wait for the disk.
+        Stage::waiting(async move {
+            let described =
+                broker.blocking(move |broker| describe(broker, request.topics.as_deref()));
+            described.await.expect("describing log dirs does not panic")
+        })
+    }
+}
+
+/// Answers another broker's question. Answers name topics and groups, so the permission to describe the cluster is not enough.
+fn report(call: &Call<'_>, question: Bytes) -> Stage<DescribeLogDirsResponse> {
+    let allowed =
+        call.rights.require(Operation::ClusterAction, ResourceType::Cluster, CLUSTER_NAME);
+    if let Err(denial) = allowed {
+        let rejection = Rejection::new(call.version(), denial.code(), &denial);
+        return DescribeLogDirsRequest::default().refuse(&rejection);
+    }
+    let answer = Arc::clone(call.broker).report(question);
+    Stage::waiting(async move {
+        let fields = answer.await.map(|answer| (REPORT_TAG, answer));
+        DescribeLogDirsResponse::default().with_unknown_tagged_fields(fields.into_iter().collect())
+    })
+}
+
+fn describe(broker: &Broker, wanted: Option<&[DescribableLogDirTopic]>) -> DescribeLogDirsResponse {
+    let mut hosted = broker.partitions.registry.partitions();
+    if let Some(named) = wanted.map(named) {
+        hosted.retain(|hosted| {
+            let partitions = named.get(hosted.id.topic.as_str());
+            partitions.is_some_and(|some| some.contains(&hosted.id.partition.get()))
+        });
+    }
+    hosted.sort_unstable_by(|a, b| a.id.cmp(&b.id));
+    let dirs = broker.partitions.logs.dirs().enumerate().map(|(number, dir)| {
+        let path = StrBytes::from_string(dir.path().display().to_string());
+        let result = DescribeLogDirsResult::default().with_log_dir(path);
+        let space = space(dir.path()).ok();
+        let growth = broker.partitions.disk_space.growth_bytes_per_day(number);
+        let growth = growth.map(|bytes_per_day| LogGrowth { bytes_per_day }.to_fields());
+        let result = result
+            .with_unknown_tagged_fields(growth.unwrap_or_default())
+            .with_total_bytes(space.map_or(-1, |space| to_i64(space.total)))
+            .with_usable_bytes(space.map_or(-1, |space| to_i64(space.usable)));
+        let result = with_cordon(result, broker.partitions.is_cordoned(number));
+        match dir.health().failure() {
+            Some(_) => result.with_error_code(ErrorCode::KafkaStorageError.code()),
+            None => {
+                let here = hosted.iter().filter_map(|hosted| {
+                    let described = match broker.partitions.moves.of(hosted) {
+                        _ if hosted.log_dir() == number => current(broker, hosted),
+                        Some(pending) if pending.target == number => future(&pending),
+                        _ => None,
+                    };
+                    Some((&hosted.id.topic, described?))
+                });
+                result.with_topics(topics(here))
+            }
+        }
+    });
+    let wrong = broker.peers.clock_check.wrong_by(broker.platform.clock.now());
+    let wrong = wrong.map(|skew| ClockSkew { ahead_ms: skew.ahead_ms() }.to_fields());
+    DescribeLogDirsResponse::default()
+        .with_results(dirs.collect())
+        .with_unknown_tagged_fields(wrong.unwrap_or_default())
+}
+
+/// Returns the partitions that a request names, by topic.
+fn named(topics: &[DescribableLogDirTopic]) -> BTreeMap<&str, BTreeSet<i32>> {
+    let mut named: BTreeMap<&str, BTreeSet<i32>> = BTreeMap::new();
+    for topic in topics {
+        named.entry(topic.topic.as_str()).or_default().extend(&topic.partitions);
+    }
+    named
+}
+
+/// Describes a replica.
+fn current(broker: &Broker, hosted: &Hosted) -> Option<DescribeLogDirsPartition> {
+    let partition = hosted.lock().ok()?;
+    let log = partition.log();
+    let lost = log.lost().map(|Lost { from, up_to }| LostRecords { from, up_to }.to_fields());
+    let mut fields = lost.unwrap_or_default();
+    let high_watermark = partition.offsets().high_watermark;
+    LogEnd { epoch: log.latest_epoch(), offset: log.end_offset(), high_watermark }.put(&mut fields);
+    let traffic = match partition.leader().is_ok() {
+        true => hosted.traffic.rates(broker.platform.clock.instant()),
+        false => Some(Traffic::default()),
+    };
+    traffic.into_iter().for_each(|traffic| traffic.put(&mut fields));
+    let described = DescribeLogDirsPartition::default()
+        .with_partition_index(hosted.id.partition.get())
+        .with_partition_size(to_i64(log.size_bytes()));
+    Some(described.with_unknown_tagged_fields(fields))
+}
+
+/// Describes the copy of a replica that is moving to another log dir.
+fn future(pending: &PendingMove) -> Option<DescribeLogDirsPartition> {
+    let offsets = pending.hosted.lock().ok()?.offsets();
+    let progress = *pending.progress.lock();
+    let copied = progress.offset.clamp(offsets.start, offsets.end);
+    let described = DescribeLogDirsPartition::default()
+        .with_partition_index(pending.hosted.id.partition.get())
+        .with_partition_size(to_i64(progress.bytes))
+        .with_offset_lag(offsets.end.get() - copied.get());
+    Some(described.with_is_future_key(true))
+}
+
+/// Groups partitions by topic. The input must already be sorted by topic.
+fn topics<'a>(
+    partitions: impl Iterator<Item = (&'a TopicName, DescribeLogDirsPartition)>,
+) -> Vec<DescribeLogDirsTopic> {
+    let mut topics: Vec<DescribeLogDirsTopic> = Vec::new();
+    for (topic, described) in partitions {
+        match topics.last_mut() {
+            Some(last) if last.name.as_str() == topic.as_str() => last.partitions.push(described),
+            _ => topics.push(
+                DescribeLogDirsTopic::default()
+                    .with_name(messages::TopicName(wire(topic)))
+                    .with_partitions(vec![described]),
+            ),
+        }
+    }
+    topics
+}
+
+fn to_i64(bytes: u64) -> i64 {
+    i64::try_from(bytes).unwrap_or(i64::MAX)
+}

@@ -1,0 +1,68 @@
+//! AlterConfigs (key 33): replaces the whole configuration of resources; keys that are not named return to their defaults.
+//!
+//! Older admin consoles still use this API. To change individual keys, clients use IncrementalAlterConfigs.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use config::{Target, alter};
+use engine::controller;
+use protocol::messages::alter_configs_request::AlterConfigsResource;
+use protocol::messages::alter_configs_response::AlterConfigsResourceResponse;
+use protocol::messages::{AlterConfigsRequest, AlterConfigsResponse};
+use tracing::warn;
+
+use super::resources::{is_topic, needs_on_each_resource, resource};
+use crate::api::call::CHANGES_MAX;
+use crate::api::forward::decide;
+use crate::api::prelude::*;
+use crate::api::shape::once;
+
+impl Api for AlterConfigsRequest {
+    const VERSIONS: RangeInclusive<i16> = 0..=2;
+    const ITEMS_MAX: usize = CHANGES_MAX;
+
+    shape!(resources(resource_type, resource_name) => responses, error_message);
+    needs_on_each_resource!(AlterConfigs);
+
+    fn handle(call: Call<'_>, request: Self) -> Stage<AlterConfigsResponse> {
+        let broker = Arc::clone(call.broker);
+        let topics = request.resources.iter().filter(|one| is_topic(one.resource_type));
+        let set = topics.flat_map(|topic| &topic.configs);
+        warn_of_removed_keys(set.map(|config| &*config.name));
+        Stage::running(async move {
+            let asked = request.resources.iter().map(|one| {
+                let values = one.configs.iter().map(|config| {
+                    (
+                        Arc::from(config.name.as_str()),
+                        config.value.as_ref().map(|value| Arc::from(value.as_str())),
+                    )
+                });
+                let resource = resource(one.resource_type, &one.resource_name)?;
+                Ok((resource, values.collect()))
+            });
+            let validate_only = request.validate_only;
+            let alter = |resources| controller::AlterConfigs { resources, validate_only };
+            let outcomes = decide(&broker, asked.collect(), alter).await;
+            let named = once(|(one, _): &(AlterConfigsResource, _)| {
+                (one.resource_type, one.resource_name.clone())
+            });
+            let resources = request.resources.into_iter().zip(outcomes).filter(named);
+            let responses = resources.map(|(one, outcome)| {
+                let result =
+                    AlterConfigsResourceResponse::default().with_resource_type(one.resource_type);
+                with_outcome!(result.with_resource_name(one.resource_name), outcome)
+            });
+            AlterConfigsResponse::default().with_responses(responses.collect())
+        })
+    }
+}
+
+/// Warns, once per request, about obsolete topic keys: they are accepted but not stored.
+pub(in crate::api) fn warn_of_removed_keys<'a>(keys: impl Iterator<Item = &'a str>) {
+    let dropped: BTreeSet<&str> =
+        keys.filter(|key| alter::is_removed_key(Target::Topic, key)).collect();
+    if !dropped.is_empty() {
+        warn!(keys = ?dropped, "ignoring topic configuration keys that Kafka has removed");
+    }
+}

@@ -1,0 +1,82 @@
+//! IncrementalAlterConfigs (key 44): sets, deletes, appends to and subtracts from single keys (KIP-339).
+
+use std::sync::Arc;
+
+use engine::controller::{self, ConfigChange, Refusal};
+use engine::metadata::ConfigResource;
+use protocol::messages::incremental_alter_configs_request::{
+    AlterConfigsResource, AlterableConfig,
+};
+use protocol::messages::incremental_alter_configs_response::AlterConfigsResourceResponse;
+use protocol::messages::{IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse};
+use protocol::{ConfigOperation, ConfigResourceKind};
+
+use super::alter_configs::warn_of_removed_keys;
+use super::broker_loggers;
+use super::resources::{is_topic, needs_on_each_resource, resource};
+use crate::api::call::CHANGES_MAX;
+use crate::api::forward::decide;
+use crate::api::prelude::*;
+use crate::api::shape::once;
+
+impl Api for IncrementalAlterConfigsRequest {
+    const VERSIONS: RangeInclusive<i16> = 0..=1;
+    const ON_CONTROLLERS: bool = true;
+    const ITEMS_MAX: usize = CHANGES_MAX;
+
+    shape!(resources(resource_type, resource_name) => responses, error_message);
+    needs_on_each_resource!(AlterConfigs);
+
+    fn handle(call: Call<'_>, request: Self) -> Stage<IncrementalAlterConfigsResponse> {
+        let broker = Arc::clone(call.broker);
+        let topics = request.resources.iter().filter(|one| is_topic(one.resource_type));
+        let set = topics.flat_map(|topic| &topic.configs);
+        warn_of_removed_keys(set.map(|config| &*config.name));
+        Stage::running(async move {
+            let is_logger = |one: &AlterConfigsResource| {
+                one.resource_type == ConfigResourceKind::BrokerLogger.code()
+            };
+            let stored = request.resources.iter().filter(|one| !is_logger(one));
+            let validate_only = request.validate_only;
+            let alter =
+                |resources| controller::IncrementalAlterConfigs { resources, validate_only };
+            let mut outcomes =
+                decide(&broker, stored.map(changes).collect(), alter).await.into_iter();
+            let outcome = |one: AlterConfigsResource| {
+                let outcome = match is_logger(&one) {
+                    true => broker_loggers::alter(&broker, &one, request.validate_only),
+                    false => outcomes.next().expect("an outcome for each resource"),
+                };
+                (one, outcome)
+            };
+            let named = once(|(one, _): &(AlterConfigsResource, _)| {
+                (one.resource_type, one.resource_name.clone())
+            });
+            let resources = request.resources.into_iter().map(outcome).filter(named);
+            let responses = resources.map(|(one, outcome)| {
+                let result =
+                    AlterConfigsResourceResponse::default().with_resource_type(one.resource_type);
+                with_outcome!(result.with_resource_name(one.resource_name), outcome)
+            });
+            IncrementalAlterConfigsResponse::default().with_responses(responses.collect())
+        })
+    }
+}
+
+fn changes(asked: &AlterConfigsResource) -> Result<(ConfigResource, Vec<ConfigChange>), Refusal> {
+    let resource = resource(asked.resource_type, &asked.resource_name)?;
+    let changes: Result<Vec<_>, Refusal> = asked.configs.iter().map(change).collect();
+    Ok((resource, changes?))
+}
+
+fn change(asked: &AlterableConfig) -> Result<ConfigChange, Refusal> {
+    let unknown = || {
+        let operation = asked.config_operation;
+        let message =
+            format!("Unknown operation {operation} for configuration key {}.", asked.name);
+        Refusal::new(ErrorCode::InvalidRequest, message)
+    };
+    let operation = ConfigOperation::from_code(asked.config_operation).ok_or_else(unknown)?;
+    let value = asked.value.as_ref().map(|value| Arc::from(value.as_str()));
+    Ok(ConfigChange { key: Arc::from(asked.name.as_str()), operation, value })
+}

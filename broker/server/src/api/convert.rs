@@ -1,0 +1,17 @@
+//! Conversions between the field types of messages and the broker's own types.
+
+use std::time::Duration;
+
+use engine::machine::fields::TEXT_BYTES_MAX;
+use protocol::StrBytes;
+
+/// Copies a string into a message. An error message may quote the request, so the string is cut to
+/// the length that clients can decode.
+pub(super) fn wire(text: &str) -> StrBytes {
+    StrBytes::from_string(text[..text.floor_char_boundary(TEXT_BYTES_MAX)].to_owned())
+}
+
+/// Converts a timeout. A negative one expires at once.
+pub(super) fn duration(millis: i32) -> Duration {
+    Duration::from_millis(u64::try_from(millis).unwrap_or(0))
+}

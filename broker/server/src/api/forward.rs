@@ -1,0 +1,47 @@
+//! Forwards changes to the controller, and converts its decisions for the response.
+
+use engine::controller::{Ask, Refusal};
+use protocol::StrBytes;
+
+use crate::node::Broker;
+
+/// Submits to the controller the items that have not been refused yet. Returns an outcome for each item, in the order of `asked`.
+pub(super) async fn decide<T, A, R>(
+    broker: &Broker,
+    asked: Vec<Result<T, Refusal>>,
+    ask: impl FnOnce(Vec<T>) -> A,
+) -> Vec<Result<R, Refusal>>
+where
+    A: Ask<Reply = Vec<Result<R, Refusal>>>,
+{
+    let refused: Vec<Option<Refusal>> =
+        asked.iter().map(|one| one.as_ref().err().cloned()).collect();
+    let left: Vec<T> = asked.into_iter().flatten().collect();
+    let decided = match left.is_empty() {
+        true => Ok(Vec::new()),
+        false => broker.controller.submit(ask(left)).await,
+    };
+    let mut decided = decided.map(Vec::into_iter).map_err(Refusal::from);
+    let outcome = |refused| match (refused, &mut decided) {
+        (Some(refusal), _) => Err(refusal),
+        (None, Ok(decided)) => decided.next().expect("an outcome for each"),
+        (None, Err(refusal)) => Err(refusal.clone()),
+    };
+    refused.into_iter().map(outcome).collect()
+}
+
+/// Submits a single change to the controller.
+pub(super) async fn decide_one<A, R>(broker: &Broker, ask: A) -> Result<R, Refusal>
+where
+    A: Ask<Reply = Result<R, Refusal>>,
+{
+    broker.controller.submit(ask).await?
+}
+
+/// Returns the error code and the message that report an outcome.
+pub(super) fn code_and_message(outcome: Result<(), Refusal>) -> (i16, Option<StrBytes>) {
+    match outcome {
+        Ok(()) => (0, None),
+        Err(refusal) => (refusal.code.code(), Some(StrBytes::from_string(refusal.message))),
+    }
+}

@@ -1,0 +1,185 @@
+//! ConsumerGroupHeartbeat (key 68): a member of the consumer protocol reports its subscription and partitions, and receives
+//! its assignment (KIP-848).
+//!
+//! A regex subscription selects the non-internal topics whose whole name matches and that the member is authorized to describe.
+//! The regex is resolved here, with the member's permissions, whenever it changes or topics are created or deleted.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use engine::group::consumer::{PartitionSet, PatternMatch};
+use engine::group::{ConsumerHeartbeat, ConsumerHeartbeatReply, GroupId, Refused};
+use engine::metadata::{ConfigResource, Image};
+use protocol::ids::{PartitionIndex, TopicId, TopicName};
+use protocol::messages::consumer_group_heartbeat_response::{Assignment, TopicPartitions};
+use protocol::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
+
+use super::copied;
+use crate::api::pattern;
+use crate::api::prelude::*;
+use crate::node::Broker;
+use crate::node::access::permissions::Rights;
+
+impl Api for ConsumerGroupHeartbeatRequest {
+    const VERSIONS: RangeInclusive<i16> = 0..=1;
+    const NEEDS: &str = "Read on Group; Describe on each Topic";
+
+    shape!(error_code, error_message);
+
+    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
+        gate.rights.require(Operation::Read, ResourceType::Group, &self.group_id)?;
+        let mut topics = self.subscribed_topic_names.iter().flatten();
+        topics.try_for_each(|topic| {
+            gate.rights.require(Operation::Describe, ResourceType::Topic, topic)
+        })
+    }
+
+    fn handle(call: Call<'_>, request: Self) -> Stage<ConsumerGroupHeartbeatResponse> {
+        let (broker, rights) = (Arc::clone(call.broker), call.rights.clone());
+        let heartbeat = match heartbeat(&call, &rights, &request) {
+            Ok(heartbeat) => heartbeat,
+            Err(refused) => return Stage::Ready(refusal(&refused)),
+        };
+        let interval = group_duration(&broker, &heartbeat.group, "consumer.heartbeat.interval.ms");
+        let interval = interval.unwrap_or(broker.config().groups.group_consumer_heartbeat_interval);
+        let asked = broker.coordinators.groups.ask(heartbeat.clone());
+        Stage::waiting(async move {
+            let mut reply = asked.await;
+            if let Ok(first_reply) = &reply
+                && let Some(pattern) = &first_reply.stale_pattern
+            {
+                reply = retry_with_pattern(&broker, &rights, heartbeat, first_reply, pattern).await;
+            }
+            match reply {
+                Ok(reply) => response(reply, interval),
+                Err(refused) => refusal(&refused),
+            }
+        })
+    }
+}
+
+/// Repeats the heartbeat, with the pattern resolved against the current topics.
+async fn retry_with_pattern(
+    broker: &Broker,
+    rights: &Rights,
+    heartbeat: ConsumerHeartbeat,
+    first_reply: &ConsumerHeartbeatReply,
+    pattern: &Arc<str>,
+) -> Result<ConsumerHeartbeatReply, Refused> {
+    let matched = resolve_pattern(pattern, &heartbeat.image, rights)?;
+    let heartbeat =
+        ConsumerHeartbeat { epoch: first_reply.epoch, matched: Some(matched), ..heartbeat };
+    let reply = broker.coordinators.groups.ask(heartbeat).await?;
+    let assigned = reply.assigned.or_else(|| first_reply.assigned.clone());
+    Ok(ConsumerHeartbeatReply { assigned, ..reply })
+}
+
+fn heartbeat(
+    call: &Call<'_>,
+    rights: &Rights,
+    request: &ConsumerGroupHeartbeatRequest,
+) -> Result<ConsumerHeartbeat, Refused> {
+    let (broker, image) = (call.broker, call.broker.image());
+    if !image.features().has_consumer_groups() {
+        let message = "The consumer group protocol requires the feature group.version=1, which this cluster has not enabled.";
+        return Err(Refused { error: ErrorCode::UnsupportedVersion, message: message.into() });
+    }
+    let topics = request.subscribed_topic_names.as_ref();
+    // An invalid name matches no topic.
+    let named = |names: &Vec<_>| {
+        names
+            .iter()
+            .filter_map(|name: &protocol::messages::TopicName| TopicName::new(name).ok())
+            .collect::<BTreeSet<_>>()
+    };
+    let pattern = request.subscribed_topic_regex.as_ref();
+    let pattern = pattern.map(|text| (!text.is_empty()).then(|| Arc::from(text.as_str())));
+    let matched = pattern.as_ref().and_then(Option::as_ref);
+    let matched = matched.map(|pattern| resolve_pattern(pattern, &image, rights)).transpose()?;
+    let group: GroupId = copied(&request.group_id);
+    let session_timeout = group_duration(broker, &group, "consumer.session.timeout.ms");
+    let member_id = match request.member_id.is_empty() {
+        // Only in version 0 may the broker choose the id (KIP-1082).
+        true if call.version() >= 1 => {
+            let message = "Since version 1, the member must generate its own id.";
+            return Err(Refused { error: ErrorCode::InvalidRequest, message: message.into() });
+        }
+        true if request.member_epoch == 0 => broker.platform.random.uuid().to_string().into(),
+        _ => copied(&request.member_id),
+    };
+    Ok(ConsumerHeartbeat {
+        member_id,
+        epoch: request.member_epoch,
+        instance_id: request.instance_id.as_ref().map(copied),
+        rack: request.rack_id.as_ref().map(copied),
+        client_id: call.client_id().into(),
+        client_host: format!("/{}", call.peer.address.ip()).into(),
+        rebalance_timeout: (request.rebalance_timeout_ms >= 0)
+            .then(|| duration(request.rebalance_timeout_ms)),
+        topics: topics.map(named),
+        pattern,
+        matched,
+        assignor: request.server_assignor.as_ref().map(copied),
+        owned: request.topic_partitions.as_ref().map(|topics| {
+            let places = topics.iter().flat_map(|topic| {
+                let partitions = topic.partitions.iter();
+                partitions.map(|index| (TopicId(topic.topic_id), PartitionIndex(*index)))
+            });
+            places.collect::<PartitionSet>()
+        }),
+        session_timeout: session_timeout
+            .unwrap_or(broker.config().groups.group_consumer_session_timeout),
+        image,
+        classic: None,
+        group,
+    })
+}
+
+/// Returns a duration from the group's own configuration, if it is set.
+fn group_duration(broker: &Broker, group: &str, key: &str) -> Option<Duration> {
+    let image = broker.image();
+    let value = image.configs().value(&ConfigResource::group(group), key)?;
+    value.parse().ok().map(Duration::from_millis)
+}
+
+/// Returns the topics that match a pattern.
+fn resolve_pattern(
+    wanted: &Arc<str>,
+    image: &Image,
+    rights: &Rights,
+) -> Result<PatternMatch, Refused> {
+    let regex = pattern::whole(wanted)
+        .map_err(|message| Refused { error: ErrorCode::InvalidRegularExpression, message })?;
+    let topics = image.topics().iter().filter(|topic| {
+        !topic.name.is_internal()
+            && rights.may_see(Operation::Describe, ResourceType::Topic, &topic.name)
+            && regex.is_match(&topic.name)
+    });
+    Ok((wanted.clone(), topics.map(|topic| topic.name.clone()).collect()))
+}
+
+fn refusal(refused: &Refused) -> ConsumerGroupHeartbeatResponse {
+    ConsumerGroupHeartbeatResponse::default()
+        .with_error_code(refused.error.code())
+        .with_error_message((!refused.message.is_empty()).then(|| wire(&refused.message)))
+}
+
+fn response(reply: ConsumerHeartbeatReply, interval: Duration) -> ConsumerGroupHeartbeatResponse {
+    // A member that has left sends no further heartbeats.
+    let interval = if reply.epoch < 0 { Duration::ZERO } else { interval };
+    let assignment = reply.assigned.map(|places| {
+        let places: Vec<_> = places.into_iter().collect();
+        let topics = places.chunk_by(|one, other| one.0 == other.0).map(|places| {
+            TopicPartitions::default()
+                .with_topic_id(places[0].0.0)
+                .with_partitions(places.iter().map(|(_, index)| index.get()).collect())
+        });
+        Assignment::default().with_topic_partitions(topics.collect())
+    });
+    ConsumerGroupHeartbeatResponse::default()
+        .with_member_id(Some(wire(&reply.member_id)))
+        .with_member_epoch(reply.epoch)
+        .with_heartbeat_interval_ms(i32::try_from(interval.as_millis()).unwrap_or(i32::MAX))
+        .with_assignment(assignment)
+}

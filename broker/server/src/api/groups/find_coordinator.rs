@@ -1,0 +1,168 @@
+//! FindCoordinator (key 10): returns the broker that coordinates a group or a transactional id.
+//!
+//! The name of a group hashes to a partition of `__consumer_offsets`, whose leader is the group's coordinator.
+//! Transactional ids and `__transaction_state` work the same way. The first request creates the topic. A broker names itself
+//! as the coordinator only once it is ready, because some clients pass a coordinator's first retriable error on to the application.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use engine::reconcile::CoordinatorKind;
+use protocol::messages::find_coordinator_response::Coordinator;
+use protocol::messages::{BrokerId, FindCoordinatorRequest, FindCoordinatorResponse};
+use tokio::time::timeout;
+
+use crate::api::prelude::*;
+use crate::api::shape::{keep_first, push};
+use crate::node::Broker;
+
+const KEY_TYPE_GROUP: i8 = 0;
+const KEY_TYPE_TRANSACTION: i8 = 1;
+
+impl Api for FindCoordinatorRequest {
+    const VERSIONS: RangeInclusive<i16> = 0..=6;
+    const NEEDS: &str = "Describe on each Group or TransactionalId";
+
+    errors!(error_code, coordinators.error_code);
+
+    fn deduplicate(&mut self) {
+        keep_first(&mut self.coordinator_keys, Clone::clone);
+    }
+
+    fn refuse_items(self, rejection: &Rejection, response: &mut FindCoordinatorResponse) {
+        let (no_node, code) = (BrokerId(-1), rejection.code.code());
+        if rejection.version < 4 {
+            (response.node_id, response.port, response.error_code) = (no_node, -1, code);
+        }
+        for key in rejection.among(self.coordinator_keys) {
+            let result = push(&mut response.coordinators);
+            (result.key, result.node_id, result.port, result.error_code) = (key, no_node, -1, code);
+        }
+    }
+
+    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
+        let resource = match kind(self.key_type) {
+            Some(CoordinatorKind::Transaction) => ResourceType::TransactionalId,
+            _ => ResourceType::Group,
+        };
+        if gate.version < 4 {
+            return gate.rights.require(Operation::Describe, resource, &self.key);
+        }
+        gate.each(
+            self,
+            |request| &mut request.coordinator_keys,
+            |rights, key| rights.require(Operation::Describe, resource, key),
+        );
+        Ok(())
+    }
+
+    fn handle(call: Call<'_>, request: Self) -> Stage<FindCoordinatorResponse> {
+        let (version, broker) = (call.version(), Arc::clone(call.broker));
+        let listener = Arc::clone(&call.peer.listener);
+        if let Some(kind) = kind(request.key_type)
+            && broker.image().topic(&kind.topic()).is_none()
+        {
+            return Stage::running(async move {
+                broker.auto_create(vec![kind.topic()]).await;
+                let names = names(version, &request);
+                let available = async {
+                    match kind {
+                        CoordinatorKind::Group => {
+                            broker.coordinators.groups.await_available(&names).await
+                        }
+                        CoordinatorKind::Transaction => {
+                            broker.coordinators.transactions.await_available(&names).await;
+                        }
+                    }
+                };
+                // On a timeout the client is told to retry.
+                let _ = timeout(AVAILABLE_WAIT, available).await;
+                build_response(&broker, &listener, version, request)
+            });
+        }
+        Stage::Ready(build_response(&broker, &listener, version, request))
+    }
+}
+
+/// The maximum time that the first request waits for newly created coordinators. They normally become ready within milliseconds.
+const AVAILABLE_WAIT: Duration = Duration::from_secs(1);
+
+fn names(version: i16, request: &FindCoordinatorRequest) -> Vec<String> {
+    match version {
+        4.. => request.coordinator_keys.iter().map(ToString::to_string).collect(),
+        _ => vec![request.key.to_string()],
+    }
+}
+
+fn kind(key_type: i8) -> Option<CoordinatorKind> {
+    match key_type {
+        KEY_TYPE_GROUP => Some(CoordinatorKind::Group),
+        KEY_TYPE_TRANSACTION => Some(CoordinatorKind::Transaction),
+        _ => None,
+    }
+}
+
+fn build_response(
+    broker: &Broker,
+    listener: &str,
+    version: i16,
+    request: FindCoordinatorRequest,
+) -> FindCoordinatorResponse {
+    if version >= 4 {
+        let find = |key: StrBytes| coordinator(broker, listener, request.key_type, key);
+        let coordinators = request.coordinator_keys.iter().cloned().map(find);
+        return FindCoordinatorResponse::default().with_coordinators(coordinators.collect());
+    }
+    let found = coordinator(broker, listener, request.key_type, request.key);
+    FindCoordinatorResponse::default()
+        .with_error_code(found.error_code)
+        .with_error_message(found.error_message)
+        .with_node_id(found.node_id)
+        .with_host(found.host)
+        .with_port(found.port)
+}
+
+fn coordinator(broker: &Broker, listener: &str, key_type: i8, key: StrBytes) -> Coordinator {
+    let failed = |code: ErrorCode, why: &'static str| {
+        Coordinator::default()
+            .with_key(key.clone())
+            .with_node_id(BrokerId(-1))
+            .with_port(-1)
+            .with_error_code(code.code())
+            .with_error_message(Some(StrBytes::from_static_str(why)))
+    };
+    let Some(kind) = kind(key_type) else {
+        return failed(ErrorCode::InvalidRequest, "Unsupported coordinator type.");
+    };
+    let image = broker.image();
+    let leader_id = image.coordinator(&kind.topic(), &key).and_then(|(_, leader)| leader);
+    let is_available = || match kind {
+        CoordinatorKind::Group => broker.coordinators.groups.is_available(&key),
+        CoordinatorKind::Transaction => broker.coordinators.transactions.is_available(&key),
+    };
+    if leader_id == Some(broker.node_id) && !is_available() {
+        return failed(
+            ErrorCode::CoordinatorNotAvailable,
+            "The coordinator is loading; try again soon.",
+        );
+    }
+    let Some(leader) = leader_id else {
+        return failed(
+            ErrorCode::CoordinatorNotAvailable,
+            "The coordinator's partition has no leader yet.",
+        );
+    };
+    let Some(endpoint) =
+        image.brokers().get(leader).and_then(|broker| broker.endpoint(listener).cloned())
+    else {
+        return failed(
+            ErrorCode::CoordinatorNotAvailable,
+            "The coordinator has no endpoint for this listener.",
+        );
+    };
+    Coordinator::default()
+        .with_key(key)
+        .with_node_id(BrokerId(leader.get()))
+        .with_host(wire(&endpoint.host))
+        .with_port(i32::from(endpoint.port))
+}

@@ -1,0 +1,98 @@
+//! ListGroups (key 16): lists the groups that this broker coordinates.
+
+use engine::group::{self, ListGroupsReply, ListedGroup};
+use protocol::acl::CLUSTER_NAME;
+use protocol::messages::list_groups_response::ListedGroup as WireGroup;
+use protocol::messages::{GroupId, ListGroupsRequest, ListGroupsResponse};
+
+use crate::api::call::FILTERS_MAX;
+use crate::api::prelude::*;
+use crate::node::coordinators::groups::in_turn;
+
+impl Api for ListGroupsRequest {
+    const VERSIONS: RangeInclusive<i16> = 0..=5;
+    const ITEMS_MAX: usize = FILTERS_MAX;
+    const NEEDS: &str = "Describe on Cluster, or on each Group that is listed";
+
+    shape!(error_code);
+
+    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
+        if !gate.rights.may_see(Operation::Describe, ResourceType::Cluster, CLUSTER_NAME) {
+            gate.redact(|rights, response| {
+                response.groups.retain(|group| {
+                    rights.may_see(Operation::Describe, ResourceType::Group, &group.group_id)
+                });
+            });
+        }
+        Ok(())
+    }
+
+    fn handle(call: Call<'_>, request: Self) -> Stage<ListGroupsResponse> {
+        let version = call.version();
+        let list = group::ListGroups {
+            states: request.states_filter.iter().map(|state| state.to_string()).collect(),
+            types: request.types_filter.iter().map(|kind| kind.to_string()).collect(),
+        };
+        let replies = call.broker.coordinators.groups.ask_all(&list);
+        Stage::waiting(async move { response(version, &in_turn(replies).await) })
+    }
+}
+
+/// Merges the replies of all coordinators. A coordinator that has moved away contributes no groups. If a coordinator is still
+/// loading, the whole request fails, because the groups missing from a partial list would appear to have been deleted.
+fn response(version: i16, replies: &[ListGroupsReply]) -> ListGroupsResponse {
+    let loading = ErrorCode::CoordinatorLoadInProgress;
+    if replies.iter().any(|reply| reply.error == loading) {
+        return ListGroupsResponse::default().with_error_code(loading.code());
+    }
+    let groups = replies.iter().flat_map(|reply| &reply.groups);
+    ListGroupsResponse::default().with_groups(groups.map(|group| listed(version, group)).collect())
+}
+
+fn listed(version: i16, group: &ListedGroup) -> WireGroup {
+    let since = |first: i16, text: &str| wire(if version >= first { text } else { "" });
+    WireGroup::default()
+        .with_group_id(GroupId(wire(&group.group)))
+        .with_protocol_type(wire(&group.protocol_type))
+        .with_group_state(since(4, group.state))
+        .with_group_type(since(5, group.kind))
+}
+
+#[cfg(test)]
+mod tests {
+    use protocol::ApiKey;
+
+    use super::super::versions::in_every_version;
+    use super::*;
+
+    fn one_group() -> ListGroupsReply {
+        let group = ListedGroup {
+            group: "g".into(),
+            protocol_type: "consumer".into(),
+            state: "Stable",
+            kind: "classic",
+        };
+        ListGroupsReply { error: ErrorCode::None, groups: vec![group] }
+    }
+
+    #[test]
+    fn groups_have_a_state_since_version_4_and_a_type_since_version_5() {
+        let response = |version| response(version, &[one_group()]);
+        in_every_version(ApiKey::ListGroups, response, |version, decoded| {
+            let group = decoded.groups.first().expect("one group");
+            let actual = (&*group.group_state, &*group.group_type);
+            assert_eq!(actual.0, if version >= 4 { "Stable" } else { "" });
+            assert_eq!(actual.1, if version >= 5 { "classic" } else { "" });
+        });
+    }
+
+    #[test]
+    fn a_loading_coordinator_fails_the_list_and_a_moved_one_is_skipped() {
+        let with = |error| [one_group(), ListGroupsReply { error, groups: Vec::new() }];
+        let loading = response(5, &with(ErrorCode::CoordinatorLoadInProgress));
+        assert_eq!(loading.error_code, ErrorCode::CoordinatorLoadInProgress.code());
+        assert!(loading.groups.is_empty());
+        let gone = response(5, &with(ErrorCode::NotCoordinator));
+        assert_eq!((gone.error_code, gone.groups.len()), (0, 1));
+    }
+}

@@ -1,0 +1,108 @@
+//! The consumer group APIs, one file each.
+//!
+//! Each file converts the client's request to a [`Request`](engine::group::Request), passes it to the group's coordinator, and
+//! converts the reply to the client's version. The group logic is in the state machine (`group`); the differences
+//! between versions are here. A field that a version lacks keeps its default, since the encoder rejects any other value.
+
+mod consumer_group_describe;
+mod consumer_group_heartbeat;
+mod delete_groups;
+mod describe_groups;
+mod find_coordinator;
+mod forward;
+mod heartbeat;
+mod join_group;
+mod leave_group;
+mod list_groups;
+mod offset_commit;
+mod offset_delete;
+mod offset_fetch;
+mod sync_group;
+#[cfg(test)]
+mod versions;
+
+use std::sync::Arc;
+
+use engine::group::{Ask, InstanceId};
+use engine::metadata::{Image, Topic, TopicRef};
+use protocol::{ErrorCode, StrBytes, messages};
+
+use super::call::{Call, Stage};
+use super::convert::wire;
+use super::pipeline::{Row, relayed, row};
+use crate::node::coordinators::groups::in_turn;
+
+pub(super) const APIS: &[Row] = &[
+    relayed::<messages::ConsumerGroupDescribeRequest>(),
+    relayed::<messages::ConsumerGroupHeartbeatRequest>(),
+    relayed::<messages::DeleteGroupsRequest>(),
+    relayed::<messages::DescribeGroupsRequest>(),
+    row::<messages::FindCoordinatorRequest>(),
+    relayed::<messages::HeartbeatRequest>(),
+    relayed::<messages::JoinGroupRequest>(),
+    relayed::<messages::LeaveGroupRequest>(),
+    row::<messages::ListGroupsRequest>(),
+    relayed::<messages::OffsetCommitRequest>(),
+    relayed::<messages::OffsetDeleteRequest>(),
+    relayed::<messages::OffsetFetchRequest>(),
+    relayed::<messages::SyncGroupRequest>(),
+];
+
+/// Sends the request to its group's coordinator. `respond` converts its reply to the client's version.
+fn ask<A: Ask, R: Send + 'static>(
+    call: &Call<'_>,
+    request: A,
+    respond: impl FnOnce(A::Reply) -> R + Send + 'static,
+) -> Stage<R> {
+    let reply = call.broker.coordinators.groups.ask(request);
+    Stage::waiting(async move { respond(reply.await) })
+}
+
+/// The maximum number of coordinator requests in flight for one client request, to limit memory use.
+const IN_FLIGHT_MAX: usize = 1_000;
+
+/// Sends the requests for many groups to their coordinators at once, so that their writes share one disk sync. `respond` gets the replies
+/// in request order.
+fn ask_each<A: Ask + Send + 'static, R: Send + 'static>(
+    call: &Call<'_>,
+    requests: impl Iterator<Item = A>,
+    respond: impl FnOnce(Vec<A::Reply>) -> R + Send + 'static,
+) -> Stage<R>
+where
+    A::Reply: Send + 'static,
+{
+    let groups = Arc::clone(&call.broker.coordinators.groups);
+    let mut requests = requests.collect::<Vec<_>>().into_iter();
+    let mut ask_some = move || -> Vec<_> {
+        requests.by_ref().take(IN_FLIGHT_MAX).map(|request| groups.ask(request)).collect()
+    };
+    let mut in_flight = ask_some();
+    let are_all_asked = in_flight.len() < IN_FLIGHT_MAX;
+    let work = async move {
+        let mut replies = Vec::new();
+        while !in_flight.is_empty() {
+            replies.extend(in_turn(in_flight).await);
+            in_flight = ask_some();
+        }
+        respond(replies)
+    };
+    // The client's next request must not overtake the group requests that have not been sent yet.
+    if are_all_asked { Stage::waiting(work) } else { Stage::running(work) }
+}
+
+/// Returns the topic with this name or, since version 10 of the offset APIs, with this id (KIP-848).
+fn find<'a>(image: &'a Image, topic: TopicRef<&str>) -> Result<&'a Arc<Topic>, ErrorCode> {
+    match topic {
+        TopicRef::Name(name) => image.topic(name).ok_or(ErrorCode::UnknownTopicOrPartition),
+        TopicRef::Id(id) => image.topics().by_id(id).ok_or(ErrorCode::UnknownTopicId),
+    }
+}
+
+/// Copies a string that must outlive the request. The original would keep the request's whole frame in memory.
+fn copied<T: for<'a> From<&'a str>>(text: &StrBytes) -> T {
+    T::from(text.as_str())
+}
+
+fn wire_instance(instance: Option<&InstanceId>) -> Option<StrBytes> {
+    instance.map(|instance| wire(instance))
+}

@@ -1,0 +1,111 @@
+//! Request metering: charges a request to the client's quotas, and determines how long the client is throttled.
+
+use std::sync::Arc;
+
+use engine::controller::Refusal;
+use engine::machine::Instant;
+use engine::metadata::{Image, QuotaEntity, QuotaKey};
+use protocol::ErrorCode;
+use protocol::ids::TopicId;
+use uuid::Uuid;
+
+use super::call::Call;
+use super::peer::Pause;
+use crate::node::Broker;
+use crate::node::access::client_quotas::AppliedQuota;
+
+#[derive(Clone, Debug)]
+pub(super) struct Meter {
+    broker: Arc<Broker>,
+    image: Arc<Image>,
+    principal: Arc<str>,
+    client: String,
+    pause: Pause,
+    arrived_at: Instant,
+}
+
+impl Meter {
+    /// Returns the meter for a client, or `None` if there are no quotas at all.
+    pub(super) fn of(call: &Call<'_>) -> Option<Self> {
+        let image = call.broker.image();
+        (!image.quotas().is_empty()).then(|| Self {
+            broker: Arc::clone(call.broker),
+            image,
+            principal: call.peer.principal(),
+            client: call.client_id().to_owned(),
+            pause: call.peer.pause.clone(),
+            arrived_at: call.broker.platform.clock.instant(),
+        })
+    }
+
+    /// Charges the bytes written to or read from these topics, which are given by name or id.
+    pub(super) fn charge_topics<'a>(
+        &self,
+        key: QuotaKey,
+        topics: impl Iterator<Item = (&'a str, Uuid, usize)>,
+    ) {
+        let quotas = self.image.quotas();
+        let mut all = 0;
+        for (name, id, used) in topics {
+            all += used;
+            let name = self.image.topics().by_id(TopicId(id)).map_or(name, |topic| &topic.name);
+            self.charge(key, quotas.find_named(key, QuotaEntity::Topic, name), used);
+        }
+        self.charge(key, self.client_quota(key), all);
+    }
+
+    /// Charges the time since the request arrived. Classic heartbeats are exempt, so that members can show that they are alive.
+    pub(super) fn charge_time(&self) {
+        let took = self.broker.platform.clock.instant().since(self.arrived_at).as_micros();
+        let key = QuotaKey::RequestTime;
+        self.charge(key, self.client_quota(key), usize::try_from(took).unwrap_or(usize::MAX));
+    }
+
+    fn charge(&self, key: QuotaKey, quota: Option<AppliedQuota>, used: usize) {
+        let Some(quota) = quota else { return };
+        let now = self.broker.platform.clock.instant();
+        self.pause.at_least(self.broker.access.quotas.charge(key, quota, used, now));
+    }
+
+    /// Charges the creation or deletion of partitions to the client's quota. A client that is over its quota gets
+    /// `THROTTLING_QUOTA_EXCEEDED`, or is only throttled if it does not support that error (KIP-599).
+    pub(super) fn admit_mutations(
+        meter: Option<&Self>,
+        partitions: usize,
+        supports_error: bool,
+    ) -> Result<(), Refusal> {
+        let Some(meter) = meter else { return Ok(()) };
+        let Some(quota) = meter.client_quota(QuotaKey::Mutations) else { return Ok(()) };
+        if !supports_error {
+            meter.charge(QuotaKey::Mutations, Some(quota), partitions);
+            return Ok(());
+        }
+        let now = meter.broker.platform.clock.instant();
+        let admitted = meter.broker.access.quotas.admit_mutations(quota, partitions, now);
+        admitted.map_err(|wait| {
+            meter.pause.at_least(wait);
+            let message = format!(
+                "the client has exceeded its quota {}; retry in {} ms",
+                QuotaKey::Mutations.name(),
+                wait.as_millis()
+            );
+            Refusal::new(ErrorCode::ThrottlingQuotaExceeded, message)
+        })
+    }
+
+    /// Returns the quota that applies to the client, and the entity that identifies the clients sharing that quota.
+    fn client_quota(&self, key: QuotaKey) -> Option<AppliedQuota> {
+        let user = self.principal.strip_prefix("User:").unwrap_or(&self.principal);
+        self.image.quotas().find(key, user, &self.client)
+    }
+
+    /// Returns the throttle time of an optional meter.
+    pub(super) fn throttle_time_of(meter: Option<&Self>) -> i32 {
+        meter.map_or(0, Self::throttle_time)
+    }
+
+    /// Returns the client's throttle time for the response.
+    pub(super) fn throttle_time(&self) -> i32 {
+        i32::try_from(self.pause.millis()).unwrap_or(i32::MAX)
+    }
+}

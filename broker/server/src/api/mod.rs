@@ -1,0 +1,68 @@
+//! The APIs that the broker serves, one file each.
+//!
+//! Each file implements [`Api`] for one request type: the versions, the limits, the shape of the messages, the required permissions, and
+//! the handler. The `mod.rs` of each directory lists the APIs in that directory. Those lists drive ApiVersions, the [`pipeline`] and
+//! `docs/protocol.md`.
+//!
+//! A version is listed only if its requests decode, its handler does what Kafka documents for that version, and its responses
+//! encode. A test checks every version.
+
+mod access;
+mod broker_handle;
+mod call;
+mod cluster;
+mod configs;
+mod convert;
+mod forward;
+mod groups;
+mod meter;
+mod node_login;
+mod operations;
+mod pattern;
+mod peer;
+mod pipeline;
+mod records;
+mod relay;
+mod security;
+mod shape;
+#[cfg(test)]
+mod table;
+mod topics;
+mod transactions;
+
+use self::peer::EndpointType;
+use self::pipeline::Row;
+
+pub(crate) use self::broker_handle::BrokerHandle;
+pub(crate) use self::call::RawResponse;
+pub(crate) use self::node_login::log_in_node;
+pub(crate) use self::peer::{Origin, Peer};
+pub(crate) use self::pipeline::Dispatcher;
+
+/// The imports that all API files share.
+mod prelude {
+    pub(super) use std::ops::RangeInclusive;
+
+    pub(super) use protocol::acl::{Operation, ResourceType};
+    pub(super) use protocol::{ErrorCode, StrBytes};
+
+    pub(super) use super::access::{Gate, needs};
+    pub(super) use super::call::{Api, Call, Stage};
+    pub(super) use super::convert::{duration, wire};
+    pub(super) use super::shape::{Rejection, errors, shape, unique_partitions, with_outcome};
+    pub(super) use crate::node::access::permissions::Denial;
+}
+
+/// Returns the APIs that are served on listeners of this type.
+fn served(on: EndpointType) -> impl Iterator<Item = &'static Row> {
+    const ALL: [&[Row]; 7] = [
+        records::APIS,
+        topics::APIS,
+        groups::APIS,
+        transactions::APIS,
+        cluster::APIS,
+        configs::APIS,
+        security::APIS,
+    ];
+    ALL.into_iter().flatten().filter(move |row| on == EndpointType::Brokers || row.on_controllers)
+}

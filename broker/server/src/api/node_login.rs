@@ -1,0 +1,96 @@
+//! SASL on a controller listener, before the node is part of a cluster.
+//!
+//! Nodes must authenticate in order to form the cluster, so their logins cannot wait for the broker that serves all other requests. Until
+//! it exists, only PLAIN with the users from the configuration can succeed.
+
+use std::error::Error;
+use std::time::Duration;
+
+use bytes::Bytes;
+use engine::metadata::Image;
+use platform::Platform;
+use protocol::header::{self, RequestHead};
+use protocol::message::{self, ApiBody};
+use protocol::messages::api_versions_response::ApiVersion;
+use protocol::messages::{
+    ApiVersionsResponse, SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest,
+    SaslHandshakeResponse,
+};
+use protocol::{ApiKey, ErrorCode};
+
+use super::{Peer, RawResponse};
+use crate::auth::{Framing, LoginContext};
+
+/// The delay of the response to a wrong password, which slows down peers that guess passwords.
+const FAILURE_DELAY: Duration = Duration::from_millis(100);
+
+/// Answers a step of a login. Any other request closes the connection.
+pub(crate) fn log_in_node(platform: &Platform, peer: &mut Peer, frame: Bytes) -> RawResponse {
+    answer(platform, peer, frame).unwrap_or_else(|error| RawResponse::Close(error.to_string()))
+}
+
+fn answer(
+    platform: &Platform,
+    peer: &mut Peer,
+    mut frame: Bytes,
+) -> Result<RawResponse, Box<dyn Error>> {
+    let head = header::decode_request_head(&mut frame)?;
+    match head.supported_key() {
+        Some(ApiKey::ApiVersions) => {
+            let keys = [ApiKey::SaslHandshake, ApiKey::SaslAuthenticate].map(|key| {
+                ApiVersion::default()
+                    .with_api_key(key as i16)
+                    .with_min_version(1)
+                    .with_max_version(1)
+            });
+            let response = ApiVersionsResponse::default().with_api_keys(keys.into());
+            Ok(RawResponse::Ready(encode(&head, &response)?))
+        }
+        Some(ApiKey::SaslHandshake) => {
+            let request: SaslHandshakeRequest = message::decode_request(head.version, &mut frame)?;
+            let code = peer.login.choose(&request.mechanism, Framing::Requests).err();
+            let code = code.unwrap_or(ErrorCode::None).code();
+            let response = SaslHandshakeResponse::default().with_error_code(code);
+            Ok(RawResponse::Ready(encode(&head, &response)?))
+        }
+        Some(ApiKey::SaslAuthenticate) => {
+            let request: SaslAuthenticateRequest =
+                message::decode_request(head.version, &mut frame)?;
+            authenticate(platform, peer, &head, &request.auth_bytes)
+        }
+        _ => Err("this controller is not part of a cluster yet".into()),
+    }
+}
+
+fn authenticate(
+    platform: &Platform,
+    peer: &mut Peer,
+    head: &RequestHead,
+    token: &[u8],
+) -> Result<RawResponse, Box<dyn Error>> {
+    let (image, now) = (Image::default(), platform.clock.now());
+    let context =
+        LoginContext { image: &image, token_key: None, unique: platform.random.uuid(), now };
+    let response = SaslAuthenticateResponse::default();
+    match peer.login.evaluate(token, context) {
+        Ok(token) => {
+            peer.record_principal();
+            let left = peer.login.session().and_then(|session| session.time_left(now.instant));
+            let left = left.map_or(0, |left| i64::try_from(left.as_millis()).unwrap_or(0));
+            let response = response.with_auth_bytes(token).with_session_lifetime_ms(left);
+            Ok(RawResponse::Ready(encode(head, &response)?))
+        }
+        Err(code) => {
+            let frame = encode(head, &response.with_error_code(code.code()))?;
+            Ok(RawResponse::waiting(async move {
+                tokio::time::sleep(FAILURE_DELAY).await;
+                frame
+            }))
+        }
+    }
+}
+
+fn encode<B: ApiBody>(head: &RequestHead, response: &B) -> Result<Vec<Bytes>, Box<dyn Error>> {
+    let frame = message::encode_response(B::KEY, head.version, head.correlation_id, response)?;
+    Ok(vec![frame.into_bytes()])
+}

@@ -1,0 +1,196 @@
+//! The peer of a connection, and the listener that it is connected to.
+
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use protocol::impersonation::Impersonation;
+
+use super::relay::Upstream;
+use crate::auth::{ListenerAuth, Login, PrincipalCell};
+use crate::node::access::audit::{ANONYMOUS, Client, Interface};
+use crate::telemetry::SoftwareGuard;
+
+/// The address and the identity of a client.
+#[derive(Debug)]
+pub(crate) struct Origin {
+    pub(crate) address: IpAddr,
+    /// The principal that SASL has authenticated.
+    pub(crate) user: PrincipalCell,
+    /// The principal of the certificate.
+    pub(crate) tls_principal: PrincipalCell,
+}
+
+/// The type of node that a listener provides access to (KIP-919).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum EndpointType {
+    /// Brokers, for clients of all kinds.
+    Brokers,
+    /// Controllers, for other nodes and for administrators.
+    Controllers,
+}
+
+impl EndpointType {
+    /// Returns Kafka's code.
+    pub(super) const fn code(self) -> i8 {
+        match self {
+            Self::Brokers => 1,
+            Self::Controllers => 2,
+        }
+    }
+}
+
+/// The time in milliseconds for which a connection is throttled after its next response.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Pause(Arc<AtomicU64>);
+
+impl Pause {
+    /// Returns the throttle time that is due, and resets it.
+    pub(crate) fn take(&self) -> Option<Duration> {
+        let due = self.0.swap(0, Ordering::Relaxed);
+        (due > 0).then(|| Duration::from_millis(due))
+    }
+
+    /// Returns the throttle time that is due, in milliseconds.
+    pub(super) fn millis(&self) -> u64 {
+        self.0.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn at_least(&self, pause: Duration) {
+        let millis = u64::try_from(pause.as_millis()).unwrap_or(u64::MAX);
+        self.0.fetch_max(millis, Ordering::Relaxed);
+    }
+}
+
+/// The client at the other end of a connection.
+#[derive(Debug)]
+pub(crate) struct Peer {
+    /// The address of the client.
+    pub(crate) address: SocketAddr,
+    /// The name of the listener that it is connected to.
+    pub(crate) listener: Arc<str>,
+    /// The type of node behind that listener.
+    pub(crate) endpoint_type: EndpointType,
+    /// Counts this connection in the metrics for its client software, if the client named its software in ApiVersions (KIP-511).
+    pub(crate) software: Option<SoftwareGuard>,
+    /// The state of its login.
+    pub(crate) login: Login,
+    /// The time for which it is throttled.
+    pub(crate) pause: Pause,
+    /// True if it is a follower, which has no quotas.
+    pub(crate) is_follower: bool,
+    /// The principal of its certificate, if it has presented one.
+    tls_principal: PrincipalCell,
+    /// The principal that SASL has authenticated, for the fair scheduler.
+    user: PrincipalCell,
+    /// The principal that a super user has switched the connection to.
+    impersonated: Option<Arc<str>>,
+    /// Its connections to the source of a link, once a request has been forwarded.
+    pub(super) upstream: Option<Upstream>,
+    /// True if ApiVersions has told it to use the older transaction protocol of a link's source.
+    pub(super) has_narrowed_transactions: bool,
+}
+
+/// The part of a peer that a request keeps while a link delays it.
+#[derive(Debug)]
+pub(super) struct Identity {
+    address: SocketAddr,
+    listener: Arc<str>,
+    principal: Arc<str>,
+    pause: Pause,
+}
+
+impl Identity {
+    /// Returns a peer that is authorized and metered like the original.
+    pub(super) fn to_peer(&self) -> Peer {
+        let peer = Peer::new(self.address, Arc::clone(&self.listener), PrincipalCell::default());
+        Peer { impersonated: Some(Arc::clone(&self.principal)), pause: self.pause.clone(), ..peer }
+    }
+}
+
+impl Peer {
+    pub(crate) fn new(
+        address: SocketAddr,
+        listener: Arc<str>,
+        tls_principal: PrincipalCell,
+    ) -> Self {
+        let (endpoint_type, login) = (EndpointType::Brokers, Login::NotRequired);
+        Self {
+            address,
+            listener,
+            endpoint_type,
+            software: None,
+            login,
+            pause: Pause::default(),
+            is_follower: false,
+            tls_principal,
+            user: PrincipalCell::default(),
+            impersonated: None,
+            upstream: None,
+            has_narrowed_transactions: false,
+        }
+    }
+
+    pub(super) fn identity(&self) -> Identity {
+        let (listener, pause) = (Arc::clone(&self.listener), self.pause.clone());
+        Identity { address: self.address, listener, principal: self.principal(), pause }
+    }
+
+    /// Returns the principal to authorize: the impersonated one, the SASL principal, or else the one from the certificate.
+    pub(crate) fn principal(&self) -> Arc<str> {
+        if let Some(principal) = &self.impersonated {
+            return Arc::clone(principal);
+        }
+        match &self.login {
+            Login::Authenticated { session, .. } => Arc::clone(&session.principal),
+            _ => self.tls_principal.get().map_or_else(|| ANONYMOUS.into(), Arc::clone),
+        }
+    }
+
+    /// Returns whether the connection may still be switched to another user: it has completed its login, and has not been switched yet.
+    /// Before the login its principal is anonymous, and that principal may be a super user for the sake of another listener.
+    pub(super) fn can_impersonate(&self) -> bool {
+        self.login.is_accepted() && self.impersonated.is_none()
+    }
+
+    /// Authorizes, meters and audits all later requests as those of `user`.
+    pub(super) fn impersonate(&mut self, user: &Impersonation) {
+        self.impersonated = Some(user.principal.as_str().into());
+        self.address.set_ip(user.address);
+    }
+
+    /// Returns the peer as the sender of a request, for authorization and the audit log.
+    pub(super) fn client(&self, id: &str, interface: Interface) -> Client {
+        Client::new(self.principal(), self.address.ip(), id, interface)
+    }
+
+    /// Returns the client's identity for the fair scheduler. The returned value is updated when the client authenticates.
+    pub(crate) fn origin(&self) -> Origin {
+        let (user, tls_principal) = (Arc::clone(&self.user), Arc::clone(&self.tls_principal));
+        Origin { address: self.address.ip(), user, tls_principal }
+    }
+
+    /// Records the principal, if the client has authenticated.
+    pub(super) fn record_principal(&self) {
+        if let Some(session) = self.login.session() {
+            // A client that authenticates again keeps its principal.
+            self.user.get_or_init(|| Arc::clone(&session.principal));
+        }
+    }
+
+    /// Returns whether it is authenticated, by SASL or a certificate.
+    pub(crate) fn is_authenticated(&self) -> bool {
+        self.login.session().is_some() || self.tls_principal.get().is_some()
+    }
+
+    /// Marks the peer as connected to a listener that requires SASL.
+    pub(crate) fn requiring_login(self, auth: Arc<ListenerAuth>) -> Self {
+        Self { login: Login::required(auth), ..self }
+    }
+
+    /// Marks the peer as connected to a controller listener.
+    pub(crate) fn on_controller_listener(self) -> Self {
+        Self { endpoint_type: EndpointType::Controllers, ..self }
+    }
+}

@@ -1,0 +1,280 @@
+//! The pipeline that every request passes through: authenticate, decode, limit, authorize, handle, count, encode.
+
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use engine::machine::Instant;
+use platform::{Clock, Workers};
+use protocol::header::{self, RequestHead};
+use protocol::message::{self, Checked, DecodeError};
+use protocol::messages::ApiVersionsRequest;
+use protocol::{ApiKey, ErrorCode};
+use tracing::warn;
+
+use super::access::{Amendments, Gate};
+use super::call::{Api, Call, DESCRIPTIONS_MAX, RawResponse, Stage};
+use super::cluster::api_versions;
+use super::meter::Meter;
+use super::peer::{EndpointType, Peer};
+use super::relay::Relayed;
+use super::security::sasl_authenticate;
+use super::served;
+use super::shape::Rejection;
+use crate::node::Broker;
+use crate::node::access::audit::Interface;
+use crate::node::access::permissions::{Denial, Rights};
+use crate::telemetry::Metrics;
+
+/// The maximum number of items to handle on a thread shared with other connections. Larger requests take a millisecond or more.
+const INLINE_ITEMS_MAX: usize = 1_000;
+
+/// An entry in the list of APIs.
+pub(super) struct Row {
+    pub(super) key: ApiKey,
+    pub(super) versions: RangeInclusive<i16>,
+    pub(super) on_controllers: bool,
+    /// True if a link forwards requests to its source in the client's version.
+    pub(super) is_forwarded: bool,
+    #[cfg_attr(
+        not(test),
+        expect(dead_code, reason = "a test generates the documentation from it")
+    )]
+    pub(super) needs: &'static str,
+    before_authentication: bool,
+    serve: fn(Call<'_>, &mut Bytes) -> Result<RawResponse, DecodeError>,
+}
+
+/// Returns the entry for an API.
+pub(super) const fn row<A: Api>() -> Row {
+    Row {
+        key: A::KEY,
+        versions: A::VERSIONS,
+        on_controllers: A::ON_CONTROLLERS,
+        is_forwarded: false,
+        needs: A::NEEDS,
+        before_authentication: A::BEFORE_AUTHENTICATION,
+        serve: |call, body| serve(call, body, A::handle),
+    }
+}
+
+/// Returns the entry for an API whose requests a link may forward to its source.
+pub(super) const fn relayed<A: Relayed>() -> Row {
+    Row {
+        is_forwarded: A::IS_FORWARDED,
+        serve: |call, body| serve(call, body, A::relay),
+        ..row::<A>()
+    }
+}
+
+/// Handles the frames of one connection. All dispatchers share the broker.
+#[derive(Clone, Debug)]
+pub(crate) struct Dispatcher {
+    broker: Arc<Broker>,
+}
+
+impl Dispatcher {
+    pub(crate) fn new(broker: Arc<Broker>) -> Self {
+        Self { broker }
+    }
+
+    /// Runs the part of a request that must finish before the connection's next request is handled.
+    pub(crate) fn dispatch(&self, peer: &mut Peer, mut frame: Bytes) -> RawResponse {
+        if peer.login.takes_bare_token() {
+            return match sasl_authenticate::log_in(&self.broker, peer, "", &frame) {
+                Ok(token) => {
+                    let length = u32::try_from(token.len()).expect("SASL tokens are short");
+                    let length = Bytes::copy_from_slice(&length.to_be_bytes());
+                    RawResponse::Ready(vec![length, token])
+                }
+                Err(code) => RawResponse::Close(format!("authentication failed: {code}")),
+            };
+        }
+        let head = match header::decode_request_head(&mut frame) {
+            Ok(head) => head,
+            Err(error) => {
+                return RawResponse::Close(format!("cannot decode the request header: {error}"));
+            }
+        };
+        let key = ApiKey::try_from(head.api_key).ok();
+        let row = key.and_then(|key| served(peer.endpoint_type).find(|row| row.key == key));
+        let Some(row) = row else {
+            return RawResponse::Close(match peer.endpoint_type {
+                EndpointType::Brokers => format!("unsupported API key {}", head.api_key),
+                EndpointType::Controllers => format!(
+                    "API key {} is not supported on a controller listener; clients must connect to a broker listener",
+                    head.api_key
+                ),
+            });
+        };
+        if !row.before_authentication
+            && let Some(why) = self.why_unauthenticated(peer)
+        {
+            return RawResponse::Close(format!("{:?} refused: {why}", row.key));
+        }
+        if !row.versions.contains(&head.version) {
+            return unsupported(row, &head);
+        }
+        let client_id = head.client_id.as_deref().unwrap_or_default();
+        let rights = Rights::new(&self.broker, || peer.client(client_id, Interface::Api(row.key)));
+        let call = Call { broker: &self.broker, peer, head: &head, rights };
+        let meter = Meter::of(&call).filter(|_| row.key != ApiKey::Heartbeat);
+        let answer = (row.serve)(call, &mut frame).unwrap_or_else(|error| {
+            RawResponse::Close(format!(
+                "cannot decode {:?} version {}: {error}",
+                row.key, head.version
+            ))
+        });
+        if let Some(meter) = meter.filter(|_| !peer.is_follower) {
+            meter.charge_time();
+        }
+        answer
+    }
+
+    /// Returns why the client is not authenticated, or why its session has ended.
+    fn why_unauthenticated(&self, peer: &Peer) -> Option<&'static str> {
+        match peer.login.session() {
+            Some(session) => {
+                session.why_invalid(&self.broker.image(), self.broker.platform.clock.instant())
+            }
+            None => (!peer.login.is_accepted()).then_some("the client has not authenticated"),
+        }
+    }
+}
+
+fn serve<A: Api>(
+    call: Call<'_>,
+    body: &mut Bytes,
+    handle: fn(Call<'_>, A) -> Stage<A::Response>,
+) -> Result<RawResponse, DecodeError> {
+    let checked = message::check::<A>(call.version(), body)?;
+    let is_large = checked.elements() > INLINE_ITEMS_MAX;
+    let workers = call.broker.platform.workers.clone();
+    workers
+        .clone()
+        .block_in_place_if(is_large, || process(call, checked, handle, is_large, workers))
+}
+
+fn process<A: Api>(
+    call: Call<'_>,
+    checked: Checked<'_, A>,
+    handle: fn(Call<'_>, A) -> Stage<A::Response>,
+    is_large: bool,
+    workers: Workers,
+) -> Result<RawResponse, DecodeError> {
+    let (version, correlation_id) = (call.version(), call.head.correlation_id);
+    let items = checked.elements();
+    let mut request = checked.decode()?;
+    let stopwatch = Stopwatch::start(call.broker, A::KEY);
+    let within_limits = check_limit(&call, A::KEY, items, A::ITEMS_MAX)
+        .and_then(|()| check_limit(&call, A::KEY, request.descriptions(), DESCRIPTIONS_MAX));
+    let admitted = within_limits.and_then(|()| {
+        request.deduplicate();
+        let authorized = authorize(&mut request, version, &call.rights);
+        authorized.map_err(|denial| Rejection::new(version, denial.code(), &denial))
+    });
+    let converted = A::has_converted_records(version)
+        .then(|| (Arc::clone(&call.broker.partitions.converted), call.peer.address.ip()));
+    let (stage, amendments) = match admitted {
+        Ok(amendments) => (handle(call, request), Some(amendments)),
+        Err(rejection) => (request.refuse(&rejection), None),
+    };
+    Ok(stage.map(move |mut response| {
+        workers.block_in_place_if(is_large, || {
+            if let Some(amendments) = amendments {
+                amend(amendments, version, &mut response);
+            }
+            stopwatch.stop();
+            A::each_error(&response, &mut |code| stopwatch.count_error(code));
+            let chunks = encode::<A>(version, correlation_id, &response);
+            let Some((memory, address)) = converted else { return chunks };
+            chunks.into_iter().map(|chunk| memory.counted(address, chunk)).collect()
+        })
+    }))
+}
+
+/// Authorizes a request, and removes its denied items.
+fn authorize<A: Api>(
+    request: &mut A,
+    version: i16,
+    rights: &Rights,
+) -> Result<Amendments<A>, Denial> {
+    let mut gate = Gate::new(rights, version);
+    if !rights.are_unchecked() {
+        request.authorize(&mut gate)?;
+    }
+    Ok(gate.amendments)
+}
+
+/// Redacts the response, and adds the denied items.
+fn amend<A: Api>(amendments: Amendments<A>, version: i16, response: &mut A::Response) {
+    if let Some(redact) = amendments.redaction {
+        redact(response);
+    }
+    for (denial, items) in amendments.denied {
+        items.refuse_items(&Rejection::new(version, denial.code(), &denial), response);
+    }
+}
+
+fn check_limit(call: &Call<'_>, api: ApiKey, items: usize, most: usize) -> Result<(), Rejection> {
+    if items <= most {
+        return Ok(());
+    }
+    warn!(?api, items, most, client_id = call.client_id(), "refused a request with too many items");
+    let message = format!("The request has {items} items, but at most {most} are allowed.");
+    Err(Rejection::new(call.version(), ErrorCode::PolicyViolation, &message).for_first_item())
+}
+
+fn encode<A: Api>(version: i16, correlation_id: i32, response: &A::Response) -> Vec<Bytes> {
+    match message::encode_response(A::KEY, version, correlation_id, response) {
+        Ok(chunks) => chunks.into_vec(),
+        // A response that does not encode in its own version is a bug. Dropping it would make the client wait forever.
+        Err(error) => panic!("cannot encode {:?} version {version}: {error}", A::KEY),
+    }
+}
+
+/// The metrics of one request.
+struct Stopwatch {
+    clock: Clock,
+    metrics: Arc<Metrics>,
+    key: ApiKey,
+    started: Instant,
+}
+
+impl Stopwatch {
+    fn start(broker: &Broker, key: ApiKey) -> Self {
+        let (clock, metrics) = (broker.platform.clock, Arc::clone(&broker.metrics));
+        metrics.totals.requests.of(key).increment();
+        Self { clock, metrics, key, started: clock.instant() }
+    }
+
+    fn stop(&self) {
+        let took = self.clock.instant().since(self.started);
+        self.metrics.totals.request_seconds.of(self.key).record(took);
+    }
+
+    fn count_error(&self, code: i16) {
+        if let Some(code) = ErrorCode::from_code(code).filter(|code| !code.is_none()) {
+            self.metrics.totals.errors.of(code).increment();
+        }
+    }
+}
+
+/// Handles a request with an unsupported version. ApiVersions gets a version 0 response with the supported version range (KIP-511),
+/// so that the client can retry. Other APIs have no version that every client can decode, so the broker closes the connection.
+fn unsupported(row: &Row, head: &RequestHead) -> RawResponse {
+    if row.key == ApiKey::ApiVersions {
+        let response = api_versions::unsupported_version();
+        return RawResponse::Ready(encode::<ApiVersionsRequest>(0, head.correlation_id, &response));
+    }
+    warn!(
+        api = ?row.key,
+        version = head.version,
+        client_id = head.client_id.as_deref().unwrap_or_default(),
+        "unsupported API version (supported: {} to {}): the client does not negotiate versions, \
+         so set its protocol version to that of an older Kafka release",
+        row.versions.start(),
+        row.versions.end(),
+    );
+    RawResponse::Close(format!("{:?} version {} is not supported", row.key, head.version))
+}

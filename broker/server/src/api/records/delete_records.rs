@@ -1,0 +1,156 @@
+//! DeleteRecords (key 21): deletes the records before an offset, by advancing the log start offset (KIP-107).
+//!
+//! The response waits until all in-sync replicas have the new log start offset on disk, so that deleted
+//! records do not come back after a crash or a leader change. If a partition's replicas take longer than the
+//! request's timeout, the partition reports REQUEST_TIMED_OUT, but its records are still deleted on this broker.
+
+use std::sync::Arc;
+
+use engine::metadata::TopicRef;
+use engine::partition::{Deletion, WaiterId};
+use protocol::ids::{Offset, PartitionIndex, TopicName};
+use protocol::messages::delete_records_response::{
+    DeleteRecordsPartitionResult, DeleteRecordsTopicResult,
+};
+use protocol::messages::{DeleteRecordsRequest, DeleteRecordsResponse};
+use tokio::time::{Instant, timeout_at};
+
+use super::writer::Writer;
+use crate::api::prelude::*;
+use crate::node::Broker;
+use crate::node::partitions::hosted::Hosted;
+use crate::node::partitions::signal::Signal;
+
+impl Api for DeleteRecordsRequest {
+    const VERSIONS: RangeInclusive<i16> = 0..=2;
+
+    shape!(topics(name).partitions(partition_index) => topics.partitions(partition_index) { low_watermark: -1 });
+    needs!(Delete on each Topic in topics(name));
+
+    fn handle(call: Call<'_>, request: Self) -> Stage<DeleteRecordsResponse> {
+        let timeout = duration(request.timeout_ms);
+        let deadline = Instant::now() + timeout;
+        let mut pending = Vec::new();
+        let topics = request.topics.into_iter().enumerate().map(|(topic_position, topic)| {
+            let partitions = topic.partitions.iter().enumerate().map(|(position, wanted)| {
+                let index = PartitionIndex(wanted.partition_index);
+                let deleted = delete(&call, &topic.name, index, Offset(wanted.offset));
+                let result =
+                    DeleteRecordsPartitionResult::default().with_partition_index(index.get());
+                match deleted {
+                    Ok((hosted, deletion)) => {
+                        let position = (topic_position, position);
+                        pending.push(Pending { hosted, deletion, position, parked: None });
+                        result
+                    }
+                    Err(code) => with_outcome(result, Err(code)),
+                }
+            });
+            let partitions = partitions.collect();
+            DeleteRecordsTopicResult::default().with_name(topic.name).with_partitions(partitions)
+        });
+        let response = DeleteRecordsResponse::default().with_topics(topics.collect());
+        if pending.is_empty() {
+            return Stage::Ready(response);
+        }
+        let broker = Arc::clone(call.broker);
+        Stage::waiting(settle(broker, response, pending, deadline))
+    }
+}
+
+/// A partition whose in-sync replicas do not all have the new log start offset on disk yet.
+struct Pending {
+    hosted: Arc<Hosted>,
+    deletion: Deletion,
+    /// The position of its result in the response: topic, partition.
+    position: (usize, usize),
+    parked: Option<WaiterId>,
+}
+
+impl Pending {
+    /// Returns the result. If it is still pending, registers the signal with the partition and returns `None`.
+    fn outcome(&mut self, signal: &Arc<Signal>) -> Option<Result<Offset, ErrorCode>> {
+        let mut partition = match self.hosted.lock() {
+            Ok(partition) => partition,
+            Err(code) => return Some(Err(code)),
+        };
+        if let Some(parked) = self.parked.take() {
+            partition.leave(parked);
+        }
+        let outcome = partition.deletion_outcome(&self.deletion);
+        if outcome.is_none() {
+            self.parked = Some(partition.park_deletion(&self.deletion, signal.waker()));
+        }
+        outcome
+    }
+}
+
+impl Drop for Pending {
+    fn drop(&mut self) {
+        if let Some(parked) = self.parked
+            && let Ok(mut partition) = self.hosted.lock()
+        {
+            partition.leave(parked);
+        }
+    }
+}
+
+/// Waits for the checkpoints of this broker and of the followers, and fills in the results.
+async fn settle(
+    broker: Arc<Broker>,
+    mut response: DeleteRecordsResponse,
+    mut pending: Vec<Pending>,
+    deadline: Instant,
+) -> DeleteRecordsResponse {
+    let written = broker.blocking(|broker| broker.write_checkpoints()).await;
+    let mut late = (!written.unwrap_or(false)).then_some(ErrorCode::KafkaStorageError);
+    loop {
+        let signal = Signal::after(pending.len());
+        pending.retain_mut(|one| {
+            let late = late.map(Err);
+            let Some(outcome) = one.outcome(&signal).or(late) else { return true };
+            let (topic, partition) = one.position;
+            let result = &mut response.topics[topic].partitions[partition];
+            *result = with_outcome(std::mem::take(result), outcome);
+            signal.count_down();
+            false
+        });
+        if pending.is_empty() {
+            return response;
+        }
+        if timeout_at(deadline, signal.fired()).await.is_err() {
+            late = Some(ErrorCode::RequestTimedOut);
+        }
+    }
+}
+
+fn with_outcome(
+    result: DeleteRecordsPartitionResult,
+    outcome: Result<Offset, ErrorCode>,
+) -> DeleteRecordsPartitionResult {
+    match outcome {
+        Ok(low_watermark) => result.with_low_watermark(low_watermark.get()),
+        Err(code) => result.with_error_code(code.code()).with_low_watermark(-1),
+    }
+}
+
+fn delete(
+    call: &Call<'_>,
+    topic: &str,
+    index: PartitionIndex,
+    before: Offset,
+) -> Result<(Arc<Hosted>, Deletion), ErrorCode> {
+    if let Ok(name) = TopicName::new(topic) {
+        Writer::of(call).check(&name)?;
+    }
+    let broker = call.broker;
+    let topics = broker.partitions.registry.topics();
+    let topic = TopicRef::Name(topic);
+    if topics.topic(topic).is_some_and(|topic| !topic.config.cleanup_policy.delete) {
+        // Deleting from a compact-only topic would lose values that compaction must keep.
+        return Err(ErrorCode::PolicyViolation);
+    }
+    let hosted = broker.find(&topics, topic, index)?;
+    let deletion = hosted.lock()?.delete_records(before)?;
+    Ok((Arc::clone(hosted), deletion))
+}

@@ -1,0 +1,393 @@
+//! Fetch (key 1): reads record batches from partitions.
+//!
+//! The handler opens the fetch session and reads each partition once. It responds immediately if all of the data is in the page cache, and
+//! it has either `min_bytes` of data or something urgent to report, such as an error. Otherwise, the fetch continues concurrently with
+//! later requests. Segments that are not cached are read on the blocking pool, and a fetch that found too little data waits on its
+//! partitions until the high watermark advances or `max_wait_ms` expires.
+//!
+//! Records are sent as slices of the log's memory map, without a copy in user space. Only consumers from before Kafka 0.11
+//! need a [`conversion`].
+
+mod conversion;
+mod readable;
+mod reader;
+mod request;
+mod response;
+mod results;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use engine::metadata::QuotaKey;
+use engine::partition::{
+    self, FetchLimits, FetchPass, Fetched, PartitionRequest, Reader, WaiterId,
+};
+use platform::Workers;
+use protocol::acl::CLUSTER_NAME;
+use protocol::batch::message_set::Format;
+use protocol::ids::NodeId;
+use protocol::messages::{FetchRequest, FetchResponse};
+use storage::disk::AnyDisk;
+use storage::log::ReadPlan;
+
+use self::readable::Readable;
+use self::reader::{rack_peers, reader};
+use self::request::{is_valid, limits, session_request};
+use self::response::Responder;
+use self::results::{PartitionResult, Records, joined};
+use super::leader_hints;
+use crate::api::meter::Meter;
+use crate::api::prelude::*;
+use crate::node::Broker;
+use crate::node::partitions::hosted::{Hosted, Partition, Topics};
+use crate::node::partitions::signal::Signal;
+
+/// Fetches with at most this many partitions are not deduplicated: reading a partition twice is cheaper than the check.
+const DEDUPLICATE_ABOVE: usize = 1_000;
+
+impl Api for FetchRequest {
+    const VERSIONS: RangeInclusive<i16> = 0..=18;
+    const NEEDS: &str = "Read on each Topic; for a follower, only ClusterAction on Cluster";
+
+    shape!(
+        topics(topic, topic_id).partitions(partition) => responses.partitions(partition_index) { high_watermark: -1 }; also error_code
+    );
+
+    fn deduplicate(&mut self) {
+        let topics = &mut self.topics;
+        if topics.iter().map(|topic| topic.partitions.len()).sum::<usize>() > DEDUPLICATE_ABOVE {
+            unique_partitions!(topics, (topic, topic_id).partitions(partition));
+        }
+    }
+
+    fn has_converted_records(version: i16) -> bool {
+        Format::of_fetch(version).is_some()
+    }
+
+    /// Authorizes followers only. A consumer's incremental fetch lists just the changes to its session, so [`Readable`] authorizes a
+    /// consumer's topics as they are read.
+    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
+        match self.replica_id.0 < 0 && self.replica_state.replica_id.0 < 0 {
+            true => Ok(()),
+            false => {
+                gate.rights.require(Operation::ClusterAction, ResourceType::Cluster, CLUSTER_NAME)
+            }
+        }
+    }
+
+    fn handle(call: Call<'_>, request: Self) -> Stage<FetchResponse> {
+        let version = call.version();
+        let reader = match reader(&call, &request) {
+            Ok(reader) => reader,
+            Err(code) => return Stage::Ready(response::failed(code)),
+        };
+        let limits = limits(&request, reader, version, call.broker);
+        let rack_peers = rack_peers(&request, reader, version, call.broker);
+        let wait = duration(request.max_wait_ms);
+        let mut readable = Readable::new(&call.rights, reader);
+        let mut session = session_request(request, version, reader, call.peer.principal());
+        // A session uses memory and a cache slot, so it is kept only if all topics are valid and the client may read them.
+        session.may_keep = session
+            .wanted
+            .iter()
+            .all(|((topic, _), _)| is_valid(topic) && readable.check(topic).is_ok());
+        let Broker { partitions, platform, .. } = &**call.broker;
+        let opened = match partitions.fetch_sessions.open(platform.clock.instant(), session) {
+            Ok(opened) => opened,
+            Err(code) => return Stage::Ready(response::failed(code)),
+        };
+        let meter = match reader {
+            Reader::Consumer(_) => Meter::of(&call),
+            Reader::Replica { .. } => {
+                call.peer.is_follower = true;
+                None
+            }
+        };
+        let responder = Responder::new(version, opened);
+        let listener = Arc::clone(&call.peer.listener);
+        let broker = Arc::clone(call.broker);
+        let redirects_clients =
+            matches!(reader, Reader::Consumer(_)) && broker.peers.redirects_clients();
+        let fetch = FetchContext {
+            broker,
+            readable,
+            listener,
+            version,
+            limits,
+            rack_peers,
+            redirects_clients,
+            wait,
+            responder,
+        };
+        let stage = match Format::of_fetch(version) {
+            None => fetch.first_attempt(),
+            Some(format) => Stage::waiting(fetch.converted(format, call.peer.address.ip())),
+        };
+        let Some(meter) = meter else { return stage };
+        stage.map(move |response| {
+            meter.charge_topics(QuotaKey::Fetched, response::sizes(&response));
+            response.with_throttle_time_ms(meter.throttle_time())
+        })
+    }
+}
+
+/// A fetch in progress.
+struct FetchContext {
+    broker: Arc<Broker>,
+    readable: Readable,
+    /// The listener that the client is connected to.
+    listener: Arc<str>,
+    version: i16,
+    limits: FetchLimits,
+    /// The other brokers in the client's rack.
+    rack_peers: Vec<NodeId>,
+    /// True if clients are redirected to other in-sync replicas, because this broker is cut off from the cluster.
+    redirects_clients: bool,
+    /// The maximum time to wait for `min_bytes`.
+    wait: Duration,
+    responder: Responder,
+}
+
+/// The result of one pass over the partitions.
+struct Attempt {
+    results: Vec<PartitionResult>,
+    /// The session's count of partition additions when the pass ran. It reveals whether partitions have been added since.
+    additions: u64,
+    /// True if there is enough data for a response.
+    is_enough: bool,
+}
+
+impl FetchContext {
+    fn first_attempt(mut self) -> Stage<FetchResponse> {
+        let attempt = self.attempt();
+        if attempt.is_enough && attempt.results.iter().all(PartitionResult::is_resident) {
+            return Stage::Ready(self.respond(attempt));
+        }
+        let metrics = Arc::clone(&self.broker.metrics);
+        Stage::waiting(async move {
+            let _waiting = metrics.totals.waiting_fetches.hold();
+            let deadline = tokio::time::Instant::now() + self.wait;
+            let attempt = self.complete(attempt, deadline).await;
+            self.respond(attempt)
+        })
+    }
+
+    /// Repeats an attempt until it has enough data or the time is up, and loads the records that are not in memory.
+    async fn complete(&mut self, mut attempt: Attempt, deadline: tokio::time::Instant) -> Attempt {
+        while !attempt.is_enough && self.wait_for_more(&attempt, deadline).await {
+            attempt = self.attempt();
+        }
+        attempt.load_cold(&self.broker.platform.workers).await;
+        attempt
+    }
+
+    /// Plans a read of every requested partition, in the session's order.
+    fn attempt(&mut self) -> Attempt {
+        let topics = self.broker.partitions.registry.topics();
+        let mut pass = FetchPass::new(self.limits);
+        let (wanted, additions) = self.responder.wanted();
+        let results = wanted.into_iter().map(|(key, wanted)| {
+            let hosted = self
+                .readable
+                .check(&key.0)
+                .and_then(|()| self.broker.find(&topics, key.0.as_ref(), key.1));
+            let outcome = self.read(&topics, hosted, &wanted, &mut pass).map(Box::new);
+            PartitionResult { key, outcome }
+        });
+        let results = results.collect();
+        Attempt { results, additions, is_enough: self.wait.is_zero() || pass.is_enough() }
+    }
+
+    fn read(
+        &self,
+        topics: &Topics,
+        hosted: Result<&Arc<Hosted>, ErrorCode>,
+        wanted: &PartitionRequest,
+        pass: &mut FetchPass,
+    ) -> Result<Records, ErrorCode> {
+        let throttled_follower =
+            hosted.ok().and_then(|hosted| self.throttled_follower(topics, hosted));
+        let now = || self.broker.platform.clock.instant();
+        let fetched = pass.visit(wanted, |fetch| {
+            let mut partition = hosted?.lock()?;
+            if let Reader::Replica { id, broker_epoch } = fetch.reader
+                && partition.following().is_none()
+                && partition.update_follower(id, broker_epoch, wanted, now())?
+            {
+                self.broker.replication.candidates.note(hosted?);
+            }
+            if self.redirects_clients && partition.has_others_in_sync() {
+                return Err(ErrorCode::NotLeaderOrFollower);
+            }
+            if let Some(elsewhere) = partition.redirect(&self.rack_peers, wanted) {
+                return Ok(elsewhere);
+            }
+            match throttled_follower {
+                Some(follower) if !partition.has_in_sync(follower) => {
+                    self.fetch_throttled(&partition, fetch)
+                }
+                _ if Format::of_fetch(self.version).is_some() => {
+                    self.fetch_to_convert(topics, hosted?, &partition, fetch)
+                }
+                _ => partition.fetch(fetch),
+            }
+        });
+        let Fetched { plan, offsets, diverging, is_sync_awaited, preferred_replica, aborted } =
+            fetched?;
+        let (bytes, cold) = match plan.map(|plan| (plan.try_resident(), plan)) {
+            None => (Bytes::new(), None),
+            Some((Some(pieces), _)) => {
+                self.broker.metrics.totals.resident_reads.increment();
+                (joined(pieces), None)
+            }
+            Some((None, plan)) => {
+                self.broker.metrics.totals.cold_reads.increment();
+                (Bytes::new(), Some(Box::new(plan)))
+            }
+        };
+        let hosted = Arc::clone(hosted?);
+        Ok(Records {
+            hosted,
+            offsets,
+            diverging,
+            is_sync_awaited,
+            preferred_replica,
+            bytes,
+            aborted,
+            cold,
+        })
+    }
+
+    /// Returns the follower's id if the fetch comes from a follower, and this broker's replica is throttled as a leader.
+    fn throttled_follower(&self, topics: &Topics, hosted: &Hosted) -> Option<NodeId> {
+        let Reader::Replica { id: follower, .. } = self.limits.reader else { return None };
+        if self.broker.config().replication.leader_replication_throttled_rate == i64::MAX {
+            return None;
+        }
+        let config = &topics.by_id(hosted.topic_id)?.config;
+        let these = &config.leader_replication_throttled_replicas;
+        these.has(hosted.id.partition, self.broker.node_id).then_some(follower)
+    }
+
+    /// Fetches for a throttled follower. The follower gets no records while the throttle rate is exceeded.
+    fn fetch_throttled(
+        &self,
+        partition: &Partition,
+        fetch: &partition::Fetch,
+    ) -> Result<Fetched<AnyDisk>, ErrorCode> {
+        let (sent, now) =
+            (&self.broker.replication.throttles.sent, self.broker.platform.clock.instant());
+        let rate = self.broker.config().replication.leader_replication_throttled_rate as f64;
+        if !sent.wait(rate, now).is_zero() {
+            let wanted = PartitionRequest { bytes_max: 0, ..fetch.wanted };
+            return partition.fetch(&partition::Fetch { wanted, at_least_one: false, ..*fetch });
+        }
+        let fetched = partition.fetch(fetch)?;
+        let bytes = fetched.plan.as_ref().map_or(0, ReadPlan::bytes_len);
+        sent.note(bytes, rate, now);
+        Ok(fetched)
+    }
+
+    /// Waits until a partition advances or the session gets more partitions. Returns `false` if the time is up.
+    async fn wait_for_more(&self, attempt: &Attempt, deadline: tokio::time::Instant) -> bool {
+        let signal = Signal::after(1);
+        let mut parked = Parked::default();
+        self.responder.park(attempt.additions, signal.waker());
+        for Records { hosted, offsets, .. } in
+            attempt.results.iter().filter_map(|result| result.outcome.as_deref().ok())
+        {
+            let (reader, waker) = (self.limits.reader, signal.waker());
+            let place =
+                hosted.lock().map(|mut partition| partition.park_reader(reader, offsets, waker));
+            match place {
+                Ok(Some(id)) => parked.0.push((Arc::clone(hosted), id)),
+                Ok(None) => break,
+                // The partition has gone offline in the meantime. The next pass reports the error to the client.
+                Err(_) => signal.count_down(),
+            }
+        }
+        tokio::time::timeout_at(deadline, signal.fired()).await.is_ok()
+    }
+
+    fn respond(&mut self, attempt: Attempt) -> FetchResponse {
+        self.count(&attempt);
+        let mut response = self.responder.respond(self.limits.reader, attempt.results);
+        leader_hints::in_fetch(&self.broker, &self.listener, self.version, &mut response);
+        response
+    }
+
+    /// Counts the bytes sent, not the bytes read: a waiting fetch reads its partitions again whenever one of them advances.
+    fn count(&self, attempt: &Attempt) {
+        if let Reader::Replica { id, .. } = self.limits.reader {
+            return self.count_replicated(id, attempt);
+        }
+        for PartitionResult { key, outcome } in &attempt.results {
+            match outcome {
+                Ok(records) => {
+                    records.hosted.metrics.fetch_requests.increment();
+                    records.hosted.metrics.bytes_out.add(records.bytes.len() as u64);
+                    records.hosted.traffic.bytes_out.add(records.bytes.len() as u64);
+                }
+                Err(_) => {
+                    let topics = self.broker.partitions.registry.topics();
+                    let Some(topic) = topics.topic(key.0.as_ref()) else { continue };
+                    topic.metrics.fetch_requests.increment();
+                    topic.metrics.failed_fetch_requests.increment();
+                }
+            }
+        }
+    }
+
+    fn count_replicated(&self, follower: NodeId, attempt: &Attempt) {
+        let totals = &self.broker.metrics.totals;
+        let sent = attempt.results.iter().filter_map(|result| result.outcome.as_deref().ok());
+        for Records { hosted, bytes, .. } in sent.filter(|records| !records.bytes.is_empty()) {
+            totals.replication_bytes_out.add(bytes.len() as u64);
+            if self.broker.is_adding_replica(&hosted.id, follower) {
+                totals.reassignment_bytes_out.add(bytes.len() as u64);
+            }
+        }
+    }
+}
+
+/// The partitions that a fetch is parked on. Dropping this unparks the fetch, either when the wait
+/// ends or when the client disconnects and the fetch is no longer polled.
+#[derive(Default)]
+struct Parked(Vec<(Arc<Hosted>, WaiterId)>);
+
+impl Drop for Parked {
+    fn drop(&mut self) {
+        for (hosted, id) in self.0.drain(..) {
+            if let Ok(mut partition) = hosted.lock() {
+                partition.leave(id);
+            }
+        }
+    }
+}
+
+impl Attempt {
+    /// Uses the blocking pool to read the records that are not in the page cache. A failed read affects only its
+    /// partition. All failures share one log line, since consumers retry at once.
+    async fn load_cold(&mut self, workers: &Workers) {
+        let mut failed = Vec::new();
+        for result in &mut self.results {
+            let Ok(records) = &mut result.outcome else { continue };
+            let Some(plan) = records.cold.take() else { continue };
+            match workers.run(move || plan.load()).await {
+                Ok(Ok(pieces)) => records.bytes = joined(pieces),
+                // The segment was deleted or moved before it was read. The next fetch finds its successor.
+                Ok(Err(error)) if error.kind() == std::io::ErrorKind::NotFound => {}
+                Ok(Err(error)) => {
+                    failed.push((records.hosted.id.clone(), error));
+                    result.outcome = Err(ErrorCode::KafkaStorageError);
+                }
+                Err(_) => result.outcome = Err(ErrorCode::KafkaStorageError),
+            }
+        }
+        if let Some((partition, error)) = failed.first() {
+            let partitions = failed.len();
+            tracing::error!(%partition, partitions, %error, "cannot read segments");
+        }
+    }
+}

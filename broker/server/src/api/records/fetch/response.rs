@@ -1,0 +1,199 @@
+//! The response to a fetch: all requested partitions or, within a fetch session, only those that have changed.
+
+use std::sync::Arc;
+use std::task::Waker;
+
+use bytes::Bytes;
+use engine::partition::{Isolation, PartitionRequest, Reader};
+use parking_lot::Mutex;
+use protocol::messages::fetch_response::{
+    AbortedTransaction, EpochEndOffset, FetchableTopicResponse, PartitionData,
+};
+use protocol::messages::{BrokerId, FetchResponse, ProducerId, TopicName};
+use protocol::{ErrorCode, replication};
+use uuid::Uuid;
+
+use super::results::{PartitionResult, Records};
+use crate::api::convert::wire;
+use crate::node::partitions::fetch_sessions::{Key, Opened, SentState, Session, TopicKey};
+
+/// Returns the size of each topic's records, with the topic's name and id.
+pub(super) fn sizes(response: &FetchResponse) -> impl Iterator<Item = (&str, Uuid, usize)> {
+    response.responses.iter().map(|topic| {
+        let records = topic.partitions.iter();
+        let records = records.filter_map(|partition| partition.records.as_ref());
+        (&*topic.topic.0, topic.topic_id, records.map(Bytes::len).sum())
+    })
+}
+
+/// The parts of a request that determine the format of the response.
+#[derive(Debug)]
+pub(super) struct Responder {
+    version: i16,
+    opened: Opened,
+}
+
+impl Responder {
+    pub(super) fn new(version: i16, opened: Opened) -> Self {
+        Self { version, opened }
+    }
+
+    /// Returns the partitions to read, in order, and the number of times that partitions have been added to the session so far.
+    pub(super) fn wanted(&self) -> (Vec<(Key, PartitionRequest)>, u64) {
+        match &self.opened {
+            Opened::Sessionless(wanted) => (wanted.clone(), 0),
+            Opened::Created(_, session) | Opened::Continued(_, session) => {
+                let session = session.lock();
+                (session.wanted(), session.additions())
+            }
+        }
+    }
+
+    /// Returns the partitions of a fetch without a session, to change its next reads.
+    pub(super) fn wanted_mut(&mut self) -> &mut [(Key, PartitionRequest)] {
+        match &mut self.opened {
+            Opened::Sessionless(wanted) => wanted,
+            Opened::Created(..) | Opened::Continued(..) => &mut [],
+        }
+    }
+
+    /// Registers a waker that fires when partitions are added to the session. `seen` is the number of additions that the caller has seen.
+    pub(super) fn park(&self, seen: u64, waker: Waker) {
+        if let Opened::Created(_, session) | Opened::Continued(_, session) = &self.opened {
+            session.lock().park(seen, waker);
+        }
+    }
+
+    /// Builds the response.
+    pub(super) fn respond(&self, reader: Reader, results: Vec<PartitionResult>) -> FetchResponse {
+        let (session_id, session, incremental): (i32, Option<&Arc<Mutex<Session>>>, bool) =
+            match &self.opened {
+                Opened::Sessionless(_) => (0, None, false),
+                Opened::Created(id, session) => (*id, Some(session), false),
+                Opened::Continued(id, session) => (*id, Some(session), true),
+            };
+        let mut session = session.map(|session| session.lock());
+        let mut topics: Vec<(TopicKey, FetchableTopicResponse)> = Vec::new();
+        let mut results = results.into_iter();
+        while let Some(PartitionResult { key, outcome }) = results.next() {
+            let mut data = partition(reader, key.1.get(), outcome);
+            // Older clients do not know this error, and would not retry.
+            if self.version < 6 && data.error_code == ErrorCode::KafkaStorageError.code() {
+                data.error_code = ErrorCode::NotLeaderOrFollower.code();
+            }
+            let diverges = data.diverging_epoch.epoch >= 0;
+            let has_news = has_records(&data) || diverges || data.preferred_read_replica.0 >= 0;
+            let must_send = session
+                .as_mut()
+                .is_none_or(|session| session.record_sent(&key, sent_state(&data), has_news));
+            if !must_send && incremental {
+                continue;
+            }
+            match topics.last_mut() {
+                Some((last, topic)) if *last == key.0 => topic.partitions.push(data),
+                _ => {
+                    let mut topic = topic(&key.0, data);
+                    if !incremental {
+                        let others = results.as_slice().iter();
+                        let same = others.take_while(|other| other.key.0 == key.0);
+                        topic.partitions.reserve_exact(same.count());
+                    }
+                    topics.push((key.0.clone(), topic));
+                }
+            }
+        }
+        let responses = topics.into_iter().map(|(_, topic)| topic).collect();
+        // The field exists since version 7.
+        let session_id = if self.version >= 7 { session_id } else { 0 };
+        FetchResponse::default().with_session_id(session_id).with_responses(responses)
+    }
+}
+
+/// Returns the response for a top-level error.
+pub(super) fn failed(code: ErrorCode) -> FetchResponse {
+    FetchResponse::default().with_error_code(code.code())
+}
+
+fn topic(key: &TopicKey, first: PartitionData) -> FetchableTopicResponse {
+    let topic = FetchableTopicResponse::default().with_partitions(vec![first]);
+    match key {
+        TopicKey::Name(name) => topic.with_topic(TopicName(wire(name))),
+        TopicKey::Id(id) => topic.with_topic_id(id.0),
+    }
+}
+
+fn partition(
+    reader: Reader,
+    index: i32,
+    outcome: Result<Box<Records>, ErrorCode>,
+) -> PartitionData {
+    let data = PartitionData::default().with_partition_index(index);
+    let outcome = outcome.and_then(|mut records| {
+        let aborted = records.aborted().map_err(|error| {
+            tracing::error!(partition = %records.hosted.id, %error, "cannot read the aborted transactions");
+            ErrorCode::KafkaStorageError
+        })?;
+        Ok((records, aborted))
+    });
+    match outcome {
+        Ok((records, aborted)) => {
+            // A `read_committed` consumer gets a list even if there are no records.
+            let is_committed = matches!(reader, Reader::Consumer(Isolation::ReadCommitted));
+            let aborted = aborted.or_else(|| is_committed.then(Vec::new)).map(|aborted| {
+                let aborted = aborted.iter().map(|one| {
+                    AbortedTransaction::default()
+                        .with_producer_id(ProducerId(one.producer_id.get()))
+                        .with_first_offset(one.first_offset.get())
+                });
+                aborted.collect()
+            });
+            let data = match records.diverging {
+                Some((epoch, end)) => data.with_diverging_epoch(
+                    EpochEndOffset::default().with_epoch(epoch.get()).with_end_offset(end.get()),
+                ),
+                None => data,
+            };
+            let data = match records.preferred_replica {
+                Some(preferred_replica) => {
+                    data.with_preferred_read_replica(BrokerId(preferred_replica.get()))
+                }
+                None => data,
+            };
+            let data = data.with_high_watermark(records.offsets.high_watermark.get());
+            let data = match reader {
+                Reader::Replica { .. } => for_follower(data, &records),
+                Reader::Consumer(_) => data,
+            };
+            data.with_last_stable_offset(records.offsets.last_stable.get())
+                .with_log_start_offset(records.offsets.start.get())
+                .with_aborted_transactions(aborted)
+                .with_records(Some(records.bytes))
+        }
+        Err(code) => data
+            .with_error_code(code.code())
+            .with_high_watermark(-1)
+            .with_last_stable_offset(-1)
+            .with_log_start_offset(-1)
+            .with_aborted_transactions(None)
+            .with_records(Some(bytes::Bytes::new())),
+    }
+}
+
+/// Adds the fields that only followers get.
+fn for_follower(data: PartitionData, records: &Records) -> PartitionData {
+    let data = replication::with_all_synced(data, records.offsets.synced);
+    if records.is_sync_awaited { replication::with_sync_awaited(data) } else { data }
+}
+
+fn sent_state(data: &PartitionData) -> SentState {
+    SentState {
+        high_watermark: data.high_watermark,
+        all_synced: replication::all_synced(data).get(),
+        log_start_offset: data.log_start_offset,
+        error_code: data.error_code,
+    }
+}
+
+fn has_records(data: &PartitionData) -> bool {
+    data.records.as_ref().is_some_and(|records| !records.is_empty())
+}

@@ -1,0 +1,69 @@
+//! The results of reading the partitions of a fetch.
+
+use std::io;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use engine::partition::Offsets;
+use protocol::ErrorCode;
+use protocol::batch::batches;
+use protocol::ids::{LeaderEpoch, NodeId, Offset};
+use storage::disk::AnyDisk;
+use storage::log::{AbortedSearch, ReadPlan};
+use storage::segment::txn_index::AbortedTransaction;
+
+use crate::node::partitions::fetch_sessions::Key;
+use crate::node::partitions::hosted::Hosted;
+
+/// The result for one partition.
+pub(super) struct PartitionResult {
+    pub(super) key: Key,
+    /// Boxed so that an error takes little memory: a request can name any number of partitions that do not exist.
+    pub(super) outcome: Result<Box<Records>, ErrorCode>,
+}
+
+/// The records of one partition, in memory or still to be read.
+pub(super) struct Records {
+    pub(super) hosted: Arc<Hosted>,
+    pub(super) offsets: Offsets,
+    pub(super) diverging: Option<(LeaderEpoch, Offset)>,
+    /// True if a follower should flush the records to disk at once.
+    pub(super) is_sync_awaited: bool,
+    /// The replica that the client should fetch from instead.
+    pub(super) preferred_replica: Option<NodeId>,
+    pub(super) bytes: Bytes,
+    pub(super) aborted: Option<AbortedSearch<AnyDisk>>,
+    pub(super) cold: Option<Box<ReadPlan<AnyDisk>>>,
+}
+
+/// Joins the pieces of a read. There is usually one; a read that spans two segments is copied into one buffer.
+pub(super) fn joined(mut pieces: Vec<Bytes>) -> Bytes {
+    match pieces.len() {
+        0 => Bytes::new(),
+        1 => pieces.remove(0),
+        _ => pieces.concat().into(),
+    }
+}
+
+impl PartitionResult {
+    pub(super) fn is_resident(&self) -> bool {
+        self.outcome.as_ref().map_or(true, |records| records.cold.is_none())
+    }
+}
+
+impl Records {
+    /// Returns the aborted transactions among the records, or `None` if the reader does not need them. If
+    /// their segment is gone, the records are dropped too, and the next fetch finds what has replaced it.
+    pub(super) fn aborted(&mut self) -> io::Result<Option<Vec<AbortedTransaction>>> {
+        let Some(search) = &self.aborted else { return Ok(None) };
+        let headers = batches(self.bytes.clone()).map_while(Result::ok);
+        let end = headers.last().map(|batch| batch.header().next_offset());
+        match end.map_or(Ok(Vec::new()), |end| search.run(end)) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                self.bytes = Bytes::new();
+                Ok(Some(Vec::new()))
+            }
+            found => found.map(Some),
+        }
+    }
+}

@@ -1,0 +1,358 @@
+//! Produce (key 0): appends record batches to partitions.
+//!
+//! The handler first validates the records of all partitions without holding a lock ([`records`]). It then locks each partition in turn
+//! and appends its records. With `acks=all` the response waits until all partitions have acknowledged them ([`pending_acks`]).
+//!
+//! Incoming records are copied only once, into the log's memory map. Only producers from before Kafka 0.11 need a conversion, which
+//! runs on the blocking pool.
+
+pub(in crate::api) mod pending_acks;
+pub(in crate::api) mod records;
+mod response;
+mod transaction;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use engine::machine::MarkerCursor;
+use engine::metadata::{QuotaKey, TopicRef};
+use engine::partition::{AllReplicas, ProduceError, Produced, Silence};
+use engine::txn::TransactionalId;
+use protocol::Acks;
+use protocol::batch::message_set::{PRODUCE_BATCHES_SINCE, SMALL_LEN_MAX};
+use protocol::ids::{PartitionIndex, TopicId, TopicName};
+use protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
+use protocol::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
+use protocol::messages::{ProduceRequest, ProduceResponse, TopicName as WireTopicName};
+use storage::log::Appended;
+use storage::producer::Origin;
+use tokio::time::Instant;
+use uuid::Uuid;
+
+use self::pending_acks::PendingAcks;
+use self::records::{INLINE_UNPACKED_MAX, Records, Refused};
+use self::response::{close_with, refusal, without_response};
+use super::leader_hints;
+use super::writer::Writer;
+use crate::api::meter::Meter;
+use crate::api::prelude::*;
+use crate::node::Broker;
+use crate::node::access::permissions::Rights;
+use crate::node::partitions::hosted::{Hosted, HostedTopic};
+use crate::node::partitions::topic::produce_rules;
+
+impl Api for ProduceRequest {
+    const VERSIONS: RangeInclusive<i16> = 0..=13;
+    const NEEDS: &str = "Write on each Topic; Write on TransactionalId, if there is one";
+
+    shape!(
+        topic_data(name, topic_id).partition_data(index) => responses.partition_responses(index) { base_offset: -1 }
+    );
+
+    fn refuse(self, rejection: &Rejection) -> Stage<ProduceResponse> {
+        if self.acks == 0 {
+            return close_with(rejection.code);
+        }
+        let mut response = ProduceResponse::default();
+        self.refuse_items(rejection, &mut response);
+        Stage::Ready(response)
+    }
+
+    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
+        if let Some(id) = &self.transactional_id {
+            gate.rights.require(Operation::Write, ResourceType::TransactionalId, id)?;
+        }
+        let check = |rights: &Rights, topic: &TopicProduceData| {
+            rights.require_topic(Operation::Write, &topic.name, topic.topic_id)
+        };
+        if self.acks == 0 {
+            // There is no response in which to report per-topic errors.
+            return self.topic_data.iter().try_for_each(|topic| check(gate.rights, topic));
+        }
+        gate.each(self, |request| &mut request.topic_data, check);
+        Ok(())
+    }
+
+    fn handle(call: Call<'_>, request: Self) -> Stage<ProduceResponse> {
+        let meter = Meter::of(&call);
+        let stage = produce(&call, request, meter.as_ref());
+        match meter.map(|meter| meter.throttle_time()) {
+            None | Some(0) => stage,
+            Some(pause) => stage.map(move |response| response.with_throttle_time_ms(pause)),
+        }
+    }
+}
+
+fn produce(
+    call: &Call<'_>,
+    request: ProduceRequest,
+    meter: Option<&Meter>,
+) -> Stage<ProduceResponse> {
+    if let Some(meter) = meter {
+        let topics = request.topic_data.iter().map(|topic| {
+            let records = topic.partition_data.iter();
+            let records = records.filter_map(|partition| partition.records.as_ref());
+            (&*topic.name.0, topic.topic_id, records.map(Bytes::len).sum())
+        });
+        meter.charge_topics(QuotaKey::Produced, topics);
+    }
+    let acks = Acks::from_code(request.acks);
+    let context = ProduceContext {
+        broker: Arc::clone(call.broker),
+        listener: Arc::clone(&call.peer.listener),
+        version: call.version(),
+        writer: Writer::of(call),
+        acks,
+        silence: (acks == Some(Acks::All)).then(|| call.broker.peers.silence()),
+        timeout: duration(request.timeout_ms),
+        transaction: request.transactional_id.as_ref().map(|id| TransactionalId::new(id)),
+    };
+    if context.version >= PRODUCE_BATCHES_SINCE {
+        return validate_and_append(context, request.topic_data, INLINE_UNPACKED_MAX);
+    }
+    let (broker, topics) = (Arc::clone(call.broker), request.topic_data);
+    let convert = move || validate_and_append(context, topics, SMALL_LEN_MAX);
+    Stage::Running(Box::pin(async move { broker.partitions.conversions.run(convert).await }))
+}
+
+/// Decompresses at most `unpacked_left` bytes on the current thread, and defers the rest.
+fn validate_and_append(
+    context: ProduceContext,
+    topics: Vec<TopicProduceData>,
+    mut unpacked_left: usize,
+) -> Stage<ProduceResponse> {
+    let topics = topics.into_iter();
+    let mut topics: Vec<_> =
+        topics.map(|topic| context.accept_topic(topic, &mut unpacked_left)).collect();
+    let unverified = context.unverified(&mut topics);
+    if unverified.is_none() && topics.iter().all(AcceptedTopic::is_validated) {
+        return context.append(topics);
+    }
+    Stage::Running(Box::pin(async move {
+        let broker = Arc::clone(&context.broker);
+        if let Some(asked) = unverified {
+            context.verify(asked, &mut topics).await;
+        }
+        if topics.iter().all(AcceptedTopic::is_validated) {
+            return context.append(topics);
+        }
+        let queue = match context.version < PRODUCE_BATCHES_SINCE {
+            true => &broker.partitions.large_conversions,
+            false => &broker.partitions.decompressions,
+        };
+        queue.run(move || context.append(topics)).await
+    }))
+}
+
+/// A produce request in progress.
+struct ProduceContext {
+    broker: Arc<Broker>,
+    /// The listener that the client is connected to.
+    listener: Arc<str>,
+    version: i16,
+    writer: Writer,
+    /// `None` if the number in the request is invalid.
+    acks: Option<Acks>,
+    /// The nodes that have stopped responding, and so cannot acknowledge the records. Only set for `acks=all`.
+    silence: Option<Silence>,
+    /// The maximum time to wait for the replicas to acknowledge the records.
+    timeout: Duration,
+    /// The transactional id, if the records belong to a transaction.
+    transaction: Option<TransactionalId>,
+}
+
+/// The records for one topic.
+struct AcceptedTopic {
+    name: WireTopicName,
+    id: Uuid,
+    hosted: Option<Arc<HostedTopic>>,
+    /// By partition index, in the order of the request.
+    partitions: Vec<(i32, Result<Accepted, Refused>)>,
+}
+
+/// Valid records for an existing partition.
+struct Accepted {
+    hosted: Arc<Hosted>,
+    records: Records,
+    /// The partition's position in its sequence of transaction markers, saved before asking the coordinator to verify the transaction.
+    /// The append uses it to detect whether the transaction has ended in the meantime. Holds an error if the verification failed.
+    verified_at: Option<Result<MarkerCursor, ErrorCode>>,
+}
+
+impl AcceptedTopic {
+    fn is_validated(&self) -> bool {
+        let mut accepted =
+            self.partitions.iter().filter_map(|(_, accepted)| accepted.as_ref().ok());
+        accepted.all(|accepted| accepted.records.is_validated())
+    }
+}
+
+impl ProduceContext {
+    fn accept_topic(&self, topic: TopicProduceData, unpacked_left: &mut usize) -> AcceptedTopic {
+        let TopicProduceData { name, topic_id: id, partition_data, .. } = topic;
+        let reference = if self.version >= 13 {
+            TopicRef::Id(TopicId(id))
+        } else {
+            TopicRef::Name(name.as_str())
+        };
+        let hosted = self.broker.partitions.registry.topics().topic(reference).cloned();
+        let partitions = partition_data.into_iter().map(|data| {
+            if let Some(topic) = &hosted {
+                topic.metrics.produce_requests.increment();
+            }
+            (data.index, self.accept(reference, hosted.as_deref(), data, unpacked_left))
+        });
+        let partitions = partitions.collect();
+        // Copy the name: the response may wait, and the original would keep the whole request in memory.
+        let name = WireTopicName(wire(&name));
+        AcceptedTopic { name, id, hosted, partitions }
+    }
+
+    fn accept(
+        &self,
+        reference: TopicRef<&str>,
+        topic: Option<&HostedTopic>,
+        data: PartitionProduceData,
+        unpacked_left: &mut usize,
+    ) -> Result<Accepted, Refused> {
+        if self.acks.is_none() {
+            return Err(ErrorCode::InvalidRequiredAcks.into());
+        }
+        let index = PartitionIndex(data.index);
+        let missing = || self.why_missing(reference, index);
+        let topic = topic.ok_or_else(missing)?;
+        self.writer.check(&topic.name)?;
+        let hosted = Arc::clone(topic.partition(index).ok_or_else(missing)?);
+        let rules = produce_rules(&topic.config, self.version, self.broker.date());
+        let bytes = data.records.unwrap_or_default();
+        let records = Records::validate_inline(bytes, rules, unpacked_left)?;
+        if self.transaction.is_none() && records.transaction().is_some() {
+            // The producer was not authorized for that transaction, which may belong to another client (CVE-2018-17196).
+            return Err(ErrorCode::TransactionalIdAuthorizationFailed.into());
+        }
+        Ok(Accepted { hosted, records, verified_at: None })
+    }
+
+    fn why_missing(&self, topic: TopicRef<&str>, index: PartitionIndex) -> ErrorCode {
+        match topic {
+            TopicRef::Name(name) if TopicName::new(name).is_err() => {
+                ErrorCode::InvalidTopicException
+            }
+            _ => self.broker.why_not_hosted(topic, index),
+        }
+    }
+
+    /// Appends the accepted records, and returns the response for all partitions.
+    fn append(self, topics: Vec<AcceptedTopic>) -> Stage<ProduceResponse> {
+        let partitions = topics.iter().map(|topic| topic.partitions.len()).sum();
+        let mut pending = PendingAcks::with_capacity(partitions);
+        let topics = topics.into_iter().enumerate();
+        let responses = topics.map(|(place, topic)| self.append_topic(place, topic, &mut pending));
+        let mut response = ProduceResponse::default().with_responses(responses.collect());
+        let Self { broker, listener, version, timeout, .. } = self;
+        match self.acks {
+            Some(Acks::None) => without_response(&response),
+            _ if pending.is_empty() => {
+                leader_hints::in_produce(&broker, &listener, version, &mut response);
+                Stage::Ready(response)
+            }
+            _ => {
+                let since = Instant::now();
+                Stage::waiting(async move {
+                    let mut response = pending.settle(&broker, response, since, timeout).await;
+                    leader_hints::in_produce(&broker, &listener, version, &mut response);
+                    response
+                })
+            }
+        }
+    }
+
+    fn append_topic(
+        &self,
+        topic_place: usize,
+        topic: AcceptedTopic,
+        pending: &mut PendingAcks,
+    ) -> TopicProduceResponse {
+        let AcceptedTopic { name, id, hosted, partitions } = topic;
+        let partitions = partitions.into_iter().enumerate().map(|(place, (index, accepted))| {
+            let min_insync_replicas =
+                hosted.as_ref().map_or(1, |one| one.config.min_insync_replicas);
+            let appended = accepted.and_then(|accepted| {
+                self.append_records(accepted, min_insync_replicas, pending, (topic_place, place))
+            });
+            match appended {
+                Ok(appended) => PartitionProduceResponse::default()
+                    .with_index(index)
+                    .with_base_offset(appended.base_offset.get())
+                    .with_log_append_time_ms(appended.log_append_time.map_or(-1, |time| time.get()))
+                    .with_log_start_offset(appended.log_start_offset.get()),
+                Err(refused) => {
+                    if let Some(topic) = &hosted {
+                        topic.metrics.failed_produce_requests.increment();
+                    }
+                    refusal(self.version, index, refused.explain(&self.broker, hosted.as_deref()))
+                }
+            }
+        });
+        let partitions = partitions.collect();
+        TopicProduceResponse::default()
+            .with_name(name)
+            .with_topic_id(id)
+            .with_partition_responses(partitions)
+    }
+
+    fn append_records(
+        &self,
+        Accepted { hosted, records, verified_at }: Accepted,
+        min_insync_replicas: i32,
+        pending: &mut PendingAcks,
+        place: (usize, usize),
+    ) -> Result<Appended, Refused> {
+        let (broker, batch) = (&self.broker, records.into_batch()?);
+        let bytes = batch.size_in_bytes() as u64;
+        let records = u64::from(batch.header().record_count.unsigned_abs());
+        let (silence, waiter) = (self.silence.clone(), pending.waker());
+        let all = silence.map(|silence| AllReplicas { min_insync_replicas, silence, waiter });
+        let origin = Origin::Client { verified: verified_at.is_some() };
+        let now = broker.date();
+        let mut partition = hosted.lock()?;
+        let is_open = verified_at.map_or(Ok(()), |verified_at| {
+            self.check_open(&partition, verified_at?, batch.header().producer_id)
+        });
+        if let Err(code) = is_open.and_then(|()| broker.partitions.check_space(hosted.log_dir())) {
+            if code.is_retriable() {
+                partition.defer(&[batch], now);
+            }
+            return Err(code.into());
+        }
+        let produced = partition.produce(vec![batch], now, origin, all);
+        drop(partition);
+        // A disk that fails takes all partitions of its log dir offline, including this one.
+        let Produced { appended, awaited, wants_sync } = produced.map_err(|error| match error {
+            ProduceError::NotEnoughReplicas => ErrorCode::NotEnoughReplicas,
+            ProduceError::Append(error) => {
+                let code = broker.partitions.append_failed(&hosted, &error);
+                if code == ErrorCode::MessageTooLarge {
+                    hosted.metrics.bytes_rejected.add(bytes);
+                }
+                code
+            }
+        })?;
+        hosted.metrics.bytes_in.add(bytes);
+        hosted.traffic.bytes_in.add(bytes);
+        hosted.metrics.records_in.add(records);
+        if self.version < PRODUCE_BATCHES_SINCE {
+            hosted.metrics.produce_conversions.add(records);
+        }
+        match awaited {
+            Some(awaited) => {
+                broker.partitions.flush_queue.ask(&hosted);
+                pending.push(hosted, awaited, place);
+            }
+            None if wants_sync => broker.partitions.flush_queue.note(&hosted),
+            None => {}
+        }
+        Ok(appended)
+    }
+}

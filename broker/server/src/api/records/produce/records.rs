@@ -1,0 +1,179 @@
+//! Turns the bytes that a request carries for one partition into a batch that can be appended.
+//!
+//! Every record is checked, and a kilobyte can decompress to gigabytes. Work that would delay the other connections of a thread
+//! is therefore moved to the blocking pool. A queue (`Partitions::decompressions`) admits only a few such requests at a time.
+
+use bytes::Bytes;
+use engine::controller::check_unlinked;
+use engine::machine::Producer;
+use protocol::ErrorCode;
+use protocol::batch::validate::{RecordError, Rejected, Rules, Valid, produced};
+use protocol::batch::{Compression, RecordBatch, batches};
+
+use crate::node::Broker;
+use crate::node::partitions::hosted::HostedTopic;
+
+/// The maximum number of bytes that are decompressed for one request on the connection's own thread: about 20 ms of work.
+pub(super) const INLINE_UNPACKED_MAX: usize = 16 << 20;
+
+/// The records that a client has sent to a partition.
+pub(in crate::api) enum Records {
+    /// Valid records, which can be appended.
+    Valid(RecordBatch),
+    /// Records that are too large to decompress on the connection's own thread.
+    Deferred(Bytes, Rules),
+}
+
+/// The reason why records are refused.
+#[derive(Debug)]
+pub(in crate::api) struct Refused {
+    pub(in crate::api) code: ErrorCode,
+    pub(super) message: Option<String>,
+    /// The individual records at fault.
+    pub(super) records: Vec<RecordError>,
+}
+
+impl Refused {
+    /// Adds the name of the link and the address of its source, if a linked partition has refused the records.
+    pub(super) fn explain(self, broker: &Broker, topic: Option<&HostedTopic>) -> Self {
+        if self.code != ErrorCode::PolicyViolation {
+            return self;
+        }
+        let image = broker.image();
+        let topic = topic.and_then(|topic| image.topics().by_id(topic.id));
+        let copy = topic.filter(|topic| image.links().is_copy(topic.id));
+        match copy.map(|topic| check_unlinked(topic, "write records", "join", &image)) {
+            Some(Err(refusal)) => Self { message: Some(refusal.message), ..self },
+            // The topic has just been switched, and the partition is about to accept records.
+            _ => ErrorCode::NotLeaderOrFollower.into(),
+        }
+    }
+}
+
+impl From<ErrorCode> for Refused {
+    fn from(code: ErrorCode) -> Self {
+        Self { code, message: None, records: Vec::new() }
+    }
+}
+
+impl From<Rejected> for Refused {
+    fn from(rejected: Rejected) -> Self {
+        let Rejected { code, message, record_errors: records, .. } = rejected;
+        Self { code, message: Some(message), records }
+    }
+}
+
+impl Records {
+    /// Validates the records now if they decompress to at most `left` bytes, and otherwise defers the validation. `left` is the number of
+    /// bytes that the request may still decompress on this thread.
+    pub(in crate::api) fn validate_inline(
+        bytes: Bytes,
+        rules: Rules,
+        left: &mut usize,
+    ) -> Result<Self, Refused> {
+        if *left == 0 && !is_uncompressed_batch(&bytes) {
+            // A codec decodes a whole block of up to 4 MiB before it notices the limit, and a request may have many partitions.
+            return Ok(Self::Deferred(bytes, rules));
+        }
+        let here = Rules { unpacked_len_max: rules.unpacked_len_max.min(*left), ..rules };
+        match produced(bytes.clone(), &here) {
+            Ok(Valid { batch, unpacked_len }) => {
+                *left -= unpacked_len;
+                Ok(Self::Valid(batch))
+            }
+            Err(rejected) if rejected.unpacks_to_more && *left < rules.unpacked_len_max => {
+                // The budget is spent. The remaining records of the request are deferred too.
+                *left = 0;
+                Ok(Self::Deferred(bytes, rules))
+            }
+            Err(rejected) => {
+                // The fault may have been in the last byte that the budget allowed.
+                *left = 0;
+                Err(rejected.into())
+            }
+        }
+    }
+
+    /// Returns the producer of the records, if they belong to a transaction.
+    pub(super) fn transaction(&self) -> Option<Producer> {
+        let header = match self {
+            Self::Valid(batch) => *batch.header(),
+            Self::Deferred(bytes, _) => *batches(bytes.clone()).next()?.ok()?.header(),
+        };
+        let producer = Producer { id: header.producer_id, epoch: header.producer_epoch };
+        header.is_transactional().then_some(producer)
+    }
+
+    /// Returns whether the records are validated, so that no expensive work remains.
+    pub(in crate::api) fn is_validated(&self) -> bool {
+        matches!(self, Self::Valid(_))
+    }
+
+    /// Returns the batch, and validates it now if that was deferred.
+    pub(in crate::api) fn into_batch(self) -> Result<RecordBatch, Refused> {
+        match self {
+            Self::Valid(batch) => Ok(batch),
+            Self::Deferred(bytes, rules) => Ok(produced(bytes, &rules)?.batch),
+        }
+    }
+}
+
+fn is_uncompressed_batch(bytes: &Bytes) -> bool {
+    let first = batches(bytes.clone()).next().and_then(Result::ok);
+    first.is_some_and(|batch| batch.header().compression() == Compression::None)
+}
+
+#[cfg(test)]
+mod tests {
+    use protocol::batch::{BatchBuilder, BatchOptions};
+    use protocol::ids::{Offset, TimestampMs};
+
+    use super::*;
+
+    fn packed(len: usize) -> Bytes {
+        let options = BatchOptions { compression: Compression::Zstd, ..BatchOptions::default() };
+        let mut builder = BatchBuilder::new(options);
+        builder.append(TimestampMs(0), None, Some(&vec![0; len]), &[]);
+        builder.build(Offset::ZERO).expect("zeros compress well").into_bytes()
+    }
+
+    #[test]
+    fn decompression_is_deferred_once_the_request_has_used_up_its_budget() {
+        let rules = Rules::at(TimestampMs(0));
+        let mut left = 1 << 20;
+        let mut read =
+            |len| Records::validate_inline(packed(len), rules, &mut left).expect("valid");
+        assert!(read(700_000).is_validated());
+        let second = read(700_000);
+        assert!(!second.is_validated(), "together they are more than a megabyte");
+        assert!(!read(1000).is_validated());
+        assert!(second.into_batch().is_ok());
+    }
+
+    /// Regression: a request could repeat a bomb with an invalid record, and each was decompressed on the connection's thread.
+    #[test]
+    fn invalid_records_use_up_the_budget() {
+        let rules = Rules { compacted: true, ..Rules::at(TimestampMs(0)) };
+        let mut left = 1 << 20;
+        assert!(Records::validate_inline(packed(700_000), rules, &mut left).is_err());
+        let second = Records::validate_inline(packed(700_000), rules, &mut left);
+        assert!(second.is_ok_and(|records| !records.is_validated()));
+    }
+
+    /// Regression: the first block of each further partition was still decompressed.
+    #[test]
+    fn compressed_records_are_not_examined_without_a_budget() {
+        let mut damaged = packed(1000).to_vec();
+        *damaged.last_mut().expect("a byte") ^= 1;
+        let records = Records::validate_inline(damaged.into(), Rules::at(TimestampMs(0)), &mut 0);
+        let refused = records.expect("deferred").into_batch().err();
+        assert_eq!(refused.map(|refused| refused.code), Some(ErrorCode::CorruptMessage));
+    }
+
+    #[test]
+    fn a_batch_that_is_too_large_is_refused_at_once() {
+        let rules = Rules { unpacked_len_max: 1000, ..Rules::at(TimestampMs(0)) };
+        let refused = Records::validate_inline(packed(2000), rules, &mut (1 << 20)).err();
+        assert_eq!(refused.map(|refused| refused.code), Some(ErrorCode::MessageTooLarge));
+    }
+}

@@ -1,0 +1,81 @@
+//! Makes sure that transactional records belong to a transaction that is open (KIP-890).
+
+use std::collections::BTreeSet;
+
+use engine::machine::MarkerCursor;
+use engine::txn::VerifyPartitions;
+use protocol::ErrorCode;
+use protocol::ids::ProducerId;
+
+use super::{AcceptedTopic, ProduceContext};
+use crate::node::partitions::hosted::Partition;
+
+/// The first version whose clients understand TRANSACTION_ABORTABLE (KIP-890).
+const ABORTABLE_SINCE: i16 = 11;
+/// The first version whose producers add partitions to a transaction implicitly (KIP-890).
+const TXN_V2_SINCE: i16 = 12;
+
+impl ProduceContext {
+    /// Returns the producer, and the partitions that its transaction has not written to yet. The coordinator must know about these
+    /// partitions. Otherwise, it would write no marker to them, and their consumers would wait forever (KIP-890).
+    pub(super) fn unverified(&self, topics: &mut [AcceptedTopic]) -> Option<VerifyPartitions> {
+        let id = self.transaction.clone()?;
+        let (mut partitions, mut producer) = (BTreeSet::new(), None);
+        for (_, accepted) in topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
+            let Ok(accepted) = accepted else { continue };
+            let Some(writer) = accepted.records.transaction() else { continue };
+            let Ok(partition) = accepted.hosted.lock() else { continue };
+            if partition.has_open(writer) {
+                continue;
+            }
+            let cursor = partition.marker_cursor();
+            if cursor.is_ok() {
+                partitions.insert(accepted.hosted.id.clone());
+                producer = Some(writer);
+            }
+            accepted.verified_at = Some(cursor);
+        }
+        Some(VerifyPartitions { id, producer: producer?, partitions })
+    }
+
+    /// Asks the coordinator about the partitions that [`Self::unverified`] has returned, and refuses their records if that fails.
+    pub(super) async fn verify(&self, asked: VerifyPartitions, topics: &mut [AcceptedTopic]) {
+        let adds = self.version >= TXN_V2_SINCE;
+        let code = match self.broker.add_or_verify_transaction(asked, adds).await {
+            Ok(()) => return,
+            // TRANSACTION_ABORTABLE lets the client abort and continue. Older clients get INVALID_TXN_STATE, which is fatal.
+            Err(ErrorCode::InvalidTxnState) if self.version >= ABORTABLE_SINCE => {
+                ErrorCode::TransactionAbortable
+            }
+            Err(other) => other,
+        };
+        topics.iter_mut().for_each(|topic| topic.refuse_unverified(code));
+    }
+
+    /// Checks that the transaction has not ended since the broker asked the coordinator to verify it.
+    pub(super) fn check_open(
+        &self,
+        partition: &Partition,
+        since: MarkerCursor,
+        producer: ProducerId,
+    ) -> Result<(), ErrorCode> {
+        // Producers that add partitions implicitly have a new epoch for each transaction, which fences late records.
+        let is_checked = self.version < TXN_V2_SINCE;
+        match is_checked && partition.may_have_ended_since(since, producer) {
+            // The client retries, and the coordinator is asked again.
+            true => Err(ErrorCode::NotEnoughReplicas),
+            false => Ok(()),
+        }
+    }
+}
+
+impl AcceptedTopic {
+    /// Refuses the partitions that the transaction has not written to yet.
+    fn refuse_unverified(&mut self, code: ErrorCode) {
+        let accepted =
+            self.partitions.iter_mut().filter_map(|(_, accepted)| accepted.as_mut().ok());
+        for verified_at in accepted.filter_map(|accepted| accepted.verified_at.as_mut()) {
+            *verified_at = verified_at.and(Err(code));
+        }
+    }
+}

@@ -1,0 +1,279 @@
+//! Forwards produce requests. The leader here sends the batches unchanged to the leaders at the source, and returns their results.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use client::cluster::Wanted;
+use engine::metadata::{Image, QuotaKey};
+use futures::future::join_all;
+use protocol::batch::message_set::PRODUCE_BATCHES_SINCE;
+use protocol::ids::{NodeId, Offset, PartitionIndex, TopicId, TopicName};
+use protocol::link::LinkState;
+use protocol::messages::produce_request::TopicProduceData;
+use protocol::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
+use protocol::messages::{ProduceRequest, ProduceResponse};
+use tokio::time::{Instant, sleep};
+use tracing::debug;
+
+use super::sequences::Sequences;
+use super::topic_data::{add, failed, find, lookup, merged};
+use super::upstream::Failure;
+use super::{Relay, Relayed, message_sets, versions, while_running};
+use crate::api::meter::Meter;
+use crate::api::prelude::*;
+use crate::node::Broker;
+use crate::node::links::LinkSource;
+
+/// The maximum time to wait for a partition to take the role that the metadata gives it. That normally takes milliseconds.
+const ROLE_WAIT: Duration = Duration::from_secs(2);
+const ROLE_POLL_INTERVAL: Duration = Duration::from_millis(5);
+
+impl Relayed for ProduceRequest {
+    fn relay(call: Call<'_>, request: Self) -> Stage<ProduceResponse> {
+        if request.transactional_id.is_some() && versions::is_outdated(&call) {
+            return Stage::Close(Failure::RENEGOTIATE.into());
+        }
+        let (broker, image) = (call.broker, call.broker.image());
+        let is_unaffected = |image: &Arc<Image>| {
+            !has_state(&request, image, |state| state != LinkState::Copying)
+                && !is_source_transaction(broker, &request, image)
+        };
+        if image.links().is_empty() || is_unaffected(&image) {
+            return Self::handle(call, request);
+        }
+        if let Ok(pass) = Arc::clone(&broker.switching.gate).try_read_owned()
+            && is_local(broker, &request, &broker.image())
+        {
+            return while_running(Self::handle(call, request), pass);
+        }
+        let relay = Relay::new(call);
+        Stage::Running(Box::pin(async move { relay.produce(request).await }))
+    }
+}
+
+impl Relay {
+    async fn produce(&self, mut request: ProduceRequest) -> Stage<ProduceResponse> {
+        let is_held = |image: &Arc<Image>| {
+            let holds = |state| matches!(state, LinkState::Switching | LinkState::SwitchingBack);
+            has_state(&request, image, holds)
+        };
+        let id = request.transactional_id.as_ref().map(|id| id.as_str());
+        let Some((pass, image)) = self.admit(id, is_held).await else {
+            let sequences = Sequences::of(&self.broker, &request.topic_data, &self.broker.image());
+            sequences.defer_all(self.broker.date());
+            let why = "A link is being switched.";
+            let rejection = Rejection::new(self.head.version, ErrorCode::NotLeaderOrFollower, &why);
+            return request.refuse(&rejection);
+        };
+        let is_forwarded = |data: &mut TopicProduceData| {
+            matches!(state_of(data, &image), Some(LinkState::Joined | LinkState::Switching))
+        };
+        let topics: Vec<_> = request.topic_data.extract_if(.., is_forwarded).collect();
+        self.charge(&topics);
+        let (topics, mut results) = match self.head.version {
+            PRODUCE_BATCHES_SINCE.. => (topics, Vec::new()),
+            old => message_sets::convert(&self.broker, topics, old, Arc::clone(&image)).await,
+        };
+        let sequences = Sequences::of(&self.broker, &topics, &image);
+        let Some(forwarded) = self.forward(&request, topics, &sequences, &image).await else {
+            return Stage::Close(Failure::RENEGOTIATE.into());
+        };
+        sequences.note(&forwarded, &image, self.broker.date());
+        results.extend(forwarded);
+        if is_source_transaction(&self.broker, &request, &image) {
+            results.extend(request.topic_data.drain(..).map(|data| outside_link(&data, &image)));
+        }
+        let has_failed = |topic: &TopicProduceResponse| {
+            topic.partition_responses.iter().any(|result| result.error_code != 0)
+        };
+        if request.acks == 0 && results.iter().any(has_failed) {
+            return Stage::Close("a forwarded produce request with acks=0 failed".into());
+        }
+        let deadline = Instant::now() + ROLE_WAIT;
+        while !has_roles(&self.broker, &request, &image) && Instant::now() < deadline {
+            sleep(ROLE_POLL_INTERVAL).await;
+        }
+        while_running(self.here(request), pass).map(move |mut response| {
+            response.responses.extend(merged(results));
+            response
+        })
+    }
+
+    /// Charges forwarded records to the client's quotas.
+    fn charge(&self, topics: &[TopicProduceData]) {
+        let Some(meter) = self.with_call(|call| Meter::of(&call)) else { return };
+        let topics = topics.iter().map(|topic| {
+            let records = topic.partition_data.iter().filter_map(|data| data.records.as_ref());
+            (&*topic.name.0, topic.topic_id, records.map(Bytes::len).sum())
+        });
+        meter.charge_topics(QuotaKey::Produced, topics);
+    }
+
+    /// Returns the results for the forwarded topics, or `None` if the client must negotiate another version.
+    async fn forward(
+        &self,
+        original: &ProduceRequest,
+        topics: Vec<TopicProduceData>,
+        sequences: &Sequences,
+        image: &Image,
+    ) -> Option<Vec<TopicProduceResponse>> {
+        // Only one link at a time has joined topics.
+        let linked = topics.iter().find_map(|data| image.links().topic(find(data, image)?.id));
+        let Some(linked) = linked else { return Some(Vec::new()) };
+        let Ok(source) = self.broker.link_source(&linked.link) else {
+            let unavailable = |data| failed(data, ErrorCode::LeaderNotAvailable, None);
+            return Some(topics.iter().map(unavailable).collect());
+        };
+        let (by_leader, mut results) = self.by_leader(&source, topics, sequences, image);
+        let sending = by_leader.into_iter().map(|(leader, topics)| {
+            // The ledger needs the offset of every batch, and a switch must know when the source has it.
+            let request = ProduceRequest::default()
+                .with_transactional_id(original.transactional_id.clone())
+                .with_acks(if original.acks == 0 { 1 } else { original.acks })
+                .with_timeout_ms(original.timeout_ms)
+                .with_topic_data(topics);
+            self.send_to_leader(&source, leader, request, image)
+        });
+        for sent in join_all(sending).await {
+            results.extend(sent?);
+        }
+        let is_stale = |result: &PartitionProduceResponse| {
+            ErrorCode::from_code(result.error_code).is_some_and(ErrorCode::is_retriable)
+        };
+        let stale = results.iter().filter(|topic| topic.partition_responses.iter().any(is_stale));
+        let mut stale: Vec<TopicName> = stale
+            .filter_map(|topic| {
+                Some(lookup(&topic.name, TopicId(topic.topic_id), image)?.name.clone())
+            })
+            .collect();
+        stale.sort();
+        stale.dedup();
+        if !stale.is_empty() {
+            // The client retries. If this fails, so does the retry, which then asks again.
+            let _ = Box::pin(source.cluster.refresh(Wanted::Topics(stale))).await;
+        }
+        Some(results)
+    }
+
+    /// Divides the partitions among their leaders at the source. Also returns the results of those that cannot be forwarded.
+    fn by_leader(
+        &self,
+        source: &LinkSource,
+        topics: Vec<TopicProduceData>,
+        sequences: &Sequences,
+        image: &Image,
+    ) -> (BTreeMap<NodeId, Vec<TopicProduceData>>, Vec<TopicProduceResponse>) {
+        let (mut by_leader, mut results) = (BTreeMap::<_, Vec<_>>::new(), Vec::new());
+        let view = source.cluster.view();
+        for mut data in topics {
+            let Some(topic) = find(&data, image) else { continue };
+            for partition in std::mem::take(&mut data.partition_data) {
+                let index = PartitionIndex(partition.index);
+                let there = view.topics.get(&topic.name).and_then(|it| it.partition(index)?.leader);
+                let leader = match topic.partition(index) {
+                    None => Err(ErrorCode::UnknownTopicOrPartition),
+                    // The leader keeps the partition's ledger.
+                    Some(here) if here.leader != Some(self.broker.node_id) => {
+                        Err(ErrorCode::NotLeaderOrFollower)
+                    }
+                    Some(_) if sequences.overtakes((topic.id, index), self.broker.date()) => {
+                        Err(ErrorCode::NotEnoughReplicas)
+                    }
+                    Some(_) => there.ok_or(ErrorCode::LeaderNotAvailable),
+                };
+                let one = data.clone().with_partition_data(vec![partition]);
+                match leader {
+                    Ok(leader) => add(by_leader.entry(leader).or_default(), one),
+                    Err(code) => results.push(failed(&one, code, None)),
+                }
+            }
+        }
+        (by_leader, results)
+    }
+
+    async fn send_to_leader(
+        &self,
+        source: &LinkSource,
+        leader: NodeId,
+        request: ProduceRequest,
+        image: &Image,
+    ) -> Option<Vec<TopicProduceResponse>> {
+        let (code, why) = match self.send(source, leader, &request, Duration::ZERO).await {
+            Ok(response) => return Some(self.accept(response, image)),
+            Err(Failure::VersionTooNew) => return None,
+            Err(Failure::Unsupported) => {
+                (ErrorCode::UnsupportedVersion, "unsupported version".into())
+            }
+            Err(Failure::Unavailable(why)) => (ErrorCode::RequestTimedOut, why),
+        };
+        let message = format!("cannot forward to the source of link {:?}: {why}", source.spec.name);
+        debug!(%leader, "{message}");
+        Some(request.topic_data.iter().map(|data| failed(data, code, Some(&message))).collect())
+    }
+
+    /// Records the appended batches in the ledgers, and removes the source's leaders from the results.
+    fn accept(&self, mut response: ProduceResponse, image: &Image) -> Vec<TopicProduceResponse> {
+        let now = self.broker.platform.clock.instant();
+        let mut ledgers = self.broker.switching.ledgers.lock();
+        for results in &mut response.responses {
+            let topic = lookup(&results.name, TopicId(results.topic_id), image);
+            for result in &mut results.partition_responses {
+                result.current_leader = PartitionProduceResponse::default().current_leader;
+                let index = PartitionIndex(result.index);
+                let known = topic.filter(|topic| topic.partition(index).is_some());
+                if let Some(topic) = known.filter(|_| result.error_code == 0) {
+                    let ledger = ledgers.entry((topic.id, index)).or_default();
+                    ledger.forwarded(Offset(result.base_offset), now);
+                }
+            }
+        }
+        response.responses
+    }
+}
+
+fn state_of(data: &TopicProduceData, image: &Image) -> Option<LinkState> {
+    Some(image.links().topic(find(data, image)?.id)?.state)
+}
+
+fn has_state(request: &ProduceRequest, image: &Image, test: impl Fn(LinkState) -> bool) -> bool {
+    request.topic_data.iter().filter_map(|data| state_of(data, image)).any(test)
+}
+
+/// Returns whether the records belong to a transaction that the source coordinates.
+fn is_source_transaction(broker: &Broker, request: &ProduceRequest, image: &Arc<Image>) -> bool {
+    request.transactional_id.is_some() && broker.switching.is_at_source(image)
+}
+
+/// Returns whether the whole request can be handled here, and at once.
+fn is_local(broker: &Broker, request: &ProduceRequest, image: &Arc<Image>) -> bool {
+    !has_state(request, image, |state| !matches!(state, LinkState::Copying | LinkState::Switched))
+        && !is_source_transaction(broker, request, image)
+        && has_roles(broker, request, image)
+}
+
+/// Returns whether the partitions of switched topics have stopped being copies. The metadata changes shortly before they do.
+fn has_roles(broker: &Broker, request: &ProduceRequest, image: &Image) -> bool {
+    let registry = broker.partitions.registry.topics();
+    let all = request.topic_data.iter();
+    let mut switched = all.filter(|data| state_of(data, image) == Some(LinkState::Switched));
+    switched.all(|data| {
+        let topic = find(data, image).and_then(|topic| registry.by_id(topic.id));
+        let indexes = data.partition_data.iter().map(|one| PartitionIndex(one.index));
+        let mut hosted = indexes.filter_map(|index| topic?.partition(index));
+        !hosted.any(|hosted| hosted.lock().is_ok_and(|partition| partition.is_linked()))
+    })
+}
+
+/// Rejects records that a transaction at the source writes to a topic that is not joined.
+fn outside_link(data: &TopicProduceData, image: &Image) -> TopicProduceResponse {
+    let Some(topic) = find(data, image) else {
+        return failed(data, ErrorCode::UnknownTopicOrPartition, None);
+    };
+    let message = format!(
+        "topic {} is not joined, so a transaction that the source of a link coordinates cannot write to it",
+        topic.name
+    );
+    failed(data, ErrorCode::PolicyViolation, Some(&message))
+}

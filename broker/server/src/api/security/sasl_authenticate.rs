@@ -1,0 +1,91 @@
+//! SaslAuthenticate (key 36): authenticates a client. See [`crate::auth`].
+
+use bytes::Bytes;
+use protocol::ApiKey;
+use protocol::messages::{SaslAuthenticateRequest, SaslAuthenticateResponse};
+
+use crate::api::Peer;
+use crate::api::prelude::*;
+use crate::auth::{Login, LoginContext};
+use crate::node::Broker;
+use crate::node::access::audit::Interface;
+
+impl Api for SaslAuthenticateRequest {
+    const VERSIONS: RangeInclusive<i16> = 0..=2;
+    const ON_CONTROLLERS: bool = true;
+    const BEFORE_AUTHENTICATION: bool = true;
+
+    shape!(error_code, error_message);
+    needs!(nothing);
+
+    fn handle(call: Call<'_>, request: Self) -> Stage<SaslAuthenticateResponse> {
+        let response = SaslAuthenticateResponse::default();
+        let client = call.head.client_id.as_deref().unwrap_or_default();
+        let code = match log_in(call.broker, call.peer, client, &request.auth_bytes) {
+            Ok(token) => {
+                let session = call.peer.login.session();
+                let left =
+                    session.and_then(|one| one.time_left(call.broker.platform.clock.instant()));
+                let left = left.map_or(0, |left| i64::try_from(left.as_millis()).unwrap_or(0));
+                return Stage::Ready(
+                    response.with_auth_bytes(token).with_session_lifetime_ms(left),
+                );
+            }
+            Err(code) => code,
+        };
+        let message = match (code, &call.peer.login) {
+            (ErrorCode::SaslAuthenticationFailed, _) => {
+                "Authentication failed: Invalid username or password".into()
+            }
+            (_, Login::NotRequired) => {
+                format!("Listener {} does not use SASL.", call.peer.listener)
+            }
+            _ => "No SASL exchange is in progress: send SaslHandshake first.".into(),
+        };
+        let response = response
+            .with_error_code(code.code())
+            .with_error_message(Some(StrBytes::from_string(message)));
+        // Slows down clients that guess passwords.
+        let pause = call.broker.config().network.connection_failed_authentication_delay;
+        Stage::running(async move {
+            tokio::time::sleep(pause).await;
+            response
+        })
+    }
+}
+
+/// Evaluates a SASL token from the client, and returns the server's token.
+pub(in crate::api) fn log_in(
+    broker: &Broker,
+    peer: &mut Peer,
+    client: &str,
+    token: &[u8],
+) -> Result<Bytes, ErrorCode> {
+    let (image, config) = (broker.image(), broker.config());
+    let context = LoginContext {
+        image: &image,
+        token_key: config.delegation.delegation_token_secret_key.as_ref(),
+        unique: broker.platform.random.uuid(),
+        now: broker.platform.clock.now(),
+    };
+    let claim = peer.login.claim(token);
+    let answer =
+        broker.platform.workers.block_in_place_if(true, || peer.login.evaluate(token, context));
+    peer.record_principal();
+    let client = peer.client(client, Interface::Api(ApiKey::SaslAuthenticate));
+    match (claim, &answer) {
+        (Some((mechanism, user)), Err(_)) => {
+            broker.access.record_failed_login(
+                &client,
+                &peer.listener,
+                mechanism.name(),
+                user.as_deref(),
+            );
+        }
+        (_, Ok(_)) if peer.login.session().is_some() => {
+            broker.access.record_login(&client, &peer.listener)
+        }
+        _ => {}
+    }
+    answer
+}

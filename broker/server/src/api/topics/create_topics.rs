@@ -1,0 +1,161 @@
+//! CreateTopics (key 19): creates topics.
+//!
+//! The controller validates and creates them. The response waits until the new partitions on this broker accept
+//! writes, so that a script can create a topic and write to it at once.
+
+use std::sync::Arc;
+
+use config::describe;
+use engine::controller::{self, CreatedTopic, NewTopic, Refusal};
+use engine::metadata::ConfigValues;
+use protocol::ids::{NodeId, PartitionIndex, TopicId};
+use protocol::messages::create_topics_request::CreatableTopic;
+use protocol::messages::create_topics_response::{CreatableTopicConfigs, CreatableTopicResult};
+use protocol::messages::{CreateTopicsRequest, CreateTopicsResponse};
+
+use crate::api::call::CHANGES_MAX;
+use crate::api::configs::alter_configs::warn_of_removed_keys;
+use crate::api::forward::decide;
+use crate::api::meter::Meter;
+use crate::api::prelude::*;
+use crate::api::shape::once;
+use crate::node::Broker;
+use crate::node::access::permissions::Rights;
+
+/// The first version whose clients understand THROTTLING_QUOTA_EXCEEDED (KIP-599).
+const QUOTA_ERROR_SINCE: i16 = 6;
+
+/// The first version whose response describes the new topics (KIP-525).
+const CONFIGS_SINCE: i16 = 5;
+
+impl Api for CreateTopicsRequest {
+    const VERSIONS: RangeInclusive<i16> = 0..=7;
+    const ITEMS_MAX: usize = CHANGES_MAX;
+    const NEEDS: &str = "Create on each Topic or on Cluster; DescribeConfigs on each Topic, to see its configuration in the response";
+
+    shape!(topics(name) => topics, error_message);
+
+    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
+        gate.each(
+            self,
+            |request| &mut request.topics,
+            |rights, topic| {
+                rights.require_or_cluster(
+                    Operation::Create,
+                    ResourceType::Topic,
+                    &topic.name,
+                    Operation::Create,
+                )
+            },
+        );
+        if gate.version >= CONFIGS_SINCE {
+            gate.redact(|rights, response| {
+                response.topics.iter_mut().for_each(|topic| redact(rights, topic))
+            });
+        }
+        Ok(())
+    }
+
+    fn handle(call: Call<'_>, request: Self) -> Stage<CreateTopicsResponse> {
+        let (broker, version) = (Arc::clone(call.broker), call.version());
+        let set = request.topics.iter().flat_map(|topic| &topic.configs);
+        warn_of_removed_keys(set.map(|config| &*config.name));
+        let meter = Meter::of(&call).filter(|_| !request.validate_only);
+        Stage::running(async move {
+            let validate_only = request.validate_only;
+            let topics = request.topics.iter().map(|topic| {
+                let new = new_topic(&broker, topic);
+                let partitions = new.partitions_wanted(broker.config().topics.num_partitions);
+                Meter::admit_mutations(meter.as_ref(), partitions, version >= QUOTA_ERROR_SINCE)
+                    .map(|()| new)
+            });
+            let create = |topics| controller::CreateTopics { topics, validate_only };
+            let outcomes = decide(&broker, topics.collect(), create).await;
+            if !validate_only {
+                let created = outcomes.iter().flatten().map(|topic| topic.name.clone()).collect();
+                broker.await_hosted(created).await;
+            }
+            let results = request
+                .topics
+                .into_iter()
+                .zip(outcomes)
+                .filter(once(|(asked, _): &(CreatableTopic, _)| asked.name.clone()))
+                .map(|(asked, outcome)| result(&broker, version, &asked, outcome));
+            CreateTopicsResponse::default()
+                .with_topics(results.collect())
+                .with_throttle_time_ms(Meter::throttle_time_of(meter.as_ref()))
+        })
+    }
+}
+
+/// Removes a new topic's configuration from the response unless the client may describe it, because it reveals the broker's settings.
+fn redact(rights: &Rights, topic: &mut CreatableTopicResult) {
+    if topic.error_code == 0
+        && !rights.may_see(Operation::DescribeConfigs, ResourceType::Topic, &topic.name)
+    {
+        topic.topic_config_error_code = ErrorCode::TopicAuthorizationFailed.code();
+        (topic.num_partitions, topic.replication_factor, topic.configs) =
+            (-1, -1, Some(Vec::new()));
+    }
+}
+
+fn new_topic(broker: &Broker, topic: &CreatableTopic) -> NewTopic {
+    let assignments = topic.assignments.iter().map(|one| {
+        let nodes = one.broker_ids.iter().map(|id| NodeId(id.0)).collect();
+        (PartitionIndex(one.partition_index), nodes)
+    });
+    let configs = topic.configs.iter().map(|config| {
+        let value = config.value.as_ref().map(|value| Arc::from(value.as_str()));
+        (Arc::from(config.name.as_str()), value)
+    });
+    NewTopic {
+        name: topic.name.to_string(),
+        id: TopicId(broker.platform.random.uuid()),
+        partitions: topic.num_partitions,
+        replication_factor: topic.replication_factor,
+        assignments: assignments.collect(),
+        configs: configs.collect(),
+    }
+}
+
+fn result(
+    broker: &Broker,
+    version: i16,
+    asked: &CreatableTopic,
+    outcome: Result<CreatedTopic, Refusal>,
+) -> CreatableTopicResult {
+    let result =
+        CreatableTopicResult::default().with_name(asked.name.clone()).with_error_message(None);
+    match outcome {
+        Ok(created) => {
+            let configs = (version >= CONFIGS_SINCE).then(|| configs(broker, asked));
+            result
+                .with_topic_id(created.id.0)
+                .with_num_partitions(created.partitions)
+                .with_replication_factor(created.replication_factor)
+                .with_configs(configs)
+        }
+        Err(refusal) => {
+            with_outcome!(result, Err(refusal)).with_num_partitions(-1).with_replication_factor(-1)
+        }
+    }
+}
+
+/// Describes the configuration of a new topic. A topic that was only validated is not in the metadata, so the request supplies its values.
+fn configs(broker: &Broker, asked: &CreatableTopic) -> Vec<CreatableTopicConfigs> {
+    let set = asked.configs.iter().filter_map(|config| {
+        Some((config.name.as_str().into(), config.value.as_ref()?.trim().into()))
+    });
+    let (image, requested): (_, ConfigValues) = (broker.image(), set.collect());
+    let stored = image.topic(&asked.name).and_then(|topic| image.configs().of_topic(&topic.name));
+    let set = stored.map_or(&requested, |values| values);
+    let configs = describe::topic(broker.settings().layers(), set).into_iter().map(|entry| {
+        CreatableTopicConfigs::default()
+            .with_name(StrBytes::from_static_str(entry.name))
+            .with_value(entry.value.map(StrBytes::from_string))
+            .with_read_only(entry.is_read_only)
+            .with_config_source(entry.source.code())
+            .with_is_sensitive(entry.is_sensitive)
+    });
+    configs.collect()
+}

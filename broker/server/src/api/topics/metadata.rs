@@ -1,0 +1,324 @@
+//! Metadata (key 3): returns the brokers, the topics, and the leader of each partition.
+//!
+//! A topic that does not exist is created if the client and `auto.create.topics.enable` allow it.
+//! The response then waits until the new topic accepts writes, so that the client need not retry.
+
+use std::sync::Arc;
+
+use engine::metadata::{Image, Partition, Topic};
+use protocol::acl::CLUSTER_NAME;
+use protocol::ids::{NodeId, TopicId, TopicName};
+use protocol::messages::metadata_request::MetadataRequestTopic;
+use protocol::messages::metadata_response::{
+    MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic,
+};
+use protocol::messages::{self, BrokerId, MetadataRequest, MetadataResponse};
+use protocol::zookeeper::LOG_TOPIC;
+use tokio::time::timeout;
+
+use super::unlisted;
+use crate::api::operations::{self, Operations};
+use crate::api::prelude::*;
+use crate::api::shape::{keep_first, push};
+use crate::node::Broker;
+use crate::node::access::permissions::Rights;
+use crate::node::peers::recently_failed::SUSPICION;
+
+/// The first version that may name a topic by its id. Versions 10 and 11 have the field, but their responses need a name.
+const IDS_SINCE: i16 = 12;
+
+/// A requested topic.
+enum RequestedTopic {
+    Name(StrBytes),
+    Id(TopicId),
+    /// A missing topic that the client may not create.
+    Denied(StrBytes),
+}
+
+impl Api for MetadataRequest {
+    const VERSIONS: RangeInclusive<i16> = 0..=13;
+    const NEEDS: &str =
+        "Describe on each Topic; to auto-create a topic, Create on that Topic or on Cluster";
+
+    errors!(topics.error_code, topics.partitions.error_code);
+
+    fn deduplicate(&mut self) {
+        self.topics
+            .iter_mut()
+            .for_each(|topics| keep_first(topics, |topic| (topic.name.clone(), topic.topic_id)));
+    }
+
+    fn refuse_items(self, rejection: &Rejection, response: &mut MetadataResponse) {
+        for topic in rejection.among(self.topics.unwrap_or_default()) {
+            let result = push(&mut response.topics);
+            let name =
+                topic.name.or_else(|| (rejection.version < IDS_SINCE).then(Default::default));
+            (result.name, result.topic_id, result.error_code) =
+                (name, topic.topic_id, rejection.code.code());
+        }
+    }
+
+    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
+        if has_early_ids(self, gate.version) {
+            // The handler refuses the whole request.
+            return Ok(());
+        }
+        let lists_all = named(self, gate.version).is_none();
+        if !lists_all {
+            gate.each(
+                self,
+                |request| request.topics.get_or_insert_default(),
+                |rights, topic| {
+                    rights.require_topic(Operation::Describe, name(&topic.name), topic.topic_id)
+                },
+            );
+        }
+        // In version 0, the handler would interpret an empty list as all topics.
+        let are_all_denied = !lists_all && named(self, gate.version).is_none();
+        gate.redact(move |rights, response| {
+            let may_see =
+                |topic: &str| rights.may_see(Operation::Describe, ResourceType::Topic, topic);
+            response
+                .topics
+                .retain(|topic| !are_all_denied && (!lists_all || may_see(name(&topic.name))));
+            for topic in &mut response.topics {
+                rights.narrow(
+                    &mut topic.topic_authorized_operations,
+                    ResourceType::Topic,
+                    name(&topic.name),
+                );
+            }
+            rights.narrow(
+                &mut response.cluster_authorized_operations,
+                ResourceType::Cluster,
+                CLUSTER_NAME,
+            );
+        });
+        Ok(())
+    }
+
+    fn handle(call: Call<'_>, request: Self) -> Stage<MetadataResponse> {
+        let version = call.version();
+        let (mut asked, image) = (asked(&request, version), call.broker.image());
+        if has_early_ids(&request, version) {
+            return request.refuse(&Rejection::new(version, ErrorCode::InvalidRequest, &""));
+        }
+        // Clients cannot disable auto-creation before version 4.
+        let may_create = (version < 4 || request.allow_auto_topic_creation)
+            && call.broker.config().topics.auto_create_topics_enable;
+        let creatable = asked.iter_mut().flatten().filter(|_| may_create);
+        let missing: Vec<_> =
+            creatable.filter_map(|one| to_create(&image, &call.rights, one)).collect();
+        let (broker, listener) = (Arc::clone(call.broker), Arc::clone(&call.peer.listener));
+        let allowed = Allowed {
+            cluster: operations::CLUSTER
+                .if_requested(request.include_cluster_authorized_operations),
+            topic: operations::TOPIC.if_requested(request.include_topic_authorized_operations),
+        };
+        if missing.is_empty() {
+            let suspected = broker.peers.recently_failed.now(broker.platform.clock.instant());
+            if suspected.is_empty() {
+                return Stage::Ready(to_response(
+                    &broker, &image, &listener, version, asked, allowed,
+                ));
+            }
+            return Stage::waiting(async move {
+                await_successors(&broker, &suspected).await;
+                to_response(&broker, &broker.image(), &listener, version, asked, allowed)
+            });
+        }
+        Stage::running(async move {
+            broker.auto_create(missing).await;
+            to_response(&broker, &broker.image(), &listener, version, asked, allowed)
+        })
+    }
+}
+
+/// Waits until the brokers that are suspected to have failed no longer lead any partition, or until `SUSPICION` has elapsed.
+async fn await_successors(broker: &Broker, suspected: &[NodeId]) {
+    let mut images = broker.controller.subscribe();
+    let is_settled = |image: &Arc<Image>| {
+        let leads = |partition: &Arc<Partition>| {
+            partition.leader.is_some_and(|leader| suspected.contains(&leader))
+        };
+        !image.topics().iter().flat_map(|topic| &topic.partitions).any(leads)
+    };
+    drop(timeout(SUSPICION, images.wait_for(is_settled)).await);
+}
+
+/// The operations that the client may perform, if it has asked for them (KIP-430).
+#[derive(Clone, Copy)]
+struct Allowed {
+    cluster: Operations,
+    topic: Operations,
+}
+
+/// Returns the topics that a request names; `None` means all topics, for which version 0 uses an empty list.
+fn named(request: &MetadataRequest, version: i16) -> Option<&Vec<MetadataRequestTopic>> {
+    request.topics.as_ref().filter(|topics| version > 0 || !topics.is_empty())
+}
+
+/// Returns whether the request names a topic by its id, although its version does not allow that.
+fn has_early_ids(request: &MetadataRequest, version: i16) -> bool {
+    let is_id = |topic: &MetadataRequestTopic| topic.name.is_none() || !topic.topic_id.is_nil();
+    version < IDS_SINCE && request.topics.iter().flatten().any(is_id)
+}
+
+fn name(name: &Option<messages::TopicName>) -> &str {
+    name.as_ref().map_or("", |name| name.as_str())
+}
+
+fn asked(request: &MetadataRequest, version: i16) -> Option<Vec<RequestedTopic>> {
+    let topics = named(request, version)?;
+    let asked = topics.iter().map(|topic| match &topic.name {
+        Some(name) if topic.topic_id.is_nil() => RequestedTopic::Name(name.0.clone()),
+        _ => RequestedTopic::Id(TopicId(topic.topic_id)),
+    });
+    Some(asked.collect())
+}
+
+/// Returns the name of a topic if it is missing and the client may create it. Marks it as denied if the client may not.
+fn to_create(image: &Image, rights: &Rights, asked: &mut RequestedTopic) -> Option<TopicName> {
+    let RequestedTopic::Name(name) = asked else { return None };
+    let missing = image.topic(name).is_none().then(|| TopicName::new(name).ok()).flatten()?;
+    if missing.as_str() == LOG_TOPIC {
+        // The ZooKeeper service creates its log itself. The default replication factor may be too low for it.
+        return None;
+    }
+    let allowed =
+        rights.require_or_cluster(Operation::Create, ResourceType::Topic, name, Operation::Create);
+    if allowed.is_err() {
+        *asked = RequestedTopic::Denied(name.clone());
+    }
+    allowed.is_ok().then_some(missing)
+}
+
+fn to_response(
+    broker: &Broker,
+    image: &Image,
+    listener: &str,
+    version: i16,
+    asked: Option<Vec<RequestedTopic>>,
+    allowed: Allowed,
+) -> MetadataResponse {
+    let topics = match asked {
+        None => image.topics().iter().map(|known| topic(image, known, allowed.topic)).collect(),
+        Some(asked) => asked.into_iter().map(|one| one_topic(image, one, allowed.topic)).collect(),
+    };
+    let mut response = MetadataResponse::default()
+        .with_brokers(brokers(
+            image,
+            listener,
+            &broker.peers.recently_failed.listed(broker.platform.clock.instant()),
+        ))
+        .with_cluster_id(Some(wire(&broker.cluster_id)))
+        .with_controller_id(BrokerId(broker.node_id.get()))
+        .with_cluster_authorized_operations(allowed.cluster.bits())
+        .with_topics(topics);
+    unlisted::hide_leaders(image, listener, version, &mut response);
+    if broker.peers.redirects_clients() {
+        redirect_clients(BrokerId(broker.node_id.get()), &mut response);
+    }
+    if version == 0 {
+        unlisted::hide_replicas(&mut response);
+    }
+    response
+}
+
+/// Reports this broker as fenced, as the controllers would, so that the client asks another broker for the new leaders. A partition with no
+/// other in-sync replica cannot have a new leader, so a client that asks only for such partitions is not redirected.
+fn redirect_clients(me: BrokerId, response: &mut MetadataResponse) {
+    let partitions = response.topics.iter_mut().flat_map(|topic| &mut topic.partitions);
+    let mut is_replaced = false;
+    for led in partitions.filter(|one| one.leader_id == me && one.isr_nodes.len() > 1) {
+        led.error_code = ErrorCode::LeaderNotAvailable.code();
+        led.leader_id = BrokerId(-1);
+        is_replaced = true;
+    }
+    response.brokers.retain(|broker| !is_replaced || broker.node_id != me);
+}
+
+/// Returns the live brokers and the brokers in `just_died`, with the addresses that they advertise on the client's listener.
+fn brokers(image: &Image, listener: &str, just_died: &[NodeId]) -> Vec<MetadataResponseBroker> {
+    let is_listed = |id: NodeId| image.brokers().is_active(id) || just_died.contains(&id);
+    let listed = image.brokers().iter().filter(|broker| is_listed(broker.id));
+    let reachable = listed.filter_map(|broker| Some((broker, broker.endpoint(listener)?)));
+    let brokers = reachable.map(|(broker, endpoint)| {
+        MetadataResponseBroker::default()
+            .with_node_id(BrokerId(broker.id.get()))
+            .with_host(wire(&endpoint.host))
+            .with_port(i32::from(endpoint.port))
+            .with_rack(broker.rack.as_deref().map(wire))
+    });
+    brokers.collect()
+}
+
+fn one_topic(image: &Image, asked: RequestedTopic, allowed: Operations) -> MetadataResponseTopic {
+    let unknown = MetadataResponseTopic::default();
+    match asked {
+        RequestedTopic::Name(name) => match image.topic(&name) {
+            Some(known) => topic(image, known, allowed),
+            None => unknown
+                .with_error_code(missing_topic_error(&name).code())
+                .with_name(Some(messages::TopicName(name)))
+                .with_topic_authorized_operations(allowed.bits()),
+        },
+        RequestedTopic::Denied(name) => unknown
+            .with_error_code(ErrorCode::TopicAuthorizationFailed.code())
+            .with_name(Some(messages::TopicName(name))),
+        RequestedTopic::Id(id) => match image.topics().by_id(id) {
+            Some(known) => topic(image, known, allowed),
+            None => unknown
+                .with_error_code(ErrorCode::UnknownTopicId.code())
+                .with_topic_id(id.0)
+                .with_name(None),
+        },
+    }
+}
+
+/// Fills in the fields that a partition has in the responses of both Metadata and DescribeTopicPartitions.
+macro_rules! describe_partition {
+    ($result:ident, $image:expr, $index:expr, $partition:expr) => {{
+        let leader = $partition.leader;
+        let code = if leader.is_some() { ErrorCode::None } else { ErrorCode::LeaderNotAvailable };
+        $result::default()
+            .with_error_code(code.code())
+            .with_partition_index($index.get())
+            .with_leader_id(BrokerId(leader.map_or(-1, NodeId::get)))
+            .with_leader_epoch($partition.leader_epoch.get())
+            .with_replica_nodes(node_ids(&$partition.replicas))
+            .with_isr_nodes(node_ids(&$partition.isr))
+            .with_offline_replicas(offline($image, $partition))
+    }};
+}
+pub(super) use describe_partition;
+
+fn topic(image: &Image, topic: &Topic, allowed: Operations) -> MetadataResponseTopic {
+    let partitions = topic
+        .numbered()
+        .map(|(index, known)| describe_partition!(MetadataResponsePartition, image, index, known));
+    MetadataResponseTopic::default()
+        .with_name(Some(messages::TopicName(wire(&topic.name))))
+        .with_topic_id(topic.id.0)
+        .with_is_internal(topic.name.is_internal())
+        .with_partitions(partitions.collect())
+        .with_topic_authorized_operations(allowed.bits())
+}
+
+/// Returns the error for a topic that does not exist.
+pub(super) fn missing_topic_error(name: &str) -> ErrorCode {
+    match TopicName::new(name) {
+        Ok(_) => ErrorCode::UnknownTopicOrPartition,
+        Err(_) => ErrorCode::InvalidTopicException,
+    }
+}
+
+pub(super) fn node_ids(nodes: &[NodeId]) -> Vec<BrokerId> {
+    nodes.iter().map(|node| BrokerId(node.get())).collect()
+}
+
+/// Returns the replicas whose brokers are not active.
+pub(super) fn offline(image: &Image, partition: &Partition) -> Vec<BrokerId> {
+    let offline = partition.replicas.iter().filter(|node| !image.brokers().is_active(**node));
+    offline.map(|node| BrokerId(node.get())).collect()
+}

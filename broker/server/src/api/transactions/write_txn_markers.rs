@@ -1,0 +1,172 @@
+//! WriteTxnMarkers (key 27): writes the outcome of a transaction to its partitions. A marker is appended like records
+//! with `acks=all`, and acknowledged once all replicas have it on disk: a completed transaction can never reopen.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use engine::group::EndStaged;
+use engine::metadata::TopicRef;
+use engine::partition::{AllReplicas, ProduceError};
+use protocol::acl::CLUSTER_NAME;
+use protocol::control::{EndTransactionMarker, Outcome};
+use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicName};
+use protocol::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
+use protocol::messages::write_txn_markers_request::WritableTxnMarker;
+use protocol::messages::write_txn_markers_response::{
+    WritableTxnMarkerPartitionResult, WritableTxnMarkerResult, WritableTxnMarkerTopicResult,
+};
+use protocol::messages::{ProduceResponse, WriteTxnMarkersRequest, WriteTxnMarkersResponse};
+use storage::producer::Origin;
+use tokio::time::Instant;
+
+use super::producer;
+use crate::api::prelude::*;
+use crate::api::records::produce::pending_acks::PendingAcks;
+use crate::api::shape::push;
+use crate::node::Broker;
+
+/// The maximum time to wait for replicas to acknowledge a marker. After a timeout, the coordinator retries.
+const WAIT_MAX: Duration = Duration::from_secs(10);
+
+impl Api for WriteTxnMarkersRequest {
+    const VERSIONS: RangeInclusive<i16> = 1..=2;
+    const NEEDS: &str = "ClusterAction or Alter on Cluster";
+
+    errors!(markers.topics.partitions.error_code);
+
+    fn refuse_items(self, rejection: &Rejection, response: &mut WriteTxnMarkersResponse) {
+        for marker in rejection.among(self.markers) {
+            let topics = push(&mut response.markers);
+            topics.producer_id = marker.producer_id;
+            for topic in rejection.among(marker.topics) {
+                let results = push(&mut topics.topics);
+                results.name = topic.name;
+                for index in rejection.among(topic.partition_indexes) {
+                    let result = push(&mut results.partitions);
+                    (result.partition_index, result.error_code) = (index, rejection.code.code());
+                }
+            }
+        }
+    }
+
+    /// Brokers write markers to end transactions. Administrators write them to abort hanging transactions (KIP-664).
+    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
+        gate.rights.require_or_cluster(
+            Operation::ClusterAction,
+            ResourceType::Cluster,
+            CLUSTER_NAME,
+            Operation::Alter,
+        )
+    }
+
+    fn handle(call: Call<'_>, request: Self) -> Stage<WriteTxnMarkersResponse> {
+        let broker = Arc::clone(call.broker);
+        let mut staged = Vec::new();
+        let topics = request.markers.iter().flat_map(|marker| &marker.topics);
+        let mut pending =
+            PendingAcks::with_capacity(topics.map(|topic| topic.partition_indexes.len()).sum());
+        let mut written = ProduceResponse::default();
+        for marker in &request.markers {
+            for topic in &marker.topics {
+                let place = written.responses.len();
+                let partitions = topic.partition_indexes.iter().enumerate().map(|(at, index)| {
+                    let index = PartitionIndex(*index);
+                    if topic.name.as_str() == TopicName::CONSUMER_OFFSETS {
+                        // The group coordinator must learn the outcome, and writes the marker itself.
+                        let ended = EndStaged {
+                            producer: producer(marker.producer_id, marker.producer_epoch),
+                            marker: end(marker),
+                            bumps_epoch: marker.transaction_version >= 2,
+                        };
+                        staged.push((
+                            (place, at),
+                            broker.coordinators.groups.end_staged(index, ended),
+                        ));
+                        return PartitionProduceResponse::default().with_index(index.get());
+                    }
+                    let outcome =
+                        append(&broker, marker, &topic.name, index, &mut pending, (place, at));
+                    let code = outcome.err().unwrap_or(ErrorCode::None);
+                    PartitionProduceResponse::default()
+                        .with_index(index.get())
+                        .with_error_code(code.code())
+                });
+                let partitions = partitions.collect();
+                let result = TopicProduceResponse::default().with_name(topic.name.clone());
+                written.responses.push(result.with_partition_responses(partitions));
+            }
+        }
+        let since = Instant::now();
+        Stage::waiting(async move {
+            let mut written = pending.settle(&broker, written, since, WAIT_MAX).await;
+            for ((topic, at), outcome) in staged {
+                let result = &mut written.responses[topic].partition_responses[at];
+                result.error_code = outcome.await.code();
+            }
+            to_response(&request.markers, written)
+        })
+    }
+}
+
+fn end(marker: &WritableTxnMarker) -> EndTransactionMarker {
+    EndTransactionMarker {
+        outcome: if marker.transaction_result { Outcome::Commit } else { Outcome::Abort },
+        coordinator_epoch: marker.coordinator_epoch,
+    }
+}
+
+fn append(
+    broker: &Broker,
+    marker: &WritableTxnMarker,
+    topic: &str,
+    index: PartitionIndex,
+    pending: &mut PendingAcks,
+    place: (usize, usize),
+) -> Result<(), ErrorCode> {
+    let topics = broker.partitions.registry.topics();
+    let hosted = Arc::clone(broker.find(&topics, TopicRef::Name(topic), index)?);
+    let config = topics.by_id(hosted.topic_id).map(|topic| Arc::clone(&topic.config));
+    let min_insync_replicas = config.map_or(1, |config| config.min_insync_replicas);
+    let (producer, now) = (producer(marker.producer_id, marker.producer_epoch), broker.date());
+    let batch = end(marker).batch(producer.id, producer.epoch, now, LeaderEpoch(0), Offset::ZERO);
+    let (silence, waiter) = (broker.peers.silence(), pending.waker());
+    let all = AllReplicas { min_insync_replicas, silence, waiter };
+    let origin = Origin::Markers { transaction_version: marker.transaction_version.into() };
+    let mut partition = hosted.lock()?;
+    if partition.is_linked() {
+        // The transaction cannot have written here, and its coordinator would retry an error forever.
+        return Ok(());
+    }
+    let produced = partition.produce(vec![batch], now, origin, Some(all));
+    drop(partition);
+    let produced = produced.map_err(|error| match error {
+        ProduceError::NotEnoughReplicas => ErrorCode::NotEnoughReplicas,
+        ProduceError::Append(error) => broker.partitions.append_failed(&hosted, &error),
+    })?;
+    if let Some(awaited) = produced.awaited {
+        broker.partitions.flush_queue.ask(&hosted);
+        pending.push(hosted, awaited, place);
+    }
+    Ok(())
+}
+
+/// Returns the results of the appends, grouped by marker in the same way as the coordinator's request.
+fn to_response(markers: &[WritableTxnMarker], written: ProduceResponse) -> WriteTxnMarkersResponse {
+    let mut topics = written.responses.into_iter();
+    let markers = markers.iter().map(|marker| {
+        let topics = topics.by_ref().take(marker.topics.len()).map(|topic| {
+            let partitions = topic.partition_responses.iter().map(|one| {
+                WritableTxnMarkerPartitionResult::default()
+                    .with_partition_index(one.index)
+                    .with_error_code(one.error_code)
+            });
+            WritableTxnMarkerTopicResult::default()
+                .with_name(topic.name.clone())
+                .with_partitions(partitions.collect())
+        });
+        WritableTxnMarkerResult::default()
+            .with_producer_id(marker.producer_id)
+            .with_topics(topics.collect())
+    });
+    WriteTxnMarkersResponse::default().with_markers(markers.collect())
+}

@@ -1,0 +1,86 @@
+//! The session of an authenticated client, and its lifetime.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use engine::machine::{Instant, Now};
+use engine::metadata::Image;
+use protocol::ids::TimestampMs;
+use protocol::sasl::Mechanism;
+
+use super::ListenerAuth;
+
+/// See the module documentation.
+#[derive(Clone, Debug)]
+pub struct Session {
+    /// The principal, such as `User:ada`.
+    pub principal: Arc<str>,
+    pub(super) mechanism: Mechanism,
+    source: Credential,
+    /// The time by which the client must reauthenticate: after `connections.max.reauth.ms`, or when its token expires (KIP-368).
+    until: Option<Instant>,
+}
+
+/// The credential that a session depends on. The session ends when the credential is removed or expires.
+#[derive(Clone, Debug)]
+pub(super) enum Credential {
+    /// A password in the configuration, which stays valid until the broker restarts.
+    Configuration,
+    /// The SCRAM credential of this user, which is stored in the cluster's metadata.
+    User(Arc<str>),
+    /// An OAuth token that expires at this time.
+    Token(TimestampMs),
+    /// A delegation token, with its id and its expiry time.
+    Delegation(Arc<str>, TimestampMs),
+}
+
+impl Session {
+    pub(super) fn new(
+        auth: &ListenerAuth,
+        user: &str,
+        mechanism: Mechanism,
+        source: Credential,
+        now: Now,
+    ) -> Self {
+        let lasting = auth.logins.reauth_after.get(&mechanism).copied();
+        let token_lasts = match &source {
+            Credential::Token(until) | Credential::Delegation(_, until) => {
+                let left = until.get().saturating_sub(now.wall.get());
+                Some(Duration::from_millis(u64::try_from(left).unwrap_or(0)))
+            }
+            Credential::Configuration | Credential::User(_) => None,
+        };
+        let until = lasting.into_iter().chain(token_lasts).min();
+        let principal = format!("User:{user}").into();
+        Self { principal, mechanism, source, until: until.map(|left| now.instant.after(left)) }
+    }
+
+    /// Returns the time until the session expires, if it does.
+    pub(crate) fn time_left(&self, now: Instant) -> Option<Duration> {
+        self.until.map(|until| until.since(now))
+    }
+
+    /// Returns why the session is no longer valid, or `None` if it still is.
+    pub(crate) fn why_invalid(&self, image: &Image, now: Instant) -> Option<&'static str> {
+        if self.until.is_some_and(|until| until <= now) {
+            return Some("the client has not reauthenticated in time");
+        }
+        match &self.source {
+            Credential::User(user) if image.users().get(user).is_none() => Some("user was deleted"),
+            Credential::Delegation(id, _) if image.tokens().get(id).is_none() => {
+                Some("delegation token has expired")
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns whether the client must eventually reauthenticate.
+    pub(super) fn expires(&self) -> bool {
+        self.until.is_some()
+    }
+
+    /// Returns whether the client used a delegation token. Such a client cannot get another token.
+    pub(crate) fn uses_delegation_token(&self) -> bool {
+        matches!(self.source, Credential::Delegation(..))
+    }
+}

@@ -1,0 +1,59 @@
+//! Compares this node's clock with the clocks of the other nodes every few seconds ([`crate::node::peers::clock_check`]).
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use jiff::{SignedDuration, Timestamp};
+use protocol::ids::TimestampMs;
+use tokio::time::sleep;
+use tracing::{info, warn};
+
+use crate::node::Broker;
+use crate::node::peers::clock_check::Skew;
+
+/// The pause between two comparisons.
+const PAUSE: Duration = Duration::from_secs(2);
+
+/// The number of consecutive mismatches before a warning is logged. After a system suspend, the first comparisons use stale readings.
+const WRONG_MAX: u32 = 3;
+
+/// Runs until it is aborted.
+pub(crate) async fn run(broker: Arc<Broker>) {
+    let mut wrong = 0;
+    loop {
+        // Read the clock before sending the request, because it may jump before the response arrives.
+        let asked = broker.platform.clock.now();
+        let compared = broker.controller.compare_clocks(broker.platform.clock, PAUSE).await;
+        broker.peers.clock_check.note(asked, &compared);
+        match broker.peers.clock_check.wrong_by(broker.platform.clock.now()) {
+            Some(skew) => {
+                wrong += 1;
+                if wrong == WRONG_MAX {
+                    log_skew(skew);
+                }
+            }
+            None => {
+                if wrong >= WRONG_MAX {
+                    info!(
+                        "the clock of this node agrees with the others again: time-based expiry has resumed"
+                    );
+                }
+                wrong = 0;
+            }
+        }
+        sleep(PAUSE).await;
+    }
+}
+
+fn log_skew(skew: Skew) {
+    let time = |at: TimestampMs| {
+        Timestamp::from_millisecond(at.get()).map_or_else(|_| at.to_string(), |at| at.to_string())
+    };
+    let apart = SignedDuration::from_secs(skew.ahead_ms() / 1000).abs();
+    warn!(
+        this_node = time(skew.ours),
+        other_nodes = time(skew.others),
+        "the clock of this node differs by {apart:#} from those of the other nodes: no records, offsets or transactional ids expire by \
+         age here until it agrees with the majority. Correct the wrong clock, and keep all of them synchronized (NTP)"
+    );
+}

@@ -1,0 +1,208 @@
+//! Housekeeping: the background work of a broker.
+//!
+//! [`flush`] syncs records, [`cleaner`] compacts logs, and [`mover`] moves them between log dirs. [`scrubber`] looks for damage,
+//! [`disk_probe`] for hung disks, and [`clock`] for a wrong clock. This file runs the remaining tasks, each at its own interval. It
+//! deletes old segments, writes the checkpoints for the next start, and monitors free space. It also syncs records that no
+//! producer waits for, so that a power failure loses only seconds of them (a minute with `write.caching`). Left to itself, the kernel may
+//! take half a minute to write them to disk.
+//!
+//! Each log dir has its own loop, so that a hung disk does not delay the others.
+
+pub(crate) mod audit;
+pub(crate) mod cleaner;
+pub(crate) mod clock;
+pub(crate) mod disk_probe;
+pub(crate) mod flush;
+pub(crate) mod mover;
+pub(crate) mod scrubber;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use engine::machine::Now;
+use futures::future::join_all;
+use storage::disk::AnyDisk;
+use storage::log::Removal;
+use storage::producer::Limits as ProducerLimits;
+use tracing::{info, warn};
+
+use crate::node::Broker;
+use crate::node::partitions::hosted::Hosted;
+
+/// The maximum time that an append stays unsynced if no producer waits for it.
+const LAZY_SYNC: Duration = Duration::from_millis(500);
+
+/// The interval at which idle logs release the memory and files that they do not need.
+const COOLING: Duration = Duration::from_secs(30);
+
+/// The maximum number of producers that one partition tracks. A client can request any number of producer ids, so a limit is needed.
+const PRODUCERS_MAX: usize = 100_000;
+
+/// The interval at which a log dir's generation counter is incremented. After a crash, the broker detects a restored backup
+/// if that backup is more than two generations old.
+const GENERATION: Duration = Duration::from_secs(5);
+
+/// The interval at which the free space is checked.
+const SPACE_CHECK: Duration = Duration::from_secs(1);
+
+impl Broker {
+    /// Releases the memory and files that quiet logs do not need, and forgets expired producers and old traffic.
+    fn cool_logs(&self, log_dir: usize) {
+        let now = self.platform.clock.now();
+        let expiration_ms = match self.peers.clock_check.is_trusted(now) {
+            true => i64::from(self.config().log.producer_id_expiration_ms),
+            false => i64::MAX,
+        };
+        let limits = ProducerLimits { expiration_ms, producers_max: PRODUCERS_MAX };
+        for hosted in self.partitions.registry.partitions_in(log_dir) {
+            hosted.traffic.expire(now.instant);
+            if let Ok(mut partition) = hosted.lock() {
+                partition.log_mut().producers_mut().forget(now.wall, &limits);
+                partition.log_mut().cool();
+            }
+        }
+    }
+
+    /// Releases preallocated space, because other logs need it when a disk runs low.
+    fn give_back_space(&self, log_dir: usize) {
+        for hosted in self.partitions.registry.partitions_in(log_dir) {
+            let Ok(mut partition) = hosted.lock() else { continue };
+            if let Err(error) = partition.log_mut().release_preallocated() {
+                warn!(partition = %hosted.id, %error, "cannot release preallocated space");
+            }
+        }
+    }
+
+    /// Requests a sync of everything that is still unsynced: with `write.caching`, this includes acknowledged records.
+    /// Otherwise a restart would read all of it again, and the files of full segments would stay open.
+    fn sync_remaining(&self, log_dir: usize) {
+        for hosted in self.partitions.registry.partitions_in(log_dir) {
+            let Ok(partition) = hosted.lock() else { continue };
+            // A closed log rejects appends like a failed log, but that is not a failure.
+            let has_failed = partition.is_in_service() && partition.log().is_failed();
+            let is_left = !partition.log().is_flushed();
+            drop(partition);
+            if has_failed {
+                // Some writers, such as a group coordinator, cannot report the failure themselves.
+                let why = std::io::Error::other("a write to one of its logs failed");
+                self.partitions.fail_log_dir(hosted.log_dir(), "append", &why);
+            } else if is_left {
+                self.partitions.flush_queue.ask(&hosted);
+            }
+        }
+    }
+
+    /// Deletes the old segments of a log dir, and removes the files of segments that were deleted earlier.
+    fn remove_old_segments(&self, log_dir: usize) {
+        let now = self.platform.clock.now();
+        for hosted in self.partitions.registry.partitions_in(log_dir) {
+            match self.retain(&hosted, now) {
+                Ok(Some(removal)) => {
+                    self.partitions.removals.note(log_dir, self.platform.clock.instant(), removal)
+                }
+                Ok(None) => {}
+                Err(error) => warn!(partition = %hosted.id, %error, "cannot delete old segments"),
+            }
+        }
+        for removal in self.partitions.removals.due(log_dir, self.platform.clock.instant()) {
+            if let Err(error) = removal.run() {
+                warn!(%error, "cannot remove the files of an old segment");
+            }
+        }
+    }
+
+    /// Records the size of the logs in a log dir, from which their growth is estimated.
+    fn measure_logs(&self, log_dir: usize) {
+        let hosted = self.partitions.registry.partitions_in(log_dir);
+        let sizes = hosted.into_iter().filter_map(|one| Some(one.lock().ok()?.log().size_bytes()));
+        self.partitions.disk_space.record_size(log_dir, self.platform.clock.wall(), sizes.sum());
+    }
+
+    /// Deletes the old segments of one partition: a leader applies the topic's retention, a follower or a linked leader
+    /// deletes up to the start of the log that it copies. While the clock cannot be trusted, nothing is deleted by age.
+    fn retain(
+        &self,
+        hosted: &Hosted,
+        now: Now,
+    ) -> Result<Option<Removal<AnyDisk>>, storage::log::AppendError> {
+        let Ok(mut partition) = hosted.lock() else { return Ok(None) };
+        partition.log_mut().roll_if_due(now.wall)?;
+        let high_watermark = partition.offsets().high_watermark;
+        let leads = partition.leader().is_ok() && !partition.is_linked();
+        let log = partition.log_mut();
+        let retained = match leads {
+            true if self.peers.clock_check.is_trusted(now) => {
+                log.retention(now.wall, high_watermark)?
+            }
+            true => log.retention_by_size(high_watermark)?,
+            false => log.delete_before_start(high_watermark)?,
+        };
+        partition.settle();
+        self.metrics.totals.segments_deleted.add(retained.segments as u64);
+        if retained.segments > 0 {
+            let (segments, bytes, start) =
+                (retained.segments, retained.bytes, retained.start_offset.get());
+            info!(partition = %hosted.id, segments, bytes, start, "deleted old segments");
+        }
+        Ok(retained.removal)
+    }
+}
+
+async fn blocking(broker: &Arc<Broker>, work: impl FnOnce(&Broker) + Send + 'static) {
+    if broker.blocking(|broker| work(broker)).await.is_err() {
+        warn!("a round of housekeeping failed");
+    }
+}
+
+/// Runs until the broker is dropped or the task is aborted.
+pub(crate) async fn run(broker: Arc<Broker>) {
+    let log_dirs =
+        (0..broker.partitions.disk_space.len()).map(|log_dir| maintain(&broker, log_dir));
+    tokio::join!(sync_noted(&broker), join_all(log_dirs));
+}
+
+async fn sync_noted(broker: &Broker) {
+    let mut lazy_sync = tokio::time::interval(LAZY_SYNC);
+    loop {
+        lazy_sync.tick().await;
+        broker.partitions.flush_queue.ask_for_noted();
+    }
+}
+
+async fn maintain(broker: &Arc<Broker>, log_dir: usize) {
+    let retention = broker.config().log.retention_check_interval;
+    let mut space = tokio::time::interval(SPACE_CHECK);
+    let mut retention =
+        tokio::time::interval_at(tokio::time::Instant::now() + retention, retention);
+    let checkpoint = broker.config().log.flush_offset_checkpoint_interval;
+    let mut checkpoint = tokio::time::interval(checkpoint.max(Duration::from_millis(1)));
+    let mut cooling = tokio::time::interval(COOLING);
+    let mut generation = tokio::time::interval(GENERATION);
+    generation.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    loop {
+        tokio::select! {
+            biased;
+            _ = space.tick() => if broker.partitions.disk_space.check_free_space(log_dir, &broker.platform.disk, broker.partitions.free_bytes_min()) {
+                blocking(broker, move |broker| broker.give_back_space(log_dir)).await;
+            },
+            // Everything that waits for the disk runs on threads that may block.
+            _ = retention.tick() => {
+                blocking(broker, move |broker| {
+                    broker.remove_old_segments(log_dir);
+                    broker.measure_logs(log_dir);
+                }).await;
+            }
+            _ = cooling.tick() => blocking(broker, move |broker| broker.cool_logs(log_dir)).await,
+            () = broker.partitions.logs.checkpoints_wanted(log_dir) => blocking(broker, move |broker| {
+                broker.write_checkpoints_in(log_dir);
+            }).await,
+            _ = checkpoint.tick() => blocking(broker, move |broker| {
+                broker.sync_remaining(log_dir);
+                broker.write_checkpoints_in(log_dir);
+            }).await,
+            _ = generation.tick(), if broker.partitions.disk_space.len() > 1 => {
+                blocking(broker, move |broker| broker.partitions.logs.next_generation(log_dir)).await;
+            }
+        }
+    }
+}

@@ -1,0 +1,275 @@
+//! The mover: copies replicas to other log dirs of this broker, one at a time, and switches them to their copies.
+//!
+//! A replica keeps its role throughout, and its requests wait only during the switch. `docs/decisions/moves-between-disks.md`
+//! explains the design.
+
+use std::io;
+use std::sync::{Arc, MutexGuard};
+use std::task::Waker;
+use std::time::Duration;
+
+use engine::partition::Following;
+use protocol::ErrorCode;
+use storage::dir::Folder;
+use storage::disk::AnyDisk;
+use storage::log::{CopyStep, LogCopy, RelocateError};
+use tokio::time::sleep;
+use tracing::{error, info, warn};
+
+use super::cleaner::Cleaner;
+use crate::node::Broker;
+use crate::node::partitions::hosted::Partition;
+use crate::node::partitions::moves::{PendingMove, Progress};
+use crate::node::throttle::Backlog;
+
+/// The maximum number of bytes that one step copies, and that the switch copies under the partition's lock.
+const STEP_BYTES_MAX: u64 = 8 << 20;
+
+/// The minimum number of steps per second of a throttled move, so that a new rate takes effect soon.
+const STEPS_PER_SECOND: u64 = 4;
+
+/// The delay before a move tries again to begin or to switch.
+const RETRY_DELAY: Duration = Duration::from_millis(100);
+
+/// Runs until it is aborted.
+pub(crate) async fn run(broker: Arc<Broker>, cleaner: Arc<Cleaner>) {
+    loop {
+        let pending = broker.partitions.moves.next().await;
+        if let Err(error) = carry_out(&broker, &cleaner, &pending).await {
+            drop(broker.blocking(move |broker| give_up(broker, &pending, &error)).await);
+        }
+    }
+}
+
+/// Returns when the move has ended or was cancelled. After an error, the move is still pending.
+async fn carry_out(
+    broker: &Arc<Broker>,
+    cleaner: &Cleaner,
+    pending: &Arc<PendingMove>,
+) -> io::Result<()> {
+    let is_pending = || broker.partitions.moves.is_pending(pending);
+    // A compaction would rewrite segments that are already copied. A move that begins during a pause does not hold it up yet.
+    let _reserved = loop {
+        match rate(broker).and_then(|_| cleaner.reserve(&pending.hosted)) {
+            Some(reserved) => break reserved,
+            None if is_pending() => sleep(RETRY_DELAY).await,
+            None => return Ok(()),
+        }
+    };
+    let begun = Arc::clone(pending);
+    let mut job = broker.blocking(|broker| Job::begin(broker, begun)).await??;
+    while is_pending() {
+        let Some(rate) = rate(broker) else {
+            job.backlog.reset();
+            sleep(RETRY_DELAY).await;
+            continue;
+        };
+        let step;
+        (step, job) = broker.blocking(move |_| (job.throttled_step(rate), job)).await?;
+        let step = step?;
+        if step.is_caught_up {
+            let paused = pending.hosted.pause_syncs().await;
+            let switch = move |_: &Arc<Broker>| {
+                let switched = job.switch();
+                drop(paused);
+                job.report_sync();
+                (switched.map(|original| job.clean_up(original)), job)
+            };
+            let switched;
+            (switched, job) = broker.blocking(switch).await?;
+            switched?;
+            if is_pending() {
+                sleep(RETRY_DELAY).await;
+            }
+        }
+        sleep(Duration::from_secs_f64(step.bytes as f64 / rate as f64)).await;
+    }
+    Ok(())
+}
+
+/// Returns the maximum number of bytes to copy per second, or `None` if moves are paused.
+fn rate(broker: &Broker) -> Option<u64> {
+    let limits = &broker.config().replication;
+    let rate = match limits.replica_alter_log_dirs_io_max_bytes_per_second {
+        i64::MAX => limits.cluster_moves_max_bytes_per_second,
+        rate => rate,
+    };
+    (!limits.cluster_moves_paused).then(|| rate.unsigned_abs().max(1))
+}
+
+/// Cancels a move after an error.
+fn give_up(broker: &Broker, pending: &PendingMove, error: &io::Error) {
+    let (partitions, hosted) = (&broker.partitions, &pending.hosted);
+    let has_failed = hosted.lock().map(|held| held.is_in_service() && held.log().is_failed());
+    if has_failed == Ok(true) {
+        partitions.fail_log_dir(hosted.log_dir(), "sync", error);
+    }
+    // Errors are expected after the move was cancelled or the replica was deleted.
+    if partitions.moves.is_pending(pending) && has_failed.is_ok() {
+        let log_dir = partitions.logs.dir(pending.target).path().display();
+        error!(partition = %hosted.id, %log_dir, %error, "cannot move a replica to another log dir; it stays where it is");
+    }
+    partitions.cancel_move(pending);
+}
+
+/// A move in progress. Its methods block.
+struct Job {
+    broker: Arc<Broker>,
+    pending: Arc<PendingMove>,
+    /// The index of the log dir that the replica is leaving.
+    source: usize,
+    copy: LogCopy<AnyDisk>,
+    /// The bytes that it still has to copy.
+    backlog: Backlog,
+}
+
+impl Job {
+    fn begin(broker: &Arc<Broker>, pending: Arc<PendingMove>) -> io::Result<Self> {
+        let PendingMove { hosted, target, folders, .. } = &*pending;
+        let dir = broker.partitions.logs.dir(*target);
+        let copy = LogCopy::begin(dir.disk().clone(), folders.path(dir))?;
+        // Earlier moves may have used up the space since this one was requested.
+        let size = lock(broker, &pending)?.log().size_bytes();
+        broker.partitions.check_move(hosted, size, *target)?;
+        Ok(Self {
+            broker: Arc::clone(broker),
+            source: hosted.log_dir(),
+            pending,
+            copy,
+            backlog: Backlog::default(),
+        })
+    }
+
+    /// Copies the next bytes. The result has only those that count against the throttle.
+    fn throttled_step(&mut self, rate: u64) -> io::Result<CopyStep> {
+        // Kafka's throttle counts new records too.
+        if self.broker.config().replication.replica_alter_log_dirs_io_max_bytes_per_second
+            < i64::MAX
+        {
+            self.backlog.reset();
+        }
+        let source = lock(&self.broker, &self.pending)?.log().copy_source();
+        let lag = self.copy.missing_bytes(&source)?;
+        let max_bytes = (rate / STEPS_PER_SECOND).max(1) + self.backlog.arrivals(lag);
+        let step = self.step(max_bytes.min(STEP_BYTES_MAX))?;
+        let bytes = self.backlog.reduce(step.bytes, lag.saturating_sub(step.bytes));
+        Ok(CopyStep { bytes, ..step })
+    }
+
+    fn step(&mut self, max_bytes: u64) -> io::Result<CopyStep> {
+        let source = lock(&self.broker, &self.pending)?.log().copy_source();
+        let step = self.copy.advance(&source, max_bytes)?;
+        *self.pending.progress.lock() =
+            Progress { bytes: self.copy.size_bytes(), offset: step.offset };
+        Ok(step)
+    }
+
+    /// Switches the replica to the copy, and returns the directory of the original. Returns `None` if it did not switch. Syncs must
+    /// be paused.
+    fn switch(&mut self) -> io::Result<Option<Folder>> {
+        let (broker, pending) = (Arc::clone(&self.broker), Arc::clone(&self.pending));
+        let (partitions, id) = (&broker.partitions, &pending.hosted.id);
+        let guard = partitions.moves.try_lock(&pending);
+        let Some(guard) = guard.filter(|_| partitions.is_responsive(pending.target)) else {
+            return Ok(None);
+        };
+        // Do as much as possible before the partition is locked.
+        let flush = lock(&broker, &pending)?.unflushed();
+        if let Some(flushed) =
+            flush.map(|flush| flush.run()).transpose().map_err(io::Error::other)?
+        {
+            let released = lock(&broker, &pending)?.flushed(flushed);
+            released.into_iter().for_each(Waker::wake);
+        }
+        // While these locks are held, the log is not truncated and no new log start offset is acknowledged.
+        let [source, target] = partitions.logs.lock_both_checkpoints([self.source, pending.target]);
+        let offsets = lock(&broker, &pending)?.offsets();
+        partitions.logs.copy_checkpoints([&source, &target], id, &offsets)?;
+        self.step(4 * STEP_BYTES_MAX)?;
+        let mut partition = lock(&broker, &pending)?;
+        if self.copy.missing_bytes(&partition.log().copy_source())? > STEP_BYTES_MAX {
+            return Ok(None);
+        }
+        let relocated = self.relocate(&mut partition);
+        drop(partition);
+        match relocated {
+            Ok(original) => {
+                guard.end();
+                // If this checkpoint write fails, the next one removes the partition's entries. They are harmless until then.
+                drop(partitions.logs.forget(&source, id));
+                // A request to checkpoint a new log start offset may have gone to the old dir.
+                partitions.logs.want_checkpoints(pending.target);
+                Ok(original)
+            }
+            Err(RelocateError::Copy(error)) => Err(error),
+            // The broker finds out at its next start whether the move was committed, so both dirs must keep their files and offsets.
+            Err(RelocateError::Rename(error)) => {
+                guard.end();
+                partitions.logs.mark_unopened(id, pending.target);
+                partitions.fail_log_dir(pending.hosted.log_dir(), "rename", &error);
+                Ok(None)
+            }
+        }
+    }
+
+    fn relocate(&mut self, partition: &mut Partition) -> Result<Option<Folder>, RelocateError> {
+        let PendingMove { hosted, target, folders, .. } = &*self.pending;
+        let partitions = &self.broker.partitions;
+        let [from, to] = [self.source, *target].map(|dir| partitions.logs.dir(dir));
+        let mut original = None;
+        let rename = || {
+            original = Some(folders.commit(from)?);
+            hosted.set_log_dir(*target);
+            folders.finish(to).map_err(RelocateError::Rename)
+        };
+        let path = to.partition_path(&hosted.id);
+        let relocated = partition.log_mut().relocate(&mut self.copy, &path, rename);
+        // The log was flushed, so requests may be ready for their acknowledgement.
+        partition.settle();
+        // If the target dir failed during the switch, this partition was not in it yet, and so was not taken offline with it.
+        let has_failed = partitions.has_failed(hosted.log_dir());
+        if has_failed || matches!(relocated, Err(RelocateError::Rename(_))) {
+            partition.go_offline(ErrorCode::KafkaStorageError);
+        }
+        relocated.map(|()| original)
+    }
+
+    /// Tells the leader about the records that the switch has synced, as a flusher would.
+    fn report_sync(&self) {
+        let hosted = &self.pending.hosted;
+        let following = hosted.lock().ok().and_then(|partition| partition.following());
+        if let Some(Following { leader, .. }) = following {
+            self.broker.replication.following.has_synced(leader, hosted);
+        }
+    }
+
+    /// Removes the original after a switch.
+    fn clean_up(&self, original: Option<Folder>) {
+        let Some(original) = original else { return };
+        let (logs, partition) = (&self.broker.partitions.logs, &self.pending.hosted.id);
+        let dirs = [self.source, self.pending.target];
+        // A backup of either dir from before the switch must be recognized as outdated.
+        logs.outdate_copies_of(dirs.into_iter());
+        let [from, to] = dirs.map(|dir| logs.dir(dir).path().display());
+        info!(%partition, %from, %to, "moved a replica to another log dir");
+        if let Err(error) = logs.dir(self.source).remove(&original) {
+            warn!(%partition, log_dir = %from, %error, "cannot remove the original of a moved replica; the next start removes it");
+        }
+    }
+}
+
+/// Locks the partition, or returns the reason why its move cannot continue.
+fn lock<'a>(broker: &Broker, pending: &'a PendingMove) -> io::Result<MutexGuard<'a, Partition>> {
+    let (partitions, hosted) = (&broker.partitions, &pending.hosted);
+    let partition = hosted.lock().map_err(io::Error::other)?;
+    if partition.log().is_failed() {
+        return Err(io::Error::other("the log has failed or is closed"));
+    }
+    if partitions.has_failed(hosted.log_dir()) || partitions.has_failed(pending.target) {
+        return Err(io::Error::other("one of the two log dirs has failed"));
+    }
+    if !partitions.disk_space.has_space(pending.target) {
+        return Err(io::Error::other("the log dir is low on space"));
+    }
+    Ok(partition)
+}

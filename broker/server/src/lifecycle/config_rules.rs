@@ -1,0 +1,62 @@
+//! The controller's rules for valid configurations, implemented with the key definitions (rows) in `config`.
+
+use std::sync::Arc;
+
+use arc_swap::ArcSwap;
+use config::Settings;
+use config::Target;
+use config::alter::{self, AlterError};
+use engine::controller::{ConfigChange, ConfigRules, Refusal, TopicRules};
+use engine::metadata::{ConfigResource, ConfigValues, ResourceKind};
+
+/// Validates changes against this release's key definitions and this broker's settings.
+#[derive(Debug)]
+pub(super) struct Rows(pub(super) Arc<ArcSwap<Settings>>);
+
+/// Returns the kind of configuration that a resource has.
+pub fn target(resource: &ConfigResource) -> Target {
+    match resource.kind {
+        ResourceKind::Topic => Target::Topic,
+        ResourceKind::Broker if resource.name.is_empty() => Target::EveryBroker,
+        ResourceKind::Broker => Target::Broker,
+        ResourceKind::Group => Target::Group,
+        ResourceKind::ClientMetrics => Target::ClientMetrics,
+    }
+}
+
+impl ConfigRules for Rows {
+    fn apply(
+        &self,
+        resource: &ConfigResource,
+        change: &ConfigChange,
+        current: Option<&str>,
+    ) -> Result<Option<Arc<str>>, Refusal> {
+        let (settings, target) = (self.0.load(), target(resource));
+        let ConfigChange { key, operation, value } = change;
+        alter::apply(settings.layers(), target, key, *operation, current, value.as_deref())
+            .map(|value| value.map(Arc::from))
+            .map_err(|error| refusal(&error))
+    }
+
+    fn check(&self, resource: &ConfigResource, values: &ConfigValues) -> Result<(), Refusal> {
+        let checked = match target(resource) {
+            Target::Topic => alter::check_together(values),
+            Target::Group => alter::check_group_together(values, &self.0.load().broker().groups),
+            _ => Ok(()),
+        };
+        checked.map_err(|error| refusal(&error))
+    }
+
+    fn topic(&self, values: &ConfigValues) -> TopicRules {
+        let config = self.0.load().topic(values);
+        TopicRules {
+            allows_unclean: config.unclean_leader_election_enable,
+            min_insync_replicas: config.min_insync_replicas,
+            write_caching: config.write_caching,
+        }
+    }
+}
+
+fn refusal(error: &AlterError) -> Refusal {
+    Refusal::new(error.code(), error.to_string())
+}

@@ -1,0 +1,310 @@
+//! The listeners. All are bound before the log dirs are opened. Controllers are served as soon as
+//! the metadata log is open, and clients as soon as the partitions are open.
+
+use std::fmt;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use arc_swap::ArcSwap;
+use config::{BrokerConfig, Listener, Settings};
+use engine::metadata::Endpoint;
+use platform::watch;
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::TcpListener;
+use tokio::runtime::Handle;
+use tokio::task::JoinHandle;
+
+use super::error::StartError;
+use super::node::{Node, OpenedNode};
+use super::registration::host_name;
+use crate::api::Dispatcher;
+use crate::auth::{ListenerAuth, PrincipalCell};
+use crate::net::connection::Limits;
+use crate::net::controllers::{ControllerHandler, NodeAdmission};
+use crate::net::listener::{self, AcceptDelay, Connections, HandlerFactory, Shared, SocketOptions};
+use crate::net::memory::MemoryBudget;
+use crate::net::permit::{ConnectionCounts, ConnectionLimits};
+use crate::net::provider;
+use crate::net::scheduler::FairScheduler;
+use crate::net::tls::ServerTls;
+use crate::node::Broker;
+use crate::node::descriptors::connections_max;
+use crate::telemetry::Metrics;
+
+/// A listener with its socket.
+#[derive(Debug)]
+pub struct Bound {
+    /// The settings of the listener.
+    pub listener: Listener,
+    socket: TcpListener,
+    /// The address that it is bound to.
+    pub at: SocketAddr,
+    tls: Option<Arc<ServerTls>>,
+    auth: Option<Arc<ListenerAuth>>,
+}
+
+/// Binds every listener.
+pub async fn bind_all(config: &BrokerConfig) -> Result<Vec<Bound>, StartError> {
+    let options = SocketOptions {
+        backlog: config.network.socket_listen_backlog_size,
+        send_buffer: usize::try_from(config.network.socket_send_buffer_bytes).ok(),
+        receive_buffer: usize::try_from(config.network.socket_receive_buffer_bytes).ok(),
+    };
+    let mut bound = Vec::new();
+    for listener in &config.cluster.listeners {
+        let failed = |error| StartError::Bind {
+            listener: listener.name.as_str().to_owned(),
+            address: format!("{}:{}", listener.bind.host, listener.bind.port),
+            error,
+        };
+        let mut addresses =
+            tokio::net::lookup_host(listener.bind.to_bind()).await.map_err(failed)?;
+        let address =
+            addresses.next().ok_or_else(|| failed(std::io::ErrorKind::AddrNotAvailable.into()))?;
+        let socket = listener::bind(address, &options).map_err(failed)?;
+        let at = socket.local_addr().map_err(failed)?;
+        let tls = listener.tls.clone().map(ServerTls::open).transpose().map_err(|error| {
+            StartError::Tls { listener: listener.name.as_str().to_owned(), error }
+        })?;
+        let auth = match listener.logins.clone() {
+            None => None,
+            Some(logins) => {
+                let issuer = match &logins.oauth {
+                    Some(oauth) => Some(provider::open(oauth).await?),
+                    None => None,
+                };
+                Some(Arc::new(ListenerAuth { logins, issuer }))
+            }
+        };
+        let (listener, tls) = (listener.clone(), tls.map(Arc::new));
+        bound.push(Bound { listener, socket, at, tls, auth });
+    }
+    Ok(bound)
+}
+
+/// Returns the endpoints at which these listeners are advertised.
+pub fn endpoints(bound: &[Bound]) -> Vec<Endpoint> {
+    let endpoint = |Bound { listener, at, .. }: &Bound| {
+        let advertised = listener.advertised.as_ref()?;
+        Some(Endpoint {
+            listener: listener.name.as_str().into(),
+            host: if advertised.host.is_empty() {
+                host_name().into()
+            } else {
+                advertised.host.as_str().into()
+            },
+            port: if advertised.port == 0 { at.port() } else { advertised.port },
+            security_protocol: listener.protocol as i16,
+        })
+    };
+    bound.iter().filter_map(endpoint).collect()
+}
+
+/// Starts to serve clients.
+pub fn serve_clients(
+    broker: &Arc<Broker>,
+    bound: Vec<Bound>,
+    shutdown: &watch::Sender<bool>,
+) -> Vec<JoinHandle<()>> {
+    let (resources, handlers) = (SharedResources::of_clients(broker), for_clients(broker));
+    let config = broker.config();
+    let (own, others): (Vec<_>, Vec<_>) =
+        bound.into_iter().partition(|bound| bound.listener.name == config.cluster.inter_broker);
+    // If clients have no listener of their own, brokers share the connection rate limit with clients.
+    let accept_delay =
+        if others.is_empty() { Arc::clone(&resources.accept_delay) } else { at_once() };
+    let mut tasks = serve(&resources, &handlers, others, shutdown);
+    tasks.extend(serve(&SharedResources { accept_delay, ..resources }, &handlers, own, shutdown));
+    tasks
+}
+
+/// Starts serving other controllers, brokers that are looking for a controller, and administrators.
+/// They have separate limits for memory and connections, which clients cannot use up.
+pub fn serve_controllers(
+    node: &OpenedNode,
+    bound: Vec<Bound>,
+    shutdown: &watch::Sender<bool>,
+) -> Vec<JoinHandle<()>> {
+    serve(
+        &SharedResources::new(&node.settings, &node.metrics),
+        &for_controllers(node),
+        bound,
+        shutdown,
+    )
+}
+
+fn serve(
+    resources: &SharedResources,
+    handlers: &HandlerFactory,
+    bound: Vec<Bound>,
+    shutdown: &watch::Sender<bool>,
+) -> Vec<JoinHandle<()>> {
+    let serve = |Bound { listener, socket, tls, auth, .. }: Bound| {
+        let shared = resources.for_listener(listener.name.as_str(), handlers, shutdown);
+        let shared = Shared { tls, auth, ..shared };
+        tokio::spawn(listener::accept(socket, shared))
+    };
+    bound.into_iter().map(serve).collect()
+}
+
+/// Returns a connection rate limit that never delays.
+fn at_once() -> AcceptDelay {
+    Arc::new(|_| Some(Duration::ZERO))
+}
+
+fn for_clients(broker: &Arc<Broker>) -> HandlerFactory {
+    let dispatcher = Dispatcher::new(Arc::clone(broker));
+    Arc::new(move |peer| Box::new((dispatcher.clone(), peer)))
+}
+
+fn for_controllers(node: &OpenedNode) -> HandlerFactory {
+    let (controller, broker_handle) = (Arc::clone(&node.controller), node.broker_handle.clone());
+    let admission =
+        Arc::new(NodeAdmission::new(node.settings.load().broker(), node.platform.clone()));
+    Arc::new(move |peer| {
+        let (host, admission) = (Arc::clone(&controller), Arc::clone(&admission));
+        Box::new(ControllerHandler::new(host, admission, broker_handle.clone(), peer))
+    })
+}
+
+/// A listener without a socket. It serves the streams that it is given as if they were accepted connections.
+pub struct StreamListener {
+    shared: Shared,
+    connections: Connections,
+    shutdown: watch::Sender<bool>,
+}
+
+impl StreamListener {
+    /// Creates a listener. The node must have registered an endpoint with this name.
+    pub fn new(node: &Node, name: &str) -> Self {
+        let broker = &node.broker;
+        Self::with(
+            &SharedResources::new(&broker.settings, &broker.metrics),
+            name,
+            &for_clients(broker),
+        )
+    }
+
+    /// Creates a listener for other controllers.
+    pub fn for_controllers(node: &OpenedNode, name: &str) -> Self {
+        Self::with(
+            &SharedResources::new(&node.settings, &node.metrics),
+            name,
+            &for_controllers(node),
+        )
+    }
+
+    fn with(resources: &SharedResources, name: &str, handlers: &HandlerFactory) -> Self {
+        let shutdown = watch::Sender::new(false);
+        let shared = resources.for_listener(name, handlers, &shutdown);
+        Self { shared, connections: Connections::none(), shutdown }
+    }
+
+    /// Serves a client until the client or the listener closes the stream.
+    pub fn accept(
+        &self,
+        stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
+        from: SocketAddr,
+    ) {
+        listener::spawn_connection(
+            stream,
+            from,
+            PrincipalCell::default(),
+            &self.shared,
+            &self.connections,
+        );
+    }
+
+    /// Finishes the requests in progress, then closes every stream.
+    pub async fn close(self) {
+        self.shutdown.send_replace(true);
+        drop(self.shared);
+        self.connections.wait().await;
+    }
+}
+
+impl fmt::Debug for StreamListener {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("StreamListener")
+            .field("name", &self.shared.listener)
+            .finish_non_exhaustive()
+    }
+}
+
+/// The resources that the connections of several listeners share.
+struct SharedResources {
+    metrics: Arc<Metrics>,
+    limits: Limits,
+    budget: Arc<MemoryBudget>,
+    scheduler: Arc<FairScheduler>,
+    counts: Arc<ConnectionCounts>,
+    /// The rate limit for new client connections.
+    accept_delay: AcceptDelay,
+}
+
+impl SharedResources {
+    /// Returns the resources for clients. The caller lifts the connection rate limit for a separate inter-broker listener.
+    fn of_clients(broker: &Arc<Broker>) -> Self {
+        let resources = Self::new(&broker.settings, &broker.metrics);
+        let broker = Arc::clone(broker);
+        let delay = move |from| {
+            let now = broker.platform.clock.instant();
+            broker.access.quotas.connection_delay(&broker.image(), &broker.config(), from, now)
+        };
+        Self { accept_delay: Arc::new(delay), ..resources }
+    }
+
+    fn new(settings: &Arc<ArcSwap<Settings>>, metrics: &Arc<Metrics>) -> Self {
+        let config = Arc::clone(settings.load().broker());
+        let network = &config.network;
+        let settings = Arc::clone(settings);
+        let descriptors = connections_max();
+        let counts = ConnectionCounts::new(move |from| {
+            let settings = settings.load();
+            let network = &settings.broker().network;
+            ConnectionLimits {
+                total: network.max_connections,
+                per_ip: network
+                    .max_connections_per_ip_overrides
+                    .get(from)
+                    .unwrap_or(network.max_connections_per_ip),
+                descriptors,
+            }
+        });
+        let limits = Limits {
+            request_bytes_max: network.socket_request_max_bytes,
+            login_bytes_max: network.sasl_server_max_receive_size,
+            idle: network.connections_max_idle,
+            first_request: network.connection_first_request_timeout,
+            request: network.connection_stall_timeout,
+        };
+        let budget = MemoryBudget::new(network.queued_max_request_bytes, Arc::clone(metrics));
+        // Serve as many connections at a time as there are threads. With a lower limit, a few connections stalled on page
+        // faults in a memory map would block all the others.
+        let scheduler = FairScheduler::new(Handle::current().metrics().num_workers());
+        let accept_delay = at_once();
+        Self { metrics: Arc::clone(metrics), limits, budget, scheduler, counts, accept_delay }
+    }
+
+    fn for_listener(
+        &self,
+        name: &str,
+        handlers: &HandlerFactory,
+        shutdown: &watch::Sender<bool>,
+    ) -> Shared {
+        Shared {
+            listener: name.into(),
+            handlers: Arc::clone(handlers),
+            limits: self.limits,
+            budget: Arc::clone(&self.budget),
+            scheduler: Arc::clone(&self.scheduler),
+            counts: Arc::clone(&self.counts),
+            accept_delay: Arc::clone(&self.accept_delay),
+            metrics: self.metrics.listeners.of(name),
+            shutdown: shutdown.subscribe(),
+            tls: None,
+            auth: None,
+        }
+    }
+}

@@ -1,0 +1,32 @@
+//! Starts a broker, and stops it.
+//!
+//! [`OpenedNode`] opens the log dirs, starts the controller and its Raft log, registers the broker, opens the partitions
+//! that the metadata assigns to it ([`reconciler`]), and opens the listeners. The result is a [`crate::node::Broker`].
+
+mod bootstrap;
+mod certificates;
+pub mod config_rules;
+mod cordon;
+mod created;
+mod error;
+mod heartbeats;
+mod leaderships;
+pub mod listeners;
+mod lost_replicas;
+pub mod metadata_dir;
+mod node;
+mod open_logs;
+mod parts;
+pub mod quorum;
+mod reachability;
+mod reconciler;
+mod reconfigure;
+pub mod registration;
+mod removed;
+
+pub use bootstrap::BootstrapMetadata;
+pub use certificates::{certificate_validity, load_checked};
+pub use error::StartError;
+pub use listeners::StreamListener;
+pub use metadata_dir::set_initial_controllers;
+pub use node::{Node, OpenedNode};

@@ -1,0 +1,356 @@
+//! The lifecycle of a node: starts and stops every part of a broker except its sockets.
+
+use std::sync::Arc;
+
+use arc_swap::ArcSwap;
+use client::platform::Connector;
+use config::{BrokerConfig, Settings, Tls};
+use engine::controller::{self, RegisterBroker};
+use engine::metadata::{Endpoint, Image};
+use futures::FutureExt;
+use futures::future::{Shared, try_join_all};
+use platform::{Platform, Vital, watch};
+use protocol::ids::NodeId;
+use raft::{ControllerConnections, Deps, RaftHost, RaftOptions};
+use storage::dir::Process;
+use tokio::sync::oneshot;
+use tokio::task::JoinHandle;
+use tracing::warn;
+
+use super::config_rules::Rows;
+use super::error::StartError;
+use super::heartbeats;
+use super::lost_replicas;
+use super::metadata_dir::MetadataDir;
+use super::parts::Parts;
+use super::quorum::{NodeIdentity, addresses, founders, join_quorum, named};
+use super::reconciler::Reconciler;
+use super::registration::{register, registration};
+use crate::api::BrokerHandle;
+use crate::housekeeping;
+use crate::housekeeping::cleaner::{self, Cleaner};
+use crate::net::tls;
+use crate::node::Broker;
+use crate::node::links::Sources;
+use crate::node::partitions::logs::{Logs, LogsError};
+use crate::node::partitions::wake_queue::WakeQueue;
+use crate::replication;
+use crate::telemetry::Metrics;
+
+/// The number of flushers for each log dir. More would not help, since the file system's journal can only merge so many syncs.
+const FLUSHERS: usize = 4;
+
+/// The epoch of a node that is not a broker.
+const NOT_REGISTERED: i64 = -1;
+
+/// A node whose log dirs and metadata log are open. Its controller responds to other controllers,
+/// but has not joined a cluster yet, or has not heard from the cluster since startup.
+#[derive(Debug)]
+pub struct OpenedNode {
+    pub(super) platform: Platform,
+    pub(super) settings: Arc<ArcSwap<Settings>>,
+    metadata: MetadataDir,
+    logs: Logs,
+    pub(super) controller: Arc<RaftHost>,
+    pub(super) metrics: Arc<Metrics>,
+    pub(super) broker_handle: BrokerHandle,
+}
+
+impl OpenedNode {
+    /// Opens the log dirs and the metadata log. `controllers_at` lists the endpoints of this node's controller listeners, if any.
+    pub async fn open(
+        platform: Platform,
+        settings: Settings,
+        controllers_at: Vec<Endpoint>,
+    ) -> Result<Self, StartError> {
+        let config = Arc::clone(settings.broker());
+        let metadata = MetadataDir::take(&platform, &config).map_err(LogsError::from)?;
+        let logs = Logs::open(&platform, &config, metadata.has_log)?;
+        let settings = Arc::new(ArcSwap::from_pointee(settings));
+        let identity =
+            NodeIdentity { directory_id: metadata.directory_id(&logs), endpoints: controllers_at };
+        let controller = open_controller(&config, &settings, &logs, &metadata, identity, &platform);
+        let controller = controller.await?;
+        let metrics = Arc::new(Metrics::default());
+        let broker_handle = BrokerHandle::default();
+        Ok(Self { platform, settings, metadata, logs, controller, metrics, broker_handle })
+    }
+
+    /// Returns this node's copy of the metadata.
+    pub fn controller(&self) -> &Arc<RaftHost> {
+        &self.controller
+    }
+
+    /// Bootstraps the cluster or rejoins it, registers as reachable at `endpoints`, and opens the
+    /// partitions. The node leads and follows partitions only after [`enter`](Node::enter) is called.
+    pub async fn join(self, endpoints: Vec<Endpoint>) -> Result<Node, StartError> {
+        let controller = Arc::clone(self.controller());
+        let joined = self.join_cluster(endpoints).await;
+        if joined.is_err() {
+            controller.shutdown().await;
+        }
+        joined
+    }
+
+    async fn join_cluster(self, endpoints: Vec<Endpoint>) -> Result<Node, StartError> {
+        let Self { platform, settings, mut metadata, mut logs, controller, metrics, broker_handle } =
+            self;
+        let config = Arc::clone(settings.load().broker());
+        join_quorum(&controller, &config, metadata.initial.as_ref()).await?;
+        let (cluster_id, users) = (logs.cluster_id().map(Arc::from), &mut metadata.bootstrap.users);
+        controller.join_cluster(cluster_id, std::mem::take(users), &platform.random).await?;
+        let image = controller.image();
+        let cluster_id = image.cluster_id().expect("a started controller belongs to a cluster");
+        metadata.join(&mut logs, cluster_id)?;
+        metadata.finish_adoption(&platform.disk, &image)?;
+        let registration = registration(&controller, &platform, &config, &logs, endpoints);
+        let registered = image.brokers().get(registration.id).map(|broker| broker.incarnation);
+        let process = Process { id: registration.incarnation, registered };
+        let has_replicas = has_replicas(&image, registration.id);
+        logs.note_siblings(&metadata.path, metadata.separate_id(), process, has_replicas)?;
+        // A node that is only a controller has no partitions, so it does not register as a broker.
+        let registration = Some(registration).filter(|_| config.node.process_roles.broker);
+        let epoch = match &registration {
+            Some(registration) => {
+                let session = config.node.broker_session_timeout;
+                register(&controller, registration, session).await?
+            }
+            None => NOT_REGISTERED,
+        };
+
+        let mut background = Vec::new();
+        let wakes = wake_queue(&platform, &mut background)?;
+        let cluster_id = cluster_id.into();
+        let sources = Sources::new(Arc::clone(&platform.connector));
+        let connector = connector("other brokers", config.cluster.to_brokers(), &platform)?;
+        let platform = Platform { connector, ..platform };
+        let parts = Parts {
+            platform,
+            settings,
+            logs,
+            cluster_id,
+            controller,
+            metrics,
+            epoch,
+            wakes,
+            sources,
+        };
+        let broker = Arc::new(parts.into_broker(&config));
+        broker_handle.set(&broker);
+        let registration = registration.map(|registration| (registration, process));
+        let node = Node::open(&broker, metadata, background, registration).await;
+        // The flushers hold a reference to the broker, and only end when the queue is closed.
+        node.inspect_err(|_| broker.partitions.flush_queue.close())
+    }
+}
+
+/// A node that is ready to serve.
+#[derive(Debug)]
+pub struct Node {
+    /// The state that the tasks of the node share.
+    pub broker: Arc<Broker>,
+    background: Vec<JoinHandle<()>>,
+    cleaner: Arc<Cleaner>,
+    /// One receiver per flusher, notified when that flusher exits.
+    flushers: Vec<Shared<oneshot::Receiver<()>>>,
+    vital: Vital,
+    /// True once clients are served.
+    serves: watch::Sender<bool>,
+    /// Locked until the metadata log is closed.
+    _metadata: MetadataDir,
+}
+
+impl Node {
+    /// Opens the existing logs, and applies the current metadata, before any client is served.
+    async fn open(
+        broker: &Arc<Broker>,
+        metadata: MetadataDir,
+        mut background: Vec<JoinHandle<()>>,
+        registration: Option<(RegisterBroker, Process)>,
+    ) -> Result<Self, StartError> {
+        let flushers = housekeeping::flush::start(broker, FLUSHERS)?;
+        let flushers = flushers.into_iter().map(FutureExt::shared).collect();
+        let failed = std::io::Error::other;
+        let opened = broker.blocking(|broker| Reconciler::open(Arc::clone(broker))).await;
+        let reconciler = opened.map_err(failed)??;
+        if let Some(registration) = &registration {
+            lost_replicas::report(broker, registration, reconciler.lost_replicas()).await?;
+        }
+        let reconciler = reconciler.catch_up().await.map_err(failed)?;
+        let cleaner = Arc::new(Cleaner::new(Arc::clone(broker)));
+        let serves = watch::Sender::new(false);
+        let vital = Vital::default();
+        background.extend([
+            vital.run("the metadata reconciler", reconciler.run()),
+            vital.run("replication", replication::run(Arc::clone(broker))),
+            tokio::spawn(crate::link::run(Arc::clone(broker))),
+            vital.run("the upkeep of links", crate::link::upkeep::run(Arc::clone(broker))),
+            tokio::spawn(cleaner::run(Arc::clone(&cleaner))),
+            tokio::spawn(housekeeping::run(Arc::clone(broker))),
+            tokio::spawn(housekeeping::clock::run(Arc::clone(broker))),
+            tokio::spawn(housekeeping::audit::run(Arc::clone(broker))),
+            tokio::spawn(housekeeping::disk_probe::run(Arc::clone(broker))),
+            tokio::spawn(housekeeping::mover::run(Arc::clone(broker), Arc::clone(&cleaner))),
+            tokio::spawn(housekeeping::scrubber::run(Arc::clone(broker), Arc::clone(&cleaner))),
+        ]);
+        background.extend(registration.map(|(registration, _)| {
+            let run = heartbeats::run(Arc::clone(broker), registration, serves.subscribe());
+            vital.run("the broker's heartbeats", run)
+        }));
+        let broker = Arc::clone(broker);
+        Ok(Self { broker, background, cleaner, flushers, vital, serves, _metadata: metadata })
+    }
+
+    /// Reports that clients are served from now on, and waits until the controller has unfenced this broker.
+    pub async fn enter(&self) {
+        if !self.is_broker() {
+            return;
+        }
+        self.serves.send_replace(true);
+        let (mut images, me) = (self.broker.controller.subscribe(), self.broker.node_id);
+        // An error means that the controller has stopped, which is reported elsewhere.
+        drop(images.wait_for(|image| image.brokers().is_active(me)).await);
+    }
+
+    /// Hands over this broker's partitions to other brokers before it stops, where possible. Takes a few seconds at most.
+    pub async fn hand_over(&self) {
+        if self.is_broker() && self.broker.config().node.controlled_shutdown_enable {
+            heartbeats::hand_over(&self.broker).await;
+        }
+    }
+
+    /// Returns whether this node has the broker role.
+    fn is_broker(&self) -> bool {
+        self.broker.config().node.process_roles.broker
+    }
+
+    /// Returns the broker.
+    pub fn broker(&self) -> &Arc<Broker> {
+        &self.broker
+    }
+
+    /// Waits until an essential part of the broker fails.
+    pub async fn failed(&self) -> StartError {
+        let metadata = self.broker.controller.stopped();
+        let flushers = try_join_all(self.flushers.iter().cloned());
+        tokio::select! {
+            biased;
+            Err(why) = metadata => StartError::MetadataFailed(why),
+            Err(_) = flushers => StartError::PartFailed("a flusher"),
+            part = self.vital.failed() => StartError::PartFailed(part),
+        }
+    }
+
+    /// Syncs and closes every log, and leaves the marker that lets the next start skip recovery.
+    /// Must be called only after the broker has stopped serving clients.
+    pub async fn stop(self) {
+        self.cleaner.stop();
+        if let Some(audit) = &self.broker.access.audit {
+            audit.finish().await;
+        }
+        for task in &self.background {
+            task.abort();
+        }
+        for task in self.background {
+            let _ = task.await;
+        }
+        let broker = self.broker;
+        // A reconciler pass in progress outlives its aborted task. Wait for it, because it may load another coordinator.
+        let _ = broker.blocking(|broker| *broker.partitions.may_change.lock() = false).await;
+        broker.coordinators.groups.unload_all();
+        broker.coordinators.transactions.unload_all();
+        broker.partitions.flush_queue.close();
+        for flusher in self.flushers {
+            let _ = flusher.await;
+        }
+        let all_closed = broker.blocking(|broker| broker.close_logs()).await.unwrap_or(false);
+        broker.controller.shutdown().await;
+        if all_closed {
+            broker.partitions.logs.close(broker.epoch());
+        } else {
+            warn!("some logs could not be closed cleanly; the next start recovers them");
+        }
+    }
+}
+
+/// Returns whether a broker has any replica.
+fn has_replicas(image: &Image, id: NodeId) -> bool {
+    let mut partitions = image.topics().iter().flat_map(|topic| &topic.partitions);
+    partitions.any(|partition| partition.replicas.contains(&id))
+}
+
+fn wake_queue(
+    platform: &Platform,
+    background: &mut Vec<JoinHandle<()>>,
+) -> std::io::Result<Arc<WakeQueue>> {
+    if platform.workers.are_simulated() {
+        return Ok(Arc::new(WakeQueue::at_once()));
+    }
+    let (wakes, receiver) = WakeQueue::new()?;
+    let wakes = Arc::new(wakes);
+    let run = Arc::clone(&wakes);
+    background.push(tokio::spawn(async move { run.run(receiver).await }));
+    Ok(wakes)
+}
+
+async fn open_controller(
+    config: &BrokerConfig,
+    settings: &Arc<ArcSwap<Settings>>,
+    logs: &Logs,
+    metadata: &MetadataDir,
+    identity: NodeIdentity,
+    platform: &Platform,
+) -> Result<Arc<RaftHost>, StartError> {
+    let node_id = config.cluster.node_id;
+    let alone = RaftOptions::alone(&metadata.path, identity.directory_id, node_id);
+    let options = RaftOptions {
+        cluster_id: logs.cluster_id().map(Arc::from),
+        snapshot_bytes: config.controller.metadata_log_max_record_bytes_between_snapshots as u64,
+        // If other controllers are configured, they all bootstrap the cluster together.
+        founders: founders(config, &identity, metadata.initial.as_ref()),
+        adopted: metadata.adopted.clone(),
+        endpoints: identity.endpoints,
+        addresses: addresses(config),
+        controllers: named(config).into_iter().map(|named| named.endpoints).collect(),
+        ..alone
+    };
+    let controller = controller::Options {
+        tokens_per_owner_max: config.delegation.delegation_token_max_per_owner,
+        local: Some(node_id).filter(|_| config.node.process_roles.broker),
+        partitions_default: config.topics.num_partitions,
+        replication_factor_default: i16::try_from(config.topics.default_replication_factor)
+            .unwrap_or(i16::MAX),
+        offsets_replication_factor: config.groups.offsets_topic_replication_factor,
+        transactions_replication_factor: config
+            .transactions
+            .transaction_state_log_replication_factor,
+        delete_topics: config.topics.delete_topic_enable,
+        session_timeout: config.node.broker_session_timeout,
+        balance_interval: config
+            .replication
+            .auto_leader_rebalance_enable
+            .then_some(config.replication.leader_imbalance_check_interval),
+        first_levels: metadata.bootstrap.levels.clone(),
+        ..controller::Options::default()
+    };
+    let deps = Deps {
+        controller: Arc::new(controller),
+        rules: Arc::new(Rows(Arc::clone(settings))),
+        platform: platform.clone(),
+        transport: Arc::new(ControllerConnections::new(
+            connector("the controllers", config.cluster.to_controllers.as_ref(), platform)?,
+            config.cluster.controller_login.clone(),
+        )),
+    };
+    Ok(RaftHost::open(platform.disk.clone(), options, deps).await?)
+}
+
+/// Returns a connector to these nodes, which uses TLS if their listeners do.
+fn connector(
+    peers: &str,
+    tls: Option<&Tls>,
+    platform: &Platform,
+) -> Result<Arc<dyn Connector>, StartError> {
+    let failed = |error| StartError::Tls { listener: peers.into(), error };
+    tls::connector(tls, &platform.connector).map_err(failed)
+}

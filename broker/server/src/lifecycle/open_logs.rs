@@ -1,0 +1,103 @@
+//! Opens the logs that exist in the log dirs, in parallel, when the broker starts.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use engine::metadata::Image;
+use engine::reconcile::{LocalPartition, Origin, Role};
+use protocol::ids::{LeaderEpoch, TopicId};
+use storage::disk::AnyDisk;
+use storage::log::Log;
+use tracing::error;
+
+use super::reconciler::Reconciler;
+use crate::node::Broker;
+use crate::node::partitions::hosted::{Hosted, Partition};
+use crate::node::partitions::logs::FoundLog;
+use crate::node::partitions::topic::log_config;
+
+/// A log that was found, and the result of opening it.
+struct Opened {
+    found: FoundLog,
+    topic_id: TopicId,
+    /// `None` if it could not be opened, which has been logged.
+    log: Option<Log<AnyDisk>>,
+}
+
+/// The minimum number of logs to open in parallel. Opening a log mostly waits for the disk, and the
+/// file system's journal merges the syncs of several threads.
+const OPENERS: usize = 16;
+
+/// Opens logs in parallel, so that a start waits for the disk once, not once for each log.
+fn open_all(broker: &Arc<Broker>, image: &Image, found: &[FoundLog]) -> Vec<Opened> {
+    let wanted = broker.config().log.num_recovery_threads_per_data_dir;
+    let threads = wanted.max(OPENERS);
+    broker.platform.workers.each(found, threads, |log| open_one(broker, image, log))
+}
+
+fn open_one(broker: &Broker, image: &Image, found: &FoundLog) -> Opened {
+    let partition = &found.partition;
+    let config = log_config(&broker.resolve_topic(image, &partition.topic), partition);
+    let is_logged = broker.partitions.logs.is_unopened(partition);
+    let log = match broker.partitions.logs.open_found(found, config, broker.platform.clock.wall()) {
+        Ok(log) => Some(log),
+        Err(error) => {
+            if !is_logged {
+                let log_dir = broker.partitions.logs.dir(found.log_dir).path().display();
+                error!(%partition, %log_dir, %error, "cannot open a log; its partition is offline, and its files are left unchanged");
+            }
+            None
+        }
+    };
+    // If the log's directory has no topic id, look the topic up by name.
+    let by_name = || image.topic(&partition.topic).map_or(TopicId::ZERO, |topic| topic.id);
+    let topic_id = broker.partitions.logs.topic_id(found).unwrap_or_else(by_name);
+    Opened { found: found.clone(), topic_id, log }
+}
+
+impl Reconciler {
+    /// Opens logs. A log that cannot be opened still counts as existing, so that no new log is created in its place.
+    pub(super) fn open_logs(&mut self, image: &Image, found: &[FoundLog]) {
+        let mut hosted = Vec::with_capacity(found.len());
+        for Opened { found, topic_id, log } in open_all(&self.broker, image, found) {
+            let high_watermark = self.broker.partitions.logs.high_watermark(&found);
+            let FoundLog { partition, log_dir } = found;
+            let role = Role::Idle { epoch: LeaderEpoch::NONE };
+            let is_wanted = image.topic(&partition.topic).is_some_and(|topic| topic.id == topic_id);
+            let origin = if is_wanted { Origin::Assigned } else { Origin::Found };
+            let topic = self.local.topics.entry(partition.topic.clone()).or_default();
+            let local = LocalPartition { topic_id, role, origin };
+            topic.partitions.entry(partition.partition).or_insert(local);
+            let Some(log) = log else { continue };
+            if !self.broker.partitions.logs.lists(log_dir, &partition) {
+                self.unlisted.entry(log_dir).or_default().insert(partition.clone());
+            }
+            let config = self.broker.resolve_topic(image, &partition.topic);
+            let metrics = self.broker.metrics.topics.of(&partition.topic);
+            let opened = Partition::new(partition, topic_id, log);
+            let opened = opened.with_high_watermark(high_watermark);
+            hosted.push((Hosted::new(opened, log_dir, metrics), config));
+        }
+        // A checkpoint must always see a log as either hosted or unopened. For an unopened log, it keeps the previous offsets.
+        let dirs: BTreeSet<usize> = hosted.iter().map(|(hosted, _)| hosted.log_dir()).collect();
+        let _guards: Vec<_> =
+            dirs.into_iter().map(|dir| self.broker.partitions.logs.lock_checkpoints(dir)).collect();
+        self.broker.partitions.registry.add(&hosted);
+        hosted
+            .iter()
+            .for_each(|(hosted, _)| self.broker.partitions.logs.forget_unopened(&hosted.id));
+    }
+
+    /// Retries the logs that could not be opened. A retry delays the creation of new topics, so the pause before the
+    /// next retry is proportional to the duration of this one.
+    pub(super) fn open_again(&mut self, image: &Image) {
+        let (began, found) =
+            (self.broker.platform.clock.instant(), self.broker.partitions.logs.to_open_again());
+        if found.is_empty() || began < self.open_again_at {
+            return;
+        }
+        self.open_logs(image, &found);
+        let ended = self.broker.platform.clock.instant();
+        self.open_again_at = ended.after(ended.since(began) * 20);
+    }
+}

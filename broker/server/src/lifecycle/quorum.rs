@@ -1,0 +1,104 @@
+//! Determines how this node joins its cluster, according to the configuration.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use config::{BrokerConfig, HostPort, InitialControllers, Voter};
+use engine::metadata::{Endpoint, KNOWN_FEATURES};
+use protocol::ids::NodeId;
+use raft::{ConfiguredController, JoinOptions, Member, QuorumRole, RaftHost};
+use storage::dir::DirectoryId;
+
+use super::error::StartError;
+
+/// Makes the node a member of the quorum, and keeps requesting its configured role.
+pub(super) async fn join_quorum(
+    controller: &Arc<RaftHost>,
+    config: &BrokerConfig,
+    initial: Option<&InitialControllers>,
+) -> Result<(), StartError> {
+    let arrival = arrival(config, initial);
+    if arrival.controllers.is_empty() {
+        return Ok(());
+    }
+    let arrival = Arc::new(arrival);
+    // Other nodes cannot connect to a broker-only node, so it fetches its Raft messages instead. Both tasks end with the `RaftHost`.
+    if !config.node.process_roles.controller {
+        let (controller, arrival) = (Arc::clone(controller), Arc::clone(&arrival));
+        tokio::spawn(async move { controller.fetch_relayed_messages(&arrival).await });
+    }
+    controller.join_quorum(&arrival).await?;
+    let controller = Arc::clone(controller);
+    tokio::spawn(async move { controller.maintain_membership(&arrival).await });
+    Ok(())
+}
+
+/// Returns the options for joining the cluster, according to the configuration.
+fn arrival(config: &BrokerConfig, initial: Option<&InitialControllers>) -> JoinOptions {
+    let BrokerConfig { cluster, controller, node, .. } = config;
+    let joins = !cluster.voters.is_empty() || controller.controller_quorum_auto_join_enable;
+    let is_controller = node.process_roles.controller;
+    let role = if is_controller && joins { QuorumRole::Voter } else { QuorumRole::Observer };
+    let may_bootstrap = is_controller && initial != Some(&InitialControllers::Others);
+    JoinOptions { controllers: named(config), may_bootstrap, role }
+}
+
+/// Returns the controllers that the configuration names, with their node ids if these are configured.
+pub fn named(config: &BrokerConfig) -> Vec<ConfiguredController> {
+    let fixed = addresses(config).into_iter();
+    let fixed: Vec<_> =
+        fixed.map(|(id, endpoints)| ConfiguredController { id: Some(id), endpoints }).collect();
+    if !fixed.is_empty() {
+        return fixed;
+    }
+    let found = |at: &HostPort| ConfiguredController { id: None, endpoints: endpoint(config, at) };
+    config.cluster.bootstrap.iter().map(found).collect()
+}
+
+/// Returns the controllers with which this node bootstraps a new cluster directly. If there are none, it [asks to join](join_quorum).
+pub(super) fn founders(
+    config: &BrokerConfig,
+    identity: &NodeIdentity,
+    initial: Option<&InitialControllers>,
+) -> BTreeMap<DirectoryId, Member> {
+    let cluster = &config.cluster;
+    let is_alone = cluster.voters.is_empty() && cluster.bootstrap.is_empty();
+    let (node_id, endpoints) = (cluster.node_id, identity.endpoints.clone());
+    let features = KNOWN_FEATURES.to_vec();
+    let me = || BTreeMap::from([(identity.directory_id, Member { node_id, endpoints, features })]);
+    match initial {
+        Some(InitialControllers::Standalone) => me(),
+        Some(InitialControllers::Others) => BTreeMap::new(),
+        Some(InitialControllers::These(these)) => {
+            let member = |(voter, id): &(Voter, DirectoryId)| {
+                let endpoints = endpoint(config, &voter.address).to_vec();
+                // Each controller reports its own features.
+                (*id, Member { node_id: voter.id, endpoints, features: Vec::new() })
+            };
+            these.iter().map(member).collect()
+        }
+        None if is_alone => me(),
+        None => BTreeMap::new(),
+    }
+}
+
+/// The identity of this node among the controllers.
+pub(super) struct NodeIdentity {
+    pub(super) directory_id: DirectoryId,
+    /// The endpoints at which the other controllers reach this node.
+    pub(super) endpoints: Vec<Endpoint>,
+}
+
+/// Returns the endpoints of the controllers that are configured with an id.
+pub(super) fn addresses(config: &BrokerConfig) -> BTreeMap<NodeId, Arc<[Endpoint]>> {
+    let named = config.cluster.voters.iter();
+    named.map(|voter| (voter.id, endpoint(config, &voter.address))).collect()
+}
+
+/// Returns the endpoint of a controller, on the listener that is configured for controllers.
+fn endpoint(config: &BrokerConfig, at: &HostPort) -> Arc<[Endpoint]> {
+    let listener = config.controller.controller_listener_names.first();
+    let listener = listener.map_or("CONTROLLER", String::as_str).into();
+    let (host, port) = (at.host.as_str().into(), at.port);
+    [Endpoint { listener, host, port, security_protocol: 0 }].into()
+}

@@ -1,0 +1,83 @@
+//! Registration: a starting broker tells the controller its identity and its endpoints.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use config::BrokerConfig;
+use engine::controller::{RegisterBroker, SubmitError};
+use engine::metadata::Endpoint;
+use platform::Platform;
+use protocol::ErrorCode;
+use raft::RaftHost;
+use storage::dir::{DirectoryId, Process};
+use tokio::time::{Instant, sleep};
+use tracing::warn;
+
+use super::error::StartError;
+use crate::node::partitions::logs::Logs;
+
+/// The backoff before a starting broker retries a request to the controller.
+pub(super) const AGAIN: Duration = Duration::from_millis(500);
+
+/// Returns the registration of this process.
+pub(super) fn registration(
+    controller: &RaftHost,
+    platform: &Platform,
+    config: &BrokerConfig,
+    logs: &Logs,
+    endpoints: Vec<Endpoint>,
+) -> RegisterBroker {
+    let ids = logs.dirs().filter_map(|dir| dir.identity().directory_id);
+    RegisterBroker {
+        id: config.cluster.node_id,
+        cluster_id: logs.cluster_id().map(Arc::from),
+        incarnation: Process::new_id(platform.random.uuid()),
+        log_dirs: ids.map(DirectoryId::get).collect(),
+        endpoints,
+        rack: config.node.broker_rack.as_deref().map(Arc::from),
+        fenced: !controller.is_alone(),
+    }
+}
+
+/// Registers this process. Its epoch fences late requests from earlier processes of this node. If the `node.id` is registered
+/// with other disks, the host may just have been replaced, so the registration is retried until the old process's
+/// `session` timeout has expired.
+pub(super) async fn register(
+    controller: &RaftHost,
+    registration: &RegisterBroker,
+    session: Duration,
+) -> Result<i64, StartError> {
+    let until = Instant::now() + session + AGAIN;
+    let mut is_logged = false;
+    loop {
+        let outcome = match controller.submit(registration.clone()).await {
+            // The controller recognizes a repeated registration.
+            Err(error @ (SubmitError::Interrupted | SubmitError::TimedOut)) => {
+                warn!(%error, "cannot register this broker; trying again");
+                sleep(AGAIN).await;
+                continue;
+            }
+            outcome => outcome?,
+        };
+        match outcome {
+            Err(refusal)
+                if refusal.code == ErrorCode::DuplicateBrokerRegistration
+                    && Instant::now() < until =>
+            {
+                if !std::mem::replace(&mut is_logged, true) {
+                    let why = &refusal.message;
+                    warn!(why, "checking whether another broker with this node.id is alive");
+                }
+                sleep(AGAIN).await;
+            }
+            outcome => return outcome.map_err(StartError::Refused),
+        }
+    }
+}
+
+/// Returns the host name of this machine, for listeners that have no advertised host.
+pub fn host_name() -> String {
+    let name = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
+    let name = name.trim();
+    if name.is_empty() { "localhost".to_owned() } else { name.to_owned() }
+}

@@ -1,0 +1,132 @@
+//! The requests of operators. Any broker handles them.
+
+use std::sync::Arc;
+
+use engine::controller::{
+    AlterCredentials, FeatureUpdate, PutLink, Refusal, UpdateFeatures, UserChange,
+};
+use engine::metadata::{LINK_VERSION, ScramCredential};
+use protocol::ids::TopicName;
+use protocol::link::{LinkRequest, LinkResponse, LinkSpec, LinkUser};
+use protocol::sasl::scram::{Keys, ScramHash};
+use protocol::{ApiKey, ErrorCode};
+use tracing::info;
+
+use super::{change, describe};
+use crate::node::Broker;
+use crate::node::links::LinkSource;
+use crate::node::links::settings;
+
+/// The first version of Fetch that carries the leader epoch (KIP-320). Kafka 2.1 introduced it.
+const FETCH_VERSION_MIN: i16 = 9;
+
+/// The highest value of `fetch_bytes_max`: Kafka's default for `fetch.max.bytes` on brokers.
+const FETCH_BYTES_LIMIT: i64 = 55 << 20;
+
+/// Handles a request that has been authorized.
+pub(crate) async fn handle(
+    broker: &Arc<Broker>,
+    request: LinkRequest,
+) -> Result<LinkResponse, Refusal> {
+    let mut response = LinkResponse::default();
+    match request {
+        LinkRequest::Create(spec) => put(broker, spec, true).await?,
+        LinkRequest::Update(spec) => put(broker, spec, false).await?,
+        LinkRequest::Describe(name) => response.links = describe::here(broker, name.as_deref())?,
+        LinkRequest::Change(asked) => response.checks = change::run(broker, asked).await?,
+        LinkRequest::ImportUsers(users) => import_users(broker, &users).await?,
+    }
+    Ok(response)
+}
+
+/// Stores the definition of a link, once this broker has reached the source with it.
+async fn put(broker: &Broker, mut spec: LinkSpec, is_new: bool) -> Result<(), Refusal> {
+    let invalid = |message: String| Refusal::new(ErrorCode::InvalidConfig, message);
+    check_limits(&spec).map_err(invalid)?;
+    let (config, platform) = (broker.config(), &broker.platform);
+    spec.settings = settings::seal(&spec.settings, &config, &platform.random).map_err(invalid)?;
+    let source = broker.sources.prepare(spec, &config, platform)?;
+    let cluster_id = probe(broker, &source).await.map_err(|why| {
+        invalid(format!("broker {} cannot use the source: {why}", broker.node_id))
+    })?;
+    enable_links(broker).await?;
+    let (link, spec) = (source.spec.name.as_str(), source.spec.clone().into());
+    let put = PutLink { spec, source_cluster_id: cluster_id.as_str().into(), is_new };
+    broker.controller.submit(put).await??;
+    info!(link, source = cluster_id.as_str(), is_new, "stored the definition of a link");
+    Ok(())
+}
+
+/// Enables the feature of links. This fails while a node runs a release that could not read their records.
+async fn enable_links(broker: &Broker) -> Result<(), Refusal> {
+    let update = FeatureUpdate { name: LINK_VERSION.into(), level: 1, allow_downgrade: false };
+    let enable = UpdateFeatures { updates: vec![update], validate_only: false, known: Vec::new() };
+    broker.controller.submit(enable).await?.map_err(|refusal| {
+        let message = format!("upgrade all nodes before you create a link: {}", refusal.message);
+        Refusal::new(refusal.code, message)
+    })
+}
+
+fn check_limits(spec: &LinkSpec) -> Result<(), String> {
+    if TopicName::new(&spec.name).is_err() {
+        return Err(format!(
+            "invalid link name {:?}: use 1 to {} letters, digits, dots, underscores and dashes",
+            spec.name,
+            TopicName::LENGTH_MAX
+        ));
+    }
+    let limits = [
+        ("replication factor", spec.replication_factor.map(i64::from), i64::from(i16::MAX)),
+        ("limit on bytes per second", spec.bytes_per_second_max, i64::MAX),
+        ("limit on bytes per fetch", spec.fetch_bytes_max.map(i64::from), FETCH_BYTES_LIMIT),
+    ];
+    for (what, value, max) in limits {
+        if let Some(value) = value.filter(|value| !(1..=max).contains(value)) {
+            return Err(format!("invalid {what} {value}: must be between 1 and {max}"));
+        }
+    }
+    Ok(())
+}
+
+/// Checks that the source is reachable, recent enough, and not this cluster. Returns its cluster id.
+async fn probe(broker: &Broker, source: &LinkSource) -> Result<String, String> {
+    let connection = source.cluster.any().await.map_err(|error| {
+        format!("{error}; check the link's address, security.protocol, trust store and credentials")
+    })?;
+    let fetch = connection.versions().of(ApiKey::Fetch as i16);
+    if fetch.is_none_or(|versions| *versions.end() < FETCH_VERSION_MIN) {
+        return Err("a link requires brokers of Apache Kafka 2.1 or later".into());
+    }
+    let id = source.cluster_id().await.map_err(|error| error.to_string())?;
+    if id == *broker.cluster_id {
+        return Err(format!(
+            "it has this cluster's own id {id}; give the address of the other cluster"
+        ));
+    }
+    Ok(id)
+}
+
+async fn import_users(broker: &Broker, users: &[LinkUser]) -> Result<(), Refusal> {
+    let users = users.iter().map(user_change).collect::<Result<_, _>>()?;
+    broker.controller.submit(AlterCredentials { users }).await?.into_iter().collect()
+}
+
+fn user_change(user: &LinkUser) -> Result<UserChange, Refusal> {
+    let hash = ScramHash::from_code(user.mechanism);
+    let allowed = ScramCredential::ITERATIONS;
+    let iterations = allowed.contains(&user.iterations).then_some(user.iterations.unsigned_abs());
+    let has_all = !user.name.is_empty()
+        && [&user.salt, &user.stored_key, &user.server_key].iter().all(|part| !part.is_empty());
+    let (Some(hash), Some(iterations), true) = (hash, iterations, has_all) else {
+        let message = format!(
+            "invalid credential of user {:?}: it needs a name, a known mechanism, a salt, both keys, and {} to {} iterations",
+            user.name,
+            allowed.start(),
+            allowed.end()
+        );
+        return Err(Refusal::new(ErrorCode::UnacceptableCredential, message));
+    };
+    let keys = Keys { stored: user.stored_key.to_vec(), server: user.server_key.to_vec() };
+    let credential = ScramCredential { salt: user.salt.to_vec(), iterations, keys };
+    Ok(UserChange { user: user.name.as_str().into(), credentials: vec![(hash, Some(credential))] })
+}

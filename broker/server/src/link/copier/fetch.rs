@@ -1,0 +1,239 @@
+//! Fetches from the source. They use no session (KIP-227), so every response has the source's current log start and high watermark.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use bytes::Bytes;
+use client::cluster::Lane;
+use engine::partition::{CopyError, SourceRecords};
+use protocol::batch::BatchHeader;
+use protocol::batch::message_set::fetched_to_batches;
+use protocol::fields::text;
+use protocol::ids::{Offset, PartitionIndex, TopicId};
+use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
+use protocol::messages::fetch_response::PartitionData;
+use protocol::messages::{BrokerId, FetchRequest, FetchResponse};
+use protocol::{ApiKey, ErrorCode, Isolation};
+use tokio::time::sleep;
+
+use super::{Copier, Work};
+use crate::node::links::CopyProgress;
+use crate::node::replication::following::Key;
+
+/// The limit on the size of a response, unless the link sets its own.
+const FETCH_BYTES_DEFAULT: i32 = 8 << 20;
+
+/// The memory for a fetch while clients use the whole budget. Copying must not stop, because their requests may be waiting for it.
+const SHARE_BYTES_MIN: i64 = 64 << 10;
+
+/// The limit on the bytes of one partition in a response. Its lock is held while they are appended.
+const PARTITION_BYTES_MAX: i32 = 2 << 20;
+
+/// The last version of Fetch that identifies topics by name (KIP-516).
+const BY_NAME_MAX: i16 = 12;
+
+/// The maximum time that a throttled copier sleeps before it looks at its partitions again.
+const THROTTLE_WAIT_MAX: Duration = Duration::from_secs(1);
+
+impl Copier {
+    /// Fetches once, and appends the records. `wait` is the time for which the source may hold the request.
+    pub(super) async fn fetch(&mut self, mut partitions: Vec<Work>, wait: Duration) {
+        let clock = self.broker.platform.clock;
+        let rate = self.source.spec.bytes_per_second_max.map(|rate| rate as f64);
+        let pause =
+            rate.map_or(Duration::ZERO, |rate| self.source.throttle.wait(rate, clock.instant()));
+        if !pause.is_zero() {
+            return sleep(pause.min(THROTTLE_WAIT_MAX)).await;
+        }
+        let first = self.served % partitions.len();
+        partitions.rotate_left(first);
+        let response = self.send(&partitions, wait).await;
+        let response = match response {
+            Ok(response) => response,
+            Err(error) => {
+                return partitions
+                    .iter()
+                    .for_each(|(one, _)| self.fail_at_source(one.hosted.key(), &error));
+            }
+        };
+        let (bytes, out_of_range) = self.handle_response(partitions, response).await;
+        if let Some(rate) = rate {
+            self.source.throttle.note(bytes, rate, clock.instant());
+        }
+        if !out_of_range.is_empty() {
+            Box::pin(self.out_of_range(&out_of_range)).await;
+        }
+    }
+
+    async fn send(
+        &self,
+        partitions: &[Work],
+        wait: Duration,
+    ) -> Result<FetchResponse, client::Error> {
+        let connection = self.cluster.node(self.leader, Lane::Fetch).await?;
+        let has_ids = partitions.iter().all(|(one, _)| one.source_id != TopicId::ZERO);
+        let limit = if has_ids { i16::MAX } else { BY_NAME_MAX };
+        let version =
+            connection.versions().pick_up_to(ApiKey::Fetch, limit, connection.address())?;
+        let request = self.request(partitions, wait);
+        let response = connection.send(&request, version, wait).await?.await?;
+        let doing = || format!("fetch from broker {} of the source", self.leader);
+        client::Error::check(response.error_code, None, doing).map(|()| response)
+    }
+
+    /// Returns the limit on the size of the next response. The source exceeds it if the first batch is larger.
+    fn bytes_max(&self) -> i32 {
+        let (spec, broker) = (&self.source.spec, &self.broker);
+        let budget =
+            i64::try_from(broker.config().network.queued_max_request_bytes).unwrap_or(i64::MAX);
+        let share = memory_share(
+            budget,
+            broker.metrics.totals.queued_request_bytes.get(),
+            broker.sources.copiers.get(),
+        );
+        let limit = share.min(spec.bytes_per_second_max.unwrap_or(i64::MAX));
+        spec.fetch_bytes_max
+            .unwrap_or(FETCH_BYTES_DEFAULT)
+            .min(i32::try_from(limit).unwrap_or(i32::MAX))
+    }
+
+    fn request(&self, partitions: &[Work], wait: Duration) -> FetchRequest {
+        let bytes_max = self.bytes_max();
+        let partition = |(assigned, at): &Work| {
+            FetchPartition::default()
+                .with_partition(assigned.hosted.id.partition.get())
+                .with_current_leader_epoch(assigned.source_epoch.get())
+                .with_fetch_offset(at.end.get())
+                .with_last_fetched_epoch(-1)
+                .with_log_start_offset(-1)
+                .with_partition_max_bytes(PARTITION_BYTES_MAX.min(bytes_max))
+        };
+        let topics =
+            partitions.chunk_by(|one, other| one.0.hosted.topic_id == other.0.hosted.topic_id);
+        let topics = topics.map(|partitions| {
+            let (assigned, _) = &partitions[0];
+            FetchTopic::default()
+                .with_topic(text(&assigned.hosted.id.topic).into())
+                .with_topic_id(assigned.source_id.0)
+                .with_partitions(partitions.iter().map(partition).collect())
+        });
+        FetchRequest::default()
+            .with_replica_id(BrokerId(-1))
+            .with_max_wait_ms(i32::try_from(wait.as_millis()).unwrap_or(i32::MAX))
+            .with_min_bytes(1)
+            .with_max_bytes(bytes_max)
+            .with_isolation_level(Isolation::ReadUncommitted.code())
+            .with_session_id(0)
+            .with_session_epoch(-1)
+            .with_topics(topics.collect())
+    }
+
+    /// Returns the number of bytes in the response, and the partitions whose offset is outside the source's log.
+    async fn handle_response(
+        &mut self,
+        partitions: Vec<Work>,
+        response: FetchResponse,
+    ) -> (usize, Vec<Work>) {
+        let mut asked: BTreeMap<Key, Work> =
+            partitions.into_iter().map(|work| (work.0.hosted.key(), work)).collect();
+        let (mut bytes, mut out_of_range) = (0, Vec::new());
+        let image = self.broker.image();
+        for topic in response.responses {
+            // Depending on its version, a response has either names or ids.
+            let id = image.topic(&topic.topic).map_or(TopicId(topic.topic_id), |known| known.id);
+            for data in topic.partitions {
+                let key = (id, PartitionIndex(data.partition_index));
+                let Some(work) = asked.remove(&key) else { continue };
+                bytes += data.records.as_ref().map_or(0, |records| records.len());
+                let doing = || format!("fetch {} from the source", work.0.hosted.id);
+                match client::Error::check(data.error_code, None, doing) {
+                    Ok(()) => self.append(&work, data).await,
+                    Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => {
+                        out_of_range.push(work)
+                    }
+                    Err(error) => self.fail_at_source(key, &error),
+                }
+            }
+        }
+        (bytes, out_of_range)
+    }
+
+    /// Returns fetched records as batches. The source's log may also have messages of formats 0 and 1.
+    async fn batches(&self, fetched: Bytes, from: Offset) -> Result<Bytes, String> {
+        let needs_conversion = !fetched.is_empty() && BatchHeader::read(&fetched).is_err();
+        let convert = move || fetched_to_batches(&fetched, from).map_err(|error| error.message);
+        if !needs_conversion {
+            return convert();
+        }
+        self.broker.blocking(move |_| convert()).await.map_err(|error| error.to_string())?
+    }
+
+    async fn append(&mut self, (assigned, at): &Work, data: PartitionData) {
+        let (hosted, key, end) = (&assigned.hosted, assigned.hosted.key(), at.end);
+        let records = match self.batches(data.records.unwrap_or_default(), end).await {
+            Ok(records) => records,
+            Err(why) => {
+                let problem = format!("cannot convert the source's records at offset {end}: {why}");
+                return self.fail(key, problem);
+            }
+        };
+        let records = SourceRecords {
+            records,
+            start: Offset(data.log_start_offset),
+            epoch_shift: assigned.epoch_shift,
+        };
+        let copied = records.records.clone();
+        let Ok(mut partition) = hosted.lock() else { return };
+        let start = partition.log().start_offset();
+        let appended =
+            partition.append_from_source(*at, records, self.broker.platform.clock.wall());
+        let has_new_start = partition.log().start_offset() > start;
+        let wants_sync = partition.log().config().wants_flushes();
+        drop(partition);
+        let source_high_watermark = Some(Offset(data.high_watermark));
+        self.source
+            .progress
+            .lock()
+            .insert(key, CopyProgress { source_high_watermark, problem: None });
+        if has_new_start {
+            self.broker.partitions.logs.want_checkpoints(hosted.log_dir());
+        }
+        match appended {
+            Ok(0) | Err(CopyError::Outdated) => {}
+            Ok(bytes) => {
+                self.broker.switching.copied(key, copied, self.broker.platform.clock.instant());
+                self.served = self.served.wrapping_add(1);
+                self.source.metrics.copied_bytes.add(bytes as u64);
+                hosted.metrics.bytes_in.add(bytes as u64);
+                hosted.traffic.bytes_in.add(bytes as u64);
+                if wants_sync {
+                    self.broker.partitions.flush_queue.note(hosted);
+                }
+            }
+            Err(CopyError::LaterEpoch(epoch)) => self.state(key).seen_epoch = Some(epoch),
+            Err(CopyError::Append(error)) => {
+                self.broker.partitions.append_failed(hosted, &error);
+                self.fail(
+                    key,
+                    format!("cannot append the source's records at offset {end}: {error}"),
+                );
+            }
+        }
+    }
+}
+
+/// Returns the memory for one fetch. Clients have priority: the copiers of all links share half of the budget that requests leave unused.
+fn memory_share(budget: i64, used: i64, copiers: i64) -> i64 {
+    (budget.saturating_sub(used) / 2 / copiers.max(1)).max(SHARE_BYTES_MIN)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn fetches_shrink_while_clients_use_the_memory_budget() {
+        let share = |used: i64| memory_share(128 << 20, used << 20, 4);
+        assert_eq!([0, 120, 200].map(share), [16 << 20, 1 << 20, SHARE_BYTES_MIN]);
+    }
+}

@@ -1,0 +1,202 @@
+//! A copier: copies partitions from one broker of the source, as a consumer that reads uncommitted records.
+//!
+//! A consumer sees only records below the source's high watermark, so the copy is never ahead of it. Whenever the leader epoch changes on
+//! either side, a partition passes three steps:
+//!
+//! 1. The controller raises the leader epoch here above the source's.
+//! 2. The source confirms that it still has the last record of the copy, or the copy is truncated ([`alignment`]).
+//! 3. Records are fetched ([`fetch`]). Each fetch names the source's leader epoch, so another leader rejects it (KIP-320).
+
+mod alignment;
+mod fetch;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use client::Cluster;
+use engine::controller::{RaiseLeaderEpochs, Refusal};
+use engine::partition::CopyPosition;
+use protocol::ids::{LeaderEpoch, NodeId, TopicId};
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep};
+
+use crate::node::Broker;
+use crate::node::links::LinkSource;
+use crate::node::partitions::hosted::Hosted;
+use crate::node::replication::following::Key;
+use crate::telemetry::choices::LinkTask;
+
+/// The time for which the source may hold a fetch that finds no records.
+const FETCH_WAIT: Duration = Duration::from_millis(500);
+
+/// The same while other partitions are about to become ready. Also the pause if none is ready.
+const SHORT_WAIT: Duration = Duration::from_millis(50);
+
+/// The time for which a partition is paused after an error.
+const PAUSE: Duration = Duration::from_millis(500);
+
+/// The partitions of one copier.
+pub(super) type Assignment = Arc<Vec<Assigned>>;
+
+/// A partition to copy.
+#[derive(Clone, Debug)]
+pub(super) struct Assigned {
+    pub(super) hosted: Arc<Hosted>,
+    /// The topic id at the source; [`TopicId::ZERO`] if it has none.
+    pub(super) source_id: TopicId,
+    /// The leader epoch at the source.
+    pub(super) source_epoch: LeaderEpoch,
+    pub(super) epoch_shift: i32,
+}
+
+impl Assigned {
+    /// Converts an epoch of the source to the one that is stored here.
+    fn shifted(&self, epoch: LeaderEpoch) -> LeaderEpoch {
+        LeaderEpoch(epoch.get().saturating_add(self.epoch_shift))
+    }
+}
+
+/// A partition and its position at the start of a round.
+type Work = (Assigned, CopyPosition);
+
+/// The copier's soft state for one partition.
+#[derive(Clone, Copy, Debug, Default)]
+struct State {
+    /// The leader epochs, here and at the source, for which the logs are known to agree.
+    aligned: Option<(LeaderEpoch, LeaderEpoch)>,
+    /// An epoch in a batch of the source, which the leader epoch here must exceed.
+    seen_epoch: Option<LeaderEpoch>,
+    paused_until: Option<Instant>,
+}
+
+/// The partitions of a round, by their next step.
+#[derive(Default)]
+struct Round {
+    to_raise: Vec<(Key, LeaderEpoch)>,
+    to_align: Vec<Work>,
+    to_fetch: Vec<Work>,
+}
+
+/// See the module documentation.
+pub(super) struct Copier {
+    broker: Arc<Broker>,
+    source: Arc<LinkSource>,
+    /// A handle with its own connection for fetches.
+    cluster: Cluster,
+    leader: NodeId,
+    /// Tells the router to refresh the source's metadata.
+    is_stale: Arc<AtomicBool>,
+    states: BTreeMap<Key, State>,
+    /// The number of times that a partition has received records. The order of a fetch rotates by it, so that none starves.
+    served: usize,
+}
+
+impl Copier {
+    pub(super) fn new(
+        broker: &Arc<Broker>,
+        source: &Arc<LinkSource>,
+        leader: NodeId,
+        is_stale: &Arc<AtomicBool>,
+    ) -> Self {
+        Self {
+            broker: Arc::clone(broker),
+            source: Arc::clone(source),
+            cluster: source.cluster.with_own_lanes(),
+            leader,
+            is_stale: Arc::clone(is_stale),
+            states: BTreeMap::new(),
+            served: 0,
+        }
+    }
+
+    /// Copies until the sender of the assignment is dropped.
+    pub(super) async fn run(mut self, assignment: watch::Receiver<Assignment>) {
+        let broker = Arc::clone(&self.broker);
+        let _running = broker.sources.copiers.hold();
+        while assignment.has_changed().is_ok() {
+            let partitions = Arc::clone(&assignment.borrow());
+            let Round { to_raise, to_align, to_fetch } = self.plan(&partitions);
+            let is_settled = to_raise.is_empty() && to_align.is_empty();
+            if !to_raise.is_empty() {
+                self.raise(to_raise).await;
+            }
+            if !to_align.is_empty() {
+                Box::pin(self.align(&to_align)).await;
+            }
+            if to_fetch.is_empty() {
+                sleep(SHORT_WAIT).await;
+            } else {
+                Box::pin(self.fetch(to_fetch, if is_settled { FETCH_WAIT } else { SHORT_WAIT }))
+                    .await;
+            }
+        }
+    }
+
+    /// Decides on the next step of each partition, and forgets the partitions that are no longer assigned.
+    fn plan(&mut self, partitions: &[Assigned]) -> Round {
+        let (known, now) = (std::mem::take(&mut self.states), Instant::now());
+        let mut round = Round::default();
+        for assigned in partitions {
+            let (hosted, key) = (&assigned.hosted, assigned.hosted.key());
+            let state = known.get(&key).copied().unwrap_or_default();
+            self.states.insert(key, state);
+            if state.paused_until.is_some_and(|until| now < until) {
+                continue;
+            }
+            if !self.broker.partitions.may_copy(hosted) {
+                self.fail(key, "the log dir here is full or has failed".into());
+                continue;
+            }
+            let at = self.broker.partitions.observe(hosted).and_then(|held| held.copy_position());
+            let Some(at) = at else { continue };
+            let others = state.seen_epoch.max(at.is_truncated.then_some(at.leader_epoch));
+            let above =
+                assigned.shifted(assigned.source_epoch).max(others.unwrap_or(LeaderEpoch::NONE));
+            if at.leader_epoch <= above {
+                round.to_raise.push((key, above));
+            } else if state.aligned == Some((at.leader_epoch, assigned.source_epoch)) {
+                round.to_fetch.push((assigned.clone(), at));
+            } else {
+                round.to_align.push((assigned.clone(), at));
+            }
+        }
+        round
+    }
+
+    async fn raise(&mut self, partitions: Vec<(Key, LeaderEpoch)>) {
+        let request = RaiseLeaderEpochs { partitions: partitions.clone() };
+        let raised = self.broker.controller.submit(request).await;
+        if let Err(refusal) = raised.unwrap_or_else(|error| Err(Refusal::from(error))) {
+            for (key, _) in partitions {
+                self.fail(key, format!("cannot raise the leader epoch: {}", refusal.message));
+            }
+        }
+    }
+
+    fn state(&mut self, key: Key) -> &mut State {
+        self.states.entry(key).or_default()
+    }
+
+    /// Pauses a partition, and records the reason for the description of the link.
+    fn fail(&mut self, key: Key, problem: String) {
+        self.source.metrics.errors.of(LinkTask::Copy).increment();
+        self.state(key).paused_until = Some(Instant::now() + PAUSE);
+        let mut progress = self.source.progress.lock();
+        let known = &mut progress.entry(key).or_default().problem;
+        if known.as_ref() != Some(&problem) {
+            let (link, topic_id, partition) = (self.source.spec.name.as_str(), key.0, key.1);
+            tracing::debug!(link, %topic_id, %partition, problem, "cannot copy a partition");
+            *known = Some(problem);
+        }
+    }
+
+    /// Like [`Self::fail`], for an error from the source.
+    fn fail_at_source(&mut self, key: Key, error: &client::Error) {
+        if error.wants_metadata() {
+            self.is_stale.store(true, Ordering::Relaxed);
+        }
+        self.fail(key, error.to_string());
+    }
+}

@@ -1,0 +1,124 @@
+//! Descriptions of links. Each broker contributes the partitions that it leads, and its own problems.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use client::settings::Settings;
+use engine::controller::{Refusal, find_link};
+use engine::metadata::{Image, Link, LinkedTopic, Topic};
+use futures::future::join_all;
+use protocol::ids::{NodeId, Offset, PartitionIndex, TopicName, TopicPartition};
+use protocol::link::{
+    LinkDescription, LinkMessage, LinkRequest, LinkResponse, LinkedPartitionDescription,
+    LinkedTopicDescription, TAG,
+};
+use protocol::messages::DescribeClusterRequest;
+
+use crate::node::Broker;
+use crate::node::links::LinkSource;
+use crate::node::partitions::hosted::Hosted;
+
+/// Describes one link, or all of them, as this broker sees them.
+pub(super) fn here(broker: &Broker, name: Option<&str>) -> Result<Vec<LinkDescription>, Refusal> {
+    let image = broker.image();
+    match name {
+        Some(name) => Ok(vec![link(broker, find_link(name, &image)?, &image)]),
+        None => Ok(image.links().iter().map(|one| link(broker, one, &image)).collect()),
+    }
+}
+
+/// Returns the high watermarks of a link's partitions in this cluster. A partition is missing if its leader does not respond.
+pub(super) async fn high_watermarks(
+    broker: &Broker,
+    name: &str,
+) -> BTreeMap<TopicPartition, Offset> {
+    let brokers: Vec<NodeId> = broker.image().brokers().active().map(|one| one.id).collect();
+    let asked: Vec<_> = brokers.into_iter().map(|id| on_broker(broker, id, name)).collect();
+    let mut ends = BTreeMap::new();
+    for topic in join_all(asked).await.into_iter().flatten().flat_map(|link| link.topics) {
+        let Ok(name) = TopicName::new(&topic.name) else { continue };
+        for one in topic.partitions {
+            let partition =
+                TopicPartition { topic: name.clone(), partition: PartitionIndex(one.index) };
+            ends.insert(partition, Offset(one.high_watermark));
+        }
+    }
+    ends
+}
+
+/// Returns one broker's description of a link.
+async fn on_broker(broker: &Broker, id: NodeId, name: &str) -> Option<LinkDescription> {
+    if id == broker.node_id {
+        return here(broker, Some(name)).ok()?.pop();
+    }
+    let fields = LinkRequest::Describe(Some(name.to_owned())).to_fields();
+    let request = DescribeClusterRequest::default().with_unknown_tagged_fields(fields);
+    let mut response = broker.peers.ask_for("link", id, &request, 0).await.ok()?;
+    LinkResponse::from_field(response.unknown_tagged_fields.remove(&TAG)?).ok()?.links.pop()
+}
+
+fn link(broker: &Broker, link: &Link, image: &Image) -> LinkDescription {
+    let mut spec = link.spec.clone();
+    for setting in spec.settings.iter_mut().filter(|setting| Settings::is_secret(&setting.key)) {
+        setting.value = "[hidden]".into();
+    }
+    let source = broker.link_source(&spec.name);
+    let (problems, events) = match &source {
+        Ok(source) => (source.problems(), source.events()),
+        Err(refusal) => {
+            (vec![format!("broker {}: {}", broker.node_id, refusal.message)], Vec::new())
+        }
+    };
+    let topics = image.links().topics_of(&link.spec.name).filter_map(|(id, linked)| {
+        Some(topic(broker, source.as_deref().ok(), image.topics().by_id(id)?, linked))
+    });
+    let mut topics: Vec<_> = topics.collect();
+    topics.sort_by(|one, other| one.name.cmp(&other.name));
+    let source_cluster_id = link.source_cluster_id.to_string();
+    LinkDescription { spec, source_cluster_id, topics, problems, events }
+}
+
+fn topic(
+    broker: &Broker,
+    source: Option<&LinkSource>,
+    topic: &Topic,
+    linked: &LinkedTopic,
+) -> LinkedTopicDescription {
+    let registry = broker.partitions.registry.topics();
+    let hosted =
+        registry.by_id(topic.id).into_iter().flat_map(|topic| topic.partitions.iter().flatten());
+    let is_copy = linked.state.is_copy();
+    let partitions =
+        hosted.filter_map(|hosted| partition(broker, source, hosted, is_copy)).collect();
+    LinkedTopicDescription {
+        name: topic.name.to_string(),
+        state: linked.state,
+        since_ms: linked.since.get(),
+        stopped: linked.stopped.as_deref().map(str::to_owned),
+        partition_count: i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX),
+        partitions,
+    }
+}
+
+/// Describes a partition, if this broker leads it.
+fn partition(
+    broker: &Broker,
+    source: Option<&LinkSource>,
+    hosted: &Arc<Hosted>,
+    is_copy: bool,
+) -> Option<LinkedPartitionDescription> {
+    let led = broker.partitions.observe(hosted).filter(|partition| partition.leader().is_ok());
+    let high_watermark = led?.offsets().high_watermark.get();
+    let progress = source.and_then(|source| source.progress.lock().get(&hosted.key()).cloned());
+    let progress = progress.unwrap_or_default();
+    let source_end = match is_copy {
+        true => progress.source_high_watermark,
+        false => source.and_then(|source| source.copied_back.lock().get(&hosted.key()).copied()),
+    };
+    Some(LinkedPartitionDescription {
+        index: hosted.id.partition.get(),
+        high_watermark,
+        source_high_watermark: source_end.map(|offset| offset.get()),
+        problem: progress.problem,
+    })
+}

@@ -1,0 +1,100 @@
+//! Links: copying topics, settings and group offsets from another cluster, which is called the source.
+//!
+//! The metadata says which links exist, which topics belong to them, and in which state they are. Each broker runs three tasks per link:
+//!
+//! | task | copies | on |
+//! |---|---|---|
+//! | [`router`], with a [`copier`] per broker of the source | records | the leader of each partition |
+//! | [`offsets`] | committed offsets | the coordinator of each group |
+//! | [`settings`] | [`topics`], their configurations, and [`security`] settings | the active broker with the lowest id |
+//!
+//! The tasks keep only soft state, so any of them may be aborted and restarted at any time. Without links, none of them runs.
+//! [`admin`] handles the requests of operators, and [`change`] those that move topics between the clusters. After a switch, [`upkeep`]
+//! copies records and offsets back. See docs/decisions/links.md and docs/decisions/switch.md.
+
+pub(crate) mod admin;
+mod change;
+mod copier;
+mod copy_back;
+mod describe;
+pub mod metrics;
+mod offsets;
+pub(crate) mod peer;
+mod router;
+mod security;
+mod settings;
+mod topics;
+pub(crate) mod upkeep;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use engine::controller::StopLinkedTopic;
+use protocol::ids::TopicId;
+use protocol::link::LinkSpec;
+use tokio::task::JoinSet;
+use tokio::time::sleep;
+use tracing::{error, warn};
+
+use crate::node::Broker;
+use crate::node::links::LinkSource;
+
+/// The delay before the tasks of a link start again, after a panic or after its secrets could not be decrypted.
+const RESTART_DELAY: Duration = Duration::from_secs(5);
+
+/// Runs the tasks of all links, and restarts those of a link whose definition changes. Aborting it aborts all of them.
+pub(crate) async fn run(broker: Arc<Broker>) {
+    let mut images = broker.controller.subscribe();
+    // Dropping a set aborts its task.
+    let mut running: BTreeMap<String, (LinkSpec, JoinSet<()>)> = BTreeMap::new();
+    loop {
+        let links = images.borrow_and_update().links().clone();
+        running.retain(|name, (spec, _)| links.get(name).is_some_and(|link| link.spec == *spec));
+        broker.sources.retain(&links);
+        for spec in links.iter().map(|link| &link.spec) {
+            if !running.contains_key(&spec.name) {
+                let mut task = JoinSet::new();
+                task.spawn(supervise(Arc::clone(&broker), spec.name.clone()));
+                running.insert(spec.name.clone(), (spec.clone(), task));
+            }
+        }
+        if images.changed().await.is_err() {
+            return;
+        }
+    }
+}
+
+/// Runs the tasks of one link. A panic, which a misbehaving source might cause, restarts them and leaves the broker running.
+async fn supervise(broker: Arc<Broker>, link: String) {
+    let mut logged = None;
+    loop {
+        match broker.link_source(&link) {
+            Ok(source) => {
+                let mut tasks = JoinSet::new();
+                tasks.spawn(router::run(Arc::clone(&broker), Arc::clone(&source)));
+                tasks.spawn(offsets::run(Arc::clone(&broker), Arc::clone(&source)));
+                tasks.spawn(settings::run(Arc::clone(&broker), source));
+                tasks.join_next().await;
+                error!(link = link.as_str(), "a task of a link has failed; restarting the link");
+            }
+            Err(refusal) if logged.as_ref() == Some(&refusal) => {}
+            Err(refusal) => {
+                warn!(link = link.as_str(), %refusal, "cannot start a link; retrying every few seconds");
+                logged = Some(refusal);
+            }
+        }
+        sleep(RESTART_DELAY).await;
+    }
+}
+
+/// Stops copying a topic. If the controller does not respond, the caller finds the same reason again later.
+async fn stop_topic(broker: &Broker, source: &LinkSource, topic: TopicId, reason: &str) {
+    let stopped = broker.controller.submit(StopLinkedTopic { topic, reason: reason.into() }).await;
+    if stopped == Ok(true)
+        && let Some(topic) = broker.image().topics().by_id(topic)
+    {
+        let name = &topic.name;
+        source.report(format!("stopped copying topic {name}: {reason}. Its records stay until you delete the topic here"));
+    }
+}

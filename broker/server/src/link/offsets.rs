@@ -1,0 +1,240 @@
+//! Copies the committed offsets of the groups that this broker coordinates.
+//!
+//! An offset is committed here only once the high watermark here has reached it. Otherwise a consumer that moves here would find its
+//! position out of range, and `auto.offset.reset` would make it jump. The coordinator rejects the commit if the group has members here.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use client::admin::{Admin, CommittedOffset, GroupOffsets};
+use engine::group::{CommitPartition, CommitTopic, Generation, GroupId, MemberId, OffsetCommit};
+use engine::metadata::{Image, LinkedTopic};
+use futures::future::join_all;
+use protocol::ErrorCode;
+use protocol::ids::{LeaderEpoch, Offset, TopicName, TopicPartition};
+use tokio::time::sleep;
+
+use super::describe;
+use crate::node::Broker;
+use crate::node::coordinators::groups::in_turn;
+use crate::node::links::{CopiedOffsets, LinkSource};
+
+/// The pause between two rounds.
+const INTERVAL: Duration = Duration::from_secs(5);
+
+/// The number of rounds after which unchanged offsets are committed again. This reverts changes that were made here, and keeps the
+/// offsets from expiring.
+const ROUNDS_PER_REFRESH: u64 = 12;
+
+/// The number of groups whose offsets are requested, or committed, at the same time.
+const GROUPS_IN_FLIGHT: usize = 50;
+
+/// The number of offsets in one commit, which must fit into a batch of the offsets topic.
+const OFFSETS_PER_COMMIT: usize = 200;
+
+/// The high watermarks of the link's partitions here.
+type Ends = BTreeMap<TopicPartition, Offset>;
+
+/// Offsets of one group.
+type Due = Vec<(TopicPartition, CommittedOffset)>;
+
+/// Runs until it is aborted.
+pub(super) async fn run(broker: Arc<Broker>, source: Arc<LinkSource>) {
+    for count in 0_u64.. {
+        let outcome =
+            Box::pin(round(&broker, &source, count.is_multiple_of(ROUNDS_PER_REFRESH))).await;
+        source.set_problems("offsets", outcome.unwrap_or_else(|problem| vec![problem]));
+        sleep(INTERVAL).await;
+    }
+}
+
+/// Copies the offsets once, and returns the problems. With `is_refresh`, it also commits those that have not changed.
+async fn round(
+    broker: &Broker,
+    source: &LinkSource,
+    is_refresh: bool,
+) -> Result<Vec<String>, String> {
+    // The lock is held for the whole round, so that a slow round cannot overwrite the offsets of a later one.
+    let mut state = source.offsets.lock().await;
+    let (admin, mut problems) = (Admin::new(source.cluster.clone()), Vec::new());
+    let groups = Box::pin(coordinated_groups(broker, source, &admin)).await?;
+    state.retain(|group, _| groups.binary_search(group).is_ok());
+    if is_refresh {
+        state.values_mut().for_each(|group| group.committed.clear());
+    }
+    if groups.is_empty() {
+        return Ok(problems);
+    }
+    let ends = describe::high_watermarks(broker, &source.spec.name).await;
+    for groups in groups.chunks(GROUPS_IN_FLIGHT) {
+        let fetches: Vec<_> = groups.iter().map(|group| admin.committed_offsets(group)).collect();
+        let fetched = join_all(fetches).await;
+        // A topic may have been switched in the meantime, so the image is read after the wait.
+        let (image, mut commits, mut replies) = (broker.image(), Vec::new(), Vec::new());
+        for (group, fetched) in groups.iter().zip(fetched) {
+            let Ok(mut offsets) = fetched.inspect_err(|error| problems.push(error.to_string()))
+            else {
+                continue;
+            };
+            offsets.retain(|partition, _| copy_of(&source.spec.name, partition, &image).is_some());
+            let known = state.entry(group.clone()).or_default();
+            for due in plan(known, offsets, &ends).chunks(OFFSETS_PER_COMMIT) {
+                replies.push(broker.coordinators.groups.ask(commit(group, due, &image)));
+                commits.push((group, due.to_vec()));
+            }
+        }
+        let replies = in_turn(replies).await;
+        for ((group, due), reply) in commits.into_iter().zip(replies) {
+            let mut codes =
+                reply.topics.iter().flat_map(|topic| &topic.partitions).map(|(_, code)| *code);
+            match codes.find(|code| !code.is_none()) {
+                None => state.entry(group.clone()).or_default().committed.extend(due),
+                // The group has members here.
+                Some(ErrorCode::UnknownMemberId) => {}
+                Some(code) => {
+                    problems.push(format!("cannot store the offsets of group {group:?}: {code}"))
+                }
+            }
+        }
+    }
+    Ok(problems)
+}
+
+/// Returns the link's groups at the source that this broker coordinates here, sorted by name.
+async fn coordinated_groups(
+    broker: &Broker,
+    source: &LinkSource,
+    admin: &Admin,
+) -> Result<Vec<String>, String> {
+    if !broker.image().links().topics_of(&source.spec.name).any(|(_, topic)| topic.state.is_copy())
+    {
+        return Ok(Vec::new());
+    }
+    let listed = admin.list_groups().await;
+    let listed = listed.map_err(|error| format!("cannot list the source's groups: {error}"))?;
+    broker.check_source(source, &source.cluster.view())?;
+    // Share groups have no committed offsets.
+    let listed = listed.into_iter().filter(|one| one.group_type.as_deref() != Some("share"));
+    let mut groups: Vec<String> =
+        listed.map(|one| one.group).filter(|group| source.groups.has(group)).collect();
+    groups.dedup();
+    if !groups.is_empty() && broker.image().topic(TopicName::CONSUMER_OFFSETS).is_none() {
+        let name = TopicName::new(TopicName::CONSUMER_OFFSETS).expect("a valid topic name");
+        broker.auto_create(vec![name]).await;
+    }
+    let image = broker.image();
+    if !groups.is_empty() && image.topic(TopicName::CONSUMER_OFFSETS).is_none() {
+        return Err(format!("cannot create {}", TopicName::CONSUMER_OFFSETS));
+    }
+    groups.retain(|group| {
+        let coordinator = image.coordinator(TopicName::CONSUMER_OFFSETS, group);
+        coordinator.is_some_and(|(_, leader)| leader == Some(broker.node_id))
+    });
+    Ok(groups)
+}
+
+/// Returns the state of a partition's topic, if this link is copying it.
+fn copy_of<'a>(
+    link: &str,
+    partition: &TopicPartition,
+    image: &'a Image,
+) -> Option<&'a LinkedTopic> {
+    let linked = image.links().topic(image.topic(&partition.topic)?.id)?;
+    (*linked.link == *link && linked.state.is_copy() && linked.stopped.is_none()).then_some(linked)
+}
+
+/// Returns the offsets to commit. An offset that is ahead of the copy is kept until the copy reaches it. Waiting for the latest offset
+/// instead could take forever, because a busy group may be ahead in every round.
+fn plan(known: &mut CopiedOffsets, offsets: GroupOffsets, ends: &Ends) -> Due {
+    let mut waiting = std::mem::take(&mut known.waiting);
+    let mut due = Vec::new();
+    for (partition, latest) in offsets {
+        let Some(latest) = latest else { continue };
+        let is_here =
+            |one: &CommittedOffset| ends.get(&partition).is_some_and(|end| one.offset <= *end);
+        let earlier = waiting.remove(&partition).filter(|earlier| earlier.offset <= latest.offset);
+        let (ready, ahead) = match earlier {
+            _ if is_here(&latest) => (Some(latest), None),
+            Some(earlier) if is_here(&earlier) => (Some(earlier), Some(latest)),
+            earlier => (None, earlier.or(Some(latest))),
+        };
+        known.waiting.extend(ahead.map(|ahead| (partition.clone(), ahead)));
+        let changed = ready.filter(|ready| known.committed.get(&partition) != Some(ready));
+        due.extend(changed.map(|ready| (partition, ready)));
+    }
+    due
+}
+
+/// Returns a commit from outside the group. The offsets are sorted by partition, and their topics are linked.
+fn commit(group: &str, due: &[(TopicPartition, CommittedOffset)], image: &Image) -> OffsetCommit {
+    let topics = due.chunk_by(|one, other| one.0.topic == other.0.topic).filter_map(|offsets| {
+        let topic = image.topic(&offsets.first()?.0.topic)?;
+        // After a switch back, an epoch of the source no longer identifies records here.
+        let has_same_epochs = image.links().topic(topic.id)?.epoch_shift == 0;
+        let partitions = offsets.iter().map(|(partition, committed)| CommitPartition {
+            partition: partition.partition,
+            offset: committed.offset,
+            leader_epoch: if has_same_epochs { committed.leader_epoch } else { LeaderEpoch::NONE },
+            metadata: committed.metadata.as_str().into(),
+        });
+        Some(CommitTopic {
+            name: topic.name.clone(),
+            id: topic.id,
+            partitions: partitions.collect(),
+        })
+    });
+    OffsetCommit {
+        group: GroupId::new(group),
+        generation: Generation::NONE,
+        member_id: MemberId::default(),
+        instance_id: None,
+        retention: None,
+        knows_group_id_not_found: true,
+        topics: topics.collect(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use protocol::ids::PartitionIndex;
+
+    use super::*;
+
+    /// Plans a round in which the source has `committed` and the copy ends at `end`. Returns the offset that is committed here.
+    fn step(known: &mut CopiedOffsets, committed: i64, end: i64) -> Option<i64> {
+        let topic = TopicName::new("t").expect("a valid topic name");
+        let partition = TopicPartition { topic, partition: PartitionIndex(0) };
+        let offsets =
+            GroupOffsets::from([(partition.clone(), Some(CommittedOffset::at(Offset(committed))))]);
+        let due = plan(known, offsets, &Ends::from([(partition, Offset(end))]));
+        known.committed.extend(due.clone());
+        due.first().map(|(_, committed)| committed.offset.get())
+    }
+
+    #[test]
+    fn an_offset_waits_for_its_record_and_is_committed_once() {
+        let known = &mut CopiedOffsets::default();
+        assert_eq!(
+            [step(known, 10, 9), step(known, 10, 10), step(known, 10, 11)],
+            [None, Some(10), None]
+        );
+    }
+
+    #[test]
+    fn a_group_that_is_always_ahead_still_advances() {
+        let known = &mut CopiedOffsets::default();
+        let steps =
+            [step(known, 10, 5), step(known, 20, 8), step(known, 30, 15), step(known, 40, 35)];
+        assert_eq!(steps, [None, None, Some(10), Some(30)]);
+    }
+
+    #[test]
+    fn a_reset_at_the_source_discards_the_offset_that_was_waiting() {
+        let known = &mut CopiedOffsets::default();
+        assert_eq!(
+            [step(known, 50, 5), step(known, 2, 5), step(known, 2, 60)],
+            [None, Some(2), None]
+        );
+    }
+}

@@ -1,0 +1,387 @@
+//! A connection: requests in, responses out, in the order of the requests.
+//!
+//! One task drives one connection. It is a loop of three steps: move finished responses to the outbox,
+//! write what the socket accepts, read and dispatch new requests. The *ordered* part of a request (decode,
+//! authorize, append) runs inside the loop, in order of arrival and on the same thread. While a request then waits (for a sync, for
+//! replicas, or in a long poll), later requests are processed. The responses still leave in order.
+//!
+//! # Limits
+//!
+//! - A request larger than `socket.request.max.bytes` closes the connection before memory is reserved for it.
+//! - Receive buffers are charged to the broker's [`MemoryBudget`] as bytes arrive. When it is used up, reading pauses.
+//! - Reading also pauses at [`IN_FLIGHT_MAX`] unanswered requests or [`OUTBOX_MAX`] unsent bytes,
+//!   so a client that never reads its responses can use only a bounded amount of memory.
+//! - An idle connection is closed after `connections.max.idle.ms`, as in Kafka. A connection without a first request, or
+//!   with a half-sent one, has a shorter deadline only while connection slots or memory for requests are scarce.
+
+use std::collections::VecDeque;
+use std::future::poll_fn;
+use std::pin::{Pin, pin};
+use std::sync::Arc;
+use std::task::{Context, Poll};
+use std::time::Duration;
+
+use protocol::frame::FrameDecoder;
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
+use tokio::time::{Instant, Sleep};
+
+pub(crate) use super::closed::Closed;
+pub(crate) use super::limits::Limits;
+use super::memory::Reservation;
+use super::outbox::Outbox;
+use super::permit::ConnectionPermit;
+pub(crate) use super::requests::RequestHandler;
+use platform::watch;
+
+use super::scheduler::SchedulerHandle;
+use crate::api::RawResponse;
+use crate::telemetry::ListenerMetrics;
+
+/// The maximum number of requests of one connection that may wait for their responses.
+pub(crate) const IN_FLIGHT_MAX: usize = 256;
+
+/// The number of unsent response bytes at which a connection stops reading requests.
+const OUTBOX_MAX: usize = 1 << 20;
+
+/// The minimum transfer rate of a request. Its deadline is extended at this rate as bytes arrive, so large requests get more time.
+const BYTES_PER_SECOND_MIN: f64 = 16.0 * 1024.0;
+
+/// The size of a receive buffer that is not charged to the budget.
+const FREE_ALLOWANCE: usize = 16 << 10;
+
+/// The time for which a larger buffer is kept for the next request. A client's requests tend to have similar
+/// sizes, and newly allocated memory costs a page fault for each page.
+const BUFFER_KEPT: Duration = Duration::from_secs(1);
+
+/// The maximum time that a connection is served while others wait for the same thread. Without this limit, a busy connection would hold the
+/// thread for a tenth of a second.
+const TIME_SLICE: Duration = Duration::from_micros(300);
+
+/// The connection of one client, over any bidirectional byte stream.
+pub(crate) struct Connection<S> {
+    stream: S,
+    requests: Box<dyn RequestHandler + Send>,
+    limits: Limits,
+    frames: FrameDecoder,
+    permit: ConnectionPermit,
+    memory: Reservation,
+    /// The time at which this connection must yield to others.
+    turn_ends: Instant,
+    /// The responses to earlier requests, in their order.
+    in_flight: VecDeque<RawResponse>,
+    outbox: Outbox,
+    /// True if a whole request has arrived.
+    has_sent_request: bool,
+    /// The last activity of the client: it connected, sent bytes, or accepted response bytes.
+    active_at: Instant,
+    /// The deadline for the first request, or for one that has partly arrived.
+    /// Once the client has authenticated, it only applies while connection slots or memory are scarce.
+    request_due: Option<Instant>,
+    /// The time at which a large buffer that is kept for the next request is released.
+    kept_until: Option<Instant>,
+    timer: Pin<Box<Sleep>>,
+    /// The reason to close the connection once all earlier responses are sent.
+    refusal: Option<Closed>,
+    metrics: Arc<ListenerMetrics>,
+}
+
+impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
+    pub(crate) fn new(
+        stream: S,
+        requests: Box<dyn RequestHandler + Send>,
+        limits: Limits,
+        permit: ConnectionPermit,
+        memory: Reservation,
+        metrics: Arc<ListenerMetrics>,
+    ) -> Self {
+        let now = Instant::now();
+        let due = now + limits.first_request;
+        let frames = FrameDecoder::new(limits.frames(requests.is_authenticated()));
+        Self {
+            stream,
+            requests,
+            limits,
+            frames,
+            permit,
+            memory,
+            turn_ends: now,
+            in_flight: VecDeque::new(),
+            outbox: Outbox::default(),
+            has_sent_request: false,
+            active_at: now,
+            request_due: Some(due),
+            kept_until: None,
+            timer: Box::pin(tokio::time::sleep_until(due.min(now + limits.idle))),
+            refusal: None,
+            metrics,
+        }
+    }
+
+    /// Serves the client until the connection ends, and returns the reason.
+    pub(crate) async fn serve(
+        mut self,
+        queue: SchedulerHandle,
+        mut shutdown: watch::Receiver<bool>,
+    ) -> Closed {
+        let stopping = shutdown.wait_for(|stop| *stop);
+        let mut stopping = pin!(stopping);
+        let mut turn = |cx: &mut Context<'_>| {
+            if self.refusal.is_none() && stopping.as_mut().poll(cx).is_ready() {
+                self.refusal = Some(Closed::Shutdown);
+            }
+            self.poll_drive(cx)
+        };
+        queue.begin();
+        let closed = poll_fn(|cx| queue.poll_turn(cx, &mut turn));
+        let closed = closed.await;
+        // TLS must send close_notify, or the client cannot know that it has read
+        // everything. The broker does not wait for a client that does not read.
+        let closing = poll_fn(|cx| Poll::Ready(Pin::new(&mut self.stream).poll_shutdown(cx)));
+        let _ = closing.await;
+        closed
+    }
+
+    fn poll_drive(&mut self, cx: &mut Context<'_>) -> Poll<Closed> {
+        self.turn_ends = Instant::now() + TIME_SLICE;
+        loop {
+            if self.active_at > self.turn_ends {
+                cx.waker().wake_by_ref();
+                return Poll::Pending;
+            }
+            let is_full = self.collect_responses(cx);
+            let unsent = self.outbox.len();
+            let flushed = self.outbox.poll_flush(&mut self.stream, cx);
+            let sent = unsent - self.outbox.len();
+            self.metrics.bytes_sent.add(sent as u64);
+            if sent > 0 {
+                // A client that reads, however slowly, is not idle.
+                self.active_at = Instant::now();
+            }
+            match flushed {
+                Poll::Ready(Err(error)) => return Poll::Ready(error.into()),
+                // The outbox has room again. Collect the remaining responses now: those that are already complete will not wake this task.
+                Poll::Ready(Ok(())) if is_full => continue,
+                Poll::Ready(Ok(())) | Poll::Pending => {}
+            }
+            if self.refusal.is_some() && self.in_flight.is_empty() && self.outbox.is_empty() {
+                return Poll::Ready(self.refusal.take().expect("just seen"));
+            }
+            if !self.may_read() {
+                return self.poll_timer(cx);
+            }
+            match self.poll_receive(cx) {
+                Poll::Ready(Ok(())) => {}
+                Poll::Ready(Err(closed)) if self.in_flight.is_empty() && self.outbox.is_empty() => {
+                    return Poll::Ready(closed);
+                }
+                // Earlier requests still need their responses.
+                Poll::Ready(Err(closed @ (Closed::Refused(_) | Closed::Frame(_)))) => {
+                    self.refusal = Some(closed)
+                }
+                Poll::Ready(Err(closed)) => return Poll::Ready(closed),
+                Poll::Pending => return self.poll_timer(cx),
+            }
+        }
+    }
+
+    fn may_read(&self) -> bool {
+        self.refusal.is_none()
+            && !matches!(self.in_flight.back(), Some(RawResponse::Running(_)))
+            && self.in_flight.len() < IN_FLIGHT_MAX
+            && self.outbox.len() < OUTBOX_MAX
+    }
+
+    /// Moves finished responses from the front of the queue to the outbox. Returns `true` if a full outbox stopped it early.
+    fn collect_responses(&mut self, cx: &mut Context<'_>) -> bool {
+        while let Some(front) = self.in_flight.front_mut() {
+            if self.outbox.len() >= OUTBOX_MAX {
+                return true;
+            }
+            let next = match front {
+                RawResponse::Ready(chunks) => {
+                    std::mem::take(chunks).into_iter().for_each(|chunk| self.outbox.push(chunk));
+                    None
+                }
+                RawResponse::Waiting(future) => match future.as_mut().poll(cx) {
+                    Poll::Ready(chunks) => Some(RawResponse::Ready(chunks)),
+                    Poll::Pending => return false,
+                },
+                RawResponse::Running(future) => match future.as_mut().poll(cx) {
+                    Poll::Ready(next) => Some(next),
+                    Poll::Pending => return false,
+                },
+                RawResponse::Nothing => None,
+                RawResponse::Close(why) => {
+                    self.refusal = Some(Closed::Refused(std::mem::take(why)));
+                    None
+                }
+            };
+            match next {
+                Some(next) => *front = next,
+                None => {
+                    self.in_flight.pop_front();
+                    self.pause();
+                }
+            }
+        }
+        false
+    }
+
+    /// Reads once, and dispatches every request that is now complete. `Ready(Ok)` means that it made progress, and more may be possible.
+    fn poll_receive(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), Closed>> {
+        if self.dispatch_received()? {
+            return Poll::Ready(Ok(()));
+        }
+        if self.requests.is_authenticated() {
+            self.memory.authenticate();
+        }
+        // Memory is charged before the buffer grows: for bytes that have arrived, never for the size that a frame declares.
+        let _ = self.frames.space();
+        let reserved = self.frames.reserved();
+        if reserved > FREE_ALLOWANCE && !self.memory.poll_resize(reserved, cx) {
+            return Poll::Pending;
+        }
+        let read = pin!(self.stream.read_buf(self.frames.space())).poll(cx);
+        match read {
+            Poll::Ready(Ok(0)) if self.frames.buffered() == 0 => Poll::Ready(Err(Closed::ByPeer)),
+            Poll::Ready(Ok(0)) => Poll::Ready(Err(Closed::Truncated)),
+            Poll::Ready(Ok(bytes)) => {
+                self.metrics.bytes_received.add(bytes as u64);
+                self.active_at = Instant::now();
+                if let Some(due) = self.request_due.as_mut().filter(|_| self.has_sent_request) {
+                    *due += Duration::from_secs_f64(bytes as f64 / BYTES_PER_SECOND_MIN);
+                }
+                self.dispatch_received()?;
+                Poll::Ready(Ok(()))
+            }
+            Poll::Ready(Err(error)) => Poll::Ready(Err(error.into())),
+            Poll::Pending => {
+                self.release_idle_buffer();
+                Poll::Pending
+            }
+        }
+    }
+
+    /// Releases the buffer of a quiet connection. A large one is kept for a moment, if no other connection needs the memory.
+    fn release_idle_buffer(&mut self) {
+        if self.frames.buffered() > 0 {
+            return;
+        }
+        let is_kept = self.memory.is_held() && !self.memory.is_contended();
+        let until = *self.kept_until.get_or_insert(self.active_at + BUFFER_KEPT);
+        if !is_kept || until <= self.active_at {
+            self.release_buffer();
+        } else if self.timer.deadline() > until {
+            self.timer.as_mut().reset(until);
+        }
+    }
+
+    fn release_buffer(&mut self) {
+        self.frames = FrameDecoder::new(self.limits.frames(self.requests.is_authenticated()));
+        self.memory.shrink(0);
+        self.kept_until = None;
+    }
+
+    /// Passes every complete request to its handler. Returns whether there was one.
+    fn dispatch_received(&mut self) -> Result<bool, Closed> {
+        let mut any = false;
+        while self.may_read() {
+            let Some(request) = self.frames.take()? else {
+                let waits = self.frames.buffered() > 0;
+                if waits && self.request_due.is_none() {
+                    self.begin_request();
+                }
+                return Ok(any);
+            };
+            any = true;
+            self.has_sent_request = true;
+            let response = self.requests.dispatch(request);
+            self.active_at = Instant::now();
+            if self.requests.is_authenticated() {
+                self.request_due = None;
+                self.frames.set_limits(self.limits.frames(true));
+            }
+            match response {
+                RawResponse::Nothing => {}
+                RawResponse::Close(why) => return Err(Closed::Refused(why)),
+                response => self.in_flight.push_back(response),
+            }
+            self.pause();
+            if self.active_at > self.turn_ends {
+                break;
+            }
+        }
+        Ok(any)
+    }
+
+    /// Stops reading for a while if the client has exceeded a quota. Its responses are still sent meanwhile.
+    fn pause(&mut self) {
+        if let Some(pause) = self.requests.take_pause() {
+            self.in_flight.push_back(RawResponse::Running(Box::pin(async move {
+                tokio::time::sleep(pause).await;
+                RawResponse::Nothing
+            })));
+        }
+    }
+
+    /// Starts the deadline of a request that has partly arrived. It only applies while connection slots or memory are scarce.
+    fn begin_request(&mut self) {
+        let due = self.active_at + self.limits.request;
+        self.request_due = Some(due);
+        if self.timer.deadline() > due {
+            self.timer.as_mut().reset(due);
+        }
+    }
+
+    /// Checks whether a deadline has passed. If not, sleeps until the next check.
+    fn poll_timer(&mut self, cx: &mut Context<'_>) -> Poll<Closed> {
+        while self.timer.as_mut().poll(cx).is_ready() {
+            let now = Instant::now();
+            if self.kept_until.is_some_and(|until| until <= now) && self.frames.buffered() == 0 {
+                self.release_buffer();
+            }
+            match self.overdue(now) {
+                Ok(next_check) => {
+                    let kept_until = self.kept_until.filter(|until| *until > now);
+                    let next = kept_until.map_or(next_check, |until| until.min(next_check));
+                    self.timer.as_mut().reset(next);
+                }
+                Err(closed) => return Poll::Ready(closed),
+            }
+        }
+        Poll::Pending
+    }
+
+    /// Returns the time of the next check, or the reason why the connection must end now.
+    fn overdue(&self, now: Instant) -> Result<Instant, Closed> {
+        let idle_at = match self.is_waiting() {
+            true => now + self.limits.idle,
+            false => self.active_at + self.limits.idle,
+        };
+        if idle_at <= now {
+            return Err(Closed::Idle);
+        }
+        match self.request_due {
+            None => Ok(idle_at),
+            Some(due) if due > now => Ok(idle_at.min(due)),
+            Some(_) if !self.requests.is_authenticated() => Err(Closed::AuthenticationTimeout),
+            Some(_) if self.permit.is_contended() || self.memory.is_contended() => {
+                Err(if self.has_sent_request {
+                    Closed::Stalled
+                } else {
+                    Closed::FirstRequestTimeout
+                })
+            }
+            // No other connection needs its slot yet.
+            Some(_) => Ok(idle_at.min(now + self.limits.first_request)),
+        }
+    }
+
+    /// Returns whether the client is waiting for the broker, and so is not idle. A client that does not read its responses is idle.
+    fn is_waiting(&self) -> bool {
+        !self.in_flight.is_empty() && self.outbox.len() < OUTBOX_MAX
+    }
+}
+
+#[cfg(test)]
+pub(crate) mod tests;

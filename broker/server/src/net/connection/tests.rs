@@ -1,0 +1,157 @@
+//! Tests of a connection over an in-memory pipe: the order of responses, and the reasons for closing.
+
+use std::net::{IpAddr, Ipv4Addr};
+
+use bytes::Bytes;
+use platform::watch;
+use tokio::io::{AsyncWriteExt, DuplexStream};
+use tokio::sync::oneshot;
+
+use super::*;
+use crate::api::Origin;
+use crate::auth::PrincipalCell;
+use crate::net::memory::MemoryBudget;
+use crate::net::permit::{ConnectionCounts, ConnectionLimits};
+use crate::net::scheduler::FairScheduler;
+
+/// Echoes each request. The first byte of the request selects how the response is delivered.
+struct Echo {
+    /// The signals that the waiting requests need.
+    awaited: Vec<oneshot::Receiver<()>>,
+}
+
+impl RequestHandler for Echo {
+    fn dispatch(&mut self, request: Bytes) -> RawResponse {
+        match request.first() {
+            Some(b'w') => {
+                let awaited = self.awaited.remove(0);
+                RawResponse::waiting(async move {
+                    awaited.await.expect("the test sends a signal");
+                    vec![request]
+                })
+            }
+            Some(b'r') => RawResponse::running(async move { vec![request] }),
+            Some(b'n') => RawResponse::Nothing,
+            Some(b'c') => RawResponse::Close("closed on request".into()),
+            _ => RawResponse::Ready(vec![request]),
+        }
+    }
+}
+
+const LONG: Duration = Duration::from_secs(3600);
+const SHORT: Duration = Duration::from_millis(20);
+
+pub(crate) struct Served {
+    pub(crate) client: DuplexStream,
+    pub(crate) closed: tokio::task::JoinHandle<Closed>,
+    pub(crate) _shutdown: watch::Sender<bool>,
+}
+
+fn serve(limits: Limits, slots: usize, awaited: Vec<oneshot::Receiver<()>>) -> Served {
+    serve_with(Echo { awaited }, limits, slots)
+}
+
+/// Serves a connection, whose requests are handled by `requests`.
+pub(crate) fn serve_with(
+    requests: impl RequestHandler + Send + 'static,
+    limits: Limits,
+    slots: usize,
+) -> Served {
+    let (client, server) = tokio::io::duplex(1 << 16);
+    let counts = ConnectionCounts::new(move |_| ConnectionLimits {
+        total: slots,
+        per_ip: slots,
+        descriptors: slots,
+    });
+    let permit = counts.enter(IpAddr::V4(Ipv4Addr::LOCALHOST)).expect("a slot is free");
+    let memory = Reservation::new(&MemoryBudget::new(1 << 20, Arc::default()));
+    let origin = Origin {
+        address: Ipv4Addr::LOCALHOST.into(),
+        user: PrincipalCell::default(),
+        tls_principal: PrincipalCell::default(),
+    };
+    let queue = SchedulerHandle::new(&FairScheduler::new(1), origin);
+    let (shutdown, stopping) = watch::channel(false);
+    let connection =
+        Connection::new(server, Box::new(requests), limits, permit, memory, Arc::default());
+    let closed = tokio::spawn(connection.serve(queue, stopping));
+    Served { client, closed, _shutdown: shutdown }
+}
+
+pub(crate) const LENIENT: Limits = Limits {
+    request_bytes_max: 1000,
+    login_bytes_max: 1000,
+    idle: LONG,
+    first_request: LONG,
+    request: LONG,
+};
+
+impl Served {
+    async fn send(&mut self, requests: &[&str]) {
+        for request in requests {
+            let len = u32::try_from(request.len()).expect("short");
+            self.client.write_all(&len.to_be_bytes()).await.expect("the broker is reading");
+            self.client.write_all(request.as_bytes()).await.expect("the broker is reading");
+        }
+    }
+
+    async fn receives(&mut self, responses: &str) {
+        let mut received = vec![0; responses.len()];
+        self.client.read_exact(&mut received).await.expect("the broker responds");
+        assert_eq!(String::from_utf8_lossy(&received), responses);
+    }
+}
+
+#[tokio::test]
+async fn responses_are_sent_in_the_order_of_their_requests() {
+    let (tell_first, first) = oneshot::channel();
+    let (tell_second, second) = oneshot::channel();
+    let mut served = serve(LENIENT, 100, vec![first, second]);
+    served.send(&["a", "w1", "w2", "n", "r", "b", "c", "never read"]).await;
+    served.receives("a").await;
+    tell_second.send(()).expect("the request is waiting");
+    tell_first.send(()).expect("the request is waiting");
+    served.receives("w1w2rb").await;
+    assert!(matches!(served.closed.await, Ok(Closed::Refused(why)) if why == "closed on request"));
+}
+
+/// kafka-go's DialLeader opens a connection, but sends nothing until the application uses it.
+#[tokio::test]
+async fn a_silent_connection_may_stay_unless_slots_run_out() {
+    let limits = Limits { first_request: SHORT, request: SHORT, ..LENIENT };
+    let mut served = serve(limits, 100, Vec::new());
+    tokio::time::sleep(SHORT * 4).await;
+    served.send(&["a"]).await;
+    served.receives("a").await;
+
+    let crowded = serve(limits, 1, Vec::new());
+    assert!(matches!(crowded.closed.await, Ok(Closed::FirstRequestTimeout)));
+}
+
+#[tokio::test]
+async fn a_partial_request_may_take_its_time_unless_slots_run_out() {
+    let limits = Limits { request: SHORT, first_request: SHORT, ..LENIENT };
+    for (slots, is_closed) in [(100, false), (1, true)] {
+        let mut served = serve(limits, slots, Vec::new());
+        served.send(&["a"]).await;
+        served.receives("a").await;
+        served.client.write_all(&[0, 0, 0, 2, b'b']).await.expect("the broker is reading");
+        if is_closed {
+            assert!(matches!(served.closed.await, Ok(Closed::Stalled)));
+        } else {
+            tokio::time::sleep(SHORT * 4).await;
+            served.client.write_all(b"c").await.expect("the broker is still reading");
+            served.receives("bc").await;
+        }
+    }
+}
+
+#[tokio::test]
+async fn idle_connections_are_closed_with_or_without_earlier_requests() {
+    let limits = Limits { idle: SHORT, ..LENIENT };
+    let mut spoke = serve(limits, 100, Vec::new());
+    spoke.send(&["a"]).await;
+    spoke.receives("a").await;
+    assert!(matches!(spoke.closed.await, Ok(Closed::Idle)));
+    assert!(matches!(serve(limits, 100, Vec::new()).closed.await, Ok(Closed::Idle)));
+}

@@ -1,0 +1,207 @@
+//! A listener: accepts connections on one address and keeps them within the limits.
+
+use std::io;
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+use std::time::Duration;
+
+use platform::watch;
+use socket2::{Domain, Protocol, Socket, Type};
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::TcpListener;
+use tracing::{debug, info, warn};
+
+use super::connection::{Closed, Connection, Limits, RequestHandler};
+use super::memory::{MemoryBudget, Reservation};
+use super::permit::ConnectionCounts;
+use super::scheduler::{FairScheduler, SchedulerHandle};
+use super::tls::ServerTls;
+use crate::api::Peer;
+use crate::auth::{ListenerAuth, PrincipalCell};
+use crate::telemetry::choices::RefuseReason;
+use crate::telemetry::{Choice, ListenerMetrics};
+
+/// The pause after a failed accept (no descriptors left): retrying at once would only spin.
+pub(super) const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
+
+/// The interval at which an idle listener checks its certificate, so that the metric of its expiry follows a renewal.
+const EXPIRY_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Creates the handler for the requests of a connection.
+pub(crate) type HandlerFactory = Arc<dyn Fn(Peer) -> Box<dyn RequestHandler + Send> + Send + Sync>;
+
+/// Returns how long to delay a new connection from an address, or `None` if it is refused.
+pub(crate) type AcceptDelay = Arc<dyn Fn(IpAddr) -> Option<Duration> + Send + Sync>;
+
+/// The state that the connections of one listener share.
+#[derive(Clone)]
+pub(crate) struct Shared {
+    /// The listener's name, which determines the broker addresses that its clients are given.
+    pub(crate) listener: Arc<str>,
+    pub(crate) handlers: HandlerFactory,
+    pub(crate) limits: Limits,
+    pub(crate) budget: Arc<MemoryBudget>,
+    pub(crate) scheduler: Arc<FairScheduler>,
+    pub(crate) counts: Arc<ConnectionCounts>,
+    pub(crate) accept_delay: AcceptDelay,
+    pub(crate) metrics: Arc<ListenerMetrics>,
+    pub(crate) shutdown: watch::Receiver<bool>,
+    /// The certificates, if the listener uses TLS.
+    pub(crate) tls: Option<Arc<ServerTls>>,
+    /// The SASL settings, if the listener requires authentication.
+    pub(crate) auth: Option<Arc<ListenerAuth>>,
+}
+
+/// The socket options of a listener and its connections.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct SocketOptions {
+    /// `socket.listen.backlog.size`.
+    pub(crate) backlog: i32,
+    /// `socket.send.buffer.bytes`; `None` leaves it to the system.
+    pub(crate) send_buffer: Option<usize>,
+    /// `socket.receive.buffer.bytes`; `None` leaves it to the system.
+    pub(crate) receive_buffer: Option<usize>,
+}
+
+/// Binds `address`. Accepted sockets inherit the options.
+pub(crate) fn bind(address: SocketAddr, options: &SocketOptions) -> io::Result<TcpListener> {
+    let socket = Socket::new(Domain::for_address(address), Type::STREAM, Some(Protocol::TCP))?;
+    socket.set_reuse_address(true)?;
+    socket.set_nonblocking(true)?;
+    #[cfg(target_os = "linux")]
+    // Use CUBIC even if the system's default is BBR, whose pacing costs a third of the throughput on a fast network and uses 50% more CPU
+    // time. A kernel without CUBIC keeps its default.
+    let _ = socket.set_tcp_congestion(b"cubic");
+    if let Some(bytes) = options.send_buffer {
+        socket.set_send_buffer_size(bytes)?;
+    }
+    if let Some(bytes) = options.receive_buffer {
+        socket.set_recv_buffer_size(bytes)?;
+    }
+    socket.bind(&address.into())?;
+    socket.listen(options.backlog)?;
+    TcpListener::from_std(socket.into())
+}
+
+/// Accepts connections until the broker shuts down. Returns once all of them have ended.
+pub(crate) async fn accept(listener: TcpListener, shared: Shared) {
+    let mut shutdown = shared.shutdown.clone();
+    let connections = Connections::none();
+    loop {
+        if let Some(tls) = &shared.tls {
+            shared.metrics.certificate_expiry.set(tls.ends());
+        }
+        let accepted = tokio::select! {
+            biased;
+            _ = shutdown.wait_for(|stop| *stop) => break,
+            accepted = listener.accept() => accepted,
+            () = tokio::time::sleep(EXPIRY_INTERVAL), if shared.tls.is_some() => continue,
+        };
+        match accepted {
+            Ok((stream, address)) => match stream.set_nodelay(true) {
+                Ok(()) => {
+                    let tls_principal = PrincipalCell::default();
+                    if let Some(tls) = &shared.tls {
+                        let stream = tls.secure(stream, Arc::clone(&tls_principal));
+                        spawn_connection(stream, address, tls_principal, &shared, &connections);
+                    } else {
+                        spawn_connection(stream, address, tls_principal, &shared, &connections);
+                    }
+                }
+                Err(error) => {
+                    debug!(%address, %error, "the client disconnected before its connection was set up")
+                }
+            },
+            Err(error) => {
+                if is_out_of_descriptors(&error) {
+                    shared.metrics.connections_refused.of(RefuseReason::Descriptors).increment();
+                }
+                warn!(%error, listener = %shared.listener, "cannot accept a connection");
+                tokio::time::sleep(ACCEPT_PAUSE).await;
+            }
+        }
+    }
+    drop(listener);
+    connections.wait().await;
+}
+
+fn is_out_of_descriptors(error: &io::Error) -> bool {
+    use rustix::io::Errno;
+    [Errno::MFILE, Errno::NFILE].contains(&Errno::from_io_error(error).unwrap_or(Errno::IO))
+}
+
+/// Serves a new connection in its own task, if the limits allow it.
+pub(crate) fn spawn_connection<S>(
+    stream: S,
+    address: SocketAddr,
+    tls_principal: PrincipalCell,
+    shared: &Shared,
+    connections: &Connections,
+) where
+    S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
+{
+    let delay = (shared.accept_delay)(address.ip()).ok_or(RefuseReason::Rate);
+    let entered = delay.and_then(|delay| Ok((delay, shared.counts.enter(address.ip())?)));
+    let (delay, permit) = match entered {
+        Ok(entered) => entered,
+        Err(reason) => {
+            shared.metrics.connections_refused.of(reason).increment();
+            debug!(%address, reason = reason.text(), "connection refused: limit reached");
+            return;
+        }
+    };
+    let peer = Peer::new(address, Arc::clone(&shared.listener), tls_principal);
+    let peer = match &shared.auth {
+        None => peer,
+        Some(auth) => peer.requiring_login(Arc::clone(auth)),
+    };
+    let queue = SchedulerHandle::new(&shared.scheduler, peer.origin());
+    let requests = (shared.handlers)(peer);
+    let metrics = Arc::clone(&shared.metrics);
+    let memory = Reservation::new(&shared.budget);
+    metrics.connections_accepted.increment();
+    let (limits, mut shutdown) = (shared.limits, shared.shutdown.clone());
+    let token = connections.token();
+    tokio::spawn(async move {
+        let open = metrics.connections.hold();
+        if !delay.is_zero() {
+            drop(tokio::time::timeout(delay, shutdown.wait_for(|stop| *stop)).await);
+        }
+        let connection =
+            Connection::new(stream, requests, limits, permit, memory, Arc::clone(&metrics));
+        let closed = connection.serve(queue, shutdown).await;
+        drop(open);
+        metrics.connections_closed.of(closed.reason()).increment();
+        report(address, &closed);
+        drop(token);
+    });
+}
+
+fn report(address: SocketAddr, closed: &Closed) {
+    match closed {
+        Closed::Frame(_) | Closed::Refused(_) | Closed::Handshake(_) => {
+            info!(%address, %closed, "connection closed")
+        }
+        _ => debug!(%address, %closed, "connection ended"),
+    }
+}
+
+/// Counts running connections, so that a shutdown can wait for them.
+pub(crate) struct Connections {
+    live: watch::Sender<()>,
+}
+
+impl Connections {
+    pub(crate) fn none() -> Self {
+        Self { live: watch::Sender::new(()) }
+    }
+
+    fn token(&self) -> watch::Receiver<()> {
+        self.live.subscribe()
+    }
+
+    /// Returns when all connections have ended.
+    pub(crate) async fn wait(&self) {
+        self.live.closed().await;
+    }
+}

@@ -1,0 +1,23 @@
+//! The network: listeners and connections, and the limits on their resources.
+//!
+//! [`listener`] accepts connections, [`permit`] counts them, [`connection`] reads requests and writes responses,
+//! [`controllers`] responds to other controllers, [`provider`] reads the keys of token issuers, [`outbox`] holds
+//! unsent responses, [`memory`] limits the memory for partly received requests, [`scheduler`] shares the threads fairly among clients.
+
+mod closed;
+pub(crate) mod connection;
+pub(crate) mod controllers;
+mod expiry;
+mod limits;
+pub(crate) mod listener;
+pub(crate) mod memory;
+mod outbox;
+pub(crate) mod permit;
+pub mod port;
+pub(crate) mod principal;
+pub(crate) mod provider;
+mod reloaded;
+mod requests;
+pub(crate) mod scheduler;
+pub mod tls;
+pub mod tls_error;

@@ -1,0 +1,64 @@
+//! The group coordinators of this broker, and the requests to them.
+
+use std::future::Future;
+
+use engine::group::{self, Ask, EndStaged, Input, ListGroups, ListGroupsReply, Output, Request};
+use protocol::ErrorCode;
+use protocol::ids::PartitionIndex;
+use tokio::sync::oneshot;
+
+use super::coordinator_map::CoordinatorMap;
+
+/// All group coordinators of this broker.
+pub(crate) type Groups = CoordinatorMap<group::Coordinator>;
+
+impl Groups {
+    /// Sends a request to its group's coordinator. The reply comes once it is safe to send. There
+    /// is always a reply: if there is no coordinator, it is an error.
+    pub fn ask<A: Ask>(&self, request: A) -> impl Future<Output = A::Reply> + Send + use<A> {
+        let request: Request = request.into();
+        let group = request.group().expect("the request is about one group");
+        let coordinator = self.of(group);
+        answer::<A>(self.ask_at(coordinator, |ticket| Input::Request(ticket, request)))
+    }
+
+    /// Asks every coordinator for its groups.
+    pub fn ask_all(
+        &self,
+        list: &ListGroups,
+    ) -> Vec<impl Future<Output = ListGroupsReply> + Send + use<>> {
+        let ask = |coordinator| {
+            let request = list.clone().into();
+            let asked = self.ask_at(Some(coordinator), |ticket| Input::Request(ticket, request));
+            answer::<ListGroups>(asked)
+        };
+        self.all().into_iter().map(ask).collect()
+    }
+
+    /// Asks the group coordinator in this partition to commit or abort the offsets that a transaction has staged there.
+    pub(crate) fn end_staged(
+        &self,
+        partition: PartitionIndex,
+        ended: EndStaged,
+    ) -> impl Future<Output = ErrorCode> + Send + use<> {
+        let request = ended.into();
+        answer::<EndStaged>(
+            self.ask_at(self.at(partition), |ticket| Input::Request(ticket, request)),
+        )
+    }
+}
+
+/// Waits for replies one after the other. `join_all` polls all of them whenever one arrives,
+/// which takes quadratic time: for the offsets of 110,000 groups it took five seconds.
+pub async fn in_turn<T>(replies: impl IntoIterator<Item = impl Future<Output = T>>) -> Vec<T> {
+    let mut answers = Vec::new();
+    for reply in replies {
+        answers.push(reply.await);
+    }
+    answers
+}
+
+async fn answer<A: Ask>(reply: oneshot::Receiver<Output>) -> A::Reply {
+    let reply = reply.await.expect("a coordinator answers every ticket").reply;
+    A::reply(reply).expect("the reply has the type of the request")
+}

@@ -1,0 +1,90 @@
+//! The group and transaction coordinators of this broker.
+
+pub(crate) mod coordinator_map;
+pub mod groups;
+pub(crate) mod producer_ids;
+mod transaction_verification;
+pub(crate) mod transactions;
+
+use std::sync::Arc;
+
+use config::BrokerConfig;
+use engine::group::GroupConfig;
+use engine::group::consumer::known_assignor;
+use engine::txn::{self, TransactionConfig};
+use parking_lot::Mutex;
+
+use self::coordinator_map::{Outbox, Services};
+use self::groups::Groups;
+use self::producer_ids::ProducerIds;
+use self::transactions::Transactions;
+
+/// See the module documentation.
+#[derive(Debug)]
+pub(crate) struct Coordinators {
+    pub(crate) groups: Arc<Groups>,
+    pub(crate) transactions: Arc<Transactions>,
+    /// Receives the transaction markers that the coordinators send to partitions. The task that delivers them takes this receiver.
+    pub(crate) markers: Mutex<Option<Outbox<txn::Output>>>,
+    pub(crate) producer_ids: ProducerIds,
+}
+
+impl Coordinators {
+    pub(crate) fn new(config: &BrokerConfig, services: Services) -> Self {
+        let controller = Arc::clone(&services.controller);
+        // Group coordinators only send replies.
+        let (groups, _) = Groups::new(services.clone(), group_config(config));
+        let (transactions, markers) = Transactions::new(services, transaction_config(config));
+        Self {
+            groups: Arc::new(groups),
+            transactions: Arc::new(transactions),
+            markers: Mutex::new(Some(markers)),
+            producer_ids: ProducerIds::new(controller, config.cluster.node_id),
+        }
+    }
+}
+
+fn group_config(config: &BrokerConfig) -> GroupConfig {
+    let groups = &config.groups;
+    let default = GroupConfig::default();
+    let mut assignors = groups.group_consumer_assignors.iter();
+    GroupConfig {
+        session_timeout_min: groups.group_min_session_timeout,
+        session_timeout_max: groups.group_max_session_timeout,
+        size_max: groups.group_max_size,
+        consumer_session_timeout: groups.group_consumer_session_timeout,
+        consumer_size_max: groups.group_consumer_max_size,
+        consumer_assignor: assignors
+            .find_map(|name| known_assignor(name))
+            .unwrap_or(default.consumer_assignor),
+        initial_rebalance_delay: groups.group_initial_rebalance_delay,
+        offset_metadata_max: groups.offset_metadata_max_bytes,
+        offsets_retention: groups.offsets_retention,
+        offsets_retention_check_interval: groups.offsets_retention_check_interval,
+        commit_timeout: groups.offsets_commit_timeout,
+        record_bytes_max: config.log.message_max_bytes,
+        ..default
+    }
+}
+
+fn transaction_config(config: &BrokerConfig) -> TransactionConfig {
+    let transactions = &config.transactions;
+    TransactionConfig {
+        timeout_max: transactions.transaction_max_timeout,
+        id_expiration: transactions.transactional_id_expiration,
+        sweep_interval: transactions.transaction_remove_expired_cleanup_interval,
+        ..TransactionConfig::default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_first_known_assignor_is_used() {
+        let mut config = BrokerConfig::default();
+        config.groups.group_consumer_assignors = vec!["com.example.Own".into(), "range".into()];
+        assert_eq!(group_config(&config).consumer_assignor, "range");
+    }
+}

@@ -1,0 +1,69 @@
+//! The transaction coordinators of this broker, and the requests to them.
+
+use std::collections::BTreeMap;
+use std::future::Future;
+
+use engine::txn::{self, Ask, Input, ListTransactions, Listed, Markers, Output, Request};
+use protocol::ids::{PartitionIndex, TopicName, TopicPartition};
+use tokio::sync::oneshot;
+
+use super::coordinator_map::CoordinatorMap;
+
+/// All transaction coordinators of this broker.
+pub(crate) type Transactions = CoordinatorMap<txn::Coordinator>;
+
+impl Transactions {
+    /// Sends a request to the coordinator of its transactional id. The future resolves once the reply is safe to send.
+    /// It always resolves: if there is no coordinator, the reply is an error.
+    pub(crate) fn ask<A: Ask>(&self, request: A) -> impl Future<Output = A::Reply> + Send + use<A> {
+        let request: Request = request.into();
+        let id = request.id().expect("the request is about one id");
+        let coordinator = self.of(id);
+        answer::<A>(self.ask_at(coordinator, |ticket| Input::Request(ticket, request)))
+    }
+
+    /// Asks every coordinator for its transactional ids.
+    pub fn ask_all(
+        &self,
+        list: &ListTransactions,
+    ) -> Vec<impl Future<Output = Listed> + Send + use<>> {
+        let ask = |coordinator| {
+            let request = list.clone().into();
+            let asked = self.ask_at(Some(coordinator), |ticket| Input::Request(ticket, request));
+            answer::<ListTransactions>(asked)
+        };
+        self.all().into_iter().map(ask).collect()
+    }
+
+    /// Returns whether the coordinator in `partition` still waits for these markers.
+    pub(crate) fn awaits(&self, partition: PartitionIndex, markers: &Markers) -> bool {
+        let awaits = |it: &txn::Coordinator| it.awaits_markers(&markers.id, markers.decision);
+        self.at(partition).is_some_and(|coordinator| coordinator.inspect(awaits) == Some(true))
+    }
+
+    /// Tells the coordinator in `partition` that all markers of a transaction are written.
+    pub(crate) fn written(&self, partition: PartitionIndex, markers: Markers) {
+        if let Some(coordinator) = self.at(partition) {
+            let written = Input::Written(markers.id, markers.decision);
+            coordinator.handle(self.clock, written, None);
+        }
+    }
+}
+
+async fn answer<A: Ask>(reply: oneshot::Receiver<Output>) -> A::Reply {
+    match reply.await.expect("a coordinator answers every ticket") {
+        Output::Reply(_, reply) => A::reply(reply).expect("the reply has the type of the request"),
+        Output::Markers(_) => unreachable!("markers are not a reply"),
+    }
+}
+
+/// Groups partitions by topic, the way requests list them.
+pub(crate) fn by_topic<'a>(
+    partitions: impl IntoIterator<Item = &'a TopicPartition>,
+) -> BTreeMap<&'a TopicName, Vec<i32>> {
+    let mut topics: BTreeMap<&TopicName, Vec<i32>> = BTreeMap::new();
+    for one in partitions {
+        topics.entry(&one.topic).or_default().push(one.partition.get());
+    }
+    topics
+}

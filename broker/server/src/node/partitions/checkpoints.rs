@@ -1,0 +1,73 @@
+//! Writes the checkpoints with the offsets of every partition, so that a restart reads only the records after them.
+
+use engine::partition::Following;
+use protocol::ids::Offset;
+use tracing::warn;
+
+use super::checkpoint_offsets::CheckpointOffsets;
+use super::hosted::Hosted;
+use crate::node::Broker;
+
+impl Broker {
+    /// Closes every log. Returns whether all of them were closed cleanly.
+    pub(crate) fn close_logs(&self) -> bool {
+        let mut all_closed = true;
+        for hosted in self.partitions.registry.partitions() {
+            match hosted.lock().map(|mut partition| partition.close()) {
+                Ok(Ok(_)) => {}
+                Ok(Err(error)) => {
+                    warn!(partition = %hosted.id, %error, "cannot close a log cleanly");
+                    all_closed = false;
+                }
+                Err(_) => all_closed = false,
+            }
+        }
+        all_closed &= self.write_checkpoints();
+        self.partitions.logs.outdate_copies();
+        all_closed
+    }
+
+    /// Writes the checkpoints of all log dirs, even if one of them fails. Returns whether all were written.
+    pub(crate) fn write_checkpoints(&self) -> bool {
+        let log_dirs = 0..self.partitions.disk_space.len();
+        log_dirs.filter(|log_dir| !self.write_checkpoints_in(*log_dir)).count() == 0
+    }
+
+    /// Writes the checkpoints of one log dir. Returns `false` if the write failed.
+    pub(crate) fn write_checkpoints_in(&self, log_dir: usize) -> bool {
+        // One at a time, so that older offsets do not overwrite newer ones.
+        let guard = self.partitions.logs.lock_checkpoints(log_dir);
+        let mut points = CheckpointOffsets::default();
+        let mut moved = Vec::new();
+        for hosted in self.partitions.registry.partitions_in(log_dir) {
+            let Ok(partition) = hosted.lock() else { continue };
+            let offsets = partition.offsets();
+            points.note(&hosted.id, &offsets);
+            if partition.has_unwritten_start() {
+                drop(partition);
+                moved.push((hosted, offsets.start));
+            }
+        }
+        let stays_empty = points.recovery.is_empty() && !self.partitions.logs.lists_any(log_dir);
+        if stays_empty || self.partitions.has_failed(log_dir) {
+            return true;
+        }
+        if let Err(error) = self.partitions.logs.write_checkpoints(&guard, &points) {
+            warn!(%error, "cannot write the checkpoints of a log dir");
+            return false;
+        }
+        moved.iter().for_each(|(hosted, start)| self.start_written(hosted, *start));
+        true
+    }
+
+    /// Records that the new log start offset is checkpointed. The leader may be waiting for this to answer a DeleteRecords request.
+    fn start_written(&self, hosted: &Hosted, start: Offset) {
+        let Ok(mut partition) = hosted.lock() else { return };
+        partition.start_written(start);
+        let following = partition.following();
+        drop(partition);
+        if let Some(Following { leader, .. }) = following {
+            self.replication.following.has_synced(leader, hosted);
+        }
+    }
+}

@@ -1,0 +1,115 @@
+//! Converts a topic's configuration into validation rules for produced records and settings for its logs.
+
+use std::hash::{DefaultHasher, Hash, Hasher};
+
+use config::{CompressionType, MessageTimestampType, TopicConfig};
+use protocol::batch::validate::Rules;
+use protocol::batch::{Compression, RecordBatch, TimestampType};
+use protocol::ids::{TimestampMs, TopicPartition};
+use storage::log::LogConfig;
+
+/// Returns the rules for validating and storing produced records.
+pub(crate) fn produce_rules(topic: &TopicConfig, produce_version: i16, now: TimestampMs) -> Rules {
+    Rules {
+        produce_version,
+        max_batch_size: topic.max_message_bytes,
+        compacted: topic.cleanup_policy.compact,
+        timestamp_type: timestamp_type(topic),
+        timestamp_before_max_ms: topic.message_timestamp_before_max_ms,
+        timestamp_after_max_ms: topic.message_timestamp_after_max_ms,
+        compression: stored_compression(topic),
+        max_unpacked_record_size: topic.max_decompressed_message_bytes,
+        // Compacted topics have their own limit, because compaction would stop at a batch that is too large to process.
+        unpacked_len_max: match topic.cleanup_policy.compact {
+            true => COMPACTED_BATCH_MAX,
+            false => RecordBatch::UNPACKED_LEN_MAX,
+        },
+        now,
+    }
+}
+
+/// The maximum decompressed size of a batch in a compacted topic, in bytes: compaction has to hold all of it in memory.
+pub(crate) const COMPACTED_BATCH_MAX: usize = 256 << 20;
+
+/// Returns the configuration for the log of a partition.
+pub(crate) fn log_config(topic: &TopicConfig, id: &TopicPartition) -> LogConfig {
+    let size = |bytes: usize| u32::try_from(bytes).expect("Kafka's limit fits in 31 bits");
+    // A record is not compacted until its segment has been rolled.
+    let segment_ms = match topic.cleanup_policy.compact {
+        true => topic.segment_ms.min(topic.max_compaction_lag_ms),
+        false => topic.segment_ms,
+    };
+    LogConfig {
+        segment_bytes: size(topic.segment_bytes),
+        segment_ms,
+        // Without this cap, the roll time could be negative, and every record would start a new segment.
+        roll_jitter_ms: jitter(topic.segment_jitter_ms.min(segment_ms), id),
+        retention_ms: topic.retention_ms,
+        retention_bytes: topic.retention_bytes,
+        index_interval_bytes: size(topic.index_interval_bytes),
+        segment_index_bytes: size(topic.segment_index_bytes),
+        max_message_bytes: size(topic.max_message_bytes),
+        // Internal topics are always synced, since the broker itself depends on them.
+        write_caching: topic.write_caching && !id.topic.is_internal(),
+        flush_messages: topic.flush_messages,
+        flush_ms: topic.flush_ms,
+        file_delete_delay_ms: topic.file_delete_delay_ms,
+        timestamp_type: timestamp_type(topic),
+        delete: topic.cleanup_policy.delete,
+        compact: topic.cleanup_policy.compact,
+    }
+}
+
+/// Returns a fraction of `max_ms` that differs between partitions, and stays the same after a restart.
+fn jitter(max_ms: i64, id: &TopicPartition) -> i64 {
+    let mut hasher = DefaultHasher::new();
+    id.hash(&mut hasher);
+    let share = i64::try_from(hasher.finish() >> 1).expect("63 bits");
+    if max_ms > 0 { share % max_ms } else { 0 }
+}
+
+fn timestamp_type(topic: &TopicConfig) -> TimestampType {
+    match topic.message_timestamp_type {
+        MessageTimestampType::CreateTime => TimestampType::CreateTime,
+        MessageTimestampType::LogAppendTime => TimestampType::LogAppendTime,
+    }
+}
+
+/// Returns the codec and level with which batches are stored, or `None` to store them as they were sent.
+fn stored_compression(topic: &TopicConfig) -> Option<(Compression, Option<i32>)> {
+    match topic.compression_type {
+        CompressionType::Producer => None,
+        CompressionType::Uncompressed => Some((Compression::None, None)),
+        CompressionType::Gzip => Some((Compression::Gzip, Some(topic.compression_gzip_level))),
+        CompressionType::Snappy => Some((Compression::Snappy, None)),
+        CompressionType::Lz4 => Some((Compression::Lz4, Some(topic.compression_lz4_level))),
+        CompressionType::Zstd => Some((Compression::Zstd, Some(topic.compression_zstd_level))),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use protocol::ids::{PartitionIndex, TopicName};
+
+    use super::*;
+
+    /// Regression: with a jitter longer than `segment.ms`, every record started a new segment.
+    #[test]
+    fn jitter_never_exceeds_the_segment_roll_time() {
+        let mut topic =
+            TopicConfig { segment_ms: 1000, segment_jitter_ms: i64::MAX, ..TopicConfig::default() };
+        for compact in [false, true] {
+            topic.cleanup_policy.compact = compact;
+            topic.max_compaction_lag_ms = 700;
+            let most = if compact { 700 } else { 1000 };
+            let jitters = (0..100).map(|partition| {
+                let name = TopicName::new("t").expect("a legal name");
+                let id = TopicPartition { topic: name, partition: PartitionIndex(partition) };
+                log_config(&topic, &id).roll_jitter_ms
+            });
+            let jitters: Vec<_> = jitters.collect();
+            assert!(jitters.iter().all(|jitter| (0..most).contains(jitter)), "{jitters:?}");
+            assert!(jitters.iter().any(|jitter| *jitter > most / 2), "they differ: {jitters:?}");
+        }
+    }
+}

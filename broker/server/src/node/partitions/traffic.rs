@@ -1,0 +1,93 @@
+//! Measures the recent traffic of a partition's leader, for balancing. Requests only add to two counters.
+
+use std::time::Duration;
+
+use engine::machine::Instant;
+use parking_lot::Mutex;
+use protocol::traffic::Traffic;
+
+use crate::telemetry::Counter;
+
+/// The rates cover between one and two such periods, or the time since this broker became the leader.
+const PERIOD: Duration = Duration::from_secs(300);
+
+/// The time that clients get to find a new leader. Until then, its traffic is not known.
+const WARM_UP: Duration = Duration::from_secs(10);
+
+/// See the module documentation.
+#[derive(Debug, Default)]
+pub(crate) struct TrafficMeter {
+    pub(crate) bytes_in: Counter,
+    pub(crate) bytes_out: Counter,
+    window: Mutex<Window>,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+struct Window {
+    /// The rates are measured from here.
+    start: Reading,
+    /// The next start.
+    next: Reading,
+    /// True if the partition had no records when this broker became its leader, so that no earlier traffic is missing.
+    is_new: bool,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+struct Reading {
+    at: Instant,
+    bytes_in: u64,
+    bytes_out: u64,
+}
+
+impl TrafficMeter {
+    /// Starts over, because this broker has become the leader.
+    pub(crate) fn restart(&self, now: Instant, is_new: bool) {
+        let start = self.read(now);
+        *self.window.lock() = Window { start, next: start, is_new };
+    }
+
+    /// Forgets old traffic. Must be called several times per period.
+    pub(crate) fn expire(&self, now: Instant) {
+        let mut window = self.window.lock();
+        if now.since(window.next.at) >= PERIOD {
+            (window.start, window.next) = (window.next, self.read(now));
+        }
+    }
+
+    /// Returns the average rates, unless it is too early to tell.
+    pub(crate) fn rates(&self, now: Instant) -> Option<Traffic> {
+        let Window { start, is_new, .. } = *self.window.lock();
+        let (end, elapsed) = (self.read(now), now.since(start.at));
+        let seconds = elapsed.max(WARM_UP).as_secs();
+        (is_new || elapsed >= WARM_UP).then(|| Traffic {
+            bytes_in: end.bytes_in.saturating_sub(start.bytes_in) / seconds,
+            bytes_out: end.bytes_out.saturating_sub(start.bytes_out) / seconds,
+        })
+    }
+
+    fn read(&self, at: Instant) -> Reading {
+        Reading { at, bytes_in: self.bytes_in.get(), bytes_out: self.bytes_out.get() }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_rates_cover_the_last_minutes_of_the_current_leadership() {
+        let (meter, at) =
+            (TrafficMeter::default(), |seconds| Instant(Duration::from_secs(seconds)));
+        let written = |seconds| {
+            meter.expire(at(seconds));
+            meter.rates(at(seconds)).map(|rates| rates.bytes_in)
+        };
+        meter.bytes_in.add(1_000_000);
+        meter.restart(at(100), false);
+        meter.bytes_in.add(6_000);
+        assert_eq!(
+            [109, 110, 400, 699, 700].map(written),
+            [None, Some(600), Some(20), Some(10), Some(0)]
+        );
+    }
+}

@@ -1,0 +1,317 @@
+//! The clock check: decides whether this node's wall clock can be trusted to tell how old something is.
+//!
+//! Records, committed offsets, transactional ids and producer ids expire by age. If the clock is ahead, they expire too early. So
+//! nothing expires while this node's clock differs by more than [`SKEW_MAX`] from that of the majority of nodes (counting this one).
+//!
+//! - One wrong clock among three or five is detected, even if it is the active controller's.
+//! - Two nodes that disagree have no majority, and neither trusts its clock.
+//! - A single node has nothing to compare with, and trusts its own clock.
+//!
+//! Between comparisons, the majority's time is extrapolated with the monotonic clock, so a jump of the wall clock is detected at once.
+//!
+//! The readings in a comparison are a few seconds apart. Suppose that a wrong clock is corrected on one node, and just afterwards another
+//! node's clock jumps to the same wrong time. The two then seem to agree, although they never did. So a new majority counts only if it is
+//! unanimous or has lasted for [`SETTLING`].
+//!
+//! While its own clock is wrong, a node also timestamps new records and commits with the majority's time
+//! ([`ClockCheck::correct`]): with a timestamp in the past, they would expire at once on a node whose clock is right.
+
+use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
+use std::time::Duration;
+
+use engine::machine::{Instant, Now};
+use parking_lot::Mutex;
+use protocol::ids::TimestampMs;
+use raft::ClocksCompared;
+
+/// The maximum skew of a trusted clock. Synchronized clocks differ by milliseconds, and a delayed message can add seconds.
+pub(crate) const SKEW_MAX: Duration = Duration::from_secs(120);
+
+/// The time that it takes for a clock's old readings to drop out of the comparisons after the clock is set.
+const SETTLING: Duration = Duration::from_secs(20);
+
+/// The minimum number of clocks for a unanimous majority, which is trusted without waiting for [`SETTLING`].
+const UNANIMOUS_MIN: usize = 3;
+
+/// Compares this node's wall clock with the clocks of the other nodes.
+#[derive(Debug)]
+pub struct ClockCheck {
+    state: Mutex<State>,
+    /// The time of the majority at [`Instant::default`], in milliseconds, or [`NO_MAJORITY`] if it is unknown. Read with every append.
+    majority_began_ms: AtomicI64,
+    /// True if the last comparison found that this node's clock is wrong.
+    is_wrong: AtomicBool,
+}
+
+const NO_MAJORITY: i64 = i64::MIN;
+
+/// A node assumes that it is alone after this many consecutive responses that report no other node's clock. A new active controller has
+/// heard from all nodes by then.
+const UNHEARD_MAX: u32 = 5;
+
+#[derive(Clone, Copy, Debug)]
+enum State {
+    /// The clock has not been compared since the start. `unheard` counts the consecutive responses that reported no other clock.
+    Unknown { unheard: u32 },
+    /// There is no other clock.
+    Alone,
+    /// The clock was compared.
+    Compared(Comparison),
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Comparison {
+    at: Instant,
+    /// The time of the majority or, without one, of the clock that differs most from ours.
+    others: TimestampMs,
+    majority: Majority,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Majority {
+    None,
+    /// A majority of clocks has agreed since this instant, but some of the readings may be outdated.
+    Since(Instant),
+    Settled,
+}
+
+/// Two clocks at the same moment.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Skew {
+    pub(crate) ours: TimestampMs,
+    pub(crate) others: TimestampMs,
+}
+
+impl Skew {
+    /// Returns how far our clock is ahead, in milliseconds.
+    pub fn ahead_ms(self) -> i64 {
+        self.ours.get().saturating_sub(self.others.get())
+    }
+}
+
+impl Default for ClockCheck {
+    fn default() -> Self {
+        let state = Mutex::new(State::Unknown { unheard: 0 });
+        let majority_began_ms = AtomicI64::new(NO_MAJORITY);
+        Self { state, majority_began_ms, is_wrong: AtomicBool::new(false) }
+    }
+}
+
+impl ClockCheck {
+    /// Records the result of a comparison.
+    pub(crate) fn note(&self, now: Now, compared: &ClocksCompared) {
+        match compared {
+            ClocksCompared::Alone => self.found_none(UNHEARD_MAX),
+            ClocksCompared::Unheard => self.found_none(1),
+            ClocksCompared::Unanswered => {}
+            ClocksCompared::Ahead(others) => self.compared(now, others),
+        }
+    }
+
+    /// Records `times` comparisons that found no other clock. A node that has compared its clock before keeps the earlier result.
+    fn found_none(&self, times: u32) {
+        let mut state = self.state.lock();
+        if let State::Unknown { unheard } = *state {
+            let unheard = unheard + times;
+            *state = if unheard < UNHEARD_MAX { State::Unknown { unheard } } else { State::Alone };
+        }
+    }
+
+    /// Records how many milliseconds the other clocks are ahead of ours.
+    fn compared(&self, now: Now, others_ahead_ms: &[i64]) {
+        let mut all = [others_ahead_ms, &[0]].concat();
+        all.sort_unstable();
+        let median = all[(all.len() - 1) / 2];
+        let agreeing = all.iter().filter(|ahead| is_close(**ahead, median)).count();
+        let has_majority = agreeing * 2 > all.len();
+        let farthest = || all.iter().copied().max_by_key(|ahead| ahead.unsigned_abs());
+        let ahead = if has_majority { median } else { farthest().unwrap_or(median) };
+        let others = TimestampMs(now.wall.get().saturating_add(ahead));
+        let mut state = self.state.lock();
+        let is_unanimous = agreeing == all.len() && agreeing >= UNANIMOUS_MIN;
+        let majority =
+            if has_majority { state.majority(now, others, is_unanimous) } else { Majority::None };
+        *state = State::Compared(Comparison { at: now.instant, others, majority });
+
+        // Timestamps follow the previous majority until a new one has settled.
+        let had_majority = self.majority_began_ms.load(Ordering::Relaxed) != NO_MAJORITY;
+        if !(had_majority && matches!(majority, Majority::Since(_))) {
+            let began_ms = others.get().saturating_sub(millis(now.instant.0));
+            let began_ms = if has_majority { began_ms } else { NO_MAJORITY };
+            self.majority_began_ms.store(began_ms, Ordering::Relaxed);
+            self.is_wrong.store(has_majority && !is_close(ahead, 0), Ordering::Relaxed);
+        }
+    }
+
+    /// Returns whether the wall clock can be trusted to tell how old something is.
+    pub(crate) fn is_trusted(&self, now: Now) -> bool {
+        match *self.state.lock() {
+            State::Unknown { .. } => false,
+            State::Alone => true,
+            State::Compared(comparison) => {
+                comparison.confirms(now) && comparison.majority == Majority::Settled
+            }
+        }
+    }
+
+    /// Returns the time, with the majority's wall clock if our clock is wrong. A clock that seems to be ahead
+    /// is corrected only once a comparison confirms this. The machine may merely have been suspended, which stops the monotonic clock.
+    pub(crate) fn correct(&self, now: Now) -> Now {
+        let began_ms = self.majority_began_ms.load(Ordering::Relaxed);
+        if began_ms == NO_MAJORITY {
+            return now;
+        }
+        let majority = TimestampMs(began_ms.saturating_add(millis(now.instant.0)));
+        let is_behind = now.wall < majority;
+        let is_wrong = !is_close(now.wall.get(), majority.get())
+            && (is_behind || self.is_wrong.load(Ordering::Relaxed));
+        if is_wrong { Now { wall: majority, ..now } } else { now }
+    }
+
+    /// Returns the time of our clock and of the others, if they were compared.
+    pub fn skew(&self, now: Now) -> Option<Skew> {
+        match *self.state.lock() {
+            State::Unknown { .. } | State::Alone => None,
+            State::Compared(comparison) => Some(comparison.skew(now)),
+        }
+    }
+
+    /// Returns the skew, if it is the reason why the clock is not trusted.
+    pub fn wrong_by(&self, now: Now) -> Option<Skew> {
+        let State::Compared(comparison) = *self.state.lock() else { return None };
+        (!comparison.confirms(now)).then(|| comparison.skew(now))
+    }
+}
+
+impl State {
+    /// Returns the state of the majority that agrees on `time`, given the previous comparison.
+    fn majority(self, now: Now, time: TimestampMs, is_unanimous: bool) -> Majority {
+        let before = match self {
+            Self::Unknown { .. } | Self::Alone => Majority::Since(now.instant),
+            Self::Compared(last) if is_close(last.skew(now).others.get(), time.get()) => {
+                last.majority
+            }
+            Self::Compared(_) => Majority::None,
+        };
+        match before {
+            Majority::None => Majority::Since(now.instant),
+            Majority::Since(then) if !is_unanimous && now.instant.since(then) < SETTLING => before,
+            Majority::Since(_) | Majority::Settled => Majority::Settled,
+        }
+    }
+}
+
+impl Comparison {
+    /// Returns whether our clock agrees with a majority.
+    fn confirms(self, now: Now) -> bool {
+        self.majority != Majority::None && is_close(self.skew(now).ahead_ms(), 0)
+    }
+
+    fn skew(self, now: Now) -> Skew {
+        let since_ms = millis(now.instant.since(self.at));
+        Skew { ours: now.wall, others: TimestampMs(self.others.get().saturating_add(since_ms)) }
+    }
+}
+
+fn millis(duration: Duration) -> i64 {
+    i64::try_from(duration.as_millis()).unwrap_or(i64::MAX)
+}
+
+fn is_close(one_ms: i64, other_ms: i64) -> bool {
+    u128::from(one_ms.abs_diff(other_ms)) <= SKEW_MAX.as_millis()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const WEEK_MS: i64 = 7 * 24 * 3_600_000;
+    const START_MS: i64 = 1_700_000_000_000;
+
+    fn at(seconds: u64, off_ms: i64) -> Now {
+        let instant = Duration::from_secs(seconds);
+        let elapsed = i64::try_from(instant.as_millis()).expect("small");
+        Now { instant: Instant(instant), wall: TimestampMs(START_MS + elapsed + off_ms) }
+    }
+
+    /// Returns whether a node trusts its clock if the other clocks are ahead by the given milliseconds.
+    fn trusts(others_ahead_ms: &[i64]) -> bool {
+        let check = ClockCheck::default();
+        let settled = at(SETTLING.as_secs(), 0);
+        check.compared(at(0, 0), others_ahead_ms);
+        check.compared(settled, others_ahead_ms);
+        check.is_trusted(settled)
+    }
+
+    #[test]
+    fn the_majority_decides_whose_clock_is_wrong() {
+        assert!(trusts(&[0, WEEK_MS]), "another node's clock is wrong");
+        assert!(!trusts(&[-WEEK_MS, -WEEK_MS + 900]), "this node's clock is wrong");
+        assert!(trusts(&[1, 2, WEEK_MS, -WEEK_MS]) && !trusts(&[WEEK_MS, WEEK_MS, WEEK_MS, 0]));
+        assert!(!trusts(&[WEEK_MS]) && !trusts(&[-WEEK_MS]), "two clocks have no majority");
+        assert!(!trusts(&[0, WEEK_MS, WEEK_MS]), "two against two is no majority");
+        assert!(trusts(&[119_000]) && !trusts(&[121_000]));
+    }
+
+    #[test]
+    fn a_clock_is_trusted_after_a_comparison_or_if_it_is_the_only_one() {
+        let check = ClockCheck::default();
+        assert!(!check.is_trusted(at(0, 0)));
+        check.note(at(0, 0), &ClocksCompared::Unheard);
+        assert!(!check.is_trusted(at(0, 0)), "the controller may be new");
+        check.note(at(1, 0), &ClocksCompared::Alone);
+        assert!(check.is_trusted(at(1, WEEK_MS)));
+        check.compared(at(2, WEEK_MS), &[-WEEK_MS, -WEEK_MS]);
+        check.note(at(3, WEEK_MS), &ClocksCompared::Alone);
+        assert!(!check.is_trusted(at(3, WEEK_MS)), "the others have left, but were right");
+    }
+
+    /// A leader whose clock was a week behind gave new records such old timestamps that other brokers deleted them.
+    #[test]
+    fn timestamps_follow_the_clocks_of_the_majority() {
+        let check = ClockCheck::default();
+        let dated = |seconds, off_ms| check.correct(at(seconds, off_ms)) == at(seconds, 0);
+        assert!(!dated(0, -WEEK_MS), "the other clocks are unknown");
+        check.compared(at(1, 0), &[0, 0]);
+        assert!(dated(2, 0) && dated(2, -WEEK_MS));
+        assert!(!dated(2, WEEK_MS), "the machine may have been suspended");
+        check.compared(at(3, WEEK_MS), &[-WEEK_MS, -WEEK_MS]);
+        assert!(dated(4, WEEK_MS) && dated(5, 0));
+        check.compared(at(6, WEEK_MS), &[-WEEK_MS]);
+        assert!(!dated(7, WEEK_MS), "two clocks have no majority");
+    }
+
+    /// Found in simulation: a stale reading from a just-corrected clock confirmed a leader's wrong clock, and records expired.
+    #[test]
+    fn an_outdated_reading_does_not_confirm_a_wrong_clock() {
+        let (running, restarted) = (ClockCheck::default(), ClockCheck::default());
+        running.compared(at(0, 0), &[0, 0]);
+        for seconds in 1..=12 {
+            for check in [&running, &restarted] {
+                check.compared(at(seconds, -WEEK_MS), &[0, WEEK_MS]);
+                assert!(!check.is_trusted(at(seconds, -WEEK_MS)));
+            }
+            assert_eq!(running.correct(at(seconds, -WEEK_MS)), at(seconds, 0));
+        }
+    }
+
+    #[test]
+    fn all_clocks_may_be_set_together() {
+        let check = ClockCheck::default();
+        check.compared(at(0, 0), &[0, 0]);
+        check.compared(at(2, WEEK_MS), &[0, 0]);
+        assert_eq!(check.wrong_by(at(2, WEEK_MS)), None);
+        check.compared(at(4, WEEK_MS), &[0, 0]);
+        assert!(check.is_trusted(at(4, WEEK_MS)));
+    }
+
+    #[test]
+    fn a_clock_that_jumps_is_not_trusted_until_it_is_right_again() {
+        let check = ClockCheck::default();
+        check.compared(at(0, 0), &[0, 5]);
+        assert!(check.is_trusted(at(3600, 0)));
+        assert!(!check.is_trusted(at(3601, WEEK_MS)) && !check.is_trusted(at(3601, -WEEK_MS)));
+        assert_eq!(check.skew(at(3601, WEEK_MS)).map(Skew::ahead_ms), Some(WEEK_MS));
+        assert!(check.is_trusted(at(3602, 0)));
+    }
+}

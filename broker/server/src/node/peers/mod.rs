@@ -1,0 +1,227 @@
+//! The other nodes: the connections to them, and the detection of failures.
+
+pub mod clock_check;
+pub(crate) mod isolation;
+pub(crate) mod recently_failed;
+pub mod reports;
+
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use arc_swap::ArcSwap;
+use client::Address;
+use client::connection::{Connection, ConnectionOptions};
+use client::platform::Connector;
+use config::{BrokerConfig, Settings};
+use engine::partition::Silence;
+use parking_lot::Mutex;
+use platform::{Clock, Platform};
+use protocol::ids::NodeId;
+use protocol::{ErrorCode, StrBytes};
+use raft::RaftHost;
+use tokio::time::timeout;
+
+use self::clock_check::ClockCheck;
+use self::isolation::IsolationDetector;
+use self::recently_failed::RecentlyFailed;
+use self::reports::Reporter;
+
+/// The maximum time for connecting to another broker. After a second or two the kernel retries at
+/// ever longer intervals, and would be slow to notice that the network is up again.
+const CONNECT_WAIT_MAX: Duration = Duration::from_secs(2);
+
+/// The maximum time that a port may take to refuse a connection.
+const REFUSAL_WAIT_MAX: Duration = Duration::from_millis(500);
+
+/// The extra time that a replica or a controller gets after its next message is due, before it counts as silent.
+const SILENCE_MIN: Duration = Duration::from_secs(1);
+
+/// The broker, the API key and the task of a shared connection.
+type ConnectionKey = (NodeId, i16, &'static str);
+
+/// See the module documentation.
+#[derive(Debug)]
+pub struct Peers {
+    /// The brokers that may just have died.
+    pub(crate) recently_failed: RecentlyFailed,
+    /// Detects whether this broker is cut off from the others.
+    pub(crate) isolation: IsolationDetector,
+    /// Compares this node's clock with those of the others.
+    pub(crate) clock_check: Arc<ClockCheck>,
+    /// Answers the questions of other brokers' consoles. Empty in a simulation.
+    pub(crate) reporter: OnceLock<Arc<dyn Reporter>>,
+    /// One connection for each broker and API that was used recently. Responses are sent in order, and the response to adding partitions
+    /// to a transaction may wait until markers are written. Sending those markers on the same connection would deadlock.
+    connections: Mutex<BTreeMap<ConnectionKey, Arc<Connection>>>,
+    /// The brokers that this node reached on its latest connection attempt, each with its broker epoch.
+    reached: Mutex<BTreeMap<NodeId, i64>>,
+    node_id: NodeId,
+    clock: Clock,
+    connector: Arc<dyn Connector>,
+    settings: Arc<ArcSwap<Settings>>,
+    controller: Arc<RaftHost>,
+}
+
+impl Peers {
+    pub(crate) fn new(
+        platform: &Platform,
+        settings: &Arc<ArcSwap<Settings>>,
+        controller: &Arc<RaftHost>,
+    ) -> Self {
+        Self {
+            recently_failed: RecentlyFailed::default(),
+            isolation: IsolationDetector::default(),
+            clock_check: Arc::default(),
+            reporter: OnceLock::new(),
+            connections: Mutex::default(),
+            reached: Mutex::default(),
+            node_id: settings.load().broker().cluster.node_id,
+            clock: platform.clock,
+            connector: Arc::clone(&platform.connector),
+            settings: Arc::clone(settings),
+            controller: Arc::clone(controller),
+        }
+    }
+
+    /// Returns whether this broker is cut off, so that others probably lead its partitions by now.
+    pub fn is_cut_off(&self) -> bool {
+        self.isolation.lost_for(self.clock.instant(), self.session()).is_some()
+    }
+
+    /// Returns whether the controllers have not confirmed this broker's session for a session timeout.
+    pub(crate) fn may_be_fenced(&self) -> bool {
+        self.isolation.may_be_fenced(self.clock.instant(), self.session())
+    }
+
+    /// Returns whether the controllers have been silent for a session timeout.
+    pub fn is_unanswered(&self) -> bool {
+        self.isolation.is_unanswered(self.clock.instant(), self.session())
+    }
+
+    /// Returns the nodes that are currently silent. Records that depend on them cannot be acknowledged soon.
+    pub(crate) fn silence(&self) -> Silence {
+        let config = self.config();
+        let session = config.node.broker_session_timeout;
+        // A follower always has a fetch pending, which is answered after `replica.fetch.wait.max.ms`
+        // at the latest. A slow network needs a longer session timeout, and this limit grows with it.
+        let fetches = 2 * config.replication.replica_fetch_wait_max + SILENCE_MIN;
+        let silence_max = fetches.max(session / 3);
+        self.isolation.silence(self.clock.instant(), silence_max, session)
+    }
+
+    /// Returns whether clients should be redirected to the other brokers.
+    pub(crate) fn redirects_clients(&self) -> bool {
+        self.isolation.redirects_clients(self.clock.instant(), self.session())
+    }
+
+    /// Opens a connection to another broker, for one of this broker's own tasks. Returns `None` if the metadata has no endpoint for it.
+    pub(crate) async fn connect(
+        &self,
+        to: NodeId,
+        task: &str,
+    ) -> Option<Result<Connection, client::Error>> {
+        let (config, image) = (self.config(), self.controller.image());
+        let other = image.brokers().get(to)?;
+        let endpoint = other.endpoint(config.cluster.inter_broker.as_str())?;
+        let address = Address::new(&*endpoint.host, endpoint.port);
+        let options = ConnectionOptions {
+            client_id: StrBytes::from_string(format!("broker-{}-{task}", self.node_id)),
+            connect_timeout: CONNECT_WAIT_MAX,
+            request_timeout: config.replication.replica_socket_timeout,
+            login: config.cluster.own_login().cloned(),
+            ..ConnectionOptions::default()
+        };
+        let connection = Connection::connect(&*self.connector, &address, &options).await;
+        match connection {
+            Ok(_) => self.reached.lock().insert(to, other.epoch),
+            Err(_) => self.reached.lock().remove(&to),
+        };
+        Some(connection)
+    }
+
+    /// Tries to connect to a broker, unless the latest attempt in this broker epoch succeeded. Returns the error, if any.
+    pub(crate) async fn probe(&self, to: NodeId, epoch: i64) -> Option<client::Error> {
+        if self.reached.lock().get(&to) == Some(&epoch) {
+            return None;
+        }
+        self.connect(to, "probe").await?.err()
+    }
+
+    /// Sends a request to another broker, or to this one, over a connection that is shared by all requests of the same API.
+    pub(crate) async fn ask<R: client::connection::Call>(
+        &self,
+        peer: NodeId,
+        request: &R,
+        version: i16,
+    ) -> Result<R::Response, ErrorCode> {
+        self.ask_for("colleague", peer, request, version).await
+    }
+
+    /// Like [`Self::ask`], but the connection belongs to one task, so the requests of other tasks cannot delay this one.
+    pub(crate) async fn ask_for<R: client::connection::Call>(
+        &self,
+        task: &'static str,
+        peer: NodeId,
+        request: &R,
+        version: i16,
+    ) -> Result<R::Response, ErrorCode> {
+        let key = (peer, R::KEY as i16, task);
+        let known = self.connections.lock().get(&key).filter(|known| !known.is_spent()).cloned();
+        let connection = match known {
+            Some(known) => known,
+            None => {
+                let opened = self.connect(peer, task).await;
+                let connection =
+                    opened.and_then(Result::ok).ok_or(ErrorCode::BrokerNotAvailable)?;
+                let connection = Arc::new(connection);
+                self.connections.lock().insert(key, Arc::clone(&connection));
+                connection
+            }
+        };
+        let response = async { connection.send(request, version, Duration::ZERO).await?.await };
+        // A broker that dies silently never responds, and others take over its partitions long before the request times out.
+        let response = tokio::select! {
+            biased;
+            response = response => response.map_err(|error| error.to_string()),
+            () = self.gone(peer) => Err("the broker is fenced or removed".to_owned()),
+        };
+        response.map_err(|error| {
+            tracing::debug!(broker = %peer, error, "no response from another broker");
+            self.connections.lock().remove(&key);
+            ErrorCode::BrokerNotAvailable
+        })
+    }
+
+    /// Returns whether all other brokers have exited, so that their ports refuse connections. A silent broker may only be unreachable.
+    pub(crate) async fn is_last_alive(&self) -> bool {
+        let (config, image) = (self.config(), self.controller.image());
+        for other in image.brokers().iter().filter(|other| other.id != self.node_id) {
+            let listener = config.cluster.inter_broker.as_str();
+            let Some(endpoint) = other.endpoint(listener) else { return false };
+            let address = Address::new(&*endpoint.host, endpoint.port);
+            let response = timeout(REFUSAL_WAIT_MAX, self.connector.connect(&address)).await;
+            let is_refusal = |error: io::Error| error.kind() == io::ErrorKind::ConnectionRefused;
+            if !response.is_ok_and(|connected| connected.err().is_some_and(is_refusal)) {
+                return false;
+            }
+        }
+        true
+    }
+
+    /// Waits until a broker is fenced or removed, according to the metadata.
+    async fn gone(&self, peer: NodeId) {
+        let mut images = self.controller.subscribe();
+        drop(images.wait_for(|image| !image.brokers().is_active(peer)).await);
+    }
+
+    fn config(&self) -> Arc<BrokerConfig> {
+        Arc::clone(self.settings.load().broker())
+    }
+
+    /// Returns the broker session timeout.
+    fn session(&self) -> Duration {
+        self.config().node.broker_session_timeout
+    }
+}

@@ -1,0 +1,87 @@
+//! The brokers that seem to have just died.
+//!
+//! A client whose leader dies asks another broker for the new leader within a millisecond, but the controllers need about ten
+//! milliseconds to elect one. If the response names the dead leader again, the client does not retry until its own timer expires,
+//! which takes up to a second in librdkafka. So a response that would name such a broker is delayed until a new leader is elected.
+//!
+//! A dead broker also stays in the list of brokers for a while, fenced or not. Otherwise librdkafka would remove the broker while
+//! still moving its partitions to the new leader, lose track of those partitions, and need another second to find them again.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use engine::machine::Instant;
+use engine::metadata::Image;
+use parking_lot::Mutex;
+use protocol::ids::NodeId;
+
+/// The time for which a broker is suspected. If its process has exited, the controllers detect that within this time.
+/// If only a connection was lost, responses are delayed by at most this time.
+pub(crate) const SUSPICION: Duration = Duration::from_secs(1);
+
+/// The time for which a dead broker is still listed. Clients have moved on by then.
+const LISTED: Duration = Duration::from_secs(10);
+
+#[derive(Debug, Default)]
+pub(crate) struct RecentlyFailed(Mutex<BTreeMap<NodeId, Instant>>);
+
+impl RecentlyFailed {
+    /// Suspects a broker, because the connection to it has ended or the metadata says that it is gone.
+    pub(crate) fn lost(&self, broker: NodeId, now: Instant) {
+        self.0.lock().insert(broker, now);
+    }
+
+    /// Stops suspecting a broker, because it responds or serves again.
+    pub(crate) fn found(&self, broker: NodeId) {
+        self.0.lock().remove(&broker);
+    }
+
+    /// Updates the list, given the brokers that have changed between two images.
+    pub(crate) fn follow(&self, changed: &[NodeId], old: &Image, new: &Image, now: Instant) {
+        for id in changed.iter().copied() {
+            match (old.brokers().is_active(id), new.brokers().is_active(id)) {
+                (true, false) => self.lost(id, now),
+                (false, true) => self.found(id),
+                _ => {}
+            }
+        }
+    }
+
+    /// Returns the brokers that are suspected now.
+    pub(crate) fn now(&self, now: Instant) -> Vec<NodeId> {
+        self.lost_within(SUSPICION, now)
+    }
+
+    /// Returns the dead brokers that responses should still list, regardless of the metadata.
+    pub(crate) fn listed(&self, now: Instant) -> Vec<NodeId> {
+        self.lost_within(LISTED, now)
+    }
+
+    fn lost_within(&self, time: Duration, now: Instant) -> Vec<NodeId> {
+        let mut known = self.0.lock();
+        if known.is_empty() {
+            return Vec::new();
+        }
+        known.retain(|_, lost| now.since(*lost) < LISTED);
+        known.iter().filter(|(_, lost)| now.since(**lost) < time).map(|(id, _)| *id).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_broker_is_suspected_for_a_second_and_listed_for_ten_unless_it_responds() {
+        let (failed, at) =
+            (RecentlyFailed::default(), |millis| Instant(Duration::from_millis(millis)));
+        failed.lost(NodeId(1), at(0));
+        failed.lost(NodeId(2), at(500));
+        assert_eq!(failed.now(at(999)), [NodeId(1), NodeId(2)]);
+        assert_eq!(failed.now(at(1_000)), [NodeId(2)]);
+        assert_eq!(failed.listed(at(9_999)), [NodeId(1), NodeId(2)]);
+        failed.found(NodeId(2));
+        assert_eq!(failed.listed(at(9_999)), [NodeId(1)]);
+        assert_eq!(failed.listed(at(10_000)), []);
+    }
+}

@@ -1,0 +1,202 @@
+//! Balances the brokers. The live broker with the lowest id is in charge.
+//!
+//! It makes one plan and carries it out in small batches. Planning again after each batch could undo earlier moves, because some
+//! moves only make sense together. It abandons the plan if the brokers change, or if a batch is refused or cancelled.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+
+use client::admin::Survey;
+use engine::controller::{AlterReassignments, BalanceReplicas, ElectLeaders, Reassign};
+use engine::machine::Instant;
+use engine::metadata::Image;
+use futures::future::join_all;
+use protocol::ids::{NodeId, TopicPartition};
+use protocol::placement::{Move, State};
+use tracing::{info, warn};
+
+use super::pace::{Overloads, Pace};
+use crate::node::Broker;
+
+/// The maximum number of partitions that move at once.
+const BATCH_MAX: usize = 8;
+
+/// The number of intervals between checks of a batch that has not finished.
+const PATIENCE_INTERVALS: u32 = 5;
+
+/// See the module documentation.
+#[derive(Debug, Default)]
+pub(super) struct BrokerBalancer {
+    pace: Pace<NodeId>,
+    overloads: Overloads,
+    /// The moves of the current plan that have not started yet.
+    waiting: VecDeque<Move>,
+    /// The latest batch.
+    started: Vec<Move>,
+    /// When that batch was started or last checked.
+    supervised_at: Instant,
+}
+
+impl BrokerBalancer {
+    /// Returns whether a plan is being carried out.
+    pub(super) fn is_busy(&self) -> bool {
+        !self.waiting.is_empty() || !self.started.is_empty()
+    }
+
+    /// Continues the current plan, or looks for an imbalance if a check is due. The cluster must be settled.
+    pub(super) async fn step(&mut self, broker: &Arc<Broker>) {
+        let (image, clock) = (broker.image(), broker.platform.clock);
+        if live(&image).next() != Some(broker.node_id) {
+            *self = Self::default();
+        } else if self.is_busy() {
+            match self.advance(broker, &image).await {
+                Ok(()) if self.is_busy() => return,
+                Ok(()) => info!("automatic balancing has finished"),
+                Err(why) => warn!(why, "automatic balancing has abandoned its plan"),
+            }
+            (self.waiting, self.started) = Default::default();
+            self.pace.rest(clock.instant());
+        } else {
+            let interval = broker.config().replication.cluster_balance_interval;
+            if self.pace.begin_check(clock.instant(), interval) {
+                self.check(broker, &image).await;
+            }
+        }
+    }
+
+    /// Reports a batch that takes long, and cancels its moves to brokers that no longer accept records. Such a move would block all
+    /// further balancing.
+    pub(super) async fn supervise(&mut self, broker: &Broker) {
+        let (image, now) = (broker.image(), broker.platform.clock.instant());
+        let interval = broker.config().replication.cluster_balance_interval;
+        let patience = interval.saturating_mul(PATIENCE_INTERVALS);
+        if self.started.is_empty() || now.since(self.supervised_at) < patience {
+            return;
+        }
+        self.supervised_at = now;
+        let is_gone = |id| image.brokers().get(id).is_none_or(|one| !one.takes_records());
+        let mut partitions = Vec::new();
+        for one in &self.started {
+            let id = &one.partition.id;
+            let Some(known) = image.partition(&id.topic, id.partition) else { continue };
+            if known.reassignment.is_none() || !known.replicas.starts_with(&one.replicas) {
+                continue;
+            }
+            if one.added().any(is_gone) {
+                warn!(partition = %id, "automatic balancing is cancelling a move to an unavailable broker");
+                let (topic, partition) = (id.topic.to_string(), id.partition);
+                partitions.push(Reassign { topic, partition, replicas: None });
+            } else {
+                info!(partition = %id, "automatic balancing is waiting for a move; `sapwood cluster moves` shows its progress");
+            }
+        }
+        if !partitions.is_empty() {
+            // The next check repeats a request that has failed.
+            let request = AlterReassignments { partitions, may_change_factor: true };
+            let _ = broker.controller.submit(request).await;
+        }
+    }
+
+    async fn check(&mut self, broker: &Arc<Broker>, image: &Image) {
+        let Some(mut survey) = survey(broker, image).await else { return };
+        for topic in image.topics().iter() {
+            survey.replicas.extend(topic.numbered().map(|(partition, known)| {
+                (TopicPartition { topic: topic.name.clone(), partition }, known.replicas.to_vec())
+            }));
+        }
+        let open = open(&survey).into_keys().collect();
+        let planned = broker.blocking(move |_| {
+            let mut planner = survey.planner();
+            let imbalance = planner.balance();
+            (planner.moves(), imbalance)
+        });
+        let Ok((moves, imbalance)) = planned.await else { return };
+        let is_overloaded = self.overloads.note(imbalance.overloaded);
+        if self.pace.end_check(open, imbalance.is_significant || is_overloaded) {
+            self.overloads = Overloads::default();
+            let (partitions, bytes) = (moves.len(), moves.iter().map(Move::bytes).sum::<u64>());
+            info!(partitions, bytes, "automatic balancing has begun");
+            self.waiting = moves.into();
+        }
+    }
+
+    /// Completes the latest batch, and starts the next one. An error says why the plan is out of date.
+    async fn advance(&mut self, broker: &Broker, image: &Image) -> Result<(), String> {
+        conclude(broker, image, &std::mem::take(&mut self.started)).await?;
+        if self.waiting.is_empty() {
+            return Ok(());
+        }
+        let mut rooms = open(&survey(broker, image).await.ok_or("a broker does not respond")?);
+        if !rooms.keys().eq(self.pace.places()) {
+            return Err("the available brokers have changed".into());
+        }
+        let batch = self.waiting.drain(..BATCH_MAX.min(self.waiting.len()));
+        let batch: Vec<Move> = batch.filter(|one| replicas(image, one).is_some()).collect();
+        for (one, id) in batch.iter().flat_map(|one| one.added().map(move |id| (one, id))) {
+            let left = rooms.get(&id).and_then(|room| room.checked_sub(one.partition.bytes));
+            rooms.insert(id, left.ok_or_else(|| format!("broker {id} is running out of space"))?);
+        }
+        let moves = batch.iter().map(|Move { partition: before, replicas }| {
+            let (topic, partition) = (before.id.topic.to_string(), before.id.partition);
+            (
+                Reassign { topic, partition, replicas: Some(replicas.clone()) },
+                before.replicas.clone(),
+            )
+        });
+        let outcome = broker.controller.submit(BalanceReplicas { moves: moves.collect() }).await;
+        outcome.map_err(|error| error.to_string())?.map_err(|refusal| refusal.to_string())?;
+        for Move { partition: before, replicas } in &batch {
+            let ids = |ids: &[NodeId]| ids.iter().map(|id| id.get()).collect::<Vec<_>>();
+            let (from, to) = (ids(&before.replicas), ids(replicas));
+            info!(partition = %before.id, ?from, ?to, "automatic balancing is reassigning a partition");
+        }
+        (self.started, self.supervised_at) = (batch, broker.platform.clock.instant());
+        Ok(())
+    }
+}
+
+/// Checks that a batch has arrived, and elects its preferred leaders.
+async fn conclude(broker: &Broker, image: &Image, batch: &[Move]) -> Result<(), String> {
+    let has_strayed = |one: &&Move| replicas(image, one).is_some_and(|now| *now != *one.replicas);
+    if let Some(one) = batch.iter().find(has_strayed) {
+        return Err(format!("the move of {} was cancelled or changed", one.partition.id));
+    }
+    let ids = batch.iter().map(|one| &one.partition.id);
+    let partitions: Vec<_> = ids.map(|id| (id.topic.to_string(), id.partition)).collect();
+    if !partitions.is_empty() {
+        let request = ElectLeaders { unclean: false, partitions: Some(partitions) };
+        broker.controller.submit(request).await.map_err(|error| error.to_string())?;
+    }
+    Ok(())
+}
+
+/// Returns the current replicas of a move's partition, unless its topic was deleted.
+fn replicas<'a>(image: &'a Image, of: &Move) -> Option<&'a [NodeId]> {
+    let id = &of.partition.id;
+    image.partition(&id.topic, id.partition).map(|partition| &*partition.replicas)
+}
+
+fn live(image: &Image) -> impl Iterator<Item = NodeId> {
+    image.brokers().iter().filter(|one| one.may_lead()).map(|one| one.id)
+}
+
+/// Surveys the live brokers, without the partitions. Returns `None` if one of them does not respond.
+async fn survey(broker: &Broker, image: &Image) -> Option<Survey> {
+    let each = live(image).map(async |id| {
+        let mut surveyed = super::survey(broker, id).await?;
+        // A broker that cannot write would never bring a new replica into sync.
+        if !image.brokers().get(id)?.takes_records() {
+            surveyed.reserve = u64::MAX;
+        }
+        Some((id, surveyed))
+    });
+    let brokers = join_all(each).await.into_iter().collect::<Option<_>>()?;
+    Some(Survey { brokers, ..Survey::default() })
+}
+
+/// Returns the brokers that accept new replicas, with their room.
+fn open(survey: &Survey) -> BTreeMap<NodeId, u64> {
+    let brokers = survey.brokers.iter().map(|(id, surveyed)| surveyed.broker(*id));
+    let open = brokers.filter(|broker| broker.state == State::Open);
+    open.map(|broker| (broker.id, broker.room.unwrap_or(u64::MAX))).collect()
+}

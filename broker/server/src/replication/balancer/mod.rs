@@ -1,0 +1,78 @@
+//! Automatic balancing (`cluster.balance=auto`): moves replicas in the background, with the planners of `sapwood cluster balance`.
+//!
+//! One broker balances the [`brokers`], and each broker balances its own [`disks`]. Both act only while the cluster is settled, and
+//! a [`pace::Pace`] keeps them from oscillating. All their state is soft. `docs/decisions/balancing.md` explains the design.
+
+mod brokers;
+mod disks;
+mod pace;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use client::admin::SurveyedBroker;
+use config::BalanceMode;
+use engine::metadata::Image;
+use protocol::ids::NodeId;
+use protocol::messages::DescribeLogDirsRequest;
+use tokio::time::sleep;
+use tracing::warn;
+
+use self::brokers::BrokerBalancer;
+use self::disks::DiskBalancer;
+use crate::node::Broker;
+
+/// The interval at which the balancers check their settings and the progress of their moves.
+const TICK: Duration = Duration::from_secs(1);
+
+/// The version of DescribeLogDirs that reports cordons.
+const VERSION: i16 = 5;
+
+/// Runs until it is aborted.
+pub(super) async fn run(broker: Arc<Broker>) {
+    let (mut brokers, mut disks) = (BrokerBalancer::default(), DiskBalancer::default());
+    loop {
+        sleep(TICK).await;
+        let config = broker.config();
+        if config.replication.cluster_balance == BalanceMode::Off {
+            (brokers, disks) = Default::default();
+        } else if config.replication.cluster_moves_paused {
+            // A pause keeps the current plan.
+        } else if !is_settled(&broker.image()) {
+            brokers.supervise(&broker).await;
+        } else {
+            brokers.step(&broker).await;
+            if !brokers.is_busy() {
+                disks.step(&broker).await;
+            }
+        }
+    }
+}
+
+/// Returns whether all replicas are in sync on live brokers, and no reassignment is in progress.
+fn is_settled(image: &Image) -> bool {
+    image.topics().iter().flat_map(|topic| &topic.partitions).all(|partition| {
+        let is_well = |id: &NodeId| partition.isr.contains(id) && image.brokers().may_lead(*id);
+        partition.reassignment.is_none() && partition.replicas.iter().all(is_well)
+    })
+}
+
+/// Asks a broker for its log dirs. This broker's reserve stands in for that of the other.
+async fn survey(broker: &Broker, id: NodeId) -> Option<SurveyedBroker> {
+    let request = DescribeLogDirsRequest::default().with_topics(None);
+    let error = match broker.peers.ask(id, &request, VERSION).await {
+        Ok(response) if response.error_code == 0 => {
+            let rack = broker.image().brokers().get(id)?.rack.clone();
+            let dirs = SurveyedBroker::dirs_in(id, &response);
+            return Some(SurveyedBroker {
+                rack,
+                dirs,
+                reserve: broker.partitions.free_bytes_min(),
+            });
+        }
+        Ok(response) => protocol::ErrorCode::from_code(response.error_code),
+        Err(code) => Some(code),
+    };
+    warn!(broker = %id, ?error, "automatic balancing is postponed: cannot describe the log dirs of a broker");
+    None
+}

@@ -1,0 +1,108 @@
+//! The pace of automatic balancing: decides when to look for an imbalance, and when to act on it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use engine::machine::Instant;
+use protocol::ids::NodeId;
+
+/// The number of intervals for which a balancer rests after a plan.
+const REST_INTERVALS: u32 = 30;
+
+/// The number of checks in a row that must find the same broker overloaded. At the default interval, they take longer than a burst
+/// stays in the measured traffic.
+const OVERLOAD_CHECKS: u32 = 15;
+
+/// Lets a plan start only if two checks in a row have found an imbalance, and not soon after the previous plan. `T` names a place for
+/// replicas: a broker or a log dir.
+#[derive(Debug)]
+pub(super) struct Pace<T> {
+    checked_at: Option<Instant>,
+    /// The places at the last check. A change ends the rest, so that a new broker or disk is filled promptly.
+    places: Vec<T>,
+    was_uneven: bool,
+    rests_since: Option<Instant>,
+}
+
+impl<T> Default for Pace<T> {
+    fn default() -> Self {
+        Self { checked_at: None, places: Vec::new(), was_uneven: false, rests_since: None }
+    }
+}
+
+impl<T: PartialEq> Pace<T> {
+    /// Returns whether a check is due. If so, the next one is due after `interval`.
+    pub(super) fn begin_check(&mut self, now: Instant, interval: Duration) -> bool {
+        let is_due = self.checked_at.is_none_or(|at| now.since(at) >= interval);
+        if is_due {
+            self.checked_at = Some(now);
+            self.rests_since
+                .take_if(|at| now.since(*at) >= interval.saturating_mul(REST_INTERVALS));
+        }
+        is_due
+    }
+
+    /// Notes the result of a check, and returns whether to start a plan.
+    pub(super) fn end_check(&mut self, places: Vec<T>, is_uneven: bool) -> bool {
+        if places != self.places {
+            (self.places, self.was_uneven, self.rests_since) = (places, false, None);
+        }
+        let is_uneven = is_uneven && self.rests_since.is_none();
+        std::mem::replace(&mut self.was_uneven, is_uneven) && is_uneven
+    }
+
+    /// Returns the places at the last check.
+    pub(super) fn places(&self) -> &[T] {
+        &self.places
+    }
+
+    /// Begins a rest.
+    pub(super) fn rest(&mut self, now: Instant) {
+        (self.was_uneven, self.rests_since) = (false, Some(now));
+    }
+}
+
+/// The number of checks in a row in which each broker has had too much traffic.
+#[derive(Debug, Default)]
+pub(super) struct Overloads(BTreeMap<NodeId, u32>);
+
+impl Overloads {
+    /// Notes the result of a check, and returns whether an overload has lasted long enough to act on it.
+    pub(super) fn note(&mut self, overloaded: BTreeSet<NodeId>) -> bool {
+        let checks = |id| (id, self.0.get(&id).map_or(1, |checks| checks.saturating_add(1)));
+        self.0 = overloaded.into_iter().map(checks).collect();
+        self.0.values().any(|checks| *checks >= OVERLOAD_CHECKS)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn traffic_that_wanders_between_brokers_is_not_a_lasting_overload() {
+        let mut overloads = Overloads::default();
+        let mut note = |id| overloads.note(BTreeSet::from([NodeId(id)]));
+        assert!(!(0..100).any(|check| note(check / 14 % 2)));
+        assert_eq!((1..100).find(|_| note(7)), Some(15));
+    }
+
+    #[test]
+    fn a_plan_needs_a_lasting_imbalance_and_a_rest_unless_the_places_change() {
+        let at = |minutes: u64| Instant(Duration::from_secs(60 * minutes));
+        let mut pace = Pace::default();
+        let mut starts = |minute, places: u8, is_uneven| {
+            let starts = pace.begin_check(at(minute), Duration::from_secs(60))
+                && pace.end_check((0..places).collect(), is_uneven);
+            if starts {
+                pace.rest(at(minute));
+            }
+            starts
+        };
+        assert!(!starts(0, 3, true) && !starts(1, 3, false) && !starts(2, 3, true));
+        assert!(!starts(2, 3, true), "the next check is not due yet");
+        assert!(starts(3, 3, true));
+        assert_eq!((4..40).find(|minute| starts(*minute, 3, true)), Some(34));
+        assert_eq!((35..40).find(|minute| starts(*minute, 4, true)), Some(36));
+    }
+}

@@ -1,0 +1,329 @@
+//! A fetcher: copies all partitions that this broker follows from one leader, over one connection.
+//!
+//! A long fetch is always in flight; the leader answers it when there are new records. A short fetch, which requests no
+//! records and does not wait, tells the leader about a completed sync or a newly followed partition. Both share a session
+//! (KIP-227), so the long fetch uses the offsets that the short fetch reported, and an idle partition costs nothing.
+
+use std::num::NonZero;
+use std::sync::Arc;
+use std::time::Duration;
+
+use engine::partition::{LeaderOffsets, Truncation};
+use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId};
+use protocol::messages::FetchResponse;
+use protocol::messages::fetch_response::PartitionData;
+use protocol::{ErrorCode, replication};
+use tokio::time::{Instant, sleep, sleep_until};
+use tracing::{debug, info, warn};
+
+use super::peer::{PeerError, connect};
+use super::session::{FetchKind, Session};
+use crate::node::Broker;
+use crate::node::partitions::hosted::Hosted;
+use crate::node::replication::following::Source;
+
+/// The time for which a partition is paused after an error on the leader or on this broker.
+const PAUSE: Duration = Duration::from_millis(200);
+
+/// The interval for checking whether a throttled or paused partition may resume: the configuration may have changed.
+const RECHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The first delay before reconnecting to an unreachable leader. It doubles up to `replica.fetch.backoff.ms`.
+const BACKOFF_MIN: Duration = Duration::from_millis(50);
+
+/// The maximum number of fetches in flight. Short fetches accumulate, because their responses are queued behind the
+/// response to the long fetch.
+const IN_FLIGHT_MAX: usize = 100;
+
+/// The records of one partition in a response.
+#[derive(Clone, Copy)]
+struct Copied {
+    bytes: usize,
+    offsets: u64,
+    /// The number of offsets by which the replica is still behind the leader's high watermark.
+    lag: u64,
+}
+
+/// See the module documentation.
+pub(super) struct Fetcher {
+    broker: Arc<Broker>,
+    source: Arc<Source>,
+}
+
+impl Fetcher {
+    pub(super) fn new(broker: Arc<Broker>, source: Arc<Source>) -> Self {
+        Self { broker, source }
+    }
+
+    pub(super) async fn run(self) {
+        let mut is_logged = false;
+        let mut backoff = BACKOFF_MIN;
+        loop {
+            if self.source.is_empty() {
+                self.source.urgent_change().await;
+                continue;
+            }
+            if !self.has_room_for_any() {
+                sleep(RECHECK_INTERVAL).await;
+                continue;
+            }
+            let leader = self.source.leader;
+            match self.run_session(&mut is_logged, &mut backoff).await {
+                Ok(()) => debug!(%leader, "stopped fetching from a leader"),
+                Err(error) if is_logged => {
+                    debug!(%leader, %error, "still cannot fetch from a leader")
+                }
+                Err(error) => {
+                    is_logged = true;
+                    self.broker
+                        .peers
+                        .recently_failed
+                        .lost(leader, self.broker.platform.clock.instant());
+                    info!(%leader, %error, "cannot fetch from a leader; retrying");
+                }
+            }
+            sleep(backoff).await;
+            backoff = (backoff * 2).min(self.broker.config().replication.replica_fetch_backoff);
+        }
+    }
+
+    /// Returns whether any partition followed from this leader is writable. A leader does not create a session for a
+    /// fetch without partitions.
+    fn has_room_for_any(&self) -> bool {
+        let write_modes = self.broker.partitions.write_modes();
+        self.source.any(|hosted| write_modes[hosted.log_dir()].accepts(&hosted.id.topic))
+    }
+
+    /// Copies until no partition is left to follow, or until an error.
+    async fn run_session(
+        &self,
+        is_logged: &mut bool,
+        backoff: &mut Duration,
+    ) -> Result<(), PeerError> {
+        let connection = connect(&self.broker, self.source.leader, "fetcher").await?;
+        self.source.begin_again();
+        let mut session = Session::new(connection);
+        let first = session.send(&self.broker, &self.source, FetchKind::First).await?.await?;
+        session.id = first.session_id;
+        self.handle_response(&mut session, 0, first).await?;
+        (*is_logged, *backoff) = (false, BACKOFF_MIN);
+        self.broker.peers.recently_failed.found(self.source.leader);
+        session.enqueue(&self.broker, &self.source, FetchKind::Long).await?;
+        while !self.source.is_empty() && !session.is_spent() {
+            let resume_at = session.next_resumes_at();
+            tokio::select! {
+                biased;
+                (number, kind, response) = session.next_response() => {
+                    self.handle_response(&mut session, number, response?).await?;
+                    if kind == FetchKind::Long {
+                        session.enqueue(&self.broker, &self.source, FetchKind::Long).await?;
+                    }
+                }
+                () = self.source.urgent_change(), if session.in_flight.len() < IN_FLIGHT_MAX => {
+                    session.enqueue(&self.broker, &self.source, FetchKind::Short).await?;
+                }
+                () = until(resume_at) => {
+                    let key = session.resume().expect("a paused partition is due");
+                    let hosted = self.source.partition(key);
+                    match hosted.and_then(|hosted| self.held_back(&hosted, None)) {
+                        Some(until) => session.postpone(key, until),
+                        None => {
+                            self.source.note(key);
+                            session.enqueue(&self.broker, &self.source, FetchKind::Short).await?;
+                        }
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Handles the response to the fetch with this number.
+    async fn handle_response(
+        &self,
+        session: &mut Session,
+        number: i32,
+        response: FetchResponse,
+    ) -> Result<(), PeerError> {
+        match ErrorCode::from_code(response.error_code) {
+            Some(ErrorCode::None) => {}
+            code => return Err(PeerError::Refused(code.unwrap_or(ErrorCode::UnknownServerError))),
+        }
+        for topic in response.responses {
+            for data in topic.partitions {
+                let key = (TopicId(topic.topic_id), PartitionIndex(data.partition_index));
+                // A response to a fetch from an earlier leadership may lack records.
+                let fetched =
+                    session.fetched.get(&key).filter(|fetched| fetched.since <= number).copied();
+                let (Some(hosted), Some(fetched)) = (self.source.partition(key), fetched) else {
+                    continue;
+                };
+                if data.diverging_epoch.epoch >= 0 {
+                    session.ignore_pending(key);
+                }
+                match self.copy(&hosted, fetched.epoch, data).await {
+                    Ok(None) => {}
+                    Ok(Some(until)) => session.pause(key, until),
+                    Err(why) => {
+                        debug!(partition = %hosted.id, leader = %self.source.leader, why, "cannot replicate");
+                        session.pause(key, Instant::now() + PAUSE);
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Counts records against the throttle. If the partition is throttled or out of disk space, returns the time at which to resume it.
+    fn held_back(&self, hosted: &Hosted, copied: Option<Copied>) -> Option<Instant> {
+        let wait = match self.broker.partitions.may_copy(hosted) {
+            true => self.throttled_for(hosted, copied)?.min(RECHECK_INTERVAL),
+            false => RECHECK_INTERVAL,
+        };
+        let clock = self.broker.platform.clock;
+        (!wait.is_zero()).then(|| clock.deadline(clock.instant().after(wait)))
+    }
+
+    /// Counts records against the replica's throttle, if it has one, and returns how long it must wait. A replica that is not in sync is
+    /// throttled if its topic lists it (KIP-73), or else if a reassignment is adding it.
+    fn throttled_for(&self, hosted: &Hosted, copied: Option<Copied>) -> Option<Duration> {
+        let Broker { platform, node_id, replication, partitions, .. } = &*self.broker;
+        let image = self.broker.image();
+        let known = image.partition(&hosted.id.topic, hosted.id.partition)?;
+        if known.isr.contains(node_id) {
+            return None;
+        }
+        let (config, topics) = (self.broker.config(), partitions.registry.topics());
+        let (limits, throttles) = (&config.replication, &replication.throttles);
+        let listed = &topics.by_id(hosted.topic_id)?.config.follower_replication_throttled_replicas;
+        let is_added = known.reassignment.adding.contains(node_id);
+        let mut bytes = copied.map_or(0, |copied| copied.bytes);
+        let (throttle, rate) = match limits.follower_replication_throttled_rate {
+            _ if is_added && limits.cluster_moves_paused => return Some(Duration::MAX),
+            rate if rate < i64::MAX && listed.has(hosted.id.partition, *node_id) => {
+                (&throttles.fetched, rate)
+            }
+            _ if is_added => {
+                hosted.backlog.note_active(platform.clock.instant());
+                if let Some(Copied { offsets, lag, .. }) = copied {
+                    // A replica that has only kept up with the producers continues at once.
+                    let reduced = NonZero::new(hosted.backlog.reduce(offsets, lag))?;
+                    bytes = (bytes as f64 * reduced.get() as f64 / offsets as f64) as usize;
+                }
+                (&throttles.added, limits.cluster_moves_max_bytes_per_second)
+            }
+            _ => return None,
+        };
+        let (rate, now) = (rate as f64, platform.clock.instant());
+        throttle.note(bytes, rate, now);
+        Some(throttle.wait(rate, now))
+    }
+
+    /// Handles the response for one partition. If the partition must pause, returns the time at which to resume it.
+    async fn copy(
+        &self,
+        hosted: &Arc<Hosted>,
+        epoch: LeaderEpoch,
+        data: PartitionData,
+    ) -> Result<Option<Instant>, String> {
+        match ErrorCode::from_code(data.error_code) {
+            Some(ErrorCode::None) => {}
+            code => return Err(format!("the leader responded with {code:?}")),
+        }
+        let leader = LeaderOffsets {
+            start: Offset(data.log_start_offset),
+            high_watermark: Offset(data.high_watermark),
+            synced: replication::all_synced(&data),
+        };
+        let end = hosted.lock().map_err(|code| code.to_string())?.offsets().end;
+        let truncation = match (data.diverging_epoch.epoch, data.diverging_epoch.end_offset) {
+            (epoch @ 0.., end) => Some(Truncation::Diverging(LeaderEpoch(epoch), Offset(end))),
+            _ => (leader.start > end).then_some(Truncation::StartAt(leader.start)),
+        };
+        if let Some(truncation) = truncation {
+            return self.truncate(hosted, epoch, truncation).await.map(|()| None);
+        }
+        let is_awaited = replication::is_sync_awaited(&data);
+        let records = data.records.unwrap_or_default();
+        let bytes = records.len();
+        let mut resume_at = None;
+        let now = self.broker.platform.clock.wall();
+        let mut partition = hosted.lock().map_err(|code| code.to_string())?;
+        let start = partition.log().start_offset();
+        let copied = partition.append_copied(epoch, records, leader, now);
+        let has_new_start = partition.log().start_offset() > start;
+        let wants_sync = partition.log().config().wants_flushes();
+        drop(partition);
+        let new_end = copied.map_err(|error| {
+            self.broker.partitions.append_failed(hosted, &error);
+            error.to_string()
+        })?;
+        if has_new_start {
+            self.source.note(hosted.key());
+            self.broker.partitions.logs.want_checkpoints(hosted.log_dir());
+        } else if bytes == 0 && leader.start > Offset::ZERO {
+            // The leader repeats its log start until the follower has reported the same one.
+            self.source.note(hosted.key());
+        }
+        if bytes > 0 {
+            self.count(hosted, bytes as u64);
+            let (offsets, lag) = (distance(end, new_end), distance(new_end, leader.high_watermark));
+            resume_at = self.held_back(hosted, Some(Copied { bytes, offsets, lag }));
+            if resume_at.is_none() {
+                self.source.note(hosted.key());
+            }
+            match is_awaited {
+                true => self.broker.partitions.flush_queue.ask(hosted),
+                false if wants_sync => self.broker.partitions.flush_queue.note(hosted),
+                false => {}
+            }
+        }
+        Ok(resume_at)
+    }
+
+    fn count(&self, hosted: &Hosted, bytes: u64) {
+        let totals = &self.broker.metrics.totals;
+        totals.replication_bytes_in.add(bytes);
+        if self.broker.is_adding_replica(&hosted.id, self.broker.node_id) {
+            totals.reassignment_bytes_in.add(bytes);
+        }
+    }
+
+    /// Truncates the log to remove the records that the leader does not have.
+    async fn truncate(
+        &self,
+        hosted: &Arc<Hosted>,
+        epoch: LeaderEpoch,
+        truncation: Truncation,
+    ) -> Result<(), String> {
+        let truncating = self.broker.truncate_log(hosted, move |partition, lower| {
+            partition.truncate_to_leader(epoch, truncation, lower)
+        });
+        match truncating.await {
+            Ok(end) => {
+                info!(partition = %hosted.id, ?truncation, end = end.get(), "truncated a replica to where it matches its leader");
+                self.source.note(hosted.key());
+                if let Truncation::StartAt(_) = truncation {
+                    self.broker.partitions.logs.want_checkpoints(hosted.log_dir());
+                }
+                Ok(())
+            }
+            Err(error) => {
+                warn!(partition = %hosted.id, %error, "cannot truncate a replica");
+                Err(error)
+            }
+        }
+    }
+}
+
+/// Returns the number of offsets from one to another, or 0 if the other is not later.
+fn distance(from: Offset, to: Offset) -> u64 {
+    to.get().saturating_sub(from.get()).try_into().unwrap_or(0)
+}
+
+async fn until(at: Option<Instant>) {
+    match at {
+        Some(at) => sleep_until(at).await,
+        None => std::future::pending().await,
+    }
+}

@@ -1,0 +1,144 @@
+//! ISR changes: leaders propose them, and the controller decides (KIP-497).
+//!
+//! A leader proposes to add a caught-up follower as soon as the metadata allows its broker to join, since a follower of an idle
+//! partition does not report its progress again. The leader proposes to remove a follower as soon as the metadata shows that its broker is
+//! fenced, stopping or restarted, and checks for lagging followers twice per `replica.lag.time.max.ms`. If the controller's
+//! response is lost, the leader repeats the proposal until it gets a response, because the high watermark depends on the outcome.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use engine::controller::{AlterPartition, IsrChange, Refusal, SubmitError};
+use engine::metadata::Image;
+use engine::partition::{IsrProposal, ProposalStatus};
+use protocol::ErrorCode;
+use protocol::ids::NodeId;
+use tokio::time::{MissedTickBehavior, interval, sleep};
+use tracing::{debug, info};
+
+use crate::node::Broker;
+use crate::node::partitions::hosted::Hosted;
+
+/// The timeout of a request to the controller.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The delay before the leader repeats an unanswered proposal, or makes a new one after a rejection.
+const RETRY_BACKOFF: Duration = Duration::from_millis(500);
+
+/// The interval at which followers outside the ISR report their progress again. A leader needs a new report after a
+/// follower has left the ISR, and the follower of an idle partition would otherwise never send one.
+const REPORT_INTERVAL: Duration = Duration::from_secs(3);
+
+/// A proposal in flight.
+struct Proposed {
+    hosted: Arc<Hosted>,
+    proposal: IsrProposal,
+}
+
+/// Runs until it is aborted.
+pub(super) async fn run(broker: Arc<Broker>) {
+    let lag_max = broker.config().replication.replica_lag_time_max;
+    let mut lag_check = interval((lag_max / 2).max(Duration::from_millis(1)));
+    lag_check.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut report = interval(REPORT_INTERVAL);
+    report.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut retries = Retries::default();
+    loop {
+        let mut candidates = tokio::select! {
+            biased;
+            noted = broker.replication.candidates.next() => noted,
+            _ = lag_check.tick() => broker.partitions.registry.partitions(),
+            () = sleep(RETRY_BACKOFF), if !retries.is_empty() => Vec::new(),
+            _ = report.tick() => {
+                let image = broker.image();
+                broker.replication.following.report_again(|hosted| is_out_of_sync(hosted, broker.node_id, &image));
+                Vec::new()
+            }
+        };
+        let Retries { mut open, refused } = std::mem::take(&mut retries);
+        candidates.extend(refused);
+        let (now, image) = (broker.platform.clock.instant(), broker.image());
+        let serves = |id, epoch| image.brokers().check_in_sync(id, epoch).is_ok();
+        let propose = |hosted: Arc<Hosted>| {
+            let proposal = hosted.lock().ok()?.propose(now, lag_max, serves)?;
+            Some(Proposed { hosted, proposal })
+        };
+        open.extend(candidates.into_iter().filter_map(propose));
+        if !open.is_empty() {
+            retries = submit(&broker, open).await;
+        }
+    }
+}
+
+fn is_out_of_sync(hosted: &Hosted, me: NodeId, image: &Image) -> bool {
+    let partition = image.partition(&hosted.id.topic, hosted.id.partition);
+    partition.is_some_and(|partition| !partition.isr.contains(&me))
+}
+
+/// The proposals to try again.
+#[derive(Default)]
+struct Retries {
+    /// Proposals whose outcome is unknown.
+    open: Vec<Proposed>,
+    /// Partitions whose proposals were rejected. The controller may have newer metadata.
+    refused: Vec<Arc<Hosted>>,
+}
+
+impl Retries {
+    fn is_empty(&self) -> bool {
+        self.open.is_empty() && self.refused.is_empty()
+    }
+
+    fn rejected(&mut self, mut one: Proposed, code: ErrorCode) {
+        let status =
+            one.hosted.lock().map(|mut held| held.proposal_rejected(&mut one.proposal, code));
+        match status {
+            Ok(ProposalStatus::Void) => self.refused.push(one.hosted),
+            Ok(ProposalStatus::Open) => self.open.push(one),
+            Ok(ProposalStatus::Overtaken) | Err(_) => {}
+        }
+    }
+}
+
+/// Submits proposals to the controller.
+async fn submit(broker: &Broker, mut proposed: Vec<Proposed>) -> Retries {
+    let change = |Proposed { hosted, proposal }: &Proposed| IsrChange {
+        topic_id: hosted.topic_id,
+        partition: hosted.id.partition,
+        leader_epoch: proposal.epoch,
+        partition_epoch: proposal.partition_epoch,
+        isr: proposal.in_sync.clone(),
+        joining: proposal.joining.clone(),
+    };
+    let request = AlterPartition {
+        broker: broker.node_id,
+        broker_epoch: broker.epoch(),
+        partitions: proposed.iter().map(change).collect(),
+    };
+    let refused = |refusal: &Refusal| vec![Err(refusal.clone()); proposed.len()];
+    let outcomes = match broker.controller.submit_within(request, REQUEST_TIMEOUT).await {
+        Ok(Ok(outcomes)) => outcomes,
+        Ok(Err(refusal)) => refused(&refusal),
+        Err(error @ (SubmitError::NotController(_) | SubmitError::NoSpace)) => {
+            refused(&Refusal::new(ErrorCode::OperationNotAttempted, error.to_string()))
+        }
+        Err(error) => {
+            debug!(%error, "the controller did not respond to ISR changes");
+            proposed.iter_mut().for_each(|one| one.proposal.is_in_doubt = true);
+            return Retries { open: proposed, refused: Vec::new() };
+        }
+    };
+    let mut retries = Retries::default();
+    for (one, outcome) in proposed.into_iter().zip(outcomes) {
+        let partition = &one.hosted.id;
+        match outcome {
+            // The new ISR takes effect with the next metadata image.
+            Ok(state) => info!(%partition, in_sync = ?state.isr, "the ISR of a partition changed"),
+            Err(refusal) => {
+                debug!(%partition, %refusal, "the controller rejected an ISR change");
+                retries.rejected(one, refusal.code);
+            }
+        }
+    }
+    retries
+}

@@ -1,0 +1,134 @@
+//! `sapwood server adopt`: takes over the data directories of a stopped Apache Kafka node, in place.
+//!
+//! The command first runs every check, and collects the findings as [`Problem`]s: an error refuses the adoption, a warning needs `--yes`,
+//! and a note describes a change. Only then does it write ([`storage::dir::adopt`]). The next start founds or joins the cluster with the
+//! [`Adopted`] metadata.
+
+mod cluster;
+mod dirs;
+mod groups;
+mod replicas;
+mod report;
+mod settings;
+
+use std::io::Write;
+use std::process::ExitCode;
+
+use cli::Failure;
+use cli::output::{OutputArgs, counted};
+use config::{BrokerConfig, Problem, Severity};
+use engine::metadata::{ClusterRecord, Record};
+use protocol::ids::LeaderEpoch;
+use raft::{Adopted, LogEnd};
+use server::lifecycle::load_checked;
+use storage::disk::OsDisk;
+
+use self::dirs::Dirs;
+use self::replicas::Replicas;
+use self::report::{Report, Summary};
+use crate::migration::kraft;
+use crate::process::start::StartArguments;
+
+/// Take over the data directories of a stopped Apache Kafka node, without copying them
+///
+/// Supports Kafka 3.3 to 4.4 in KRaft mode. Stop all nodes of the cluster, and run this command on each one, with Kafka's
+/// server.properties and as the user that owns the files. Then start each node with `sapwood server start` and the same file.
+///
+/// Nothing is changed until all checks have passed. If the command is interrupted, run it again.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Exit codes: 0 adopted, or a real run would proceed; 1 refused or failed.")]
+pub struct Adopt {
+    #[command(flatten)]
+    node: StartArguments,
+    /// Only list the findings; works while Kafka is running
+    #[arg(long)]
+    dry_run: bool,
+    /// Continue despite warnings
+    #[arg(short, long)]
+    yes: bool,
+    /// Adopt a topic with tiered storage, and give up its records in remote storage
+    #[arg(long, value_name = "TOPIC", value_delimiter = ',')]
+    local_only: Vec<String>,
+    #[command(flatten)]
+    output: OutputArgs,
+}
+
+/// The result of the checks, if Kafka's metadata could be read.
+struct Plan {
+    dirs: Dirs,
+    adopted: Adopted,
+    summary: Summary,
+}
+
+impl Adopt {
+    /// Runs `sapwood server adopt`.
+    pub fn run(&self) -> ExitCode {
+        cli::perform(async |out| self.adopt(out))
+    }
+
+    fn adopt(&self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
+        let loaded = load_checked(&self.node.sources()?);
+        let mut problems = settings::check_static(&loaded.report);
+        let plan = self.plan(loaded.config(), &mut problems);
+        let plan = plan.map_err(|problem| problems.push(problem)).ok();
+        problems.sort_by_key(|problem| problem.severity);
+        let verdict = self.judge(&problems);
+        let to_execute = plan.as_ref().filter(|_| verdict.is_ok() && !self.dry_run);
+        if let Some(Plan { dirs, adopted, .. }) = to_execute {
+            let write = || adopted.write(&OsDisk, &dirs.metadata.path);
+            storage::dir::adopt(&OsDisk, &dirs.logs, &dirs.metadata, write).map_err(|error| {
+                Failure::other("adopt the directories", &error)
+                    .advise("remove the cause, and run the command again")
+            })?;
+        }
+        let report = Report {
+            ok: verdict.is_ok(),
+            adopted: to_execute.is_some(),
+            kafka: plan.as_ref().map(|plan| &plan.summary),
+            problems: &problems,
+        };
+        let printed = report.print(self.output.format, out).and_then(|()| out.flush());
+        // A closed pipe must not turn a refusal into a success.
+        verdict.and(printed.map_err(Failure::from))
+    }
+
+    /// Runs the checks. The error is a problem that prevents the remaining checks.
+    fn plan(&self, config: &BrokerConfig, problems: &mut Vec<Problem>) -> Result<Plan, Problem> {
+        let dirs = Dirs::open(config, self.dry_run, problems)?;
+        let log = dirs.metadata_log()?;
+        let kafka = kraft::read_dir(&OsDisk, &log).map_err(|error| {
+            Problem::error(
+                format!("the metadata log in {} cannot be read", log.display()),
+                error.to_string(),
+                "If Kafka starts with this directory, copy its topics with `sapwood link` instead",
+            )
+        })?;
+        let voters = cluster::voters(config, &kafka, &log);
+        problems.extend(cluster::check(config, &kafka, &voters, &dirs));
+        let mut changes = settings::check_dynamic(&kafka.image, &self.local_only, problems);
+        let replicas = Replicas::scan(&dirs, &kafka.image, config.cluster.node_id, problems)?;
+        let cluster_id = dirs.cluster_id().into();
+        changes.push(Record::from(ClusterRecord { cluster_id }));
+        let end = LogEnd { epoch: LeaderEpoch(kafka.end.epoch), offset: kafka.end.offset };
+        let adopted = Adopted { end, voters, image: kafka.image.apply(&changes) };
+        let summary = Summary::new(config, &kafka, &adopted, &dirs, &replicas);
+        Ok(Plan { dirs, adopted, summary })
+    }
+
+    /// Decides whether a real run may begin.
+    fn judge(&self, problems: &[Problem]) -> Result<(), Failure> {
+        let count = |severity| problems.iter().filter(|one| one.severity == severity).count();
+        match (count(Severity::Error), count(Severity::Warning)) {
+            (0, warnings) if warnings == 0 || self.yes => Ok(()),
+            (0, warnings) => {
+                let warnings = counted(warnings, "warning");
+                Err(Failure::failed(format!("this node needs confirmation: {warnings}"))
+                    .advise("--yes continues despite warnings"))
+            }
+            (errors, _) => {
+                let errors = counted(errors, "obstacle");
+                Err(Failure::failed(format!("this node cannot be adopted: {errors}")))
+            }
+        }
+    }
+}

@@ -1,0 +1,272 @@
+//! The replicas in the node's log dirs, compared with Kafka's metadata.
+//!
+//! Apart from `__consumer_offsets`, only the first batch header of each segment is read, so that the downtime does not grow with the data.
+
+use std::collections::BTreeSet;
+use std::fmt::Display;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use cli::output::{counted, size};
+use config::{Problem, Severity};
+use engine::metadata::Image;
+use protocol::batch::{BatchError, HEADER_LEN};
+use protocol::ids::{NodeId, Offset, TopicName, TopicPartition};
+use storage::checkpoint::{Checkpoint, partition_metadata};
+use storage::compact::swap;
+use storage::dir::{Folder, KafkaDir};
+use storage::disk::{Disk, OpenMode, OsDisk, OsFile};
+use storage::segment::name::{FileKind, FileName, FileState};
+use storage::segment::{Batches, Piece};
+
+use super::dirs::{Dirs, unreadable};
+use super::groups::GroupKeys;
+
+/// The maximum number of names in one problem.
+const NAMED_MAX: usize = 20;
+
+/// See the module documentation.
+#[derive(Debug, Default)]
+pub(super) struct Replicas {
+    /// The replicas that the metadata assigns to this node, and that are on its disks.
+    pub(super) present: BTreeSet<TopicPartition>,
+    /// The size of their segments.
+    pub(super) bytes: u64,
+    /// The number of consumer groups in them.
+    pub(super) groups: usize,
+    /// The size of the segments that recovery reads. `None` if every dir with partitions was closed cleanly.
+    pub(super) recovery_bytes: Option<u64>,
+    unsupported_groups: usize,
+    old_formats: BTreeSet<TopicName>,
+    /// All partitions on the disks, including unassigned ones.
+    seen: BTreeSet<TopicPartition>,
+    duplicates: Vec<TopicPartition>,
+    unfinished_swaps: Vec<TopicPartition>,
+    leftovers: Vec<String>,
+}
+
+/// A segment's `.log` file.
+struct Segment {
+    path: PathBuf,
+    base: Offset,
+    bytes: u64,
+}
+
+impl Replicas {
+    /// Reads the log dirs of node `me`, and adds the problems in them.
+    pub(super) fn scan(
+        dirs: &Dirs,
+        image: &Image,
+        me: NodeId,
+        problems: &mut Vec<Problem>,
+    ) -> Result<Self, Problem> {
+        let mut replicas = Self::default();
+        for dir in &dirs.logs {
+            replicas.scan_dir(dir, image, me)?;
+        }
+        // A running broker finishes its compactions, and writes the clean shutdown marker when it stops.
+        if dirs.is_in_use {
+            replicas.recovery_bytes = None;
+            replicas.unfinished_swaps.clear();
+        }
+        problems.extend(replicas.check_files());
+        problems.extend(replicas.check_state());
+        problems.extend(replicas.check_in_sync(image, me));
+        Ok(replicas)
+    }
+
+    fn scan_dir(&mut self, dir: &KafkaDir, image: &Image, me: NodeId) -> Result<(), Problem> {
+        let entries = OsDisk.list(&dir.path).map_err(|error| unreadable(&dir.path, &error))?;
+        // Without a recovery point, recovery reads the whole log.
+        let points = Checkpoint::RecoveryPoint.read(&OsDisk, &dir.path).unwrap_or_default();
+        for entry in entries.into_iter().filter(|entry| entry.is_dir) {
+            let path = dir.path.join(&entry.name);
+            match Folder::parse(&entry.name) {
+                Some(Folder::Partition(id)) if !self.seen.insert(id.clone()) => {
+                    self.duplicates.push(id);
+                }
+                Some(Folder::Partition(id)) if is_assigned(image, me, &id, &path) => {
+                    let point = points.get(&id).copied().unwrap_or(Offset::ZERO);
+                    match self.scan_log(id, &path, (!dir.is_clean).then_some(point)) {
+                        // A running broker may delete a segment at any time.
+                        Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+                        scanned => scanned.map_err(|error| unreadable(&path, &error))?,
+                    }
+                }
+                Some(_) => self.leftovers.push(entry.name),
+                None => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads one log. `recovery_point` is `None` if the log needs no recovery.
+    fn scan_log(
+        &mut self,
+        id: TopicPartition,
+        path: &Path,
+        recovery_point: Option<Offset>,
+    ) -> io::Result<()> {
+        let topic = id.topic.clone();
+        self.present.insert(id.clone());
+        if swap::is_unfinished(&OsDisk, path)? {
+            self.unfinished_swaps.push(id);
+        }
+        let segments = Segment::list(path)?;
+        self.bytes += segments.iter().map(|segment| segment.bytes).sum::<u64>();
+        if let Some(point) = recovery_point {
+            let first = segments.iter().rposition(|segment| segment.base <= point).unwrap_or(0);
+            let bytes: u64 = segments.iter().skip(first).map(|segment| segment.bytes).sum();
+            *self.recovery_bytes.get_or_insert(0) += bytes;
+        }
+        let mut keys = GroupKeys::default();
+        for segment in &segments {
+            let first = segment.batches(HEADER_LEN as u64)?.next()?;
+            if matches!(first, Some(Piece::Damage { problem: BatchError::Magic(0 | 1), .. })) {
+                self.old_formats.insert(topic.clone());
+            }
+            if topic.as_str() == TopicName::CONSUMER_OFFSETS {
+                keys.read(segment.batches(u64::MAX)?)?;
+            }
+        }
+        let (groups, unsupported) = keys.count();
+        self.groups += groups;
+        self.unsupported_groups += unsupported;
+        Ok(())
+    }
+
+    fn check_files(&self) -> impl Iterator<Item = Problem> {
+        let old_formats = named(&self.old_formats).map(|topics| {
+            Problem::error(
+                format!("topics with records of message format 0 or 1: {topics}"),
+                "Sapwood stores only format 2, which Kafka has written since 0.11",
+                "Move with a link, which converts them, or delete them with kafka-delete-records.sh",
+            )
+        });
+        let duplicates = named(&self.duplicates).map(|partitions| {
+            Problem::error(
+                format!("partitions in two log dirs: {partitions}"),
+                "a node has only one replica of a partition",
+                "Move the outdated directories out of log.dirs",
+            )
+        });
+        let swaps = named(&self.unfinished_swaps).map(|partitions| {
+            Problem::error(
+                format!("partitions with an interrupted compaction: {partitions}"),
+                "only Kafka can complete it safely",
+                "Start Kafka, and stop it cleanly",
+            )
+        });
+        let leftovers = named(&self.leftovers).map(|names| {
+            Problem::error(
+                format!("directories that are not replicas of this node: {names}"),
+                "the first start removes `-delete` directories and restarts the moves of `-future` ones. It keeps the others as `-stray`",
+                "Move a directory out of log.dirs if you want it to stay as it is",
+            )
+            .with_severity(Severity::Warning)
+        });
+        [old_formats, duplicates, swaps, leftovers].into_iter().flatten()
+    }
+
+    fn check_state(&self) -> impl Iterator<Item = Problem> {
+        let unclean = self.recovery_bytes.map(|bytes| {
+            Problem::error(
+                "Kafka did not shut down cleanly",
+                format!("the first start reads {} again. After a power failure, these replicas may lack acknowledged records", size(bytes)),
+                "To be safe, start Kafka, wait until all replicas are in sync, and stop it cleanly",
+            )
+        });
+        let groups = (self.unsupported_groups > 0).then(|| {
+            Problem::error(
+                counted(self.unsupported_groups, "share or streams group"),
+                "their state stays on disk, but Sapwood does not serve these groups",
+                "Use consumer groups instead, and group.protocol=classic in Kafka Streams",
+            )
+        });
+        [unclean, groups].into_iter().flatten().map(|one| one.with_severity(Severity::Warning))
+    }
+
+    /// Checks that each partition has a replica that may lead it. The other nodes check their own disks.
+    fn check_in_sync(&self, image: &Image, me: NodeId) -> impl Iterator<Item = Problem> {
+        let (mut lost, mut missing, mut offline) = (Vec::new(), Vec::new(), Vec::new());
+        for topic in image.topics().iter() {
+            for (partition, state) in topic.numbered() {
+                let id = TopicPartition { topic: topic.name.clone(), partition };
+                let complete = || state.isr.iter().chain(state.eligible.iter());
+                let has_other =
+                    complete().any(|id| *id != me && image.brokers().get(*id).is_some());
+                match (complete().any(|id| *id == me), has_other) {
+                    (true, _) if self.present.contains(&id) => {}
+                    (true, true) => missing.push(id),
+                    (true, false) => lost.push(id),
+                    (false, true) => {}
+                    (false, false) => offline.push(id),
+                }
+            }
+        }
+        let lost = named(&lost).map(|partitions| {
+            Problem::error(
+                format!("partitions whose only in-sync replica is not in any log dir: {partitions}"),
+                "their records would be lost",
+                "Add the missing directory to log.dirs, or delete the topics while Kafka is running",
+            )
+        });
+        let missing = named(&missing).map(|partitions| {
+            Problem::error(
+                format!("in-sync replicas that are not in any log dir: {partitions}"),
+                "they are copied from other brokers",
+                "Check that log.dirs lists all directories, and that they are mounted",
+            )
+        });
+        let offline = named(&offline).map(|partitions| {
+            Problem::error(
+                format!("partitions without an in-sync replica: {partitions}"),
+                "they stay offline until an unclean leader election",
+                "Start Kafka, and wait until they have a leader",
+            )
+        });
+        let warnings = [missing, offline].into_iter().flatten();
+        lost.into_iter().chain(warnings.map(|one| one.with_severity(Severity::Warning)))
+    }
+}
+
+impl Segment {
+    /// Lists the segments of a log, oldest first.
+    fn list(dir: &Path) -> io::Result<Vec<Self>> {
+        let mut segments = Vec::new();
+        for entry in OsDisk.list(dir)? {
+            if let Some(FileName { base, kind: FileKind::Log, state: FileState::Live }) =
+                FileName::parse(&entry.name)
+            {
+                let path = dir.join(entry.name);
+                segments.push(Self { bytes: OsDisk.info(&path)?.len, path, base });
+            }
+        }
+        Ok(segments)
+    }
+
+    /// Returns a reader for the start of the segment.
+    fn batches(&self, bytes_max: u64) -> io::Result<Batches<OsFile>> {
+        let file = OsDisk.open(&self.path, OpenMode::Read)?;
+        Ok(Batches::new(Arc::new(file), 0, self.bytes.min(bytes_max)))
+    }
+}
+
+/// Returns whether the directory at `path` is a replica that the metadata assigns to node `me`, and not one of a deleted topic.
+fn is_assigned(image: &Image, me: NodeId, id: &TopicPartition, path: &Path) -> bool {
+    let Some(topic) = image.topic(&id.topic) else { return false };
+    let stored = partition_metadata::read(&OsDisk, path).ok().flatten();
+    stored.is_none_or(|stored| stored == topic.id)
+        && topic.partition(id.partition).is_some_and(|state| state.replicas.contains(&me))
+}
+
+/// Lists the first names, and counts the rest. Returns `None` if there are none.
+fn named(names: impl IntoIterator<Item: Display>) -> Option<String> {
+    let mut names = names.into_iter();
+    let first: Vec<String> = names.by_ref().take(NAMED_MAX).map(|name| name.to_string()).collect();
+    match names.count() {
+        0 => (!first.is_empty()).then(|| first.join(", ")),
+        more => Some(format!("{}, and {more} more", first.join(", "))),
+    }
+}

@@ -1,0 +1,305 @@
+//! `sapwood server release`: gives the data of a stopped node to Apache Kafka. [`storage::dir::begin_release`] changes the files.
+
+use std::collections::BTreeSet;
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+
+use cli::Failure;
+use config::BrokerConfig;
+use engine::metadata::Image;
+use protocol::ids::NodeId;
+use raft::{Adopted, StoppedLog};
+use server::lifecycle::metadata_dir;
+use storage::compact::swap;
+use storage::dir::{
+    self, ClusterId, DirectoryId, Folder, KEPT_METADATA_DIR, KafkaDir, METADATA_DIR, Owner, Stage,
+};
+use storage::disk::{Disk, OsDisk};
+
+use crate::migration::kraft::releases::{self, LATEST};
+use crate::migration::kraft::{self, Export, OLDEST_TARGET, Position, Voter};
+use crate::process::start::StartArguments;
+
+/// The directories that Kafka accepts in a log dir besides partitions, or that the release moves away.
+const OTHER_DIRS: [&str; 3] = [METADATA_DIR, KEPT_METADATA_DIR, "remote-log-index-cache"];
+
+/// The advice for a cluster. With this order, no controller is ahead of the one that Kafka elects.
+const START_ORDER: &str = "\
+In a cluster, release all nodes before you start Kafka. Then start a bare majority of the controllers,
+including the one whose snapshot name sorts last. Start the others once these have elected a leader.";
+
+/// Give the data of a stopped node to Apache Kafka
+///
+/// The partitions are already in Kafka's format. This command converts the metadata: topics, settings, users, ACLs, quotas and voters.
+/// It lists the settings that Kafka does not have, and keeps Sapwood's metadata log in a subdirectory.
+///
+/// Stop all nodes, and run the command on each one, with the arguments that the node is started with. Then start Kafka with the same
+/// configuration. If the command is interrupted, run it again.
+#[derive(Debug, clap::Args)]
+pub struct Release {
+    #[command(flatten)]
+    node: StartArguments,
+    /// The release of Kafka that will run on the data, such as 4.3
+    #[arg(long, value_name = "RELEASE")]
+    kafka: String,
+    /// Check and report, but leave the data with Sapwood
+    #[arg(long)]
+    dry_run: bool,
+}
+
+impl Release {
+    /// Runs `sapwood server release`.
+    pub fn run(&self) -> ExitCode {
+        cli::perform(async |out| self.release(self.node.load()?.broker(), out))
+    }
+
+    fn release(&self, config: &BrokerConfig, out: &mut dyn Write) -> Result<(), Failure> {
+        let target = releases::named(releases::stable(), &self.kafka).ok_or_else(|| {
+            Failure::usage(format!("unknown release of Kafka: {:?}", self.kafka)).advise(format!(
+                "name a release from {OLDEST_TARGET} to {LATEST}, such as --kafka 4.3"
+            ))
+        })?;
+        let node = StoppedNode::open(config)?;
+        if let Some(name) = dir::pending_release(&OsDisk, node.home()).map_err(unreadable)? {
+            writeln!(out, "An earlier release was interrupted after it had written {name}.")?;
+            return self.conclude(&node, true, out, || node.finish(&name));
+        }
+        match node.log()? {
+            Some(log) => self.convert(config, &node, &log, target, out),
+            None => {
+                writeln!(
+                    out,
+                    "Sapwood has not run on this node, so Kafka's own metadata log applies."
+                )?;
+                let undo = || dir::undo_adoption(&OsDisk, node.home(), &node.paths);
+                self.conclude(&node, true, out, undo)
+            }
+        }
+    }
+
+    fn convert(
+        &self,
+        config: &BrokerConfig,
+        node: &StoppedNode,
+        log: &StoppedLog<OsDisk>,
+        target: releases::Release,
+        out: &mut dyn Write,
+    ) -> Result<(), Failure> {
+        node.paths.iter().try_for_each(|path| check_folders(path))?;
+        let image = log.replay().map_err(unreadable)?;
+        let export = Export::new(&image, voters(config, log)?, target)
+            .map_err(|error| Failure::other("convert the metadata", &error))?;
+        let position = position(node.home.identity.node_id, log)?;
+        let name = position.snapshot_name();
+        writeln!(out, "metadata.version  {}", target.0)?;
+        writeln!(
+            out,
+            "snapshot          {}",
+            node.home().join(METADATA_DIR).join(&name).display()
+        )?;
+        writeln!(out, "kept              {}", summary(&image))?;
+        for setting in &export.omitted {
+            writeln!(out, "omitted           {setting}")?;
+        }
+        if export.voters.is_empty() && config.cluster.voters.is_empty() {
+            writeln!(
+                out,
+                "Kafka also needs a controller listener, and this node in controller.quorum.voters."
+            )?;
+        }
+        self.conclude(node, log.members().count() > 1, out, || {
+            let snapshot = kraft::write_snapshot(&export, position.epoch);
+            dir::begin_release(&OsDisk, node.home(), &name, position.offset, &snapshot)?;
+            node.finish(&name)
+        })
+    }
+
+    /// Makes the change unless this is a dry run, and says what to do next.
+    fn conclude(
+        &self,
+        node: &StoppedNode,
+        may_have_peers: bool,
+        out: &mut dyn Write,
+        change: impl FnOnce() -> io::Result<()>,
+    ) -> Result<(), Failure> {
+        if self.dry_run {
+            return Ok(writeln!(out, "This was a dry run: nothing was released.")?);
+        }
+        change().map_err(|error| {
+            Failure::other("release the data", &error)
+                .advise("remove the cause, and run the command again")
+        })?;
+        writeln!(
+            out,
+            "The data of node {} now belongs to Apache Kafka.",
+            node.home.identity.node_id
+        )?;
+        if may_have_peers {
+            writeln!(out, "{START_ORDER}")?;
+        }
+        Ok(())
+    }
+}
+
+/// The locked dirs of a node.
+struct StoppedNode {
+    /// The metadata dir.
+    home: KafkaDir,
+    log_dirs: Vec<KafkaDir>,
+    /// The paths of all dirs, each once.
+    paths: Vec<PathBuf>,
+    /// Never read: the locks are held while the files are open.
+    _locks: Vec<<OsDisk as Disk>::File>,
+}
+
+impl StoppedNode {
+    fn open(config: &BrokerConfig) -> Result<Self, Failure> {
+        let (home, found) = (&config.cluster.metadata_log_dir, metadata_dir::path(&OsDisk, config));
+        if *home != found {
+            let (home, found) = (home.display(), found.display());
+            return Err(Failure::failed(format!(
+                "the metadata log is in {found}, but Kafka would look in {home}"
+            ))
+            .advise(format!("set metadata.log.dir={found}")));
+        }
+        let read = |path: &PathBuf| read_dir(path, config);
+        let log_dirs = config.cluster.log_dirs.iter().map(read).collect::<Result<Vec<_>, _>>()?;
+        let home = read(home)?;
+        let real = log_dirs.iter().chain([&home]).map(|one| one.path.canonicalize());
+        let paths = real.collect::<io::Result<BTreeSet<PathBuf>>>().map_err(unreadable)?;
+        let locks =
+            paths.iter().map(|path| dir::lock(&OsDisk, path)).collect::<Result<Vec<_>, _>>();
+        let locks = locks.map_err(|error| {
+            Failure::other("lock the data", &error).advise("stop all nodes first")
+        })?;
+        let all = log_dirs.iter().chain([&home]);
+        if let Some(path) = dir::missing_sibling(&OsDisk, all).map_err(unreadable)? {
+            return Err(Failure::failed(format!(
+                "the log dir that was last at {path} is not in log.dirs, and Kafka would start its partitions empty"
+            ))
+            .advise("add it to log.dirs. If it is lost for good, start the node once with log.dirs.lost"));
+        }
+        Ok(Self { home, log_dirs, paths: paths.into_iter().collect(), _locks: locks })
+    }
+
+    fn home(&self) -> &Path {
+        &self.home.path
+    }
+
+    /// Returns Sapwood's metadata log, or `None` if the node was adopted and has not joined a cluster since.
+    fn log(&self) -> Result<Option<StoppedLog<OsDisk>>, Failure> {
+        let home = self.home();
+        if raft::has_log(&OsDisk, home) {
+            return match StoppedLog::open(OsDisk, home) {
+                Ok(log) => Ok(Some(log)),
+                Err(_) if Adopted::read(&OsDisk, home).map_err(unreadable)?.is_some() => Ok(None),
+                Err(error) => Err(Failure::other("read the metadata log", &error)),
+            };
+        }
+        match Stage::of(&OsDisk, &self.log_dirs, &self.home).map_err(unreadable)? {
+            Stage::Begun => Ok(None),
+            Stage::NotBegun | Stage::Ambiguous => {
+                Err(Failure::failed(format!("{} already belongs to Apache Kafka", home.display())))
+            }
+            Stage::Finished | Stage::NoLog => {
+                Err(Failure::failed(format!("{} has no metadata log", home.display())).advise(
+                    "start the node, so that it copies the log from the others, and stop it again",
+                ))
+            }
+        }
+    }
+
+    fn finish(&self, snapshot: &str) -> io::Result<()> {
+        dir::finish_release(&OsDisk, self.home(), &self.paths, snapshot)
+    }
+}
+
+/// Reads the identity of a dir, which must exist and belong to this node.
+fn read_dir(path: &Path, config: &BrokerConfig) -> Result<KafkaDir, Failure> {
+    let owner = Owner {
+        node_id: config.cluster.node_id,
+        cluster_id: config.node.cluster_id.as_deref().and_then(ClusterId::new),
+        // A release writes no identity, so this id is never stored.
+        fresh_directory_id: DirectoryId::from_random(0),
+    };
+    let found = KafkaDir::read(&OsDisk, path, &owner);
+    found.map_err(|error| Failure::other("read the data", &error))?.ok_or_else(|| {
+        Failure::failed(format!("{} is missing or empty", path.display()))
+            .advise("use the configuration that the node is started with, and mount all its disks")
+    })
+}
+
+/// Refuses the directories in a log dir that Kafka cannot take over.
+fn check_folders(log_dir: &Path) -> Result<(), Failure> {
+    for entry in OsDisk.list(log_dir).map_err(unreadable)?.iter().filter(|entry| entry.is_dir) {
+        let path = log_dir.join(&entry.name);
+        let (problem, advice) = match Folder::parse(&entry.name) {
+            Some(Folder::Partition(_))
+                if swap::is_unfinished(&OsDisk, &path).map_err(unreadable)? =>
+            {
+                ("has an interrupted compaction", "start the node, and stop it cleanly")
+            }
+            Some(Folder::Future(_)) => (
+                "is an unfinished move between log directories",
+                "start the node, and stop it when the move has finished",
+            ),
+            None if !OTHER_DIRS.contains(&entry.name.as_str()) => {
+                ("is not a partition, so Kafka would not start", "move it out of the log directory")
+            }
+            _ => continue,
+        };
+        return Err(Failure::failed(format!("{} {problem}", path.display())).advise(advice));
+    }
+    Ok(())
+}
+
+/// Returns the voters for the snapshot. There are none if Kafka takes them from `controller.quorum.voters`.
+fn voters(config: &BrokerConfig, log: &StoppedLog<OsDisk>) -> Result<Vec<Voter>, Failure> {
+    let actual = log.voters();
+    if config.cluster.voters.is_empty() {
+        // A standalone broker has no controller listener.
+        let members =
+            log.members().filter(|(id, it)| actual.contains_key(id) && !it.endpoints.is_empty());
+        let voters = members.map(|(id, it)| Voter {
+            id: it.node_id,
+            directory: id.get(),
+            endpoints: it.endpoints.clone(),
+        });
+        return Ok(voters.collect());
+    }
+    let actual: BTreeSet<NodeId> = actual.into_values().collect();
+    if actual != config.cluster.voters.iter().map(|voter| voter.id).collect::<BTreeSet<_>>() {
+        let actual = actual.iter().map(NodeId::to_string).collect::<Vec<_>>().join(", ");
+        return Err(Failure::failed(format!(
+            "controller.quorum.voters does not list exactly the voters, which are {actual}"
+        ))
+        .advise("correct the key on all nodes, because Kafka takes its voters from it"));
+    }
+    Ok(Vec::new())
+}
+
+/// Returns the position of the snapshot. Voters get the same one if and only if their logs end with the same entry.
+fn position(node: NodeId, log: &StoppedLog<OsDisk>) -> Result<Position, Failure> {
+    let (term, index) = log.end();
+    let position = Position::of_voter(term, index).ok_or_else(|| {
+        Failure::failed(format!("Raft term {term} exceeds Kafka's highest epoch"))
+    })?;
+    let is_voter = log.voters().into_values().any(|voter| voter == node);
+    Ok(if is_voter { position } else { position.of_observer() })
+}
+
+fn summary(image: &Image) -> String {
+    let acls: usize = image.acls().iter().map(|(_, entries)| entries.len()).sum();
+    let (topics, users) = (image.topics(), image.users().iter().count());
+    format!(
+        "topics: {}, partitions: {}, users: {users}, ACLs: {acls}",
+        topics.len(),
+        topics.partition_count()
+    )
+}
+
+#[expect(clippy::needless_pass_by_value, reason = "the argument of `map_err`")]
+fn unreadable(error: io::Error) -> Failure {
+    Failure::other("read the data", &error)
+}

@@ -1,0 +1,14 @@
+//! The process of a broker: it joins the server, the console and the ZooKeeper service, and handles
+//! logging and signals.
+
+mod demo;
+mod dev;
+mod dev_cluster;
+mod logging;
+mod monitoring;
+mod running;
+mod signals;
+pub mod start;
+mod supervisor;
+
+pub use dev::DevOptions;

@@ -1,0 +1,265 @@
+//! Starting and stopping: turns a command line into a running broker, and shuts the broker down.
+//!
+//! The startup order is: configuration; log dirs (locked, and verified to belong to this node); the Raft log, from which the metadata is
+//! rebuilt; registration, which raises the leader epochs; partitions; serving clients. Only then does the broker report that it
+//! is ready. Shutdown uses the reverse order. A clean shutdown leaves a marker, so that the next start can skip recovery.
+
+use std::fmt::Display;
+use std::io;
+use std::num::NonZeroUsize;
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+use cli::Failure;
+use cli::terminal::note;
+use config::{ConfigError, Settings, Severity, Sources, load};
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use server::lifecycle::StartError;
+use server::lifecycle::load_checked;
+
+use super::demo::Demo;
+use super::dev::{DevOptions, EphemeralDir, banner};
+use super::dev_cluster;
+use super::logging::{self, LogFormat};
+use super::running::Running;
+use super::signals::StopSignals;
+use super::supervisor;
+
+/// The arguments of `sapwood server start`.
+#[derive(Clone, Debug, Default, clap::Args)]
+pub struct StartArguments {
+    /// The configuration file, in the format of Kafka's server.properties
+    #[arg(long, value_name = "FILE")]
+    pub config: Option<PathBuf>,
+    /// Set a key, as in server.properties; takes precedence over the file
+    #[arg(long = "override", value_name = "KEY=VALUE")]
+    pub overrides: Vec<String>,
+    /// Short for --override node.id=ID
+    #[arg(long, value_name = "ID")]
+    pub node_id: Option<i32>,
+    /// Short for --override log.dirs=DIR
+    #[arg(long, value_name = "DIR")]
+    pub dir: Option<PathBuf>,
+    /// Short for --override listeners=PLAINTEXT://HOST:PORT
+    #[arg(long, value_name = "HOST:PORT")]
+    pub listen: Option<String>,
+    /// Short for --override advertised.listeners=PLAINTEXT://HOST:PORT
+    #[arg(long, value_name = "HOST:PORT")]
+    pub advertise: Option<String>,
+    /// Warn about unknown keys instead of refusing them
+    #[arg(long)]
+    pub lenient: bool,
+    /// The format of the log
+    #[arg(long, value_enum, default_value_t, value_name = "FORMAT")]
+    pub log_format: LogFormat,
+}
+
+impl StartArguments {
+    /// Returns the settings that take precedence over the file: those of the short flags, then those of `--override`.
+    pub(crate) fn settings(&self) -> Vec<String> {
+        let plaintext = |key: &str, at: &String| format!("{key}=PLAINTEXT://{at}");
+        let short = [
+            self.node_id.map(|id| format!("node.id={id}")),
+            self.dir.as_ref().map(|dir| format!("log.dirs={}", dir.display())),
+            self.listen.as_ref().map(|at| plaintext("listeners", at)),
+            self.advertise.as_ref().map(|at| plaintext("advertised.listeners", at)),
+        ];
+        short.into_iter().flatten().chain(self.overrides.iter().cloned()).collect()
+    }
+
+    /// Loads the configuration that the node is started with, for a command that acts on that node.
+    pub(crate) fn load(&self) -> Result<Settings, Failure> {
+        Ok(load(&self.sources()?).into_settings().map_err(|error| invalid(&error))?.0)
+    }
+
+    /// Returns the sources of that configuration.
+    pub(crate) fn sources(&self) -> Result<Sources, Failure> {
+        let sources = Sources::of_process(self.config.as_deref(), self.settings(), self.lenient);
+        sources.map_err(|error| invalid(&error))
+    }
+}
+
+fn invalid(error: &ConfigError) -> Failure {
+    Failure::usage("the configuration of the node is invalid").because(error.to_string())
+}
+
+/// The exit codes of the broker, besides 0.
+mod exit {
+    /// The broker could not start, or had to stop.
+    pub(super) const FAILED: u8 = 1;
+    /// The configuration is invalid.
+    pub(super) const CONFIGURATION: u8 = 2;
+}
+
+/// Runs `sapwood dev`.
+pub fn dev(options: &DevOptions) -> ExitCode {
+    logging::begin(options.log_format, "warn");
+    let ephemeral = match options.ephemeral.then(EphemeralDir::create).transpose() {
+        Ok(dir) => dir,
+        Err(error) => {
+            return fail(exit::FAILED, &format!("cannot create a temporary directory: {error}"));
+        }
+    };
+    let chosen =
+        ephemeral.as_ref().map(|dir| dir.path().to_owned()).or_else(|| options.dir.clone());
+    // The default directory depends on the environment.
+    let sources = Sources::of_process(None, Vec::new(), false).and_then(|sources| {
+        let dir = chosen.unwrap_or(sources.data_directory);
+        let sources = Sources::of_process(None, options.settings(&dir), false)?;
+        Ok((sources, dir))
+    });
+    match sources {
+        Ok((_, dir)) if options.nodes > 1 => run_to_end(dev_cluster::run(options, dir)),
+        Ok((sources, dir)) => serve(&sources, move |running| {
+            let address = running.first_address();
+            print!("{}", banner(&address, running.http_address(), &dir, options));
+            let address = options.demo.then(|| address.parse().ok()).flatten();
+            address.map(Demo::begin)
+        }),
+        Err(error) => fail(exit::CONFIGURATION, &error.to_string()),
+    }
+}
+
+/// Runs `sapwood server start`.
+pub fn run(arguments: &StartArguments) -> ExitCode {
+    logging::begin(arguments.log_format, "info");
+    let sources =
+        Sources::of_process(arguments.config.as_deref(), arguments.settings(), arguments.lenient);
+    match sources {
+        Ok(sources) => serve(&sources, |running| {
+            let addresses = running.addresses();
+            note(format!("sapwood {} serves on {addresses}", env!("CARGO_PKG_VERSION")));
+            if sources.is_in_image() {
+                announce_as_kafka(&sources);
+            }
+        }),
+        Err(error) => fail(exit::CONFIGURATION, &error.to_string()),
+    }
+}
+
+/// Prints the phrases that Testcontainers and start-up scripts wait for in the log of Kafka's images.
+fn announce_as_kafka(sources: &Sources) {
+    let id = load(sources).config().cluster.node_id;
+    note(format!(
+        "for tools that wait for Kafka: [KafkaServer id={id}] started. Transitioning from RECOVERY to RUNNING. \
+         [KafkaRaftServer nodeId={id}] Kafka Server started"
+    ));
+}
+
+/// Raises the limit on file descriptors as far as the system allows. Connections would soon use up a shell's usual 1,024.
+fn raise_file_limit() {
+    let limit = getrlimit(Resource::Nofile);
+    // If this is refused, the limit stays as it was.
+    let _ = setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, ..limit });
+}
+
+/// The number of tasks that a thread runs before it checks for new events.
+const EVENT_INTERVAL: u32 = 4;
+
+/// The minimum number of threads that serve connections, even with fewer processors: while some are
+/// busy with large requests, the remaining threads handle the other requests (docs/decisions/turns.md).
+const THREADS_MIN: usize = 8;
+
+fn runtime() -> io::Result<tokio::runtime::Runtime> {
+    let processors = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
+    tokio::runtime::Builder::new_multi_thread()
+        .worker_threads(processors.max(THREADS_MIN))
+        .enable_all()
+        .thread_name("network")
+        // Each task may run for a long time slice, so check for new events after only a few tasks.
+        .event_interval(EVENT_INTERVAL)
+        .build()
+}
+
+/// Tells the Kerberos library where the keytab is. The library reads the path from the environment, but Kafka configures it in JAAS.
+#[cfg(feature = "gssapi")]
+#[expect(unsafe_code, reason = "changes the environment")]
+fn name_keytab(settings: &Settings) {
+    let listeners = &settings.broker().cluster.listeners;
+    let logins = listeners.iter().filter_map(|listener| listener.logins.as_ref());
+    if let Some(keytab) = logins.filter_map(|logins| logins.kerberos.keytab.as_ref()).next() {
+        // SAFETY: there is only one thread so far, so no other thread reads the environment.
+        unsafe { std::env::set_var("KRB5_KTNAME", keytab) };
+    }
+}
+
+/// Serves until asked to stop. The result of `announce` is kept while the broker runs, and dropped before it stops.
+fn serve<T>(sources: &Sources, announce: impl FnOnce(&Running) -> T) -> ExitCode {
+    raise_file_limit();
+    let settings = match configure(sources) {
+        Ok(settings) => settings,
+        Err(code) => return code,
+    };
+    #[cfg(feature = "gssapi")]
+    name_keytab(&settings);
+    run_to_end(run_until_asked(settings, announce))
+}
+
+/// Runs the main task of the process on a new runtime, and reports its error.
+fn run_to_end<E: Display>(task: impl Future<Output = Result<(), E>>) -> ExitCode {
+    let runtime = match runtime() {
+        Ok(runtime) => runtime,
+        Err(error) => return fail(exit::FAILED, &format!("cannot start threads: {error}")),
+    };
+    let ended = cli::block_on(&runtime, task);
+    // After a clean shutdown there is nothing left to wait for, and an interrupted startup must not delay the exit.
+    runtime.shutdown_background();
+    match ended {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(error) => fail(exit::FAILED, &error.to_string()),
+    }
+}
+
+async fn run_until_asked<T>(
+    settings: Settings,
+    announce: impl FnOnce(&Running) -> T,
+) -> Result<(), StartError> {
+    // Installed first, so that no signal is missed while the broker starts.
+    let mut stop = StopSignals::listen()?;
+    supervisor::starting();
+    let running = tokio::select! {
+        running = Running::start(settings) => running?,
+        // Startup may be interrupted at any step: the next start continues from the state on disk.
+        why = stop.recv() => {
+            tracing::info!(why, "stopping");
+            supervisor::stopping(why);
+            return Ok(());
+        }
+    };
+    supervisor::serving(&running.addresses());
+    // The watchdog task runs until the runtime ends: closing many logs may take longer than the watchdog's timeout.
+    let _watchdog = supervisor::watchdog();
+    let beside = announce(&running);
+    let why = tokio::select! {
+        why = stop.recv() => why,
+        failed = running.failed() => {
+            supervisor::stopping("an error");
+            return Err(failed);
+        }
+    };
+    tracing::info!(why, "stopping");
+    supervisor::stopping(why);
+    drop(beside);
+    running.stop().await;
+    Ok(())
+}
+
+fn configure(sources: &Sources) -> Result<Settings, ExitCode> {
+    match load_checked(sources).into_settings() {
+        Ok((settings, report)) => {
+            for problem in &report.problems {
+                match problem.severity {
+                    Severity::Info => tracing::info!("{problem}"),
+                    _ => tracing::warn!("{problem}"),
+                }
+            }
+            Ok(settings)
+        }
+        Err(error) => Err(fail(exit::CONFIGURATION, &error.to_string())),
+    }
+}
+
+fn fail(code: u8, message: &str) -> ExitCode {
+    eprintln!("error: {message}");
+    ExitCode::from(code)
+}

@@ -1,0 +1,54 @@
+//! Sizes, counts and lists, as messages word them.
+
+/// Formats a size as `12 B`, `1.5 KiB` or `3.0 MiB`, in units of 1024.
+pub fn size(bytes: u64) -> String {
+    const UNITS: [&str; 6] = ["KiB", "MiB", "GiB", "TiB", "PiB", "EiB"];
+    if bytes < 1024 {
+        return format!("{bytes} B");
+    }
+    // The number is rounded to one decimal place, so a value that rounds to 1024.0 needs the next unit.
+    let mut amount = bytes as f64 / 1024.0;
+    let mut units = UNITS.iter();
+    let mut unit = units.next();
+    while amount >= 1023.95 {
+        amount /= 1024.0;
+        unit = units.next();
+    }
+    format!("{amount:.1} {}", unit.unwrap_or(&"EiB"))
+}
+
+/// Formats a count: `1 partition`, `2 partitions`.
+pub fn counted(count: usize, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
+/// Keeps the first three names, and replaces the rest with a count.
+pub fn shortened(mut names: Vec<String>) -> Vec<String> {
+    const NAMED_MAX: usize = 3;
+    let more = names.len().saturating_sub(NAMED_MAX);
+    names.truncate(NAMED_MAX);
+    if more > 0 {
+        names.push(format!("and {more} more"));
+    }
+    names
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sizes_have_a_unit_that_fits() {
+        for (bytes, text) in [
+            (0, "0 B"),
+            (1023, "1023 B"),
+            (1024, "1.0 KiB"),
+            (1536, "1.5 KiB"),
+            (1024 * 1024 - 1, "1.0 MiB"),
+            (3 << 30, "3.0 GiB"),
+            (u64::MAX, "16.0 EiB"),
+        ] {
+            assert_eq!(size(bytes), text);
+        }
+    }
+}
