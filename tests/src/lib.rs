@@ -2,6 +2,7 @@
 
 pub mod authority;
 pub mod examples;
+pub mod fixtures;
 pub mod member;
 pub mod metrics;
 pub mod packages;

@@ -1,4 +1,4 @@
-# The values of the secured cluster in tests/tests/cluster/kubernetes.rs.
+# The values of the secured cluster in tests/tests/system/cluster/kubernetes.rs.
 image: {repository: sapwood.test/sapwood, tag: test}
 resources: {requests: {cpu: 10m}}
 config: {replica.lag.time.max.ms: 5000}

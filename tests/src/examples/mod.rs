@@ -2,7 +2,7 @@
 //!
 //! An HTML comment before a block, invisible on the rendered page, says how the block is tested:
 //!
-//! - `<!-- run: python confluent-kafka==2.16.1 -->` runs it; `<!-- run slow: … -->` runs it only with the slow tests;
+//! - `<!-- run: python confluent-kafka==2.16.1 -->` runs it; `<!-- run slow: … -->` runs it only with the soak tests;
 //! - `<!-- prints: hello -->` gives text that the output must contain;
 //! - `<!-- not run: why -->` gives the reason why the block is not run.
 //!

@@ -8,9 +8,9 @@ use std::path::{Path, PathBuf};
 /// The way in which an example is tested.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Handling {
-    /// It runs with both the default and the slow tests. Holds the words after `run:`.
+    /// It runs in the clients tier. Holds the words after `run:`.
     Runs(String),
-    /// It runs only with the slow tests. Holds the words after `run slow:`.
+    /// It runs only with the soak tests. Holds the words after `run slow:`.
     RunsSlowly(String),
     /// It is not run, for this reason.
     NotRun(String),

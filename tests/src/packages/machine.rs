@@ -45,13 +45,9 @@ pub struct Machine {
 }
 
 impl Machine {
-    /// Boots a machine, or prints that the test is skipped and returns `None` if the user is not root.
-    pub fn boot_or_skip(test: &str) -> Option<Self> {
-        let root = CleanRoot::with_or_skip("debian-machine", PACKAGES, test)?;
-        Some(Self::boot(root).unwrap_or_else(|error| panic!("{test}: {error:#}")))
-    }
-
-    fn boot(root: CleanRoot) -> Result<Self> {
+    /// Boots a machine. Only the root user can do that.
+    pub fn boot() -> Result<Self> {
+        let root = CleanRoot::make("debian-machine", PACKAGES)?;
         // Docker then starts when it is first used.
         root.sh("systemctl disable docker.service containerd.service")?;
         let cgroup = Cgroup::create()?;

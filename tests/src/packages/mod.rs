@@ -123,22 +123,15 @@ pub struct CleanRoot {
 }
 
 impl CleanRoot {
-    /// Creates a root, or prints that the test is skipped and returns `None` if the user is not root.
-    pub fn or_skip(test: &str) -> Option<Self> {
-        Self::with_or_skip("debian-root", &[], test)
+    /// Creates a root. Only the root user can do that.
+    pub fn create() -> Result<Self> {
+        Self::make("debian-root", &[])
     }
 
-    /// Like [`CleanRoot::or_skip`], with additional packages. They are installed once, as the peer `name`.
-    fn with_or_skip(name: &str, packages: &[&str], test: &str) -> Option<Self> {
-        let id = Command::new("id").arg("-u").output().ok()?;
-        if String::from_utf8_lossy(&id.stdout).trim() != "0" {
-            eprintln!("SKIPPED {test}: it needs root");
-            return None;
-        }
-        Some(Self::make(name, packages).unwrap_or_else(|error| panic!("{test}: {error:#}")))
-    }
-
+    /// Creates a root with additional packages. They are installed once, as the peer `name`.
     fn make(name: &str, packages: &[&str]) -> Result<Self> {
+        let user = ran("id", Command::new("id").arg("-u"), LIMIT)?;
+        anyhow::ensure!(user.trim() == "0", "this test needs root");
         let recipe = format!("bookworm minbase {}", packages.join(" "));
         let pristine = install::once(name, &recipe, |dir| bootstrap(dir, packages))?;
         let dir = TempDir::new().context("a directory for the root")?;

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 
-use anyhow::{Result, anyhow, ensure};
+use anyhow::{Context, Result, anyhow, ensure};
 
 use super::debian::Root;
 use super::{conda, install};
@@ -75,17 +75,10 @@ pub struct Kubernetes {
 }
 
 impl Kubernetes {
-    /// Starts a cluster. Prints that the test is skipped and returns `None` if the system does not allow namespaces.
-    pub fn start_or_skip(test: &str) -> Option<Self> {
-        let mut probe = Command::new("unshare");
-        if let Err(why) = ran("unshare", probe.args(["--net", "--mount", "true"]), LIMIT) {
-            eprintln!("SKIPPED {test}: it needs root and namespaces: {why:#}");
-            return None;
-        }
-        Some(Self::start().unwrap_or_else(|error| panic!("{test}: {error:#}")))
-    }
-
-    fn start() -> Result<Self> {
+    /// Starts a cluster.
+    pub fn start() -> Result<Self> {
+        ran("unshare", Command::new("unshare").args(["--net", "--mount", "true"]), LIMIT)
+            .context("this test needs root and namespaces")?;
         let conda = conda::environment("kubernetes", CONDA_PACKAGES)?;
         let packages: Vec<&str> = DEBIAN_PACKAGES.split_whitespace().collect();
         let debian = Root::unpacked("containerd", &packages)?.path("");

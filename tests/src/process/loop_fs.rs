@@ -24,6 +24,7 @@ pub struct LoopFs {
 impl LoopFs {
     /// Creates and mounts a file system of this size. Fails without root and loop devices.
     pub fn mount(megabytes: u64) -> Result<Self> {
+        anyhow::ensure!(may_mount(), "this test needs root and loop devices");
         let dir = TempDir::new().context("a directory for the image")?;
         let mut fs = Self { dir, mounted: false };
         fs::create_dir(fs.path()).context("create the mount point")?;
@@ -32,18 +33,6 @@ impl LoopFs {
         ran("mkfs.ext4", mkfs.args(["-q", "-F"]).arg(fs.image()), LIMIT)?;
         fs.mount_image()?;
         Ok(fs)
-    }
-
-    /// Like [`LoopFs::mount`], but prints that the test is skipped and returns `None` if this user cannot mount images. Any other error
-    /// fails the test, so that the test cannot pass without having run.
-    pub fn mount_or_skip(megabytes: u64, test: &str) -> Option<Self> {
-        if may_mount() {
-            return Some(
-                Self::mount(megabytes).unwrap_or_else(|error| panic!("{test}: {error:#}")),
-            );
-        }
-        eprintln!("SKIPPED {test}: it needs root and loop devices");
-        None
     }
 
     /// The mount point.

@@ -2,6 +2,7 @@
 
 use super::{Child, Properties, paths, ran};
 use anyhow::{Context, Result};
+use rustix::process::{Resource, getrlimit, setrlimit};
 use std::ffi::OsString;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -25,6 +26,7 @@ pub fn binary() -> Result<&'static Path> {
     if let Some(path) = BINARY.get() {
         return Ok(path);
     }
+    raise_file_limit()?;
     let path = match std::env::var_os("SAPWOOD_BINARY") {
         Some(path) => path.into(),
         None => build()?,
@@ -32,17 +34,22 @@ pub fn binary() -> Result<&'static Path> {
     Ok(BINARY.get_or_init(|| path))
 }
 
+/// Raises the soft limit on open files. All tests of an executable share it, and several of them
+/// hold hundreds of connections.
+fn raise_file_limit() -> Result<()> {
+    const FILES: u64 = 8192;
+    let mut limit = getrlimit(Resource::Nofile);
+    let wanted = limit.maximum.map_or(FILES, |maximum| maximum.min(FILES));
+    limit.current = limit.current.map(|current| current.max(wanted));
+    setrlimit(Resource::Nofile, limit).context("raise the limit on open files")
+}
+
 fn build() -> Result<PathBuf> {
     let mut cargo = Command::new(env!("CARGO"));
-    cargo.current_dir(paths::workspace()).args([
-        "build",
-        "--quiet",
-        "--profile=test",
-        "--package",
-        "sapwood",
-        "--bin",
-        "sapwood",
-    ]);
+    cargo.current_dir(paths::workspace()).args(["build", "--quiet", "--profile=test"]);
+    // With the workspace and a test selected, cargo gives the dependencies the same features as in
+    // `cargo test --workspace`, and so reuses that build.
+    cargo.args(["--workspace", "--bin", "sapwood", "--test", "cost"]);
     ran("cargo build of the broker", &mut cargo, BUILD_LIMIT)?;
     Ok(paths::target_dir().join("debug").join("sapwood"))
 }

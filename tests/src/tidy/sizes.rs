@@ -42,7 +42,7 @@ pub fn listed(text: &str) -> BTreeMap<String, usize> {
 pub fn listing(oversized: &BTreeMap<String, usize>) -> String {
     let mut text = format!(
         "# Files longer than {FILE_LINES_MAX} lines and functions longer than {FUNCTION_LINES_MAX} lines, with their lengths.\n\
-         # They may shrink but not grow. To regenerate: SAPWOOD_REGENERATE=1 cargo test -p sapwood-tests --test tidy\n"
+         # They may shrink but not grow. To regenerate: SAPWOOD_REGENERATE=1 cargo test --workspace --test broker tidy::\n"
     );
     for (path, length) in oversized {
         text.push_str(&format!("{length} {path}\n"));

@@ -45,7 +45,7 @@ pub fn listed(text: &str) -> BTreeSet<String> {
 pub fn listing(unread: &BTreeSet<String>) -> String {
     let mut text = String::from(
         "# Keys that are marked as supported, but that the broker does not read yet.\n\
-         # The list should become empty. To regenerate: SAPWOOD_REGENERATE=1 cargo test -p sapwood-tests --test tidy\n",
+         # The list should become empty. To regenerate: SAPWOOD_REGENERATE=1 cargo test --workspace --test broker tidy::\n",
     );
     for key in unread {
         text.push_str(key);

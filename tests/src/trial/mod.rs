@@ -47,14 +47,14 @@ pub fn short_timeouts(_: Host, properties: &mut Properties) {
 }
 
 impl Trial {
-    /// Starts three brokers and the clients. Prints that the test is skipped and returns `None` if this host cannot run a [`Lab`].
-    pub fn begin(test: &str) -> Option<Self> {
-        Self::begin_with(test, short_timeouts)
+    /// Starts three brokers and the clients. Panics if this host cannot run a [`Lab`].
+    pub fn begin() -> Self {
+        Self::begin_with(short_timeouts)
     }
 
     /// Like [`Trial::begin`], with other settings.
-    pub fn begin_with(test: &str, change: fn(Host, &mut Properties)) -> Option<Self> {
-        let lab = Lab::start_or_skip(3, test, change)?;
+    pub fn begin_with(change: fn(Host, &mut Properties)) -> Self {
+        let lab = Lab::start(3, change).expect("a lab");
         let mut endurance = Endurance::on(lab.bootstrap(), TOPIC).expect("the client");
         let rows = "1:2:3,1:3:2,1:2:3";
         let created = lab.run_cli(&["topic", "create", TOPIC, "--replica-assignment", rows]);
@@ -63,7 +63,7 @@ impl Trial {
         let shipping = lab.clients.run(|| endurance.ship()).expect("the client starts");
         let mut trial = Self { shipping, endurance, lab };
         trial.go_on(HEALED_MAX);
-        Some(trial)
+        trial
     }
 
     /// Waits until clients get new requests acknowledged, which must happen within this time. Returns how long it took.

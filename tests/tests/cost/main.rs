@@ -8,6 +8,7 @@
 mod bystander;
 mod fixture;
 mod items;
+mod prober;
 mod recipes;
 mod siege;
 mod unauthorized;

@@ -23,7 +23,7 @@ pub use place::Place;
 
 use std::process::Command;
 
-use anyhow::{Result, anyhow, ensure};
+use anyhow::{Context, Result, anyhow, ensure};
 
 use self::machine::{Bare, CONTROLLERS};
 use super::loop_fs::may_mount;
@@ -45,17 +45,9 @@ pub struct Lab {
 }
 
 impl Lab {
-    /// Starts this many brokers, each with a replica of every partition. Prints that the test is skipped and returns `None` if the
-    /// system does not allow namespaces and loop mounts; any other failure fails the test.
-    pub fn start_or_skip(count: u8, test: &str, change: fn(Host, &mut Properties)) -> Option<Self> {
-        if let Err(why) = is_allowed() {
-            eprintln!("SKIPPED {test}: it needs root, loop devices and namespaces: {why:#}");
-            return None;
-        }
-        Some(Self::start(count, change).unwrap_or_else(|error| panic!("{test}: {error:#}")))
-    }
-
-    fn start(count: u8, change: fn(Host, &mut Properties)) -> Result<Self> {
+    /// Starts this many brokers, each with a replica of every partition.
+    pub fn start(count: u8, change: fn(Host, &mut Properties)) -> Result<Self> {
+        is_allowed().context("this test needs root, loop devices and namespaces")?;
         // Build the binary first if necessary: that needs the outside network.
         binary()?;
         let keeper = Keeper::start()?;

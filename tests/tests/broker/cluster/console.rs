@@ -1,0 +1,77 @@
+//! The console of a cluster, over plain HTTP.
+
+use std::net::SocketAddr;
+
+use protocol::ErrorCode;
+use protocol::messages::DescribeLogDirsRequest;
+use sapwood_tests::fixtures::cluster_console::{HEALTHY, Watched, first};
+use sapwood_tests::process::free_port;
+use sapwood_tests::raw_client::RawClient;
+
+#[tokio::test]
+#[ignore = "slow: restarts three brokers, one at a time"]
+async fn events_outlast_a_rolling_restart() {
+    let mut watched = Watched::start(|_, _| ());
+    watched.create("orders", 1, &[1, 2, 3]).await;
+    for id in 1..=3 {
+        watched.cluster.brokers[id - 1].kill();
+        watched.shows(id % 3 + 1, "/events", &format!("Broker {id} left the ISR"));
+        watched.cluster.brokers[id - 1].restart().expect("it starts");
+        let events = format!(
+            r"Broker {id} left the ISR of 1 partition: orders-0\. .* Topic orders was created .* copied the earlier"
+        );
+        let page = watched.shows(id, "/events", &events);
+        assert_eq!(page.matches("was created").count(), 1, "{page}");
+        watched.shows(id, "/", &first(HEALTHY));
+    }
+}
+
+#[tokio::test]
+async fn a_user_sees_who_changed_a_topic_but_no_topic_or_group_that_is_hidden() {
+    let users = SocketAddr::from(([127, 0, 0, 1], free_port()));
+    let mut watched = Watched::start(|id, properties| {
+        properties
+            .set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer")
+            .set("super.users", "User:ANONYMOUS");
+        if id == 1 {
+            for key in ["listeners", "advertised.listeners"] {
+                let all = format!("{},SASL_PLAINTEXT://{users}", properties.get(key));
+                properties.set(key, &all);
+            }
+            let protocols =
+                "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT";
+            properties.set("listener.security.protocol.map", protocols);
+            properties.set("sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-256");
+        }
+    });
+    watched.run("user create ada --password hers");
+    watched.run("acl create --allow ada --operation describe --cluster");
+    watched.run("acl create --allow ada --operation describe --topic orders");
+    watched.create("secret", 1, &[3]).await;
+    watched.create("orders", 1, &[3]).await;
+    watched.run("topic consume secret -g secret-readers -n 1");
+    watched.run("topic alter orders -c retention.ms=7654321");
+    watched.run("topic alter secret -c retention.ms=7654321");
+    watched.cluster.brokers[2].kill();
+
+    let events = r"The configuration of topic orders changed\..* Topic orders was created with 1 partition and replication factor 1\. Probably requested by User:ANONYMOUS\.";
+    for (path, pattern) in [
+        ("/", r"2 partitions are offline and reject reads and writes: orders-0 and 1 more\."),
+        ("/topics?internal=1", "orders offline"),
+        ("/brokers", "orders-0 offline"),
+        ("/brokers/3", "orders-0 offline"),
+        ("/events", events),
+        ("/events?q=secre", "There are no events to show"),
+    ] {
+        let text = watched.shows_to("ada:hers", 1, path, pattern);
+        assert!(!text.contains("secret") && !text.contains("7654321"), "{path}: {text}");
+    }
+
+    let question = [(10_100, r#""Report""#.into())].into();
+    let request = DescribeLogDirsRequest::default().with_unknown_tagged_fields(question);
+    let refused = RawClient::log_in(users, "ada", "hers").ask(4, &request);
+    assert_eq!(refused.error_code, ErrorCode::ClusterAuthorizationFailed.code());
+    assert!(refused.unknown_tagged_fields.is_empty());
+    let allowed = RawClient::connect(watched.cluster.brokers[0].address()).ask(4, &request);
+    assert_eq!(allowed.unknown_tagged_fields.len(), 1);
+}

@@ -1,0 +1,253 @@
+//! The warnings of `sapwood doctor`, and the causes that it and `sapwood cluster health` name.
+
+use std::os::unix::process::CommandExt;
+use std::time::Duration;
+
+use sapwood_tests::fixtures::cluster::{run_cli, succeeds_in_time};
+use sapwood_tests::fixtures::doctor::{doctor, rows};
+use sapwood_tests::fixtures::replicas::{create, nodes, until, write};
+use sapwood_tests::process::{
+    Child, Cluster, CmdOutput, Sapwood, free_port, ran, run_sapwood, sapwood_command, signal, wait,
+};
+use sapwood_tests::test_client::{TestClient, partition};
+
+const LIMIT: Duration = Duration::from_secs(60);
+
+fn health(bootstrap: &str) -> Vec<String> {
+    rows(bootstrap, &["cluster", "health"], &["check", "ok", "detail"])
+}
+
+/// The findings of `doctor` that are not "ok", except for those that depend on the test machine.
+fn complaints(bootstrap: &str) -> Vec<String> {
+    let ignored = ["| ok |", "open files |", "memory maps |", "log dir /"];
+    let mut rows = doctor(bootstrap);
+    rows.retain(|row| !ignored.iter().any(|text| row.contains(text)));
+    rows
+}
+
+/// Waits until the rows begin with these texts, one for each.
+fn await_rows(expected: &[&str], rows: impl Fn() -> Vec<String>) {
+    let matches = || {
+        let rows = rows();
+        let alike = rows.iter().zip(expected).all(|(row, start)| row.starts_with(start));
+        (alike && rows.len() == expected.len()).then_some(())
+    };
+    wait::until("the expected rows", LIMIT, matches).unwrap_or_else(|_| panic!("{:#?}", rows()));
+}
+
+#[test]
+fn doctor_warns_of_topics_that_depend_on_one_broker() {
+    let cluster = Cluster::start(3).expect("three brokers");
+    let at = cluster.bootstrap();
+    let sapwood = |words: &str| run_sapwood(&at, words).expect("it succeeds");
+    sapwood("topic create safe");
+    sapwood("topic create pair -r 2 -c min.insync.replicas=1");
+    await_rows(&[], || complaints(&at));
+    sapwood("topic create single -r 1");
+    sapwood("topic create strict -c min.insync.replicas=3");
+    sapwood("topic create lax -c min.insync.replicas=1");
+    let warnings = [
+        "replication | warning | topics with a single replica are lost if that replica's disk fails: single |",
+        "replication | warning | topics whose min.insync.replicas requires every replica refuse acks=all while one broker is down: strict |",
+        "replication | warning | topics with min.insync.replicas=1 may acknowledge acks=all writes that only one broker has: lax |",
+    ];
+    await_rows(&warnings, || complaints(&at));
+    // The broker caps min.insync.replicas=2 at the single replica.
+    assert_eq!(sapwood("topic list --under-min-isr -o name"), "");
+}
+
+#[test]
+fn doctor_warns_of_an_open_listener_beside_an_authorizer() {
+    let mut broker = Sapwood::start_with(|properties| {
+        let listeners = format!("{},OPEN://:{}", properties.get("listeners"), free_port());
+        let protocols =
+            format!("{},OPEN:PLAINTEXT", properties.get("listener.security.protocol.map"));
+        properties.set("listeners", &listeners).set("listener.security.protocol.map", &protocols);
+    })
+    .expect("a broker");
+    let at = broker.address().to_string();
+    run_sapwood(&at, "topic create single").expect("a topic");
+    await_rows(&[], || complaints(&at));
+    let authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+    broker.stop().expect("the broker stops");
+    broker
+        .restart_with(|properties| {
+            properties
+                .set("authorizer.class.name", authorizer)
+                .set("super.users", "User:ANONYMOUS");
+        })
+        .expect("the broker restarts");
+    let warning = "listener OPEN of broker 1 | warning | it does not authenticate clients";
+    await_rows(&[warning], || complaints(&at));
+}
+
+#[test]
+fn doctor_warns_of_a_loopback_address_if_the_cluster_is_reached_at_another() {
+    let broker = Sapwood::start().expect("a broker");
+    // Linux connects 0.0.0.0 to this machine, but it is not a loopback address.
+    let at = format!("0.0.0.0:{}", broker.address().port());
+    let warning = "address of broker 1 | warning | it advertises the loopback address 127.0.0.1,";
+    await_rows(&[warning], || complaints(&at));
+}
+
+#[test]
+#[ignore = "slow: creates 21,000 partitions"]
+fn doctor_warns_of_a_broker_with_far_too_many_partitions() {
+    let broker = Sapwood::start().expect("a broker");
+    let at = broker.address().to_string();
+    let create = |name| run_sapwood(&at, &format!("topic create {name} -p 7000 --timeout 5m"));
+    let is_warned = || {
+        doctor(&at).iter().any(|row| row.starts_with("partitions of broker 1 | warning | 21000"))
+    };
+    create("first").expect("a topic");
+    assert!(!doctor(&at).iter().any(|row| row.starts_with("partitions of")));
+    create("second").and_then(|_| create("third")).expect("two more topics");
+    assert!(is_warned(), "{:#?}", doctor(&at));
+}
+
+/// Previously, the surviving broker's stale metadata made every partition look healthy.
+#[test]
+fn dead_brokers_are_named_as_the_cause() {
+    let mut cluster = Cluster::start(3).expect("three brokers");
+    let at = cluster.bootstrap();
+    let [first, second] = [0, 1].map(|index| cluster.brokers[index].address());
+    run_sapwood(&at, "topic create orders -p 3").expect("a topic");
+    succeeds_in_time(&cluster, &["cluster", "health", "--can-stop", "1"]);
+    let pids = [0, 1].map(|index| cluster.brokers[index].pid());
+    // Freezing them first keeps one from reporting the death of the other.
+    pids.into_iter().for_each(signal::freeze);
+    cluster.brokers[..2].iter_mut().for_each(Sapwood::kill);
+    let cause = format!(
+        "2 of 3 brokers (1 at {first}, 2 at {second}) are down and there is no active controller"
+    );
+    let failed = || health(&at).into_iter().filter(|row| row.contains("| false |")).collect();
+    let expected = [
+        &format!("cause | false | {cause}: start broker 1 or 2"),
+        "a controller is active",
+        "brokers respond",
+        "partitions have a leader",
+        "replicas are in sync | false | orders-0; orders-1; orders-2",
+        "acks=all writes are possible | false | orders-0; orders-1; orders-2",
+    ];
+    await_rows(&expected, failed);
+    let advice = "start broker 1 or 2; if it is running, check its log and the network; \
+        if the disks are lost for good, see `sapwood server recover-quorum --help`";
+    assert_eq!(doctor(&at)[0], format!("cause | wrong | {cause} | {advice}"));
+    for command in
+        [&["doctor"][..], &["cluster", "health"], &["cluster", "health", "--can-stop", "3"]]
+    {
+        assert_eq!(run_cli(&cluster, command).code, Some(10), "{command:?}");
+    }
+    cluster.brokers[1].restart().expect("the second broker restarts");
+    let cause = format!("cause | false | broker 1 at {first} is down: start broker 1");
+    let expected = [&cause, "no broker is fenced", "replicas are in sync"];
+    await_rows(&expected, || {
+        health(&at).into_iter().filter(|row| row.contains("| false |")).collect()
+    });
+}
+
+/// Previously, all brokers were up and nothing said that the partition would wait for an operator forever.
+#[test]
+#[ignore = "slow: the controllers have to replace a voter"]
+fn the_loss_of_an_only_replica_is_named_with_its_remedy() {
+    let mut cluster = Cluster::start(3).expect("three brokers");
+    let at = cluster.bootstrap();
+    run_sapwood(&at, "topic create single --replica-assignment 3").expect("a topic");
+    run_sapwood(&at, "group seek reader --topics single --to start --execute").expect("an offset");
+    cluster.brokers[2].kill();
+    std::fs::remove_dir_all(cluster.brokers[2].properties().log_dir()).expect("remove the data");
+    cluster.brokers[2].restart().expect("the broker starts with an empty disk");
+    let cause = "cause | false | partitions of single have no replica that is known to have every acknowledged record: \
+        if the lost disk cannot be brought back, accept the loss with `sapwood topic elect --unclean single`";
+    await_rows(&[cause], || health(&at).into_iter().take(1).collect());
+    let mut describe = sapwood_command().expect("the binary");
+    describe.args(["group", "describe", "reader", "--timeout", "1h", "-b", &at]);
+    ran("group describe", &mut describe, LIMIT).expect("it does not wait for a leader");
+    let elect = ["topic", "elect", "--unclean", "single", "--dry-run"];
+    let shown = run_cli(&cluster, &elect).out;
+    assert!(shown.lines().any(|row| row.contains("would lead") && row.ends_with('-')), "{shown}");
+    run_sapwood(&at, "topic elect --unclean single --yes").expect("an election");
+    succeeds_in_time(&cluster, &["cluster", "health"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: waits for a session timeout"]
+async fn a_broker_that_advertises_an_unreachable_address_does_not_lead() {
+    let nowhere = format!("127.0.0.1:{}", free_port());
+    let cluster = Cluster::start_with(3, |id, properties| {
+        if id == 3 {
+            properties.set("advertised.listeners", &format!("PLAINTEXT://{nowhere}"));
+        }
+    });
+    let cluster = cluster.expect("three brokers");
+    let client = TestClient::to(cluster.brokers[0].address());
+    let topic = create(&client, 1, &[3, 1, 2], 2).await;
+    until(&client, &topic, |leader, isr| leader.is_some() && isr == nodes(&[1, 2])).await;
+    write(&client, &topic, 1, 0..10).await;
+    let cause = format!("cause | false | broker 3 at {nowhere} is down or unreachable");
+    let at = cluster.brokers[0].address().to_string();
+    await_rows(&[&cause], || health(&at).into_iter().take(1).collect());
+}
+
+/// KIP-352. The new replica cannot catch up, because its broker is down.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_replica_that_is_being_added_does_not_make_its_partition_under_replicated() {
+    let mut cluster = Cluster::start(3).expect("three brokers");
+    let at = cluster.brokers[0].address().to_string();
+    let client = TestClient::to(cluster.brokers[0].address());
+    let topic = create(&client, 1, &[1], 2).await;
+    run_sapwood(&at, "topic create degraded -p 1 -r 3").expect("a topic");
+    cluster.brokers[2].stop().expect("the third broker stops");
+    client.admin().reassign(&[(partition(&topic, 0), nodes(&[1, 3]))]).await.expect("it begins");
+    let script = |options: &[&str]| {
+        let mut command = sapwood_command().expect("the binary");
+        command.arg0("kafka-topics.sh").args(["--bootstrap-server", &at, "--describe"]);
+        CmdOutput::by(command.args(options)).expect("the script runs").out
+    };
+    let described = || script(&["--topic", "logs"]);
+    let is_moving = || {
+        described()
+            .contains("\tIsr: 1\tAdding Replicas: 3\tRemoving Replicas: \tElr:")
+            .then_some(())
+    };
+    wait::until("the reassignment", LIMIT, is_moving).unwrap_or_else(|_| panic!("{}", described()));
+    assert!(described().contains("ReplicationFactor: 1\t"), "{}", described());
+
+    let listed = || script(&["--under-replicated-partitions"]).lines().map(str::to_owned).collect();
+    await_rows(&["\tTopic: degraded\t"], listed);
+    let list = |option| run_sapwood(&at, &format!("topic list {option} -o name")).expect("topics");
+    assert_eq!([list("--under-replicated"), list("--under-min-isr")], ["degraded\n", ""]);
+    let health = health(&at);
+    for row in
+        ["replicas are in sync | false | degraded-0", "acks=all writes are possible | true | null"]
+    {
+        assert!(health.contains(&row.to_owned()), "{health:#?}");
+    }
+    assert!(doctor(&at).contains(&"replicas are in sync | wrong | degraded-0 | null".to_owned()));
+}
+
+#[test]
+fn a_watch_outlives_its_bootstrap_broker() {
+    let mut cluster = Cluster::start(3).expect("three brokers");
+    let (dir, first) = (tempfile::tempdir().expect("a directory"), cluster.brokers[0].address());
+    let mut command = sapwood_command().expect("the binary");
+    command.args(["cluster", "health", "--watch", "-b", &first.to_string()]);
+    let watch = Child::start("health", &mut command, &dir.path().join("out")).expect("it starts");
+    let prints = |text: &str| {
+        let printed = wait::until(text, LIMIT, || watch.output().contains(text).then_some(()));
+        printed.unwrap_or_else(|late| panic!("{late}\n{}", watch.output_tail()));
+    };
+    prints("brokers respond");
+    cluster.brokers[0].stop().expect("the first broker stops");
+    prints(&format!("broker 1 at {first} is down"));
+}
+
+/// Previously, a voter counted as running for three seconds after its last fetch.
+#[test]
+fn a_broker_cannot_stop_just_after_another_voter_has_stopped() {
+    let mut cluster = Cluster::start(3).expect("three brokers");
+    succeeds_in_time(&cluster, &["cluster", "health", "--can-stop", "3"]);
+    cluster.brokers[1].stop().expect("the second broker stops");
+    let refused = run_cli(&cluster, &["cluster", "health", "--can-stop", "3"]);
+    assert_eq!(refused.code, Some(10), "{refused:?}");
+}

@@ -1,0 +1,80 @@
+//! Our versions of Kafka's scripts. The clients tier compares them with the originals.
+
+mod console;
+mod tutorials;
+
+use sapwood_tests::fixtures::command_line::words;
+use sapwood_tests::process::binary;
+use std::fs;
+use std::process::{Command, Stdio};
+use tempfile::TempDir;
+
+/// Runs a command, and returns its standard output, standard error and exit code.
+fn output_of(mut command: Command) -> (String, String, Option<i32>) {
+    let output = command.stdin(Stdio::null()).output().expect("the command runs");
+    let text = |bytes: Vec<u8>| String::from_utf8(bytes).expect("text");
+    (text(output.stdout), text(output.stderr), output.status.code())
+}
+
+fn sapwood(arguments: &[&str]) -> Command {
+    let mut sapwood = Command::new(binary().expect("the binary"));
+    sapwood.args(arguments);
+    sapwood
+}
+
+#[test]
+fn install_shims_links_every_script_and_replaces_files_only_if_forced() {
+    let dir = TempDir::new().expect("a directory");
+    let path = dir.path().join("bin").display().to_string();
+    let (told, _, code) = output_of(sapwood(&["install-shims", &path]));
+    assert_eq!(code, Some(0));
+    for name in
+        broker::commands::kafka_scripts::all().map(|script| script.name).chain(["kafka-run-class"])
+    {
+        assert!(told.contains(&format!("created {path}/{name}.sh\n")), "{told}");
+    }
+    let again = output_of(sapwood(&["install-shims", &path])).0;
+    assert!(again.lines().all(|line| line.starts_with("already exists: ")), "{again}");
+
+    let theirs = dir.path().join("bin/kafka-topics.sh");
+    fs::remove_file(&theirs).expect("remove the link");
+    fs::write(&theirs, "theirs").expect("write a script");
+    let (_, complaint, code) = output_of(sapwood(&["install-shims", &path]));
+    assert_eq!(code, Some(1), "{complaint}");
+    assert!(complaint.contains("kafka-topics.sh") && complaint.contains("--force"), "{complaint}");
+    assert_eq!(fs::read_to_string(&theirs).expect("read it"), "theirs");
+    let (told, _, code) = output_of(sapwood(&["install-shims", "--force", &path]));
+    assert_eq!(code, Some(0));
+    assert!(told.contains("replaced ") && told.contains("kafka-topics.sh"), "{told}");
+}
+
+#[test]
+fn a_class_runs_by_name_and_replacements_for_outdated_options_are_suggested() {
+    let dir = TempDir::new().expect("a directory");
+    let path = dir.path().display().to_string();
+    assert_eq!(output_of(sapwood(&["install-shims", &path])).2, Some(0));
+    let script = |name: &str, arguments: &str| {
+        let mut script = Command::new(dir.path().join(name));
+        script.args(words(arguments));
+        output_of(script)
+    };
+    let version = script("kafka-run-class.sh", "kafka.admin.TopicCommand --version");
+    assert_eq!(version, ("4.4.0\n".into(), String::new(), Some(0)));
+    let (_, complaint, code) = script("kafka-run-class.sh", "kafka.tools.Nope");
+    assert_eq!(code, Some(1));
+    assert!(complaint.contains("org.apache.kafka.tools.TopicCommand"), "{complaint}");
+
+    let (told, answer, code) = script(
+        "kafka-topics.sh",
+        "--create --zookeeper 127.0.0.1:1,127.0.0.2:1/kafka --topic logs --partitions 3",
+    );
+    let line = "kafka-topics.sh --create --bootstrap-server 127.0.0.1:9092,127.0.0.2:9092 --topic logs --partitions 3";
+    assert_eq!((told.as_str(), code), ("", Some(1)));
+    assert!(answer.lines().any(|printed| printed.trim() == line), "{answer}");
+    let (_, answer, _) =
+        script("kafka-consumer-groups.sh", "--zookeeper 127.0.0.1:1 --list --new-consumer");
+    assert!(
+        answer.contains("    kafka-consumer-groups.sh --bootstrap-server 127.0.0.1:9092 --list\n"),
+        "{answer}"
+    );
+}

@@ -1,0 +1,33 @@
+//! The default tier: real brokers with our own client. Only the ignored tests, which belong to the
+//! soak tier, may need root, the network or another toolchain (docs/testing.md).
+
+mod answers;
+mod bench;
+mod bench_trouble;
+mod cli;
+mod client;
+mod cluster;
+mod compaction;
+mod completion;
+mod configs;
+mod console;
+mod crash;
+mod docs;
+mod graphite;
+mod group_protocols;
+mod hostile;
+mod images;
+mod kafka_scripts;
+mod kafka_server;
+mod log_files;
+mod logs;
+mod metrics;
+mod retention;
+mod security;
+mod server_config;
+mod signals;
+mod systemd;
+mod tidy;
+mod transactions;
+mod unopened;
+mod versions;

@@ -1,0 +1,197 @@
+//! Links: their permissions, their secrets, and a source with users and ACLs.
+
+mod tls;
+
+use std::path::Path;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use bytes::Bytes;
+use protocol::ErrorCode;
+use protocol::link::{LinkChange, LinkMessage, LinkRequest, LinkSpec, LinkUser, TAG};
+use protocol::messages::DescribeClusterRequest;
+use sapwood_tests::fixtures::acls::AUTHORIZER;
+use sapwood_tests::fixtures::logins::{add_logins, login, with};
+use sapwood_tests::process::{CmdOutput, Properties, Sapwood, run_sapwood, wait, write_numbers};
+use sapwood_tests::raw_client::RawClient;
+
+use super::LIMIT;
+
+const PASSWORD: &str = "the-password-of-the-link";
+
+/// Runs a command as a super user. It must succeed.
+fn run(broker: &Sapwood, words: &str) -> String {
+    run_sapwood(&broker.address().to_string(), words).unwrap_or_else(|error| panic!("{error:#}"))
+}
+
+/// Repeats a command until its output satisfies `is_wanted`.
+fn await_output(broker: &Sapwood, words: &str, is_wanted: impl Fn(&str) -> bool) {
+    let (address, mut last) = (broker.address().to_string(), None);
+    let words: Vec<&str> = words.split(' ').chain(["-b", &address]).collect();
+    let found = wait::until_slowly("the output", LIMIT, || {
+        let output = last.insert(CmdOutput::by_sapwood(&words).expect("sapwood runs"));
+        is_wanted(&output.out).then_some(())
+    });
+    assert!(found.is_ok(), "{words:?}: {last:#?}");
+}
+
+fn await_text(broker: &Sapwood, words: &str, text: &str) {
+    await_output(broker, words, |output| output.contains(text));
+}
+
+fn ask(client: &mut RawClient, tag: i32, field: Bytes) -> i16 {
+    let request = DescribeClusterRequest::default().with_unknown_tagged_field(tag, field);
+    client.ask(0, &request).error_code
+}
+
+fn encoded(request: &LinkRequest) -> Bytes {
+    request.to_fields().remove(&TAG).expect("the field is set")
+}
+
+/// Starts a source with records, and a user for the link that may only read. Returns it with the flags of the link.
+fn secured_source() -> (Sapwood, String) {
+    let source = Sapwood::start_with(Properties::enable_scram_and_acls).expect("a source");
+    for command in [
+        format!("user create link --password {PASSWORD}").as_str(),
+        "acl create --allow link --topic * --operation read,describe-configs",
+        "acl create --allow link --cluster --operation describe,describe-configs",
+        "topic create orders",
+    ] {
+        run(&source, command);
+    }
+    write_numbers(&source.address().to_string(), "orders", 0..3).expect("records");
+    let settings = login(source.properties().scram_address(), "SCRAM-SHA-256", "link", PASSWORD);
+    let flags: Vec<_> = settings.iter().map(|one| format!("--source-setting {one}")).collect();
+    (source, flags.join(" "))
+}
+
+fn assert_no_file_has(dir: &Path, secret: &str) {
+    for entry in std::fs::read_dir(dir).expect("a directory") {
+        let path = entry.expect("an entry").path();
+        if path.is_dir() {
+            assert_no_file_has(&path, secret);
+        } else {
+            let bytes = std::fs::read(&path).expect("a file");
+            assert!(!String::from_utf8_lossy(&bytes).contains(secret), "{}", path.display());
+        }
+    }
+}
+
+#[test]
+fn describing_links_takes_one_permission_and_changing_them_takes_two() {
+    let mut address = String::new();
+    let broker = Sapwood::start_with(|properties| {
+        properties.set("authorizer.class.name", AUTHORIZER).set("super.users", "User:ANONYMOUS");
+        address = add_logins(properties);
+    });
+    let broker = broker.expect("a broker");
+    run(&broker, "user create ada --password hers");
+    let mut ada = RawClient::log_in(address.parse().expect("an address"), "ada", "hers");
+    let changes = [
+        LinkRequest::Create(LinkSpec::default()),
+        LinkRequest::Update(LinkSpec::default()),
+        LinkRequest::Change(LinkChange::default()),
+        LinkRequest::ImportUsers(Vec::new()),
+    ];
+    let denied = ErrorCode::ClusterAuthorizationFailed.code();
+    for (operations, may_describe, may_change) in [
+        ("describe", false, false),
+        ("alter", false, false),
+        ("describe-configs,alter", true, false),
+        ("alter-configs", true, false),
+        ("alter,alter-configs", true, true),
+    ] {
+        run(&broker, &format!("acl create --allow ada --cluster --operation {operations}"));
+        let mut may = |request: &LinkRequest| ask(&mut ada, TAG, encoded(request)) != denied;
+        assert_eq!(may(&LinkRequest::Describe(None)), may_describe, "{operations}");
+        assert_eq!(changes.each_ref().map(may), [may_change; 4], "{operations}");
+        assert_eq!(
+            ask(&mut ada, TAG + 1, Bytes::new()),
+            denied,
+            "only brokers coordinate a switch"
+        );
+        run(&broker, "acl delete --user ada -y");
+    }
+}
+
+#[test]
+fn the_secrets_of_a_link_appear_in_no_response_and_in_no_file() {
+    let (_source, flags) = secured_source();
+    let here = Sapwood::start_in(vec![("SAPWOOD_LOG", "trace".into())], |properties| {
+        properties.set("password.encoder.secret", "a long random text");
+    });
+    let mut here = here.expect("a broker");
+    // Regression test: the client ignores this key, and its value was shown under the name `ssl.`.
+    let ignored = format!("sasl.oauthbearer.assertion.private.key.passphrase={PASSWORD}");
+    run(&here, &format!("link create old {flags} --source-setting {ignored}"));
+    await_text(&here, "link list -o json", "\"lag\": 0");
+    let described = run(&here, "link describe old -o json");
+    assert!(described.contains("sasl.password=[hidden]"), "{described}");
+    assert!(!described.contains(PASSWORD), "{described}");
+    await_text(&here, "link describe old -o json", "this cluster does not enforce them");
+    here.stop().expect("a clean shutdown");
+    assert_no_file_has(here.properties().dir(), PASSWORD);
+}
+
+#[test]
+#[ignore = "slow: restarts the broker with other keys"]
+fn a_link_with_secrets_needs_the_key_that_encrypted_them() {
+    let (source, flags) = secured_source();
+    let mut here = Sapwood::start().expect("a broker");
+    let refused = run_sapwood(&here.address().to_string(), &format!("link create old {flags}"));
+    let refused = refused.expect_err("there is no key").to_string();
+    assert!(refused.contains("password.encoder.secret is not set"), "{refused}");
+    let restart_with = |here: &mut Sapwood, secret: &str| {
+        here.stop().expect("a clean shutdown");
+        here.configure(|properties| {
+            properties.set("password.encoder.secret", secret);
+        });
+        here.restart().expect("the broker restarts");
+    };
+    restart_with(&mut here, "first");
+    run(&here, &format!("link create old {flags}"));
+    restart_with(&mut here, "second");
+    await_text(&here, "link describe old -o json", "cannot decrypt sasl.password");
+    run(&here, &format!("link update old {flags}"));
+    restart_with(&mut here, "second");
+    write_numbers(&source.address().to_string(), "orders", 777..778).expect("a record");
+    await_text(&here, "topic consume orders -o start -e -q", "777");
+}
+
+#[test]
+#[ignore = "slow: waits for rounds of copying settings"]
+fn an_imported_user_has_the_password_the_acls_and_the_quotas_of_the_source() {
+    let (source, flags) = secured_source();
+    run(&source, "acl create --allow ada --topic orders --operation describe,describe-configs");
+    run(&source, "quota set --user ada --produce 10MiB");
+    let here = Sapwood::start_with(Properties::enable_scram_and_acls).expect("a broker");
+    run(&here, "acl create --allow local --topic orders --operation read");
+    run(&here, &format!("link create old {flags}"));
+    // The credential in the example of RFC 7677.
+    let bytes = |text: &str| Bytes::from(STANDARD.decode(text).expect("Base64"));
+    let import = LinkRequest::ImportUsers(vec![LinkUser {
+        name: "ada".into(),
+        mechanism: 1,
+        iterations: 4_096,
+        salt: bytes("W22ZaJ0SNY7soEsUEjb6gQ=="),
+        stored_key: bytes("WG5d8oPm3OtcPnkdi4Uo7BkeZkBFzpcXkuLmtbsT4qY="),
+        server_key: bytes("wfPLwcE6nTWhTAmQ7tl2KeoiWGPlZqQxSrmfPwDl2dU="),
+    }]);
+    assert_eq!(ask(&mut RawClient::connect(here.address()), TAG, encoded(&import)), 0);
+    await_text(&here, "topic list", "orders");
+    let ada = login(here.properties().scram_address(), "SCRAM-SHA-256", "ada", "pencil");
+    let describe = || with(&ada, &["topic", "describe", "orders"]).code;
+    assert_eq!(describe(), Some(0));
+    assert_eq!(run(&here, "quota list"), run(&source, "quota list"));
+
+    run(&here, "acl delete --user link -y");
+    run(&source, "acl delete --user ada -y");
+    run(&source, "quota unset --user ada");
+    await_output(&here, "acl list", |acls| {
+        acls.contains("User:link") && !acls.contains("User:ada")
+    });
+    await_output(&here, "quota list", |quotas| !quotas.contains("ada"));
+    assert_eq!(describe(), Some(4));
+    assert!(run(&here, "acl list").contains("User:local"), "a link removes only its own entries");
+    await_text(&here, "link describe old -o json", "reverted a change to the ACL of User:link");
+}

@@ -1,0 +1,103 @@
+//! Quotas for clients.
+
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use sapwood_tests::process::{CmdOutput, Sapwood, sapwood_command, wait};
+
+/// Runs a command that writes or reads a few megabytes, and returns how long it took.
+fn takes(command: &mut Command) -> Duration {
+    let began = wait::now();
+    let output = CmdOutput::by(command.stdin(Stdio::null())).expect("sapwood runs");
+    assert_eq!(output.code, Some(0), "{output:?}");
+    began.elapsed()
+}
+
+/// The test checks only that throttled clients take a minimum time, so it also passes on slow machines.
+#[test]
+fn produce_and_fetch_quotas_limit_a_client() {
+    let broker = Sapwood::start().expect("a broker");
+    let address = broker.address().to_string();
+    let sapwood = |arguments: &[&str]| {
+        let mut sapwood = sapwood_command().expect("the binary");
+        sapwood.args(["-b", &address]).args(arguments);
+        sapwood
+    };
+    let done = |arguments: &[&str]| takes(&mut sapwood(arguments));
+    done(&["topic", "create", "logs"]);
+    done(&["quota", "set", "--client", "noisy", "--produce", "1MB", "--fetch", "1MB"]);
+
+    let file = tempfile::NamedTempFile::new().expect("a file");
+    std::fs::write(file.path(), format!("{}\n", "x".repeat(99_999)).repeat(40)).expect("written");
+    let write = |client: &str| {
+        let input = std::fs::File::open(file.path()).expect("the file exists");
+        let client = format!("client.id={client}");
+        let mut produce =
+            sapwood(&["topic", "produce", "logs", "-X", &client, "-X", "batch.size=200000"]);
+        let began = wait::now();
+        let status = produce.stdin(input).status().expect("sapwood runs");
+        assert!(status.success());
+        began.elapsed()
+    };
+    // The data allowed for the first second is not throttled, and the last request need not wait.
+    assert!(write("noisy") >= Duration::from_secs(2));
+    write("quiet");
+    let read = |client: &str| {
+        let client = format!("client.id={client}");
+        let settings = ["-X", &client, "-X", "fetch.max.bytes=500000"];
+        done(
+            &[&["topic", "consume", "logs", "-o", "start", "-e", "-f", ""], &settings[..]].concat(),
+        )
+    };
+    assert!(read("noisy") >= Duration::from_secs(5));
+    read("quiet");
+
+    let listed =
+        CmdOutput::by(&mut sapwood(&["quota", "list", "--no-headers"])).expect("output").out;
+    assert!(listed.contains("noisy"), "{listed}");
+    done(&["quota", "unset", "--client", "noisy"]);
+    let listed =
+        CmdOutput::by(&mut sapwood(&["quota", "list", "--no-headers"])).expect("output").out;
+    assert_eq!(listed, "");
+}
+
+/// A client that exceeds a quota gets an error that names the quota, and can continue later.
+#[test]
+fn topics_connections_and_mutations_can_have_quotas_too() {
+    let broker = Sapwood::start().expect("a broker");
+    let address = broker.address().to_string();
+    let sapwood = |arguments: &[&str]| {
+        let mut sapwood = sapwood_command().expect("the binary");
+        CmdOutput::by(sapwood.args(["-b", &address]).args(arguments)).expect("sapwood runs")
+    };
+    let done = |arguments: &[&str]| {
+        let output = sapwood(arguments);
+        assert_eq!(output.code, Some(0), "{output:?}");
+        output
+    };
+    done(&["topic", "create", "logs"]);
+    done(&["quota", "set", "--topic", "logs", "--produce", "1MB"]);
+    done(&["quota", "set", "--address", "127.0.0.1", "--connections", "1000"]);
+    done(&["quota", "set", "--user", "*", "--mutations", "0.5", "--request-time", "50"]);
+    let listed = done(&["quota", "list", "--no-headers"]).out;
+    assert_eq!(listed.lines().count(), 3, "{listed}");
+    let wrong = sapwood(&["quota", "set", "--address", "127.0.0.1", "--produce", "1MB"]);
+    assert!(wrong.err.contains("connection_creation_rate"), "{wrong:?}");
+
+    let line = "x".repeat(99_999);
+    let file = tempfile::NamedTempFile::new().expect("a file");
+    std::fs::write(file.path(), format!("{line}\n").repeat(40)).expect("written");
+    let mut produce = sapwood_command().expect("the binary");
+    produce.args(["-b", &address, "topic", "produce", "logs", "-X", "batch.size=200000"]);
+    let input = std::fs::File::open(file.path()).expect("the file exists");
+    let began = wait::now();
+    assert!(produce.stdin(input).status().expect("sapwood runs").success());
+    assert!(began.elapsed() >= Duration::from_secs(2), "{:?}", began.elapsed());
+
+    // Ten partitions cost twenty seconds of this quota, and the burst allowance covers eleven. So requests are refused for nine seconds.
+    done(&["topic", "create", "wide", "--partitions", "10"]);
+    let refused = sapwood(&["topic", "create", "one-more"]);
+    assert!(refused.err.contains("controller_mutation_rate"), "{refused:?}");
+    done(&["quota", "unset", "--user", "*"]);
+    done(&["topic", "create", "one-more"]);
+}

@@ -1,0 +1,32 @@
+//! Users of the cluster, and the SASL mechanisms with which they authenticate.
+
+use sapwood_tests::fixtures::logins::{add_logins, login, with};
+use sapwood_tests::process::{CmdOutput, Sapwood, sapwood_command};
+use std::os::unix::process::CommandExt;
+
+#[test]
+fn a_cluster_has_the_users_that_it_was_formatted_with() {
+    let mut address = String::new();
+    let broker = Sapwood::start_with(|properties| {
+        address = add_logins(properties);
+        let file = properties.write().expect("write the configuration").display().to_string();
+        let mut format = sapwood_command().expect("the binary");
+        format.arg0("kafka-storage.sh").args(["format", "--standalone", "-c", &file]);
+        format.args(["-t", "AAAAAAAAAAAAAAAAAAAAAQ"]);
+        format.args(["--add-scram", "SCRAM-SHA-256=[name=ada,password=replaced]"]);
+        format.args(["--add-scram", "SCRAM-SHA-256=[name=ada,password=hers]"]);
+        format.args(["--add-scram", "SCRAM-SHA-512=[name=bob,password=his]"]);
+        let output = CmdOutput::by(&mut format).expect("sapwood runs");
+        assert_eq!(output.code, Some(0), "{output:?}");
+    });
+    let mut broker = broker.expect("a broker");
+    let ada = login(&address, "SCRAM-SHA-256", "ada", "hers");
+    for user in [&ada, &login(&address, "SCRAM-SHA-512", "bob", "his")] {
+        assert_eq!(with(user, &["topic", "list"]).code, Some(0), "{user:?}");
+    }
+    let open = broker.address().to_string();
+    let deleted = CmdOutput::by_sapwood(&["-b", &open, "user", "delete", "ada", "-y"]);
+    assert_eq!(deleted.expect("sapwood runs").code, Some(0));
+    broker.restart().expect("the broker restarts");
+    assert_eq!(with(&ada, &["topic", "list"]).code, Some(4), "a deleted user must be rejected");
+}

@@ -1,0 +1,137 @@
+//! Exactly-once semantics of our producer, with both transaction versions.
+
+mod bank;
+mod fenced;
+mod lost;
+mod refused;
+
+use std::sync::Arc;
+
+use client::Error;
+use client::admin::{FeatureChange, NewTopic, UpgradeType};
+use client::consumer::GroupMetadata;
+use client::offsets::{Committed, CommittedOffset, Isolation};
+use client::producer::{Producer, ProducerOptions, Record};
+use protocol::ErrorCode;
+use protocol::ids::{Offset, TopicName};
+use sapwood_tests::process::Sapwood;
+use sapwood_tests::test_client::{TestClient, partition, partitions_of};
+
+const PARTITIONS: i32 = 4;
+
+/// Sends one record to each partition.
+async fn send(producer: &Producer, topic: &TopicName, value: &'static str) -> Result<(), Error> {
+    for of in partitions_of(topic, PARTITIONS) {
+        let record = Record::new(of.topic, value).partition(of.partition);
+        drop(producer.send(record).await?);
+    }
+    Ok(())
+}
+
+async fn aborts_commits_and_is_fenced(version: i16) {
+    let broker = Sapwood::start().expect("a broker");
+    let client = TestClient::to(broker.address());
+    let level = FeatureChange { name: "transaction.version".into(), level: version };
+    let (admin, downgrade) = (client.admin(), UpgradeType::SafeDowngrade);
+    admin.update_features(&[level], downgrade, false).await.expect("the feature is updated");
+    let coins = client.create(NewTopic::new("coins").partitions(PARTITIONS)).await;
+    let coins = coins.expect("the topic");
+    let options =
+        || ProducerOptions { transactional_id: Some("bank".into()), ..ProducerOptions::default() };
+    let client = TestClient::to(broker.address());
+    let bank = client.producer(options()).expect("a producer");
+    assert!(matches!(bank.begin_transaction(), Err(Error::Invalid(_))), "it is not initialized");
+    bank.init_transactions().await.expect("the producer is initialized");
+    assert!(matches!(send(&bank, &coins, "none").await, Err(Error::Invalid(_))));
+    for (value, commits) in
+        [("aborted", false), ("first", true), ("aborted", false), ("last", true)]
+    {
+        bank.begin_transaction().expect("no other transaction is open");
+        send(&bank, &coins, value).await.expect("the records are accepted");
+        match commits {
+            true => bank.commit_transaction().await.expect("the commit succeeds"),
+            false => {
+                bank.flush().await;
+                bank.abort_transaction().await.expect("the abort succeeds");
+            }
+        }
+    }
+    let read = client.read_as(&coins, PARTITIONS, Isolation::ReadCommitted).await;
+    for (of, records) in read.expect("the topic is read") {
+        let values: Vec<_> = records.iter().filter_map(|record| record.value.as_deref()).collect();
+        assert_eq!(values, [b"first".as_slice(), b"last"], "{of}");
+    }
+    let tellers = GroupMetadata {
+        group: "tellers".into(),
+        generation: -1,
+        member: String::new(),
+        instance: None,
+    };
+    for (offset, commits) in [(1, true), (2, false)] {
+        let place = CommittedOffset::at(Offset(offset));
+        let offsets = Committed::from([(partition(&coins, 0), place)]);
+        bank.begin_transaction().expect("no other transaction is open");
+        bank.send_offsets_to_transaction(&offsets, &tellers).await.expect("the offsets");
+        match commits {
+            true => bank.commit_transaction().await.expect("the commit succeeds"),
+            false => bank.abort_transaction().await.expect("the abort succeeds"),
+        }
+    }
+    let committed = client.admin().committed_offsets("tellers").await.expect("the offsets");
+    let committed = committed[&partition(&coins, 0)].as_ref().map(|at| at.offset);
+    assert_eq!(committed, Some(Offset(1)));
+
+    let other = client.producer(options()).expect("a producer");
+    other.init_transactions().await.expect("the second producer fences the first");
+    bank.begin_transaction().expect("the fenced producer does not know yet");
+    send(&bank, &coins, "of nobody").await.expect("the records are accepted");
+    assert!(bank.commit_transaction().await.is_err(), "the producer is fenced");
+    let fenced = bank.abort_transaction().await.expect_err("the producer is fenced");
+    assert_eq!(fenced.code(), Some(ErrorCode::ProducerFenced), "{fenced}");
+    assert_eq!(bank.begin_transaction(), Err(fenced));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn our_producer_commits_aborts_and_is_fenced() {
+    aborts_commits_and_is_fenced(2).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn our_producer_also_supports_the_first_transaction_version() {
+    aborts_commits_and_is_fenced(1).await;
+}
+
+/// If the producer accepted a record after the commit had stopped waiting for records, that record would end up in the next transaction, or
+/// in one that never ends.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn records_sent_during_a_commit_are_part_of_the_transaction() {
+    let broker = Sapwood::start().expect("a broker");
+    let client = TestClient::to(broker.address());
+    let coins = client.create(NewTopic::new("coins").partitions(1)).await.expect("the topic");
+    let transactional_id = Some("bank".into());
+    let options = ProducerOptions { transactional_id, ..ProducerOptions::default() };
+    let bank = Arc::new(client.producer(options).expect("a producer"));
+    bank.init_transactions().await.expect("the producer is initialized");
+    let mut taken = 0;
+    for _ in 0..10 {
+        bank.begin_transaction().expect("no other transaction is open");
+        send_one(&bank, &coins).await.expect("the transaction is open");
+        let (teller, topic) = (Arc::clone(&bank), coins.clone());
+        let teller = tokio::spawn(async move {
+            let mut taken = 1;
+            while send_one(&teller, &topic).await.is_ok() {
+                taken += 1;
+                tokio::task::yield_now().await;
+            }
+            taken
+        });
+        bank.commit_transaction().await.expect("the commit succeeds");
+        taken += teller.await.expect("the task sees the end of the transaction");
+    }
+    let read = client.read_as(&coins, 1, Isolation::ReadCommitted).await.expect("read the topic");
+    assert_eq!(read[&partition(&coins, 0)].len(), taken);
+}
+
+async fn send_one(producer: &Producer, topic: &TopicName) -> Result<(), Error> {
+    producer.send(Record::new(topic.clone(), "coin")).await.map(drop)
+}

@@ -1,0 +1,108 @@
+//! Kafka Connect with an exactly-once source: workers are killed and frozen, brokers are killed, and every line is written exactly once.
+
+use std::fs::File;
+use std::io::Write;
+use std::path::Path;
+use std::time::Duration;
+
+use sapwood_tests::peers::{Connect, Worker};
+use sapwood_tests::process::{Cluster, committed_numbers, run_sapwood, signal, wait};
+use serde_json::Value;
+
+const LIMIT: Duration = Duration::from_secs(120);
+const TOPIC: &str = "lines";
+const CONNECTOR: &str = "file";
+const ROUNDS: usize = 6;
+/// The number of lines written before a fault, and again during it.
+const LINES: usize = 500;
+
+fn start(connect: &Connect, bootstrap: &str, dir: &Path, name: &str) -> Worker {
+    let settings = [
+        &format!("bootstrap.servers={bootstrap}"),
+        "group.id=connect",
+        "exactly.once.source.support=enabled",
+        "config.storage.topic=connect-configs",
+        "offset.storage.topic=connect-offsets",
+        "status.storage.topic=connect-status",
+        "config.storage.replication.factor=3",
+        "offset.storage.replication.factor=3",
+        "status.storage.replication.factor=3",
+        "key.converter=org.apache.kafka.connect.storage.StringConverter",
+        "value.converter=org.apache.kafka.connect.storage.StringConverter",
+        // Another worker soon takes over the task of a lost worker.
+        "session.timeout.ms=6000",
+        "heartbeat.interval.ms=1000",
+        "scheduled.rebalance.max.delay.ms=0",
+    ];
+    connect.worker(name, dir, &settings).unwrap_or_else(|error| panic!("{name}: {error:#}"))
+}
+
+/// The index of the worker that runs the connector's task.
+fn running(workers: &[Worker; 2]) -> Option<usize> {
+    let status: Value = serde_json::from_str(&workers[0].status(CONNECTOR).ok()?).ok()?;
+    let task = status["tasks"].get(0).filter(|task| task["state"] == "RUNNING")?;
+    workers.iter().position(|worker| task["worker_id"] == worker.address().to_string())
+}
+
+#[test]
+#[ignore = "soak tier"]
+fn kafka_connect_copies_each_line_once_while_workers_and_brokers_are_killed() {
+    let mut cluster = Cluster::start(3).expect("three brokers");
+    let bootstrap = &cluster.bootstrap();
+    let connect = Connect::new().expect("Connect");
+    let dir = tempfile::tempdir().expect("a directory");
+    let path = dir.path().join("lines.txt");
+    let mut file = File::create(&path).expect("a file of lines");
+    let mut written = 0;
+    let mut write = || {
+        for _ in 0..LINES {
+            writeln!(file, "{written}").expect("a line");
+            written += 1;
+            wait::pause(Duration::from_millis(1));
+        }
+        written
+    };
+    let committed = || committed_numbers(bootstrap, TOPIC).expect("numbers");
+    run_sapwood(bootstrap, &format!("topic create {TOPIC} -p 1")).expect("a topic");
+    let mut workers = ["one", "two"].map(|name| start(&connect, bootstrap, dir.path(), name));
+    let configuration = serde_json::json!({
+        "connector.class": "org.apache.kafka.connect.file.FileStreamSourceConnector",
+        "file": path, "topic": TOPIC,
+    });
+    workers[0].configure(CONNECTOR, &configuration.to_string()).expect("a connector");
+    for turn in 0..ROUNDS {
+        let at = wait::until("the task to run", LIMIT, || running(&workers)).expect("in time");
+        let before = write();
+        let child = &mut workers[at].child;
+        match turn % 2 {
+            0 => child.kill(),
+            _ => signal::freeze(child.pid()),
+        }
+        let broker = &mut cluster.brokers[turn % 3];
+        broker.kill();
+        write();
+        broker.restart().expect("the broker restarts");
+        let has_gone_on = || {
+            workers[1 - at].start_failed(CONNECTOR).expect("the other worker restarts the tasks");
+            (committed().len() > before).then_some(())
+        };
+        wait::until("the other worker to take over", LIMIT, has_gone_on).expect("in time");
+        match turn % 2 {
+            0 => workers[at] = start(&connect, bootstrap, dir.path(), &format!("again-{turn}")),
+            _ => signal::thaw(workers[at].child.pid()),
+        }
+        // A thawed worker believes that it still runs its old task, until it hears from the others.
+        let are_both_there = || {
+            let group = run_sapwood(bootstrap, "group describe connect").expect("a group");
+            (group.contains("Stable") && group.contains("count  2")).then_some(())
+        };
+        wait::until("both workers to join", LIMIT, are_both_there).expect("in time");
+    }
+    let all = write();
+    let is_there = || {
+        workers[0].start_failed(CONNECTOR).expect("the worker restarts the tasks");
+        (committed().len() >= all).then_some(())
+    };
+    wait::until("all lines to be written", LIMIT, is_there).expect("in time");
+    assert!(committed().into_iter().eq(0..all), "a line is missing or duplicated");
+}

@@ -1,0 +1,112 @@
+//! The console, in a real browser and with curl.
+
+use std::io::{BufRead, BufReader};
+use std::path::Path;
+use std::process::{Command, Stdio};
+
+use client::admin::NewTopic;
+use client::producer::{Producer, Record};
+use sapwood_tests::peers::browser_script;
+use sapwood_tests::process::{CmdOutput, Sapwood, free_port, target_dir};
+use sapwood_tests::test_client::TestClient;
+
+/// A record value with HTML markup, which the page must escape.
+const LIVE: &str = "<b>seen as it comes</b>";
+
+struct Shown {
+    broker: Sapwood,
+    http: String,
+    /// A producer with an open transaction.
+    _undecided: Producer,
+}
+
+/// Starts a broker with two topics, one of which a group has read in part.
+async fn broker() -> Shown {
+    let http = format!("127.0.0.1:{}", free_port());
+    let broker = Sapwood::start_with(|properties| {
+        properties.set("http.listener", &http);
+    })
+    .expect("a broker");
+    let client = TestClient::to(broker.address());
+    let logs =
+        client.create(NewTopic::new("logs").partitions(4).config("retention.ms", "86400000"));
+    let logs = logs.await.expect("a topic");
+    client
+        .create(NewTopic::new("a.topic_with-every.kind_of-letter").partitions(1))
+        .await
+        .expect("another");
+    let line = |number: usize| {
+        let value = format!(
+            "10.0.0.{number} - - \"GET /<script>alert({number})</script> HTTP/1.1\" 200 größer"
+        );
+        Record::new(logs.clone(), value).key(format!("client-{}", number % 5))
+    };
+    client.write((0..100).map(line)).await.expect("records are written");
+    client
+        .write([Record::new(logs.clone(), vec![0, 159, 146, 150]).key("bytes")])
+        .await
+        .expect("bytes");
+    let address = broker.address().to_string();
+    let read = ["topic", "consume", "logs", "-g", "readers", "-n", "40", "-b", &address];
+    assert!(
+        CmdOutput::by_sapwood(&read).expect("sapwood runs").code == Some(0),
+        "a group must read"
+    );
+    let undecided = client.leave_open("undecided", Record::new(logs, "a coin"));
+    let undecided = undecided.await.expect("a transaction");
+    Shown { broker, http, _undecided: undecided }
+}
+
+#[tokio::test]
+async fn every_page_works_in_light_and_dark_mode_on_desktop_and_phone() {
+    let shown = broker().await;
+    let pictures = target_dir().join("console");
+    std::fs::create_dir_all(&pictures).expect("a directory for pictures");
+    let mut browser = look(&shown.http, &pictures);
+    let output = browser.stdout.take().expect("the browser's output");
+    let client = TestClient::to(shown.broker.address());
+    let mut lines = BufReader::new(output).lines();
+    let mut seen = false;
+    while let Some(Ok(line)) = lines.next() {
+        match line.as_str() {
+            "FOLLOWING" => {
+                let logs = protocol::ids::TopicName::new("logs").expect("a topic name");
+                client.write([Record::new(logs, LIVE)]).await.expect("one more record");
+            }
+            "SEEN" => seen = true,
+            other => println!("{other}"),
+        }
+    }
+    assert!(browser.wait().expect("node exits").success() && seen, "see the output of the browser");
+}
+
+fn look(http: &str, pictures: &Path) -> std::process::Child {
+    let mut node = browser_script("console_browser.js").expect("a browser");
+    node.args([&format!("http://{http}"), "logs", "readers"]).arg(pictures);
+    node.stdout(Stdio::piped()).spawn().expect("node runs")
+}
+
+#[tokio::test]
+async fn a_foreign_host_name_that_resolves_to_the_loopback_address_is_rejected() {
+    let shown = broker().await;
+    let get = |host: &str, path: &str| {
+        let url = format!("http://{}{path}", shown.http);
+        let host = format!("Host: {host}");
+        CmdOutput::by(Command::new("curl").args(["-s", "-i", "-H", host.trim_end(), &url]))
+            .expect("curl runs")
+            .out
+    };
+    assert!(get("localhost", "/topics/logs").starts_with("HTTP/1.1 200"));
+    let refused = get("rebound.example", "/topics/logs");
+    assert!(refused.starts_with("HTTP/1.1 421") && !refused.contains("GET /"), "{refused}");
+    for path in ["/metrics", "/healthz", "/readyz", "/startupz", "/style.css", "/unknown"] {
+        assert!(get("rebound.example:9644", path).starts_with("HTTP/1.1 421"), "{path}");
+    }
+    // For an empty value, curl sends no header.
+    for host in ["localhost:9644", "[::1]:9644", "127.0.0.1", ""] {
+        assert!(get(host, "/metrics").starts_with("HTTP/1.1 200"), "{host}");
+    }
+    let policy =
+        "content-security-policy: default-src 'none'; style-src 'self'; script-src 'self';";
+    assert!(get("localhost", "/").contains(policy));
+}

@@ -1,0 +1,51 @@
+//! Go clients.
+
+use protocol::ApiKey;
+use sapwood_tests::peers::Scenario::{Later, Must};
+use sapwood_tests::peers::{Broker, CODECS, Peer, franz_go_tests};
+
+#[test]
+fn franz_go_produces_consumes_in_groups_and_administers() {
+    let scenarios = [
+        Must("acks-1"),
+        Must("auto-create"),
+        Must("group-cooperative"),
+        Must("group-range"),
+        Must("commit-resume"),
+        Must("admin"),
+        Later("transactions", ApiKey::EndTxn),
+    ];
+    Peer::go("franz-go").expect("the peer").run(&[&CODECS, &scenarios]).expect("franz-go");
+}
+
+/// Groups of both protocols pass records to each other while members join and leave, with and without transactions. One test is skipped: it
+/// expects a subscription pattern to match internal topics, but our broker excludes them.
+#[test]
+#[ignore = "soak tier"]
+fn franz_gos_own_tests_of_groups_and_transactions_pass() {
+    let broker = Broker::start().expect("a broker");
+    let tests = ["TestGroupSimple", "TestGroupETL", "TestTxnEtl"];
+    franz_go_tests(&broker, &tests).expect("all pass");
+}
+
+#[test]
+#[ignore = "soak tier"]
+fn sarama_produces_and_consumes_in_groups() {
+    let scenarios = [
+        Must("oldest"),
+        Must("newest"),
+        Must("idempotent"),
+        Must("auto-create"),
+        Must("commit-resume"),
+        Must("admin"),
+        Must("transactions"),
+    ];
+    Peer::go("sarama").expect("the peer").run(&[&CODECS, &scenarios]).expect("sarama");
+}
+
+#[test]
+#[ignore = "soak tier"]
+fn kafka_go_produces_and_consumes_in_groups() {
+    let scenarios = [Must("group"), Must("commit-resume"), Must("admin")];
+    Peer::go("kafka-go").expect("the peer").run(&[&CODECS, &scenarios]).expect("kafka-go");
+}

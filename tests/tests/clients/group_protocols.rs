@@ -1,0 +1,114 @@
+//! A group changes from the classic protocol to the consumer protocol and back, one member at a time, while it is reading.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
+
+use sapwood_tests::peers::python_packages;
+use sapwood_tests::process::{Child, Sapwood, ran, sapwood_command, wait, workspace};
+
+const TOPIC: &str = "numbers";
+const GROUP: &str = "readers";
+const LIMIT: Duration = Duration::from_secs(120);
+const STOP: Duration = Duration::from_secs(30);
+
+struct Readers {
+    packages: PathBuf,
+    bootstrap: String,
+    dir: tempfile::TempDir,
+    started: usize,
+}
+
+impl Readers {
+    fn command(&self, arguments: &[&str]) -> Command {
+        let mut python = Command::new("python3");
+        python.arg("-u").arg(workspace().join("tests/peers/python/reader.py"));
+        python.env("PYTHONPATH", &self.packages).args([&self.bootstrap, TOPIC]).args(arguments);
+        python
+    }
+
+    fn start(&mut self, protocol: &str, assignor: &str) -> Child {
+        self.started += 1;
+        let name = format!("{}-{protocol}", self.started);
+        let file = self.dir.path().join(&name).display().to_string();
+        let mut command = self.command(&[GROUP, protocol, &file]);
+        if protocol == "classic" {
+            command.arg(assignor);
+        }
+        Child::start(&name, &mut command, &self.dir.path().join(format!("{name}.log")))
+            .expect("a reader")
+    }
+
+    /// The number of times that each number was read.
+    fn read(&self) -> BTreeMap<u32, usize> {
+        let mut counts = BTreeMap::new();
+        let is_of_records = |path: &PathBuf| path.extension().is_none();
+        let files = std::fs::read_dir(self.dir.path()).expect("the directory");
+        for file in files.filter_map(|file| Some(file.ok()?.path())).filter(is_of_records) {
+            for line in std::fs::read_to_string(file).unwrap_or_default().lines() {
+                *counts.entry(line.parse().expect("a number")).or_default() += 1;
+            }
+        }
+        counts
+    }
+
+    fn logs(&self, dir: &Path) -> String {
+        let files = std::fs::read_dir(dir).expect("the directory");
+        let logs = files.filter_map(|file| Some(file.ok()?.path()));
+        let logs = logs.filter(|path| path.extension().is_some());
+        logs.map(|path| {
+            format!("{}\n{}\n", path.display(), std::fs::read_to_string(&path).unwrap_or_default())
+        })
+        .collect()
+    }
+}
+
+#[test]
+fn an_eager_group_can_switch_to_the_consumer_protocol_and_back() {
+    changes("range");
+}
+
+#[test]
+fn a_cooperative_group_can_switch_to_the_consumer_protocol_and_back() {
+    changes("cooperative-sticky");
+}
+
+fn changes(assignor: &str) {
+    let broker = Sapwood::start().expect("a broker");
+    let packages = python_packages("confluent-kafka", &["confluent-kafka==2.16.1"]);
+    let mut readers = Readers {
+        packages: packages.expect("the client"),
+        bootstrap: broker.address().to_string(),
+        dir: tempfile::tempdir().expect("a directory"),
+        started: 0,
+    };
+    let mut create = sapwood_command().expect("the binary");
+    create.args(["topic", "create", TOPIC, "-p", "6", "-b", &readers.bootstrap]);
+    ran("topic create", &mut create, LIMIT).expect("the topic");
+    let count = 25_000;
+    let mut fill = readers.command(&["fill", "0", &count.to_string()]);
+    let mut filling =
+        Child::start("fill", &mut fill, &readers.dir.path().join("fill.log")).expect("records");
+    let mut running = [0, 1, 2].map(|_| readers.start("classic", assignor));
+    let await_more = |readers: &Readers| {
+        let before = readers.read().len();
+        wait::until("more records to be read", LIMIT, || {
+            (readers.read().len() >= (before + 1_500).min(count)).then_some(())
+        })
+        .unwrap_or_else(|error| panic!("{error:#}\n{}", readers.logs(readers.dir.path())));
+    };
+    await_more(&readers);
+    for protocol in ["consumer", "classic"] {
+        for reader in &mut running {
+            reader.stop(STOP).expect("the reader exits");
+            *reader = readers.start(protocol, assignor);
+            await_more(&readers);
+        }
+    }
+    filling.wait(LIMIT).expect("all records are produced");
+    wait::until("all records to be read", LIMIT, || (readers.read().len() == count).then_some(()))
+        .unwrap_or_else(|error| panic!("{error:#}\n{}", readers.logs(readers.dir.path())));
+    let twice = readers.read().into_iter().filter(|(_, count)| *count > 1).count();
+    assert_eq!(twice, 0, "some records were read twice\n{}", readers.logs(readers.dir.path()));
+}

@@ -1,0 +1,35 @@
+//! Our versions of Kafka's scripts must match Apache Kafka's own tools: the same output, line by line, and the same exit code.
+//!
+//! The command lines are data, one per row: `tests/scripts/kafka-tools/*.txt`. Each file is run twice against one broker, with Kafka's
+//! tools and with ours, using the same topic and group names. Everything that the file created is deleted between the runs. Rows can be:
+//!
+//! ```text
+//! # a comment
+//! file NAME TEXT                 creates a file, which rows refer to as {dir}/NAME; \n in the text ends a line; each of the two runs
+//!                                starts with {dir} empty
+//! set sapwood … [<< TEXT]        prepares something with our own command line
+//! member kafka-console-consumer …  starts our consumer as a group member, and waits for its first record
+//! leave                          stops all members; this also happens at the end of the file
+//! kafka-topics {b} --list        a command to compare; {b} stands for --bootstrap-server ADDRESS, {a} for ADDRESS, {c} and
+//!                                {ac} for those of the broker's controller
+//! ```
+//!
+//! Standard error is compared too, except for log lines and stack traces. [`normal::of`] normalizes what differs between runs.
+//! `SAPWOOD_TEST_BROKER=kafka` runs both sets of tools against Apache Kafka. `SAPWOOD_TEST_ONLY` selects one file.
+
+mod bench;
+mod controllers;
+mod moves;
+mod normal;
+mod row;
+mod stage;
+mod transactions;
+
+use bench::Bench;
+
+#[test]
+fn our_applets_print_what_kafkas_own_tools_print() {
+    let bench = Bench::new().expect("a broker, Kafka's tools and ours");
+    let faults = bench.compare_all().expect("all scripts run");
+    assert!(faults.is_empty(), "{} differ\n\n{}", faults.len(), faults.join("\n\n"));
+}

@@ -1,0 +1,220 @@
+//! Programs that ship logs, or that monitor consumers.
+
+use sapwood_tests::examples::page;
+use sapwood_tests::peers::debian::Root;
+use sapwood_tests::peers::{Broker, maven};
+use sapwood_tests::process::{Child, Cluster, Sapwood, free_port, ran, run_sapwood, wait};
+use std::collections::BTreeSet;
+use std::fs;
+use std::io::{Read, Write};
+use std::net::TcpStream;
+use std::path::Path;
+use std::process::Command;
+use std::time::Duration;
+
+const LIMIT: Duration = Duration::from_secs(90);
+
+fn rsyslog() -> Root {
+    let packages =
+        ["rsyslog", "rsyslog-kafka", "libestr0", "libfastjson4", "liblognorm5", "librdkafka1"];
+    Root::unpacked("rsyslog", &packages).expect("rsyslog unpacks")
+}
+
+/// Starts a separate rsyslogd with `config`. The machine's own logging is not affected.
+fn start(root: &Root, dir: &Path, name: &str, config: &str) -> Child {
+    let file = dir.join(format!("{name}.conf"));
+    let work = format!("global(workDirectory=\"{}\")\n{config}", dir.display());
+    fs::write(&file, work).expect("write the configuration");
+    let modules =
+        root.path("usr/lib").join(format!("{}-linux-gnu/rsyslog", std::env::consts::ARCH));
+    let mut command = root.command("usr/sbin/rsyslogd");
+    command.args(["-n", "-i"]).arg(dir.join(format!("{name}.pid"))).arg("-f").arg(&file);
+    command.arg("-M").arg(modules);
+    Child::start(name, &mut command, &dir.join(format!("{name}.log"))).expect("rsyslogd starts")
+}
+
+fn lines_of(path: &Path) -> BTreeSet<String> {
+    fs::read_to_string(path).unwrap_or_default().lines().map(str::to_owned).collect()
+}
+
+/// Returns the two configurations of `docs/clients/rsyslog.md`, for files in `dir` and this broker.
+fn documented(dir: &Path, bootstrap: &str) -> [String; 2] {
+    let examples = page(Path::new("docs/clients/rsyslog.md")).expect("the page");
+    let local = format!("{}/", dir.display());
+    let configs = examples.iter().filter(|example| example.language == "rsyslog").map(|example| {
+        let text = example.text.replace("localhost:9092", bootstrap);
+        let dirs = ["/var/log/apache2/", "/var/spool/rsyslog/", "/var/log/"];
+        dirs.iter().fold(text, |text, dir| text.replace(dir, &local))
+    });
+    configs.collect::<Vec<_>>().try_into().expect("one to write and one to read")
+}
+
+/// Without `action.resumeRetryCount`, rsyslog discarded all lines for 30 seconds after it had failed to reach the brokers.
+#[test]
+#[ignore = "soak tier"]
+fn rsyslog_configured_as_documented_loses_no_line_while_brokers_restart() {
+    let mut cluster = Cluster::start(3).expect("three brokers");
+    // As in the documented configuration, rsyslog knows the address of only one broker.
+    let bootstrap = cluster.brokers[0].address().to_string();
+    run_sapwood(&bootstrap, "topic create apache_logs -p 3").expect("the topic");
+    let (root, dir) = (rsyslog(), tempfile::tempdir().expect("a directory"));
+    let mut input = fs::File::create(dir.path().join("access.log")).expect("the access log");
+    let [shipper, reader] = documented(dir.path(), &bootstrap);
+    let ship = start(&root, dir.path(), "ship", &shipper);
+    let read = start(&root, dir.path(), "read", &reader);
+    let mut sent = BTreeSet::new();
+    // Writes a line every few milliseconds, so that rsyslog is busy when it notices that a broker is gone.
+    let mut write_more = |sent: &mut BTreeSet<String>| {
+        let goal = sent.len() + 500;
+        let written = wait::until("more lines", LIMIT, || {
+            let line = format!("GET /page/{} HTTP/1.1", sent.len());
+            input.write_all(format!("{line}\n").as_bytes()).expect("a line is written");
+            sent.insert(line);
+            (sent.len() == goal).then_some(())
+        });
+        written.expect("the lines are written");
+    };
+    // Lines may arrive twice.
+    let await_all = |sent: &BTreeSet<String>| {
+        let received = || lines_of(&dir.path().join("from-kafka.log"));
+        let arrived = wait::until("all lines", LIMIT, || (received() == *sent).then_some(()));
+        let (missing, logs) =
+            (sent.difference(&received()).count(), [ship.output_tail(), read.output_tail()]);
+        assert!(arrived.is_ok(), "{missing} lines are missing: {logs:?}");
+    };
+    write_more(&mut sent);
+    await_all(&sent);
+    for broker in &mut cluster.brokers {
+        broker.stop().expect("a clean shutdown");
+        write_more(&mut sent);
+        broker.restart().expect("the broker restarts");
+        write_more(&mut sent);
+        await_all(&sent);
+    }
+    cluster.brokers.iter_mut().for_each(Sapwood::kill);
+    write_more(&mut sent);
+    for broker in &mut cluster.brokers {
+        broker.restart_alone().expect("the broker restarts");
+    }
+    write_more(&mut sent);
+    await_all(&sent);
+}
+
+/// Burrow does not start without ZooKeeper, although it uses ZooKeeper only for its notifiers' lock.
+fn start_zookeeper(dir: &Path, port: u16) -> Child {
+    let artifacts = [
+        "org.apache.zookeeper:zookeeper:3.8.4",
+        "io.dropwizard.metrics:metrics-core:4.1.12.1",
+        "org.xerial.snappy:snappy-java:1.1.10.5",
+    ];
+    let jars = maven("zookeeper", &artifacts).expect("ZooKeeper's jars");
+    let data = dir.join("zookeeper");
+    let config = format!(
+        "dataDir={}\nclientPort={port}\nclientPortAddress=127.0.0.1\nadmin.enableServer=false\n",
+        data.display()
+    );
+    fs::write(dir.join("zoo.cfg"), config).expect("write ZooKeeper's configuration");
+    let mut java = Command::new("java");
+    java.arg("-cp").arg(format!("{}/*", jars.display()));
+    java.arg("org.apache.zookeeper.server.ZooKeeperServerMain").arg(dir.join("zoo.cfg"));
+    let mut child =
+        Child::start("ZooKeeper", &mut java, &dir.join("zookeeper.log")).expect("ZooKeeper starts");
+    // ZooKeeper opens its port before it is ready, so wait until it answers.
+    let serves = wait::until("ZooKeeper", LIMIT, || {
+        (zookeeper_status(port).contains("Mode:") || child.ended().is_some()).then_some(())
+    });
+    assert!(serves.is_ok() && child.ended().is_none(), "{}", child.output_tail());
+    child
+}
+
+/// ZooKeeper's response to the command `srvr`, or an empty string.
+fn zookeeper_status(port: u16) -> String {
+    let mut answer = String::new();
+    if let Ok(mut stream) = TcpStream::connect(("127.0.0.1", port)) {
+        // A connection that was accepted too early never gets a response.
+        let _patience = stream.set_read_timeout(Some(Duration::from_secs(1)));
+        let _closed_early =
+            stream.write_all(b"srvr").and_then(|()| stream.read_to_string(&mut answer));
+    }
+    answer
+}
+
+#[test]
+#[ignore = "soak tier"]
+fn burrow_reads_the_lag_of_a_group_from_the_offsets_topic() {
+    let broker = Broker::start().expect("a broker");
+    let bootstrap = broker.bootstrap();
+    let root = Root::unpacked("burrow", &["burrow", "kcat", "librdkafka1", "libyajl2"])
+        .expect("Burrow unpacks");
+    let dir = tempfile::tempdir().expect("a directory");
+    let (http, zookeeper) = (free_port(), free_port());
+    let _zookeeper = start_zookeeper(dir.path(), zookeeper);
+    let config = format!(
+        r#"[general]
+pidfile="{dir}/burrow.pid"
+[logging]
+filename="{dir}/burrow.log"
+level="info"
+[zookeeper]
+servers=["127.0.0.1:{zookeeper}"]
+timeout=6
+root-path="/burrow"
+[client-profile.any]
+client-id="burrow"
+kafka-version="2.0.0"
+[cluster.local]
+class-name="kafka"
+servers=["{bootstrap}"]
+client-profile="any"
+topic-refresh=1
+offset-refresh=1
+[consumer.local]
+class-name="kafka"
+cluster="local"
+servers=["{bootstrap}"]
+client-profile="any"
+start-latest=false
+[httpserver.default]
+address="127.0.0.1:{http}"
+[storage.default]
+class-name="inmemory"
+workers=2
+intervals=5
+min-distance=1
+"#,
+        dir = dir.path().display()
+    );
+    fs::write(dir.path().join("burrow.toml"), config).expect("write the configuration");
+    let kcat = |arguments: &[&str]| -> String {
+        let mut command = root.command("usr/bin/kcat");
+        ran("kcat", command.args(["-b", &bootstrap]).args(arguments), LIMIT).expect("kcat succeeds")
+    };
+    let lines = dir.path().join("lines");
+    fs::write(&lines, "one\ntwo\nthree\n").expect("write lines");
+    let lines = lines.display().to_string();
+    let ship = || kcat(&["-P", "-t", "watched", "-p", "0", "-l", &lines]);
+    ship();
+    // A consumer that reads three records, commits them, and leaves.
+    let read =
+        || kcat(&["-G", "readers", "-q", "-c", "3", "-X", "auto.offset.reset=earliest", "watched"]);
+    read();
+    let mut command = root.command("usr/bin/Burrow");
+    command.arg("-config-dir").arg(dir.path());
+    let burrow =
+        Child::start("Burrow", &mut command, &dir.path().join("said")).expect("Burrow starts");
+    let url = format!("http://127.0.0.1:{http}/v3/kafka/local/consumer/readers/lag");
+    let lag = |wanted: u64| {
+        let told = wait::until(&format!("a lag of {wanted}"), LIMIT, || {
+            let output = Command::new("curl").args(["--silent", &url]).output().ok()?;
+            let answer: serde_json::Value = serde_json::from_slice(&output.stdout).ok()?;
+            (answer["status"]["totallag"].as_u64() == Some(wanted)).then_some(())
+        });
+        let log = fs::read_to_string(dir.path().join("burrow.log")).unwrap_or_default();
+        assert!(told.is_ok(), "{}\n{log}", burrow.output_tail());
+    };
+    ship();
+    read();
+    lag(0);
+    ship();
+    lag(3);
+}

@@ -1,0 +1,108 @@
+//! Common clients authenticate: with every SASL mechanism that they support, with and without TLS, and with a certificate. Each client
+//! writes and reads a topic that its user may access, and must report the right error for a wrong password or a forbidden topic.
+
+mod kcat;
+mod kerberos;
+mod secured;
+mod tls;
+
+use sapwood_tests::peers::Peer;
+
+use secured::{Refusals, logs_in};
+
+const MECHANISMS: &[&str] = &["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"];
+
+/// The Java client, with the settings of Logstash's plugin.
+fn java(version: &str) {
+    let words = Refusals {
+        stranger: "SaslAuthenticationException",
+        forbidden: "TopicAuthorizationException",
+    };
+    logs_in(&Peer::logstash(version).expect("the peer"), "auto-create", MECHANISMS, &words);
+}
+
+#[test]
+fn logstash_9_on_the_java_client_4_2_logs_in() {
+    java("4.2.0");
+}
+
+#[test]
+fn logstash_8_on_the_java_client_3_9_logs_in() {
+    java("3.9.1");
+}
+
+#[test]
+fn confluent_kafka_logs_in() {
+    let words = Refusals { stranger: "_AUTHENTICATION", forbidden: "TOPIC_AUTHORIZATION_FAILED" };
+    logs_in(&Peer::confluent_kafka().expect("the peer"), "auto-create", MECHANISMS, &words);
+}
+
+fn kafka_python(version: &str, scenario: &str, stranger: &'static str) {
+    let words = Refusals { stranger, forbidden: "TopicAuthorizationFailedError" };
+    logs_in(&Peer::kafka_python(version).expect("the peer"), scenario, MECHANISMS, &words);
+}
+
+/// This client uses SaslHandshake v0, which cannot report an authentication failure: the broker closes the connection, as Kafka does.
+/// Its producer waits for an unauthorized topic as if it were being created, so the test checks the admin client's error instead.
+#[test]
+fn kafka_python_2_0_logs_in() {
+    kafka_python("2.0.2", "codec-none", "<authenticating>");
+}
+
+#[test]
+#[ignore = "soak tier"]
+fn the_newest_kafka_python_logs_in() {
+    kafka_python("3.0.12", "auto-create", "SaslAuthenticationFailedError");
+}
+
+#[test]
+fn aiokafka_logs_in() {
+    let words = Refusals {
+        stranger: "SaslAuthenticationFailed",
+        forbidden: "TopicAuthorizationFailedError",
+    };
+    logs_in(&Peer::aiokafka().expect("the peer"), "auto-create", MECHANISMS, &words);
+}
+
+#[test]
+fn franz_go_logs_in() {
+    let words = Refusals {
+        stranger: "SASL_AUTHENTICATION_FAILED",
+        forbidden: "TOPIC_AUTHORIZATION_FAILED",
+    };
+    logs_in(&Peer::go("franz-go").expect("the peer"), "auto-create", MECHANISMS, &words);
+}
+
+#[test]
+fn sarama_logs_in() {
+    let words = Refusals {
+        stranger: "SASL Authentication failed",
+        forbidden: "not authorized to access this topic",
+    };
+    logs_in(&Peer::go("sarama").expect("the peer"), "auto-create", MECHANISMS, &words);
+}
+
+#[test]
+fn kafka_go_logs_in() {
+    let words = Refusals {
+        stranger: "SASL Authentication Failed",
+        forbidden: "Topic Authorization Failed",
+    };
+    logs_in(&Peer::go("kafka-go").expect("the peer"), "codec-none", MECHANISMS, &words);
+}
+
+#[test]
+fn kafkajs_logs_in() {
+    let words = Refusals {
+        stranger: "KafkaJSSASLAuthenticationError",
+        forbidden: "Not authorized to access topics",
+    };
+    logs_in(&Peer::kafkajs().expect("the peer"), "auto-create", MECHANISMS, &words);
+}
+
+#[test]
+fn rskafka_logs_in() {
+    let words =
+        Refusals { stranger: "SaslAuthenticationFailed", forbidden: "TopicAuthorizationFailed" };
+    logs_in(&Peer::rust("rskafka").expect("the peer"), "codec-none", MECHANISMS, &words);
+}

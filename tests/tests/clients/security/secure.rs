@@ -1,0 +1,45 @@
+//! Common clients on a broker that was secured with a single command.
+
+use sapwood_tests::authority::text;
+use sapwood_tests::fixtures::secured::{sapwood, start};
+use sapwood_tests::peers::apache;
+use sapwood_tests::process::{CmdOutput, free_port, ran};
+
+use super::{LIMIT, librdkafka};
+
+#[test]
+fn one_command_creates_all_files_for_a_secure_broker_and_its_clients() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let (folder, port) = (dir.path().join("safe"), free_port());
+    let made = text(&folder);
+    sapwood(&format!("server secure {made} --port {port} --host 127.0.0.8"));
+    let again = CmdOutput::by_sapwood(&["server", "secure", &made]).expect("sapwood runs");
+    assert!(
+        again.err.contains("choose another directory"),
+        "existing files must be kept: {again:?}"
+    );
+
+    let _broker = start(&folder, "127.0.0.8", port);
+    let admin = folder.join("admin.properties").display().to_string();
+    let operator = |command: &[&str]| {
+        let output = CmdOutput::by_sapwood(&[&["--command-config", &admin], command].concat());
+        let output = output.expect("sapwood runs");
+        assert_eq!(output.code, Some(0), "{output:?}");
+    };
+    operator(&["user", "create", "ada", "--password", "hers"]);
+    let rights = ["--producer", "--consumer", "--topic", "logs", "--group", "*"];
+    operator(&[&["acl", "create", "--allow", "ada"], &rights[..]].concat());
+    let address = format!("127.0.0.8:{port}");
+    let settings = [
+        format!("bootstrap.servers={address}"),
+        "security.protocol=SASL_SSL".into(),
+        format!("ssl.ca.location={made}/ca.pem"),
+        "sasl.mechanism=SCRAM-SHA-512".into(),
+        "sasl.username=ada".into(),
+        "sasl.password=hers".into(),
+    ];
+    ran("librdkafka", &mut librdkafka("logs", &settings), LIMIT).expect("a round trip");
+    let arguments = ["--bootstrap-server", &address, "--command-config", &admin, "--list"];
+    let listed = apache::run_tool("org.apache.kafka.tools.TopicCommand", &arguments);
+    assert!(listed.expect("the administrator logs in").contains("logs"));
+}

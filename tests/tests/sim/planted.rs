@@ -1,0 +1,97 @@
+//! Tests of the simulation itself: it must fail when a fault is planted in the product.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use sapwood_tests::process::{target_dir, workspace};
+use sapwood_tests::sim::{By, SWITCH, planted_faults};
+
+#[test]
+fn every_planted_fault_still_fits_the_source() {
+    for planted in planted_faults() {
+        let source = fs::read_to_string(workspace().join(planted.file)).expect("the file exists");
+        let places = source.matches(&planted.text()).count();
+        assert_eq!(places, 1, "{}: {:?} in {}", planted.fault, planted.text(), planted.file);
+    }
+}
+
+/// Builds the product once with all faults, and switches them on one by one. `SAPWOOD_PLANTED=n` selects one.
+#[test]
+#[ignore = "soak tier"]
+fn every_planted_fault_is_detected() {
+    let home = target_dir().join("planted");
+    let tree = home.join("tree");
+    copy_sources(&tree);
+    for (number, planted) in planted_faults().enumerate() {
+        let file = tree.join(planted.file);
+        let source = fs::read_to_string(&file).expect("the file was copied");
+        let with_fault = source.replace(&planted.text(), &planted.switched(number));
+        fs::write(&file, with_fault).expect("the copy is writable");
+    }
+    let wanted = std::env::var(SWITCH)
+        .ok()
+        .map(|one| one.parse::<usize>().expect("SAPWOOD_PLANTED must be a number"));
+    let mut missed = Vec::new();
+    for (number, planted) in planted_faults().enumerate() {
+        if wanted.is_none_or(|wanted| wanted == number) {
+            match first_failing_seed(&tree, &home, number, planted.by) {
+                // A row of the table in docs/testing.md.
+                Some(seed) => {
+                    let simulation = test_of(planted.by).replace('_', " ");
+                    println!("| {number} | {} | {simulation} | {} |", planted.fault, seed + 1);
+                }
+                None => missed.push(planted.fault),
+            }
+        }
+    }
+    assert!(missed.is_empty(), "the simulation did not find: {missed:#?}");
+}
+
+fn copy_sources(tree: &Path) {
+    let _ = fs::remove_dir_all(tree);
+    fs::create_dir_all(tree).expect("the target folder is writable");
+    for entry in fs::read_dir(workspace()).expect("the workspace is readable") {
+        let entry = entry.expect("the entry is readable");
+        if entry.file_name() == "target" || entry.file_name() == ".git" {
+            continue;
+        }
+        // Keep the modification times, so that unchanged files are not compiled again.
+        let copied = Command::new("cp").arg("-a").arg(entry.path()).arg(tree).status();
+        assert!(copied.expect("cp can be run").success(), "cannot copy {}", entry.path().display());
+    }
+}
+
+/// Returns the filter that selects the test of a simulation.
+fn test_of(by: By) -> &'static str {
+    match by {
+        By::Broker => "one_broker",
+        By::Cluster => "clusters",
+        By::Replicas => "replicas",
+    }
+}
+
+/// Runs the simulation that should notice the fault, until a seed fails. That seed must pass without the fault.
+fn first_failing_seed(tree: &Path, home: &Path, number: usize, by: By) -> Option<u64> {
+    let test = test_of(by);
+    let failing = |seeds: &str, switch: &str| {
+        let output = Command::new(env!("CARGO"))
+            .args(["test", "--profile", "sim", "--locked", "--workspace", "--test", "sim", test])
+            .current_dir(tree)
+            .env("CARGO_TARGET_DIR", home.join("build"))
+            .envs([("SAPWOOD_SEEDS", seeds), ("SAPWOOD_REPORTS", "1"), (SWITCH, switch)])
+            .output()
+            .expect("cargo can be run");
+        let printed =
+            String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
+        assert!(printed.contains("running 1 test"), "the simulation did not run:\n{printed}");
+        let seed = |line: &str| line.strip_prefix("seed ")?.split_once(':')?.0.parse::<u64>().ok();
+        let first = printed.lines().filter_map(seed).min();
+        assert_eq!(first.is_none(), output.status.success(), "{printed}");
+        first
+    };
+    let seeds = if by == By::Replicas { "0..200000" } else { "0..10000" };
+    let seed = failing(seeds, &number.to_string())?;
+    assert_eq!(failing(&seed.to_string(), "none"), None, "the seed fails without fault {number}");
+    Some(seed)
+}

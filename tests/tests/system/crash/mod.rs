@@ -1,0 +1,4 @@
+//! Recovery after the failure of a disk or the power.
+
+mod disk;
+mod power;

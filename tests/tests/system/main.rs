@@ -1,0 +1,11 @@
+//! The system tier (`tests/run system`): power cuts, namespaces, packages, and long operations on
+//! clusters. It needs Linux and root.
+
+mod cluster;
+mod crash;
+mod hostile;
+mod hung_disk;
+mod packages;
+mod packages_shipped;
+mod partitions;
+mod secure;
