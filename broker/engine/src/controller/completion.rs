@@ -40,6 +40,7 @@ pub(super) fn finish(topic: TopicId, index: PartitionIndex, draft: &mut Draft) {
     if removes_complete && !confirmed.iter().any(|id| draft.is_live(**id)) {
         return draft.postpone(topic.id, index);
     }
+    debug_assert!(!isr.is_empty(), "a reassignment leaves no replica in sync: {partition:?}");
     let next = Next { isr: &isr, replicas: &replicas, adding: 0 };
     draft.add(PartitionChangeRecord {
         leader: next_leadership(partition, &replicas, &isr, draft),

@@ -5,8 +5,9 @@ use std::sync::Arc;
 
 use protocol::ids::{NodeId, PartitionIndex, TopicId, TopicName};
 
+use super::completion::is_complete;
 use super::{ConfigRules, TopicRules};
-use crate::metadata::{ConfigValues, Image, Record};
+use crate::metadata::{ConfigValues, Image, Partition, Record};
 
 /// The future image, and the records that lead to it.
 #[derive(Clone, Debug)]
@@ -51,10 +52,17 @@ impl Draft {
         &self.image
     }
 
-    /// Adds a record and applies it to the image.
+    /// Adds a record and applies it to the image. Panics if the decision could lose data, so that
+    /// it never reaches the log.
     pub(super) fn add(&mut self, record: impl Into<Record>) {
         let record = record.into();
+        check_record(&record, &self.image);
+        let was = changed_partition(&record, &self.image).cloned();
         self.image.fold(&record);
+        if let (Some(was), Some(next)) = (was, changed_partition(&record, &self.image)) {
+            check_epochs(&was, next);
+            check_replicas(&was, next);
+        }
         self.records.push(record);
     }
 
@@ -77,4 +85,76 @@ impl Draft {
     pub(super) fn into_parts(self) -> (Vec<Record>, BTreeSet<(TopicId, PartitionIndex)>) {
         (self.records, self.unproven)
     }
+}
+
+/// Panics if the record reuses producer ids or a broker epoch, or skips a state of a link.
+fn check_record(record: &Record, image: &Image) {
+    match record {
+        Record::ProducerIds(ids) => {
+            assert!(ids.next > image.producer_ids().next, "producer id blocks overlap: {ids:?}");
+        }
+        Record::Broker(broker) => {
+            assert!(broker.epoch > image.brokers().last_epoch(), "reused epoch: {broker:?}");
+        }
+        Record::LinkedTopic(linked) => {
+            let Some(was) = image.links().topic(linked.topic_id) else { return };
+            let (was, next) = (was.state, linked.topic.state);
+            assert!(
+                was == next || was.may_become(next),
+                "a linked topic goes from {was} to {next}"
+            );
+        }
+        _ => {}
+    }
+}
+
+fn changed_partition<'a>(record: &Record, image: &'a Image) -> Option<&'a Arc<Partition>> {
+    let Record::PartitionChange(change) = record else { return None };
+    image.topics().by_id(change.topic_id)?.partition(change.partition)
+}
+
+/// Panics unless the epochs fence the previous leader, and the progress of removed replicas.
+fn check_epochs(was: &Partition, next: &Partition) {
+    assert!(
+        next.leader_epoch >= was.leader_epoch && next.partition_epoch >= was.partition_epoch,
+        "an epoch decreases: {was:?} becomes {next:?}"
+    );
+    assert!(
+        next.partition_epoch > was.partition_epoch || next == was,
+        "a change keeps the partition epoch: {was:?} becomes {next:?}"
+    );
+    let keeps_replicas = was.replicas.iter().all(|id| next.replicas.contains(id));
+    assert!(
+        next.leader_epoch > was.leader_epoch || (next.leader == was.leader && keeps_replicas),
+        "a new leader or a removed replica keeps the leader epoch: {was:?} becomes {next:?}"
+    );
+}
+
+/// Panics if a replica that may lack acknowledged records leads or could be elected.
+fn check_replicas(was: &Partition, next: &Partition) {
+    // A partition that was adopted from Kafka is input, and may have been inconsistent already.
+    assert!(
+        is_consistent(next) || !is_consistent(was),
+        "the leader, the ISR and the replicas disagree: {was:?} becomes {next:?}"
+    );
+    assert!(
+        next.eligible.iter().all(|id| is_complete(was, *id)),
+        "an incomplete replica becomes eligible: {was:?} becomes {next:?}"
+    );
+    let Some(elected) = next.leader.filter(|id| was.leader != Some(*id)) else { return };
+    assert!(
+        is_complete(was, elected) || was.leader.is_none(),
+        "an unclean election replaces a leader: {was:?} becomes {next:?}"
+    );
+    assert!(
+        was.isr.contains(&elected) || next.isr.len() == 1,
+        "a leader from outside the ISR inherits its members: {was:?} becomes {next:?}"
+    );
+}
+
+/// Returns whether the leader is in the ISR, and only replicas are in sync or eligible.
+fn is_consistent(partition: &Partition) -> bool {
+    let Partition { replicas, isr, leader, eligible, .. } = partition;
+    leader.is_none_or(|id| isr.contains(&id))
+        && isr.iter().chain(eligible.iter()).all(|id| replicas.contains(id))
 }

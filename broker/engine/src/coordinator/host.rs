@@ -63,8 +63,13 @@ impl<M: PartitionMachine> Host<M> {
         if !records.is_empty() {
             let bytes_max = partition.log().config().max_message_bytes as usize;
             let batch_kind = M::batch_kind(&records[0]);
+            debug_assert!(
+                records.iter().all(|record| M::batch_kind(record) == batch_kind),
+                "the records of a decision share one kind of batch"
+            );
             let (batches, origin) = match batch_kind {
                 BatchKind::Marker(Producer { id, epoch }, marker) => {
+                    assert_eq!(records.len(), 1, "a marker's batch holds no other record");
                     let batch = marker.batch(id, epoch, now.wall, LeaderEpoch(0), Offset::ZERO);
                     (vec![batch], Origin::Markers { transaction_version: 0 })
                 }

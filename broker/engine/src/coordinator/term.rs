@@ -252,6 +252,10 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
         released: &mut Vec<M::Output>,
     ) {
         let Stage::Active(active) = &mut self.stage else { return };
+        assert!(
+            partition.leader().is_ok_and(|leader| leader.epoch() == self.epoch),
+            "a coordinator writes only in the leader epoch that it was loaded in"
+        );
         let Err(Failed { error, outputs }) = active.host.handle(now, input, partition, released)
         else {
             return;

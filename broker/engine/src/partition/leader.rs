@@ -86,6 +86,7 @@ impl Leader {
 
     /// Returns the state for a new epoch in which this broker remains the leader. The progress of the followers is reset.
     pub(super) fn renewed(&self, leadership: Leadership, end: Offset, now: Instant) -> Self {
+        assert!(leadership.epoch > self.epoch, "a renewed leadership has a higher epoch");
         Self { first_epoch: self.first_epoch, ..Self::new(leadership, end, now) }
     }
 

@@ -374,6 +374,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
     fn advance(&mut self) -> Vec<W> {
         if let Role::Leader(leader) = &self.role {
             let high_watermark = leader.high_watermark(self.high_watermark, self.log.end_offset());
+            assert!(high_watermark >= self.high_watermark, "a leader lowers its high watermark");
             self.high_watermark = high_watermark.max(self.log.start_offset());
         }
         self.log.producers_mut().advance_high_watermark(self.high_watermark);

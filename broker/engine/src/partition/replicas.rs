@@ -244,6 +244,8 @@ impl Replicas {
 
     /// Notes that this ISR was proposed to the controller.
     pub fn propose(&mut self, in_sync: Vec<NodeId>) {
+        assert!(self.proposed.is_none(), "a proposal replaces one that may still take effect");
+        debug_assert!(in_sync.contains(&self.me), "a leader proposes an ISR without itself");
         self.proposed = Some(in_sync);
     }
 

@@ -123,6 +123,7 @@ impl Coordinator {
         decision: u64,
         out: &mut Out<Self>,
     ) {
+        assert_eq!(known.state, State::Preparing(outcome), "markers carry the stored decision");
         self.pending_markers.insert(id.clone(), decision);
         let (partitions, bumps_epoch) = (known.partitions.clone(), known.ended_by.is_some());
         let (id, producer) = (id.clone(), known.producer);

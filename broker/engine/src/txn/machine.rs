@@ -55,11 +55,17 @@ impl Machine for Coordinator {
 
     fn handle(&mut self, now: Now, input: Input, out: &mut Out<Self>) {
         self.wake(now);
+        let earlier = out.records().len();
         match input {
             Input::Request(ticket, request) => self.handle_request(now, ticket, request, out),
             Input::Written(id, decision) => self.written(now, id, decision, out),
             Input::Tick => self.tick(now, Some(now.wall), out),
             Input::UndatedTick => self.tick(now, None, out),
+        }
+        for record in out.records().iter().skip(earlier) {
+            if let Some(known) = self.stored.get(&record.id) {
+                known.check_change(record.value.as_ref());
+            }
         }
     }
 

@@ -91,6 +91,29 @@ impl Transaction {
         }
     }
 
+    /// Panics if the change to `next` would leave a partition without its marker, or give it the
+    /// wrong one. `None` deletes the id.
+    pub(super) fn check_change(&self, next: Option<&Self>) {
+        let is_legal = match (self.state, next.map(|next| next.state)) {
+            (State::Empty | State::Complete(_), to) => !matches!(to, Some(State::Preparing(_))),
+            // Kafka can store an open transaction without partitions, which an import may replace.
+            _ if self.partitions.is_empty() => true,
+            (State::Ongoing, to) => matches!(to, Some(State::Ongoing | State::Preparing(_))),
+            (State::Preparing(outcome), to) => to == Some(State::Complete(outcome)),
+        };
+        assert!(is_legal, "illegal transition: {self:?} becomes {next:?}");
+        let open = next.filter(|next| matches!(next.state, State::Ongoing | State::Preparing(_)));
+        let Some(next) = open else { return };
+        assert!(
+            next.partitions.is_superset(&self.partitions),
+            "an open transaction loses a partition: {self:?} becomes {next:?}"
+        );
+        assert!(
+            next.producer.id == self.producer.id && next.producer.epoch >= self.producer.epoch,
+            "an open transaction loses its producer: {self:?} becomes {next:?}"
+        );
+    }
+
     pub(super) fn check(&self) -> Result<(), String> {
         let is_open = matches!(self.state, State::Ongoing | State::Preparing(_));
         if is_open == self.partitions.is_empty() {

@@ -91,7 +91,14 @@ impl<'a> Draft<'a> {
         let target = self.group.targets.get(id).unwrap_or(&nothing);
         let goal = Goal { epoch: self.group.assignment_epoch, target };
         let is_taken = |partition: &_| self.group.is_taken(partition, id);
-        if let Some(next) = reconcile::next(&self.group.current(id), goal, owned, is_taken) {
+        let current = self.group.current(id);
+        if let Some(next) = reconcile::next(&current, goal, owned, is_taken) {
+            debug_assert!(
+                next.assigned.keys().all(|partition| {
+                    current.assigned.contains_key(partition) || !self.group.is_taken(partition, id)
+                }),
+                "member {id} gets a partition that another member owns"
+            );
             self.add(Fact::Current(id.clone(), Some(next)));
         }
     }

@@ -60,6 +60,8 @@ pub(super) async fn copy<'a>(
         {
             match read(copier, hosted, at, up_to).await {
                 Ok(batches) => {
+                    let first = batches.first().map(|batch| batch.header().base_offset);
+                    assert_eq!(first, Some(at.end), "a window begins where the source's log ends");
                     bytes += batches.iter().map(RecordBatch::size_in_bytes).sum::<usize>();
                     windows.push(Window { hosted, at, batches });
                 }

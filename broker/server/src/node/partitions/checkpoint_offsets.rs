@@ -47,6 +47,10 @@ impl CheckpointOffsets {
 
     /// Records the offsets of a partition.
     pub(crate) fn note(&mut self, id: &TopicPartition, offsets: &engine::partition::Offsets) {
+        debug_assert!(
+            offsets.flushed.max(offsets.high_watermark) <= offsets.end,
+            "a checkpoint of {id} lies beyond the log end: {offsets:?}"
+        );
         self.recovery.insert(id.clone(), offsets.flushed);
         self.high_watermark.insert(id.clone(), offsets.high_watermark);
         if offsets.start > Offset::ZERO {
