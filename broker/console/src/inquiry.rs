@@ -32,7 +32,7 @@ const CONCURRENT_MAX: usize = 32;
 /// An offset for each partition whose leader has answered.
 pub(crate) type Offsets = BTreeMap<TopicPartition, Offset>;
 
-/// See the module documentation.
+/// Sends the requests of one page to the cluster, within a common deadline.
 #[derive(Debug)]
 pub(crate) struct Inquiry {
     pub(crate) admin: Admin,

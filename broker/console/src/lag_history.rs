@@ -17,7 +17,7 @@ const GAP_MAX: i64 = 12;
 /// The lag of a group, by the number of the point.
 pub(crate) type Samples = BTreeMap<i64, i64>;
 
-/// See the module documentation.
+/// The samples of each group's lag over the last hour, by group id.
 #[derive(Debug, Default)]
 pub(crate) struct LagHistory(BTreeMap<String, Samples>);
 

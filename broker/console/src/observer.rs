@@ -39,7 +39,7 @@ const FENCED_WAIT: Duration = Duration::from_millis(300);
 /// The size of the largest answer that is parsed on a thread that also serves clients.
 const INLINE_BYTES_MAX: usize = 128 * 1024;
 
-/// See the module documentation.
+/// Keeps this broker's history and events, and reports them to the cluster's consoles.
 #[derive(Debug, Default)]
 pub(crate) struct Observer {
     pub(crate) history: Arc<Mutex<History>>,

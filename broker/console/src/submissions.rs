@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 /// The maximum number of results that wait for their browser to follow the redirect.
 const RESULTS_MAX: usize = 32;
 
-/// See the module documentation.
+/// Issues the tokens that protect forms, and keeps the results of submitted forms.
 #[derive(Debug, Default)]
 pub(crate) struct Submissions {
     /// The key of the tokens. It is created on first use, and a restart makes the forms of open pages invalid.

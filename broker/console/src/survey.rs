@@ -23,7 +23,7 @@ const VOTER_SILENCE_MAX: Duration = Duration::from_secs(5);
 /// The maximum number of partitions to go through on a thread that also serves clients.
 const INLINE_PARTITIONS_MAX: usize = 1_000;
 
-/// See the module documentation.
+/// The state of the whole cluster at one moment.
 #[derive(Debug, Default)]
 pub(crate) struct Survey {
     /// The node that took the survey.

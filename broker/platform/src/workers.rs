@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use tokio::task::JoinError;
 
-/// See the module documentation. Clones share their state.
+/// Runs blocking operations away from the network threads. Clones share their state.
 #[derive(Clone)]
 pub struct Workers(Option<Delay>);
 

@@ -13,7 +13,7 @@ use storage::dir::DirectoryId;
 
 use super::types::Member;
 
-/// See the module documentation. Clones share their state.
+/// The known addresses of each member of the quorum. Clones share their state.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Addresses {
     configured: Arc<BTreeMap<NodeId, Arc<[Endpoint]>>>,

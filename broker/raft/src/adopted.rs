@@ -35,7 +35,7 @@ const FILE_NAME: &str = "adopted";
 const MAGIC: u32 = u32::from_be_bytes(*b"SWAD");
 const VERSION: u8 = 0;
 
-/// See the module documentation.
+/// The metadata read from Apache Kafka, kept until a cluster is founded with it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Adopted {
     /// The end of this node's copy of Kafka's metadata log.

@@ -74,7 +74,7 @@ fn parse(line: &str) -> Option<(DirectoryId, Confirmed)> {
     Some((member, Confirmed { term, leader, entries }))
 }
 
-/// See the module documentation. Clones share their state.
+/// The votes and entries that each member has confirmed to this node. Clones share their state.
 #[derive(Clone, Debug)]
 pub(crate) struct Confirmations {
     known: Arc<Mutex<Known>>,

@@ -40,7 +40,7 @@ const CONNECT_WAIT_MAX: Duration = Duration::from_secs(2);
 /// The time within which a running machine refuses a connection to a closed port.
 const REFUSAL_WAIT_MAX: Duration = Duration::from_millis(500);
 
-/// See the module documentation. Clones share the connections.
+/// The long-lived connections to the other controllers. Clones share the connections.
 #[derive(Clone)]
 pub struct ControllerConnections {
     connector: Arc<dyn Connector>,

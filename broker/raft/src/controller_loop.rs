@@ -46,7 +46,7 @@ pub(crate) const CLOSE_WAIT_MAX: Duration = Duration::from_secs(30);
 /// The maximum time that a shutdown waits for the current commit. Without a quorum it would never complete.
 const LAST_COMMIT_WAIT_MAX: Duration = Duration::from_secs(5);
 
-/// See the module documentation.
+/// Commits the active controller's proposals through Raft, and reports the results to it.
 pub(crate) struct ControllerLoop<D: Disk> {
     failure_detector: FailureDetector,
     pub(crate) parts: Parts<D>,

@@ -34,7 +34,8 @@ const PROBE_DELAYS: [Duration; 5] = [
 /// The delay that staggers the nodes' elections. Simultaneous candidates would split the vote.
 const ELECTION_STAGGER: Duration = Duration::from_millis(100);
 
-/// See the module documentation. Clones share their state.
+/// Detects that another node's process has died, without waiting for a timeout. Clones share their
+/// state.
 #[derive(Clone)]
 pub(crate) struct FailureDetector {
     pub(crate) node: NodeId,

@@ -12,7 +12,7 @@ use tokio::time::timeout;
 /// Receives the controller's reply.
 pub(crate) type ReplyTo = oneshot::Sender<Result<Reply, SubmitError>>;
 
-/// See the module documentation. Clones share their state.
+/// Accepts requests for this node's own controller. Clones share their state.
 #[derive(Clone, Debug)]
 pub(crate) struct ControllerInbox {
     pub(crate) clock: Clock,

@@ -21,7 +21,7 @@ use super::state_machine::{Raft, StateMachine};
 use super::types::{Member, error_text};
 use super::writer::Writer;
 
-/// See the module documentation.
+/// The Raft instance and the other components that the controller loop uses.
 pub(crate) struct Parts<D: Disk> {
     pub(crate) raft: Raft<D>,
     pub(crate) state_machine: StateMachine<D>,

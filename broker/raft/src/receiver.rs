@@ -62,7 +62,7 @@ const INTRODUCTIONS_MAX: usize = 64;
 /// The maximum size of a snapshot from another node.
 const SNAPSHOT_BYTES_MAX: usize = 1 << 30;
 
-/// See the module documentation.
+/// Answers the messages of the quorum's other members.
 struct Receiver<D: Disk> {
     node_id: NodeId,
     me: DirectoryId,

@@ -16,7 +16,7 @@ use super::watch::Watch;
 
 type Seeded = DeterministicRng<TokioRuntime>;
 
-/// See the module documentation.
+/// Provides openraft with deterministic tasks and timers.
 #[derive(Debug)]
 pub(crate) struct Runtime(Seeded);
 

@@ -30,7 +30,7 @@ const ANSWER_WAIT_MAX: Duration = Duration::from_secs(2);
 /// The delay before silent controllers are asked again. Shorter than an election.
 const ASK_AGAIN: Duration = Duration::from_millis(250);
 
-/// See the module documentation.
+/// Checks at startup that this member's disk holds all the state that it has confirmed.
 pub(crate) struct StaleDiskCheck {
     node: NodeId,
     /// The id and path of the log's directory.

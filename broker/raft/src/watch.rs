@@ -5,7 +5,7 @@ use openraft::{OptionalSend, OptionalSync};
 use parking_lot::RwLockReadGuard;
 use platform::watch::{Receiver, Sender, channel};
 
-/// See the module documentation.
+/// Implements openraft's watch channel with the platform's channel.
 #[derive(Debug)]
 pub(crate) struct Watch;
 

@@ -23,7 +23,7 @@ const BYTE_COST: Duration = Duration::from_nanos(200);
 /// The charges that a peer may run up before it has to wait.
 const BURST: Duration = Duration::from_secs(1);
 
-/// See the module documentation.
+/// The permissions and limits that the ZooKeeper clients at one address share.
 #[derive(Debug)]
 pub(super) struct Peer {
     pub(super) address: IpAddr,

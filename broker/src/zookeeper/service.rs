@@ -28,7 +28,7 @@ const RECORD_BYTES_MAX: usize = 32 << 20;
 /// The minimum time between two log messages about clients.
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 
-/// See the module documentation.
+/// The ZooKeeper service of one broker, which all its connections share.
 #[derive(Debug)]
 pub(super) struct Service {
     pub(super) broker: Arc<Broker>,

@@ -10,7 +10,7 @@ use tokio::sync::{Notify, oneshot};
 use crate::zookeeper::tree::catalog::Catalog;
 use crate::zookeeper::tree::{ConnectionId, Entry, Failure, Outcome, Store, Watches};
 
-/// See the module documentation.
+/// The nodes and watches of one broker's ZooKeeper service, which one lock protects.
 #[derive(Debug, Default)]
 pub(super) struct State {
     pub(super) store: Store,

@@ -19,7 +19,7 @@ use crate::inquiry::{Inquiry, sentence};
 use crate::state::Console;
 use crate::submissions::Fields;
 
-/// See the module documentation.
+/// The context of one request for a page, which queries the cluster on behalf of its user.
 #[derive(Debug)]
 pub(super) struct Visit {
     pub(super) console: Console,

@@ -145,7 +145,7 @@ impl Default for Options {
     }
 }
 
-/// The controller's state machine. See the module documentation.
+/// The controller's state machine.
 #[derive(Debug)]
 pub struct Controller {
     options: Arc<Options>,

@@ -11,7 +11,7 @@ use super::records::Record;
 use super::timers::{Timer, Timers};
 use crate::machine::{Effects, Instant, Now, Ticket};
 
-/// See the module documentation.
+/// Everything that a group may read or use while the coordinator handles one input.
 pub(super) struct Context<'a> {
     pub(super) now: Now,
     pub(super) config: &'a GroupConfig,

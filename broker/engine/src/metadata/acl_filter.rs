@@ -7,7 +7,7 @@ use protocol::acl::{ANY, Operation, PatternType, Permission, ResourceType};
 use super::codec::{enums, structs};
 use super::security::{AclEntry, ResourcePattern};
 
-/// See the module documentation. A field that is `None` matches everything.
+/// A filter that selects ACL entries. A field that is `None` matches everything.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AclFilter {
     /// The resource type.

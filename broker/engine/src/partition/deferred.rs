@@ -37,7 +37,7 @@ const TAKEN_OVER_MAX_MS: i64 = 60 * 1000;
 /// The time for which batches after a failed one are rejected. Clients retry within a second or two; after this time they have given up.
 const FAILED_MAX_MS: i64 = 10 * 1000;
 
-/// See the module documentation.
+/// Tracks the valid batches that idempotent producers must send again.
 #[derive(Debug, Default)]
 pub(super) struct DeferredBatches {
     /// The first batch of each producer that was not appended.

@@ -11,7 +11,7 @@ use storage::disk::Disk;
 
 use super::{Partition, Role, Waiter, WaiterId, Watch};
 
-/// A deletion that may not be complete yet. See the module documentation.
+/// A deletion that may not be complete yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Deletion {
     /// The leadership under which the records were deleted.

@@ -12,7 +12,7 @@ use crate::machine::MarkerCursor;
 /// The number of producers remembered. The coordinator responds long before this many further transactions can end.
 const REMEMBERED_MAX: usize = 1024;
 
-/// See the module documentation.
+/// Tracks the producers whose transactions ended most recently in this partition.
 #[derive(Debug, Default)]
 pub(super) struct RecentMarkers {
     count: u64,

@@ -43,7 +43,7 @@ pub struct LeaderPosition {
     pub acknowledged: Offset,
 }
 
-/// See the module documentation.
+/// The leader's view of a partition's replicas: their progress, and the ISR.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Replicas {
     me: NodeId,

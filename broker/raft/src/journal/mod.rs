@@ -121,7 +121,7 @@ fn further(one: Option<LogId>, other: LogId) -> Option<LogId> {
     one.filter(|one| one.index >= other.index).or(Some(other))
 }
 
-/// Raft's entries and votes on disk. See the module documentation.
+/// Raft's entries and votes on disk.
 #[derive(Debug)]
 pub(crate) struct Journal<D: Disk> {
     disk: D,

@@ -21,7 +21,7 @@ pub struct Requester<'a> {
     pub host: IpAddr,
 }
 
-/// See the module documentation.
+/// Decides from the access control lists whether a principal may perform an operation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Authorizer {
     super_users: BTreeSet<String>,

@@ -23,7 +23,7 @@ const ALGORITHMS: &[Algorithm] = &[
     Algorithm::EdDSA,
 ];
 
-/// See the module documentation.
+/// A trusted issuer of OAuth tokens, with the keys that verify them.
 #[derive(Debug)]
 pub struct Issuer {
     options: Oauth,

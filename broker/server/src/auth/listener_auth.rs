@@ -6,7 +6,7 @@ use config::Logins;
 
 use super::issuer::Issuer;
 
-/// See the module documentation.
+/// The settings with which one listener authenticates its clients.
 #[derive(Debug)]
 pub struct ListenerAuth {
     /// The enabled mechanisms, and the users from the configuration.

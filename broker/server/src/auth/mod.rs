@@ -44,7 +44,7 @@ use step::Step;
 /// The principal of a connection, set once it has authenticated.
 pub type PrincipalCell = Arc<OnceLock<Arc<str>>>;
 
-/// The login state of a connection. See the module documentation.
+/// The login state of a connection.
 #[derive(Debug, Default)]
 pub enum Login {
     /// The listener requires no authentication.

@@ -10,7 +10,7 @@ use protocol::sasl::Mechanism;
 
 use super::ListenerAuth;
 
-/// See the module documentation.
+/// The identity of an authenticated client, and the time for which it is valid.
 #[derive(Clone, Debug)]
 pub struct Session {
     /// The principal, such as `User:ada`.

@@ -39,7 +39,7 @@ const SLEEP_MAX: Duration = Duration::from_millis(50);
 /// The shortest time that a round sleeps to stay within its rate limit.
 const SLEEP_MIN: Duration = Duration::from_millis(1);
 
-/// See the module documentation.
+/// The task that compacts this broker's logs.
 #[derive(Debug)]
 pub(crate) struct Cleaner {
     broker: Arc<Broker>,

@@ -25,7 +25,7 @@ const CONFIG_CHECK: Duration = Duration::from_secs(60);
 /// The number of bytes that are read at once.
 const CHUNK_BYTES: u64 = 1 << 20;
 
-/// See the module documentation.
+/// The task that finds damaged segments, and replaces them with another replica's copies.
 #[derive(Debug)]
 struct Scrubber {
     broker: Arc<Broker>,

@@ -27,7 +27,7 @@ const NO_QUOTA_API: &str = "quotas are not copied: the source cannot describe th
 /// ACL entries and quotas, the latter with their values.
 type Items = BTreeMap<LinkedItem, Option<Quota>>;
 
-/// See the module documentation.
+/// Copies the ACLs and quotas of a link's source to this cluster.
 #[derive(Debug, Default)]
 pub(super) struct SecurityCopier {
     /// The source's items after the previous round without problems. If one is the same now, any difference was made here.

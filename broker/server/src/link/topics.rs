@@ -31,7 +31,7 @@ const PINNED: [&str; 5] = [
 
 type Configs = Vec<(Arc<str>, Arc<str>)>;
 
-/// See the module documentation.
+/// Copies the topics of a link's source, with their partition counts and configurations.
 #[derive(Debug, Default)]
 pub(super) struct TopicCopier {
     /// The configurations that were copied in the previous round. If they are the same now, any difference was made here.

@@ -44,7 +44,7 @@ struct Copied {
     lag: u64,
 }
 
-/// See the module documentation.
+/// The task that copies all partitions that this broker follows from one leader.
 pub(super) struct Fetcher {
     broker: Arc<Broker>,
     source: Arc<Source>,

@@ -50,7 +50,7 @@ pub(super) struct FetchedEpoch {
     pub(super) since: i32,
 }
 
-/// See the module documentation.
+/// A follower's fetch session with one leader, and its connection.
 pub(super) struct Session {
     connection: Connection,
     pub(super) id: i32,

@@ -20,7 +20,7 @@ use uuid::Uuid;
 /// The free space that the metadata log needs at its first start, even if `storage.min.free.bytes` is lower.
 const FREE_BYTES_MIN: u64 = 32 << 20;
 
-/// See the module documentation.
+/// The directories of the Kafka node that is being adopted.
 pub(super) struct Dirs {
     /// The entries of `log.dirs`, without empty ones.
     pub(super) logs: Vec<KafkaDir>,

@@ -26,7 +26,7 @@ use super::groups::GroupKeys;
 /// The maximum number of names in one problem.
 const NAMED_MAX: usize = 20;
 
-/// See the module documentation.
+/// The result of comparing the replicas on the node's disks with Kafka's metadata.
 #[derive(Debug, Default)]
 pub(super) struct Replicas {
     /// The replicas that the metadata assigns to this node, and that are on its disks.

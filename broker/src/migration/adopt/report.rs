@@ -13,7 +13,7 @@ use super::dirs::Dirs;
 use super::replicas::Replicas;
 use crate::migration::kraft::KafkaMetadata;
 
-/// See the module documentation.
+/// The report that `sapwood server adopt` prints.
 pub(super) struct Report<'a> {
     /// True if nothing prevents a real run.
     pub(super) ok: bool,

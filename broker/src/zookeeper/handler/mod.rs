@@ -29,7 +29,7 @@ const TIMEOUT_MS: (u16, u16) = (4_000, 40_000);
 /// The body of a response, and the statistics that follow it.
 type Reply = (Response, Option<Stat>);
 
-/// See the module documentation.
+/// Handles the requests of one ZooKeeper session on one connection.
 #[derive(Debug)]
 pub(super) struct Handler<'a> {
     /// The frames to send, in order.

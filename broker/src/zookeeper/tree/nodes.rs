@@ -26,7 +26,7 @@ const NODE_BYTES: usize = 256;
 /// The parent of the nodes of groups.
 const CONSUMERS: &str = "/consumers";
 
-/// See the module documentation.
+/// The stored ZooKeeper nodes, by path.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Tree {
     nodes: BTreeMap<String, Node>,

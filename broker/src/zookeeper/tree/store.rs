@@ -40,7 +40,7 @@ pub(crate) struct Entry {
     pub(crate) command: Command,
 }
 
-/// See the module documentation.
+/// The replicated state of the ZooKeeper service: its sessions and its tree.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Store {
     zxid: i64,

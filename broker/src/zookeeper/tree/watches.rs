@@ -28,7 +28,7 @@ pub(crate) struct Watch {
     pub(crate) kind: WatchKind,
 }
 
-/// See the module documentation.
+/// The watches of this broker's ZooKeeper connections, and their unsent events.
 #[derive(Debug, Default)]
 pub(crate) struct Watches {
     /// The connections that have each watch. No set is empty.

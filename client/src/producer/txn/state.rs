@@ -20,7 +20,7 @@ use super::is_fatal;
 use crate::error::Error;
 use crate::producer::Identity;
 
-/// The version of the transaction protocol; see the module documentation.
+/// The version of the transaction protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum TransactionVersion {
     One,

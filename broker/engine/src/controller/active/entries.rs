@@ -10,7 +10,7 @@ use crate::metadata::{MetadataVersion, Record, framing};
 /// The size in bytes above which an entry is split at the next possible record.
 const ENTRY_BYTES: usize = 1 << 20;
 
-/// See the module documentation.
+/// The log entries into which one proposal is split.
 #[derive(Debug, Default)]
 pub(super) struct Entries {
     full: Vec<Vec<u8>>,

@@ -47,7 +47,7 @@ pub struct Submission<T> {
 /// A reply and its recipient.
 pub type Answered<T> = (T, Result<Reply, SubmitError>);
 
-/// The active controller. See the module documentation.
+/// The active controller.
 #[derive(Debug)]
 pub struct ActiveController<T> {
     /// The controller. Its image already includes the current proposal, which is not committed yet.

@@ -15,7 +15,8 @@ use crate::group::ids::{GroupId, MemberId};
 use crate::group::records::{Fact, GroupEpoch, Record};
 use crate::metadata::Image;
 
-/// See the module documentation. The group is copied at the first change, not before.
+/// A working copy of a group, used while one input is handled. The group is copied at the first
+/// change, not before.
 pub(super) struct Draft<'a> {
     pub(super) group: Cow<'a, ConsumerGroup>,
     facts: Vec<Fact>,

@@ -11,7 +11,8 @@ use crate::group::ids::{InstanceId, MemberId};
 use crate::group::records::{Current, Fact, GroupEpoch, Subscription};
 use crate::metadata::{Image, Topic};
 
-/// See the module documentation. Compaction may have removed any of the records, so a target may exist without its member.
+/// The stored state of a group that uses the consumer protocol. Compaction may have removed any of
+/// the records, so a target may exist without its member.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ConsumerGroup {
     /// The group epoch, with a fingerprint of the subscribed topics.

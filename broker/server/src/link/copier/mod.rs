@@ -79,7 +79,7 @@ struct Round {
     to_fetch: Vec<Work>,
 }
 
-/// See the module documentation.
+/// The task that copies partitions from one broker of a link's source.
 pub(super) struct Copier {
     broker: Arc<Broker>,
     source: Arc<LinkSource>,

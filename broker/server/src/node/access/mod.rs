@@ -32,7 +32,7 @@ const REPORT_INTERVAL: Duration = Duration::from_secs(60);
 /// The maximum number of failures that are logged for one client in one interval.
 const REPORTS_MAX: usize = 100;
 
-/// See the module documentation.
+/// The part of a broker that authorizes requests, enforces quotas and records logins.
 #[derive(Debug)]
 pub struct Access {
     /// `None` if everything is allowed.

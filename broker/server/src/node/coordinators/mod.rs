@@ -19,7 +19,7 @@ use self::groups::Groups;
 use self::producer_ids::ProducerIds;
 use self::transactions::Transactions;
 
-/// See the module documentation.
+/// The part of a broker that coordinates groups and transactions.
 #[derive(Debug)]
 pub(crate) struct Coordinators {
     pub(crate) groups: Arc<Groups>,

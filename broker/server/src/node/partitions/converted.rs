@@ -15,7 +15,7 @@ use crate::telemetry::Metrics;
 /// The number of shares in the budget.
 const SHARES: usize = 4;
 
-/// See the module documentation.
+/// Limits the memory held by fetch responses that were converted to an old format.
 #[derive(Debug)]
 pub(crate) struct ConvertedMemory {
     budget: usize,

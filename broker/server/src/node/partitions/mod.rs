@@ -47,7 +47,7 @@ use crate::telemetry::Metrics;
 /// The maximum time that monitoring waits for a partition's lock, while the disk is not known to hang.
 const OBSERVE_WAIT: Duration = Duration::from_secs(1);
 
-/// See the module documentation.
+/// The part of a broker that holds its partitions and log dirs.
 #[derive(Debug)]
 pub struct Partitions {
     pub(crate) registry: Registry,

@@ -14,7 +14,7 @@ use super::hosted::Hosted;
 /// The maximum number of replicas that do not exist yet for which a requested log dir is remembered.
 const PREFERENCES_MAX: usize = 100_000;
 
-/// See the module documentation.
+/// The queue of replicas that are moving between this broker's log dirs.
 #[derive(Debug, Default)]
 pub(crate) struct Moves {
     /// The moves, in the order in which they were requested.

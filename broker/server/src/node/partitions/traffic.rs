@@ -14,7 +14,7 @@ const PERIOD: Duration = Duration::from_secs(300);
 /// The time that clients get to find a new leader. Until then, its traffic is not known.
 const WARM_UP: Duration = Duration::from_secs(10);
 
-/// See the module documentation.
+/// Measures the recent traffic of one partition on its leader.
 #[derive(Debug, Default)]
 pub(crate) struct TrafficMeter {
     pub(crate) bytes_in: Counter,

@@ -41,7 +41,7 @@ const SILENCE_MIN: Duration = Duration::from_secs(1);
 /// The broker, the API key and the task of a shared connection.
 type ConnectionKey = (NodeId, i16, &'static str);
 
-/// See the module documentation.
+/// The part of a broker that connects to other nodes and detects their failures.
 #[derive(Debug)]
 pub struct Peers {
     /// The brokers that may just have died.

@@ -14,7 +14,7 @@ use self::candidates::Candidates;
 use self::following::Following;
 use super::throttle::Throttles;
 
-/// See the module documentation.
+/// The state that request handlers share with the replication tasks.
 #[derive(Debug, Default)]
 pub struct Replication {
     /// The partitions that are copied from other brokers.

@@ -24,7 +24,7 @@ const BATCH_MAX: usize = 8;
 /// The number of intervals between checks of a batch that has not finished.
 const PATIENCE_INTERVALS: u32 = 5;
 
-/// See the module documentation.
+/// Balances the load between the cluster's brokers.
 #[derive(Debug, Default)]
 pub(super) struct BrokerBalancer {
     pace: Pace<NodeId>,

@@ -9,7 +9,7 @@ use tracing::info;
 use super::pace::Pace;
 use crate::node::Broker;
 
-/// See the module documentation.
+/// Balances the replicas between this broker's log dirs.
 #[derive(Debug, Default)]
 pub(super) struct DiskBalancer {
     pace: Pace<String>,

@@ -38,7 +38,7 @@ const DISK_COLUMNS: &[Column] = &[
     Column::number("copied_bytes"),
 ];
 
-/// See the module documentation.
+/// The planned moves between brokers, and between the log directories of each broker.
 pub(super) struct Plan<'a> {
     pub(super) survey: &'a Survey,
     pub(super) planner: Planner,
