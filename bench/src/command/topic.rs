@@ -4,7 +4,7 @@ use clap::Args;
 use cli::{Failure, complete, key_value};
 use client::Cluster;
 use client::admin::{Admin, NewTopic};
-use client::cluster::Wanted;
+use client::cluster::TopicSelection;
 use protocol::ErrorCode;
 use protocol::ids::TopicName;
 
@@ -33,7 +33,7 @@ impl TopicArgs {
     /// Returns the topic, and creates it if necessary.
     pub(super) async fn ensure(&self, cluster: &Cluster) -> Result<TopicName, Failure> {
         let name = self.name()?;
-        let view = cluster.refresh(Wanted::Topics(vec![name.clone()])).await?;
+        let view = cluster.refresh(TopicSelection::Topics(vec![name.clone()])).await?;
         if view.topics.contains_key(&name) {
             return Ok(name);
         }

@@ -11,7 +11,7 @@ mod verifiable;
 mod verifiable_consumer;
 mod verifiable_producer;
 
-use cli::kafka_scripts::{Link, Parser, Properties, Screen, Script, Stop, Thrown};
+use cli::kafka_scripts::{JavaException, LazyAdmin, Output, Parser, Properties, Script, Stop};
 use client::Cluster;
 use protocol::ids::TopicName;
 
@@ -25,21 +25,22 @@ pub const SCRIPTS: &[Script] = &[
 ];
 
 /// Returns the cluster for these properties.
-fn cluster(config: &Properties) -> Result<Cluster, Thrown> {
-    Ok(Link::new(None, config)?.admin.cluster().clone())
+fn cluster(config: &Properties) -> Result<Cluster, JavaException> {
+    Ok(LazyAdmin::new(None, config)?.admin.cluster().clone())
 }
 
 /// Parses a topic name, and fails like Java's client if it is invalid.
-fn topic_name(name: &str) -> Result<TopicName, Thrown> {
-    TopicName::new(name)
-        .map_err(|_| Thrown::kafka("InvalidTopicException", format!("Invalid topics: [{name}]")))
+fn topic_name(name: &str) -> Result<TopicName, JavaException> {
+    TopicName::new(name).map_err(|_| {
+        JavaException::kafka("InvalidTopicException", format!("Invalid topics: [{name}]"))
+    })
 }
 
 /// Prints the reason why a tool stopped early, and returns its exit code.
-fn exit_code(stop: Stop, parser: &Parser, screen: &mut Screen) -> u8 {
-    stop.settle(parser, screen).unwrap_or_else(|thrown| {
-        screen.complain(thrown.message());
-        screen.complain(format!("{thrown}\n"));
+fn exit_code(stop: Stop, parser: &Parser, output: &mut Output) -> u8 {
+    stop.settle(parser, output).unwrap_or_else(|exception| {
+        output.error(exception.message());
+        output.error(format!("{exception}\n"));
         1
     })
 }

@@ -1,7 +1,7 @@
 //! Startup code shared by the verifiable producer and the verifiable consumer.
 
 use cli::kafka_scripts::argparse::{Arg, Group, Parsed, Parser, Type};
-use cli::kafka_scripts::{Properties, Screen, Thrown, command_config};
+use cli::kafka_scripts::{JavaException, Output, Properties, command_config};
 
 /// `--command-config`.
 pub(super) const COMMAND_CONFIG: Arg = Arg::value(
@@ -36,33 +36,37 @@ pub(super) const fn max_messages(help: &'static str) -> Arg {
 /// Parses the command line, builds the client's settings with `properties`, and calls `job` to set up the tool. Returns the exit code
 /// instead if there are no arguments or a step fails.
 pub(super) fn begin<J>(
-    words: &[String],
+    args: &[String],
     parser: &Parser,
-    screen: &mut Screen,
-    properties: impl FnOnce(&Parsed, &mut Screen) -> Result<Properties, Thrown>,
-    job: impl FnOnce(&Parsed, &Properties) -> Result<J, Thrown>,
+    output: &mut Output,
+    properties: impl FnOnce(&Parsed, &mut Output) -> Result<Properties, JavaException>,
+    job: impl FnOnce(&Parsed, &Properties) -> Result<J, JavaException>,
 ) -> Result<J, u8> {
-    if words.is_empty() {
-        screen.text(parser.help_page());
+    if args.is_empty() {
+        output.text(parser.help_page());
         return Err(0);
     }
-    let parsed = parser.parse(words, screen).map_err(|_| 1)?;
-    let config = properties(&parsed, screen).map_err(|thrown| {
-        parser.complain(thrown.message(), screen);
+    let parsed = parser.parse(args, output).map_err(|_| 1)?;
+    let config = properties(&parsed, output).map_err(|exception| {
+        parser.print_error(exception.message(), output);
         1
     })?;
-    job(&parsed, &config).map_err(|thrown| screen.uncaught(&thrown))
+    job(&parsed, &config).map_err(|exception| output.uncaught(&exception))
 }
 
 /// Reads the file given with [`COMMAND_CONFIG`], or with the deprecated option that it replaces.
-pub(super) fn file(parsed: &Parsed, old: &Arg, screen: &mut Screen) -> Result<Properties, Thrown> {
+pub(super) fn file(
+    parsed: &Parsed,
+    old: &Arg,
+    output: &mut Output,
+) -> Result<Properties, JavaException> {
     let name = old.name();
     if parsed.has(old) && parsed.has(&COMMAND_CONFIG) {
         let message = format!("Options {name} and --command-config are mutually exclusive.");
-        return Err(Thrown::illegal_argument(message));
+        return Err(JavaException::illegal_argument(message));
     }
     if parsed.has(old) {
-        screen.line(format!("Option {name} has been deprecated and will be removed in a future version. Use --command-config instead."));
+        output.line(format!("Option {name} has been deprecated and will be removed in a future version. Use --command-config instead."));
     }
     command_config(parsed.text(old).or_else(|| parsed.text(&COMMAND_CONFIG)).as_deref())
 }

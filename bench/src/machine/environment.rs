@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use client::admin::{Admin, ConfigEntry, ConfigSource, Resource};
-use client::cluster::Wanted;
+use client::cluster::TopicSelection;
 use client::{Cluster, Error};
 use protocol::ids::TopicName;
 use serde::{Deserialize, Serialize};
@@ -81,7 +81,7 @@ impl Environment {
         topics: &[TopicName],
         broker: Option<&BrokerProcess>,
     ) -> Result<Self, Error> {
-        let view = cluster.refresh(Wanted::Brokers).await?;
+        let view = cluster.refresh(TopicSelection::Brokers).await?;
         let admin = Admin::new(cluster.clone());
         self.cluster_id.clone_from(&view.cluster_id);
         self.brokers = view.brokers.len();

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use client::Error;
 use client::admin::{GroupDescription, Isolation, ListedGroup};
-use client::cluster::Wanted;
+use client::cluster::TopicSelection;
 use protocol::ErrorCode;
 use protocol::ids::{Offset, TopicName, TopicPartition};
 
@@ -114,7 +114,7 @@ async fn add_extents(inquiry: &Inquiry, groups: &mut [GroupLag]) {
         groups.iter().flat_map(|group| &group.positions).map(|at| at.partition.clone()).collect();
     let mut topics: Vec<TopicName> = partitions.iter().map(|of| of.topic.clone()).collect();
     topics.dedup();
-    inquiry.get(inquiry.cluster().refresh(Wanted::Topics(topics))).await;
+    inquiry.get(inquiry.cluster().refresh(TopicSelection::Topics(topics))).await;
     let extents = inquiry.extents(&Vec::from_iter(partitions), Isolation::ReadUncommitted).await;
     for position in groups.iter_mut().flat_map(|group| &mut group.positions) {
         position.extent = extents.get(&position.partition).copied();

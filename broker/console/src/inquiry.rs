@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use client::admin::{Admin, Isolation, OffsetAt};
-use client::cluster::{Lane, Topic, Wanted};
+use client::cluster::{Lane, Topic, TopicSelection};
 use client::{Cluster, Error};
 use futures::future::{join, join_all};
 use futures::stream::{self, StreamExt};
@@ -51,7 +51,7 @@ impl Inquiry {
             deadline: Instant::now() + PAGE_TIME,
             notes: Mutex::default(),
         };
-        let view = inquiry.ask(cluster.refresh(Wanted::Brokers)).await?;
+        let view = inquiry.ask(cluster.refresh(TopicSelection::Brokers)).await?;
         let ids: Vec<NodeId> = broker.image().brokers().iter().map(|one| one.id).collect();
         let probes: Vec<_> = ids.iter().map(|id| probe(&cluster, *id)).collect();
         for (id, probed) in ids.iter().zip(join_all(probes).await) {

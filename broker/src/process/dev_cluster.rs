@@ -9,7 +9,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use client::address::Address;
-use client::cluster::{Cluster, ClusterOptions, Wanted};
+use client::cluster::{Cluster, ClusterOptions, TopicSelection};
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::time::{Instant, sleep};
 
@@ -144,7 +144,7 @@ pub(super) async fn run(options: &DevOptions, dir: PathBuf) -> io::Result<()> {
 async fn await_brokers(addresses: &[Address]) {
     let cluster = Cluster::lazily(ClusterOptions::new(addresses.to_vec()));
     loop {
-        let view = cluster.refresh(Wanted::Brokers).await;
+        let view = cluster.refresh(TopicSelection::Brokers).await;
         if view.is_ok_and(|view| view.brokers.len() == addresses.len()) {
             return;
         }

@@ -9,7 +9,7 @@ use std::time::Duration;
 use clap::Parser;
 use clap_complete::engine::{ArgValueCompleter, CompletionCandidate};
 use client::admin::{Admin, TransactionFilter};
-use client::cluster::Wanted;
+use client::cluster::TopicSelection;
 use client::error::Error;
 
 use crate::brokers::BrokerArgs;
@@ -33,7 +33,7 @@ pub fn transactions() -> ArgValueCompleter {
 }
 
 async fn topic_names(admin: Admin) -> Result<Vec<String>, Error> {
-    let view = admin.cluster().refresh(Wanted::All).await?;
+    let view = admin.cluster().refresh(TopicSelection::All).await?;
     let topics = view.topics.values().filter(|topic| !topic.internal);
     Ok(topics.map(|topic| topic.name.to_string()).collect())
 }

@@ -5,7 +5,7 @@ use protocol::messages::{ApiKey, DescribeClusterRequest};
 
 use super::Admin;
 use crate::address::Address;
-use crate::cluster::{Lane, Wanted};
+use crate::cluster::{Lane, TopicSelection};
 use crate::connection::handshake::Versions;
 use crate::error::Error;
 
@@ -78,7 +78,7 @@ impl Admin {
 
     /// Describes a cluster from before Kafka 2.8, which has neither DescribeCluster nor fenced brokers.
     async fn describe_from_metadata(&self) -> Result<ClusterDescription, Error> {
-        let view = self.cluster.refresh(Wanted::Brokers).await?;
+        let view = self.cluster.refresh(TopicSelection::Brokers).await?;
         let brokers = view.brokers.values().map(|broker| RegisteredBroker {
             id: broker.id,
             address: broker.address.clone(),

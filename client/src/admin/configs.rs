@@ -199,7 +199,7 @@ impl Admin {
             return self.cluster.any().await;
         };
         if !self.cluster.view().brokers.contains_key(id) {
-            self.cluster.refresh(crate::cluster::Wanted::Brokers).await?;
+            self.cluster.refresh(crate::cluster::TopicSelection::Brokers).await?;
         }
         self.cluster.node(*id, Lane::Ordinary).await
     }

@@ -9,7 +9,7 @@ use protocol::messages::describe_topic_partitions_response::{
 use protocol::messages::{ApiKey, BrokerId, DescribeTopicPartitionsRequest};
 
 use super::{Admin, Each, text};
-use crate::cluster::{Topic, Wanted};
+use crate::cluster::{Topic, TopicSelection};
 use crate::error::Error;
 
 /// A topic with all its partitions.
@@ -120,7 +120,7 @@ impl Admin {
         &self,
         topics: &[TopicName],
     ) -> Result<Each<TopicName, TopicDescription>, Error> {
-        let view = self.cluster.refresh(Wanted::Topics(topics.to_vec())).await?;
+        let view = self.cluster.refresh(TopicSelection::Topics(topics.to_vec())).await?;
         let unknown = protocol::ErrorCode::UnknownTopicOrPartition;
         let describe = |name: &TopicName| {
             let missing = || Error::refused(format!("find topic \"{name}\""), unknown, None);

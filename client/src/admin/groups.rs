@@ -11,7 +11,7 @@ use protocol::messages::{
 use protocol::{ErrorCode, StrBytes};
 
 use super::{Admin, Each, text};
-use crate::cluster::{CoordinatorType, Lane, Wanted};
+use crate::cluster::{CoordinatorType, Lane, TopicSelection};
 use crate::connection::Connection;
 use crate::error::Error;
 
@@ -69,7 +69,7 @@ pub struct GroupMember {
 impl Admin {
     /// Lists the groups of all brokers.
     pub async fn list_groups(&self) -> Result<Vec<ListedGroup>, Error> {
-        let view = self.cluster.refresh(Wanted::Brokers).await?;
+        let view = self.cluster.refresh(TopicSelection::Brokers).await?;
         let asking = view.brokers.keys().map(|id| self.list_groups_of(*id));
         let mut groups = Vec::new();
         for listed in join_all(asking).await {

@@ -12,7 +12,7 @@ use protocol::messages::DescribeClusterRequest;
 use protocol::{ApiKey, ErrorCode};
 
 use super::Admin;
-use crate::cluster::{Lane, Wanted};
+use crate::cluster::{Lane, TopicSelection};
 use crate::connection::Connection;
 use crate::error::Error;
 
@@ -52,7 +52,7 @@ impl Admin {
     /// Describes one link, or all of them. Asks every broker, and lists those that do not respond among the problems.
     pub async fn describe_links(&self, name: Option<&str>) -> Result<Vec<LinkDescription>, Error> {
         let request = LinkRequest::Describe(name.map(str::to_owned));
-        let view = self.cluster.refresh(Wanted::Brokers).await?;
+        let view = self.cluster.refresh(TopicSelection::Brokers).await?;
         let responses = join_all(view.brokers.keys().map(|id| self.links_of(*id, &request))).await;
         let (mut links, mut failures, mut has_response) = (Vec::new(), Vec::new(), false);
         for (id, response) in view.brokers.keys().zip(responses) {

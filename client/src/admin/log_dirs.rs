@@ -21,7 +21,7 @@ use protocol::messages::{
 use protocol::traffic::Traffic;
 
 use super::{Admin, Each};
-use crate::cluster::{Lane, Wanted};
+use crate::cluster::{Lane, TopicSelection};
 use crate::error::Error;
 use crate::wire::by_topic;
 
@@ -72,7 +72,7 @@ impl Admin {
 
     /// Like [`Admin::log_dirs`], but also returns the path of each directory, even if it failed.
     pub async fn log_dirs_by_path(&self) -> Result<Each<NodeId, Each<String, LogDir>>, Error> {
-        let view = self.cluster.refresh(Wanted::Brokers).await?;
+        let view = self.cluster.refresh(TopicSelection::Brokers).await?;
         let each = view.brokers.keys().map(async |id| (*id, self.described(*id, None).await));
         Ok(join_all(each).await)
     }

@@ -34,7 +34,7 @@ use protocol::fields::text;
 use protocol::ids::NodeId;
 use protocol::messages::BrokerId;
 
-use crate::cluster::{Cluster, Lane, Wanted};
+use crate::cluster::{Cluster, Lane, TopicSelection};
 use crate::connection::Connection;
 use crate::error::Error;
 use crate::wire::millis;
@@ -109,7 +109,7 @@ impl Admin {
         }
         self.cluster
             .retrying(|| async {
-                let view = self.cluster.refresh(Wanted::Brokers).await?;
+                let view = self.cluster.refresh(TopicSelection::Brokers).await?;
                 let missing =
                     || Error::refused("find the controller", ErrorCode::NotController, None);
                 let controller = view.controller.ok_or_else(missing)?;

@@ -14,7 +14,7 @@ use protocol::messages::{
 use protocol::{ErrorCode, messages};
 
 use super::{Admin, Each, text};
-use crate::cluster::{CoordinatorType, Lane, Wanted};
+use crate::cluster::{CoordinatorType, Lane, TopicSelection};
 use crate::error::Error;
 
 /// The first version that can filter by a pattern (KIP-1152).
@@ -73,7 +73,7 @@ impl Admin {
         &self,
         filter: &TransactionFilter,
     ) -> Result<Vec<ListedTransaction>, Error> {
-        let view = self.cluster.refresh(Wanted::Brokers).await?;
+        let view = self.cluster.refresh(TopicSelection::Brokers).await?;
         let asking = view.brokers.keys().map(|id| self.list_transactions_of(*id, filter));
         let mut transactions = Vec::new();
         for listed in join_all(asking).await {

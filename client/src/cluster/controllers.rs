@@ -4,16 +4,16 @@ use protocol::ErrorCode;
 use protocol::messages::metadata_response::MetadataResponseBroker;
 use protocol::messages::{DescribeClusterRequest, MetadataResponse};
 
-use super::{EndpointType, Wanted};
+use super::{EndpointType, TopicSelection};
 use crate::connection::Connection;
 use crate::error::Error;
 
 /// Asks a controller to list all controllers. Controllers have no Metadata API, so this builds a Metadata response without topics.
 pub(super) async fn ask(
     connection: &Connection,
-    wanted: &Wanted,
+    wanted: &TopicSelection,
 ) -> Result<MetadataResponse, Error> {
-    if *wanted != Wanted::Brokers {
+    if *wanted != TopicSelection::Brokers {
         let (doing, why) = ("list topics", "controllers do not list topics; ask a broker");
         return Err(Error::refused(doing, ErrorCode::UnsupportedEndpointType, Some(why)));
     }

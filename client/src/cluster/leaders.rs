@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use futures::future::join_all;
 use protocol::ids::{NodeId, TopicName, TopicPartition};
 
-use super::{Cluster, Wanted};
+use super::{Cluster, TopicSelection};
 use crate::error::Error;
 
 /// The result for each partition.
@@ -67,7 +67,7 @@ where
         }
         let mut topics: Vec<TopicName> = missing.keys().map(|of| of.topic.clone()).collect();
         topics.dedup();
-        let view = cluster.refresh(Wanted::Topics(topics)).await?;
+        let view = cluster.refresh(TopicSelection::Topics(topics)).await?;
         // Do not wait for topics that do not exist.
         missing.retain(|partition, _| view.partition(partition).is_some());
         if missing.is_empty() {

@@ -14,7 +14,7 @@ use crate::error::Error;
 
 /// The topics to request.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Wanted {
+pub enum TopicSelection {
     /// All topics that this client may describe.
     All,
     /// No topics, only the brokers.
@@ -25,7 +25,7 @@ pub enum Wanted {
     Create(Vec<TopicName>),
 }
 
-impl Wanted {
+impl TopicSelection {
     /// Requests one topic.
     pub fn one(topic: &TopicName) -> Self {
         Self::Topics(vec![topic.clone()])
@@ -47,13 +47,13 @@ impl Wanted {
 
 impl Cluster {
     /// Fetches metadata and updates the view with it.
-    pub async fn refresh(&self, wanted: Wanted) -> Result<Arc<ClusterView>, Error> {
+    pub async fn refresh(&self, wanted: TopicSelection) -> Result<Arc<ClusterView>, Error> {
         Ok(self.ask(&wanted).await?.0)
     }
 
     /// Fetches metadata of topics that must exist. Fails if one is missing, or if the client is not authorized to describe it.
     pub async fn require(&self, topics: &[TopicName]) -> Result<Arc<ClusterView>, Error> {
-        let (view, response) = self.ask(&Wanted::Topics(topics.to_vec())).await?;
+        let (view, response) = self.ask(&TopicSelection::Topics(topics.to_vec())).await?;
         for topic in &response.topics {
             let name = topic.name.as_ref().map_or("", |name| name.as_str());
             Error::check(topic.error_code, None, || format!("find topic \"{name}\""))?;
@@ -64,7 +64,7 @@ impl Cluster {
     /// Fetches metadata of a topic that the broker may create, and waits until at least one of its partitions has a leader.
     pub async fn require_or_create(&self, topic: &TopicName) -> Result<Arc<ClusterView>, Error> {
         self.retrying(|| async {
-            let (view, response) = self.ask(&Wanted::Create(vec![topic.clone()])).await?;
+            let (view, response) = self.ask(&TopicSelection::Create(vec![topic.clone()])).await?;
             for topic in &response.topics {
                 let name = topic.name.as_ref().map_or("", |name| name.as_str());
                 Error::check(topic.error_code, None, || format!("find topic \"{name}\""))?;
@@ -90,27 +90,31 @@ impl Cluster {
         known.extend(self.view().topics.keys().cloned());
         known.sort();
         known.dedup();
-        let wanted = if known.is_empty() { Wanted::Brokers } else { Wanted::Topics(known) };
+        let wanted =
+            if known.is_empty() { TopicSelection::Brokers } else { TopicSelection::Topics(known) };
         if let Err(error) = self.refresh(wanted).await {
             tracing::debug!(%error, "cannot refresh the metadata; using the cached metadata");
         }
     }
 
-    async fn ask(&self, wanted: &Wanted) -> Result<(Arc<ClusterView>, MetadataResponse), Error> {
+    async fn ask(
+        &self,
+        wanted: &TopicSelection,
+    ) -> Result<(Arc<ClusterView>, MetadataResponse), Error> {
         let connection = self.any().await?;
         let response = match self.options().endpoint_type {
             EndpointType::Controllers => controllers::ask(&connection, wanted).await?,
             EndpointType::Brokers => {
                 let request = MetadataRequest::default()
                     .with_topics(wanted.topics())
-                    .with_allow_auto_topic_creation(matches!(wanted, Wanted::Create(_)));
+                    .with_allow_auto_topic_creation(matches!(wanted, TopicSelection::Create(_)));
                 connection.call(&request).await?
             }
         };
         Error::check(response.error_code, None, || "describe the cluster".into())?;
 
         let mut current = self.shared.view.write();
-        let view = Arc::new(current.updated(&response, *wanted == Wanted::All));
+        let view = Arc::new(current.updated(&response, *wanted == TopicSelection::All));
         *current = Arc::clone(&view);
         drop(current);
         if !self.options().keeps_bootstrap {

@@ -31,7 +31,7 @@ use crate::platform::Platform;
 use crate::retry::{Attempts, Backoff};
 use nodes::Nodes;
 
-pub use metadata::Wanted;
+pub use metadata::TopicSelection;
 pub use nodes::Lane;
 pub use route::CoordinatorType;
 pub use view::{Broker, ClusterView, Partition, Topic};
@@ -142,7 +142,7 @@ impl Cluster {
         if let Some(leader) = known(&self.view()) {
             return Ok(leader);
         }
-        let view = self.refresh(Wanted::one(&partition.topic)).await?;
+        let view = self.refresh(TopicSelection::one(&partition.topic)).await?;
         known(&view).ok_or_else(|| Error::no_leader(&view, partition))
     }
 
@@ -200,7 +200,7 @@ impl Cluster {
         detached(async move {
             let _guard = cluster.connect_lock(Some(id)).lock_owned().await;
             if cluster.view().brokers.is_empty() {
-                cluster.refresh(Wanted::Brokers).await?;
+                cluster.refresh(TopicSelection::Brokers).await?;
             }
             if let Some(connection) = cluster.nodes(lane).lock().get(id, lane) {
                 return Ok(connection);

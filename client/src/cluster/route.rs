@@ -5,7 +5,7 @@ use protocol::fields::text;
 use protocol::ids::NodeId;
 use protocol::messages::{ApiKey, FindCoordinatorRequest};
 
-use super::{Cluster, Lane, Wanted};
+use super::{Cluster, Lane, TopicSelection};
 use crate::connection::Connection;
 use crate::error::Error;
 
@@ -65,7 +65,7 @@ impl Cluster {
         Error::check(code, message.as_deref(), || of.doing(id))?;
         // The client can only connect to brokers that are in its view.
         if !self.view().brokers.contains_key(&node) {
-            self.refresh(Wanted::Brokers).await?;
+            self.refresh(TopicSelection::Brokers).await?;
         }
         self.shared.coordinators.lock().insert((of, id.to_owned()), node);
         Ok(node)

@@ -232,9 +232,9 @@ async fn a_view_without_brokers_does_not_imply_a_wrong_advertised_address() {
 #[tokio::test(start_paused = true)]
 async fn a_request_is_retried_on_a_new_connection() {
     let (cluster, _) = cluster(Behaviour { drops: 2, ..honest() });
-    let once = cluster.refresh(Wanted::Brokers).await;
+    let once = cluster.refresh(TopicSelection::Brokers).await;
     assert!(matches!(once, Err(Error::Disconnected { .. })), "{once:?}");
-    let view = cluster.retrying(|| cluster.refresh(Wanted::Brokers)).await;
+    let view = cluster.retrying(|| cluster.refresh(TopicSelection::Brokers)).await;
     assert_eq!(view.expect("the third connection stays open").brokers.len(), 1);
 }
 

@@ -34,7 +34,7 @@ use tokio::time::Instant;
 use super::assignors::{Assignor, Member};
 pub(super) use super::messages::{Command, Event, Identity};
 use super::options::ConsumerOptions;
-use crate::cluster::{Cluster, CoordinatorType, Lane, Wanted};
+use crate::cluster::{Cluster, CoordinatorType, Lane, TopicSelection};
 use crate::connection::Connection;
 use crate::error::Error;
 use crate::wire::millis;
@@ -299,9 +299,9 @@ impl Task {
                 generation: subscription.generation,
             });
         }
-        let topics: BTreeSet<TopicName> =
-            members.iter().flat_map(|member| member.topics.iter().cloned()).collect();
-        let view = self.cluster.refresh(Wanted::Topics(topics.iter().cloned().collect())).await?;
+        let topics: BTreeSet<_> = members.iter().flat_map(|each| &each.topics).cloned().collect();
+        let view =
+            self.cluster.refresh(TopicSelection::Topics(topics.iter().cloned().collect())).await?;
         let count = |topic: TopicName| {
             let known = view.topics.get(&topic)?;
             Some((topic, i32::try_from(known.partitions.len()).unwrap_or(i32::MAX)))

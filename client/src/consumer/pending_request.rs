@@ -11,19 +11,19 @@ use protocol::ids::TopicPartition;
 use tokio::task::JoinSet;
 
 use super::group::Identity;
-use crate::cluster::{ClusterView, Wanted};
+use crate::cluster::{ClusterView, TopicSelection};
 use crate::error::Error;
-use crate::offsets::{Committed, EpochEnds, Listed, OffsetAt, ReadEpoch};
+use crate::offsets::{Committed, EpochEnds, ListedOffsets, OffsetAt, ReadEpoch};
 
 /// The requests that a consumer makes before it can fetch.
 #[derive(Default)]
 pub(super) struct PendingRequests {
     /// The cluster's metadata.
-    pub(super) view: PendingRequest<Wanted, Arc<ClusterView>>,
+    pub(super) view: PendingRequest<TopicSelection, Arc<ClusterView>>,
     /// The group's committed offsets. The key includes the member's identity, so that a rebalance discards a stale request.
     pub(super) commits: PendingRequest<(Option<Identity>, Vec<TopicPartition>), Committed>,
     /// The start offsets, end offsets or offsets by timestamp of the partitions that are being reset.
-    pub(super) places: PendingRequest<BTreeMap<TopicPartition, OffsetAt>, Listed>,
+    pub(super) places: PendingRequest<BTreeMap<TopicPartition, OffsetAt>, ListedOffsets>,
     /// The end offset of the leader epoch of the last record read from each partition.
     pub(super) epochs: PendingRequest<BTreeMap<TopicPartition, ReadEpoch>, EpochEnds>,
 }

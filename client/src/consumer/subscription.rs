@@ -8,7 +8,7 @@ use tokio::time::Instant;
 
 use super::Consumer;
 use super::group::Membership;
-use crate::cluster::{ClusterView, Wanted};
+use crate::cluster::{ClusterView, TopicSelection};
 use crate::error::Error;
 
 /// The subscription of a consumer.
@@ -50,11 +50,11 @@ impl Subscribed {
     }
 
     /// Returns the metadata to request.
-    fn wanted(&self) -> Option<Wanted> {
+    fn wanted(&self) -> Option<TopicSelection> {
         match self {
             Self::Nothing => None,
-            Self::Topics(topics, _) => Some(Wanted::Topics(topics.clone())),
-            Self::Pattern(..) => Some(Wanted::All),
+            Self::Topics(topics, _) => Some(TopicSelection::Topics(topics.clone())),
+            Self::Pattern(..) => Some(TopicSelection::All),
         }
     }
 
@@ -154,11 +154,11 @@ impl Consumer {
     }
 
     /// The topics of the manually assigned partitions.
-    fn assigned_topics(&self) -> Wanted {
+    fn assigned_topics(&self) -> TopicSelection {
         let partitions = self.positions.partitions().into_iter();
         let mut topics: Vec<TopicName> = partitions.map(|partition| partition.topic).collect();
         topics.dedup();
-        Wanted::Topics(topics)
+        TopicSelection::Topics(topics)
     }
 }
 

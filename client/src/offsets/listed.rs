@@ -51,14 +51,14 @@ pub struct ListedOffset {
 }
 
 /// The response for each partition.
-pub(crate) type Listed = BTreeMap<TopicPartition, Result<ListedOffset, Error>>;
+pub(crate) type ListedOffsets = BTreeMap<TopicPartition, Result<ListedOffset, Error>>;
 
 /// Asks all leaders concurrently. Retries temporary failures until the operation timeout.
 pub(crate) async fn list(
     cluster: &Cluster,
     wanted: &BTreeMap<TopicPartition, OffsetAt>,
     isolation: Isolation,
-) -> Result<Listed, Error> {
+) -> Result<ListedOffsets, Error> {
     let ask = |leader, wanted| ask(cluster, leader, wanted, isolation);
     ask_leaders_with_retries(cluster, wanted, ask).await
 }

@@ -12,4 +12,4 @@ pub use listed::{Isolation, ListedOffset, OffsetAt};
 
 pub(crate) use committed::{fetch_all, fetch_some, fetch_timed, to_commit};
 pub(crate) use epochs::EpochEnds;
-pub(crate) use listed::{Listed, list};
+pub(crate) use listed::{ListedOffsets, list};

@@ -15,7 +15,7 @@ use std::ops::RangeInclusive;
 
 use super::State;
 use super::planner::{Load, Node, Planned, Planner};
-use super::traffic::Means;
+use super::traffic::MoveKind;
 use crate::ids::NodeId;
 
 /// The tolerated deviation of a broker's bytes from the average.
@@ -68,9 +68,9 @@ impl Planner {
         self.balance_layout();
         let (is_significant, before) = (self.is_significant(&before), self.loads());
         // An exchange harms no other goal, but may open up a move that improves one.
-        let means = [Means::Leaders, Means::Replicas, Means::WarmLeaders];
-        while means.into_iter().any(|means| self.level_traffic(means)) {
-            while self.level_traffic(Means::Leaders) {}
+        let kinds = [MoveKind::Leaders, MoveKind::Replicas, MoveKind::WarmLeaders];
+        while kinds.into_iter().any(|kind| self.level_traffic(kind)) {
+            while self.level_traffic(MoveKind::Leaders) {}
             self.balance_layout();
         }
         let (margin, mut after) = (2 * self.traffic_share().1, self.loads());

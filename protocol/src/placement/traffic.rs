@@ -21,9 +21,9 @@ const COPY_GAIN_MIN: u64 = 1 << 20;
 /// The number of a broker's hottest partitions that are considered for one exchange. This limits the time for planning.
 const CANDIDATES_MAX: usize = 64;
 
-/// The means by which a pass may shift traffic.
+/// The kind of move with which a pass may shift traffic.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Means {
+pub(super) enum MoveKind {
     /// It changes preferred leaders, which copies no data.
     Leaders,
     /// It moves replicas.
@@ -47,7 +47,7 @@ struct Handover {
 
 /// The bounds within which a pass works.
 struct Bounds {
-    means: Means,
+    kind: MoveKind,
     /// The range in which a broker's traffic counts as balanced.
     traffic: RangeInclusive<u64>,
     /// The range in which a broker's bytes count as balanced.
@@ -58,15 +58,15 @@ struct Bounds {
 
 impl Planner {
     /// Shifts traffic from busy brokers to quiet ones, the widest gaps first. Returns whether it has changed anything.
-    pub(super) fn level_traffic(&mut self, means: Means) -> bool {
+    pub(super) fn level_traffic(&mut self, kind: MoveKind) -> bool {
         let Some(bytes) = self.bytes_band() else { return false };
         let (average, tolerance) = self.traffic_share();
-        let gain_min = match means {
-            Means::Leaders | Means::WarmLeaders => (average / 100).max(1),
-            Means::Replicas => (tolerance / 2).max(COPY_GAIN_MIN),
+        let gain_min = match kind {
+            MoveKind::Leaders | MoveKind::WarmLeaders => (average / 100).max(1),
+            MoveKind::Replicas => (tolerance / 2).max(COPY_GAIN_MIN),
         };
         let traffic = average.saturating_sub(tolerance)..=average + tolerance;
-        let bounds = Bounds { means, traffic, bytes, gain_min };
+        let bounds = Bounds { kind, traffic, bytes, gain_min };
         let mut by_traffic: Vec<usize> = (0..self.nodes.len()).collect();
         by_traffic.sort_by_key(|node| self.nodes[*node].load.traffic);
         let mut has_changed = false;
@@ -79,7 +79,7 @@ impl Planner {
                 taken.into_iter().for_each(|taken| self.hand_over(taken, to, from));
                 has_changed = true;
                 // A pass for each small exchange would take too long.
-                if means == Means::WarmLeaders && self.nodes[to].load.traffic < average {
+                if kind == MoveKind::WarmLeaders && self.nodes[to].load.traffic < average {
                     found = self.best_exchange(from, to, &bounds).map(|next| (to, next));
                 }
             }
@@ -107,9 +107,9 @@ impl Planner {
             return None;
         }
         let gap = busy.load.traffic - quiet.load.traffic;
-        let gain_min = match bounds.means {
-            Means::WarmLeaders => (busy.load.traffic / busy.load.leaders.max(1) / 4).max(1),
-            Means::Leaders | Means::Replicas => bounds.gain_min,
+        let gain_min = match bounds.kind {
+            MoveKind::WarmLeaders => (busy.load.traffic / busy.load.leaders.max(1) / 4).max(1),
+            MoveKind::Leaders | MoveKind::Replicas => bounds.gain_min,
         };
         let worth = |given: Handover, taken: Option<Handover>| {
             let back = taken.map_or(Load::default(), |taken| taken.load);
@@ -132,10 +132,10 @@ impl Planner {
             (narrows && keeps_counts && keeps_bytes)
                 .then(|| gain as f64 * (gap - gain) as f64 / cost as f64)
         };
-        let returns = self.handovers(to, from, bounds.means).map(Some);
+        let returns = self.handovers(to, from, bounds.kind).map(Some);
         let returns: Vec<_> = returns.chain([None]).collect();
         let mut hot: Vec<_> = self
-            .handovers(from, to, bounds.means)
+            .handovers(from, to, bounds.kind)
             .filter(|one| one.load.traffic >= gain_min)
             .collect();
         hot.sort_by_key(|one| Reverse(one.load.traffic));
@@ -148,16 +148,16 @@ impl Planner {
         Some((given.index, taken.map(|taken| taken.index)))
     }
 
-    /// Returns the roles that one broker can hand to another by these means.
-    fn handovers(&self, from: usize, to: usize, means: Means) -> impl Iterator<Item = Handover> {
+    /// Returns the roles that one broker can hand to another with this kind of move.
+    fn handovers(&self, from: usize, to: usize, kind: MoveKind) -> impl Iterator<Item = Handover> {
         let (giver, taker) = (&self.nodes[from], &self.nodes[to]);
         let may_lead = matches!(taker.broker.state, State::Open | State::Cordoned);
         self.partitions.iter().enumerate().filter_map(move |(index, partition)| {
             let Planned { before, topic, weight, replicas } = partition;
             let position = replicas.iter().position(|node| *node == from)?;
             let (traffic, leaders) = (partition.traffic(position), u64::from(position == 0));
-            let (load, copied) = match means {
-                Means::Leaders | Means::WarmLeaders
+            let (load, copied) = match kind {
+                MoveKind::Leaders | MoveKind::WarmLeaders
                     if position == 0
                         && may_lead
                         && replicas.contains(&to)
@@ -172,7 +172,7 @@ impl Planner {
                         0,
                     )
                 }
-                Means::Replicas if self.may_move(index, from, to) => {
+                MoveKind::Replicas if self.may_move(index, from, to) => {
                     let had = |id| before.replicas.contains(id);
                     let is_extra = had(&giver.broker.id) && !had(&taker.broker.id);
                     (

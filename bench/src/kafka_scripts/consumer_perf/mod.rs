@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use cli::kafka_scripts::{
-    Parsed, Properties, Screen, Script, Stop, Thrown, command_config, consumer_options, key_values,
-    start,
+    JavaException, Output, Parsed, Properties, Script, Stop, command_config, consumer_options,
+    key_values, start,
 };
 use client::consumer::{Consumer, RebalanceListener, Record};
 use parking_lot::Mutex;
@@ -30,19 +30,19 @@ const POLL: Duration = Duration::from_millis(100);
 const MB: f64 = 1024.0 * 1024.0;
 const EXTENDED: &str = ", rebalance.time.ms, fetch.time.ms, fetch.MB.sec, fetch.nMsg.sec";
 
-fn run(words: Vec<String>) -> ExitCode {
-    start(async move |screen| perform(&words, screen).await)
+fn run(args: Vec<String>) -> ExitCode {
+    start(async move |output| perform(&args, output).await)
 }
 
-async fn perform(words: &[String], screen: &mut Screen) -> u8 {
-    let done = match options::parse(words, screen) {
-        Ok(parsed) => consume(&parsed, screen).await,
+async fn perform(args: &[String], output: &mut Output) -> u8 {
+    let done = match options::parse(args, output) {
+        Ok(parsed) => consume(&parsed, output).await,
         Err(stop) => Err(stop),
     };
-    done.map_or_else(|stop| exit_code(stop, &PARSER, screen), |()| 0)
+    done.map_or_else(|stop| exit_code(stop, &PARSER, output), |()| 0)
 }
 
-fn properties(parsed: &Parsed) -> Result<Properties, Thrown> {
+fn properties(parsed: &Parsed) -> Result<Properties, JavaException> {
     let file = match parsed.value(options::COMMAND_CONFIG)? {
         Some(file) => Some(file),
         None => parsed.value(options::CONSUMER_CONFIG)?,
@@ -137,15 +137,17 @@ struct Run {
 }
 
 impl Run {
-    fn new(parsed: &Parsed) -> Result<Self, Thrown> {
-        let number = |option| -> Result<u64, Thrown> {
+    fn new(parsed: &Parsed) -> Result<Self, JavaException> {
+        let number = |option| -> Result<u64, JavaException> {
             Ok(parsed.value(option)?.and_then(|text| text.parse().ok()).unwrap_or(0))
         };
         let has_new_name = parsed.has(options::NUM_RECORDS);
         let wanted = if has_new_name { options::NUM_RECORDS } else { options::MESSAGES };
         let interval = Duration::from_millis(number(options::REPORTING_INTERVAL)?);
         if interval.is_zero() {
-            return Err(Thrown::illegal_argument("Reporting interval must be greater than 0."));
+            return Err(JavaException::illegal_argument(
+                "Reporting interval must be greater than 0.",
+            ));
         }
         Ok(Self {
             wanted: number(wanted)?,
@@ -161,8 +163,8 @@ impl Run {
         &self,
         consumer: &mut Consumer,
         joins: &Joins,
-        screen: &mut Screen,
-    ) -> Result<Progress, Thrown> {
+        output: &mut Output,
+    ) -> Result<Progress, JavaException> {
         let mut done = Progress::new();
         let (mut reported, mut last_received) = (done, done.at);
         let timeout = Duration::from_millis(self.timeout_ms);
@@ -176,8 +178,8 @@ impl Run {
             records.iter().for_each(|record| done.add(record));
             if done.at - reported.at >= self.interval {
                 if self.is_detailed {
-                    screen.line(progress(&self.pattern, reported, done, joins));
-                    screen.flush();
+                    output.line(progress(&self.pattern, reported, done, joins));
+                    output.flush();
                 }
                 joins.0.lock().round = Duration::ZERO;
                 reported = done;
@@ -187,23 +189,23 @@ impl Run {
     }
 }
 
-async fn consume(parsed: &Parsed, screen: &mut Screen) -> Result<(), Stop> {
+async fn consume(parsed: &Parsed, output: &mut Output) -> Result<(), Stop> {
     if !parsed.has(options::HIDE_HEADER) {
         let detailed = parsed.has(options::SHOW_DETAILED_STATS);
         let first = if detailed { "time, threadId" } else { "start.time, end.time" };
-        screen.line(format!(
+        output.line(format!(
             "{first}, data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec{EXTENDED}"
         ));
-        screen.flush();
+        output.flush();
     }
     let run = Run::new(parsed)?;
     let config = properties(parsed)?;
     let joins = Joins::new();
     let mut consumer = subscribed(parsed, &config, &joins)?;
     let (started, started_ms) = (clock::now(), clock::wall_ms());
-    let done = run.read(&mut consumer, &joins, screen).await?;
+    let done = run.read(&mut consumer, &joins, output).await?;
     if done.count < run.wanted {
-        screen.line(format!(
+        output.line(format!(
             "WARNING: Exiting before consuming the expected number of records: timeout ({} ms) exceeded. You can use the --timeout option to increase the timeout.",
             run.timeout_ms
         ));
@@ -213,10 +215,10 @@ async fn consume(parsed: &Parsed, screen: &mut Screen) -> Result<(), Stop> {
     consumer.close().await?;
     if !run.is_detailed {
         let dates = [started_ms, ended_ms].map(|at| dates::format(&run.pattern, at));
-        screen.line(total(&dates, done, took, joined));
+        output.line(total(&dates, done, took, joined));
     }
     if parsed.has(options::PRINT_METRICS) {
-        screen.complain("--print-metrics: this client has no metrics");
+        output.error("--print-metrics: this client has no metrics");
     }
     Ok(())
 }
@@ -229,7 +231,7 @@ fn subscribed(parsed: &Parsed, config: &Properties, joins: &Joins) -> Result<Con
     } else {
         let include = parsed.value(options::INCLUDE)?.unwrap_or_default();
         let pattern = Regex::new(&format!("^(?:{include})$")).map_err(|error| {
-            Thrown::new("java.util.regex.PatternSyntaxException", error.to_string())
+            JavaException::new("java.util.regex.PatternSyntaxException", error.to_string())
         })?;
         consumer.subscribe_pattern(pattern)?;
     }

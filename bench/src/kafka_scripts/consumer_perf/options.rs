@@ -1,6 +1,6 @@
 //! The options of `kafka-consumer-perf-test`.
 
-use cli::kafka_scripts::{Kind, Opt, Parsed, Parser, Screen, Stop};
+use cli::kafka_scripts::{Kind, Opt, Output, Parsed, Parser, Stop};
 
 pub(super) const BOOTSTRAP_SERVER: Opt = Opt::value(
     "bootstrap-server",
@@ -97,18 +97,18 @@ pub(super) const PARSER: Parser = Parser::new(
 const PURPOSE: &str = "This tool is used to verify the consumer performance.";
 
 /// Parses the arguments. Warnings about deprecated ones go to standard output.
-pub(super) fn parse(words: &[String], screen: &mut Screen) -> Result<Parsed, Stop> {
-    let parsed = PARSER.parse(words).map_err(Stop::into_usage)?;
+pub(super) fn parse(args: &[String], output: &mut Output) -> Result<Parsed, Stop> {
+    let parsed = PARSER.parse(args).map_err(Stop::into_usage)?;
     parsed.help_or_version(PURPOSE)?;
     parsed.require(&[BOOTSTRAP_SERVER])?;
     parsed.one_of(&[TOPIC, INCLUDE])?;
     parsed.one_of(&[MESSAGES, NUM_RECORDS])?;
     parsed.forbid(CONSUMER_CONFIG, &[COMMAND_CONFIG])?;
     if parsed.has(MESSAGES) {
-        screen.line("Warning: --messages is deprecated. Use --num-records instead.");
+        output.line("Warning: --messages is deprecated. Use --num-records instead.");
     }
     if parsed.has(CONSUMER_CONFIG) {
-        screen.line("Warning: --consumer.config is deprecated. Use --command-config instead.");
+        output.line("Warning: --consumer.config is deprecated. Use --command-config instead.");
     }
     Ok(parsed)
 }

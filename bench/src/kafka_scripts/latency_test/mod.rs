@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use cli::kafka_scripts::{
-    Link, Parsed, Properties, Screen, Script, Stop, Thrown, command_config, consumer_options,
-    producer_options, start,
+    JavaException, LazyAdmin, Output, Parsed, Properties, Script, Stop, command_config,
+    consumer_options, producer_options, start,
 };
 use client::admin::NewTopic;
 use client::consumer::{Consumer, Record as Read};
@@ -31,16 +31,16 @@ const POLL: Duration = Duration::from_secs(60);
 /// The number of records between two printed latencies.
 const REPORT_EVERY: u64 = 1000;
 
-fn run(words: Vec<String>) -> ExitCode {
-    start(async move |screen| perform(&words, screen).await)
+fn run(args: Vec<String>) -> ExitCode {
+    start(async move |output| perform(&args, output).await)
 }
 
-async fn perform(words: &[String], screen: &mut Screen) -> u8 {
-    let done = match options::parse(words, screen) {
-        Ok(parsed) => measure(&parsed, screen).await,
+async fn perform(args: &[String], output: &mut Output) -> u8 {
+    let done = match options::parse(args, output) {
+        Ok(parsed) => measure(&parsed, output).await,
         Err(stop) => Err(stop),
     };
-    done.map_or_else(|stop| exit_code(stop, &PARSER, screen), |()| 0)
+    done.map_or_else(|stop| exit_code(stop, &PARSER, output), |()| 0)
 }
 
 /// The content of the records to send and read back.
@@ -51,15 +51,15 @@ struct RoundTrip {
     headers: Vec<(Payloads, Option<Payloads>)>,
 }
 
-async fn measure(parsed: &Parsed, screen: &mut Screen) -> Result<(), Stop> {
+async fn measure(parsed: &Parsed, output: &mut Output) -> Result<(), Stop> {
     let file = parsed.value(options::COMMAND_CONFIG)?;
     let mut config = command_config(file.as_deref())?;
     config.set("bootstrap.servers", parsed.value(options::BOOTSTRAP_SERVER)?.unwrap_or_default());
     let mut trip = RoundTrip::new(parsed)?;
-    let link = Link::new(None, &config)?;
+    let client = LazyAdmin::new(None, &config)?;
     let mut consumer = consumer(&config)?;
     let producer = producer(parsed, &config)?;
-    trip.ready(&link, &mut consumer, screen).await?;
+    trip.ready(&client, &mut consumer, output).await?;
     let count = u64::try_from(options::number(parsed, options::NUM_RECORDS)?).unwrap_or(0);
     let (mut total, mut all) = (Duration::ZERO, Vec::new());
     for number in 0..count {
@@ -70,21 +70,21 @@ async fn measure(parsed: &Parsed, screen: &mut Screen) -> Result<(), Stop> {
         let took = begun.elapsed();
         check(&record, &read)?;
         if number.is_multiple_of(REPORT_EVERY) {
-            screen.line(format!("{number}\t{}", ms(took)));
-            screen.flush();
+            output.line(format!("{number}\t{}", ms(took)));
+            output.flush();
         }
         total += took;
         all.push(took.as_millis());
     }
-    screen.line(format!("Avg latency: {:.4} ms", ms(total) / count as f64));
+    output.line(format!("Avg latency: {:.4} ms", ms(total) / count as f64));
     all.sort_unstable();
     let quantile = |share: f64| all.get((all.len() as f64 * share) as usize).copied().unwrap_or(0);
     let (half, most, nearly_all) = (quantile(0.5), quantile(0.99), quantile(0.999));
-    screen.line(format!("Percentiles: 50th = {half}, 99th = {most}, 99.9th = {nearly_all}"));
+    output.line(format!("Percentiles: 50th = {half}, 99th = {most}, 99.9th = {nearly_all}"));
     Ok(consumer.close().await?)
 }
 
-fn consumer(config: &Properties) -> Result<Consumer, Thrown> {
+fn consumer(config: &Properties) -> Result<Consumer, JavaException> {
     let mut config = config.clone();
     config.set("auto.offset.reset", "latest");
     config.set("fetch.max.wait.ms", "500");
@@ -120,29 +120,29 @@ impl RoundTrip {
     /// Creates the topic if necessary, and moves the consumer to the end of the topic.
     async fn ready(
         &self,
-        link: &Link,
+        client: &LazyAdmin,
         consumer: &mut Consumer,
-        screen: &mut Screen,
+        output: &mut Output,
     ) -> Result<(), Stop> {
         let topics = [self.topic.clone()];
-        if link.admin.cluster().require(&topics).await.is_err() {
+        if client.admin.cluster().require(&topics).await.is_err() {
             let topic = &self.topic;
-            screen.line(format!(
+            output.line(format!(
                 "Topic \"{topic}\" does not exist. Will create topic with 1 partition(s) and replication factor = 1"
             ));
             let new = NewTopic::new(topic.as_str()).partitions(1);
-            for (_, created) in link.admin.create_topics(&[new], false).await? {
+            for (_, created) in client.admin.create_topics(&[new], false).await? {
                 if created.is_err() {
-                    screen.line(format!("Creation of topic {topic} failed"));
+                    output.line(format!("Creation of topic {topic} failed"));
                 }
                 created?;
             }
         }
-        let view = link.admin.cluster().require(&topics).await?;
+        let view = client.admin.cluster().require(&topics).await?;
         let topic = view.topics.get(&self.topic);
         let all: Vec<_> = topic.into_iter().flat_map(|topic| topic.topic_partitions()).collect();
         consumer.assign(all.iter().cloned());
-        for (of, extent) in link.admin.extents(&all).await? {
+        for (of, extent) in client.admin.extents(&all).await? {
             match extent.end {
                 Some(end) => consumer.seek(&of, end),
                 None => consumer.seek_to(&of, OffsetAt::End),
@@ -163,33 +163,34 @@ impl RoundTrip {
 }
 
 /// Checks that the consumer read the record that was sent, and nothing else.
-fn check(sent: &Record, read: &[Read]) -> Result<(), Thrown> {
-    let thrown = |message: String| Err(Thrown::new("java.lang.RuntimeException", message));
+fn check(sent: &Record, read: &[Read]) -> Result<(), JavaException> {
+    let exception =
+        |message: String| Err(JavaException::new("java.lang.RuntimeException", message));
     let Some(first) = read.first() else {
-        return thrown("poll() timed out before finding a result (timeout:[60000ms])".into());
+        return exception("poll() timed out before finding a result (timeout:[60000ms])".into());
     };
     let text = |bytes: &Option<Bytes>| {
         String::from_utf8_lossy(bytes.as_deref().unwrap_or_default()).into_owned()
     };
     if first.value != sent.value {
         let (read, sent) = (text(&first.value), text(&sent.value));
-        return thrown(format!(
+        return exception(format!(
             "The message value read [{read}] did not match the message value sent [{sent}]"
         ));
     }
     if first.key != sent.key {
         let (read, sent) = (text(&first.key), text(&sent.key));
-        return thrown(format!(
+        return exception(format!(
             "The message key read [{read}] did not match the message key sent [{sent}]"
         ));
     }
     if first.headers != sent.headers {
-        return thrown("Header count mismatch between sent and received messages".into());
+        return exception("Header count mismatch between sent and received messages".into());
     }
     match read.len() {
         1 => Ok(()),
         count => {
-            thrown(format!("Only one result was expected during this test. We found [{count}]"))
+            exception(format!("Only one result was expected during this test. We found [{count}]"))
         }
     }
 }

@@ -1,6 +1,6 @@
 //! The options of `kafka-e2e-latency`.
 
-use cli::kafka_scripts::{Kind, Opt, Parsed, Parser, Screen, Stop};
+use cli::kafka_scripts::{Kind, Opt, Output, Parsed, Parser, Stop};
 
 pub(super) const BOOTSTRAP_SERVER: Opt = Opt::value(
     "bootstrap-server",
@@ -80,9 +80,9 @@ const NAMES: [&str; 5] =
     ["--bootstrap-server", "--topic", "--num-records", "--producer-acks", "--record-size"];
 
 /// Parses the arguments, which may be positional as in earlier versions.
-pub(super) fn parse(words: &[String], screen: &mut Screen) -> Result<Parsed, Stop> {
-    let words = named(words, screen)?;
-    let parsed = PARSER.parse(&words).map_err(Stop::into_usage)?;
+pub(super) fn parse(args: &[String], output: &mut Output) -> Result<Parsed, Stop> {
+    let args = named(args, output)?;
+    let parsed = PARSER.parse(&args).map_err(Stop::into_usage)?;
     parsed.help_or_version(PURPOSE)?;
     parsed.require(&[BOOTSTRAP_SERVER, TOPIC, NUM_RECORDS, PRODUCER_ACKS, RECORD_SIZE])?;
     let acks = parsed.value(PRODUCER_ACKS)?.unwrap_or_default();
@@ -117,20 +117,20 @@ pub(super) fn number(parsed: &Parsed, option: Opt) -> Result<i64, Stop> {
 }
 
 /// Adds the names of the options if the arguments are positional.
-fn named(words: &[String], screen: &mut Screen) -> Result<Vec<String>, Stop> {
-    if words.is_empty() || words.iter().any(|word| NAMES.contains(&word.as_str())) {
-        return Ok(words.to_vec());
+fn named(args: &[String], output: &mut Output) -> Result<Vec<String>, Stop> {
+    if args.is_empty() || args.iter().any(|word| NAMES.contains(&word.as_str())) {
+        return Ok(args.to_vec());
     }
-    if !matches!(words.len(), 5 | 6) {
-        screen.complain(format!(
+    if !matches!(args.len(), 5 | 6) {
+        output.error(format!(
             "Invalid number of arguments. Expected 5 or 6 positional arguments, but got {}. Usage: bootstrap-server topic num-records producer-acks record-size [optional] command-config",
-            words.len()
+            args.len()
         ));
         return Err(Stop::Exit(1));
     }
-    screen.line(
+    output.line(
         "WARNING: Positional argument usage is deprecated and will be removed in Apache Kafka 5.0. Please use named arguments instead: --bootstrap-server, --topic, --num-records, --producer-acks, --record-size, --command-config",
     );
     let names = NAMES.into_iter().chain(["--command-config"]);
-    Ok(names.zip(words).flat_map(|(name, word)| [name.to_owned(), word.clone()]).collect())
+    Ok(names.zip(args).flat_map(|(name, word)| [name.to_owned(), word.clone()]).collect())
 }

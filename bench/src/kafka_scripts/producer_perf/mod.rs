@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use cli::kafka_scripts::argparse::Parsed;
 use cli::kafka_scripts::{
-    Properties, Screen, Script, Thrown, command_config, key_values, producer_options, start,
+    JavaException, Output, Properties, Script, command_config, key_values, producer_options, start,
 };
 use client::producer::{Delivery, Producer, Record};
 use protocol::ids::TopicName;
@@ -32,25 +32,25 @@ pub(super) const SCRIPT: Script = Script {
 /// The maximum number of records that are in flight or whose results have not been processed yet.
 const UNSETTLED_MAX: usize = 200_000;
 
-fn run(words: Vec<String>) -> ExitCode {
-    start(async move |screen| perform(&words, screen).await)
+fn run(args: Vec<String>) -> ExitCode {
+    start(async move |output| perform(&args, output).await)
 }
 
-async fn perform(words: &[String], screen: &mut Screen) -> u8 {
-    if words.is_empty() {
-        screen.text(PARSER.help_page());
+async fn perform(args: &[String], output: &mut Output) -> u8 {
+    if args.is_empty() {
+        output.text(PARSER.help_page());
         return 0;
     }
-    let Ok(parsed) = PARSER.parse(words, screen) else { return 1 };
+    let Ok(parsed) = PARSER.parse(args, output) else { return 1 };
     if let Some(message) = options::wrong(&parsed) {
-        PARSER.complain(message, screen);
+        PARSER.print_error(message, output);
         return 1;
     }
-    let done = match prepare(&parsed, screen) {
-        Ok(load) => load.run(screen).await,
-        Err(thrown) => Err(thrown),
+    let done = match prepare(&parsed, output) {
+        Ok(load) => load.run(output).await,
+        Err(exception) => Err(exception),
     };
-    done.map_or_else(|thrown| screen.uncaught(&thrown), |()| 0)
+    done.map_or_else(|exception| output.uncaught(&exception), |()| 0)
 }
 
 /// The load to produce.
@@ -75,9 +75,9 @@ struct Sent {
     delivery: Result<Delivery, client::Error>,
 }
 
-fn prepare(parsed: &Parsed, screen: &mut Screen) -> Result<Load, Thrown> {
-    let payloads = payloads(parsed, screen)?;
-    let mut config = properties(parsed, screen)?;
+fn prepare(parsed: &Parsed, output: &mut Output) -> Result<Load, JavaException> {
+    let payloads = payloads(parsed, output)?;
+    let mut config = properties(parsed, output)?;
     let transaction = options::transaction(parsed, &mut config);
     let topic = topic_name(&parsed.text(&options::TOPIC).unwrap_or_default())?;
     let producer = Producer::new(cluster(&config)?, producer_options(&config)?)?;
@@ -104,28 +104,29 @@ fn prepare(parsed: &Parsed, screen: &mut Screen) -> Result<Load, Thrown> {
     })
 }
 
-fn payloads(parsed: &Parsed, screen: &mut Screen) -> Result<Payloads, Thrown> {
+fn payloads(parsed: &Parsed, output: &mut Output) -> Result<Payloads, JavaException> {
     if let Some(size) = parsed.number(&options::RECORD_SIZE) {
         return Ok(Payloads::letters(size));
     }
     let Some(file) = parsed.text(&options::PAYLOAD_FILE) else { return Ok(Payloads::numbers()) };
     let path = std::path::absolute(&file).unwrap_or_else(|_| Path::new(&file).to_owned());
-    screen.line(format!("Reading payloads from: {}", path.display()));
+    output.line(format!("Reading payloads from: {}", path.display()));
     let delimiter = parsed.text(&options::PAYLOAD_DELIMITER).unwrap_or_default();
     let delimiter = if delimiter == "\\n" { "\n" } else { &delimiter };
-    let payloads = Payloads::from_file(&path, delimiter)
-        .map_err(|_| Thrown::illegal_argument("File does not exist or empty file provided."))?;
-    screen.line(format!("Number of records read: {}", payloads.given().unwrap_or(0)));
+    let payloads = Payloads::from_file(&path, delimiter).map_err(|_| {
+        JavaException::illegal_argument("File does not exist or empty file provided.")
+    })?;
+    output.line(format!("Number of records read: {}", payloads.given().unwrap_or(0)));
     Ok(payloads)
 }
 
-fn properties(parsed: &Parsed, screen: &mut Screen) -> Result<Properties, Thrown> {
+fn properties(parsed: &Parsed, output: &mut Output) -> Result<Properties, JavaException> {
     for (old, new, name) in [
         (&options::PRODUCER_PROPS, "--command-property", "--producer-props"),
         (&options::PRODUCER_CONFIG, "--command-config", "--producer.config"),
     ] {
         if parsed.has(old) {
-            screen.line(format!(
+            output.line(format!(
                 "Option {name} has been deprecated and will be removed in a future version. Use {new} instead."
             ));
         }
@@ -136,7 +137,7 @@ fn properties(parsed: &Parsed, screen: &mut Screen) -> Result<Properties, Thrown
     let mut given = parsed.texts(&options::COMMAND_PROPERTY);
     given.extend(parsed.texts(&options::PRODUCER_PROPS));
     if let Some(wrong) = given.iter().find(|text| text.split('=').count() != 2) {
-        return Err(Thrown::illegal_argument(format!("Invalid property: {wrong}")));
+        return Err(JavaException::illegal_argument(format!("Invalid property: {wrong}")));
     }
     for (key, value) in key_values(&given) {
         config.set(&key, value);
@@ -151,30 +152,30 @@ fn properties(parsed: &Parsed, screen: &mut Screen) -> Result<Properties, Thrown
 }
 
 impl Load {
-    async fn run(mut self, screen: &mut Screen) -> Result<(), Thrown> {
+    async fn run(mut self, output: &mut Output) -> Result<(), JavaException> {
         if self.transaction.is_some() {
             self.producer.init_transactions().await?;
         }
         if self.warmup > 0 {
             let warmup = self.warmup;
-            screen.line(format!(
+            output.line(format!(
                 "Warmup first {warmup} records. Steady state results will print after the complete test summary."
             ));
-            screen.flush();
+            output.flush();
         }
         let (warmup, interval) = (self.warmup, self.interval_ms);
         let metrics = self.metrics;
         let (sent, settled) = mpsc::channel(UNSETTLED_MAX);
         let (done, stats) =
-            tokio::join!(self.send(sent), settle(settled, warmup, interval, screen));
+            tokio::join!(self.send(sent), settle(settled, warmup, interval, output));
         done?;
         let (all, steady) = stats;
-        all.print_total(screen);
+        all.print_total(output);
         if let Some(steady) = steady {
-            steady.print_total(screen);
+            steady.print_total(output);
         }
         if metrics {
-            screen.complain("--print-metrics: this client has no metrics");
+            output.error("--print-metrics: this client has no metrics");
         }
         Ok(())
     }
@@ -217,7 +218,7 @@ async fn settle(
     mut sent: mpsc::Receiver<Sent>,
     warmup: u64,
     interval_ms: u64,
-    screen: &mut Screen,
+    output: &mut Output,
 ) -> (Stats, Option<Stats>) {
     let mut all = Stats::new(interval_ms, "");
     let (mut steady, mut number) = (None, 0);
@@ -234,12 +235,12 @@ async fn settle(
         match delivered {
             Ok(_) => {
                 let took = at.elapsed();
-                all.record(took, bytes, screen);
+                all.record(took, bytes, output);
                 if let Some(steady) = &mut steady {
-                    steady.record(took, bytes, screen);
+                    steady.record(took, bytes, output);
                 }
             }
-            Err(error) => screen.complain(Thrown::from(error)),
+            Err(error) => output.error(JavaException::from(error)),
         }
     }
     (all, steady)

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use cli::kafka_scripts::Screen;
+use cli::kafka_scripts::Output;
 
 use crate::clock::{self, ms};
 use crate::latency::Latencies;
@@ -56,7 +56,7 @@ impl Stats {
     }
 
     /// Adds an acknowledged record.
-    pub(super) fn record(&mut self, took: Duration, bytes: usize, screen: &mut Screen) {
+    pub(super) fn record(&mut self, took: Duration, bytes: usize, output: &mut Output) {
         self.latencies.record(took);
         self.bytes += bytes as u64;
         let window = &mut self.window;
@@ -66,19 +66,19 @@ impl Stats {
         window.longest = window.longest.max(took);
         if window.since.elapsed() >= self.interval {
             if !self.name.is_empty() && self.latencies.count() == self.window.count {
-                screen.line("In steady state.");
+                output.line("In steady state.");
             }
             if !self.is_quiet {
-                self.print_window(screen);
+                self.print_window(output);
             }
             self.window = Window::new();
         }
     }
 
-    fn print_window(&self, screen: &mut Screen) {
+    fn print_window(&self, output: &mut Output) {
         let window = &self.window;
         let seconds = window.since.elapsed().as_secs_f64();
-        screen.line(format!(
+        output.line(format!(
             "{} records sent, {:.1} records/sec ({:.2} MB/sec), {:.1} ms avg latency, {:.1} ms max latency.",
             window.count,
             window.count as f64 / seconds,
@@ -86,13 +86,13 @@ impl Stats {
             ms(window.total) / window.count.max(1) as f64,
             ms(window.longest).floor(),
         ));
-        screen.flush();
+        output.flush();
     }
 
-    pub(super) fn print_total(&self, screen: &mut Screen) {
+    pub(super) fn print_total(&self, output: &mut Output) {
         let seconds = self.since.elapsed().as_secs_f64();
         let quantile = |share| self.latencies.quantile(share).as_millis();
-        screen.line(format!(
+        output.line(format!(
             "{}{} records sent, {:.6} records/sec ({:.2} MB/sec), {:.2} ms avg latency, {:.2} ms max latency, \
              {} ms 50th, {} ms 95th, {} ms 99th, {} ms 99.9th.",
             self.latencies.count(),

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use cli::Signals;
 use cli::kafka_scripts::argparse::Parsed;
-use cli::kafka_scripts::{Properties, Screen, Script, Thrown, consumer_options, start};
+use cli::kafka_scripts::{JavaException, Output, Properties, Script, consumer_options, start};
 use client::consumer::{Consumer, RebalanceListener, Record};
 use client::offsets::{Committed, CommittedOffset};
 use parking_lot::Mutex;
@@ -28,23 +28,23 @@ pub(super) const SCRIPT: Script = Script {
 /// The maximum time that a poll waits.
 const POLL: Duration = Duration::from_millis(200);
 
-fn run(words: Vec<String>) -> ExitCode {
-    start(async move |screen| consume(&words, screen).await)
+fn run(args: Vec<String>) -> ExitCode {
+    start(async move |output| consume(&args, output).await)
 }
 
-async fn consume(words: &[String], screen: &mut Screen) -> u8 {
-    match verifiable::begin(words, &PARSER, screen, properties, Job::new) {
-        Ok(job) => job.run(screen).await,
+async fn consume(args: &[String], output: &mut Output) -> u8 {
+    match verifiable::begin(args, &PARSER, output, properties, Job::new) {
+        Ok(job) => job.run(output).await,
         Err(code) => code,
     }
 }
 
-fn properties(parsed: &Parsed, screen: &mut Screen) -> Result<Properties, Thrown> {
-    let mut config = verifiable::file(parsed, &options::CONSUMER_CONFIG, screen)?;
+fn properties(parsed: &Parsed, output: &mut Output) -> Result<Properties, JavaException> {
+    let mut config = verifiable::file(parsed, &options::CONSUMER_CONFIG, output)?;
     let protocol = parsed.text(&options::GROUP_PROTOCOL).unwrap_or_default();
     if protocol.eq_ignore_ascii_case("consumer") {
         let message = "the group protocol CONSUMER is not supported yet";
-        return Err(Thrown::illegal_argument(message));
+        return Err(JavaException::illegal_argument(message));
     }
     for (key, arg) in [
         ("partition.assignment.strategy", &options::ASSIGNMENT_STRATEGY),
@@ -91,10 +91,10 @@ impl RebalanceListener for Changes {
 }
 
 impl Changes {
-    fn print(&self, screen: &mut Screen) {
+    fn print(&self, output: &mut Output) {
         for (name, partitions) in self.0.lock().drain(..) {
             let partitions: Vec<Value> = partitions.iter().map(place).collect();
-            events::print(screen, name, json!({"partitions": partitions}));
+            events::print(output, name, json!({"partitions": partitions}));
         }
     }
 }
@@ -104,7 +104,7 @@ fn place(of: &TopicPartition) -> Value {
 }
 
 impl Job {
-    fn new(parsed: &Parsed, config: &Properties) -> Result<Self, Thrown> {
+    fn new(parsed: &Parsed, config: &Properties) -> Result<Self, JavaException> {
         let topic = topic_name(&parsed.text(&options::TOPIC).unwrap_or_default())?;
         let mut consumer = Consumer::new(cluster(config)?, consumer_options(config)?);
         let changes = Changes::default();
@@ -123,60 +123,60 @@ impl Job {
         })
     }
 
-    async fn run(mut self, screen: &mut Screen) -> u8 {
-        events::print(screen, "startup_complete", json!({}));
+    async fn run(mut self, output: &mut Output) -> u8 {
+        events::print(output, "startup_complete", json!({}));
         let mut signals = Signals::new();
         let code = tokio::select! {
-            done = self.read(screen) => {
-                if let Err(thrown) = done {
+            done = self.read(output) => {
+                if let Err(exception) = done {
                     let what = "ERROR Error during processing, terminating consumer process:";
-                    screen.complain(format!("{what} {thrown}"));
+                    output.error(format!("{what} {exception}"));
                 }
                 0
             }
             code = signals.next() => code,
         };
         let requested =
-            |screen: &mut Screen| events::print(screen, "shutdown_requested", json!({}));
+            |output: &mut Output| events::print(output, "shutdown_requested", json!({}));
         if code != 0 {
-            requested(screen);
+            requested(output);
         }
         let held = self.consumer.assignment();
         if !held.is_empty() {
             self.changes.clone().revoked(&held);
         }
-        self.changes.print(screen);
+        self.changes.print(output);
         // If the coordinator is not notified in time, it removes the member after the session timeout.
         let closed = tokio::time::timeout(self.close_timeout, self.consumer.close()).await;
         if let Ok(Err(error)) = closed {
-            screen.complain(format!("WARN {error}"));
+            output.error(format!("WARN {error}"));
         }
-        events::print(screen, "shutdown_complete", json!({}));
+        events::print(output, "shutdown_complete", json!({}));
         if code == 0 {
-            requested(screen);
+            requested(output);
         }
         code
     }
 
-    async fn read(&mut self, screen: &mut Screen) -> Result<(), Thrown> {
+    async fn read(&mut self, output: &mut Output) -> Result<(), JavaException> {
         self.consumer.subscribe([self.topic.clone()])?;
         let mut count = 0;
         while self.max_messages.is_none_or(|max| count < max) {
             let polled = self.consumer.poll(POLL).await;
-            self.changes.print(screen);
+            self.changes.print(output);
             let records = match polled {
                 Ok(records) => records,
                 Err(error) if error.is_retriable() => continue,
                 Err(error) => return Err(error.into()),
             };
             if !records.is_empty() {
-                self.take(&records, &mut count, screen).await;
+                self.take(&records, &mut count, output).await;
             }
         }
         Ok(())
     }
 
-    async fn take(&mut self, records: &[Record], count: &mut u64, screen: &mut Screen) {
+    async fn take(&mut self, records: &[Record], count: &mut u64, output: &mut Output) {
         let mut taken: Vec<&[Record]> = Vec::new();
         for of_one in records.chunk_by(|a, b| a.partition == b.partition) {
             let left = self.max_messages.map_or(u64::MAX, |max| max - *count);
@@ -184,19 +184,19 @@ impl Job {
             let of_one = of_one.get(..left).unwrap_or_default();
             *count += of_one.len() as u64;
             if self.is_verbose {
-                of_one.iter().for_each(|record| print_record(record, screen));
+                of_one.iter().for_each(|record| print_record(record, output));
             }
             taken.extend((!of_one.is_empty()).then_some(of_one));
         }
         let summaries: Vec<Value> = taken.iter().filter_map(|of_one| summary(of_one)).collect();
         let fields = json!({"count": records.len(), "partitions": summaries});
-        events::print(screen, "records_consumed", fields);
+        events::print(output, "records_consumed", fields);
         if self.commits {
-            self.commit(&taken, screen).await;
+            self.commit(&taken, output).await;
         }
     }
 
-    async fn commit(&mut self, taken: &[&[Record]], screen: &mut Screen) {
+    async fn commit(&mut self, taken: &[&[Record]], output: &mut Output) {
         let ends = taken.iter().filter_map(|of_one| of_one.last());
         let ends: Vec<_> = ends.map(|last| (last.partition.clone(), last.offset.next())).collect();
         let noted = ends.iter().map(|(of, offset)| (of.clone(), CommittedOffset::at(*offset)));
@@ -211,11 +211,11 @@ impl Job {
             fields["error"] = json!(error.to_string());
         }
         fields["success"] = json!(done.is_ok());
-        events::print(screen, "offsets_committed", fields);
+        events::print(output, "offsets_committed", fields);
     }
 }
 
-fn print_record(record: &Record, screen: &mut Screen) {
+fn print_record(record: &Record, output: &mut Output) {
     let text = |bytes: Option<&bytes::Bytes>| {
         bytes.map(|bytes| String::from_utf8_lossy(bytes).into_owned())
     };
@@ -226,7 +226,7 @@ fn print_record(record: &Record, screen: &mut Screen) {
         "partition": record.partition.partition.get(),
         "offset": record.offset.get(),
     });
-    events::print(screen, "record_data", fields);
+    events::print(output, "record_data", fields);
 }
 
 fn summary(of_one: &[Record]) -> Option<Value> {

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 
 use cli::Signals;
 use cli::kafka_scripts::argparse::Parsed;
-use cli::kafka_scripts::{Properties, Screen, Script, Thrown, producer_options, start};
+use cli::kafka_scripts::{JavaException, Output, Properties, Script, producer_options, start};
 use client::producer::{Delivered, Delivery, Producer, Record};
 use protocol::ids::{TimestampMs, TopicName};
 use serde_json::json;
@@ -27,19 +27,19 @@ pub(super) const SCRIPT: Script = Script {
 /// The maximum number of records in flight.
 const UNSETTLED_MAX: usize = 100_000;
 
-fn run(words: Vec<String>) -> ExitCode {
-    start(async move |screen| produce(&words, screen).await)
+fn run(args: Vec<String>) -> ExitCode {
+    start(async move |output| produce(&args, output).await)
 }
 
-async fn produce(words: &[String], screen: &mut Screen) -> u8 {
-    match verifiable::begin(words, &PARSER, screen, properties, Job::new) {
-        Ok(job) => job.run(screen).await,
+async fn produce(args: &[String], output: &mut Output) -> u8 {
+    match verifiable::begin(args, &PARSER, output, properties, Job::new) {
+        Ok(job) => job.run(output).await,
         Err(code) => code,
     }
 }
 
-fn properties(parsed: &Parsed, screen: &mut Screen) -> Result<Properties, Thrown> {
-    let file = verifiable::file(parsed, &options::PRODUCER_CONFIG, screen)?;
+fn properties(parsed: &Parsed, output: &mut Output) -> Result<Properties, JavaException> {
+    let file = verifiable::file(parsed, &options::PRODUCER_CONFIG, output)?;
     let mut config = Properties::default();
     let text = |arg| parsed.text(arg).unwrap_or_default();
     config.set("bootstrap.servers", text(&options::BOOTSTRAP_SERVER));
@@ -67,10 +67,13 @@ struct Sent {
 }
 
 impl Job {
-    fn new(parsed: &Parsed, config: &Properties) -> Result<Self, Thrown> {
+    fn new(parsed: &Parsed, config: &Properties) -> Result<Self, JavaException> {
         let name = parsed.text(&options::TOPIC).unwrap_or_default();
         let topic = TopicName::new(&name).map_err(|_| {
-            Thrown::kafka("InvalidTopicException", format!("Topic name is invalid: '{name}'"))
+            JavaException::kafka(
+                "InvalidTopicException",
+                format!("Topic name is invalid: '{name}'"),
+            )
         })?;
         let producer = Producer::new(cluster(config)?, producer_options(config)?)?;
         let number = |arg| parsed.number::<i64>(arg).unwrap_or(-1);
@@ -85,8 +88,8 @@ impl Job {
         })
     }
 
-    async fn run(self, screen: &mut Screen) -> u8 {
-        events::print(screen, "startup_complete", json!({}));
+    async fn run(self, output: &mut Output) -> u8 {
+        events::print(output, "startup_complete", json!({}));
         let started = clock::now();
         let mut signals = Signals::new();
         let (sender, settled) = mpsc::channel(UNSETTLED_MAX);
@@ -99,12 +102,12 @@ impl Job {
             drop(sender);
             code
         };
-        let settle = settle(settled, &self.topic, screen);
+        let settle = settle(settled, &self.topic, output);
         let (code, (sent, acked)) = tokio::join!(send, settle);
-        events::print(screen, "shutdown_complete", json!({}));
+        events::print(output, "shutdown_complete", json!({}));
         let (target, average) = (self.throughput, acked as f64 / started.elapsed().as_secs_f64());
         let data = json!({"sent": sent, "acked": acked, "target_throughput": target, "avg_throughput": average});
-        events::print(screen, "tool_data", data);
+        events::print(output, "tool_data", data);
         code
     }
 
@@ -134,7 +137,7 @@ impl Job {
 async fn settle(
     mut sent: mpsc::Receiver<Sent>,
     topic: &TopicName,
-    screen: &mut Screen,
+    output: &mut Output,
 ) -> (u64, u64) {
     let (mut all, mut acked) = (0, 0);
     while let Some(Sent { key, value, delivery }) = sent.recv().await {
@@ -149,13 +152,13 @@ async fn settle(
                 let offset = offset.map_or(-1, |offset| offset.get());
                 let partition = partition.partition.get();
                 let fields = json!({"key": key, "value": value, "offset": offset, "topic": topic.as_str(), "partition": partition});
-                events::print(screen, "producer_send_success", fields);
+                events::print(output, "producer_send_success", fields);
             }
             Err(error) => {
-                let thrown = Thrown::from(error);
-                let (class, message) = (events::class(&thrown), thrown.message());
+                let exception = JavaException::from(error);
+                let (class, message) = (events::class(&exception), exception.message());
                 let fields = json!({"exception": class, "key": key, "value": value, "topic": topic.as_str(), "message": message});
-                events::print(screen, "producer_send_error", fields);
+                events::print(output, "producer_send_error", fields);
             }
         }
     }

@@ -21,7 +21,7 @@ use crate::survey::{Member, Survey};
 const ROWS_MAX: usize = 1_000;
 
 /// A row in the list of topics.
-pub(super) struct Listed {
+pub(super) struct TopicRow {
     pub(super) name: TopicName,
     /// The worst condition among its partitions.
     condition: Option<Condition>,
@@ -62,7 +62,7 @@ pub(super) enum Sort {
 }
 
 /// Returns the topics that the viewer may see, sorted by name.
-pub(super) fn list(survey: &Survey, viewer: &Viewer) -> Vec<Listed> {
+pub(super) fn list(survey: &Survey, viewer: &Viewer) -> Vec<TopicRow> {
     let mut worst = BTreeMap::new();
     for troubled in &survey.troubled {
         worst.entry(&troubled.id.topic).or_insert(troubled.condition);
@@ -72,7 +72,7 @@ pub(super) fn list(survey: &Survey, viewer: &Viewer) -> Vec<Listed> {
         let (name, mut rates) = (topic.name.as_str(), Rates::default());
         survey.reports().filter_map(|of| of.topic_rates.get(name)).for_each(|one| rates += *one);
         let usages = || survey.reports().filter_map(|of| of.usage.as_ref()?.topics.get(name));
-        Listed {
+        TopicRow {
             name: topic.name.clone(),
             condition: worst.get(&topic.name).copied(),
             partitions: topic.partitions.len(),
@@ -94,7 +94,7 @@ pub(super) async fn page(
     let Some(survey) = console.survey(SURVEY_WAIT).await else { return overloaded() };
     let all = survey.work(broker, || list(&survey, &viewer));
     let wants_internal = params.internal.is_some();
-    let mut shown: Vec<&Listed> = all
+    let mut shown: Vec<&TopicRow> = all
         .iter()
         .filter(|topic| wants_internal || !topic.name.is_internal())
         .filter(|topic| topic.name.contains(&params.q))
@@ -127,7 +127,7 @@ pub(super) async fn page(
 }
 
 /// Sorts the topics: in ascending order by name, the least healthy first, or in descending order by a numeric column.
-fn order(topics: &mut [&Listed], by: Sort) {
+fn order(topics: &mut [&TopicRow], by: Sort) {
     match by {
         Sort::Name | Sort::Unknown => topics.sort_by(|a, b| a.name.cmp(&b.name)),
         Sort::Health => topics.sort_by_key(|topic| (topic.condition.is_none(), topic.condition)),
@@ -140,7 +140,7 @@ fn order(topics: &mut [&Listed], by: Sort) {
 }
 
 /// Renders the table. If there are query parameters, its headings are links that change the order.
-pub(super) fn table(topics: &[&Listed], params: Option<&Params>) -> Markup {
+pub(super) fn table(topics: &[&TopicRow], params: Option<&Params>) -> Markup {
     let heading = |name: &str, key: &str, sort: Sort, class: &str| {
         let (now, others) = match params {
             Some(params) => (params.sort == sort, others(params)),

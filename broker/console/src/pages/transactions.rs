@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use client::admin::{Isolation, OffsetAt, TransactionDescription, TransactionFilter};
-use client::cluster::Wanted;
+use client::cluster::TopicSelection;
 use futures::future::join;
 use maud::{Markup, html};
 use protocol::acl::{Operation, ResourceType};
@@ -60,7 +60,8 @@ async fn open(inquiry: &Inquiry) -> Open {
 
 /// Returns the partitions whose last stable offset is behind their high watermark, the longest idle first.
 async fn blocked(visit: &Visit, inquiry: &Inquiry) -> Vec<Blocked> {
-    let view = inquiry.get(inquiry.cluster().refresh(Wanted::All)).await.unwrap_or_default();
+    let view =
+        inquiry.get(inquiry.cluster().refresh(TopicSelection::All)).await.unwrap_or_default();
     let all: Vec<_> = view.topics.values().flat_map(|topic| topic.topic_partitions()).collect();
     // The ends are listed first, so that records which arrive in between do not look like an open transaction.
     let ends = inquiry.offsets(&all, OffsetAt::End, Isolation::ReadUncommitted).await;

@@ -278,7 +278,7 @@ fn check_new_name(name: &str, draft: &Draft) -> Result<TopicName, Refusal> {
         let message = format!("Topic '{name}' already exists.");
         return Err(Refusal::new(ErrorCode::TopicAlreadyExists, message));
     }
-    match colliding(&name, draft) {
+    match find_collision(&name, draft) {
         None => Ok(name),
         Some(other) => Err(Refusal::new(
             ErrorCode::InvalidTopicException,
@@ -293,7 +293,7 @@ fn check_new_name(name: &str, draft: &Draft) -> Result<TopicName, Refusal> {
 ///
 /// Builds the possible names part by part, each with a dot and with an underscore, and keeps only the prefixes of existing
 /// topic names. Without a collision there is only one prefix at a time, however many topics exist.
-fn colliding<'a>(name: &TopicName, draft: &'a Draft) -> Option<&'a TopicName> {
+fn find_collision<'a>(name: &TopicName, draft: &'a Draft) -> Option<&'a TopicName> {
     let topics = draft.image().topics();
     let begins = |prefix: &String| {
         topics.iter_from(prefix).next().is_some_and(|topic| topic.name.starts_with(prefix.as_str()))
@@ -311,10 +311,10 @@ fn colliding<'a>(name: &TopicName, draft: &'a Draft) -> Option<&'a TopicName> {
 /// Returns the replicas of each partition of a new topic, in partition order, as the request assigns them.
 fn manual_assignment(topic: &NewTopic, brokers: &Brokers) -> Result<Vec<Vec<NodeId>>, Refusal> {
     if topic.partitions != -1 {
-        return Err(both("number of partitions"));
+        return Err(assignment_conflict("number of partitions"));
     }
     if topic.replication_factor != -1 {
-        return Err(both("replication factor"));
+        return Err(assignment_conflict("replication factor"));
     }
     let mut by_partition = BTreeMap::new();
     for (partition, replicas) in &topic.assignments {
@@ -335,7 +335,7 @@ fn manual_assignment(topic: &NewTopic, brokers: &Brokers) -> Result<Vec<Vec<Node
     Ok(assignments)
 }
 
-fn both(what: &str) -> Refusal {
+fn assignment_conflict(what: &str) -> Refusal {
     let message = format!("with a manual assignment, the {what} must be -1");
     Refusal::new(ErrorCode::InvalidRequest, message)
 }

@@ -24,7 +24,7 @@ pub enum OffsetSpec {
 #[derive(Debug)]
 pub enum Listing<D: Disk> {
     /// The result is known.
-    Known(Listed),
+    Known(ListedOffset),
     /// The log has to be searched. Results at or beyond `below` are ignored.
     Search {
         /// The search, which may read the disk.
@@ -36,7 +36,7 @@ pub enum Listing<D: Disk> {
 
 /// The offset found.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Listed {
+pub struct ListedOffset {
     /// The record's timestamp; [`TimestampMs::NONE`] for the start or end of the log.
     pub timestamp: TimestampMs,
     /// The offset; −1 if no record qualifies.
@@ -56,13 +56,17 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         }
         let end = |offset: Offset| {
             let leader_epoch = self.log.epochs().epoch_at(offset).unwrap_or(epoch);
-            Listing::Known(Listed { timestamp: TimestampMs::NONE, offset, leader_epoch })
+            Listing::Known(ListedOffset { timestamp: TimestampMs::NONE, offset, leader_epoch })
         };
         Ok(match spec {
             OffsetSpec::Earliest => end(offsets.start),
             OffsetSpec::Latest(isolation) => {
                 let offset = self.visible(isolation);
-                Listing::Known(Listed { timestamp: TimestampMs::NONE, offset, leader_epoch: epoch })
+                Listing::Known(ListedOffset {
+                    timestamp: TimestampMs::NONE,
+                    offset,
+                    leader_epoch: epoch,
+                })
             }
             OffsetSpec::MaxTimestamp(isolation) => Listing::Search {
                 search: self.log.max_timestamp_offset(),

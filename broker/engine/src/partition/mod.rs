@@ -45,7 +45,7 @@ pub use follower::{Following, LeaderOffsets, Truncation, TruncationError};
 pub use in_sync::{IsrProposal, ProposalStatus};
 pub use leader::{Leader, Leadership};
 pub use linked::{CopyError, CopyPosition, SourceRecords};
-pub use listing::{Listed, Listing, OffsetSpec};
+pub use listing::{ListedOffset, Listing, OffsetSpec};
 pub use offsets::Offsets;
 pub use produce::{AllReplicas, Awaited, ProduceError, Produced};
 pub use protocol::Isolation;

@@ -141,7 +141,7 @@ pub struct Described {
 
 /// The transactional ids of a coordinator.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Listed {
+pub struct TransactionListing {
     /// Set if the ids are not available.
     pub error: ErrorCode,
     /// Each id, with its producer and its state.
@@ -163,7 +163,7 @@ requests! {
     /// Describes a transactional id.
     DescribeTransaction => Described;
     /// Lists the transactional ids of this coordinator.
-    ListTransactions => Listed;
+    ListTransactions => TransactionListing;
 }
 
 impl Request {
@@ -192,7 +192,7 @@ impl Request {
                 Reply::DescribeTransaction(Described { id: request.id, found: Err(error) })
             }
             Self::ListTransactions(_) => {
-                Reply::ListTransactions(Listed { error, transactions: Vec::new() })
+                Reply::ListTransactions(TransactionListing { error, transactions: Vec::new() })
             }
         }
     }
@@ -211,7 +211,7 @@ impl Reply {
                 Self::DescribeTransaction(Described { found: Err(error), ..described })
             }
             Self::ListTransactions(_) => {
-                Self::ListTransactions(Listed { error, transactions: Vec::new() })
+                Self::ListTransactions(TransactionListing { error, transactions: Vec::new() })
             }
         }
     }

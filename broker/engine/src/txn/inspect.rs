@@ -3,13 +3,13 @@
 use protocol::ErrorCode;
 use protocol::ids::TimestampMs;
 
-use super::input::{ListTransactions, Listed};
+use super::input::{ListTransactions, TransactionListing};
 use super::machine::Coordinator;
 use super::transaction::{State, Transaction};
 
 impl Coordinator {
     /// Returns the ids that match the request.
-    pub(super) fn list(&self, wall: TimestampMs, request: &ListTransactions) -> Listed {
+    pub(super) fn list(&self, wall: TimestampMs, request: &ListTransactions) -> TransactionListing {
         let is_wanted = |known: &Transaction| {
             let open_for = wall.get().saturating_sub(known.started.get());
             let is_open = matches!(known.state, State::Ongoing | State::Preparing(_));
@@ -24,6 +24,6 @@ impl Coordinator {
         };
         let found = self.stored.iter().filter(|(_, known)| is_wanted(known));
         let transactions = found.map(|(id, known)| (id.clone(), known.producer.id, known.state));
-        Listed { error: ErrorCode::None, transactions: transactions.collect() }
+        TransactionListing { error: ErrorCode::None, transactions: transactions.collect() }
     }
 }

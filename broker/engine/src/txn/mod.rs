@@ -57,7 +57,7 @@ pub use ids::TransactionalId;
 pub use crate::machine::Producer;
 pub use input::{
     AddPartitions, Ask, DescribeTransaction, Described, EndTransaction, ImportProducer,
-    InitProducer, Input, ListTransactions, Listed, Markers, Output, Reply, Request,
+    InitProducer, Input, ListTransactions, Markers, Output, Reply, Request, TransactionListing,
     VerifyPartitions,
 };
 pub use machine::Coordinator;

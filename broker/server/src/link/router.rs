@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use client::cluster::{ClusterView, Wanted};
+use client::cluster::{ClusterView, TopicSelection};
 use engine::metadata::LinkedTopic;
 use protocol::ids::{NodeId, TopicName};
 use tokio::sync::watch;
@@ -83,7 +83,7 @@ fn led(broker: &Broker, source: &LinkSource) -> Vec<Led> {
 async fn refresh(source: &LinkSource, led: &[Led]) -> Result<(), String> {
     let mut names: Vec<TopicName> = led.iter().map(|(hosted, _)| hosted.id.topic.clone()).collect();
     names.dedup();
-    let refreshed = source.cluster.refresh(Wanted::Topics(names)).await;
+    let refreshed = source.cluster.refresh(TopicSelection::Topics(names)).await;
     refreshed.map(drop).map_err(|error| format!("cannot read the source's metadata: {error}"))
 }
 

@@ -40,7 +40,7 @@ async fn round(
     topics: &mut TopicCopier,
     security: &mut SecurityCopier,
 ) -> Result<Vec<String>, String> {
-    let view = source.cluster.refresh(client::cluster::Wanted::All).await;
+    let view = source.cluster.refresh(client::cluster::TopicSelection::All).await;
     let view = view.map_err(|error| format!("cannot read the source's metadata: {error}"))?;
     broker.check_source(source, &view)?;
     // ACLs come first, so that a new topic is protected from the start.

@@ -47,18 +47,18 @@ fn connector(broker: &Broker, own: Option<Address>) -> Arc<dyn Connector> {
         "::" => "::1",
         host => host,
     };
-    Arc::new(Shortcut { inner, advertised, bound: Address::new(host, listener.bind.port) })
+    Arc::new(LocalConnector { inner, advertised, bound: Address::new(host, listener.bind.port) })
 }
 
 /// Connects to this broker at the address that it listens on. A broker in a container often cannot reach its advertised address.
 #[derive(Debug)]
-struct Shortcut {
+struct LocalConnector {
     inner: Arc<dyn Connector>,
     advertised: Address,
     bound: Address,
 }
 
-impl Connector for Shortcut {
+impl Connector for LocalConnector {
     fn connect(&self, address: &Address) -> BoxFuture<'static, io::Result<Stream>> {
         self.inner.connect(if *address == self.advertised { &self.bound } else { address })
     }

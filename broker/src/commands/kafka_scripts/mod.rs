@@ -31,14 +31,14 @@ const OURS: &[Script] =
 
 /// Runs the script whose name this process was invoked with, if there is one.
 pub fn called() -> Option<ExitCode> {
-    let mut words = std::env::args_os();
-    let name = script_name(&words.next()?)?;
-    let words: Vec<String> = words.map(|word| word.to_string_lossy().into_owned()).collect();
+    let mut args = std::env::args_os();
+    let name = script_name(&args.next()?)?;
+    let args: Vec<String> = args.map(|word| word.to_string_lossy().into_owned()).collect();
     if name == RUN_CLASS {
-        return Some(run_class(words));
+        return Some(run_class(args));
     }
     let script = all().find(|script| script.name == name)?;
-    Some((script.run)(words))
+    Some((script.run)(args))
 }
 
 /// Returns the last component of a path, without the `.sh` extension.
@@ -49,10 +49,10 @@ fn script_name(path: &OsStr) -> Option<String> {
 
 /// Implements `kafka-run-class.sh CLASS …` by running the script that corresponds to the class. Flags for
 /// the JVM are skipped, as in Kafka's script.
-fn run_class(words: Vec<String>) -> ExitCode {
+fn run_class(args: Vec<String>) -> ExitCode {
     const OPTIONS_WITH_ARGUMENT: &[&str] = &["-name"];
     const OPTIONS: &[&str] = &["-loggc", "-daemon"];
-    let mut rest = words.into_iter();
+    let mut rest = args.into_iter();
     let class = loop {
         match rest.next() {
             Some(word) if OPTIONS.contains(&word.as_str()) => {}

@@ -31,8 +31,8 @@ pub(crate) struct Arguments {
     pub(crate) overrides: Vec<String>,
 }
 
-fn run(words: Vec<String>) -> ExitCode {
-    let line = match parse(words) {
+fn run(args: Vec<String>) -> ExitCode {
+    let line = match parse(args) {
         Ok(line) => line,
         Err(message) => {
             println!("{message}");
@@ -57,16 +57,16 @@ fn run(words: Vec<String>) -> ExitCode {
 }
 
 /// Parses the arguments of the script. On error, returns the message that the script prints.
-pub(crate) fn parse(words: Vec<String>) -> Result<Arguments, String> {
+pub(crate) fn parse(args: Vec<String>) -> Result<Arguments, String> {
     let mut line = Arguments::default();
-    let mut words = words.into_iter();
-    while let Some(word) = words.next() {
+    let mut args = args.into_iter();
+    while let Some(word) = args.next() {
         match word.as_str() {
             "-daemon" | "--daemon" => line.is_daemon = true,
             "-loggc" => {}
-            "-name" => line.name = words.next(),
+            "-name" => line.name = args.next(),
             "--override" => {
-                line.overrides.push(words.next().ok_or("Option override requires an argument")?);
+                line.overrides.push(args.next().ok_or("Option override requires an argument")?);
             }
             "--version" => return Err(cli::kafka_scripts::KAFKA_VERSION.into()),
             word => match word.strip_prefix("--override=") {
@@ -115,13 +115,13 @@ fn output(name: &str) -> io::Result<File> {
 mod tests {
     use super::*;
 
-    fn words(line: &str) -> Vec<String> {
+    fn args(line: &str) -> Vec<String> {
         line.split_whitespace().map(str::to_owned).collect()
     }
 
     #[test]
     fn the_arguments_of_kafkas_script_are_parsed() {
-        let line = parse(words("-daemon -name x a.properties --override b=c --override=d=e"));
+        let line = parse(args("-daemon -name x a.properties --override b=c --override=d=e"));
         let expected = Arguments {
             is_daemon: true,
             name: Some("x".into()),
@@ -129,7 +129,7 @@ mod tests {
             overrides: vec!["b=c".into(), "d=e".into()],
         };
         assert_eq!(line, Ok(expected));
-        assert_eq!(parse(words("")), Err(USAGE.into()));
-        assert!(parse(words("a.properties --bogus")).is_err());
+        assert_eq!(parse(args("")), Err(USAGE.into()));
+        assert!(parse(args("a.properties --bogus")).is_err());
     }
 }

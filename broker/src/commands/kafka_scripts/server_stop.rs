@@ -33,8 +33,8 @@ const SIGNALS: &[(&str, Signal)] = &[
     ("KILL", Signal::KILL),
 ];
 
-fn run(words: Vec<String>) -> ExitCode {
-    let chosen = Selection::parse(words);
+fn run(args: Vec<String>) -> ExitCode {
+    let chosen = Selection::parse(args);
     if chosen.node.is_some() && chosen.role.is_some() {
         println!(
             "When both node-id and process-role are provided, the value for node-id will take precedence"
@@ -75,10 +75,10 @@ fn signal(name: &str) -> Option<Signal> {
 
 impl Selection {
     /// Parses `--node-id=1` and `--node-id 1`. Unknown arguments are skipped, as in Kafka's script.
-    fn parse(words: Vec<String>) -> Self {
+    fn parse(args: Vec<String>) -> Self {
         let mut chosen = Self::default();
-        let mut words = words.into_iter();
-        while let Some(word) = words.next() {
+        let mut args = args.into_iter();
+        while let Some(word) = args.next() {
             let (name, value) = match word.split_once('=') {
                 Some((name, value)) => (name.to_owned(), Some(value.to_owned())),
                 None => (word, None),
@@ -89,7 +89,7 @@ impl Selection {
                 _ => continue,
             };
             // A missing value must not select all brokers.
-            *chosen = Some(value.or_else(|| words.next()).unwrap_or_default());
+            *chosen = Some(value.or_else(|| args.next()).unwrap_or_default());
         }
         chosen
     }
@@ -117,12 +117,12 @@ impl Selection {
 mod tests {
     use super::*;
 
-    fn words(line: &str) -> Vec<String> {
+    fn args(line: &str) -> Vec<String> {
         line.split(' ').map(str::to_owned).collect()
     }
 
     fn selects(choice: &str, line: &str) -> bool {
-        Selection::parse(words(choice)).selects(&Process::called(line))
+        Selection::parse(args(choice)).selects(&Process::called(line))
     }
 
     #[test]

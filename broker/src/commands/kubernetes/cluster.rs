@@ -6,7 +6,7 @@ use std::sync::Arc;
 use clap::{Args, Parser};
 use cli::{BrokerArgs, Commands, Failure};
 use client::admin::Admin;
-use client::cluster::{ClusterView, Wanted};
+use client::cluster::{ClusterView, TopicSelection};
 use protocol::ids::NodeId;
 
 use super::api::{Api, Object};
@@ -51,7 +51,7 @@ impl Cluster {
 
     /// Returns the live brokers and all topics.
     pub(super) async fn view(&self) -> Result<Arc<ClusterView>, Failure> {
-        Ok(self.admin()?.cluster().refresh(Wanted::All).await?)
+        Ok(self.admin()?.cluster().refresh(TopicSelection::All).await?)
     }
 
     /// Returns the number of brokers that the StatefulSet asks for.

@@ -10,7 +10,7 @@ use client::Error;
 use client::admin::{
     AclFilter, Admin, ConfigEntry, ConfigSource, ListedGroup, Resource, TransactionFilter,
 };
-use client::cluster::{ClusterView, Wanted};
+use client::cluster::{ClusterView, TopicSelection};
 use client::connection::Versions;
 use engine::metadata::METADATA_VERSION;
 use protocol::{ApiKey, ErrorCode};
@@ -69,7 +69,7 @@ pub(super) struct Source {
 impl Source {
     /// Inspects a cluster.
     pub(super) async fn inspect(admin: &Admin) -> Result<Self, Error> {
-        let view = admin.cluster().refresh(Wanted::All).await?;
+        let view = admin.cluster().refresh(TopicSelection::All).await?;
         let versions = admin.cluster().any().await?.versions().clone();
         let mut source = Self { view, versions, ..Self::default() };
         let brokers = Box::pin(source.read_broker_settings(admin)).await;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use client::Error;
 use client::admin::{Admin, Resource, Survey, SurveyedBroker};
-use client::cluster::{ClusterView, Wanted};
+use client::cluster::{ClusterView, TopicSelection};
 use protocol::ids::{NodeId, TopicPartition};
 use protocol::placement::{Broker, Move, Partition, State};
 use protocol::traffic::Traffic;
@@ -17,7 +17,7 @@ const RESERVE: &str = "storage.min.free.bytes";
 /// Returns everything that the planners need, and warns about brokers that do not respond.
 pub(crate) async fn survey(admin: &Admin) -> Result<Survey, Error> {
     let ongoing = admin.reassignments().await?;
-    let view = admin.cluster().refresh(Wanted::All).await?;
+    let view = admin.cluster().refresh(TopicSelection::All).await?;
     let (mut responding, mut brokers) = (log_dirs(admin).await?, BTreeMap::new());
     for Broker { id, rack, .. } in self::brokers(&view) {
         let mut broker = SurveyedBroker { rack, ..responding.remove(&id).unwrap_or_default() };

@@ -3,7 +3,7 @@
 use std::io::Write;
 
 use clap::Args;
-use client::cluster::Wanted;
+use client::cluster::TopicSelection;
 use protocol::messages::ApiKey;
 
 use crate::brokers::BrokerArgs;
@@ -45,7 +45,7 @@ impl Version {
 
     async fn brokers(&self) -> Result<Listing, Failure> {
         let admin = self.brokers.admin()?;
-        let view = admin.cluster().refresh(Wanted::Brokers).await?;
+        let view = admin.cluster().refresh(TopicSelection::Brokers).await?;
         let mut listing = Listing::new(BROKERS);
         for broker in view.brokers.values() {
             let versions = admin.api_versions(broker.id).await?;

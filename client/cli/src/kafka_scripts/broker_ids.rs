@@ -3,10 +3,10 @@
 use protocol::ids::NodeId;
 
 use super::java::{join, parse_int};
-use super::{Thrown, hash_order};
+use super::{JavaException, hash_order};
 
 /// Parses an id.
-pub(super) fn parse(text: &str) -> Result<NodeId, Thrown> {
+pub(super) fn parse(text: &str) -> Result<NodeId, JavaException> {
     parse_int(text).map(NodeId)
 }
 

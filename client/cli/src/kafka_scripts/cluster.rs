@@ -7,8 +7,8 @@ use client::cluster::EndpointType;
 use protocol::ids::NodeId;
 
 use super::argparse::{Arg, Command, Group, Parsed, Parser, Refused, Type};
-use super::link::{Link, command_config};
-use super::{Screen, Script, Thrown, broker_api_versions};
+use super::lazy_admin::{LazyAdmin, command_config};
+use super::{JavaException, Output, Script, broker_api_versions};
 
 /// `kafka-cluster.sh`.
 pub(super) const SCRIPT: Script = Script {
@@ -104,100 +104,112 @@ const PARSER: Parser = Parser {
     tells_defaults: true,
 };
 
-fn run(words: Vec<String>) -> ExitCode {
-    super::start(async move |screen| {
-        let parsed = match PARSER.parse(&words, screen) {
+fn run(args: Vec<String>) -> ExitCode {
+    super::start(async move |output| {
+        let parsed = match PARSER.parse(&args, output) {
             Ok(parsed) => parsed,
             // In Kafka, argparse4j terminates the process here, with code 1 even for help.
             Err(Refused::Help | Refused::Invalid) => return 1,
         };
-        match cluster(&parsed, screen).await {
+        match cluster(&parsed, output).await {
             Ok(()) => 0,
-            Err(thrown) => screen.caught(&thrown),
+            Err(exception) => output.caught(&exception),
         }
     })
 }
 
-async fn cluster(parsed: &Parsed, screen: &mut Screen) -> Result<(), Thrown> {
+async fn cluster(parsed: &Parsed, output: &mut Output) -> Result<(), JavaException> {
     let (old, path) = (parsed.text(&CONFIG), parsed.text(&COMMAND_CONFIG));
     if old.is_some() && path.is_some() {
         let message = "--config and --command-config cannot be specified together.";
-        return Err(Thrown::illegal_argument(message));
+        return Err(JavaException::illegal_argument(message));
     }
     if old.is_some() {
-        screen.line("Option --config has been deprecated and will be removed in a future version. Use --command-config instead.");
+        output.line("Option --config has been deprecated and will be removed in a future version. Use --command-config instead.");
     }
     let config = command_config(old.or(path).as_deref())?;
     let controllers = parsed.text(&BOOTSTRAP_CONTROLLER);
-    let link =
-        Link::either(parsed.text(&BOOTSTRAP_SERVER).as_deref(), controllers.as_deref(), &config)?;
+    let client = LazyAdmin::either(
+        parsed.text(&BOOTSTRAP_SERVER).as_deref(),
+        controllers.as_deref(),
+        &config,
+    )?;
     match parsed.command() {
         Some(UNREGISTER) => {
-            unregister(&link, NodeId(parsed.number(&ID).unwrap_or(-1)), screen).await
+            unregister(&client, NodeId(parsed.number(&ID).unwrap_or(-1)), output).await
         }
         Some(LIST_ENDPOINTS) => {
             let fenced = parsed.has(&INCLUDE_FENCED);
             if fenced && controllers.is_some() {
                 let message = "The option --include-fenced-brokers is only supported with --bootstrap-server option";
-                return Err(Thrown::illegal_argument(message));
+                return Err(JavaException::illegal_argument(message));
             }
-            list_endpoints(&link, fenced, screen).await
+            list_endpoints(&client, fenced, output).await
         }
         Some(UNREGISTER_CONTROLLER) => {
             // Sapwood does not support unregistering controllers.
-            link.reach_wrapped("unregisterController", screen).await?;
-            screen.line("The target cluster does not support the controller unregistration API.");
+            client.reach_wrapped("unregisterController", output).await?;
+            output.line("The target cluster does not support the controller unregistration API.");
             Ok(())
         }
         Some(API_VERSIONS) => {
-            link.reach_wrapped("listNodes", screen).await?;
-            let brokers = broker_api_versions::of_each(&link).await;
-            brokers.map_err(Thrown::wrapped)?.iter().for_each(|line| screen.line(line));
+            client.reach_wrapped("listNodes", output).await?;
+            let brokers = broker_api_versions::of_each(&client).await;
+            brokers.map_err(JavaException::wrapped)?.iter().for_each(|line| output.line(line));
             Ok(())
         }
-        _ => cluster_id(&link, screen).await,
+        _ => cluster_id(&client, output).await,
     }
 }
 
-async fn cluster_id(link: &Link, screen: &mut Screen) -> Result<(), Thrown> {
-    link.reach_wrapped("listNodes", screen).await?;
-    let described = link.admin.describe_cluster().await.map_err(Thrown::wrapped)?;
-    screen.line(format!("Cluster ID: {}", described.id));
+async fn cluster_id(client: &LazyAdmin, output: &mut Output) -> Result<(), JavaException> {
+    client.reach_wrapped("listNodes", output).await?;
+    let described = client.admin.describe_cluster().await.map_err(JavaException::wrapped)?;
+    output.line(format!("Cluster ID: {}", described.id));
     Ok(())
 }
 
-async fn unregister(link: &Link, id: NodeId, screen: &mut Screen) -> Result<(), Thrown> {
-    link.reach_wrapped("unregisterBroker", screen).await?;
-    match link.admin.unregister_broker(id).await.map_err(Thrown::from) {
-        Ok(()) => screen.line(format!("Broker {id} is no longer registered.")),
-        Err(thrown) if thrown.is_a("UnsupportedVersionException") => {
-            screen.line("The target cluster does not support the broker unregistration API.");
+async fn unregister(
+    client: &LazyAdmin,
+    id: NodeId,
+    output: &mut Output,
+) -> Result<(), JavaException> {
+    client.reach_wrapped("unregisterBroker", output).await?;
+    match client.admin.unregister_broker(id).await.map_err(JavaException::from) {
+        Ok(()) => output.line(format!("Broker {id} is no longer registered.")),
+        Err(exception) if exception.is_a("UnsupportedVersionException") => {
+            output.line("The target cluster does not support the broker unregistration API.");
         }
-        Err(thrown) => return Err(thrown.in_execution()),
+        Err(exception) => return Err(exception.in_execution()),
     }
     Ok(())
 }
 
-async fn list_endpoints(link: &Link, fenced: bool, screen: &mut Screen) -> Result<(), Thrown> {
-    link.reach_wrapped("listNodes", screen).await?;
-    let mut brokers = link.admin.describe_cluster().await.map_err(Thrown::wrapped)?.brokers;
+async fn list_endpoints(
+    client: &LazyAdmin,
+    fenced: bool,
+    output: &mut Output,
+) -> Result<(), JavaException> {
+    client.reach_wrapped("listNodes", output).await?;
+    let mut brokers =
+        client.admin.describe_cluster().await.map_err(JavaException::wrapped)?.brokers;
     brokers.retain(|broker| fenced || !broker.fenced);
     let host = brokers.iter().map(|broker| broker.address.host.len()).max().unwrap_or(100);
     let racks = brokers.iter().filter_map(|broker| Some(broker.rack.as_ref()?.len()));
     let rack = racks.max().unwrap_or(10);
     // The state (fenced or not) is only shown for brokers.
-    let of_brokers = link.admin.cluster().options().endpoint_type == EndpointType::Brokers;
+    let of_brokers = client.admin.cluster().options().endpoint_type == EndpointType::Brokers;
     let line = |[id, at, port, of, state, endpoint]: [&str; 6]| {
         let state = if of_brokers { format!("{state:10} ") } else { String::new() };
         format!("{id:10} {at:host$} {port:10} {of:rack$} {state}{endpoint:15}")
     };
-    screen.line(line(["ID", "HOST", "PORT", "RACK", "STATE", "ENDPOINT_TYPE"]));
+    output.line(line(["ID", "HOST", "PORT", "RACK", "STATE", "ENDPOINT_TYPE"]));
     let endpoint_type = if of_brokers { "broker" } else { "controller" };
     for RegisteredBroker { id, address, rack, fenced } in brokers {
         let state = if fenced { "fenced" } else { "unfenced" };
         let (id, port) = (id.to_string(), address.port.to_string());
         let rack = rack.as_deref().unwrap_or("null");
-        screen.line(line([&id, &address.host, &port, rack, state, endpoint_type]));
+        output.line(line([&id, &address.host, &port, rack, state, endpoint_type]));
     }
     Ok(())
 }

@@ -7,8 +7,8 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
 use super::java::principal;
-use super::link::Link;
-use super::{Kind, Opt, Parsed, Parser, Screen, Script, Stop, Thrown};
+use super::lazy_admin::LazyAdmin;
+use super::{JavaException, Kind, Opt, Output, Parsed, Parser, Script, Stop};
 
 /// `kafka-delegation-tokens.sh`.
 pub(super) const SCRIPT: Script = Script {
@@ -17,7 +17,7 @@ pub(super) const SCRIPT: Script = Script {
         "org.apache.kafka.tools.DelegationTokenCommand",
         "kafka.admin.DelegationTokenCommand",
     ],
-    run: |words| PARSER.run(&words, tokens),
+    run: |args| PARSER.run(&args, tokens),
 };
 
 const BOOTSTRAP_SERVER: Opt =
@@ -101,8 +101,8 @@ const PARSER: Parser = Parser::new(
     ],
 );
 
-async fn tokens(words: &[String], screen: &mut Screen) -> Result<(), Stop> {
-    let parsed = PARSER.parse(words)?;
+async fn tokens(args: &[String], output: &mut Output) -> Result<(), Stop> {
+    let parsed = PARSER.parse(args)?;
     parsed.help_or_version(
         "This tool helps to create, renew, expire, or describe delegation tokens.",
     )?;
@@ -113,15 +113,15 @@ async fn tokens(words: &[String], screen: &mut Screen) -> Result<(), Stop> {
         ));
     }
     check(&parsed)?;
-    let link = Link::of(&parsed, BOOTSTRAP_SERVER, COMMAND_CONFIG)?;
+    let client = LazyAdmin::of(&parsed, BOOTSTRAP_SERVER, COMMAND_CONFIG)?;
     if parsed.has(CREATE) {
-        create(&parsed, &link, screen).await
+        create(&parsed, &client, output).await
     } else if parsed.has(RENEW) {
-        renew(&parsed, &link, screen).await
+        renew(&parsed, &client, output).await
     } else if parsed.has(EXPIRE) {
-        expire(&parsed, &link, screen).await
+        expire(&parsed, &client, output).await
     } else {
-        describe(&parsed, &link, screen).await
+        describe(&parsed, &client, output).await
     }
 }
 
@@ -145,86 +145,89 @@ fn check(parsed: &Parsed) -> Result<(), Stop> {
     parsed.forbid(DESCRIBE, &[RENEW_TIME_PERIOD, MAX_LIFE_TIME_PERIOD, HMAC, EXPIRY_TIME_PERIOD])
 }
 
-async fn create(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(), Stop> {
+async fn create(parsed: &Parsed, client: &LazyAdmin, output: &mut Output) -> Result<(), Stop> {
     let renewers = principals(parsed, RENEWER_PRINCIPAL)?;
     let lifetime = long(parsed, MAX_LIFE_TIME_PERIOD)?;
-    screen.line(format!(
+    output.line(format!(
         "Calling create token operation with renewers :[{}] , max-life-time-period :{lifetime}",
         renewers.join(", ")
     ));
     let owners = principals(parsed, OWNER_PRINCIPAL)?;
-    link.reach_wrapped("createDelegationToken", screen).await?;
+    client.reach_wrapped("createDelegationToken", output).await?;
     let owner = owners.first().map(String::as_str);
-    let token =
-        link.admin.create_token(owner, &renewers, lifetime).await.map_err(Thrown::wrapped)?;
-    screen.line(format!("Created delegation token with tokenId : {}", token.id));
-    print(&[token], screen);
+    let token = client
+        .admin
+        .create_token(owner, &renewers, lifetime)
+        .await
+        .map_err(JavaException::wrapped)?;
+    output.line(format!("Created delegation token with tokenId : {}", token.id));
+    print(&[token], output);
     Ok(())
 }
 
-async fn renew(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(), Stop> {
+async fn renew(parsed: &Parsed, client: &LazyAdmin, output: &mut Output) -> Result<(), Stop> {
     let period = long(parsed, RENEW_TIME_PERIOD)?;
     let hmac = parsed.value(HMAC)?.unwrap_or_default();
-    screen.line(format!(
+    output.line(format!(
         "Calling renew token operation with hmac :{hmac} , renew-time-period :{period}"
     ));
     let secret = secret(&hmac)?;
-    link.reach_wrapped("renewDelegationToken", screen).await?;
-    let until = link.admin.renew_token(secret, period).await.map_err(Thrown::wrapped)?;
-    screen.text(format!("Completed renew operation. New expiry date : {}", date(until)));
+    client.reach_wrapped("renewDelegationToken", output).await?;
+    let until = client.admin.renew_token(secret, period).await.map_err(JavaException::wrapped)?;
+    output.text(format!("Completed renew operation. New expiry date : {}", date(until)));
     Ok(())
 }
 
-async fn expire(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(), Stop> {
+async fn expire(parsed: &Parsed, client: &LazyAdmin, output: &mut Output) -> Result<(), Stop> {
     let period = long(parsed, EXPIRY_TIME_PERIOD)?;
     let hmac = parsed.value(HMAC)?.unwrap_or_default();
-    screen.line(format!(
+    output.line(format!(
         "Calling expire token operation with hmac :{hmac} , expire-time-period :{period}"
     ));
     let secret = secret(&hmac)?;
-    link.reach_wrapped("expireDelegationToken", screen).await?;
-    let until = link.admin.expire_token(secret, period).await.map_err(Thrown::wrapped)?;
-    screen.text(format!("Completed expire operation. New expiry date : {}", date(until)));
+    client.reach_wrapped("expireDelegationToken", output).await?;
+    let until = client.admin.expire_token(secret, period).await.map_err(JavaException::wrapped)?;
+    output.text(format!("Completed expire operation. New expiry date : {}", date(until)));
     Ok(())
 }
 
-async fn describe(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(), Stop> {
+async fn describe(parsed: &Parsed, client: &LazyAdmin, output: &mut Output) -> Result<(), Stop> {
     let owners = principals(parsed, OWNER_PRINCIPAL)?;
-    screen.line(match owners.is_empty() {
+    output.line(match owners.is_empty() {
         true => "Calling describe token operation for current user.".to_owned(),
         false => {
             format!("Calling describe token operation for owners: [{}]", owners.join(", "))
         }
     });
-    link.reach_wrapped("describeDelegationToken", screen).await?;
-    let tokens = link.admin.describe_tokens(&owners).await.map_err(Thrown::wrapped)?;
-    screen.text(format!("Total number of tokens : {}", tokens.len()));
-    print(&tokens, screen);
+    client.reach_wrapped("describeDelegationToken", output).await?;
+    let tokens = client.admin.describe_tokens(&owners).await.map_err(JavaException::wrapped)?;
+    output.text(format!("Total number of tokens : {}", tokens.len()));
+    print(&tokens, output);
     Ok(())
 }
 
 /// Returns the value of a numeric option. If the value is missing, returns the `NullPointerException` that Kafka's tool throws.
-fn long(parsed: &Parsed, option: Opt) -> Result<i64, Thrown> {
+fn long(parsed: &Parsed, option: Opt) -> Result<i64, JavaException> {
     let message = "Cannot invoke \"java.lang.Long.longValue()\" because the return value of \
                    \"joptsimple.OptionSet.valueOf(joptsimple.OptionSpec)\" is null";
-    let missing = || Thrown::new("java.lang.NullPointerException", message);
+    let missing = || JavaException::new("java.lang.NullPointerException", message);
     parsed.number(option)?.ok_or_else(missing)
 }
 
-fn secret(hmac: &str) -> Result<Vec<u8>, Thrown> {
-    let garbled = |_| Thrown::illegal_argument("Input byte array has incorrect ending byte");
+fn secret(hmac: &str) -> Result<Vec<u8>, JavaException> {
+    let garbled = |_| JavaException::illegal_argument("Input byte array has incorrect ending byte");
     STANDARD.decode(hmac).map_err(garbled)
 }
 
-fn principals(parsed: &Parsed, option: Opt) -> Result<Vec<String>, Thrown> {
+fn principals(parsed: &Parsed, option: Opt) -> Result<Vec<String>, JavaException> {
     parsed.values(option)?.iter().map(|text| principal(text)).collect()
 }
 
 /// Prints each token as a paragraph, like Kafka's tool.
-fn print(tokens: &[DelegationToken], screen: &mut Screen) {
+fn print(tokens: &[DelegationToken], output: &mut Output) {
     let mut row = |cells: [&str; 8]| {
         let [id, hmac, owner, requester, renewers, issued, until, latest] = cells;
-        screen.line(format!(
+        output.line(format!(
             "\n{id:<15} {hmac:<30} {owner:<15} {requester:<15} {renewers:<25} {issued:<15} {until:<15} {latest:<15}"
         ));
     };

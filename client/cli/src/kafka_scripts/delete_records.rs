@@ -6,16 +6,16 @@ use protocol::ids::{Offset, TopicPartition};
 use serde_json::Value;
 
 use super::java::join;
-use super::link::Link;
+use super::lazy_admin::LazyAdmin;
 use super::{
-    Opt, Parser, Screen, Script, Stop, Thrown, duplicates, hash_order, json, partition_hash,
+    JavaException, Opt, Output, Parser, Script, Stop, duplicates, hash_order, json, partition_hash,
 };
 
 /// `kafka-delete-records.sh`.
 pub(super) const SCRIPT: Script = Script {
     name: "kafka-delete-records",
     classes: &["org.apache.kafka.tools.DeleteRecordsCommand", "kafka.admin.DeleteRecordsCommand"],
-    run: |words| PARSER.run(&words, delete_records),
+    run: |args| PARSER.run(&args, delete_records),
 };
 
 const BOOTSTRAP_SERVER: Opt = Opt::value(
@@ -40,48 +40,48 @@ const PARSER: Parser =
 /// The only version of the file format.
 const VERSION: i32 = 1;
 
-async fn delete_records(words: &[String], screen: &mut Screen) -> Result<(), Stop> {
-    let parsed = PARSER.parse(words)?;
+async fn delete_records(args: &[String], output: &mut Output) -> Result<(), Stop> {
+    let parsed = PARSER.parse(args)?;
     parsed.help_or_version(
         "This tool helps to delete records of the given partitions down to the specified offset.",
     )?;
     parsed.require(&[BOOTSTRAP_SERVER, OFFSET_JSON_FILE])?;
-    let link = Link::of(&parsed, BOOTSTRAP_SERVER, COMMAND_CONFIG)?;
+    let client = LazyAdmin::of(&parsed, BOOTSTRAP_SERVER, COMMAND_CONFIG)?;
     let path = parsed.value(OFFSET_JSON_FILE)?.unwrap_or_default();
     let before = offsets(&json::file(&path)?)?;
 
-    screen.line("Executing records delete operation");
+    output.line("Executing records delete operation");
     let partitions = hash_order(before.keys().cloned().collect(), partition_hash);
-    let reached = link.reach("deleteRecords(api=METADATA)", screen).await;
-    screen.line("Records delete operation completed:");
+    let reached = client.reach("deleteRecords(api=METADATA)", output).await;
+    output.line("Records delete operation completed:");
     for of in partitions {
         let result = match &reached {
-            Ok(()) => delete(&link, &of, before.get(&of).copied().flatten()).await,
-            Err(thrown) => Err(thrown.clone()),
+            Ok(()) => delete(&client, &of, before.get(&of).copied().flatten()).await,
+            Err(exception) => Err(exception.clone()),
         };
-        screen.line(match result {
+        output.line(match result {
             Ok(start) => format!("partition: {of}\tlow_watermark: {start}"),
-            Err(thrown) => format!("partition: {of}\terror: {thrown}"),
+            Err(exception) => format!("partition: {of}\terror: {exception}"),
         });
     }
     Ok(())
 }
 
 async fn delete(
-    link: &Link,
+    client: &LazyAdmin,
     of: &TopicPartition,
     before: Option<Offset>,
-) -> Result<Offset, Thrown> {
+) -> Result<Offset, JavaException> {
     let wanted = BTreeMap::from([(of.clone(), before)]);
-    let each = link.admin.delete_records(&wanted).await?;
+    let each = client.admin.delete_records(&wanted).await?;
     let found = each.into_iter().map(|(_, deleted)| deleted).next();
-    found.unwrap_or(Ok(Offset(-1))).map_err(Thrown::from)
+    found.unwrap_or(Ok(Offset(-1))).map_err(JavaException::from)
 }
 
 /// Parses the JSON file, and returns the first offset to keep in each partition.
-fn offsets(text: &str) -> Result<BTreeMap<TopicPartition, Option<Offset>>, Thrown> {
+fn offsets(text: &str) -> Result<BTreeMap<TopicPartition, Option<Offset>>, JavaException> {
     let failed = |message: String| {
-        Thrown::new("org.apache.kafka.server.common.AdminOperationException", message)
+        JavaException::new("org.apache.kafka.server.common.AdminOperationException", message)
     };
     let json: Value = serde_json::from_str(text)
         .map_err(|_| failed("The input string is not a valid JSON".into()))?;
@@ -94,7 +94,7 @@ fn offsets(text: &str) -> Result<BTreeMap<TopicPartition, Option<Offset>>, Throw
     let read = |entry: &Value| {
         Ok((json::partition(entry)?, Offset(json::long(json::field(entry, "offset")?)?)))
     };
-    let offsets = json::array(list)?.iter().map(read).collect::<Result<Vec<_>, Thrown>>()?;
+    let offsets = json::array(list)?.iter().map(read).collect::<Result<Vec<_>, JavaException>>()?;
     let named: Vec<TopicPartition> = offsets.iter().map(|(of, _)| of.clone()).collect();
     let repeated = duplicates(&named, partition_hash);
     if repeated.is_empty() {
@@ -103,5 +103,5 @@ fn offsets(text: &str) -> Result<BTreeMap<TopicPartition, Option<Offset>>, Throw
     let repeated = join(&repeated, ",");
     let class = "org.apache.kafka.server.common.AdminCommandFailedException";
     let message = format!("Offset json file contains duplicate topic partitions: {repeated}");
-    Err(Thrown::new(class, message))
+    Err(JavaException::new(class, message))
 }

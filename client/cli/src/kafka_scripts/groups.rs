@@ -4,8 +4,8 @@ use std::process::ExitCode;
 
 use client::admin::ListedGroup;
 
-use super::link::Link;
-use super::{Opt, Parsed, Parser, Screen, Script, Stop, Thrown, hash_map_order};
+use super::lazy_admin::LazyAdmin;
+use super::{JavaException, Opt, Output, Parsed, Parser, Script, Stop, hash_map_order};
 
 /// `kafka-groups.sh`.
 pub(super) const SCRIPT: Script =
@@ -48,41 +48,43 @@ const TYPES: &[&str] = &["Consumer", "Classic", "Share", "Streams"];
 /// The minimum width of a column. All columns are as wide as the widest cell in any of them.
 const COLUMN_MIN: usize = 20;
 
-fn run(words: Vec<String>) -> ExitCode {
-    super::start(async move |screen| groups(&words, screen).await)
+fn run(args: Vec<String>) -> ExitCode {
+    super::start(async move |output| groups(&args, output).await)
 }
 
-async fn groups(words: &[String], screen: &mut Screen) -> u8 {
-    let (parsed, link) = match prepare(words) {
+async fn groups(args: &[String], output: &mut Output) -> u8 {
+    let (parsed, client) = match prepare(args) {
         Ok(prepared) => prepared,
-        Err(stop) => return stop.end(&PARSER, screen),
+        Err(stop) => return stop.end(&PARSER, output),
     };
-    match list(&parsed, &link, screen).await {
+    match list(&parsed, &client, output).await {
         Ok(()) => 0,
-        Err(thrown) => {
-            screen.line(format!("Error while executing groups command : {}", thrown.message()));
+        Err(exception) => {
+            output.line(format!("Error while executing groups command : {}", exception.message()));
             1
         }
     }
 }
 
-fn prepare(words: &[String]) -> Result<(Parsed, Link), Stop> {
-    let parsed = PARSER.parse(words).map_err(Stop::into_usage)?;
+fn prepare(args: &[String]) -> Result<(Parsed, LazyAdmin), Stop> {
+    let parsed = PARSER.parse(args).map_err(Stop::into_usage)?;
     parsed.help_or_version(ABOUT)?;
     if !parsed.has(LIST) {
         return Err(Stop::Usage("Command must include exactly one action: --list.".into()));
     }
     if parsed.has(GROUP_TYPE) && wanted_type(&parsed)?.is_none() {
-        return Err(Thrown::illegal_argument("--group-type must be a valid group type.").into());
+        return Err(
+            JavaException::illegal_argument("--group-type must be a valid group type.").into()
+        );
     }
     parsed.forbid(CONSUMER, &[GROUP_TYPE, PROTOCOL, SHARE, STREAMS])?;
     parsed.forbid(SHARE, &[CONSUMER, GROUP_TYPE, PROTOCOL, STREAMS])?;
     parsed.forbid(STREAMS, &[CONSUMER, GROUP_TYPE, PROTOCOL, SHARE])?;
-    let link = Link::of(&parsed, BOOTSTRAP_SERVER, COMMAND_CONFIG)?;
-    Ok((parsed, link))
+    let client = LazyAdmin::of(&parsed, BOOTSTRAP_SERVER, COMMAND_CONFIG)?;
+    Ok((parsed, client))
 }
 
-fn wanted_type(parsed: &Parsed) -> Result<Option<&'static str>, Thrown> {
+fn wanted_type(parsed: &Parsed) -> Result<Option<&'static str>, JavaException> {
     Ok(parsed.value(GROUP_TYPE)?.and_then(|text| known_type(&text)))
 }
 
@@ -90,8 +92,12 @@ fn known_type(text: &str) -> Option<&'static str> {
     TYPES.iter().find(|known| known.eq_ignore_ascii_case(text)).copied()
 }
 
-async fn list(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(), Thrown> {
-    let groups = link.groups(screen).await?;
+async fn list(
+    parsed: &Parsed,
+    client: &LazyAdmin,
+    output: &mut Output,
+) -> Result<(), JavaException> {
+    let groups = client.groups(output).await?;
     let groups = hash_map_order(groups, |group| group.group.clone());
     let mut rows = Vec::new();
     for group in groups {
@@ -102,14 +108,14 @@ async fn list(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(), T
         }
     }
     let width = rows.iter().flatten().map(String::len).max().unwrap_or(0).max(COLUMN_MIN);
-    screen.line(format!("{:width$} {:width$} {:width$}", "GROUP", "TYPE", "PROTOCOL"));
+    output.line(format!("{:width$} {:width$} {:width$}", "GROUP", "TYPE", "PROTOCOL"));
     for [group, of_type, protocol] in rows {
-        screen.line(format!("{group:width$} {of_type:width$} {protocol:width$} "));
+        output.line(format!("{group:width$} {of_type:width$} {protocol:width$} "));
     }
     Ok(())
 }
 
-fn is_wanted(parsed: &Parsed, group: &ListedGroup, of_type: &str) -> Result<bool, Thrown> {
+fn is_wanted(parsed: &Parsed, group: &ListedGroup, of_type: &str) -> Result<bool, JavaException> {
     let protocol = parsed.value(PROTOCOL)?;
     let of_protocol = protocol.as_ref().is_none_or(|wanted| *wanted == group.protocol_type);
     Ok(if let Some(wanted) = wanted_type(parsed)? {

@@ -7,9 +7,9 @@ use protocol::ids::{PartitionIndex, TopicPartition};
 use serde_json::Value;
 
 use super::java::{join, topic_name};
-use super::link::{Link, command_config};
+use super::lazy_admin::{LazyAdmin, command_config};
 use super::{
-    Kind, Opt, Parsed, Parser, Screen, Script, Stop, Thrown, duplicates, hash_order, json,
+    JavaException, Kind, Opt, Output, Parsed, Parser, Script, Stop, duplicates, hash_order, json,
     partition_hash,
 };
 
@@ -17,7 +17,7 @@ use super::{
 pub(super) const SCRIPT: Script = Script {
     name: "kafka-leader-election",
     classes: &["org.apache.kafka.tools.LeaderElectionCommand", "kafka.admin.LeaderElectionCommand"],
-    run: |words| PARSER.run(&words, elect),
+    run: |args| PARSER.run(&args, elect),
 };
 
 const BOOTSTRAP_SERVER: Opt = Opt::value(
@@ -88,8 +88,8 @@ const PARSER: Parser = Parser::new(
 const TIMEOUTS: [(&str, &str); 2] =
     [("default.api.timeout.ms", "30000"), ("request.timeout.ms", "15000")];
 
-async fn elect(words: &[String], screen: &mut Screen) -> Result<(), Stop> {
-    let parsed = PARSER.parse(words)?;
+async fn elect(args: &[String], output: &mut Output) -> Result<(), Stop> {
+    let parsed = PARSER.parse(args)?;
     parsed.help_or_version(
         "This tool attempts to elect a new leader for a set of topic partitions. The type of elections supported are \
          preferred replicas and unclean replicas.",
@@ -97,19 +97,19 @@ async fn elect(words: &[String], screen: &mut Screen) -> Result<(), Stop> {
     check(&parsed)?;
     let election = election(&parsed)?;
     let partitions = partitions(&parsed)?;
-    let link = link(&parsed, screen)?;
+    let client = lazy_admin(&parsed, output)?;
     let asked = async {
-        link.reach("electLeaders", screen).await?;
-        Ok(link.admin.elect_leaders(election, partitions.as_deref()).await?)
+        client.reach("electLeaders", output).await?;
+        Ok(client.admin.elect_leaders(election, partitions.as_deref()).await?)
     };
     match asked.await {
-        Ok(each) => Ok(print_results(election, each, screen)?),
-        Err(thrown) => Err(unanswered(thrown, screen).into()),
+        Ok(each) => Ok(print_results(election, each, output)?),
+        Err(exception) => Err(unanswered(exception, output).into()),
     }
 }
 
-fn failed(message: impl Into<String>) -> Thrown {
-    Thrown::new("org.apache.kafka.tools.AdminCommandFailedException", message)
+fn failed(message: impl Into<String>) -> JavaException {
+    JavaException::new("org.apache.kafka.tools.AdminCommandFailedException", message)
 }
 
 fn check(parsed: &Parsed) -> Result<(), Stop> {
@@ -132,7 +132,7 @@ fn check(parsed: &Parsed) -> Result<(), Stop> {
     Err(failed(message).into())
 }
 
-fn election(parsed: &Parsed) -> Result<Election, Thrown> {
+fn election(parsed: &Parsed) -> Result<Election, JavaException> {
     let text = parsed.value(ELECTION_TYPE)?.unwrap_or_default();
     match text.to_ascii_lowercase().as_str() {
         "preferred" => Ok(Election::Preferred),
@@ -142,9 +142,9 @@ fn election(parsed: &Parsed) -> Result<Election, Thrown> {
 }
 
 /// Returns the partitions on the command line, or `None` for all.
-fn partitions(parsed: &Parsed) -> Result<Option<Vec<TopicPartition>>, Thrown> {
+fn partitions(parsed: &Parsed) -> Result<Option<Vec<TopicPartition>>, JavaException> {
     if let Some(path) = parsed.value(PATH_TO_JSON_FILE)? {
-        let text = json::file(&path).map_err(Thrown::in_runtime)?;
+        let text = json::file(&path).map_err(JavaException::in_runtime)?;
         return listed(&text).map(Some);
     }
     let (Some(topic), Some(partition)) = (parsed.value(TOPIC)?, parsed.number(PARTITION)?) else {
@@ -154,16 +154,16 @@ fn partitions(parsed: &Parsed) -> Result<Option<Vec<TopicPartition>>, Thrown> {
     Ok(Some(vec![TopicPartition { topic, partition: PartitionIndex(partition) }]))
 }
 
-fn listed(text: &str) -> Result<Vec<TopicPartition>, Thrown> {
+fn listed(text: &str) -> Result<Vec<TopicPartition>, JavaException> {
     let wrong = |what: &str| {
         let message = format!("Replica election data {what}");
-        Thrown::new("org.apache.kafka.tools.AdminOperationException", message)
+        JavaException::new("org.apache.kafka.tools.AdminOperationException", message)
     };
     let json: Value = serde_json::from_str(text).map_err(|_| wrong("is empty"))?;
-    let list = json::optional(&json, "partitions").map_err(Thrown::in_runtime)?;
+    let list = json::optional(&json, "partitions").map_err(JavaException::in_runtime)?;
     let list = list.ok_or_else(|| wrong("is missing \"partitions\" field"))?;
     let partitions = json::array(list).and_then(|list| list.iter().map(json::partition).collect());
-    let partitions: Vec<TopicPartition> = partitions.map_err(Thrown::in_runtime)?;
+    let partitions: Vec<TopicPartition> = partitions.map_err(JavaException::in_runtime)?;
     let repeated = duplicates(&partitions, partition_hash);
     match repeated.is_empty() {
         true => Ok(partitions),
@@ -171,10 +171,10 @@ fn listed(text: &str) -> Result<Vec<TopicPartition>, Thrown> {
     }
 }
 
-fn link(parsed: &Parsed, screen: &mut Screen) -> Result<Link, Thrown> {
+fn lazy_admin(parsed: &Parsed, output: &mut Output) -> Result<LazyAdmin, JavaException> {
     let path = match parsed.value(ADMIN_CONFIG)? {
         Some(path) => {
-            screen.line(
+            output.line(
                 "Option --admin.config has been deprecated and will be removed in a future version. Use --command-config \
                  instead.",
             );
@@ -188,25 +188,25 @@ fn link(parsed: &Parsed, screen: &mut Screen) -> Result<Link, Thrown> {
             config.set(name, default);
         }
     }
-    Link::new(parsed.value(BOOTSTRAP_SERVER)?.as_deref(), &config)
+    LazyAdmin::new(parsed.value(BOOTSTRAP_SERVER)?.as_deref(), &config)
 }
 
 /// Converts an exception that failed the whole request, so that there are no per-partition results.
-fn unanswered(thrown: Thrown, screen: &mut Screen) -> Thrown {
-    let message = match thrown.class().rsplit('.').next() {
+fn unanswered(exception: JavaException, output: &mut Output) -> JavaException {
+    let message = match exception.class().rsplit('.').next() {
         Some("TimeoutException") => "Timeout waiting for election results",
         Some("ClusterAuthorizationException") => "Not authorized to perform leader election",
-        _ => return thrown.in_execution().in_runtime(),
+        _ => return exception.in_execution().in_runtime(),
     };
-    screen.line(message);
+    output.line(message);
     failed(message)
 }
 
 fn print_results(
     election: Election,
     each: Each<TopicPartition, ()>,
-    screen: &mut Screen,
-) -> Result<(), Thrown> {
+    output: &mut Output,
+) -> Result<(), JavaException> {
     let kind = match election {
         Election::Preferred => "PREFERRED",
         Election::Unclean => "UNCLEAN",
@@ -217,22 +217,22 @@ fn print_results(
         match done {
             Ok(()) => elected.push(id),
             Err(error) if is_needless(&error) => unneeded.push(id),
-            Err(error) => refused.push((id, Thrown::from(error))),
+            Err(error) => refused.push((id, JavaException::from(error))),
         }
     }
     if !elected.is_empty() {
         let names = join(&elected, ", ");
-        screen.line(format!(
+        output.line(format!(
             "Successfully completed leader election ({kind}) for partitions {names}"
         ));
     }
     if !unneeded.is_empty() {
         let names = join(&unneeded, ", ");
-        screen.line(format!("Valid replica already elected for partitions {names}"));
+        output.line(format!("Valid replica already elected for partitions {names}"));
     }
-    for (id, thrown) in &refused {
-        screen.line(format!(
-            "Error completing leader election ({kind}) for partition: {id}: {thrown}"
+    for (id, exception) in &refused {
+        output.line(format!(
+            "Error completing leader election ({kind}) for partition: {id}: {exception}"
         ));
     }
     match refused.len() {

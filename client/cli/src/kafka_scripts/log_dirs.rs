@@ -1,22 +1,22 @@
 //! `kafka-log-dirs`: shows the replicas in the log directories of brokers, as JSON.
 
 use client::admin::{Each, LogDir, LogDirPartition};
-use client::cluster::Wanted;
+use client::cluster::TopicSelection;
 use client::error::Error;
 use protocol::ids::NodeId;
 use serde_json::{Map, Value, json};
 
-use super::link::Link;
+use super::lazy_admin::LazyAdmin;
 use super::{
-    Opt, Parsed, Parser, Screen, Script, Stop, Thrown, broker_ids, hash_map_order, hash_order,
-    partition_hash,
+    JavaException, Opt, Output, Parsed, Parser, Script, Stop, broker_ids, hash_map_order,
+    hash_order, partition_hash,
 };
 
 /// `kafka-log-dirs.sh`.
 pub(super) const SCRIPT: Script = Script {
     name: "kafka-log-dirs",
     classes: &["org.apache.kafka.tools.LogDirsCommand", "kafka.admin.LogDirsCommand"],
-    run: |words| PARSER.run(&words, log_dirs),
+    run: |args| PARSER.run(&args, log_dirs),
 };
 
 const BOOTSTRAP_SERVER: Opt = Opt::value(
@@ -50,44 +50,44 @@ const PARSER: Parser = Parser::new(
     &[BOOTSTRAP_SERVER, COMMAND_CONFIG, DESCRIBE, TOPIC_LIST, BROKER_LIST],
 );
 
-async fn log_dirs(words: &[String], screen: &mut Screen) -> Result<(), Stop> {
-    let parsed = PARSER.parse(words)?;
+async fn log_dirs(args: &[String], output: &mut Output) -> Result<(), Stop> {
+    let parsed = PARSER.parse(args)?;
     parsed.help_or_version(
         "This tool helps to query log directory usage on the specified brokers.",
     )?;
     parsed.require(&[BOOTSTRAP_SERVER, DESCRIBE])?;
-    let link = Link::of(&parsed, BOOTSTRAP_SERVER, COMMAND_CONFIG)?;
+    let client = LazyAdmin::of(&parsed, BOOTSTRAP_SERVER, COMMAND_CONFIG)?;
     let topics = list(&parsed, TOPIC_LIST)?;
     let brokers = list(&parsed, BROKER_LIST)?
         .iter()
         .map(|id| broker_ids::parse(id))
         .collect::<Result<Vec<_>, _>>()?;
-    let wanted = existing(&link, &brokers, screen).await?;
-    screen.line("Querying brokers for log directories information");
-    let each = link.admin.log_dirs_by_path().await.map_err(Thrown::wrapped)?;
+    let wanted = existing(&client, &brokers, output).await?;
+    output.line("Querying brokers for log directories information");
+    let each = client.admin.log_dirs_by_path().await.map_err(JavaException::wrapped)?;
     let mut described = Vec::new();
     for (id, dirs) in each.into_iter().filter(|(id, _)| wanted.contains(id)) {
-        let dirs = dirs.map_err(Thrown::wrapped)?;
+        let dirs = dirs.map_err(JavaException::wrapped)?;
         described.push(of_broker(id, dirs, &topics));
     }
-    screen.line(format!("Received log directory information from brokers {}", ids(&wanted)));
-    screen.line(object([("version", json!(1)), ("brokers", Value::Array(described))]));
+    output.line(format!("Received log directory information from brokers {}", ids(&wanted)));
+    output.line(object([("version", json!(1)), ("brokers", Value::Array(described))]));
     Ok(())
 }
 
-fn list(parsed: &Parsed, option: Opt) -> Result<Vec<String>, Thrown> {
+fn list(parsed: &Parsed, option: Opt) -> Result<Vec<String>, JavaException> {
     let list = parsed.value(option)?.unwrap_or_default();
     Ok(list.split(',').filter(|part| !part.is_empty()).map(str::to_owned).collect())
 }
 
 /// Returns the brokers to query. Fails if one does not exist.
 async fn existing(
-    link: &Link,
+    client: &LazyAdmin,
     asked: &[NodeId],
-    screen: &mut Screen,
-) -> Result<Vec<NodeId>, Thrown> {
-    link.reach_wrapped("listNodes", screen).await?;
-    let view = link.admin.cluster().refresh(Wanted::Brokers).await?;
+    output: &mut Output,
+) -> Result<Vec<NodeId>, JavaException> {
+    client.reach_wrapped("listNodes", output).await?;
+    let view = client.admin.cluster().refresh(TopicSelection::Brokers).await?;
     let all: Vec<NodeId> = view.brokers.keys().copied().collect();
     let missing: Vec<NodeId> = asked.iter().filter(|id| !all.contains(id)).copied().collect();
     if !missing.is_empty() {
@@ -96,7 +96,7 @@ async fn existing(
             ids(&missing),
             ids(&all)
         );
-        return Err(Thrown::terse(message));
+        return Err(JavaException::terse(message));
     }
     Ok(if asked.is_empty() { all } else { asked.to_vec() })
 }
@@ -113,7 +113,7 @@ fn of_broker(id: NodeId, dirs: Each<String, LogDir>, topics: &[String]) -> Value
 fn of_dir((path, dir): (String, Result<LogDir, Error>), topics: &[String]) -> Value {
     let (error, partitions) = match dir {
         Ok(dir) => (Value::Null, dir.partitions),
-        Err(error) => (json!(Thrown::from(error).class()), Vec::new()),
+        Err(error) => (json!(JavaException::from(error).class()), Vec::new()),
     };
     let wanted = |found: &LogDirPartition| {
         topics.is_empty() || topics.iter().any(|topic| *topic == *found.partition.topic)

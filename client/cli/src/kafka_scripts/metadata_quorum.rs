@@ -6,8 +6,8 @@ use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
 use client::admin::{Quorum, QuorumReplica, RaftVoter};
 
 use super::argparse::{Arg, Command, Group, Parsed, Parser, Refused, Type};
-use super::link::{Link, command_config};
-use super::{Screen, Script, Thrown, table, uuid_error};
+use super::lazy_admin::{LazyAdmin, command_config};
+use super::{JavaException, Output, Script, table, uuid_error};
 use crate::clock;
 use client::properties::Properties;
 use protocol::ids::{NodeId, Offset, TimestampMs};
@@ -96,36 +96,36 @@ const PARSER: Parser = Parser {
     tells_defaults: true,
 };
 
-fn run(words: Vec<String>) -> ExitCode {
-    super::start(async move |screen| {
-        let parsed = match PARSER.parse(&words, screen) {
+fn run(args: Vec<String>) -> ExitCode {
+    super::start(async move |output| {
+        let parsed = match PARSER.parse(&args, output) {
             Ok(parsed) => parsed,
             Err(Refused::Help) => return 0,
             Err(Refused::Invalid) => return 1,
         };
-        match quorum(&parsed, screen).await {
+        match quorum(&parsed, output).await {
             Ok(()) => 0,
-            Err(thrown) => screen.caught(&thrown),
+            Err(exception) => output.caught(&exception),
         }
     })
 }
 
-async fn quorum(parsed: &Parsed, screen: &mut Screen) -> Result<(), Thrown> {
+async fn quorum(parsed: &Parsed, output: &mut Output) -> Result<(), JavaException> {
     let path = parsed.text(&COMMAND_CONFIG);
     if let Some(path) = path.as_ref().filter(|path| !std::path::Path::new(path).exists()) {
-        return Err(Thrown::terse(format!("Properties file {path} does not exist.")));
+        return Err(JavaException::terse(format!("Properties file {path} does not exist.")));
     }
     let config = command_config(path.as_deref())?;
     let servers = parsed.text(&BOOTSTRAP_SERVER);
     let controllers = parsed.text(&BOOTSTRAP_CONTROLLER);
-    let link = Link::either(servers.as_deref(), controllers.as_deref(), &config)?;
+    let client = LazyAdmin::either(servers.as_deref(), controllers.as_deref(), &config)?;
     match parsed.command() {
-        Some("describe") => describe(parsed, &link, screen).await,
-        Some("remove-controller") => remove(parsed, &link, screen).await,
-        _ if path.is_none() => Err(Thrown::terse(
+        Some("describe") => describe(parsed, &client, output).await,
+        Some("remove-controller") => remove(parsed, &client, output).await,
+        _ if path.is_none() => Err(JavaException::terse(
             "You must supply the configuration file of the controller you are adding when using add-controller.",
         )),
-        _ => add(parsed, &config, &link, screen).await,
+        _ => add(parsed, &config, &client, output).await,
     }
 }
 
@@ -138,26 +138,26 @@ struct NewVoter {
 const NO_CONTROLLER: &str = "Is this a valid controller configuration file?";
 
 impl NewVoter {
-    fn read(config: &Properties) -> Result<Self, Thrown> {
+    fn read(config: &Properties) -> Result<Self, JavaException> {
         let value = |key: &str| config.get(key).map(str::trim).filter(|value| !value.is_empty());
         let needed = |key: &str, why: &str| {
-            value(key).ok_or_else(|| Thrown::terse(format!("{key} {why} {NO_CONTROLLER}")))
+            value(key).ok_or_else(|| JavaException::terse(format!("{key} {why} {NO_CONTROLLER}")))
         };
         let node = needed("node.id", "not found in configuration file.")?;
         let node: i32 =
-            node.parse().map_err(|_| Thrown::terse(format!("invalid node.id={node}")))?;
+            node.parse().map_err(|_| JavaException::terse(format!("invalid node.id={node}")))?;
         if node < 0 {
-            return Err(Thrown::terse(format!(
+            return Err(JavaException::terse(format!(
                 "node.id was negative in configuration file. {NO_CONTROLLER}"
             )));
         }
         if !value("process.roles").is_some_and(|roles| roles.contains("controller")) {
             let why = "process.roles did not contain 'controller' in configuration file.";
-            return Err(Thrown::terse(format!("{why} {NO_CONTROLLER}")));
+            return Err(JavaException::terse(format!("{why} {NO_CONTROLLER}")));
         }
         let dir = value("metadata.log.dir").or_else(|| value("log.dirs")?.split(',').next());
         let dir = dir.ok_or_else(|| {
-            Thrown::terse(format!(
+            JavaException::terse(format!(
                 "Neither metadata.log.dir nor log.dirs were found. {NO_CONTROLLER}"
             ))
         })?;
@@ -168,7 +168,7 @@ impl NewVoter {
             let listed = |key| endpoint(value(key).unwrap_or_default(), name);
             listed("advertised.listeners").or_else(|| listed("listeners")).ok_or_else(|| {
                 let why = "Cannot find information about controller listener name";
-                Thrown::terse(format!("{why}: {name}"))
+                JavaException::terse(format!("{why}: {name}"))
             })
         });
         let endpoints = endpoints.collect::<Result<_, _>>()?;
@@ -176,13 +176,14 @@ impl NewVoter {
     }
 
     /// Returns the directory id of the controller's metadata log.
-    fn directory(dir: &str) -> Result<[u8; 16], Thrown> {
+    fn directory(dir: &str) -> Result<[u8; 16], JavaException> {
         let path = std::path::Path::new(dir).join("meta.properties");
-        let unreadable = || Thrown::terse(format!("Unable to read meta.properties from {dir}"));
+        let unreadable =
+            || JavaException::terse(format!("Unable to read meta.properties from {dir}"));
         let text = std::fs::read(path).map_err(|_| unreadable())?;
         let identity = Properties::parse(&text).map_err(|_| unreadable())?;
         let id = identity.get("directory.id").and_then(directory_id);
-        id.ok_or_else(|| Thrown::terse(format!("No directory id found in {dir}")))
+        id.ok_or_else(|| JavaException::terse(format!("No directory id found in {dir}")))
     }
 }
 
@@ -205,15 +206,15 @@ fn directory_id(text: &str) -> Option<[u8; 16]> {
 async fn add(
     parsed: &Parsed,
     config: &Properties,
-    link: &Link,
-    screen: &mut Screen,
-) -> Result<(), Thrown> {
+    client: &LazyAdmin,
+    output: &mut Output,
+) -> Result<(), JavaException> {
     let NewVoter { voter, endpoints } = NewVoter::read(config)?;
     let done = match parsed.has(&DRY_RUN) {
         true => "DRY RUN of adding",
         false => {
-            link.reach_wrapped("addRaftVoter", screen).await?;
-            link.admin.add_voter(&voter, &endpoints).await.map_err(Thrown::wrapped)?;
+            client.reach_wrapped("addRaftVoter", output).await?;
+            client.admin.add_voter(&voter, &endpoints).await.map_err(JavaException::wrapped)?;
             "Added"
         }
     };
@@ -223,62 +224,72 @@ async fn add(
     });
     let endpoints = endpoints.collect::<Vec<_>>().join(", ");
     let id = BASE64_URL_SAFE_NO_PAD.encode(voter.directory);
-    screen.line(format!(
+    output.line(format!(
         "{done} controller {} with directory id {id} and endpoints: {endpoints}",
         voter.node
     ));
     Ok(())
 }
 
-async fn remove(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(), Thrown> {
+async fn remove(
+    parsed: &Parsed,
+    client: &LazyAdmin,
+    output: &mut Output,
+) -> Result<(), JavaException> {
     let id: i32 = parsed.number(&CONTROLLER_ID).unwrap_or(-1);
     if id < 0 {
-        return Err(Thrown::terse(format!("Invalid negative --controller-id: {id}")));
+        return Err(JavaException::terse(format!("Invalid negative --controller-id: {id}")));
     }
     let directory = parsed.text(&DIRECTORY_ID).unwrap_or_default();
     let Some(its_directory) = directory_id(&directory) else {
         let why = uuid_error(&directory);
-        return Err(Thrown::terse(format!("Failed to parse --controller-directory-id: {why}")));
+        return Err(JavaException::terse(format!(
+            "Failed to parse --controller-directory-id: {why}"
+        )));
     };
     let done = match parsed.has(&DRY_RUN) {
         true => "DRY RUN of removing",
         false => {
             let voter = RaftVoter { node: NodeId(id), directory: its_directory };
-            link.reach_wrapped("removeRaftVoter", screen).await?;
-            link.admin.remove_voter(&voter).await.map_err(Thrown::wrapped)?;
+            client.reach_wrapped("removeRaftVoter", output).await?;
+            client.admin.remove_voter(&voter).await.map_err(JavaException::wrapped)?;
             "Removed"
         }
     };
-    screen.line(format!("{done} KRaft controller {id} with directory id {directory}"));
+    output.line(format!("{done} KRaft controller {id} with directory id {directory}"));
     Ok(())
 }
 
-async fn describe(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(), Thrown> {
+async fn describe(
+    parsed: &Parsed,
+    client: &LazyAdmin,
+    output: &mut Output,
+) -> Result<(), JavaException> {
     let (status, replication) = (parsed.has(&STATUS), parsed.has(&REPLICATION));
     let human = parsed.has(&HUMAN_READABLE);
     match (status, replication) {
-        (true, true) => Err(Thrown::terse(
+        (true, true) => Err(JavaException::terse(
             "Only one of --status or --replication should be specified with describe sub-command",
         )),
-        (false, true) => print_replication(&asked(link, screen).await?, human, screen),
-        (true, false) if human => Err(Thrown::terse(
+        (false, true) => print_replication(&asked(client, output).await?, human, output),
+        (true, false) if human => Err(JavaException::terse(
             "The option --human-readable is only supported along with --replication",
         )),
         (true, false) => {
-            link.reach_wrapped("listNodes", screen).await?;
-            let cluster = link.admin.describe_cluster().await.map_err(Thrown::wrapped)?;
-            print_status(&cluster.id, &asked(link, screen).await?, screen);
+            client.reach_wrapped("listNodes", output).await?;
+            let cluster = client.admin.describe_cluster().await.map_err(JavaException::wrapped)?;
+            print_status(&cluster.id, &asked(client, output).await?, output);
             Ok(())
         }
-        (false, false) => Err(Thrown::terse(
+        (false, false) => Err(JavaException::terse(
             "One of --status or --replication must be specified with describe sub-command",
         )),
     }
 }
 
-async fn asked(link: &Link, screen: &mut Screen) -> Result<Quorum, Thrown> {
-    link.reach_wrapped("describeMetadataQuorum", screen).await?;
-    link.admin.quorum().await.map_err(Thrown::wrapped)
+async fn asked(client: &LazyAdmin, output: &mut Output) -> Result<Quorum, JavaException> {
+    client.reach_wrapped("describeMetadataQuorum", output).await?;
+    client.admin.quorum().await.map_err(JavaException::wrapped)
 }
 
 /// Returns the leader's entry in the list of voters, if there is one.
@@ -291,7 +302,7 @@ fn end(replica: &QuorumReplica) -> i64 {
     replica.end.map_or(-1, Offset::get)
 }
 
-fn print_status(cluster: &str, quorum: &Quorum, screen: &mut Screen) {
+fn print_status(cluster: &str, quorum: &Quorum, output: &mut Output) {
     let (lag, lag_ms) = follower_lag(quorum);
     for (name, value) in [
         ("ClusterId", cluster.to_owned()),
@@ -303,7 +314,7 @@ fn print_status(cluster: &str, quorum: &Quorum, screen: &mut Screen) {
         ("CurrentVoters", listed(&quorum.voters)),
         ("CurrentObservers", listed(&quorum.observers)),
     ] {
-        screen.line(format!("{:24}{value}", format!("{name}:")));
+        output.line(format!("{:24}{value}", format!("{name}:")));
     }
 }
 
@@ -341,7 +352,11 @@ fn directory(replica: &QuorumReplica) -> String {
     BASE64_URL_SAFE_NO_PAD.encode(replica.directory)
 }
 
-fn print_replication(quorum: &Quorum, human: bool, screen: &mut Screen) -> Result<(), Thrown> {
+fn print_replication(
+    quorum: &Quorum,
+    human: bool,
+    output: &mut Output,
+) -> Result<(), JavaException> {
     let header = [
         "NodeId",
         "DirectoryId",
@@ -352,7 +367,7 @@ fn print_replication(quorum: &Quorum, human: bool, screen: &mut Screen) -> Resul
         "Status",
     ];
     let Some(leader) = leader(quorum) else {
-        return Err(Thrown::new("java.util.NoSuchElementException", "No value present"));
+        return Err(JavaException::new("java.util.NoSuchElementException", "No value present"));
     };
     let followers = quorum.voters.iter().filter(|voter| Some(voter.node) != quorum.leader);
     let replicas = std::iter::once((leader, "Leader"))
@@ -370,7 +385,7 @@ fn print_replication(quorum: &Quorum, human: bool, screen: &mut Screen) -> Resul
             status.to_owned(),
         ]);
     }
-    table::print(header, &rows, screen);
+    table::print(header, &rows, output);
     Ok(())
 }
 

@@ -12,10 +12,10 @@
 //!   java/                details of Java in the output: the order of a HashMap, exceptions
 //!   broker_ids.rs        lists of brokers, in Java's format
 //!   json.rs              the JSON files of tools
-//!   link.rs              the connection to the cluster, with --command-config
+//!   lazy_admin.rs        the connection to the cluster, with --command-config
 //!   settings.rs          the properties of Kafka's clients, based on client::settings
 //!   removed_flags.rs     options that Kafka has removed, and their replacements
-//!   screen.rs            standard output and standard error
+//!   output.rs            standard output and standard error
 //!   stop.rs              the reasons why a tool ends early
 //!   table.rs             the tables of newer tools
 //!   zookeeper.rs         finding the brokers for --zookeeper
@@ -41,13 +41,13 @@ mod groups;
 mod java;
 mod jopt;
 mod json;
+mod lazy_admin;
 mod leader_election;
-mod link;
 mod log_dirs;
 mod metadata_quorum;
+mod output;
 mod reassign_partitions;
 mod removed_flags;
-mod screen;
 mod settings;
 mod stop;
 mod table;
@@ -58,11 +58,11 @@ mod zookeeper;
 use std::process::ExitCode;
 
 pub use java::{
-    Thrown, double, duplicates, hash_map_order, hash_order, partition_hash, uuid_error,
+    JavaException, double, duplicates, hash_map_order, hash_order, partition_hash, uuid_error,
 };
 pub use jopt::{Kind, Opt, Parsed, Parser};
-pub use link::{Link, check_servers, command_config};
-pub use screen::Screen;
+pub use lazy_admin::{LazyAdmin, check_servers, command_config};
+pub use output::Output;
 pub use settings::{consumer_options, key_values, producer_options};
 pub use stop::Stop;
 
@@ -105,7 +105,7 @@ pub const SCRIPTS: &[Script] = &[
 ];
 
 /// Runs a tool on a single-threaded runtime. The tool returns its exit code.
-pub fn start(tool: impl AsyncFnOnce(&mut Screen) -> u8) -> ExitCode {
+pub fn start(tool: impl AsyncFnOnce(&mut Output) -> u8) -> ExitCode {
     let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
         Ok(runtime) => runtime,
         Err(error) => {
@@ -113,9 +113,9 @@ pub fn start(tool: impl AsyncFnOnce(&mut Screen) -> u8) -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
-    let mut screen = Screen::standard();
-    let code = crate::block_on(&runtime, tool(&mut screen));
-    screen.flush();
+    let mut output = Output::standard();
+    let code = crate::block_on(&runtime, tool(&mut output));
+    output.flush();
     // Do not wait for a thread that may still be reading standard input.
     runtime.shutdown_background();
     code.into()

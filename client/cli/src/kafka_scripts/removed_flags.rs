@@ -62,11 +62,11 @@ struct Found<'a> {
 
 impl Tool<'_> {
     /// Returns the command line in today's form, and prints a note for each change. The error explains why the brokers cannot be found.
-    pub(super) fn modernize(&self, words: &[String]) -> Result<Vec<String>, String> {
-        let mut words = words.to_vec();
-        while let Some(found) = self.first(&words) {
-            words = match found.fate {
-                Fate::Zookeeper(_) if !has_option(&words, BOOTSTRAP) => {
+    pub(super) fn modernize(&self, args: &[String]) -> Result<Vec<String>, String> {
+        let mut args = args.to_vec();
+        while let Some(found) = self.first(&args) {
+            args = match found.fate {
+                Fate::Zookeeper(_) if !has_option(&args, BOOTSTRAP) => {
                     let brokers = find_brokers(found.value).map_err(|error| format!(
                         "Cannot find the brokers through ZooKeeper at {}: {error}. Set zookeeper.listener on the brokers, or use instead:{}",
                         found.value,
@@ -74,7 +74,7 @@ impl Tool<'_> {
                     ))?;
                     found.replaced_by(BOOTSTRAP, &brokers)
                 }
-                Fate::Renamed(new) if !has_option(&words, new) => {
+                Fate::Renamed(new) if !has_option(&args, new) => {
                     note(format!("--{} was removed from Kafka; using --{new}.", found.name));
                     found.replaced_by(new, found.value)
                 }
@@ -84,26 +84,26 @@ impl Tool<'_> {
                 }
             };
         }
-        Ok(words)
+        Ok(args)
     }
 
     /// Returns a command line without ZooKeeper and other removed options, as a paragraph.
     fn suggestion(&self, zookeeper: &Found<'_>) -> String {
-        let mut words = zookeeper.replaced_by(BOOTSTRAP, &at_broker_port(zookeeper.value));
-        while let Some(found) = self.first(&words) {
-            words = match found.fate {
-                Fate::Renamed(new) if !has_option(&words, new) => {
+        let mut args = zookeeper.replaced_by(BOOTSTRAP, &at_broker_port(zookeeper.value));
+        while let Some(found) = self.first(&args) {
+            args = match found.fate {
+                Fate::Renamed(new) if !has_option(&args, new) => {
                     found.replaced_by(new, found.value)
                 }
                 _ => found.removed(),
             };
         }
-        let words: Vec<String> = words.iter().map(|word| quoted(word)).collect();
-        format!("\n\n    {}.sh {}\n", self.script, words.join(" "))
+        let args: Vec<String> = args.iter().map(|word| quoted(word)).collect();
+        format!("\n\n    {}.sh {}\n", self.script, args.join(" "))
     }
 
-    fn first<'a>(&self, words: &'a [String]) -> Option<Found<'a>> {
-        (0..words.len()).find_map(|at| self.found(&words[..at], &words[at], &words[at + 1..]))
+    fn first<'a>(&self, args: &'a [String]) -> Option<Found<'a>> {
+        (0..args.len()).find_map(|at| self.found(&args[..at], &args[at], &args[at + 1..]))
     }
 
     fn found<'a>(
@@ -154,8 +154,8 @@ fn option(word: &str) -> Option<(&str, Option<&str>)> {
     Some(name.split_once('=').map_or((name, None), |(name, value)| (name, Some(value))))
 }
 
-fn has_option(words: &[String], wanted: &str) -> bool {
-    words.iter().filter_map(|word| option(word)).any(|(name, _)| name == wanted)
+fn has_option(args: &[String], wanted: &str) -> bool {
+    args.iter().filter_map(|word| option(word)).any(|(name, _)| name == wanted)
 }
 
 /// Replaces the ports in a list like `zk1:2181,zk2:2181/chroot` with the broker port.
@@ -185,21 +185,21 @@ mod tests {
 
     const ACLS: Tool<'_> = Tool { script: "kafka-acls", knows: &|name| name == BOOTSTRAP };
 
-    fn words(line: &str) -> Vec<String> {
+    fn args(line: &str) -> Vec<String> {
         line.split(' ').map(str::to_owned).collect()
     }
 
     #[test]
     fn the_suggestion_has_no_removed_option_and_is_quoted() {
-        let words =
-            words("--authorizer-properties zookeeper.connect=zk:2181/kafka --authorizer A --x a|b");
-        let told = ACLS.suggestion(&ACLS.first(&words).expect("a removed option"));
+        let args =
+            args("--authorizer-properties zookeeper.connect=zk:2181/kafka --authorizer A --x a|b");
+        let told = ACLS.suggestion(&ACLS.first(&args).expect("a removed option"));
         assert_eq!(told.trim(), "kafka-acls.sh --bootstrap-server zk:9092 --x 'a|b'");
     }
 
     #[test]
     fn options_that_the_script_never_had_are_kept() {
-        let line = words("--whitelist a --threads 1 --authorizer-properties a=b --broker-list");
+        let line = args("--whitelist a --threads 1 --authorizer-properties a=b --broker-list");
         assert_eq!(ACLS.modernize(&line), Ok(line));
     }
 }

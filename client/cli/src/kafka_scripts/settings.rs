@@ -7,7 +7,7 @@ use client::consumer::ConsumerOptions;
 use client::producer::{Acks, ProducerOptions};
 use client::settings::{Integer, InvalidSetting, InvalidValue, Kind, Settings, Width};
 
-use super::{Properties, Thrown};
+use super::{JavaException, Properties};
 
 const CONFIG_EXCEPTION: &str = "org.apache.kafka.common.config.ConfigException";
 const ASSIGNORS: &str = "partition.assignment.strategy";
@@ -18,7 +18,7 @@ const REPLACEMENT: (&str, &str) = (
 );
 
 /// Converts properties to producer options.
-pub fn producer_options(config: &Properties) -> Result<ProducerOptions, Thrown> {
+pub fn producer_options(config: &Properties) -> Result<ProducerOptions, JavaException> {
     let settings = settings(Kind::Producer, config)?;
     let mut options = ProducerOptions::default();
     settings.apply_to_producer(&mut options);
@@ -27,13 +27,13 @@ pub fn producer_options(config: &Properties) -> Result<ProducerOptions, Thrown> 
     let asked = asked.is_some_and(|text| text.eq_ignore_ascii_case("true"));
     if asked && options.acks != Acks::All {
         let message = "Must set acks to all in order to use the idempotent producer. Otherwise we cannot guarantee idempotence.";
-        return Err(Thrown::new(CONFIG_EXCEPTION, message));
+        return Err(JavaException::new(CONFIG_EXCEPTION, message));
     }
     Ok(options)
 }
 
 /// Converts properties to consumer options.
-pub fn consumer_options(config: &Properties) -> Result<ConsumerOptions, Thrown> {
+pub fn consumer_options(config: &Properties) -> Result<ConsumerOptions, JavaException> {
     let mut config = config.clone();
     if let Some(names) = config.get(ASSIGNORS) {
         let names = names.replace(REPLACEMENT.0, REPLACEMENT.1);
@@ -45,20 +45,20 @@ pub fn consumer_options(config: &Properties) -> Result<ConsumerOptions, Thrown> 
 }
 
 /// Returns the properties that affect clients of this kind.
-pub(super) fn settings(kind: Kind, config: &Properties) -> Result<Settings, Thrown> {
-    Settings::of_java(kind, config.iter()).map_err(thrown)
+pub(super) fn settings(kind: Kind, config: &Properties) -> Result<Settings, JavaException> {
+    Settings::of_java(kind, config.iter()).map_err(exception)
 }
 
 /// Converts an invalid setting to the exception that Kafka's tools throw.
-pub(super) fn thrown(invalid: InvalidSetting) -> Thrown {
+pub(super) fn exception(invalid: InvalidSetting) -> JavaException {
     match invalid {
         InvalidSetting::Value { key, value, cause } => wrong(key, &value, &cause),
-        other => Thrown::new(CONFIG_EXCEPTION, other.to_string()),
+        other => JavaException::new(CONFIG_EXCEPTION, other.to_string()),
     }
 }
 
 /// Returns the exception that Kafka's clients throw for an invalid value.
-fn wrong(key: &str, value: &str, wrong: &InvalidValue) -> Thrown {
+fn wrong(key: &str, value: &str, wrong: &InvalidValue) -> JavaException {
     let why = match wrong {
         InvalidValue::NotInteger(whole) | InvalidValue::TooLarge(whole) => {
             format!("Not a number of type {}", java_type(*whole))
@@ -73,12 +73,12 @@ fn wrong(key: &str, value: &str, wrong: &InvalidValue) -> Thrown {
         }
         InvalidValue::UnknownClass => {
             let class = "org.apache.kafka.common.KafkaException";
-            return Thrown::new(class, "Failed to construct kafka consumer");
+            return JavaException::new(class, "Failed to construct kafka consumer");
         }
         InvalidValue::Unsupported(why) => (*why).to_owned(),
     };
     let message = format!("Invalid value {value} for configuration {key}: {why}");
-    Thrown::new(CONFIG_EXCEPTION, message)
+    JavaException::new(CONFIG_EXCEPTION, message)
 }
 
 fn java_type(whole: Integer) -> &'static str {
@@ -118,9 +118,9 @@ mod tests {
             ("enable.idempotence", "yes", "Expected value to be either true or false"),
             ("acks", "2", "String must be one of: all, -1, 0, 1"),
         ] {
-            let thrown = producer_options(&properties(&[(key, value)])).expect_err(key);
+            let exception = producer_options(&properties(&[(key, value)])).expect_err(key);
             let message = format!("Invalid value {value} for configuration {key}: {why}");
-            assert_eq!(thrown, Thrown::new(CONFIG_EXCEPTION, message));
+            assert_eq!(exception, JavaException::new(CONFIG_EXCEPTION, message));
         }
     }
 

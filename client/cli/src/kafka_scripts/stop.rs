@@ -1,7 +1,7 @@
 //! The reasons why a tool ends early.
 
 use super::jopt::Parser;
-use super::{KAFKA_VERSION, Screen, Thrown};
+use super::{JavaException, KAFKA_VERSION, Output};
 
 /// The reason why a tool ends early. In these cases, Kafka's tools call `exit` or throw an exception.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -15,53 +15,53 @@ pub enum Stop {
     /// The tool has already printed everything, and exits with this code.
     Exit(u8),
     /// An exception, which each tool prints in its own way.
-    Thrown(Thrown),
+    JavaException(JavaException),
 }
 
 impl Stop {
     /// Handles the reasons that are common to all tools, and returns the exit code. Exceptions are left to the caller, as `Err`.
-    pub fn settle(self, parser: &Parser, screen: &mut Screen) -> Result<u8, Thrown> {
+    pub fn settle(self, parser: &Parser, output: &mut Output) -> Result<u8, JavaException> {
         match self {
             Self::Usage(message) => {
-                screen.complain(message);
-                screen.complain_text(parser.page());
+                output.error(message);
+                output.error_text(parser.page());
                 Ok(1)
             }
             Self::Version => {
-                screen.line(KAFKA_VERSION);
+                output.line(KAFKA_VERSION);
                 Ok(0)
             }
             Self::Instead(answer) => {
-                screen.complain(answer);
+                output.error(answer);
                 Ok(1)
             }
             Self::Exit(code) => Ok(code),
-            Self::Thrown(thrown) => Err(thrown),
+            Self::JavaException(exception) => Err(exception),
         }
     }
 
     /// Converts an exception to a usage error, for tools that print its message above the help page.
     pub fn into_usage(self) -> Self {
         match self {
-            Self::Thrown(thrown) => Self::Usage(thrown.message().to_owned()),
+            Self::JavaException(exception) => Self::Usage(exception.message().to_owned()),
             other => other,
         }
     }
 
     /// Like [`Stop::settle`], but also handles an exception by printing only its message. Returns the exit code.
-    pub(super) fn end(self, parser: &Parser, screen: &mut Screen) -> u8 {
-        self.settle(parser, screen).unwrap_or_else(|thrown| screen.caught(&thrown))
+    pub(super) fn end(self, parser: &Parser, output: &mut Output) -> u8 {
+        self.settle(parser, output).unwrap_or_else(|exception| output.caught(&exception))
     }
 }
 
-impl From<Thrown> for Stop {
-    fn from(thrown: Thrown) -> Self {
-        Self::Thrown(thrown)
+impl From<JavaException> for Stop {
+    fn from(exception: JavaException) -> Self {
+        Self::JavaException(exception)
     }
 }
 
 impl From<client::error::Error> for Stop {
     fn from(error: client::error::Error) -> Self {
-        Self::Thrown(error.into())
+        Self::JavaException(error.into())
     }
 }

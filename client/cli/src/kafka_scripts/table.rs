@@ -1,12 +1,12 @@
 //! The tables of Kafka's newer tools. Columns are as wide as their widest cell, and each is followed by a tab.
 
-use super::Screen;
+use super::Output;
 
 /// Prints a table.
 pub(super) fn print<const N: usize>(
     headings: [&str; N],
     rows: &[[String; N]],
-    screen: &mut Screen,
+    output: &mut Output,
 ) {
     let widest = |column: usize| {
         let cells = rows.iter().map(|row| row[column].len());
@@ -17,6 +17,6 @@ pub(super) fn print<const N: usize>(
         let cells = row.iter().zip(widths).map(|(cell, width)| format!("{cell:width$}\t"));
         cells.collect::<String>()
     };
-    screen.line(line(&headings.map(str::to_owned)));
-    rows.iter().for_each(|row| screen.line(line(row)));
+    output.line(line(&headings.map(str::to_owned)));
+    rows.iter().for_each(|row| output.line(line(row)));
 }

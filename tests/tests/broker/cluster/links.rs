@@ -9,7 +9,7 @@ use client::ErrorCode;
 use client::admin::{
     Committed, CommittedOffset, ConfigChange, LinkAction, LinkChange, LinkSpec, NewTopic, Resource,
 };
-use client::cluster::Wanted;
+use client::cluster::TopicSelection;
 use client::offsets::Isolation;
 use client::producer::{ProducerOptions, Record};
 use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TimestampMs, TopicName};
@@ -66,7 +66,7 @@ async fn await_stop(client: &TestClient) {
 /// Returns the id of the broker that leads partition 0, according to `asked`.
 async fn leader(asked: &Sapwood, topic: &TopicName) -> Option<usize> {
     let cluster = TestClient::to(asked.address()).cluster();
-    let view = cluster.refresh(Wanted::one(topic)).await.expect("metadata");
+    let view = cluster.refresh(TopicSelection::one(topic)).await.expect("metadata");
     usize::try_from(view.partition(&partition(topic, 0))?.leader?.get()).ok()
 }
 
@@ -87,8 +87,8 @@ async fn a_copy_has_the_ids_and_offsets_of_its_source_and_accepts_records_once_t
     link(&here, &old).await;
     await_extent(&here, &topic, (4, 10)).await;
     assert_eq!(content(&here, &topic).await, content(&source, &topic).await);
-    let theirs = source.cluster().refresh(Wanted::All).await.expect("metadata");
-    let ours = here.cluster().refresh(Wanted::All).await.expect("metadata");
+    let theirs = source.cluster().refresh(TopicSelection::All).await.expect("metadata");
+    let ours = here.cluster().refresh(TopicSelection::All).await.expect("metadata");
     assert!(ours.topics.keys().eq([&topic]), "internal topics are not copied");
     let (theirs, ours) = (&theirs.topics[&topic], &ours.topics[&topic]);
     assert_eq!(ours.id, theirs.id);

@@ -10,7 +10,7 @@ use std::io::ErrorKind;
 use std::sync::Arc;
 
 use engine::metadata::TopicRef;
-use engine::partition::{Isolation, Listed, Listing, OffsetSpec};
+use engine::partition::{Isolation, ListedOffset, Listing, OffsetSpec};
 use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TimestampMs};
 use protocol::message::offsets_max;
 use protocol::messages::list_offsets_request::ListOffsetsPartition;
@@ -103,15 +103,18 @@ fn list(broker: &Broker, version: i16, request: ListOffsetsRequest) -> ListOffse
     ListOffsetsResponse::default().with_topics(topics.collect())
 }
 
-const NOTHING: Listed =
-    Listed { timestamp: TimestampMs::NONE, offset: Offset(-1), leader_epoch: LeaderEpoch::NONE };
+const NOTHING: ListedOffset = ListedOffset {
+    timestamp: TimestampMs::NONE,
+    offset: Offset(-1),
+    leader_epoch: LeaderEpoch::NONE,
+};
 
 fn listed(
     broker: &Broker,
     topic: &str,
     wanted: &ListOffsetsPartition,
     isolation: Isolation,
-) -> Result<Listed, ErrorCode> {
+) -> Result<ListedOffset, ErrorCode> {
     let topics = broker.partitions.registry.topics();
     let index = PartitionIndex(wanted.partition_index);
     let partition = broker.find(&topics, TopicRef::Name(topic), index)?.lock()?;
@@ -122,7 +125,7 @@ fn listed(
     match listing {
         Listing::Known(listed) => Ok(listed),
         Listing::Search { search, below } => match search.run() {
-            Ok(Some(found)) if found.offset < below => Ok(Listed {
+            Ok(Some(found)) if found.offset < below => Ok(ListedOffset {
                 timestamp: found.timestamp,
                 offset: found.offset,
                 leader_epoch: found.leader_epoch,
@@ -145,7 +148,7 @@ fn before(
     broker: &Broker,
     topic: &str,
     wanted: &ListOffsetsPartition,
-) -> Result<Vec<Listed>, ErrorCode> {
+) -> Result<Vec<ListedOffset>, ErrorCode> {
     let topics = broker.partitions.registry.topics();
     let index = PartitionIndex(wanted.partition_index);
     let hosted = broker.find(&topics, TopicRef::Name(topic), index)?;
@@ -163,7 +166,7 @@ fn before(
         _ => 0,
     };
     let newest_first = places.into_iter().take(reached).rev().take(offsets_max(wanted));
-    let found: Vec<_> = newest_first.map(|offset| Listed { offset, ..NOTHING }).collect();
+    let found: Vec<_> = newest_first.map(|offset| ListedOffset { offset, ..NOTHING }).collect();
     Ok(if found.is_empty() { vec![NOTHING] } else { found })
 }
 
@@ -171,7 +174,7 @@ fn response(
     version: i16,
     index: i32,
     code: ErrorCode,
-    listed: Listed,
+    listed: ListedOffset,
 ) -> ListOffsetsPartitionResponse {
     ListOffsetsPartitionResponse::default()
         .with_partition_index(index)

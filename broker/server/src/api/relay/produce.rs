@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use client::cluster::Wanted;
+use client::cluster::TopicSelection;
 use engine::metadata::{Image, QuotaKey};
 use futures::future::join_all;
 use protocol::batch::message_set::PRODUCE_BATCHES_SINCE;
@@ -152,7 +152,7 @@ impl Relay {
         stale.dedup();
         if !stale.is_empty() {
             // The client retries. If this fails, so does the retry, which then asks again.
-            let _ = Box::pin(source.cluster.refresh(Wanted::Topics(stale))).await;
+            let _ = Box::pin(source.cluster.refresh(TopicSelection::Topics(stale))).await;
         }
         Some(results)
     }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use engine::txn::{ListTransactions as List, Listed, State};
+use engine::txn::{ListTransactions as List, State, TransactionListing};
 use protocol::ids::ProducerId;
 use protocol::messages::list_transactions_response::TransactionState;
 use protocol::messages::{
@@ -49,7 +49,7 @@ impl Api for ListTransactionsRequest {
         let (rights, workers) = (call.rights, call.broker.platform.workers.clone());
         Stage::waiting(async move {
             let mut states = Vec::new();
-            for Listed { error, mut transactions } in in_turn(asked).await {
+            for TransactionListing { error, mut transactions } in in_turn(asked).await {
                 if error != ErrorCode::None {
                     return response.with_error_code(error.code());
                 }

@@ -53,7 +53,8 @@ impl Scope {
         self.progress(true).await?;
         let cluster = self.sides(direction).0.cluster();
         for groups in groups.chunks(CONCURRENT_MAX) {
-            let removing: Vec<_> = groups.iter().map(|group| empty(cluster, group)).collect();
+            let removing: Vec<_> =
+                groups.iter().map(|group| remove_all_members(cluster, group)).collect();
             let removed: Result<(), Error> = join_all(removing).await.into_iter().collect();
             removed.map_err(|error| error.to_string())?;
         }
@@ -72,7 +73,7 @@ fn moving(group: &GroupDescription) -> MovingGroup {
 }
 
 /// Leaves the group on behalf of each member. One that is refused has left already, or expires with its session.
-async fn empty(cluster: &Cluster, group: &GroupDescription) -> Result<(), Error> {
+async fn remove_all_members(cluster: &Cluster, group: &GroupDescription) -> Result<(), Error> {
     let coordinator = cluster.coordinator_of(CoordinatorType::Group, &group.group).await?;
     let connection = cluster.node(coordinator, Lane::Ordinary).await?;
     for member in &group.members {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use client::Error;
 use client::admin::{Admin, GroupDescription, GroupMember};
-use client::cluster::Wanted;
+use client::cluster::TopicSelection;
 use client::offsets::{OffsetAt, ReadEpoch, epoch_ends};
 use engine::switch::{DirectMember, Direction, Observation, Progress, SourceEnd};
 use protocol::Isolation;
@@ -65,7 +65,7 @@ impl Scope {
 
     async fn source_ends(&self, partitions: &[TopicPartition]) -> Result<Vec<SourceEnd>, String> {
         let text = |error: Error| error.to_string();
-        let wanted = Wanted::Topics(self.names().into_iter().collect());
+        let wanted = TopicSelection::Topics(self.names().into_iter().collect());
         let view = self.source.cluster.refresh(wanted).await.map_err(text)?;
         self.broker.check_source(&self.source, &view)?;
         for (topic, linked) in &self.topics {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use client::admin::Admin;
-use client::cluster::Wanted;
+use client::cluster::TopicSelection;
 use client::consumer::Peek;
 use client::offsets::{OffsetAt, ReadEpoch, epoch_ends};
 use client::{Cluster, Error};
@@ -19,7 +19,7 @@ use crate::node::partitions::hosted::Hosted;
 pub(super) async fn locate(copier: &Copier, hosted: &Hosted) -> Result<Position, Failure> {
     let (broker, cluster, of) = (&copier.broker, &copier.cluster, &hosted.id);
     let own_epoch = copier.own_epoch(hosted)?;
-    let view = cluster.refresh(Wanted::one(&of.topic)).await?;
+    let view = cluster.refresh(TopicSelection::one(&of.topic)).await?;
     broker.check_source(&copier.source, &view).map_err(Failure::Temporary)?;
     let linked = broker.image().links().topic(hosted.topic_id).cloned();
     let topic = view.topics.get(&of.topic).zip(linked);

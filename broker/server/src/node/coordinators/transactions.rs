@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::future::Future;
 
-use engine::txn::{self, Ask, Input, ListTransactions, Listed, Markers, Output, Request};
+use engine::txn::{
+    self, Ask, Input, ListTransactions, Markers, Output, Request, TransactionListing,
+};
 use protocol::ids::{PartitionIndex, TopicName, TopicPartition};
 use tokio::sync::oneshot;
 
@@ -26,7 +28,7 @@ impl Transactions {
     pub fn ask_all(
         &self,
         list: &ListTransactions,
-    ) -> Vec<impl Future<Output = Listed> + Send + use<>> {
+    ) -> Vec<impl Future<Output = TransactionListing> + Send + use<>> {
         let ask = |coordinator| {
             let request = list.clone().into();
             let asked = self.ask_at(Some(coordinator), |ticket| Input::Request(ticket, request));

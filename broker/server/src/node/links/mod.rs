@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use client::admin::Committed;
-use client::cluster::{ClusterView, Wanted};
+use client::cluster::{ClusterView, TopicSelection};
 use client::platform::{Clock, Connector};
 use client::{Address, Cluster, ClusterOptions, pattern};
 use config::BrokerConfig;
@@ -188,7 +188,7 @@ impl Sources {
 impl LinkSource {
     /// Connects to the source, and returns its cluster id.
     pub(crate) async fn cluster_id(&self) -> Result<String, client::Error> {
-        let view = self.cluster.refresh(Wanted::Brokers).await?;
+        let view = self.cluster.refresh(TopicSelection::Brokers).await?;
         Ok(view.cluster_id.clone().unwrap_or_default())
     }
 

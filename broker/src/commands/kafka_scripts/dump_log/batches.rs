@@ -5,7 +5,7 @@ use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
-use cli::kafka_scripts::Thrown;
+use cli::kafka_scripts::JavaException;
 use protocol::batch::{LOG_OVERHEAD, MAGIC, RecordBatch};
 
 use super::paths::cannot_read;
@@ -33,21 +33,23 @@ pub(super) enum Framed {
 }
 
 impl Batches {
-    pub(super) fn open(path: &Path) -> Result<Self, Thrown> {
+    pub(super) fn open(path: &Path) -> Result<Self, JavaException> {
         let file = File::open(path).map_err(|error| cannot_read(path, &error))?;
         let size = file.metadata().map_err(|error| cannot_read(path, &error))?.len();
         Ok(Self { file, path: path.to_owned(), size, position: 0, end: size })
     }
 
     /// Returns a slice of the same file, which starts at `position` and has at most `size` bytes.
-    pub(super) fn slice(&self, position: i32, size: i32) -> Result<Self, Thrown> {
+    pub(super) fn slice(&self, position: i32, size: i32) -> Result<Self, JavaException> {
         let file = self.file.try_clone().map_err(|error| cannot_read(&self.path, &error))?;
         let start = u64::try_from(position).map_err(|_| {
-            Thrown::illegal_argument(format!("Invalid position: {position} in read from {self}"))
+            JavaException::illegal_argument(format!(
+                "Invalid position: {position} in read from {self}"
+            ))
         })?;
         if start > self.size {
             let message = format!("Slice from position {position} exceeds end position of {self}");
-            return Err(Thrown::illegal_argument(message));
+            return Err(JavaException::illegal_argument(message));
         }
         let end = self.size.min(start.saturating_add(u64::try_from(size).unwrap_or(0)));
         Ok(Self { file, path: self.path.clone(), size: self.size, position: start, end })
@@ -59,7 +61,7 @@ impl Batches {
     }
 
     /// Returns the next batch, or `None` if no complete batch is left or only preallocated zeros remain.
-    pub(super) fn next(&mut self) -> Result<Option<Framed>, Thrown> {
+    pub(super) fn next(&mut self) -> Result<Option<Framed>, JavaException> {
         let left = self.end.saturating_sub(self.position);
         if left <= UP_TO_MAGIC {
             return Ok(None);
@@ -87,18 +89,18 @@ impl Batches {
         let magic = std::mem::replace(format, MAGIC).cast_signed();
         RecordBatch::parse(bytes.into())
             .map(|batch| Some(Framed::Present { batch, magic }))
-            .map_err(|error| Thrown::kafka("CorruptRecordException", error.to_string()))
+            .map_err(|error| JavaException::kafka("CorruptRecordException", error.to_string()))
     }
 
-    fn corrupt(&self, declared: i32) -> Thrown {
+    fn corrupt(&self, declared: i32) -> JavaException {
         let path = self.path.display();
         let message = format!(
             "Found record size {declared} smaller than minimum record overhead ({OVERHEAD_MIN}) in file {path}."
         );
-        Thrown::kafka("CorruptRecordException", message)
+        JavaException::kafka("CorruptRecordException", message)
     }
 
-    fn read(&self, length: usize) -> Result<Vec<u8>, Thrown> {
+    fn read(&self, length: usize) -> Result<Vec<u8>, JavaException> {
         let mut bytes = vec![0; length];
         self.file
             .read_exact_at(&mut bytes, self.position)
@@ -106,7 +108,7 @@ impl Batches {
         Ok(bytes)
     }
 
-    fn is_zeros(&self) -> Result<bool, Thrown> {
+    fn is_zeros(&self) -> Result<bool, JavaException> {
         let mut at = self.position;
         let mut chunk = vec![0; 64 << 10];
         while at < self.end {

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use cli::coordinator_topics::{CoordinatorTopic, Undecodable};
-use cli::kafka_scripts::{Parsed, Thrown, double};
+use cli::kafka_scripts::{JavaException, Parsed, double};
 use protocol::batch::Record;
 use protocol::kraft::MetadataRecord;
 use serde_json::json;
@@ -34,7 +34,7 @@ pub(super) enum Data {
 }
 
 impl Decoder {
-    pub(super) fn of(parsed: &Parsed) -> Result<Self, Thrown> {
+    pub(super) fn of(parsed: &Parsed) -> Result<Self, JavaException> {
         // If several decoder options are given, the first one checked here applies.
         if parsed.has(options::OFFSETS) {
             return Ok(Self::Coordinator(CoordinatorTopic::Offsets));
@@ -47,7 +47,7 @@ impl Decoder {
         }
         if let Some(foreign) = options::FOREIGN.iter().find(|option| parsed.has(**option)) {
             let message = format!("--{}: decoding these records is not supported", foreign.name);
-            return Err(Thrown::new("java.lang.UnsupportedOperationException", message));
+            return Err(JavaException::new("java.lang.UnsupportedOperationException", message));
         }
         // Kafka creates the value decoder before the key decoder.
         let value = Data::of(&parsed.value(options::VALUE_DECODER)?.unwrap_or_default())?;
@@ -59,7 +59,7 @@ impl Decoder {
     pub(super) fn decode(
         self,
         record: &Record,
-    ) -> Result<(Option<String>, Option<String>), Thrown> {
+    ) -> Result<(Option<String>, Option<String>), JavaException> {
         match self {
             Self::Coordinator(topic) => coordinators(topic, record),
             Self::ClusterMetadata => Ok((None, Some(cluster_metadata(record)))),
@@ -72,13 +72,16 @@ impl Decoder {
 }
 
 impl Data {
-    fn of(class: &str) -> Result<Self, Thrown> {
+    fn of(class: &str) -> Result<Self, JavaException> {
         match class.strip_prefix(PACKAGE) {
             Some("StringDecoder") => Ok(Self::Text),
             Some("IntegerDecoder") => Ok(Self::Integer),
             Some("LongDecoder") => Ok(Self::Long),
             Some("DefaultDecoder") => Ok(Self::Bytes),
-            _ => Err(Thrown::new("java.lang.RuntimeException", "Failed to load decoder class")),
+            _ => Err(JavaException::new(
+                "java.lang.RuntimeException",
+                "Failed to load decoder class",
+            )),
         }
     }
 
@@ -115,13 +118,13 @@ fn cluster_metadata(record: &Record) -> String {
 fn coordinators(
     topic: CoordinatorTopic,
     record: &Record,
-) -> Result<(Option<String>, Option<String>), Thrown> {
+) -> Result<(Option<String>, Option<String>), JavaException> {
     let Some(key) = &record.key else {
         let message = format!(
             "Failed to decode message at offset {} using the specified decoder (message had a missing key)",
             record.offset
         );
-        return Err(Thrown::new("java.lang.RuntimeException", message));
+        return Err(JavaException::new("java.lang.RuntimeException", message));
     };
     let decoded = match topic.decode(key, record.value.as_deref()) {
         Ok(decoded) => decoded.with_consumer_protocol(),

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use cli::kafka_scripts::{Parsed, Screen, Thrown};
+use cli::kafka_scripts::{JavaException, Output, Parsed};
 
 use super::batches::{Batches, Framed};
 use super::mismatches::Mismatches;
@@ -20,13 +20,13 @@ pub(super) struct OffsetEntries {
 }
 
 impl OffsetEntries {
-    pub(super) fn read(path: &Path) -> Result<Self, Thrown> {
+    pub(super) fn read(path: &Path) -> Result<Self, JavaException> {
         let base = base_offset(path)?;
         let bytes = match std::fs::read(path) {
             Ok(bytes) => bytes,
             // In this case Kafka creates the file, and then fails to map it.
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
-                return Err(Thrown::illegal_argument("Invalid max index size: -1"));
+                return Err(JavaException::illegal_argument("Invalid max index size: -1"));
             }
             Err(error) => return Err(cannot_read(path, &error)),
         };
@@ -47,7 +47,7 @@ impl OffsetEntries {
         below.checked_sub(1).and_then(|at| self.entries.get(at)).map_or(0, |(_, at)| *at)
     }
 
-    fn check(&self, path: &Path) -> Result<(), Thrown> {
+    fn check(&self, path: &Path) -> Result<(), JavaException> {
         let (path, base) = (absolute(path), self.base);
         let last = self.entries.last().map_or(base, |(offset, _)| *offset);
         if !self.entries.is_empty() && last < base {
@@ -67,8 +67,8 @@ impl OffsetEntries {
     }
 }
 
-pub(super) fn corrupt(message: String) -> Thrown {
-    Thrown::new("org.apache.kafka.storage.internals.log.CorruptIndexException", message)
+pub(super) fn corrupt(message: String) -> JavaException {
+    JavaException::new("org.apache.kafka.storage.internals.log.CorruptIndexException", message)
 }
 
 /// Returns the segment that belongs to an index.
@@ -81,19 +81,19 @@ pub(super) fn segment_of(path: &Path) -> std::path::PathBuf {
 pub(super) fn dump(
     path: &Path,
     parsed: &Parsed,
-    screen: &mut Screen,
+    output: &mut Output,
     mismatches: &mut Mismatches,
-) -> Result<(), Thrown> {
+) -> Result<(), JavaException> {
     base_offset(path)?;
     let batches = Batches::open(&segment_of(path))?;
     let index = OffsetEntries::read(path)?;
     if index.entries.is_empty() {
-        screen.line(format!("{} is empty.", path.display()));
+        output.line(format!("{} is empty.", path.display()));
         return Ok(());
     }
     if parsed.has(options::INDEX_SANITY_CHECK) {
         index.check(path)?;
-        screen.line(format!("{} passed sanity check.", path.display()));
+        output.line(format!("{} passed sanity check.", path.display()));
         return Ok(());
     }
     let largest = options::integer(parsed, options::MAX_MESSAGE_SIZE)?;
@@ -104,13 +104,13 @@ pub(super) fn dump(
         }
         let last = match batches.slice(*position, largest)?.next()? {
             Some(framed) => framed.last_offset(),
-            None => return Err(Thrown::bare("java.util.NoSuchElementException")),
+            None => return Err(JavaException::bare("java.util.NoSuchElementException")),
         };
         if last != *offset {
             mismatches.index(&absolute(path), *offset, last);
         }
         if !parsed.has(options::VERIFY_INDEX_ONLY) {
-            screen.line(format!("offset: {offset} position: {position}"));
+            output.line(format!("offset: {offset} position: {position}"));
         }
     }
     Ok(())

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use bytes::Bytes;
-use cli::kafka_scripts::{Parsed, Screen, Thrown};
+use cli::kafka_scripts::{JavaException, Output, Parsed};
 use protocol::batch::{BatchError, BatchHeader, Compression, Record, RecordBatch};
 use protocol::control::ControlKind;
 use protocol::kraft::ControlRecord;
@@ -18,12 +18,12 @@ use crate::commands::log::time::timestamp_type;
 pub(super) fn dump(
     path: &Path,
     parsed: &Parsed,
-    screen: &mut Screen,
+    output: &mut Output,
     mismatches: &mut Mismatches,
-) -> Result<(), Thrown> {
+) -> Result<(), JavaException> {
     let decoder = Decoder::of(parsed)?;
     let bytes_max = options::integer(parsed, options::MAX_BYTES)?;
-    heading(path, screen)?;
+    heading(path, output)?;
     let mut batches = Batches::open(path)?.slice(0, bytes_max)?;
     let data = options::prints_data(parsed);
     let printed = Printed {
@@ -35,15 +35,15 @@ pub(super) fn dump(
     while let Some(framed) = batches.next()? {
         match framed {
             Framed::Present { batch, magic } => {
-                screen.line(batch_line(&batch, magic, valid));
+                output.line(batch_line(&batch, magic, valid));
                 if printed.deep {
                     let mut hole = |from, to| mismatches.hole(&absolute(path), from, to);
-                    printed.records(&batch, &mut last, &mut hole, screen)?;
+                    printed.records(&batch, &mut last, &mut hole, output)?;
                 }
                 valid += batch.size_in_bytes() as u64;
             }
             Framed::Old(bytes) => {
-                screen.line(old_line(&bytes, valid));
+                output.line(old_line(&bytes, valid));
                 valid += bytes.len() as u64;
             }
         }
@@ -51,22 +51,22 @@ pub(super) fn dump(
     let trailing = batches.len() - valid;
     if trailing > 0 && bytes_max == i32::MAX {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
-        screen.line(format!("Found {trailing} invalid bytes at the end of {name}"));
+        output.line(format!("Found {trailing} invalid bytes at the end of {name}"));
     }
     Ok(())
 }
 
-fn heading(path: &Path, screen: &mut Screen) -> Result<(), Thrown> {
+fn heading(path: &Path, output: &mut Output) -> Result<(), JavaException> {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     if name == "bootstrap.checkpoint" {
-        screen.line("KRaft bootstrap snapshot");
+        output.line("KRaft bootstrap snapshot");
     } else if let Some(stem) = name.strip_suffix(".checkpoint") {
         let (offset, epoch) = stem.split_once('-').unwrap_or((stem, ""));
         let number = |text: &str| text.parse::<i64>().unwrap_or(0);
         let (offset, epoch) = (number(offset), number(epoch));
-        screen.line(format!("Snapshot end offset: {offset}, epoch: {epoch}"));
+        output.line(format!("Snapshot end offset: {offset}, epoch: {epoch}"));
     } else {
-        screen.line(format!("Log starting offset: {}", base_offset(path)?));
+        output.line(format!("Log starting offset: {}", base_offset(path)?));
     }
     Ok(())
 }
@@ -138,8 +138,8 @@ impl Printed {
         batch: &RecordBatch,
         last: &mut i64,
         hole: &mut impl FnMut(i64, i64),
-        screen: &mut Screen,
-    ) -> Result<(), Thrown> {
+        output: &mut Output,
+    ) -> Result<(), JavaException> {
         for record in batch.records().map_err(|error| invalid(&error))? {
             let record = record.map_err(|error| invalid(&error))?;
             let offset = record.offset.get();
@@ -155,14 +155,14 @@ impl Printed {
                 let prefix = if self.metadata { " " } else { "| " };
                 line.push_str(&contents(decoder, &record, prefix)?);
             }
-            screen.line(line);
+            output.line(line);
         }
         Ok(())
     }
 }
 
-fn invalid(error: &BatchError) -> Thrown {
-    Thrown::new("org.apache.kafka.common.InvalidRecordException", error.to_string())
+fn invalid(error: &BatchError) -> JavaException {
+    JavaException::new("org.apache.kafka.common.InvalidRecordException", error.to_string())
 }
 
 fn metadata(header: &BatchHeader, record: &Record) -> String {
@@ -213,7 +213,7 @@ fn control(record: &Record) -> String {
     }
 }
 
-fn contents(decoder: Decoder, record: &Record, prefix: &str) -> Result<String, Thrown> {
+fn contents(decoder: Decoder, record: &Record, prefix: &str) -> Result<String, JavaException> {
     let (key, value) = decoder.decode(record)?;
     let mut line = String::new();
     let mut prefix = prefix;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use cli::kafka_scripts::{Screen, hash_map_order};
+use cli::kafka_scripts::{Output, hash_map_order};
 
 type Pairs = Vec<(i64, i64)>;
 
@@ -64,21 +64,21 @@ impl Mismatches {
     }
 
     /// Prints all findings to standard error.
-    pub(super) fn print(self, screen: &mut Screen) {
+    pub(super) fn print(self, output: &mut Output) {
         // Kafka prints these in reverse order.
         let index = self.index.0.into_iter();
         let index = index.map(|(file, found)| (file, found.into_iter().rev().collect()));
-        print_section(screen, index.collect(), "Mismatches in :", |indexed, found| {
+        print_section(output, index.collect(), "Mismatches in :", |indexed, found| {
             format!("  Index offset: {indexed}, log offset: {found}")
         });
         print_section(
-            screen,
+            output,
             self.timestamps.0,
             "Found timestamp mismatch in :",
             |indexed, found| format!("  Index timestamp: {indexed}, log timestamp: {found}"),
         );
         print_section(
-            screen,
+            output,
             self.disorder.0,
             "Found out of order timestamp in :",
             |indexed, before| {
@@ -86,19 +86,19 @@ impl Mismatches {
             },
         );
         let missing = "The following indexed offsets are not found in :";
-        print_section(screen, self.missing.0, missing, |indexed, found| {
+        print_section(output, self.missing.0, missing, |indexed, found| {
             format!("Indexed offset: {indexed}, found log offset: {found}")
         });
         let holes = self.holes.0.into_iter();
         let holes = holes.map(|(file, found)| (file, found.into_iter().collect()));
-        print_section(screen, holes.collect(), "Non-consecutive offsets in ", |from, to| {
+        print_section(output, holes.collect(), "Non-consecutive offsets in ", |from, to| {
             format!("  {from} is followed by {to}")
         });
     }
 }
 
 fn print_section(
-    screen: &mut Screen,
+    output: &mut Output,
     mut files: Vec<(String, Pairs)>,
     heading: &str,
     line: impl Fn(i64, i64) -> String,
@@ -106,7 +106,7 @@ fn print_section(
     // Java's computeIfAbsent inserts a new entry before the others in its bucket.
     files.reverse();
     for (file, found) in hash_map_order(files, |(file, _)| file.clone()) {
-        screen.complain(format!("{heading}{file}"));
-        found.iter().for_each(|(one, other)| screen.complain(line(*one, *other)));
+        output.error(format!("{heading}{file}"));
+        found.iter().for_each(|(one, other)| output.error(line(*one, *other)));
     }
 }

@@ -18,7 +18,7 @@ mod time_index;
 use std::path::Path;
 use std::process::ExitCode;
 
-use cli::kafka_scripts::{Parsed, Screen, Script, Thrown, start};
+use cli::kafka_scripts::{JavaException, Output, Parsed, Script, start};
 use mismatches::Mismatches;
 
 /// `kafka-dump-log.sh`.
@@ -29,32 +29,32 @@ pub(super) const SCRIPT: Script = Script {
 };
 
 #[expect(clippy::needless_pass_by_value, reason = "the signature of a script")]
-fn run(words: Vec<String>) -> ExitCode {
-    start(async |screen| dump(&words, screen))
+fn run(args: Vec<String>) -> ExitCode {
+    start(async |output| dump(&args, output))
 }
 
-fn dump(words: &[String], screen: &mut Screen) -> u8 {
-    let done = options::parse(words).and_then(|parsed| Ok(files(&parsed, screen)?));
+fn dump(args: &[String], output: &mut Output) -> u8 {
+    let done = options::parse(args).and_then(|parsed| Ok(files(&parsed, output)?));
     let Err(stop) = done else { return 0 };
-    stop.settle(&options::PARSER, screen).unwrap_or_else(|thrown| screen.uncaught(&thrown))
+    stop.settle(&options::PARSER, output).unwrap_or_else(|exception| output.uncaught(&exception))
 }
 
-fn files(parsed: &Parsed, screen: &mut Screen) -> Result<(), Thrown> {
+fn files(parsed: &Parsed, output: &mut Output) -> Result<(), JavaException> {
     let files = parsed.value(options::FILES)?.unwrap_or_default();
     let mut mismatches = Mismatches::default();
     // Java's split drops empty strings at the end.
     for file in files.trim_end_matches(',').split(',') {
-        screen.line(format!("Dumping {file}"));
+        output.line(format!("Dumping {file}"));
         let path = Path::new(file);
         match path.extension().and_then(|suffix| suffix.to_str()) {
-            Some("log" | "checkpoint") => log::dump(path, parsed, screen, &mut mismatches)?,
-            Some("index") => index::dump(path, parsed, screen, &mut mismatches)?,
-            Some("timeindex") => time_index::dump(path, parsed, screen, &mut mismatches)?,
-            Some("snapshot") => small::snapshot(path, screen)?,
-            Some("txnindex") => small::transactions(path, screen)?,
-            _ => screen.complain(format!("Ignoring unknown file {file}")),
+            Some("log" | "checkpoint") => log::dump(path, parsed, output, &mut mismatches)?,
+            Some("index") => index::dump(path, parsed, output, &mut mismatches)?,
+            Some("timeindex") => time_index::dump(path, parsed, output, &mut mismatches)?,
+            Some("snapshot") => small::snapshot(path, output)?,
+            Some("txnindex") => small::transactions(path, output)?,
+            _ => output.error(format!("Ignoring unknown file {file}")),
         }
     }
-    mismatches.print(screen);
+    mismatches.print(output);
     Ok(())
 }

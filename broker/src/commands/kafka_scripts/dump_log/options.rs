@@ -1,6 +1,6 @@
 //! The options of `kafka-dump-log`.
 
-use cli::kafka_scripts::{Kind, Opt, Parsed, Parser, Stop, Thrown};
+use cli::kafka_scripts::{JavaException, Kind, Opt, Parsed, Parser, Stop};
 
 const PURPOSE: &str = "This tool helps to parse a log file and dump its contents to the console, useful for debugging a seemingly corrupt log segment.";
 const STRING_DECODER: &str = "org.apache.kafka.tools.api.StringDecoder";
@@ -100,8 +100,8 @@ pub(super) const PARSER: Parser = Parser::new(
     ],
 );
 
-pub(super) fn parse(words: &[String]) -> Result<Parsed, Stop> {
-    let parsed = PARSER.parse(words)?;
+pub(super) fn parse(args: &[String]) -> Result<Parsed, Stop> {
+    let parsed = PARSER.parse(args)?;
     parsed.help_or_version(PURPOSE)?;
     parsed.require(&[FILES])?;
     Ok(parsed)
@@ -115,7 +115,7 @@ pub(super) fn prints_data(parsed: &Parsed) -> bool {
 }
 
 /// Returns the value of an integer option, which has a default.
-pub(super) fn integer(parsed: &Parsed, option: Opt) -> Result<i32, Thrown> {
+pub(super) fn integer(parsed: &Parsed, option: Opt) -> Result<i32, JavaException> {
     let value = parsed.value(option)?;
     Ok(value.and_then(|text| text.parse().ok()).unwrap_or(i32::MAX))
 }

@@ -2,25 +2,25 @@
 
 use std::path::Path;
 
-use cli::kafka_scripts::Thrown;
+use cli::kafka_scripts::JavaException;
 
 /// Returns the base offset in the name of a segment.
-pub(super) fn base_offset(path: &Path) -> Result<i64, Thrown> {
+pub(super) fn base_offset(path: &Path) -> Result<i64, JavaException> {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let digits = name.split('.').next().unwrap_or_default();
     digits.parse().map_err(|_| {
         let message = format!("For input string: \"{digits}\"");
-        Thrown::new("java.lang.NumberFormatException", message)
+        JavaException::new("java.lang.NumberFormatException", message)
     })
 }
 
 /// Returns the exception that Java throws for a file that cannot be read.
-pub(super) fn cannot_read(path: &Path, error: &std::io::Error) -> Thrown {
+pub(super) fn cannot_read(path: &Path, error: &std::io::Error) -> JavaException {
     match error.kind() {
         std::io::ErrorKind::NotFound => {
-            Thrown::new("java.nio.file.NoSuchFileException", path.display().to_string())
+            JavaException::new("java.nio.file.NoSuchFileException", path.display().to_string())
         }
-        _ => Thrown::new("java.io.IOException", error.to_string()),
+        _ => JavaException::new("java.io.IOException", error.to_string()),
     }
 }
 

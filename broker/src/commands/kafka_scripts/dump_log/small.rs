@@ -2,18 +2,18 @@
 
 use std::path::Path;
 
-use cli::kafka_scripts::{Screen, Thrown};
+use cli::kafka_scripts::{JavaException, Output};
 use protocol::ids::Offset;
 use storage::producer::snapshot::{CorruptSnapshot, Row};
 use storage::segment::txn_index::{AbortedTransaction, TxnIndex};
 
 use super::paths::{base_offset, cannot_read};
 
-pub(super) fn snapshot(path: &Path, screen: &mut Screen) -> Result<(), Thrown> {
+pub(super) fn snapshot(path: &Path, output: &mut Output) -> Result<(), JavaException> {
     let bytes = std::fs::read(path).map_err(|error| cannot_read(path, &error))?;
     match Row::read_all(&bytes) {
-        Ok(rows) => rows.iter().for_each(|row| screen.line(row_line(row))),
-        Err(error) => screen.complain(error_message(&error)),
+        Ok(rows) => rows.iter().for_each(|row| output.line(row_line(row))),
+        Err(error) => output.error(error_message(&error)),
     }
     Ok(())
 }
@@ -50,14 +50,15 @@ fn row_line(row: &Row) -> String {
     line
 }
 
-pub(super) fn transactions(path: &Path, screen: &mut Screen) -> Result<(), Thrown> {
+pub(super) fn transactions(path: &Path, output: &mut Output) -> Result<(), JavaException> {
     let base = Offset(base_offset(path)?);
     let bytes = std::fs::read(path).map_err(|error| cannot_read(path, &error))?;
     let whole = bytes.len() - bytes.len() % AbortedTransaction::LEN;
-    let index = TxnIndex::parse(base, bytes.get(..whole).unwrap_or_default())
-        .map_err(|error| Thrown::new("java.lang.IllegalArgumentException", error.to_string()))?;
+    let index = TxnIndex::parse(base, bytes.get(..whole).unwrap_or_default()).map_err(|error| {
+        JavaException::new("java.lang.IllegalArgumentException", error.to_string())
+    })?;
     for aborted in index.entries() {
-        screen.line(format!(
+        output.line(format!(
             "version: 0 producerId: {} firstOffset: {} lastOffset: {} lastStableOffset: {}",
             aborted.producer_id,
             aborted.first_offset,

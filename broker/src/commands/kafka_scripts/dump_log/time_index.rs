@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use cli::kafka_scripts::{Parsed, Screen, Thrown};
+use cli::kafka_scripts::{JavaException, Output, Parsed};
 
 use super::batches::{Batches, Framed};
 use super::index::{OffsetEntries, corrupt, segment_of};
@@ -15,7 +15,7 @@ const ENTRY: usize = 12;
 /// A timestamp and an offset.
 type TimeEntry = (i64, i64);
 
-fn read(path: &Path, base: i64) -> Result<(Vec<TimeEntry>, usize), Thrown> {
+fn read(path: &Path, base: i64) -> Result<(Vec<TimeEntry>, usize), JavaException> {
     let bytes = std::fs::read(path).map_err(|error| cannot_read(path, &error))?;
     let entry = |bytes: &[u8; ENTRY]| {
         let (timestamp, offset) = bytes.split_first_chunk()?;
@@ -29,9 +29,9 @@ fn read(path: &Path, base: i64) -> Result<(Vec<TimeEntry>, usize), Thrown> {
 pub(super) fn dump(
     path: &Path,
     parsed: &Parsed,
-    screen: &mut Screen,
+    output: &mut Output,
     mismatches: &mut Mismatches,
-) -> Result<(), Thrown> {
+) -> Result<(), JavaException> {
     let base = base_offset(path)?;
     let segment = segment_of(path);
     let batches = Batches::open(&segment)?;
@@ -44,7 +44,7 @@ pub(super) fn dump(
     let (entries, length) = read(path, base)?;
     if parsed.has(options::INDEX_SANITY_CHECK) {
         check(path, base, &entries, length)?;
-        screen.line(format!("{} passed sanity check.", path.display()));
+        output.line(format!("{} passed sanity check.", path.display()));
         return Ok(());
     }
     let mut before = -1;
@@ -56,7 +56,7 @@ pub(super) fn dump(
         let slice = batches.slice(position, i32::MAX)?;
         compare(path, (timestamp, offset), before, slice, mismatches)?;
         if !parsed.has(options::VERIFY_INDEX_ONLY) {
-            screen.line(format!("timestamp: {timestamp} offset: {offset}"));
+            output.line(format!("timestamp: {timestamp} offset: {offset}"));
         }
         before = timestamp;
     }
@@ -70,7 +70,7 @@ fn compare(
     before: i64,
     mut batches: Batches,
     mismatches: &mut Mismatches,
-) -> Result<(), Thrown> {
+) -> Result<(), JavaException> {
     let file = absolute(path);
     let batch = loop {
         match batches.next()? {
@@ -96,7 +96,12 @@ fn compare(
     Ok(())
 }
 
-fn check(path: &Path, base: i64, entries: &[TimeEntry], length: usize) -> Result<(), Thrown> {
+fn check(
+    path: &Path,
+    base: i64,
+    entries: &[TimeEntry],
+    length: usize,
+) -> Result<(), JavaException> {
     let path = absolute(path);
     let first = entries.first().map_or(-1, |(first, _)| *first);
     if let Some((last, _)) = entries.last().filter(|(last, _)| *last < first) {

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use cli::kafka_scripts::{Screen, Thrown};
+use cli::kafka_scripts::{JavaException, Output};
 use config::{BrokerConfig, InitialControllers};
 use protocol::ids::NodeId;
 use server::lifecycle::{BootstrapMetadata, set_initial_controllers};
@@ -35,8 +35,8 @@ pub(super) struct FormatOptions {
     pub(super) release: Release,
 }
 
-fn runtime(message: String) -> Thrown {
-    Thrown::new("java.lang.RuntimeException", message)
+fn runtime(message: String) -> JavaException {
+    JavaException::new("java.lang.RuntimeException", message)
 }
 
 /// Returns all dirs, sorted by name.
@@ -49,7 +49,7 @@ fn all(config: &BrokerConfig) -> Vec<PathBuf> {
 }
 
 /// Returns the identity of a dir, or `None` if it is not formatted.
-fn identity(dir: &Path) -> Result<Option<Identity>, Thrown> {
+fn identity(dir: &Path) -> Result<Option<Identity>, JavaException> {
     let path = dir.join(FILE_NAME);
     let wrong = |error: String| runtime(format!("{}: {error}", path.display()));
     match std::fs::read(&path) {
@@ -60,7 +60,7 @@ fn identity(dir: &Path) -> Result<Option<Identity>, Thrown> {
 }
 
 /// Inspects every dir.
-pub(super) fn inspect(config: &BrokerConfig) -> Result<Report, Thrown> {
+pub(super) fn inspect(config: &BrokerConfig) -> Result<Report, JavaException> {
     let mut report = Report::default();
     let mut first: Option<Identity> = None;
     for dir in all(config) {
@@ -90,7 +90,7 @@ pub(super) fn inspect(config: &BrokerConfig) -> Result<Report, Thrown> {
     Ok(report)
 }
 
-fn check_node(dir: &Path, found: &Identity, config: &BrokerConfig) -> Result<(), Thrown> {
+fn check_node(dir: &Path, found: &Identity, config: &BrokerConfig) -> Result<(), JavaException> {
     let (stored, wanted) = (found.node_id, config.cluster.node_id);
     if stored == wanted {
         return Ok(());
@@ -117,8 +117,8 @@ fn shown(identity: &Identity) -> String {
 pub(super) fn format(
     config: &BrokerConfig,
     wanted: &FormatOptions,
-    screen: &mut Screen,
-) -> Result<(), Thrown> {
+    output: &mut Output,
+) -> Result<(), JavaException> {
     let cluster_id = ClusterId::new(&wanted.cluster_id)
         .ok_or_else(|| terse(format!("Invalid cluster id: {:?}", wanted.cluster_id)))?;
     let mut open = Vec::new();
@@ -144,10 +144,10 @@ pub(super) fn format(
         )));
     }
     if open.is_empty() {
-        screen.line("All of the log directories are already formatted.");
+        output.line("All of the log directories are already formatted.");
         return Ok(());
     }
-    screen.line(bootstrap(wanted));
+    output.line(bootstrap(wanted));
     for dir in &open {
         let is_dynamic = !matches!(wanted.initial, None | Some(InitialControllers::Others));
         let kind = match (dir == metadata, is_dynamic) {
@@ -156,7 +156,7 @@ pub(super) fn format(
             (true, true) => "dynamic metadata voter",
         };
         let (dir, version) = (dir.as_path(), wanted.release.0);
-        screen.line(format!(
+        output.line(format!(
             "Formatting {kind} directory {} with metadata.version {version}.",
             dir.display()
         ));
@@ -170,7 +170,7 @@ pub(super) fn format(
     Ok(())
 }
 
-fn check_cluster(dir: &Path, found: &Identity, wanted: &ClusterId) -> Result<(), Thrown> {
+fn check_cluster(dir: &Path, found: &Identity, wanted: &ClusterId) -> Result<(), JavaException> {
     let Some(stored) = found.cluster_id.as_ref().filter(|stored| *stored != wanted) else {
         return Ok(());
     };
@@ -187,7 +187,7 @@ fn make(
     node_id: NodeId,
     cluster_id: &ClusterId,
     initial: Option<&InitialControllers>,
-) -> Result<(), Thrown> {
+) -> Result<(), JavaException> {
     let given = match initial {
         Some(InitialControllers::These(these)) => {
             these.iter().find(|(voter, _)| voter.id == node_id).map(|(_, id)| *id)
@@ -203,7 +203,7 @@ fn make(
     LogDir::open(&OsDisk, dir, &owner).map(drop).map_err(|error| runtime(error.to_string()))?;
     match initial {
         Some(initial) => set_initial_controllers(dir, initial)
-            .map_err(|error| Thrown::new("java.io.IOException", error.to_string())),
+            .map_err(|error| JavaException::new("java.io.IOException", error.to_string())),
         None => Ok(()),
     }
 }

@@ -1,6 +1,6 @@
 //! The feature levels that `format` gives a new cluster: `--release-version` and `--feature`.
 
-use cli::kafka_scripts::Thrown;
+use cli::kafka_scripts::JavaException;
 use engine::metadata::{KNOWN_FEATURES, METADATA_VERSION, MetadataVersion};
 
 use super::releases::{self, terse};
@@ -16,7 +16,7 @@ const FIXED: [(&str, &[i16]); 4] = [
 ];
 
 /// Returns the release with this name, with each `feature=level` override applied.
-pub(super) fn chosen(name: Option<&str>, features: &[String]) -> Result<Release, Thrown> {
+pub(super) fn chosen(name: Option<&str>, features: &[String]) -> Result<Release, JavaException> {
     let features: Vec<(&str, i16)> =
         features.iter().map(|text| releases::name_and_level(text)).collect::<Result<_, _>>()?;
     let metadata = features.iter().rfind(|(name, _)| *name == METADATA_VERSION);
@@ -60,7 +60,10 @@ fn is_supported(name: &str, level: i16) -> bool {
 }
 
 /// Returns the features for which this release's level is below the highest supported one.
-pub(super) fn lowered(release: Release, has_users: bool) -> Result<Vec<(String, i16)>, Thrown> {
+pub(super) fn lowered(
+    release: Release,
+    has_users: bool,
+) -> Result<Vec<(String, i16)>, JavaException> {
     let (_, metadata, levels) = release;
     if has_users && metadata < MetadataVersion::SECURITY.level() {
         let (first, ..) = releases::at_level(MetadataVersion::SECURITY.level())?;

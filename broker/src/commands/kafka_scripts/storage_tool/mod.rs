@@ -12,7 +12,7 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use cli::kafka_scripts::argparse::{Parsed, Refused};
-use cli::kafka_scripts::{Screen, Script, Thrown, start};
+use cli::kafka_scripts::{JavaException, Output, Script, start};
 use config::{BrokerConfig, InitialControllers, Sources, load};
 use protocol::ids::TopicId;
 use server::lifecycle::BootstrapMetadata;
@@ -26,43 +26,43 @@ pub(super) const SCRIPT: Script =
     Script { name: "kafka-storage", classes: &["kafka.tools.StorageTool"], run };
 
 #[expect(clippy::needless_pass_by_value, reason = "the signature of a script")]
-fn run(words: Vec<String>) -> ExitCode {
-    start(async |screen| storage(&words, screen))
+fn run(args: Vec<String>) -> ExitCode {
+    start(async |output| storage(&args, output))
 }
 
-fn storage(words: &[String], screen: &mut Screen) -> u8 {
-    let parsed = match PARSER.parse(words, screen) {
+fn storage(args: &[String], output: &mut Output) -> u8 {
+    let parsed = match PARSER.parse(args, output) {
         Ok(parsed) => parsed,
         Err(Refused::Help) => return 0,
         Err(Refused::Invalid) => return 1,
     };
     let done = match parsed.command() {
-        Some(options::INFO) => info(&parsed, screen),
-        Some(options::FORMAT) => format(&parsed, screen).map(|()| 0),
-        Some(options::VERSION_MAPPING) => version_mapping(&parsed, screen).map(|()| 0),
-        Some(options::FEATURE_DEPENDENCIES) => dependencies(&parsed, screen).map(|()| 0),
+        Some(options::INFO) => info(&parsed, output),
+        Some(options::FORMAT) => format(&parsed, output).map(|()| 0),
+        Some(options::VERSION_MAPPING) => version_mapping(&parsed, output).map(|()| 0),
+        Some(options::FEATURE_DEPENDENCIES) => dependencies(&parsed, output).map(|()| 0),
         _ => {
-            screen.line(TopicId(Uuid::new_v4()));
+            output.line(TopicId(Uuid::new_v4()));
             Ok(0)
         }
     };
-    done.unwrap_or_else(|thrown| {
-        match thrown.is_a("TerseException") {
-            true => screen.complain(thrown.message()),
-            false => screen.complain(format!("Exception in thread \"main\" {thrown}")),
+    done.unwrap_or_else(|exception| {
+        match exception.is_a("TerseException") {
+            true => output.error(exception.message()),
+            false => output.error(format!("Exception in thread \"main\" {exception}")),
         }
         1
     })
 }
 
 /// Returns the broker's configuration. It must be valid.
-fn configuration(parsed: &Parsed) -> Result<std::sync::Arc<BrokerConfig>, Thrown> {
+fn configuration(parsed: &Parsed) -> Result<std::sync::Arc<BrokerConfig>, JavaException> {
     let file = parsed.text(&options::CONFIG).unwrap_or_default();
     if !Path::new(&file).exists() {
-        return Err(Thrown::new("java.nio.file.NoSuchFileException", file));
+        return Err(JavaException::new("java.nio.file.NoSuchFileException", file));
     }
     let wrong = |error: config::ConfigError| {
-        Thrown::new("org.apache.kafka.common.config.ConfigException", error.to_string())
+        JavaException::new("org.apache.kafka.common.config.ConfigException", error.to_string())
     };
     // Kafka ignores unknown keys.
     let sources = Sources::of_process(Some(Path::new(&file)), Vec::new(), true).map_err(wrong)?;
@@ -70,26 +70,26 @@ fn configuration(parsed: &Parsed) -> Result<std::sync::Arc<BrokerConfig>, Thrown
     Ok(settings.broker().clone())
 }
 
-fn info(parsed: &Parsed, screen: &mut Screen) -> Result<u8, Thrown> {
+fn info(parsed: &Parsed, output: &mut Output) -> Result<u8, JavaException> {
     let config = configuration(parsed)?;
     let report = dirs::inspect(&config)?;
-    let list = |screen: &mut Screen, one: &str, many: &str, lines: &[String]| {
+    let list = |output: &mut Output, one: &str, many: &str, lines: &[String]| {
         if !lines.is_empty() {
-            screen.line(if lines.len() == 1 { one } else { many });
-            lines.iter().for_each(|line| screen.line(format!("  {line}")));
-            screen.line("");
+            output.line(if lines.len() == 1 { one } else { many });
+            lines.iter().for_each(|line| output.line(format!("  {line}")));
+            output.line("");
         }
     };
-    list(screen, "Found log directory:", "Found log directories:", &report.found);
+    list(output, "Found log directory:", "Found log directories:", &report.found);
     if let Some(identity) = &report.identity {
-        screen.line(format!("Found metadata: {identity}"));
-        screen.line("");
+        output.line(format!("Found metadata: {identity}"));
+        output.line("");
     }
-    list(screen, "Found problem:", "Found problems:", &report.problems);
+    list(output, "Found problem:", "Found problems:", &report.problems);
     Ok(u8::from(!report.problems.is_empty()))
 }
 
-fn format(parsed: &Parsed, screen: &mut Screen) -> Result<(), Thrown> {
+fn format(parsed: &Parsed, output: &mut Output) -> Result<(), JavaException> {
     let config = configuration(parsed)?;
     let initial = match parsed.text(&options::INITIAL_CONTROLLERS) {
         _ if parsed.has(&options::STANDALONE) => Some(InitialControllers::Standalone),
@@ -118,19 +118,19 @@ fn format(parsed: &Parsed, screen: &mut Screen) -> Result<(), Thrown> {
         bootstrap,
         release,
     };
-    dirs::format(&config, &wanted, screen)
+    dirs::format(&config, &wanted, output)
 }
 
-fn version_mapping(parsed: &Parsed, screen: &mut Screen) -> Result<(), Thrown> {
+fn version_mapping(parsed: &Parsed, output: &mut Output) -> Result<(), JavaException> {
     let name = parsed.text(&options::MAPPED_VERSION);
     let lines = releases::mapping(name.as_deref().unwrap_or(LATEST))?;
-    lines.iter().for_each(|line| screen.line(line));
+    lines.iter().for_each(|line| output.line(line));
     Ok(())
 }
 
-fn dependencies(parsed: &Parsed, screen: &mut Screen) -> Result<(), Thrown> {
+fn dependencies(parsed: &Parsed, output: &mut Output) -> Result<(), JavaException> {
     for text in parsed.texts(&options::FEATURES) {
-        releases::dependencies(&text)?.iter().for_each(|line| screen.line(line));
+        releases::dependencies(&text)?.iter().for_each(|line| output.line(line));
     }
     Ok(())
 }

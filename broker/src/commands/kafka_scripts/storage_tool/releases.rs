@@ -1,6 +1,6 @@
 //! Looks up Kafka's releases and features, with the output and the errors of Kafka's tool.
 
-use cli::kafka_scripts::Thrown;
+use cli::kafka_scripts::JavaException;
 
 use crate::migration::kraft::releases::{self, FEATURES, RELEASES, Release};
 
@@ -9,7 +9,7 @@ const HIGHEST: [i16; 6] = [1, 2, 1, 1, 2, 1];
 
 /// Returns the release with this name: `4.0`, `4.0.1` and `4.0-IV3` are equivalent. A log dir cannot be formatted with a release
 /// after [`releases::LATEST`].
-pub(super) fn release(name: &str, for_format: bool) -> Result<Release, Thrown> {
+pub(super) fn release(name: &str, for_format: bool) -> Result<Release, JavaException> {
     let known = if for_format { releases::stable() } else { RELEASES };
     releases::named(known, name).ok_or_else(|| {
         let names: Vec<&str> = known.iter().map(|(name, ..)| *name).collect();
@@ -19,17 +19,17 @@ pub(super) fn release(name: &str, for_format: bool) -> Result<Release, Thrown> {
 }
 
 /// Returns the release with this level of `metadata.version`.
-pub(super) fn at_level(level: i16) -> Result<Release, Thrown> {
+pub(super) fn at_level(level: i16) -> Result<Release, JavaException> {
     releases::at_level(level).ok_or_else(|| terse(format!("Unknown metadata.version {level}")))
 }
 
 /// Returns an error that the tool prints without the name of its exception class.
-pub(super) fn terse(message: String) -> Thrown {
-    Thrown::new("org.apache.kafka.server.util.TerseException", message)
+pub(super) fn terse(message: String) -> JavaException {
+    JavaException::new("org.apache.kafka.server.util.TerseException", message)
 }
 
 /// Returns the output of `version-mapping`.
-pub(super) fn mapping(name: &str) -> Result<Vec<String>, Thrown> {
+pub(super) fn mapping(name: &str) -> Result<Vec<String>, JavaException> {
     let (name, level, features) = release(name, false)?;
     let first = format!("metadata.version={level} ({name})");
     let others = FEATURES.iter().zip(features).map(|(name, level)| format!("{name}={level}"));
@@ -37,7 +37,7 @@ pub(super) fn mapping(name: &str) -> Result<Vec<String>, Thrown> {
 }
 
 /// Parses `feature=level`.
-pub(super) fn name_and_level(text: &str) -> Result<(&str, i16), Thrown> {
+pub(super) fn name_and_level(text: &str) -> Result<(&str, i16), JavaException> {
     let wrong = || {
         terse(format!(
             "Invalid feature format: {text}. Expected format: 'feature=version' (e.g. 'group.version=1')"
@@ -48,7 +48,7 @@ pub(super) fn name_and_level(text: &str) -> Result<(&str, i16), Thrown> {
 }
 
 /// Returns the output of `feature-dependencies` for one `feature=level`.
-pub(super) fn dependencies(text: &str) -> Result<Vec<String>, Thrown> {
+pub(super) fn dependencies(text: &str) -> Result<Vec<String>, JavaException> {
     let (name, level) = name_and_level(text)?;
     if name == "metadata.version" {
         let (release, ..) = at_level(level)?;

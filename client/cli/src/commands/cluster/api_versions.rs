@@ -3,7 +3,7 @@
 use std::io::Write;
 
 use clap::Args;
-use client::cluster::Wanted;
+use client::cluster::TopicSelection;
 use client::connection::{Versions, supported_versions};
 use protocol::ids::NodeId;
 use protocol::messages::ApiKey;
@@ -37,7 +37,7 @@ const COLUMNS: &[Column] = &[
 impl ApiVersions {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let admin = self.brokers.admin()?;
-        let view = admin.cluster().refresh(Wanted::Brokers).await?;
+        let view = admin.cluster().refresh(TopicSelection::Brokers).await?;
         let mut outcome = Outcome::default();
         let mut listing = Listing::new(COLUMNS);
         let is_selected = |id: &&NodeId| self.ids.is_empty() || self.ids.contains(&id.get());

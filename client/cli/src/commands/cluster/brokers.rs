@@ -5,7 +5,7 @@ use std::io::Write;
 
 use clap::Args;
 use client::admin::{Admin, ClusterDescription};
-use client::cluster::{ClusterView, Wanted};
+use client::cluster::{ClusterView, TopicSelection};
 use client::error::Error;
 use protocol::ids::NodeId;
 
@@ -38,7 +38,7 @@ impl Brokers {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let admin = self.brokers.admin()?;
         let cluster = described(&admin).await?;
-        let view = admin.cluster().refresh(Wanted::All).await?;
+        let view = admin.cluster().refresh(TopicSelection::All).await?;
         Ok(self.output.print(out, &listing(&admin, &cluster, &view).await)?)
     }
 }

@@ -1,7 +1,7 @@
 //! The health checks of a cluster.
 
 use client::admin::{Admin, LogDir, Quorum};
-use client::cluster::{Partition, Topic, Wanted};
+use client::cluster::{Partition, Topic, TopicSelection};
 use client::error::Error;
 use futures::future::join_all;
 use protocol::ids::NodeId;
@@ -109,7 +109,7 @@ fn partitions(survey: &Survey, is_affected: impl Fn(&Topic, &Partition) -> bool)
 
 /// Checks that this broker can stop without affecting clients, for scripts that restart brokers one at a time.
 pub(crate) async fn can_stop(admin: &Admin, id: NodeId) -> Result<Vec<Check>, Error> {
-    let view = admin.cluster().refresh(Wanted::All).await?;
+    let view = admin.cluster().refresh(TopicSelection::All).await?;
     let configs = TopicConfigs::of(admin, view.topics.keys()).await?;
     // A broker that has just failed may still be in the ISR.
     let unreachable = survey::unreachable(admin, &view).await;

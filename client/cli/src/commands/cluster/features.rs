@@ -9,7 +9,7 @@ use std::ops::RangeInclusive;
 
 use clap::Args;
 use client::admin::{Admin, FeatureChange, UpgradeType};
-use client::cluster::Wanted;
+use client::cluster::TopicSelection;
 
 use crate::brokers::BrokerArgs;
 use crate::confirm::ConfirmArgs;
@@ -91,7 +91,7 @@ impl Upgrade {
 }
 
 async fn common_features(admin: &Admin) -> Result<BTreeMap<String, CommonFeature>, Failure> {
-    let view = admin.cluster().refresh(Wanted::Brokers).await?;
+    let view = admin.cluster().refresh(TopicSelection::Brokers).await?;
     let mut features: BTreeMap<String, CommonFeature> = BTreeMap::new();
     let mut is_first = true;
     for broker in view.brokers.keys() {

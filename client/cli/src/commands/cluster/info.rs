@@ -3,7 +3,7 @@
 use std::io::Write;
 
 use clap::Args;
-use client::cluster::{Topic, Wanted};
+use client::cluster::{Topic, TopicSelection};
 
 use super::brokers::{described, listing};
 use crate::brokers::BrokerArgs;
@@ -23,7 +23,7 @@ impl Info {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let admin = self.brokers.admin()?;
         let cluster = described(&admin).await?;
-        let view = admin.cluster().refresh(Wanted::All).await?;
+        let view = admin.cluster().refresh(TopicSelection::All).await?;
         let topics: Vec<&Topic> =
             view.topics.values().map(AsRef::as_ref).filter(|topic| !topic.internal).collect();
         let partitions: usize = topics.iter().map(|topic| topic.partitions.len()).sum();

@@ -4,7 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use client::admin::{Admin, ConfigChange, Resource};
-use client::cluster::Wanted;
+use client::cluster::TopicSelection;
 use futures::future::select_ok;
 
 use crate::commands::placement;
@@ -28,7 +28,7 @@ pub(super) struct MoveSettings {
 impl MoveSettings {
     /// Reads the settings from the first broker that responds.
     pub(super) async fn read(admin: &Admin) -> Result<Self, Failure> {
-        let view = admin.cluster().refresh(Wanted::Brokers).await?;
+        let view = admin.cluster().refresh(TopicSelection::Brokers).await?;
         if view.brokers.is_empty() {
             return Ok(Self::default());
         }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use clap::Args;
 use client::admin::{Admin, Election, RaftVoter};
-use client::cluster::{ClusterView, Wanted};
+use client::cluster::{ClusterView, TopicSelection};
 use protocol::cordon::ALL;
 use protocol::ids::NodeId;
 use tokio::time::{Instant, sleep};
@@ -325,7 +325,7 @@ async fn wait(admin: &Admin) -> Result<(), Failure> {
 async fn wait_until(admin: &Admin, is_met: impl Fn(&ClusterView) -> bool) -> Result<bool, Failure> {
     for _ in 0..ATTEMPTS_MAX {
         wait(admin).await?;
-        if is_met(&*admin.cluster().refresh(Wanted::All).await?) {
+        if is_met(&*admin.cluster().refresh(TopicSelection::All).await?) {
             return Ok(true);
         }
         sleep(CHECK_INTERVAL / 10).await;
@@ -366,7 +366,7 @@ impl Forget {
         if is_up {
             return Err(refused().because("it is running").advise("stop it first"));
         }
-        let view = admin.cluster().refresh(Wanted::All).await?;
+        let view = admin.cluster().refresh(TopicSelection::All).await?;
         let keeps = replicas_on(&view, node);
         if keeps > 0 {
             let why = format!("it has replicas of {}", counted(keeps, "partition"));

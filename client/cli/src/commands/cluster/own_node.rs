@@ -1,7 +1,7 @@
 //! The checks of `sapwood server can-stop`, which a node's machine makes with the node's own credentials.
 
 use client::admin::Admin;
-use client::cluster::{EndpointType, Wanted};
+use client::cluster::{EndpointType, TopicSelection};
 use protocol::ids::NodeId;
 
 use super::checks::{self, Check};
@@ -36,7 +36,7 @@ pub async fn node_can_stop(admin: &Admin, id: NodeId) -> Result<(), Failure> {
 async fn require_visible_topics(admin: &Admin, id: NodeId) -> Result<(), Failure> {
     let own = admin.log_dirs().await?.into_iter().find(|(broker, _)| *broker == id);
     let dirs = own.map(|(_, dirs)| dirs).transpose()?.unwrap_or_default();
-    let view = admin.cluster().refresh(Wanted::All).await?;
+    let view = admin.cluster().refresh(TopicSelection::All).await?;
     let replicas = dirs.iter().flatten().flat_map(|dir| &dir.partitions);
     let mut topics = replicas.map(|replica| &replica.partition.topic);
     match topics.find(|topic| !view.topics.contains_key(*topic)) {

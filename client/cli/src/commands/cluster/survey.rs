@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use client::address::Address;
 use client::admin::{Admin, Quorum, QuorumReplica, RegisteredBroker};
-use client::cluster::{Broker, Cluster, ClusterView, Lane, Partition, Wanted};
+use client::cluster::{Broker, Cluster, ClusterView, Lane, Partition, TopicSelection};
 use client::connection::Connection;
 use client::error::Error;
 use futures::future::{join_all, select_ok};
@@ -52,7 +52,7 @@ pub(crate) struct Unreachable {
 impl Survey {
     /// Surveys the cluster. Fails only if no broker returns the metadata.
     pub(crate) async fn of(admin: &Admin) -> Result<Self, Error> {
-        let view = admin.cluster().refresh(Wanted::All).await?;
+        let view = admin.cluster().refresh(TopicSelection::All).await?;
         let partitions = view.topics.values().flat_map(|topic| &topic.partitions);
         let is_complete = partitions.into_iter().all(|one| one.in_sync.len() == one.replicas.len());
         let (unreachable, reassignments) =

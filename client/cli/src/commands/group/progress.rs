@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use protocol::ids::{Offset, TopicPartition};
 
 use client::admin::{Admin, CommittedOffset, Extent, GroupDescription, GroupMember};
-use client::cluster::Wanted;
+use client::cluster::TopicSelection;
 use client::error::Error;
 
 /// The progress in a partition that has a committed offset or is assigned to a member.
@@ -32,7 +32,7 @@ impl<'a> Progress<'a> {
         let partitions: BTreeSet<&TopicPartition> =
             readers.keys().copied().chain(committed.keys()).collect();
         let topics: BTreeSet<_> = partitions.iter().map(|of| of.topic.clone()).collect();
-        let (cluster, wanted) = (admin.cluster(), Wanted::Topics(Vec::from_iter(topics)));
+        let (cluster, wanted) = (admin.cluster(), TopicSelection::Topics(Vec::from_iter(topics)));
         let view = cluster.retrying(|| cluster.refresh(wanted.clone())).await?;
         // Leave out offline partitions, because asking for their offsets would take until the timeout.
         let is_online =

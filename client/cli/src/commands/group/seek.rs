@@ -9,7 +9,7 @@ use std::path::PathBuf;
 
 use clap::{ArgGroup, Args};
 use client::admin::{Admin, CommittedOffset, GroupOffsets};
-use client::cluster::Wanted;
+use client::cluster::TopicSelection;
 use client::error::Kind;
 use protocol::ids::{Offset, TopicPartition};
 
@@ -137,7 +137,7 @@ impl Seek {
                     .advise("select topics with --topics")),
             };
         }
-        let view = admin.cluster().refresh(Wanted::All).await?;
+        let view = admin.cluster().refresh(TopicSelection::All).await?;
         let mut wanted = Vec::new();
         for argument in &self.topics {
             let partitions =

@@ -5,7 +5,7 @@ use std::io::Write;
 
 use clap::Args;
 use client::admin::{Admin, ConfigSource};
-use client::cluster::{Partition, Topic, Wanted};
+use client::cluster::{Partition, Topic, TopicSelection};
 use protocol::ids::TopicName;
 use regex::Regex;
 
@@ -66,7 +66,7 @@ const WITH_SIZES: &[Column] = &[
 impl List {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let admin = self.brokers.admin()?;
-        let view = admin.cluster().refresh(Wanted::All).await?;
+        let view = admin.cluster().refresh(TopicSelection::All).await?;
         let named = |topic: &&Topic| {
             (self.internal || !topic.internal)
                 && self.pattern.as_ref().is_none_or(|pattern| pattern.is_match(&topic.name))

@@ -23,7 +23,7 @@ mod usage;
 use std::io::Write;
 
 use clap::Subcommand;
-use client::cluster::{Cluster, ClusterView, Wanted};
+use client::cluster::{Cluster, ClusterView, TopicSelection};
 use client::error::Error;
 use protocol::ids::{TopicName, TopicPartition};
 
@@ -125,7 +125,7 @@ pub(super) fn selected(
 /// Converts an error to a failure. If the topic does not exist, adds the most similar names.
 async fn with_nearest(cluster: &Cluster, typed: &str, error: Error) -> Failure {
     let known = async {
-        let view = cluster.refresh(Wanted::All).await?;
+        let view = cluster.refresh(TopicSelection::All).await?;
         Ok(view.topics.keys().map(TopicName::to_string).collect())
     };
     Failure::with_nearest(error, typed, known).await

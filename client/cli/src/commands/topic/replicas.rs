@@ -3,7 +3,7 @@
 use std::io::Write;
 
 use client::admin::Admin;
-use client::cluster::Wanted;
+use client::cluster::TopicSelection;
 use protocol::ids::TopicName;
 
 use crate::commands::placement;
@@ -17,7 +17,7 @@ pub(crate) async fn replicate(
     dry_run: bool,
     out: &mut (dyn Write + Send),
 ) -> Result<(), Failure> {
-    let view = admin.cluster().refresh(Wanted::All).await?;
+    let view = admin.cluster().refresh(TopicSelection::All).await?;
     if !view.topics.contains_key(name) {
         return Err(Failure::usage(format!("topic \"{name}\" was deleted in the meantime")));
     }

@@ -1,7 +1,7 @@
 //! Selecting topics by name or regular expression.
 
 use clap::Args;
-use client::cluster::{Cluster, ClusterView, Wanted};
+use client::cluster::{Cluster, ClusterView, TopicSelection};
 use protocol::ids::{PartitionIndex, TopicName, TopicPartition};
 use regex::Regex;
 
@@ -28,7 +28,7 @@ impl Selection {
             return names(&self.topics);
         }
         let patterns = self.topics.iter().map(|text| whole(text)).collect::<Result<Vec<_>, _>>()?;
-        let view = cluster.refresh(Wanted::All).await?;
+        let view = cluster.refresh(TopicSelection::All).await?;
         let topics = view.topics.values().filter(|topic| !topic.internal).map(|topic| &topic.name);
         let matching =
             topics.filter(|name| patterns.iter().any(|pattern| pattern.is_match(name))).cloned();

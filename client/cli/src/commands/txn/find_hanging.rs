@@ -4,7 +4,7 @@ use std::io::Write;
 
 use clap::Args;
 use client::admin::{OpenTransaction, open_transactions};
-use client::cluster::{Partition, Wanted};
+use client::cluster::{Partition, TopicSelection};
 use protocol::ids::{NodeId, TimestampMs, TopicPartition};
 
 use crate::args::{DurationArg, PartitionsArg};
@@ -52,7 +52,7 @@ impl FindHanging {
         }
         let view = match &self.topic {
             Some(target) => require(admin.cluster(), &[target.topic().clone()]).await?,
-            None => admin.cluster().refresh(Wanted::All).await?,
+            None => admin.cluster().refresh(TopicSelection::All).await?,
         };
         // Fail if the partition does not exist. Otherwise, a typo would give an empty result, as if no transaction were hanging.
         self.topic.iter().try_for_each(|target| selected(&view, target).map(drop))?;

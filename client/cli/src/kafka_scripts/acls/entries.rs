@@ -10,7 +10,7 @@ use super::options::{
     GROUP, IDEMPOTENT, OPERATION, PRODUCER, TOPIC, TRANSACTIONAL_ID, USER_PRINCIPAL, pattern,
 };
 use crate::kafka_scripts::java::principal;
-use crate::kafka_scripts::{Opt, Parsed, Stop, Thrown};
+use crate::kafka_scripts::{JavaException, Opt, Parsed, Stop};
 
 /// An access control entry without its resource.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -91,7 +91,7 @@ pub(super) fn pattern_name(pattern: PatternFilter) -> &'static str {
 }
 
 /// Returns the resources on the command line.
-pub(super) fn targets(parsed: &Parsed) -> Result<Vec<AclFilter>, Thrown> {
+pub(super) fn targets(parsed: &Parsed) -> Result<Vec<AclFilter>, JavaException> {
     let pattern = pattern(parsed)?;
     let literal = PatternFilter::Of(PatternType::Literal);
     let target = |resource, name: &str, pattern| AclFilter {
@@ -195,7 +195,7 @@ fn operations(parsed: &Parsed, resource: ResourceType) -> Result<Vec<Operation>,
 }
 
 /// Returns the allowed and denied principals, with their hosts.
-fn grantees(parsed: &Parsed) -> Result<Vec<(String, String, Permission)>, Thrown> {
+fn grantees(parsed: &Parsed) -> Result<Vec<(String, String, Permission)>, JavaException> {
     let mut grantees = Vec::new();
     for (principal_option, from, permission) in [
         (ALLOW_PRINCIPAL, ALLOW_HOST, Permission::Allow),
@@ -214,7 +214,7 @@ fn grantees(parsed: &Parsed) -> Result<Vec<(String, String, Permission)>, Thrown
 }
 
 /// Returns the principals that an option lists.
-pub(super) fn principals(parsed: &Parsed, option: Opt) -> Result<Vec<String>, Thrown> {
+pub(super) fn principals(parsed: &Parsed, option: Opt) -> Result<Vec<String>, JavaException> {
     let mut principals = Vec::new();
     for text in parsed.texts(option) {
         let text = principal(&text)?;

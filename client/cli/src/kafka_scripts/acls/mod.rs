@@ -8,8 +8,8 @@ use std::process::ExitCode;
 
 use client::admin::{Acl, AclFilter, PatternFilter};
 
-use super::link::{Link, command_config};
-use super::{Parsed, Screen, Script, Stop, Thrown};
+use super::lazy_admin::{LazyAdmin, command_config};
+use super::{JavaException, Output, Parsed, Script, Stop};
 use entries::{Entry, format_resource, principals, targets, targets_with_entries};
 use options::{
     ADD, BOOTSTRAP_CONTROLLER, BOOTSTRAP_SERVER, COMMAND_CONFIG, FORCE, PARSER, PRINCIPAL, REMOVE,
@@ -22,32 +22,32 @@ pub(super) const SCRIPT: Script = Script {
     run,
 };
 
-fn run(words: Vec<String>) -> ExitCode {
-    super::start(async move |screen| match acls(&words, screen).await {
+fn run(args: Vec<String>) -> ExitCode {
+    super::start(async move |output| match acls(&args, output).await {
         Ok(()) => 0,
-        Err(stop) => stop.settle(&PARSER, screen).unwrap_or_else(|thrown| {
-            screen.line(format!("Error while executing ACL command: {}", thrown.message()));
+        Err(stop) => stop.settle(&PARSER, output).unwrap_or_else(|exception| {
+            output.line(format!("Error while executing ACL command: {}", exception.message()));
             1
         }),
     })
 }
 
-async fn acls(words: &[String], screen: &mut Screen) -> Result<(), Stop> {
-    let parsed = options::parse(words)?;
+async fn acls(args: &[String], output: &mut Output) -> Result<(), Stop> {
+    let parsed = options::parse(args)?;
     let config = command_config(parsed.value(COMMAND_CONFIG)?.as_deref())?;
     let (servers, controllers) =
         (parsed.value(BOOTSTRAP_SERVER)?, parsed.value(BOOTSTRAP_CONTROLLER)?);
-    let link = Link::either(servers.as_deref(), controllers.as_deref(), &config)?;
+    let client = LazyAdmin::either(servers.as_deref(), controllers.as_deref(), &config)?;
     if parsed.has(ADD) {
-        add(&parsed, &link, screen).await
+        add(&parsed, &client, output).await
     } else if parsed.has(REMOVE) {
-        remove(&parsed, &link, screen).await
+        remove(&parsed, &client, output).await
     } else {
-        list(&parsed, &link, screen).await
+        list(&parsed, &client, output).await
     }
 }
 
-async fn add(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(), Stop> {
+async fn add(parsed: &Parsed, client: &LazyAdmin, output: &mut Output) -> Result<(), Stop> {
     let pattern = match options::pattern(parsed)? {
         PatternFilter::Of(pattern) => pattern,
         other => {
@@ -65,14 +65,14 @@ async fn add(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(), St
         ));
     }
     for (target, entries) in wanted {
-        let existing = find(link, &target, screen).await?;
+        let existing = find(client, &target, output).await?;
         let mut new = Vec::new();
         for entry in entries {
             let Some(acl) = entry.of(&target, pattern) else { continue };
             match existing.contains(&acl) {
                 true => {
                     let pattern = format_resource(&target);
-                    screen.line(format!("Acl (pattern={pattern}, entry={entry}) already exists."));
+                    output.line(format!("Acl (pattern={pattern}, entry={entry}) already exists."));
                 }
                 false => new.push((acl, entry)),
             }
@@ -82,14 +82,14 @@ async fn add(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(), St
         }
         let (acls, entries): (Vec<Acl>, Vec<Entry>) = new.into_iter().unzip();
         let (target, entries) = (format_resource(&target), entries::lines(&entries));
-        screen.line(format!("Adding ACLs for resource `{target}`: \n {entries}\n"));
-        let created = link.admin.create_acls(&acls).await.map_err(Thrown::wrapped)?;
-        created.into_iter().collect::<Result<(), _>>().map_err(Thrown::wrapped)?;
+        output.line(format!("Adding ACLs for resource `{target}`: \n {entries}\n"));
+        let created = client.admin.create_acls(&acls).await.map_err(JavaException::wrapped)?;
+        created.into_iter().collect::<Result<(), _>>().map_err(JavaException::wrapped)?;
     }
     Ok(())
 }
 
-async fn remove(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(), Stop> {
+async fn remove(parsed: &Parsed, client: &LazyAdmin, output: &mut Output) -> Result<(), Stop> {
     for (target, entries) in targets_with_entries(parsed)? {
         let resource = format_resource(&target);
         let question = match entries.is_empty() {
@@ -101,28 +101,28 @@ async fn remove(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(),
                 entries::lines(&entries)
             ),
         };
-        if !parsed.has(FORCE) && !confirmed(&question, screen) {
+        if !parsed.has(FORCE) && !confirmed(&question, output) {
             continue;
         }
-        link.reach_wrapped("deleteAcls", screen).await?;
+        client.reach_wrapped("deleteAcls", output).await?;
         let filters = match entries.is_empty() {
             true => vec![target],
             false => entries.iter().map(|entry| entry.filter(&target)).collect(),
         };
-        link.admin.delete_acls(&filters).await.map_err(Thrown::wrapped)?;
+        client.admin.delete_acls(&filters).await.map_err(JavaException::wrapped)?;
     }
     Ok(())
 }
 
 /// Asks a question. Anything other than `y` means no.
-fn confirmed(question: &str, screen: &mut Screen) -> bool {
-    screen.line(question);
-    screen.flush();
+fn confirmed(question: &str, output: &mut Output) -> bool {
+    output.line(question);
+    output.flush();
     let mut answer = String::new();
     io::stdin().read_line(&mut answer).is_ok() && answer.trim_end().eq_ignore_ascii_case("y")
 }
 
-async fn list(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(), Stop> {
+async fn list(parsed: &Parsed, client: &LazyAdmin, output: &mut Output) -> Result<(), Stop> {
     let mut targets = targets(parsed)?;
     let principals = principals(parsed, PRINCIPAL)?;
     if targets.is_empty() {
@@ -130,23 +130,23 @@ async fn list(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(), S
     }
     let mut found = Vec::new();
     for target in &targets {
-        found.extend(find(link, target, screen).await?);
+        found.extend(find(client, target, output).await?);
     }
     found.sort_unstable();
     found.dedup();
     if principals.is_empty() {
-        print(&found, screen);
+        print(&found, output);
     }
     for principal in &principals {
-        screen.line(format!("ACLs for principal `{principal}`"));
+        output.line(format!("ACLs for principal `{principal}`"));
         let about = found.iter().filter(|acl| acl.principal == *principal);
-        print(&about.cloned().collect::<Vec<_>>(), screen);
+        print(&about.cloned().collect::<Vec<_>>(), output);
     }
     Ok(())
 }
 
 /// Prints ACLs, with one paragraph per resource. `acls` must be sorted by resource.
-fn print(acls: &[Acl], screen: &mut Screen) {
+fn print(acls: &[Acl], output: &mut Output) {
     let same =
         |a: &Acl, b: &Acl| (a.resource, &a.name, a.pattern) == (b.resource, &b.name, b.pattern);
     for about in acls.chunk_by(same) {
@@ -158,11 +158,15 @@ fn print(acls: &[Acl], screen: &mut Screen) {
             ..AclFilter::default()
         };
         let (target, entries) = (format_resource(&target), entries::lines(&entries));
-        screen.line(format!("Current ACLs for resource `{target}`:\n{entries}\n"));
+        output.line(format!("Current ACLs for resource `{target}`:\n{entries}\n"));
     }
 }
 
-async fn find(link: &Link, filter: &AclFilter, screen: &mut Screen) -> Result<Vec<Acl>, Thrown> {
-    link.reach_wrapped("describeAcls", screen).await?;
-    link.admin.describe_acls(filter).await.map_err(Thrown::wrapped)
+async fn find(
+    client: &LazyAdmin,
+    filter: &AclFilter,
+    output: &mut Output,
+) -> Result<Vec<Acl>, JavaException> {
+    client.reach_wrapped("describeAcls", output).await?;
+    client.admin.describe_acls(filter).await.map_err(JavaException::wrapped)
 }

@@ -3,7 +3,7 @@
 use client::admin::PatternFilter;
 use protocol::acl::PatternType;
 
-use crate::kafka_scripts::{Kind, Opt, Parsed, Parser, Stop, Thrown};
+use crate::kafka_scripts::{JavaException, Kind, Opt, Parsed, Parser, Stop};
 
 pub(super) const BOOTSTRAP_SERVER: Opt = Opt::value(
     "bootstrap-server",
@@ -159,8 +159,8 @@ pub(super) const PARSER: Parser = Parser::new(
 );
 
 /// Parses the command line, and checks the combination of options.
-pub(super) fn parse(words: &[String]) -> Result<Parsed, Stop> {
-    let parsed = PARSER.parse(words).map_err(Stop::into_usage)?;
+pub(super) fn parse(args: &[String]) -> Result<Parsed, Stop> {
+    let parsed = PARSER.parse(args).map_err(Stop::into_usage)?;
     parsed.help_or_version("This tool helps to manage acls on kafka.")?;
     let refuse = |message: &str| Err(Stop::Usage(message.into()));
     match parsed.count(&[BOOTSTRAP_SERVER, BOOTSTRAP_CONTROLLER]) {
@@ -208,7 +208,7 @@ fn check_role(parsed: &Parsed) -> Result<(), Stop> {
 }
 
 /// Returns the pattern type for resource names.
-pub(super) fn pattern(parsed: &Parsed) -> Result<PatternFilter, Thrown> {
+pub(super) fn pattern(parsed: &Parsed) -> Result<PatternFilter, JavaException> {
     let text = parsed.value(RESOURCE_PATTERN_TYPE)?.unwrap_or_default();
     match text.to_ascii_lowercase().as_str() {
         "any" => Ok(PatternFilter::Any),

@@ -32,7 +32,7 @@ pub enum Type {
 
 /// The number of values that an argument takes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Takes {
+enum Arity {
     Nothing,
     One,
     OneOrMore,
@@ -46,7 +46,7 @@ pub struct Arg {
     /// The name of the value on the help page.
     metavar: &'static str,
     help: &'static str,
-    takes: Takes,
+    arity: Arity,
     kind: Type,
     required: bool,
     default: Option<&'static str>,
@@ -114,7 +114,7 @@ impl Arg {
             flags,
             metavar,
             help,
-            takes: Takes::One,
+            arity: Arity::One,
             kind: Type::Text,
             required: false,
             default: None,
@@ -125,7 +125,7 @@ impl Arg {
 
     /// Creates a flag without a value.
     pub const fn flag(flags: &'static [&'static str], help: &'static str) -> Self {
-        Self { takes: Takes::Nothing, default: Some("false"), ..Self::value(flags, "", help) }
+        Self { arity: Arity::Nothing, default: Some("false"), ..Self::value(flags, "", help) }
     }
 
     /// Sets the type of the values.
@@ -135,7 +135,7 @@ impl Arg {
 
     /// Allows several values.
     pub const fn many(self) -> Self {
-        Self { takes: Takes::OneOrMore, ..self }
+        Self { arity: Arity::OneOrMore, ..self }
     }
 
     /// Allows the argument to be repeated.
@@ -171,13 +171,13 @@ impl Arg {
 
 /// `--help`, which every parser has.
 const HELP: Arg = Arg {
-    takes: Takes::Nothing,
+    arity: Arity::Nothing,
     ..Arg::value(&["-h", "--help"], "", "show this help message and exit")
 };
 
 /// `--version`, which some parsers have. Parsing stops at this argument.
 pub const VERSION: Arg = Arg {
-    takes: Takes::Nothing,
+    arity: Arity::Nothing,
     ..Arg::value(&["-v", "--version"], "", "show the version of this Kafka distribution and exit")
 };
 

@@ -1,7 +1,7 @@
 //! The usage line and the help page.
 
 use super::wrap::wrap;
-use super::{Arg, Command, Group, HELP, Parser, Takes};
+use super::{Arg, Arity, Command, Group, HELP, Parser};
 
 /// The column of the descriptions.
 const HELP_COLUMN: usize = 25;
@@ -209,10 +209,10 @@ fn entry(title: &str, help: &str, width: usize) -> String {
 }
 
 fn with_metavar(flag: &str, arg: &Arg) -> String {
-    match arg.takes {
-        Takes::Nothing => flag.to_owned(),
-        Takes::One => format!("{flag} {}", arg.metavar),
-        Takes::OneOrMore => format!("{flag} {0} [{0} ...]", arg.metavar),
+    match arg.arity {
+        Arity::Nothing => flag.to_owned(),
+        Arity::One => format!("{flag} {}", arg.metavar),
+        Arity::OneOrMore => format!("{flag} {0} [{0} ...]", arg.metavar),
     }
 }
 

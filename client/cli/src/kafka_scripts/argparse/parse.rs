@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::candidates::nearest;
 use super::page::{Level, width};
 use super::wrap::wrap;
-use super::{Arg, Parser, Takes, Type, VERSION};
-use crate::kafka_scripts::Screen;
+use super::{Arg, Arity, Parser, Type, VERSION};
+use crate::kafka_scripts::Output;
 use crate::kafka_scripts::removed_flags::Tool;
 
 /// A parsed command line.
@@ -54,43 +54,43 @@ impl Invalid {
 
 impl Parser {
     /// Parses the command line. Prints help to standard output, and errors to standard error.
-    pub fn parse(&self, words: &[String], screen: &mut Screen) -> Result<Parsed, Refused> {
-        self.parse_with(words, screen, |state, invalid| state.complaint(invalid))
+    pub fn parse(&self, args: &[String], output: &mut Output) -> Result<Parsed, Refused> {
+        self.parse_with(args, output, |state, invalid| state.complaint(invalid))
     }
 
     /// Like [`Parser::parse`], for tools that print errors as a single sentence. `sentence` converts argparse4j's message to that form.
     pub fn parse_tersely(
         &self,
-        words: &[String],
-        screen: &mut Screen,
+        args: &[String],
+        output: &mut Output,
         sentence: fn(&str) -> String,
     ) -> Result<Parsed, Refused> {
-        self.parse_with(words, screen, |_, invalid| sentence(&invalid.message))
+        self.parse_with(args, output, |_, invalid| sentence(&invalid.message))
     }
 
     fn parse_with(
         &self,
-        words: &[String],
-        screen: &mut Screen,
+        args: &[String],
+        output: &mut Output,
         complaint: impl Fn(&State<'_>, &Invalid) -> String,
     ) -> Result<Parsed, Refused> {
         let knows = |name: &str| self.args.iter().any(|arg| arg.name() == format!("--{name}"));
-        let modern = Tool { script: self.prog, knows: &knows }.modernize(words);
-        let words = &modern.map_err(|why| screen.complain_text(why)).or(Err(Refused::Invalid))?;
+        let modern = Tool { script: self.prog, knows: &knows }.modernize(args);
+        let args = &modern.map_err(|why| output.error_text(why)).or(Err(Refused::Invalid))?;
         let mut state = State {
             level: Level { parser: self, command: None },
             parsed: Parsed::default(),
             used: BTreeSet::new(),
             deferred: None,
         };
-        match state.read(words) {
+        match state.read(args) {
             Ok(()) | Err(Stop::Version) => Ok(state.parsed),
             Err(Stop::Help) => {
-                screen.text(state.level.help(width()));
+                output.text(state.level.help(width()));
                 Err(Refused::Help)
             }
             Err(Stop::Invalid(invalid)) => {
-                screen.complain_text(complaint(&state, &invalid));
+                output.error_text(complaint(&state, &invalid));
                 Err(Refused::Invalid)
             }
         }
@@ -102,9 +102,9 @@ impl Parser {
     }
 
     /// Prints the usage and an error message, like argparse4j.
-    pub fn complain(&self, message: &str, screen: &mut Screen) {
+    pub fn print_error(&self, message: &str, output: &mut Output) {
         let level = Level { parser: self, command: None };
-        screen.complain_text(level.usage(width()) + &error_line(self.prog, message));
+        output.error_text(level.usage(width()) + &error_line(self.prog, message));
     }
 }
 
@@ -123,8 +123,8 @@ struct State<'a> {
 }
 
 impl State<'_> {
-    fn read(&mut self, words: &[String]) -> Result<(), Stop> {
-        let mut rest = words.iter().map(String::as_str).peekable();
+    fn read(&mut self, args: &[String]) -> Result<(), Stop> {
+        let mut rest = args.iter().map(String::as_str).peekable();
         while let Some(word) = rest.next() {
             if is_flag(word) {
                 self.flag(word, &mut rest)?;
@@ -132,9 +132,9 @@ impl State<'_> {
                 self.check_required();
                 self.enter(word)?;
             } else {
-                let words: Vec<&str> = std::iter::once(word).chain(rest).collect();
-                let words = words.join(" ");
-                return Err(Invalid::with_message(format!("unrecognized arguments: '{words}'")));
+                let args: Vec<&str> = std::iter::once(word).chain(rest).collect();
+                let args = args.join(" ");
+                return Err(Invalid::with_message(format!("unrecognized arguments: '{args}'")));
             }
         }
         if !self.level.commands().is_empty() {
@@ -233,7 +233,7 @@ impl State<'_> {
     /// Parses `-cVALUE`, a short name followed by its value.
     fn short(&self, word: &str) -> Result<(&'static Arg, Option<String>), Stop> {
         let (short, value) = word.split_at_checked(2).unwrap_or((word, ""));
-        let is_it = |arg: &&Arg| arg.flags.contains(&short) && arg.takes != Takes::Nothing;
+        let is_it = |arg: &&Arg| arg.flags.contains(&short) && arg.arity != Arity::Nothing;
         match self.level.args().find(is_it).filter(|_| !word.starts_with("--")) {
             Some(arg) if !value.is_empty() => Ok((arg, Some(value.to_owned()))),
             _ => Err(Stop::Invalid(Invalid {
@@ -317,17 +317,17 @@ fn values<'w>(
     embedded: Option<String>,
     rest: &mut std::iter::Peekable<impl Iterator<Item = &'w str>>,
 ) -> Result<Vec<String>, Stop> {
-    match (arg.takes, embedded) {
-        (Takes::Nothing, None) => Ok(Vec::new()),
-        (Takes::Nothing, Some(value)) => {
+    match (arg.arity, embedded) {
+        (Arity::Nothing, None) => Ok(Vec::new()),
+        (Arity::Nothing, Some(value)) => {
             Err(Invalid::about(arg, &format!("ignore implicit argument '{value}'")))
         }
         (_, Some(value)) => Ok(vec![value]),
-        (Takes::One, None) => match rest.next_if(|word| !is_flag(word)) {
+        (Arity::One, None) => match rest.next_if(|word| !is_flag(word)) {
             Some(value) => Ok(vec![value.to_owned()]),
             None => Err(Invalid::about(arg, "expected one argument")),
         },
-        (Takes::OneOrMore, None) => {
+        (Arity::OneOrMore, None) => {
             let mut values = Vec::new();
             while let Some(value) = rest.next_if(|word| !is_flag(word)) {
                 values.push(value.to_owned());

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use client::cluster::{Broker, Lane, Wanted};
+use client::cluster::{Broker, Lane, TopicSelection};
 use client::connection::Versions;
 use client::error::Error;
 
-use super::link::{Link, command_config};
-use super::{Opt, Parser, Screen, Script, Stop, Thrown};
+use super::lazy_admin::{LazyAdmin, command_config};
+use super::{JavaException, Opt, Output, Parser, Script, Stop};
 
 /// `kafka-broker-api-versions.sh`.
 pub(super) const SCRIPT: Script = Script {
@@ -17,7 +17,7 @@ pub(super) const SCRIPT: Script = Script {
         "org.apache.kafka.tools.BrokerApiVersionsCommand",
         "kafka.admin.BrokerApiVersionsCommand",
     ],
-    run: |words| PARSER.run(&words, broker_api_versions),
+    run: |args| PARSER.run(&args, broker_api_versions),
 };
 
 const BOOTSTRAP_SERVER: Opt = Opt::value(
@@ -45,36 +45,36 @@ struct Api {
     of_clients: bool,
 }
 
-async fn broker_api_versions(words: &[String], screen: &mut Screen) -> Result<(), Stop> {
-    let parsed = PARSER.parse(words)?;
+async fn broker_api_versions(args: &[String], output: &mut Output) -> Result<(), Stop> {
+    let parsed = PARSER.parse(args)?;
     parsed.help_or_version("This tool helps to retrieve broker version information.")?;
     parsed.require(&[BOOTSTRAP_SERVER])?;
     let config = command_config(parsed.value(COMMAND_CONFIG)?.as_deref())?;
     let servers = parsed.value(BOOTSTRAP_SERVER)?.unwrap_or_default();
     // Kafka's tool uses its own client here, with different error messages.
-    let link = Link::new(Some(&servers), &config).map_err(|thrown| {
-        match thrown.is_a("KafkaException") {
-            true => Thrown::new(
+    let client = LazyAdmin::new(Some(&servers), &config).map_err(|exception| {
+        match exception.is_a("KafkaException") {
+            true => JavaException::new(
                 "org.apache.kafka.common.config.ConfigException",
                 format!("Invalid url in bootstrap.servers: {servers}"),
             ),
-            false => thrown,
+            false => exception,
         }
     })?;
-    let Ok(lines) = of_each(&link).await else { return Err(unreachable_error(&link).into()) };
-    lines.iter().for_each(|line| screen.line(line));
+    let Ok(lines) = of_each(&client).await else { return Err(unreachable_error(&client).into()) };
+    lines.iter().for_each(|line| output.line(line));
     Ok(())
 }
 
 /// Returns the API versions of each broker. Fails if no broker is reachable.
-pub(super) async fn of_each(link: &Link) -> Result<Vec<String>, Error> {
-    let cluster = link.admin.cluster();
-    let view = cluster.refresh(Wanted::Brokers).await?;
+pub(super) async fn of_each(client: &LazyAdmin) -> Result<Vec<String>, Error> {
+    let cluster = client.admin.cluster();
+    let view = cluster.refresh(TopicSelection::Brokers).await?;
     let mut lines = Vec::new();
     for broker in view.brokers.values() {
         let text = match cluster.node(broker.id, Lane::Ordinary).await {
             Ok(connection) => versions(connection.versions()),
-            Err(error) => format!("ERROR: {}", Thrown::from(error).message()),
+            Err(error) => format!("ERROR: {}", JavaException::from(error).message()),
         };
         lines.push(format!("{} -> {text}", node(broker)));
     }
@@ -82,15 +82,15 @@ pub(super) async fn of_each(link: &Link) -> Result<Vec<String>, Error> {
 }
 
 /// The error if no server is reachable. Kafka's tool tries each of them once.
-fn unreachable_error(link: &Link) -> Thrown {
-    let servers = link.admin.cluster().options().bootstrap.iter().zip(1..);
+fn unreachable_error(client: &LazyAdmin) -> JavaException {
+    let servers = client.admin.cluster().options().bootstrap.iter().zip(1..);
     let servers: Vec<String> = servers
         .map(|(address, number)| {
             format!("{}:{} (id: -{number} rack: null isFenced: false)", address.host, address.port)
         })
         .collect();
     let servers = servers.join(", ");
-    Thrown::runtime(format!("Request METADATA failed on brokers [{servers}]"))
+    JavaException::runtime(format!("Request METADATA failed on brokers [{servers}]"))
 }
 
 fn node(broker: &Broker) -> String {

@@ -5,8 +5,8 @@ use client::admin::{ConfigChange, Resource};
 use super::changes::changes;
 use super::entity::{Entities, singular};
 use super::{credentials, quotas, resource};
-use crate::kafka_scripts::link::Link;
-use crate::kafka_scripts::{Parsed, Screen, Thrown};
+use crate::kafka_scripts::lazy_admin::LazyAdmin;
+use crate::kafka_scripts::{JavaException, Output, Parsed};
 
 /// The names of the quota settings of users and clients.
 const QUOTAS: &[&str] =
@@ -18,30 +18,34 @@ const IP_QUOTAS: &[&str] = &["connection_creation_rate"];
 pub(super) async fn alter(
     parsed: &Parsed,
     entities: &Entities,
-    link: &Link,
-    screen: &mut Screen,
-) -> Result<(), Thrown> {
+    client: &LazyAdmin,
+    output: &mut Output,
+) -> Result<(), JavaException> {
     let (head, name) = (entities.head(), entities.names.first().map_or("", String::as_str));
     let changes = changes(parsed)?;
     match resource(head, name)? {
         Some(resource) => {
             if let Resource::BrokerLogger(_) = &resource {
-                check_loggers(&resource, &changes, link, screen).await?;
+                check_loggers(&resource, &changes, client, output).await?;
             }
-            link.reach_wrapped("incrementalAlterConfigs", screen).await?;
-            link.admin.alter_configs(&resource, &changes, false).await.map_err(Thrown::wrapped)?;
+            client.reach_wrapped("incrementalAlterConfigs", output).await?;
+            client
+                .admin
+                .alter_configs(&resource, &changes, false)
+                .await
+                .map_err(JavaException::wrapped)?;
         }
         None => {
             check_quotas(entities, &changes)?;
             if credentials::are_affected(entities, &changes)? {
-                link.reach_wrapped("alterUserScramCredentials", screen).await?;
-                credentials::alter(name, &changes, link).await?;
+                client.reach_wrapped("alterUserScramCredentials", output).await?;
+                credentials::alter(name, &changes, client).await?;
             } else {
-                quotas::alter(entities, &changes, link, screen).await?;
+                quotas::alter(entities, &changes, client, output).await?;
             }
         }
     }
-    screen.line(match name {
+    output.line(match name {
         "" => format!("Completed updating default config for {head} in the cluster."),
         _ => format!("Completed updating config for {} {name}.", singular(head)),
     });
@@ -52,12 +56,15 @@ pub(super) async fn alter(
 async fn check_loggers(
     resource: &Resource,
     changes: &[(String, ConfigChange)],
-    link: &Link,
-    screen: &mut Screen,
-) -> Result<(), Thrown> {
-    link.reach_wrapped("describeConfigs", screen).await?;
-    let known =
-        link.admin.describe_configs_with_synonyms(resource).await.map_err(Thrown::wrapped)?;
+    client: &LazyAdmin,
+    output: &mut Output,
+) -> Result<(), JavaException> {
+    client.reach_wrapped("describeConfigs", output).await?;
+    let known = client
+        .admin
+        .describe_configs_with_synonyms(resource)
+        .await
+        .map_err(JavaException::wrapped)?;
     let (deleted, added): (Vec<_>, Vec<_>) =
         changes.iter().partition(|(_, change)| *change == ConfigChange::Delete);
     let names = deleted.iter().chain(&added).map(|(name, _)| name.as_str());
@@ -67,10 +74,13 @@ async fn check_loggers(
         return Ok(());
     }
     let message = format!("Invalid broker logger(s): {}", unknown.join(","));
-    Err(Thrown::kafka("InvalidConfigurationException", message))
+    Err(JavaException::kafka("InvalidConfigurationException", message))
 }
 
-fn check_quotas(entities: &Entities, changes: &[(String, ConfigChange)]) -> Result<(), Thrown> {
+fn check_quotas(
+    entities: &Entities,
+    changes: &[(String, ConfigChange)],
+) -> Result<(), JavaException> {
     let head = entities.head();
     let known: Vec<&str> = match head {
         "ips" => IP_QUOTAS.to_vec(),
@@ -102,5 +112,5 @@ fn check_quotas(entities: &Entities, changes: &[(String, ConfigChange)]) -> Resu
             "Only {what} configs can be {done} for '{of}' using --bootstrap-server. Unexpected config names: {names}"
         )
     };
-    Err(Thrown::illegal_argument(message))
+    Err(JavaException::illegal_argument(message))
 }

@@ -3,10 +3,10 @@
 use client::admin::ConfigChange;
 
 use super::options::{ADD_CONFIG, ADD_CONFIG_FILE, DELETE_CONFIG};
-use crate::kafka_scripts::{Parsed, Thrown, command_config};
+use crate::kafka_scripts::{JavaException, Parsed, command_config};
 
 /// Returns the change for each key, deletions first.
-pub(super) fn changes(parsed: &Parsed) -> Result<Vec<(String, ConfigChange)>, Thrown> {
+pub(super) fn changes(parsed: &Parsed) -> Result<Vec<(String, ConfigChange)>, JavaException> {
     let added = added(parsed)?;
     let deleted = parsed.values(DELETE_CONFIG)?;
     let mut changes: Vec<(String, ConfigChange)> =
@@ -15,7 +15,7 @@ pub(super) fn changes(parsed: &Parsed) -> Result<Vec<(String, ConfigChange)>, Th
     Ok(changes)
 }
 
-fn added(parsed: &Parsed) -> Result<Vec<(String, String)>, Thrown> {
+fn added(parsed: &Parsed) -> Result<Vec<(String, String)>, JavaException> {
     let mut added: Vec<(String, String)> = Vec::new();
     if let Some(path) = parsed.value(ADD_CONFIG_FILE)? {
         let file = command_config(Some(&path))?;
@@ -27,14 +27,14 @@ fn added(parsed: &Parsed) -> Result<Vec<(String, String)>, Thrown> {
     let legal = |c: char| c.is_ascii_alphanumeric() || "$._-".contains(c);
     match added.iter().find(|(key, _)| !key.chars().all(legal)) {
         None => Ok(added),
-        Some((key, _)) => {
-            Err(Thrown::illegal_argument(format!("Invalid character found for config key: {key}")))
-        }
+        Some((key, _)) => Err(JavaException::illegal_argument(format!(
+            "Invalid character found for config key: {key}"
+        ))),
     }
 }
 
 /// Parses `k1=v1,k2=[v1,v2]`. Text in brackets is not split.
-fn pairs(list: &str) -> Result<Vec<(String, String)>, Thrown> {
+fn pairs(list: &str) -> Result<Vec<(String, String)>, JavaException> {
     let mut entries = outside_brackets(list, ',');
     while entries.last().is_some_and(|entry| entry.is_empty()) {
         entries.pop();
@@ -43,7 +43,7 @@ fn pairs(list: &str) -> Result<Vec<(String, String)>, Thrown> {
     for entry in entries {
         let parts = outside_brackets(entry, '=');
         let [key, value] = parts[..] else {
-            return Err(Thrown::illegal_argument(
+            return Err(JavaException::illegal_argument(
                 "Invalid entity config: all configs to be added must be in the format \"key=val\" or  \
                  \"key=[val1,val2]\" to group values which contain commas.",
             ));

@@ -8,10 +8,10 @@ use super::options::{
     ADD_CONFIG, ADD_CONFIG_FILE, ALTER, BOOTSTRAP_CONTROLLER, BOOTSTRAP_SERVER, BROKER,
     BROKER_LOGGER, DELETE_CONFIG, DESCRIBE, ENTITY_DEFAULT, ENTITY_NAME, ENTITY_TYPE, IP,
 };
-use crate::kafka_scripts::{Parsed, Stop, Thrown};
+use crate::kafka_scripts::{JavaException, Parsed, Stop};
 
 fn refuse(message: impl Into<String>) -> Result<(), Stop> {
-    Err(Thrown::illegal_argument(message).into())
+    Err(JavaException::illegal_argument(message).into())
 }
 
 /// Validates the command line, and returns its entities.

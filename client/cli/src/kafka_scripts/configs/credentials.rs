@@ -6,8 +6,8 @@ use client::admin::{ConfigChange, CredentialChange};
 use client::sasl::scram::ScramHash;
 
 use super::entity::Entities;
-use crate::kafka_scripts::Thrown;
-use crate::kafka_scripts::link::Link;
+use crate::kafka_scripts::JavaException;
+use crate::kafka_scripts::lazy_admin::LazyAdmin;
 
 /// The default number of iterations.
 const ITERATIONS: &str = "4096";
@@ -21,16 +21,16 @@ fn mechanism(key: &str) -> Option<ScramHash> {
 pub(super) fn are_affected(
     entities: &Entities,
     changes: &[(String, ConfigChange)],
-) -> Result<bool, Thrown> {
+) -> Result<bool, JavaException> {
     let about = changes.iter().filter(|(key, _)| mechanism(key).is_some()).count();
     if about > 0 && about < changes.len() {
         let head = entities.head();
-        return Err(Thrown::illegal_argument(format!(
+        return Err(JavaException::illegal_argument(format!(
             "Cannot alter both quota and SCRAM credential configs simultaneously for '{head}' using --bootstrap-server."
         )));
     }
     if about > 0 && entities.is_default() {
-        return Err(Thrown::illegal_argument(
+        return Err(JavaException::illegal_argument(
             "The use of --entity-default or --user-defaults is not allowed with User SCRAM Credentials using --bootstrap-server.",
         ));
     }
@@ -41,14 +41,17 @@ pub(super) fn are_affected(
 pub(super) async fn alter(
     user: &str,
     changes: &[(String, ConfigChange)],
-    link: &Link,
-) -> Result<(), Thrown> {
+    client: &LazyAdmin,
+) -> Result<(), JavaException> {
     let changes = changes.iter().filter_map(|(key, change)| credential(mechanism(key)?, change));
     let changes = changes.collect::<Result<Vec<_>, _>>()?;
-    link.admin.alter_user(user, &changes).await.map_err(Thrown::wrapped)
+    client.admin.alter_user(user, &changes).await.map_err(JavaException::wrapped)
 }
 
-fn credential(hash: ScramHash, change: &ConfigChange) -> Option<Result<CredentialChange, Thrown>> {
+fn credential(
+    hash: ScramHash,
+    change: &ConfigChange,
+) -> Option<Result<CredentialChange, JavaException>> {
     let value = match change {
         ConfigChange::Delete => return Some(Ok(CredentialChange::Delete(hash))),
         ConfigChange::Set(value) => value,
@@ -66,7 +69,7 @@ fn credential(hash: ScramHash, change: &ConfigChange) -> Option<Result<Credentia
         _ => {
             let name = hash.mechanism();
             let message = format!("{name} must be given as [iterations=4096,password=...]");
-            Err(Thrown::illegal_argument(message))
+            Err(JavaException::illegal_argument(message))
         }
     })
 }

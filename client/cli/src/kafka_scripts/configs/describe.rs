@@ -1,15 +1,15 @@
 //! `kafka-configs --describe`.
 
 use client::admin::{ConfigEntry, ConfigResourceKind, ConfigSource};
-use client::cluster::Wanted;
+use client::cluster::TopicSelection;
 use client::error::Error;
 use protocol::ErrorCode;
 
 use super::entity::{Entities, singular};
 use super::options::ALL;
 use super::{quotas, resource};
-use crate::kafka_scripts::link::Link;
-use crate::kafka_scripts::{Parsed, Screen, Thrown, hash_map_order};
+use crate::kafka_scripts::lazy_admin::LazyAdmin;
+use crate::kafka_scripts::{JavaException, Output, Parsed, hash_map_order};
 
 /// The maximum length of a topic name.
 const TOPIC_LENGTH_MAX: usize = 249;
@@ -18,34 +18,34 @@ const TOPIC_LENGTH_MAX: usize = 249;
 pub(super) async fn describe(
     parsed: &Parsed,
     entities: &Entities,
-    link: &Link,
-    screen: &mut Screen,
-) -> Result<(), Thrown> {
+    client: &LazyAdmin,
+    output: &mut Output,
+) -> Result<(), JavaException> {
     let head = entities.head();
     if resource(head, "0")?.is_none() {
-        return quotas::describe(entities, link, screen).await;
+        return quotas::describe(entities, client, output).await;
     }
     let all = parsed.has(ALL);
     let names = match entities.names.first() {
-        Some(name) if all || exists(head, name, link, screen).await? => vec![name.clone()],
+        Some(name) if all || exists(head, name, client, output).await? => vec![name.clone()],
         Some(name) => {
             let one = singular(head);
-            screen
+            output
                 .line(format!("The {one} '{name}' doesn't exist and doesn't have dynamic config."));
             return Ok(());
         }
-        None => every(head, link, screen).await?,
+        None => every(head, client, output).await?,
     };
     for name in names {
-        screen.line(match (name.as_str(), all) {
+        output.line(match (name.as_str(), all) {
             ("", _) => format!("Default configs for {head} in the cluster are:"),
             (name, true) => format!("All configs for {} {name} are:", singular(head)),
             (name, false) => format!("Dynamic configs for {} {name} are:", singular(head)),
         });
-        entries(head, &name, all, link, screen)
+        entries(head, &name, all, client, output)
             .await?
             .iter()
-            .for_each(|entry| screen.line(line(entry)));
+            .for_each(|entry| output.line(line(entry)));
     }
     Ok(())
 }
@@ -53,21 +53,21 @@ pub(super) async fn describe(
 async fn exists(
     of_type: &str,
     name: &str,
-    link: &Link,
-    screen: &mut Screen,
-) -> Result<bool, Thrown> {
+    client: &LazyAdmin,
+    output: &mut Output,
+) -> Result<bool, JavaException> {
     if of_type == "topics" {
         validate_topic(name)?;
     }
-    let there = every(of_type, link, screen).await?;
+    let there = every(of_type, client, output).await?;
     // If the cluster does not list the groups with settings, any group may have some.
     Ok(there.iter().any(|known| known == name)
-        || (of_type == "groups" && configured_groups(link).await?.is_none()))
+        || (of_type == "groups" && configured_groups(client).await?.is_none()))
 }
 
 /// Returns the groups that have settings, or `None` if the cluster cannot list them or does not allow it.
-async fn configured_groups(link: &Link) -> Result<Option<Vec<String>>, Error> {
-    match link.admin.config_resources(ConfigResourceKind::Group).await {
+async fn configured_groups(client: &LazyAdmin) -> Result<Option<Vec<String>>, Error> {
+    match client.admin.config_resources(ConfigResourceKind::Group).await {
         Err(Error::Unsupported { .. }) => Ok(None),
         Err(error) if error.code() == Some(ErrorCode::ClusterAuthorizationFailed) => Ok(None),
         listed => listed.map(Some),
@@ -75,32 +75,36 @@ async fn configured_groups(link: &Link) -> Result<Option<Vec<String>>, Error> {
 }
 
 /// Returns the names of all entities of a type.
-async fn every(of_type: &str, link: &Link, screen: &mut Screen) -> Result<Vec<String>, Thrown> {
-    let cluster = link.admin.cluster();
+async fn every(
+    of_type: &str,
+    client: &LazyAdmin,
+    output: &mut Output,
+) -> Result<Vec<String>, JavaException> {
+    let cluster = client.admin.cluster();
     match of_type {
         "topics" => {
-            link.reach_wrapped("listTopics", screen).await?;
-            let view = cluster.refresh(Wanted::All).await?;
+            client.reach_wrapped("listTopics", output).await?;
+            let view = cluster.refresh(TopicSelection::All).await?;
             let names = view.topics.keys().map(|name| name.to_string()).collect();
             Ok(hash_map_order(names, String::clone))
         }
         "groups" => {
-            let groups = link.groups(screen).await.map_err(Thrown::in_execution)?;
+            let groups = client.groups(output).await.map_err(JavaException::in_execution)?;
             let groups = hash_map_order(groups, |group| group.group.clone());
             let mut names: Vec<String> = groups.into_iter().map(|group| group.group).collect();
-            let configured = configured_groups(link).await?.unwrap_or_default();
+            let configured = configured_groups(client).await?.unwrap_or_default();
             names.extend(
                 configured.into_iter().filter(|name| !names.contains(name)).collect::<Vec<_>>(),
             );
             Ok(names)
         }
         "client-metrics" => {
-            link.reach_wrapped("listConfigResources", screen).await?;
-            Ok(link.admin.config_resources(ConfigResourceKind::ClientMetrics).await?)
+            client.reach_wrapped("listConfigResources", output).await?;
+            Ok(client.admin.config_resources(ConfigResourceKind::ClientMetrics).await?)
         }
         _ => {
-            link.reach_wrapped("listNodes", screen).await?;
-            let view = cluster.refresh(Wanted::Brokers).await?;
+            client.reach_wrapped("listNodes", output).await?;
+            let view = cluster.refresh(TopicSelection::Brokers).await?;
             let ids = view.brokers.keys().map(ToString::to_string);
             Ok(ids.chain([String::new()]).collect())
         }
@@ -111,9 +115,9 @@ async fn entries(
     of_type: &str,
     name: &str,
     all: bool,
-    link: &Link,
-    screen: &mut Screen,
-) -> Result<Vec<ConfigEntry>, Thrown> {
+    client: &LazyAdmin,
+    output: &mut Output,
+) -> Result<Vec<ConfigEntry>, JavaException> {
     if of_type == "topics" {
         validate_topic(name)?;
     }
@@ -126,9 +130,12 @@ async fn entries(
         "groups" => ConfigSource::Group,
         _ => ConfigSource::BrokerLogger,
     };
-    link.reach_wrapped("describeConfigs", screen).await?;
-    let mut entries =
-        link.admin.describe_configs_with_synonyms(&resource).await.map_err(Thrown::wrapped)?;
+    client.reach_wrapped("describeConfigs", output).await?;
+    let mut entries = client
+        .admin
+        .describe_configs_with_synonyms(&resource)
+        .await
+        .map_err(JavaException::wrapped)?;
     entries.retain(|entry| all || of_type == "broker-loggers" || entry.source == set_here);
     entries.sort_by(|a, b| a.name.cmp(&b.name));
     Ok(entries)
@@ -163,7 +170,7 @@ fn source(source: ConfigSource) -> &'static str {
 }
 
 /// Rejects an invalid topic name before sending a request.
-fn validate_topic(name: &str) -> Result<(), Thrown> {
+fn validate_topic(name: &str) -> Result<(), JavaException> {
     let legal = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
     let why = if name.is_empty() {
         "the empty string is not allowed".to_owned()
@@ -178,5 +185,5 @@ fn validate_topic(name: &str) -> Result<(), Thrown> {
     } else {
         return Ok(());
     };
-    Err(Thrown::kafka("InvalidTopicException", format!("Topic name is invalid: {why}")))
+    Err(JavaException::kafka("InvalidTopicException", format!("Topic name is invalid: {why}")))
 }

@@ -4,7 +4,7 @@ use super::options::{
     BROKER, BROKER_DEFAULTS, BROKER_LOGGER, CLIENT, CLIENT_DEFAULTS, CLIENT_METRICS,
     ENTITY_DEFAULT, ENTITY_NAME, ENTITY_TYPE, GROUP, IP, IP_DEFAULTS, TOPIC, USER, USER_DEFAULTS,
 };
-use crate::kafka_scripts::{Opt, Parsed, Thrown};
+use crate::kafka_scripts::{JavaException, Opt, Parsed};
 
 /// All entity types, in the order in which the error message for an invalid type lists them.
 pub(super) const TYPES: &[&str] =
@@ -42,7 +42,7 @@ pub(super) struct Entities {
 
 impl Entities {
     /// Reads the entities from the command line.
-    pub(super) fn of(parsed: &Parsed) -> Result<Self, Thrown> {
+    pub(super) fn of(parsed: &Parsed) -> Result<Self, JavaException> {
         let given =
             |flags: &'static [(Opt, &str)]| flags.iter().filter(|(flag, _)| parsed.has(*flag));
         let mut types = parsed.values(ENTITY_TYPE)?;

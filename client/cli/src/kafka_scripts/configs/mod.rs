@@ -13,8 +13,8 @@ use std::process::ExitCode;
 
 use client::admin::Resource;
 
-use super::link::{Link, command_config};
-use super::{Screen, Script, Stop, Thrown};
+use super::lazy_admin::{LazyAdmin, command_config};
+use super::{JavaException, Output, Script, Stop};
 use options::{ALTER, BOOTSTRAP_CONTROLLER, BOOTSTRAP_SERVER, COMMAND_CONFIG, PARSER};
 
 /// `kafka-configs.sh`.
@@ -33,28 +33,30 @@ const PLAIN: &[&str] = &[
     "NumberFormatException",
 ];
 
-fn run(words: Vec<String>) -> ExitCode {
-    super::start(async move |screen| match configs(&words, screen).await {
+fn run(args: Vec<String>) -> ExitCode {
+    super::start(async move |output| match configs(&args, output).await {
         Ok(()) => 0,
-        Err(stop) => stop.settle(&PARSER, screen).unwrap_or_else(|thrown| {
-            failed(&words, &thrown, screen);
+        Err(stop) => stop.settle(&PARSER, output).unwrap_or_else(|exception| {
+            failed(&args, &exception, output);
             1
         }),
     })
 }
 
-fn failed(words: &[String], thrown: &Thrown, screen: &mut Screen) {
-    if PLAIN.iter().any(|class| thrown.is_a(class)) || thrown.class().starts_with("joptsimple.") {
-        screen.complain(thrown.message());
+fn failed(args: &[String], exception: &JavaException, output: &mut Output) {
+    if PLAIN.iter().any(|class| exception.is_a(class))
+        || exception.class().starts_with("joptsimple.")
+    {
+        output.error(exception.message());
         return;
     }
-    let line = words.join(" ");
-    screen.complain(format!("Error while executing config command with args '{line}'"));
-    screen.complain(thrown);
+    let line = args.join(" ");
+    output.error(format!("Error while executing config command with args '{line}'"));
+    output.error(exception);
 }
 
-async fn configs(words: &[String], screen: &mut Screen) -> Result<(), Stop> {
-    let parsed = PARSER.parse(words)?;
+async fn configs(args: &[String], output: &mut Output) -> Result<(), Stop> {
+    let parsed = PARSER.parse(args)?;
     parsed.help_or_version(
         "This tool helps to manipulate and describe entity config for a topic, client, user, broker, ip, client-metrics or \
          group",
@@ -63,26 +65,26 @@ async fn configs(words: &[String], screen: &mut Screen) -> Result<(), Stop> {
     let config = command_config(parsed.value(COMMAND_CONFIG)?.as_deref())?;
     let (servers, controllers) =
         (parsed.value(BOOTSTRAP_SERVER)?, parsed.value(BOOTSTRAP_CONTROLLER)?);
-    let link = Link::either(servers.as_deref(), controllers.as_deref(), &config)?;
+    let client = LazyAdmin::either(servers.as_deref(), controllers.as_deref(), &config)?;
     if parsed.has(ALTER) && entities.types.len() != entities.names.len() {
         let message = "An entity name must be specified for every entity type";
-        return Err(Thrown::illegal_argument(message).into());
+        return Err(JavaException::illegal_argument(message).into());
     }
     match parsed.has(ALTER) {
-        true => alter::alter(&parsed, &entities, &link, screen).await?,
-        false => describe::describe(&parsed, &entities, &link, screen).await?,
+        true => alter::alter(&parsed, &entities, &client, output).await?,
+        false => describe::describe(&parsed, &entities, &client, output).await?,
     }
     Ok(())
 }
 
 /// Returns the config resource for an entity, or `None` for users, clients and IP addresses, which have quotas instead.
-fn resource(of_type: &str, name: &str) -> Result<Option<Resource>, Thrown> {
+fn resource(of_type: &str, name: &str) -> Result<Option<Resource>, JavaException> {
     let broker = || {
         let message = format!(
             "The entity name for {of_type} must be a valid integer broker id, found: {name}"
         );
         let id = name.parse().map(protocol::ids::NodeId);
-        id.map_err(|_| Thrown::illegal_argument(message))
+        id.map_err(|_| JavaException::illegal_argument(message))
     };
     Ok(Some(match of_type {
         "topics" => Resource::Topic(name.to_owned()),

@@ -4,8 +4,8 @@ use client::admin::{ConfigChange, QuotaEntity, QuotaValues};
 use protocol::ErrorCode;
 
 use super::entity::Entities;
-use crate::kafka_scripts::link::Link;
-use crate::kafka_scripts::{Screen, Thrown, double};
+use crate::kafka_scripts::lazy_admin::LazyAdmin;
+use crate::kafka_scripts::{JavaException, Output, double};
 
 /// Returns the entity type in the protocol, and its name in the output.
 fn kind(of_type: &str) -> (&'static str, &'static str) {
@@ -17,24 +17,27 @@ fn kind(of_type: &str) -> (&'static str, &'static str) {
 }
 
 /// Returns the quotas of the entities on the command line. An empty name stands for the default entity.
-async fn find(entities: &Entities, link: &Link) -> Result<Vec<(QuotaEntity, QuotaValues)>, Thrown> {
+async fn find(
+    entities: &Entities,
+    client: &LazyAdmin,
+) -> Result<Vec<(QuotaEntity, QuotaValues)>, JavaException> {
     let name = |name: &String| (!name.is_empty()).then(|| name.clone());
     let filter = entities
         .types
         .iter()
         .enumerate()
         .map(|(at, of_type)| (kind(of_type).0.to_owned(), entities.names.get(at).map(name)));
-    link.admin.describe_quotas(&filter.collect::<Vec<_>>()).await.map_err(Thrown::wrapped)
+    client.admin.describe_quotas(&filter.collect::<Vec<_>>()).await.map_err(JavaException::wrapped)
 }
 
 /// Prints quotas, and the credentials of users.
 pub(super) async fn describe(
     entities: &Entities,
-    link: &Link,
-    screen: &mut Screen,
-) -> Result<(), Thrown> {
-    link.reach_wrapped("describeClientQuotas", screen).await?;
-    for (entity, values) in find(entities, link).await? {
+    client: &LazyAdmin,
+    output: &mut Output,
+) -> Result<(), JavaException> {
+    client.reach_wrapped("describeClientQuotas", output).await?;
+    for (entity, values) in find(entities, client).await? {
         let parts: Vec<String> = ["user", "client-id", "ip"]
             .iter()
             .filter_map(|wanted| entity.iter().find(|(found, _)| found == wanted))
@@ -48,20 +51,22 @@ pub(super) async fn describe(
             .collect();
         let values: Vec<String> =
             values.iter().map(|(key, value)| format!("{key}={}", double(*value))).collect();
-        screen.line(format!("Quota configs for {} are {}", parts.join(", "), values.join(", ")));
+        output.line(format!("Quota configs for {} are {}", parts.join(", "), values.join(", ")));
     }
     if entities.head() == "users" && entities.types.len() == 1 && !entities.is_default() {
         let names: Vec<&str> = entities.names.iter().map(String::as_str).collect();
-        for (user, known) in link.admin.describe_users(&names).await.map_err(Thrown::wrapped)? {
+        for (user, known) in
+            client.admin.describe_users(&names).await.map_err(JavaException::wrapped)?
+        {
             let known = match known {
                 Err(error) if error.code() == Some(ErrorCode::ResourceNotFound) => continue,
-                known => known.map_err(Thrown::wrapped)?,
+                known => known.map_err(JavaException::wrapped)?,
             };
             let known = known
                 .iter()
                 .map(|(hash, iterations)| format!("{}=iterations={iterations}", hash.mechanism()));
             let known = known.collect::<Vec<_>>().join(", ");
-            screen
+            output
                 .line(format!("SCRAM credential configs for user-principal '{user}' are {known}"));
         }
     }
@@ -72,11 +77,11 @@ pub(super) async fn describe(
 pub(super) async fn alter(
     entities: &Entities,
     changes: &[(String, ConfigChange)],
-    link: &Link,
-    screen: &mut Screen,
-) -> Result<(), Thrown> {
-    link.reach_wrapped("describeClientQuotas", screen).await?;
-    let held: Vec<String> = find(entities, link)
+    client: &LazyAdmin,
+    output: &mut Output,
+) -> Result<(), JavaException> {
+    client.reach_wrapped("describeClientQuotas", output).await?;
+    let held: Vec<String> = find(entities, client)
         .await?
         .into_iter()
         .flat_map(|(_, values)| values.into_iter().map(|(key, _)| key))
@@ -88,12 +93,12 @@ pub(super) async fn alter(
         .collect();
     if !unknown.is_empty() {
         let message = format!("Invalid config(s): {}", unknown.join(","));
-        return Err(Thrown::kafka("InvalidConfigurationException", message));
+        return Err(JavaException::kafka("InvalidConfigurationException", message));
     }
     let changes = changes.iter().map(|(key, change)| match change {
         ConfigChange::Set(value) => match value.parse() {
             Ok(number) => Ok((key.clone(), Some(number))),
-            Err(_) => Err(Thrown::illegal_argument(format!(
+            Err(_) => Err(JavaException::illegal_argument(format!(
                 "Cannot parse quota configuration value for {key}: {value}"
             ))),
         },
@@ -103,5 +108,5 @@ pub(super) async fn alter(
     let entity = entities.types.iter().zip(&entities.names).map(|(of_type, name)| {
         (kind(of_type).0.to_owned(), (!name.is_empty()).then(|| name.clone()))
     });
-    link.admin.alter_quotas(&entity.collect(), &changes).await.map_err(Thrown::wrapped)
+    client.admin.alter_quotas(&entity.collect(), &changes).await.map_err(JavaException::wrapped)
 }

@@ -4,7 +4,7 @@ use client::consumer::Record;
 use serde_json::{Value, json};
 
 use crate::coordinator_topics::{CoordinatorTopic, Undecodable};
-use crate::kafka_scripts::{Screen, Thrown};
+use crate::kafka_scripts::{JavaException, Output};
 
 /// The kinds of records to print.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,7 +33,7 @@ impl Kinds {
         }
     }
 
-    pub(super) fn print(self, record: &Record, screen: &mut Screen) -> Result<(), Thrown> {
+    pub(super) fn print(self, record: &Record, output: &mut Output) -> Result<(), JavaException> {
         let Some(key) = &record.key else { return Ok(()) };
         let decoded = match self.topic().decode(key, record.value.as_deref()) {
             Ok(decoded) => decoded,
@@ -41,7 +41,7 @@ impl Kinds {
             Err(error) => {
                 let message =
                     format!("Could not read record at offset {} due to: {error}", record.offset);
-                return Err(Thrown::runtime(message));
+                return Err(JavaException::runtime(message));
             }
         };
         if self.has(decoded.kind) {
@@ -50,7 +50,7 @@ impl Kinds {
                 .map_or(Value::Null, |(layout, fields)| json!({"version": layout, "data": fields}));
             let key = json!({"type": decoded.kind, "data": decoded.key});
             // Like Kafka, print the objects without line breaks between them.
-            screen.text(json!({"key": key, "value": value}));
+            output.text(json!({"key": key, "value": value}));
         }
         Ok(())
     }

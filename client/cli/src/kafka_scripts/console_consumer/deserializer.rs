@@ -1,6 +1,6 @@
 //! Deserializers, which format bytes in the same way as Kafka's Java deserializers of the same names.
 
-use crate::kafka_scripts::Thrown;
+use crate::kafka_scripts::JavaException;
 
 /// One of Kafka's built-in deserializers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,7 +34,7 @@ impl Deserializer {
     }
 
     /// Formats the bytes.
-    pub(super) fn show(self, bytes: &[u8]) -> Result<String, Thrown> {
+    pub(super) fn show(self, bytes: &[u8]) -> Result<String, JavaException> {
         match self {
             Self::Text => Ok(String::from_utf8_lossy(bytes).into_owned()),
             Self::Short => number("ShortDeserializer", bytes, i16::from_be_bytes),
@@ -58,14 +58,14 @@ fn number<const N: usize, T: std::fmt::Debug>(
     class: &str,
     bytes: &[u8],
     read: fn([u8; N]) -> T,
-) -> Result<String, Thrown> {
+) -> Result<String, JavaException> {
     let message = || format!("Size of data received by {class} is not {N}");
     let bytes = <[u8; N]>::try_from(bytes).map_err(|_| invalid(&message()))?;
     Ok(format!("{:?}", read(bytes)))
 }
 
-fn invalid(message: &str) -> Thrown {
-    Thrown::kafka("SerializationException", message)
+fn invalid(message: &str) -> JavaException {
+    JavaException::kafka("SerializationException", message)
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use protocol::batch::TimestampType;
 
 use super::coordinator::Kinds;
 use super::deserializer::Deserializer;
-use crate::kafka_scripts::{Properties, Screen, Thrown};
+use crate::kafka_scripts::{JavaException, Output, Properties};
 
 const PACKAGES: [&str; 2] = ["org.apache.kafka.tools.consumer.", "kafka.tools."];
 
@@ -25,13 +25,13 @@ impl Formatter {
     pub(super) fn new(
         class: &str,
         properties: &Properties,
-        screen: &mut Screen,
+        output: &mut Output,
     ) -> Result<Self, String> {
         let name = PACKAGES.iter().find_map(|package| class.strip_prefix(package));
         match name {
             // LoggingMessageFormatter also logs each record, but at a level that the tools do not show.
             Some("DefaultMessageFormatter" | "LoggingMessageFormatter") => {
-                Ok(Self::Default(Columns::new(properties, screen)))
+                Ok(Self::Default(Columns::new(properties, output)))
             }
             Some("NoOpMessageFormatter") => Ok(Self::NoOp),
             Some("OffsetsMessageFormatter") => Ok(Self::Coordinator(Kinds::Offsets)),
@@ -42,11 +42,11 @@ impl Formatter {
     }
 
     /// Prints a record.
-    pub(super) fn print(&self, record: &Record, screen: &mut Screen) -> Result<(), Thrown> {
+    pub(super) fn print(&self, record: &Record, output: &mut Output) -> Result<(), JavaException> {
         match self {
-            Self::Default(columns) => columns.print(record, screen),
+            Self::Default(columns) => columns.print(record, output),
             Self::NoOp => Ok(()),
-            Self::Coordinator(kinds) => kinds.print(record, screen),
+            Self::Coordinator(kinds) => kinds.print(record, output),
         }
     }
 }
@@ -71,7 +71,7 @@ pub(super) struct Columns {
 }
 
 impl Columns {
-    fn new(properties: &Properties, screen: &mut Screen) -> Self {
+    fn new(properties: &Properties, output: &mut Output) -> Self {
         let is_on = |key, default: bool| {
             let text = properties.get(key);
             text.map_or(default, |text| text.trim().eq_ignore_ascii_case("true"))
@@ -82,7 +82,7 @@ impl Columns {
             let known = Deserializer::of(class);
             if known.is_none() {
                 let what = "ERROR Unable to instantiate a deserializer from";
-                screen.complain(format!("{what} {class}"));
+                output.error(format!("{what} {class}"));
             }
             known
         };
@@ -104,7 +104,7 @@ impl Columns {
         }
     }
 
-    fn print(&self, record: &Record, screen: &mut Screen) -> Result<(), Thrown> {
+    fn print(&self, record: &Record, output: &mut Output) -> Result<(), JavaException> {
         let mut line = Vec::new();
         let columns = self.columns(record)?;
         let last = columns.len().saturating_sub(1);
@@ -113,11 +113,11 @@ impl Columns {
             let separator = if number == last { &self.line_separator } else { &self.key_separator };
             line.extend(separator);
         }
-        screen.bytes(&line);
+        output.bytes(&line);
         Ok(())
     }
 
-    fn columns(&self, record: &Record) -> Result<Vec<Vec<u8>>, Thrown> {
+    fn columns(&self, record: &Record) -> Result<Vec<Vec<u8>>, JavaException> {
         let mut columns = Vec::new();
         if self.timestamp {
             columns.push(timestamp(record).into_bytes());
@@ -144,7 +144,7 @@ impl Columns {
         Ok(columns)
     }
 
-    fn headers(&self, record: &Record) -> Result<Vec<u8>, Thrown> {
+    fn headers(&self, record: &Record) -> Result<Vec<u8>, JavaException> {
         if record.headers.is_empty() {
             return Ok(b"NO_HEADERS".to_vec());
         }
@@ -160,7 +160,11 @@ impl Columns {
         Ok(column)
     }
 
-    fn shown(&self, with: Option<Deserializer>, bytes: Option<&[u8]>) -> Result<Vec<u8>, Thrown> {
+    fn shown(
+        &self,
+        with: Option<Deserializer>,
+        bytes: Option<&[u8]>,
+    ) -> Result<Vec<u8>, JavaException> {
         let bytes = bytes.unwrap_or(&self.null_literal);
         match with {
             None => Ok(bytes.to_vec()),

@@ -14,7 +14,7 @@ use protocol::ids::{Offset, PartitionIndex, TopicName, TopicPartition};
 use tokio::time::Instant;
 
 use super::settings::consumer_options;
-use super::{Link, Parsed, Properties, Screen, Script, Stop, Thrown};
+use super::{JavaException, LazyAdmin, Output, Parsed, Properties, Script, Stop};
 use crate::Signals;
 use crate::closed_pipe;
 use crate::unprinted::put_back;
@@ -25,7 +25,7 @@ use options::{PARSER, Position};
 pub(super) const SCRIPT: Script = Script {
     name: "kafka-console-consumer",
     classes: &["org.apache.kafka.tools.consumer.ConsoleConsumer", "kafka.tools.ConsoleConsumer"],
-    run: |words| super::start(async move |screen| consume(&words, screen).await),
+    run: |args| super::start(async move |output| consume(&args, output).await),
 };
 
 /// The time limit of one poll. The output is flushed at least this often.
@@ -39,24 +39,26 @@ struct Job {
     config: Properties,
 }
 
-async fn consume(words: &[String], screen: &mut Screen) -> u8 {
-    let done = match prepare(words, screen) {
-        Ok(job) => job.run(screen).await,
+async fn consume(args: &[String], output: &mut Output) -> u8 {
+    let done = match prepare(args, output) {
+        Ok(job) => job.run(output).await,
         Err(stop) => {
-            return stop.settle(&PARSER, screen).unwrap_or_else(|thrown| screen.uncaught(&thrown));
+            return stop
+                .settle(&PARSER, output)
+                .unwrap_or_else(|exception| output.uncaught(&exception));
         }
     };
-    done.unwrap_or_else(|thrown| {
-        screen.complain(format!("ERROR Unknown error when running consumer: {thrown}"));
+    done.unwrap_or_else(|exception| {
+        output.error(format!("ERROR Unknown error when running consumer: {exception}"));
         1
     })
 }
 
-fn prepare(words: &[String], screen: &mut Screen) -> Result<Job, Stop> {
-    let parsed = options::parse(words, screen)?;
-    let config = options::properties(&parsed, screen)?;
+fn prepare(args: &[String], output: &mut Output) -> Result<Job, Stop> {
+    let parsed = options::parse(args, output)?;
+    let config = options::properties(&parsed, output)?;
     let position = options::position(&parsed)?;
-    let formatter = options::formatter(&parsed, screen)?;
+    let formatter = options::formatter(&parsed, output)?;
     Ok(Job { parsed, formatter, position, config })
 }
 
@@ -68,20 +70,20 @@ enum End {
 }
 
 /// Ends the consumer because standard output is closed.
-fn output_closed(screen: &mut Screen) -> End {
-    screen.complain("Unable to write to standard out, closing consumer.");
+fn output_closed(output: &mut Output) -> End {
+    output.error("Unable to write to standard out, closing consumer.");
     End::Enough
 }
 
 /// Logs a consumer error and stops reading. The error does not affect the exit code.
-fn give_up(thrown: &Thrown, screen: &mut Screen) -> End {
+fn give_up(exception: &JavaException, output: &mut Output) -> End {
     let what = "Error processing message, terminating consumer process";
-    screen.complain(format!("ERROR {what}: {thrown}"));
+    output.error(format!("ERROR {what}: {exception}"));
     End::Enough
 }
 
 impl Job {
-    async fn run(self, screen: &mut Screen) -> Result<u8, Thrown> {
+    async fn run(self, output: &mut Output) -> Result<u8, JavaException> {
         let mut settings = consumer_options(&self.config)?;
         let limit: Option<i64> = self.parsed.number(options::MAX_MESSAGES)?;
         let limit = limit.and_then(|limit| u64::try_from(limit).ok());
@@ -92,34 +94,34 @@ impl Job {
         if self.position.is_some() {
             settings.group = None;
         }
-        let link = Link::new(None, &self.config)?;
-        let mut consumer = Consumer::new(link.admin.cluster().clone(), settings);
+        let client = LazyAdmin::new(None, &self.config)?;
+        let mut consumer = Consumer::new(client.admin.cluster().clone(), settings);
         self.choose(&mut consumer)?;
         if self.position.is_none() {
-            options::recommend_protocol(&self.config, screen);
+            options::recommend_protocol(&self.config, output);
         }
         let mut count = 0;
-        let end = self.read(&mut consumer, limit, &mut count, screen).await;
+        let end = self.read(&mut consumer, limit, &mut count, output).await;
         let closed = consumer.close().await;
-        screen.complain(format!("Processed a total of {count} messages"));
+        output.error(format!("Processed a total of {count} messages"));
         match end? {
             End::Signal(code) => Ok(code),
-            End::Enough => closed.map(|()| 0).map_err(Thrown::from),
+            End::Enough => closed.map(|()| 0).map_err(JavaException::from),
         }
     }
 
     /// Subscribes to topics, or assigns a partition.
-    fn choose(&self, consumer: &mut Consumer) -> Result<(), Thrown> {
+    fn choose(&self, consumer: &mut Consumer) -> Result<(), JavaException> {
         let Some(topic) = self.parsed.value(options::TOPIC)? else {
             let include = self.parsed.value(options::INCLUDE)?.unwrap_or_default();
             let pattern = client::pattern::trusted(&include).map_err(|error| {
-                Thrown::new("java.util.regex.PatternSyntaxException", error.to_string())
+                JavaException::new("java.util.regex.PatternSyntaxException", error.to_string())
             })?;
             return Ok(consumer.subscribe_pattern(pattern)?);
         };
         let topic = TopicName::new(&topic).map_err(|_| {
             let message = format!("Invalid topics: [{topic}]");
-            Thrown::kafka("InvalidTopicException", message)
+            JavaException::kafka("InvalidTopicException", message)
         })?;
         let Some(position) = self.position else { return Ok(consumer.subscribe([topic])?) };
         let number = self.parsed.value(options::PARTITION)?.and_then(|text| text.parse().ok());
@@ -138,8 +140,8 @@ impl Job {
         consumer: &mut Consumer,
         limit: Option<u64>,
         count: &mut u64,
-        screen: &mut Screen,
-    ) -> Result<End, Thrown> {
+        output: &mut Output,
+    ) -> Result<End, JavaException> {
         let timeout = self.parsed.number(options::TIMEOUT_MS)?.map(Duration::from_millis);
         let mut signals = Signals::new();
         let mut pipe_closed = pin!(closed_pipe::wait());
@@ -150,27 +152,27 @@ impl Job {
             let records = tokio::select! {
                 records = consumer.poll(wait) => records,
                 code = signals.next() => return Ok(End::Signal(code)),
-                () = &mut pipe_closed => return Ok(output_closed(screen)),
+                () = &mut pipe_closed => return Ok(output_closed(output)),
             };
             let records = match records {
                 Ok(records) => records,
                 // Kafka's consumer logs a warning and retries.
                 Err(error) if error.is_retriable() => {
                     if !std::mem::replace(&mut has_warned, true) {
-                        screen.complain(format!("WARN {error}"));
+                        output.error(format!("WARN {error}"));
                     }
                     Vec::new()
                 }
-                Err(error) => return Ok(give_up(&Thrown::from(error), screen)),
+                Err(error) => return Ok(give_up(&JavaException::from(error), output)),
             };
             if !records.is_empty() {
                 last_record = Instant::now();
             } else if timeout.is_some_and(|timeout| last_record.elapsed() > timeout) {
                 let class = "org.apache.kafka.common.errors.TimeoutException";
-                return Ok(give_up(&Thrown::bare(class), screen));
+                return Ok(give_up(&JavaException::bare(class), output));
             }
-            if !self.print(&records, consumer, limit, count, screen)? {
-                return Ok(output_closed(screen));
+            if !self.print(&records, consumer, limit, count, output)? {
+                return Ok(output_closed(output));
             }
         }
         Ok(End::Enough)
@@ -183,12 +185,12 @@ impl Job {
         consumer: &mut Consumer,
         limit: Option<u64>,
         count: &mut u64,
-        screen: &mut Screen,
-    ) -> Result<bool, Thrown> {
+        output: &mut Output,
+    ) -> Result<bool, JavaException> {
         let wanted = limit.and_then(|limit| usize::try_from(limit - *count).ok());
         let mut rest = records.iter();
-        let shown = self.show(rest.by_ref().take(wanted.unwrap_or(usize::MAX)), count, screen);
-        let is_written = !screen.has_failed();
+        let shown = self.show(rest.by_ref().take(wanted.unwrap_or(usize::MAX)), count, output);
+        let is_written = !output.has_failed();
         match is_written {
             true => put_back(consumer, rest),
             // There is no way to know how many of the records were written, so put all of them back.
@@ -203,16 +205,16 @@ impl Job {
         &self,
         records: impl Iterator<Item = &'a Record>,
         count: &mut u64,
-        screen: &mut Screen,
-    ) -> Result<(), Thrown> {
+        output: &mut Output,
+    ) -> Result<(), JavaException> {
         for record in records {
             *count += 1;
-            let Err(thrown) = self.formatter.print(record, screen) else { continue };
+            let Err(exception) = self.formatter.print(record, output) else { continue };
             if !self.parsed.has(options::SKIP_MESSAGE_ON_ERROR) {
-                return Err(thrown);
+                return Err(exception);
             }
-            screen.complain(format!(
-                "ERROR Error processing message, skipping this message: {thrown}"
+            output.error(format!(
+                "ERROR Error processing message, skipping this message: {exception}"
             ));
         }
         Ok(())

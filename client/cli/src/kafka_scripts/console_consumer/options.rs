@@ -3,7 +3,7 @@
 use super::formatter::Formatter;
 use crate::kafka_scripts::settings::key_values;
 use crate::kafka_scripts::{
-    Kind, Opt, Parsed, Parser, Properties, Screen, Stop, command_config, hash_map_order,
+    Kind, Opt, Output, Parsed, Parser, Properties, Stop, command_config, hash_map_order,
 };
 
 pub(super) const TOPIC: Opt = Opt::value("topic", "topic", "The topic to consume from.");
@@ -134,8 +134,8 @@ pub(super) enum Position {
 }
 
 /// Parses the command line. Prints notices about deprecated options to standard output.
-pub(super) fn parse(words: &[String], screen: &mut Screen) -> Result<Parsed, Stop> {
-    let parsed = PARSER.parse(words).map_err(Stop::into_usage)?;
+pub(super) fn parse(args: &[String], output: &mut Output) -> Result<Parsed, Stop> {
+    let parsed = PARSER.parse(args).map_err(Stop::into_usage)?;
     parsed.help_or_version(PURPOSE)?;
     parsed.one_of(&[TOPIC, INCLUDE])?;
     let refuse = |message: &str| Err(Stop::Usage(message.into()));
@@ -160,7 +160,7 @@ pub(super) fn parse(words: &[String], screen: &mut Screen) -> Result<Parsed, Sto
     }
     for (old, new) in [(CONSUMER_PROPERTY, COMMAND_PROPERTY), (CONSUMER_CONFIG, COMMAND_CONFIG)] {
         if parsed.has(old) {
-            screen.line(deprecated(old, new));
+            output.line(deprecated(old, new));
         }
     }
     Ok(parsed)
@@ -174,7 +174,7 @@ fn deprecated(old: Opt, new: Opt) -> String {
 }
 
 /// Returns the properties of the consumer.
-pub(super) fn properties(parsed: &Parsed, screen: &mut Screen) -> Result<Properties, Stop> {
+pub(super) fn properties(parsed: &Parsed, output: &mut Output) -> Result<Properties, Stop> {
     let file = parsed.value(COMMAND_CONFIG)?.or(parsed.value(CONSUMER_CONFIG)?);
     let mut config = command_config(file.as_deref())?;
     let mut given = parsed.texts(COMMAND_PROPERTY);
@@ -182,7 +182,7 @@ pub(super) fn properties(parsed: &Parsed, screen: &mut Screen) -> Result<Propert
     let given = key_values(&given);
     let group = group(parsed, &config, &given)?;
     given.into_iter().for_each(|(key, value)| config.set(&key, value));
-    set_reset(parsed, &mut config, screen)?;
+    set_reset(parsed, &mut config, output)?;
     config.set("bootstrap.servers", parsed.value(BOOTSTRAP_SERVER)?.unwrap_or_default());
     if config.get("client.id").is_none() {
         config.set("client.id", "console-consumer");
@@ -231,11 +231,11 @@ fn group(
     Ok(groups.pop())
 }
 
-fn set_reset(parsed: &Parsed, config: &mut Properties, screen: &mut Screen) -> Result<(), Stop> {
+fn set_reset(parsed: &Parsed, config: &mut Properties, output: &mut Output) -> Result<(), Stop> {
     let begins = parsed.has(FROM_BEGINNING);
     match config.get("auto.offset.reset") {
         Some(reset) if begins && reset != "earliest" => {
-            screen.complain(format!(
+            output.error(format!(
                 "Can't simultaneously specify --from-beginning and 'auto.offset.reset={reset}', please remove one option"
             ));
             Err(Stop::Exit(1))
@@ -270,7 +270,7 @@ pub(super) fn position(parsed: &Parsed) -> Result<Option<Position>, Stop> {
 }
 
 /// Creates the formatter with its properties.
-pub(super) fn formatter(parsed: &Parsed, screen: &mut Screen) -> Result<Formatter, Stop> {
+pub(super) fn formatter(parsed: &Parsed, output: &mut Output) -> Result<Formatter, Stop> {
     parsed.value(TIMEOUT_MS)?;
     let class = parsed.value(FORMATTER)?.unwrap_or_default();
     if parsed.has(FORMATTER_PROPERTY) && parsed.has(PROPERTY) {
@@ -278,7 +278,7 @@ pub(super) fn formatter(parsed: &Parsed, screen: &mut Screen) -> Result<Formatte
         return Err(Stop::Usage(message.into()));
     }
     if parsed.has(PROPERTY) {
-        screen.line(deprecated(PROPERTY, FORMATTER_PROPERTY));
+        output.line(deprecated(PROPERTY, FORMATTER_PROPERTY));
     }
     let mut properties = command_config(parsed.value(FORMATTER_CONFIG)?.as_deref())?;
     let mut given = parsed.texts(FORMATTER_PROPERTY);
@@ -293,16 +293,16 @@ pub(super) fn formatter(parsed: &Parsed, screen: &mut Screen) -> Result<Formatte
             properties.set(key, class);
         }
     }
-    Formatter::new(&class, &properties, screen).map_err(Stop::Usage)
+    Formatter::new(&class, &properties, output).map_err(Stop::Usage)
 }
 
 /// Prints Kafka's recommendation to try the KIP-848 protocol. If `group.protocol` is set to anything but `classic`, instead
 /// prints a warning that the setting is ignored.
-pub(super) fn recommend_protocol(config: &Properties, screen: &mut Screen) {
+pub(super) fn recommend_protocol(config: &Properties, output: &mut Output) {
     let protocol = config.get("group.protocol");
     match protocol.filter(|protocol| !protocol.eq_ignore_ascii_case("classic")) {
-        None => screen.complain(RECOMMENDATION),
-        Some(other) => screen.complain(format!(
+        None => output.error(RECOMMENDATION),
+        Some(other) => output.error(format!(
             "WARN group.protocol={other} is ignored: this tool uses the classic protocol"
         )),
     }

@@ -11,7 +11,7 @@ use client::producer::{Delivery, Producer, Record};
 use futures::FutureExt;
 
 use super::settings::{key_values, producer_options};
-use super::{Link, Parsed, Properties, Screen, Script, Stop, Thrown, command_config};
+use super::{JavaException, LazyAdmin, Output, Parsed, Properties, Script, Stop, command_config};
 use crate::Signals;
 use crate::lines::lines;
 use options::PARSER;
@@ -21,38 +21,38 @@ use reader::LineReader;
 pub(super) const SCRIPT: Script = Script {
     name: "kafka-console-producer",
     classes: &["org.apache.kafka.tools.ConsoleProducer", "kafka.tools.ConsoleProducer"],
-    run: |words| super::start(async move |screen| produce(&words, screen).await),
+    run: |args| super::start(async move |output| produce(&args, output).await),
 };
 
 /// The maximum number of pending deliveries.
 const DELIVERIES_MAX: usize = 50_000;
 
-async fn produce(words: &[String], screen: &mut Screen) -> u8 {
-    let done = match prepare(words, screen) {
-        Ok((parsed, reader, producer)) => write(&parsed, reader, &producer, screen).await,
-        Err(stop) => match stop.settle(&PARSER, screen) {
+async fn produce(args: &[String], output: &mut Output) -> u8 {
+    let done = match prepare(args, output) {
+        Ok((parsed, reader, producer)) => write(&parsed, reader, &producer, output).await,
+        Err(stop) => match stop.settle(&PARSER, output) {
             Ok(code) => return code,
-            Err(thrown) => Err(thrown),
+            Err(exception) => Err(exception),
         },
     };
     match done {
         Ok(code) => code,
-        Err(thrown) => {
-            match thrown.class().starts_with("joptsimple.") {
-                true => screen.complain(thrown.message()),
-                false => screen.complain(thrown),
+        Err(exception) => {
+            match exception.class().starts_with("joptsimple.") {
+                true => output.error(exception.message()),
+                false => output.error(exception),
             }
             1
         }
     }
 }
 
-fn prepare(words: &[String], screen: &mut Screen) -> Result<(Parsed, LineReader, Producer), Stop> {
-    let parsed = options::parse(words, screen)?;
+fn prepare(args: &[String], output: &mut Output) -> Result<(Parsed, LineReader, Producer), Stop> {
+    let parsed = options::parse(args, output)?;
     let reader = LineReader::new(&options::reader_properties(&parsed)?)?;
     let config = producer_properties(&parsed)?;
-    let link = Link::new(None, &config)?;
-    let producer = Producer::new(link.admin.cluster().clone(), producer_options(&config)?)?;
+    let client = LazyAdmin::new(None, &config)?;
+    let producer = Producer::new(client.admin.cluster().clone(), producer_options(&config)?)?;
     Ok((parsed, reader, producer))
 }
 
@@ -95,16 +95,16 @@ async fn write(
     parsed: &Parsed,
     reader: LineReader,
     producer: &Producer,
-    screen: &mut Screen,
-) -> Result<u8, Thrown> {
+    output: &mut Output,
+) -> Result<u8, JavaException> {
     let mut sent = Sent::default();
     let mut signals = Signals::new();
     let done = tokio::select! {
-        done = read(parsed, reader, producer, &mut sent, screen) => done.map(|()| 0),
+        done = read(parsed, reader, producer, &mut sent, output) => done.map(|()| 0),
         code = signals.next() => Ok(code),
     };
     tokio::select! {
-        () = sent.finish(producer, screen) => done,
+        () = sent.finish(producer, output) => done,
         // A second signal ends the wait for a broker that is down.
         code = signals.next() => Ok(code),
     }
@@ -116,38 +116,39 @@ async fn read(
     mut reader: LineReader,
     producer: &Producer,
     sent: &mut Sent,
-    screen: &mut Screen,
-) -> Result<(), Thrown> {
+    output: &mut Output,
+) -> Result<(), JavaException> {
     let prompts = std::io::stdin().is_terminal() && std::io::stdout().is_terminal();
     let sync = parsed.has(options::SYNC);
     let mut input = lines();
-    prompt(prompts, screen);
+    prompt(prompts, output);
     loop {
         let chunk = tokio::select! {
             chunk = input.recv() => chunk,
             // Report failed writes even while no input arrives.
-            () = sent.settle_first(screen), if sent.is_waiting() => continue,
+            () = sent.settle_first(output), if sent.is_waiting() => continue,
         };
         let Some(chunk) = chunk else { return Ok(()) };
-        let chunk = chunk
-            .map_err(|failure| Thrown::new("java.io.UncheckedIOException", failure.to_string()))?;
+        let chunk = chunk.map_err(|failure| {
+            JavaException::new("java.io.UncheckedIOException", failure.to_string())
+        })?;
         for line in chunk {
             let record = reader.record(&line)?;
             if sync {
-                producer.write(record).await.map_err(Thrown::wrapped)?;
+                producer.write(record).await.map_err(JavaException::wrapped)?;
             } else {
-                sent.send(producer, record, screen).await;
+                sent.send(producer, record, output).await;
             }
-            prompt(prompts, screen);
+            prompt(prompts, output);
         }
-        sent.settle_ready(screen).await;
+        sent.settle_ready(output).await;
     }
 }
 
-fn prompt(prompts: bool, screen: &mut Screen) {
+fn prompt(prompts: bool, output: &mut Output) {
     if prompts {
-        screen.text(">");
-        screen.flush();
+        output.text(">");
+        output.flush();
     }
 }
 
@@ -164,7 +165,7 @@ struct ErrorContext {
 }
 
 impl Sent {
-    async fn send(&mut self, producer: &Producer, record: Record, screen: &mut Screen) {
+    async fn send(&mut self, producer: &Producer, record: Record, output: &mut Output) {
         let context = ErrorContext {
             topic: record.topic.to_string(),
             key: record.key.as_ref().map(bytes::Bytes::len),
@@ -172,7 +173,7 @@ impl Sent {
         };
         match producer.send(record).await {
             Ok(delivery) => self.deliveries.push_back((delivery, context)),
-            Err(error) => context.report(error, screen),
+            Err(error) => context.report(error, output),
         }
     }
 
@@ -182,26 +183,26 @@ impl Sent {
     }
 
     /// Processes the completed deliveries at the front of the queue, and waits for the oldest ones if too many are pending.
-    async fn settle_ready(&mut self, screen: &mut Screen) {
+    async fn settle_ready(&mut self, output: &mut Output) {
         while self.deliveries.len() > DELIVERIES_MAX {
-            self.settle_first(screen).await;
+            self.settle_first(output).await;
         }
-        while self.is_waiting() && self.settle_first(screen).now_or_never().is_some() {}
+        while self.is_waiting() && self.settle_first(output).now_or_never().is_some() {}
     }
 
     /// Sends the remaining records, and waits for all deliveries.
-    async fn finish(&mut self, producer: &Producer, screen: &mut Screen) {
+    async fn finish(&mut self, producer: &Producer, output: &mut Output) {
         producer.flush().await;
         while self.is_waiting() {
-            self.settle_first(screen).await;
+            self.settle_first(output).await;
         }
     }
 
     /// Waits for the oldest delivery. This is cancel safe: the delivery stays in the queue.
-    async fn settle_first(&mut self, screen: &mut Screen) {
+    async fn settle_first(&mut self, output: &mut Output) {
         let Some((delivery, context)) = self.deliveries.front_mut() else { return };
         if let Err(error) = delivery.await {
-            context.report(error, screen);
+            context.report(error, output);
         }
         self.deliveries.pop_front();
     }
@@ -209,14 +210,14 @@ impl Sent {
 
 impl ErrorContext {
     /// Logs the error and continues, like Kafka's producer.
-    fn report(&self, error: Error, screen: &mut Screen) {
+    fn report(&self, error: Error, output: &mut Output) {
         let bytes = |length: Option<usize>| {
             length.map_or_else(|| "null".into(), |length| format!("{length} bytes"))
         };
         let (topic, key, value) = (&self.topic, bytes(self.key), bytes(self.value));
-        screen.complain(format!(
+        output.error(format!(
             "ERROR Error when sending message to topic {topic} with key: {key}, value: {value} with error: {}",
-            Thrown::from(error)
+            JavaException::from(error)
         ));
     }
 }

@@ -1,9 +1,9 @@
 //! The options of `kafka-console-producer`.
 
-use crate::kafka_scripts::link::check_servers;
+use crate::kafka_scripts::lazy_admin::check_servers;
 use crate::kafka_scripts::settings::key_values;
 use crate::kafka_scripts::{
-    Kind, Opt, Parsed, Parser, Properties, Screen, Stop, Thrown, command_config,
+    JavaException, Kind, Opt, Output, Parsed, Parser, Properties, Stop, command_config,
 };
 
 pub(super) const TOPIC: Opt =
@@ -137,8 +137,8 @@ const RENAMED: [(Opt, Opt); 3] = [
 ];
 
 /// Parses the command line. Prints notices about deprecated options to standard output.
-pub(super) fn parse(words: &[String], screen: &mut Screen) -> Result<Parsed, Stop> {
-    let parsed = PARSER.parse(words).map_err(Stop::into_usage)?;
+pub(super) fn parse(args: &[String], output: &mut Output) -> Result<Parsed, Stop> {
+    let parsed = PARSER.parse(args).map_err(Stop::into_usage)?;
     parsed.help_or_version(PURPOSE)?;
     parsed.require(&[TOPIC])?;
     for (new, old) in RENAMED {
@@ -155,20 +155,20 @@ pub(super) fn parse(words: &[String], screen: &mut Screen) -> Result<Parsed, Sto
     ] {
         if parsed.has(old) {
             let (new, old) = (new.name, old.name);
-            screen.line(format!(
+            output.line(format!(
                 "Warning: --{old} is deprecated and will be removed in a future version. Use --{new} instead."
             ));
         }
     }
     if parsed.has(MAX_PARTITION_MEMORY_BYTES) {
-        screen.line("Warning: --max-partition-memory-bytes is deprecated and will be removed in Apache Kafka 5.0. Use --batch-size instead.");
+        output.line("Warning: --max-partition-memory-bytes is deprecated and will be removed in Apache Kafka 5.0. Use --batch-size instead.");
     }
     check_servers(&parsed.value(BOOTSTRAP_SERVER)?.unwrap_or_default()).map_err(Stop::Usage)?;
     Ok(parsed)
 }
 
 /// Returns the codec, which is gzip if the option has no value.
-pub(super) fn compression(parsed: &Parsed) -> Result<String, Thrown> {
+pub(super) fn compression(parsed: &Parsed) -> Result<String, JavaException> {
     if !parsed.has(COMPRESSION_CODEC) {
         return Ok("none".into());
     }
@@ -177,7 +177,7 @@ pub(super) fn compression(parsed: &Parsed) -> Result<String, Thrown> {
 }
 
 /// Returns the properties of the line reader, including the topic.
-pub(super) fn reader_properties(parsed: &Parsed) -> Result<Properties, Thrown> {
+pub(super) fn reader_properties(parsed: &Parsed) -> Result<Properties, JavaException> {
     let mut properties = command_config(parsed.value(READER_CONFIG)?.as_deref())?;
     properties.set("topic", parsed.value(TOPIC)?.unwrap_or_default());
     let mut given = parsed.texts(READER_PROPERTY);

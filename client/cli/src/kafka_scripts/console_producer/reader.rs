@@ -10,7 +10,7 @@ use protocol::batch::Header;
 use protocol::ids::TopicName;
 use regex::Regex;
 
-use crate::kafka_scripts::{Properties, Thrown};
+use crate::kafka_scripts::{JavaException, Properties};
 
 /// Parses lines into records.
 #[derive(Debug)]
@@ -29,13 +29,13 @@ pub(super) struct LineReader {
     line_number: u64,
 }
 
-fn wrong(message: impl Into<String>) -> Thrown {
-    Thrown::new("org.apache.kafka.common.KafkaException", message)
+fn wrong(message: impl Into<String>) -> JavaException {
+    JavaException::new("org.apache.kafka.common.KafkaException", message)
 }
 
 impl LineReader {
     /// Creates a reader with these properties.
-    pub(super) fn new(properties: &Properties) -> Result<Self, Thrown> {
+    pub(super) fn new(properties: &Properties) -> Result<Self, JavaException> {
         let text = |key, default: &str| properties.get(key).unwrap_or(default).to_owned();
         let is_true = |key| {
             properties.get(key).is_some_and(|text: &str| text.trim().eq_ignore_ascii_case("true"))
@@ -45,14 +45,14 @@ impl LineReader {
         let reader = Self {
             topic: TopicName::new(&topic).map_err(|_| {
                 let message = format!("Topic name is invalid: '{topic}'");
-                Thrown::kafka("InvalidTopicException", message)
+                JavaException::kafka("InvalidTopicException", message)
             })?,
             key: is_true("parse.key"),
             key_separator: text("key.separator", "\t"),
             headers: is_true("parse.headers"),
             headers_delimiter: text("headers.delimiter", "\t"),
             headers_split: Regex::new(&headers_separator).map_err(|error| {
-                Thrown::new("java.util.regex.PatternSyntaxException", error.to_string())
+                JavaException::new("java.util.regex.PatternSyntaxException", error.to_string())
             })?,
             headers_separator,
             header_key_separator: text("headers.key.separator", ":"),
@@ -65,7 +65,7 @@ impl LineReader {
     }
 
     /// Checks that the three header separators differ from each other, and that `null.marker` differs from every separator.
-    fn check(&self) -> Result<(), Thrown> {
+    fn check(&self) -> Result<(), JavaException> {
         let (delimiter, separator) = (&self.headers_delimiter, &self.headers_separator);
         let inner = &self.header_key_separator;
         let null = self.null_marker.as_ref();
@@ -85,7 +85,7 @@ impl LineReader {
     }
 
     /// Parses a line into a record.
-    pub(super) fn record(&mut self, line: &[u8]) -> Result<Record, Thrown> {
+    pub(super) fn record(&mut self, line: &[u8]) -> Result<Record, JavaException> {
         self.line_number += 1;
         // Java decodes the line as text, and replaces invalid bytes.
         let line = String::from_utf8_lossy(line);
@@ -114,7 +114,7 @@ impl LineReader {
         rest: &'a str,
         mark: &str,
         name: &str,
-    ) -> Result<(Option<&'a str>, &'a str), Thrown> {
+    ) -> Result<(Option<&'a str>, &'a str), JavaException> {
         match rest.split_once(mark) {
             Some((before, behind)) => Ok((Some(before), behind)),
             None if self.ignores_errors => Ok((None, rest)),
@@ -133,7 +133,7 @@ impl LineReader {
         (!self.is_null(text)).then(|| Bytes::copy_from_slice(text.as_bytes()))
     }
 
-    fn split_headers(&self, headers: &str) -> Result<Vec<Header>, Thrown> {
+    fn split_headers(&self, headers: &str) -> Result<Vec<Header>, JavaException> {
         let mut pairs: Vec<&str> = self.headers_split.split(headers).collect();
         // Java's `split` drops empty strings at the end.
         while pairs.len() > 1 && pairs.last() == Some(&"") {
@@ -142,7 +142,7 @@ impl LineReader {
         pairs.into_iter().map(|pair| self.header(pair)).collect()
     }
 
-    fn header(&self, pair: &str) -> Result<Header, Thrown> {
+    fn header(&self, pair: &str) -> Result<Header, JavaException> {
         let Some((key, value)) = pair.split_once(&self.header_key_separator) else {
             if self.ignores_errors {
                 return Ok(Header::new(Bytes::copy_from_slice(pair.as_bytes()), None::<Bytes>));
@@ -193,8 +193,8 @@ mod tests {
     #[test]
     fn a_line_without_a_separator_is_an_error_or_a_value() {
         let mut strict = reader(&[("parse.key", "true")]);
-        let thrown = strict.record(b"x").expect_err("there is no separator");
-        assert_eq!(thrown.message(), "No key separator found on line number 1: 'x'");
+        let exception = strict.record(b"x").expect_err("there is no separator");
+        assert_eq!(exception.message(), "No key separator found on line number 1: 'x'");
         let mut lenient = reader(&[("parse.key", "true"), ("ignore.error", "true")]);
         let record = lenient.record(b"x").expect("a record");
         assert_eq!((record.key, record.value), (None, Some("x".into())));

@@ -9,49 +9,49 @@ use protocol::ids::{PartitionIndex, TopicPartition};
 use super::describe::columns;
 use super::options::GROUP;
 use super::{Call, MISSING, print_error};
-use crate::kafka_scripts::{Screen, Stop, Thrown, hash_map_order};
+use crate::kafka_scripts::{JavaException, Output, Stop, hash_map_order};
 
 /// The outcome for each partition's offset.
-type Outcomes = BTreeMap<(String, i32), Option<Thrown>>;
+type Outcomes = BTreeMap<(String, i32), Option<JavaException>>;
 
 impl Call<'_> {
     /// Deletes groups.
-    pub(super) async fn delete(&self, screen: &mut Screen) -> Result<(), Stop> {
-        let groups = self.groups(screen).await?;
-        self.link.reach("deleteConsumerGroups(api=FIND_COORDINATOR)", screen).await?;
+    pub(super) async fn delete(&self, output: &mut Output) -> Result<(), Stop> {
+        let groups = self.groups(output).await?;
+        self.client.reach("deleteConsumerGroups(api=FIND_COORDINATOR)", output).await?;
         let names: Vec<&str> = groups.iter().map(String::as_str).collect();
-        let each = self.link.admin.delete_groups(&names).await?;
+        let each = self.client.admin.delete_groups(&names).await?;
         let (mut done, mut failed) = (Vec::new(), Vec::new());
         for (group, deleted) in each {
             match deleted {
                 Ok(()) => done.push(group),
-                Err(error) => failed.push((group, Thrown::from(error))),
+                Err(error) => failed.push((group, JavaException::from(error))),
             }
         }
         let done = hash_map_order(done, String::clone);
         let done: Vec<String> = done.iter().map(|group| format!("'{group}'")).collect();
         let done = done.join(", ");
         if failed.is_empty() {
-            screen.line(format!("Deletion of requested consumer groups ({done}) was successful."));
+            output.line(format!("Deletion of requested consumer groups ({done}) was successful."));
             return Ok(());
         }
-        print_error(screen, "Deletion of some consumer groups failed:");
-        for (group, thrown) in hash_map_order(failed, |(group, _)| group.clone()) {
-            screen.line(format!("* Group '{group}' could not be deleted due to: {thrown}"));
+        print_error(output, "Deletion of some consumer groups failed:");
+        for (group, exception) in hash_map_order(failed, |(group, _)| group.clone()) {
+            output.line(format!("* Group '{group}' could not be deleted due to: {exception}"));
         }
         if !done.is_empty() {
-            screen.line(format!("\nThese consumer groups were deleted successfully: {done}"));
+            output.line(format!("\nThese consumer groups were deleted successfully: {done}"));
         }
         Ok(())
     }
 
     /// Deletes a group's committed offsets for topics or partitions.
-    pub(super) async fn delete_offsets(&self, screen: &mut Screen) -> Result<(), Stop> {
+    pub(super) async fn delete_offsets(&self, output: &mut Output) -> Result<(), Stop> {
         let group = self.parsed.value(GROUP)?.unwrap_or_default();
-        self.link.reach("describeTopics", screen).await?;
+        self.client.reach("describeTopics", output).await?;
         let mut outcomes = Outcomes::new();
         let partitions = self.offsets_to_delete(&mut outcomes).await?;
-        let refusal = match self.link.admin.delete_offsets(&group, &partitions).await {
+        let refusal = match self.client.admin.delete_offsets(&group, &partitions).await {
             Ok(each) => {
                 let refusal = each.iter().find_map(|(_, deleted)| deleted.as_ref().err()).cloned();
                 outcomes.extend(each.into_iter().map(|(of, deleted)| outcome(&of, deleted)));
@@ -63,8 +63,8 @@ impl Call<'_> {
                 Some(error)
             }
         };
-        summary(&group, refusal.as_ref(), screen);
-        table(&outcomes, screen);
+        summary(&group, refusal.as_ref(), output);
+        table(&outcomes, output);
         Ok(())
     }
 
@@ -74,7 +74,7 @@ impl Call<'_> {
         outcomes: &mut Outcomes,
     ) -> Result<Vec<TopicPartition>, Stop> {
         let (mut partitions, topics) = self.topic_arguments()?;
-        for (name, topic) in self.link.admin.describe_topics(&topics, 2000).await? {
+        for (name, topic) in self.client.admin.describe_topics(&topics, 2000).await? {
             match topic {
                 Ok(topic) => {
                     let of = |index| TopicPartition { topic: name.clone(), partition: index };
@@ -92,42 +92,45 @@ impl Call<'_> {
     }
 }
 
-fn outcome(of: &TopicPartition, deleted: Result<(), Error>) -> ((String, i32), Option<Thrown>) {
-    ((of.topic.to_string(), of.partition.get()), deleted.err().map(Thrown::from))
+fn outcome(
+    of: &TopicPartition,
+    deleted: Result<(), Error>,
+) -> ((String, i32), Option<JavaException>) {
+    ((of.topic.to_string(), of.partition.get()), deleted.err().map(JavaException::from))
 }
 
-fn summary(group: &str, refusal: Option<&Error>, screen: &mut Screen) {
+fn summary(group: &str, refusal: Option<&Error>, output: &mut Output) {
     use ErrorCode as E;
     let Some(error) = refusal else {
-        screen.line(format!("Request succeeded for deleting offsets from group {group}."));
+        output.line(format!("Request succeeded for deleting offsets from group {group}."));
         return;
     };
     let code = error.code().unwrap_or(E::UnknownServerError);
     let message = match code {
         E::InvalidGroupId | E::GroupIdNotFound | E::GroupAuthorizationFailed | E::NonEmptyGroup => {
-            Thrown::of_code(code, None).message().to_owned()
+            JavaException::of_code(code, None).message().to_owned()
         }
         E::GroupSubscribedToTopic | E::TopicAuthorizationFailed | E::UnknownTopicOrPartition => {
             "Encountered some partition-level error, see the follow-up details.".into()
         }
         _ => format!("Encountered some unknown error: {}", code.name()),
     };
-    print_error(screen, &message);
+    print_error(output, &message);
 }
 
-fn table(outcomes: &Outcomes, screen: &mut Screen) {
+fn table(outcomes: &Outcomes, output: &mut Output) {
     let widest = outcomes.keys().map(|(topic, _)| topic.len()).max().unwrap_or(0).max(15);
     let widths = [widest, 10, 15];
-    screen.text(format!("\n{}", columns(&["TOPIC", "PARTITION", "STATUS"], &widths)));
+    output.text(format!("\n{}", columns(&["TOPIC", "PARTITION", "STATUS"], &widths)));
     let mut rows: Vec<_> = outcomes.iter().collect();
     rows.sort_by_key(|((topic, partition), _)| format!("{topic}{partition}"));
-    for ((topic, partition), thrown) in rows {
+    for ((topic, partition), exception) in rows {
         let partition = if *partition < 0 { MISSING.into() } else { partition.to_string() };
-        let status = match thrown {
-            Some(thrown) => format!("Error: {thrown}"),
+        let status = match exception {
+            Some(exception) => format!("Error: {exception}"),
             None => "Successful".into(),
         };
-        screen.text(format!("\n{}", columns(&[topic.clone(), partition, status], &widths)));
+        output.text(format!("\n{}", columns(&[topic.clone(), partition, status], &widths)));
     }
-    screen.line("");
+    output.line("");
 }

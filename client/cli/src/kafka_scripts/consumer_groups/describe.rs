@@ -5,13 +5,14 @@ use client::admin::GroupDescription;
 use super::options::{MEMBERS, OFFSETS, STATE, VERBOSE};
 use super::rows::Row;
 use super::{Call, MISSING, print_error};
-use crate::kafka_scripts::{Screen, Stop, Thrown};
+use crate::kafka_scripts::{JavaException, Output, Stop};
 
 impl Call<'_> {
     /// Prints the requested information about each group, sorted by name.
-    pub(super) async fn describe(&self, screen: &mut Screen) -> Result<(), Stop> {
-        let names = self.groups(screen).await?;
-        let mut groups = self.descriptions(&names, screen).await.map_err(Thrown::in_execution)?;
+    pub(super) async fn describe(&self, output: &mut Output) -> Result<(), Stop> {
+        let names = self.groups(output).await?;
+        let mut groups =
+            self.descriptions(&names, output).await.map_err(JavaException::in_execution)?;
         groups.sort_by(|a, b| a.group.cmp(&b.group));
         let offsets = self.parsed.has(OFFSETS) || self.parsed.count(&[MEMBERS, STATE]) == 0;
         let mut rows = Vec::new();
@@ -20,12 +21,12 @@ impl Call<'_> {
         }
         if offsets {
             for (group, rows) in groups.iter().zip(&rows) {
-                self.print_offsets(group, rows, screen);
+                self.print_offsets(group, rows, output);
             }
         } else if self.parsed.has(MEMBERS) {
-            groups.iter().for_each(|group| self.print_members(group, screen));
+            groups.iter().for_each(|group| self.print_members(group, output));
         } else {
-            groups.iter().for_each(|group| self.print_state(group, screen));
+            groups.iter().for_each(|group| self.print_state(group, output));
         }
         Ok(())
     }
@@ -34,11 +35,11 @@ impl Call<'_> {
     pub(super) async fn descriptions(
         &self,
         names: &[String],
-        screen: &mut Screen,
-    ) -> Result<Vec<GroupDescription>, Thrown> {
-        self.link.reach("describeConsumerGroups(api=FIND_COORDINATOR)", screen).await?;
+        output: &mut Output,
+    ) -> Result<Vec<GroupDescription>, JavaException> {
+        self.client.reach("describeConsumerGroups(api=FIND_COORDINATOR)", output).await?;
         let names: Vec<&str> = names.iter().map(String::as_str).collect();
-        let each = self.link.admin.describe_groups(&names).await?;
+        let each = self.client.admin.describe_groups(&names).await?;
         let found = |(name, group): (String, Result<GroupDescription, _>)| {
             group.map_err(|error| not_found(&name, error))
         };
@@ -46,23 +47,23 @@ impl Call<'_> {
     }
 
     /// Returns whether there are rows to print. Prints a notice if the group is not stable.
-    pub(super) fn print_notice(group: &GroupDescription, rows: usize, screen: &mut Screen) -> bool {
+    pub(super) fn print_notice(group: &GroupDescription, rows: usize, output: &mut Output) -> bool {
         let name = &group.group;
         match group.state.as_str() {
-            "Dead" => print_error(screen, &format!("Consumer group '{name}' does not exist.")),
+            "Dead" => print_error(output, &format!("Consumer group '{name}' does not exist.")),
             "Empty" => {
-                screen.complain(format!("\nConsumer group '{name}' has no active members."));
+                output.error(format!("\nConsumer group '{name}' has no active members."));
             }
             "PreparingRebalance" | "CompletingRebalance" | "Assigning" | "Reconciling" => {
-                screen.complain(format!("\nWarning: Consumer group '{name}' is rebalancing."));
+                output.error(format!("\nWarning: Consumer group '{name}' is rebalancing."));
             }
             _ => {}
         }
         group.state != "Dead" && rows > 0
     }
 
-    fn print_offsets(&self, group: &GroupDescription, rows: &[Row], screen: &mut Screen) {
-        if !Self::print_notice(group, rows.len(), screen) {
+    fn print_offsets(&self, group: &GroupDescription, rows: &[Row], output: &mut Output) {
+        if !Self::print_notice(group, rows.len(), output) {
             return;
         }
         let verbose = self.parsed.has(VERBOSE);
@@ -87,16 +88,16 @@ impl Call<'_> {
         widths.extend([widest(|row| row.consumer.len()), widest(|row| row.host.len()), 0]);
         let header = header.into_iter().map(str::to_owned).collect();
         for cells in std::iter::once(header).chain(rows.iter().map(|row| row.cells(verbose))) {
-            screen.text(format!("\n{}", columns(&cells, &widths)));
+            output.text(format!("\n{}", columns(&cells, &widths)));
         }
-        screen.line("");
+        output.line("");
     }
 
-    fn print_state(&self, group: &GroupDescription, screen: &mut Screen) {
-        if !Self::print_notice(group, 1, screen) {
+    fn print_state(&self, group: &GroupDescription, output: &mut Output) {
+        if !Self::print_notice(group, 1, output) {
             return;
         }
-        let view = self.link.admin.cluster().view();
+        let view = self.client.admin.cluster().view();
         let address = view.brokers.get(&group.coordinator).map(|broker| broker.address.to_string());
         let address = address.unwrap_or_default();
         let coordinator = format!("{address}  ({})", group.coordinator);
@@ -115,8 +116,8 @@ impl Call<'_> {
         header.push("#MEMBERS");
         row.push(&count);
         widths.push(0);
-        screen.text(format!("\n{}\n{}", columns(&header, &widths), columns(&row, &widths)));
-        screen.line("");
+        output.text(format!("\n{}\n{}", columns(&header, &widths), columns(&row, &widths)));
+        output.line("");
     }
 }
 
@@ -128,10 +129,12 @@ pub(super) fn columns<T: AsRef<str>>(cells: &[T], widths: &[usize]) -> String {
 }
 
 /// Converts an error. For a group that does not exist, uses Kafka's message instead of the broker's.
-fn not_found(name: &str, error: client::error::Error) -> Thrown {
-    let thrown = Thrown::from(error);
-    match thrown.is_a("GroupIdNotFoundException") {
-        true => Thrown::kafka("GroupIdNotFoundException", format!("Group {name} not found.")),
-        false => thrown,
+fn not_found(name: &str, error: client::error::Error) -> JavaException {
+    let exception = JavaException::from(error);
+    match exception.is_a("GroupIdNotFoundException") {
+        true => {
+            JavaException::kafka("GroupIdNotFoundException", format!("Group {name} not found."))
+        }
+        false => exception,
     }
 }

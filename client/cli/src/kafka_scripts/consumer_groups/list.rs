@@ -4,7 +4,7 @@ use client::admin::ListedGroup;
 
 use super::Call;
 use super::options::{STATE, TYPE};
-use crate::kafka_scripts::{Screen, Stop, Thrown};
+use crate::kafka_scripts::{JavaException, Output, Stop};
 
 /// The possible states of a consumer group.
 const STATES: &[&str] = &[
@@ -21,23 +21,23 @@ const TYPES: &[&str] = &["Classic", "Consumer"];
 
 impl Call<'_> {
     /// Prints the names of the groups, or a table with their types and states.
-    pub(super) async fn list(&self, screen: &mut Screen) -> Result<(), Stop> {
+    pub(super) async fn list(&self, output: &mut Output) -> Result<(), Stop> {
         if self.parsed.count(&[TYPE, STATE]) == 0 {
-            let groups = self.consumer_groups(screen).await;
-            let groups = groups.map_err(|thrown| thrown.in_execution().in_runtime())?;
-            groups.iter().for_each(|group| screen.line(&group.group));
+            let groups = self.consumer_groups(output).await;
+            let groups = groups.map_err(|exception| exception.in_execution().in_runtime())?;
+            groups.iter().for_each(|group| output.line(&group.group));
             return Ok(());
         }
         let types = choice(self.parsed.value(TYPE)?, TYPES, "types")?;
         let states = choice(self.parsed.value(STATE)?, STATES, "state")?;
-        let mut groups = self.consumer_groups(screen).await.map_err(Thrown::in_execution)?;
+        let mut groups = self.consumer_groups(output).await.map_err(JavaException::in_execution)?;
         let among = |wanted: &[&str], has: &str| wanted.is_empty() || wanted.contains(&has);
         groups.retain(|group| among(&types, type_of(group)) && among(&states, state_of(group)));
-        self.table(&groups, screen);
+        self.table(&groups, output);
         Ok(())
     }
 
-    fn table(&self, groups: &[ListedGroup], screen: &mut Screen) {
+    fn table(&self, groups: &[ListedGroup], output: &mut Output) {
         let widest = groups.iter().map(|group| group.group.len()).max().unwrap_or(0).max(15) + 10;
         let (with_type, with_state) = (self.parsed.has(TYPE), self.parsed.has(STATE));
         let line = |group: &str, of_type: &str, state: &str| {
@@ -49,9 +49,9 @@ impl Call<'_> {
             }
             line
         };
-        screen.line(line("GROUP", "TYPE", "STATE"));
+        output.line(line("GROUP", "TYPE", "STATE"));
         for group in groups {
-            screen.line(line(&group.group, type_of(group), state_of(group)));
+            output.line(line(&group.group, type_of(group), state_of(group)));
         }
     }
 }
@@ -71,7 +71,7 @@ fn choice(
     list: Option<String>,
     valid: &'static [&'static str],
     what: &str,
-) -> Result<Vec<&'static str>, Thrown> {
+) -> Result<Vec<&'static str>, JavaException> {
     let Some(list) = list.filter(|list| !list.is_empty()) else { return Ok(Vec::new()) };
     let known =
         |word: &str| valid.iter().find(|known| known.eq_ignore_ascii_case(word.trim())).copied();
@@ -79,6 +79,8 @@ fn choice(
     chosen.ok_or_else(|| {
         let all = if what == "state" { "states" } else { what };
         let valid = valid.join(", ");
-        Thrown::illegal_argument(format!("Invalid {what} list '{list}'. Valid {all} are: {valid}"))
+        JavaException::illegal_argument(format!(
+            "Invalid {what} list '{list}'. Valid {all} are: {valid}"
+        ))
     })
 }

@@ -8,7 +8,7 @@ use protocol::ids::TopicPartition;
 use super::describe::columns;
 use super::options::VERBOSE;
 use super::{Call, MISSING};
-use crate::kafka_scripts::Screen;
+use crate::kafka_scripts::Output;
 use crate::kafka_scripts::java::join;
 
 /// The layout of a group's table.
@@ -22,12 +22,12 @@ struct Table {
 
 impl Call<'_> {
     /// Prints the members of a group. Like Kafka's tool, prints the heading even if there are none.
-    pub(super) fn print_members(&self, group: &GroupDescription, screen: &mut Screen) {
-        Self::print_notice(group, group.members.len(), screen);
+    pub(super) fn print_members(&self, group: &GroupDescription, output: &mut Output) {
+        Self::print_notice(group, group.members.len(), output);
         let table = Table::of(group, self.parsed.has(VERBOSE));
-        screen.text("\n");
-        screen.line(table.heading());
-        group.members.iter().for_each(|member| screen.line(table.row(group, member)));
+        output.text("\n");
+        output.line(table.heading());
+        group.members.iter().for_each(|member| output.line(table.row(group, member)));
     }
 }
 

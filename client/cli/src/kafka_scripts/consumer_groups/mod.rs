@@ -18,8 +18,8 @@ mod time;
 
 use std::time::Duration;
 
-use super::link::{Link, command_config};
-use super::{Parsed, Screen, Script, Stop, Thrown};
+use super::lazy_admin::{LazyAdmin, command_config};
+use super::{JavaException, Output, Parsed, Script, Stop};
 use options::PARSER;
 
 /// `kafka-consumer-groups.sh`.
@@ -29,7 +29,7 @@ pub(super) const SCRIPT: Script = Script {
         "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand",
         "kafka.admin.ConsumerGroupCommand",
     ],
-    run: |words| super::start(async move |screen| consumer_groups(&words, screen).await),
+    run: |args| super::start(async move |output| consumer_groups(&args, output).await),
 };
 
 /// The text for missing values.
@@ -38,60 +38,64 @@ const MISSING: &str = "-";
 /// An invocation of the tool.
 struct Call<'a> {
     parsed: &'a Parsed,
-    link: &'a Link,
+    client: &'a LazyAdmin,
 }
 
-async fn consumer_groups(words: &[String], screen: &mut Screen) -> u8 {
-    let parsed = match options::parse(words, |remark| screen.complain(remark)) {
+async fn consumer_groups(args: &[String], output: &mut Output) -> u8 {
+    let parsed = match options::parse(args, |remark| output.error(remark)) {
         Ok(parsed) => parsed,
         Err(stop) => {
-            return stop.settle(&PARSER, screen).unwrap_or_else(|thrown| screen.uncaught(&thrown));
+            return stop
+                .settle(&PARSER, output)
+                .unwrap_or_else(|exception| output.uncaught(&exception));
         }
     };
-    let stop = match act(&parsed, screen).await {
+    let stop = match act(&parsed, output).await {
         Ok(()) => return 0,
-        Err(Stop::Thrown(thrown)) if is_usage(&thrown) => Stop::Usage(thrown.message().into()),
+        Err(Stop::JavaException(exception)) if is_usage(&exception) => {
+            Stop::Usage(exception.message().into())
+        }
         Err(stop) => stop,
     };
-    stop.settle(&PARSER, screen).unwrap_or_else(|thrown| {
+    stop.settle(&PARSER, output).unwrap_or_else(|exception| {
         print_error(
-            screen,
-            &format!("Executing consumer group command failed due to {}", thrown.message()),
+            output,
+            &format!("Executing consumer group command failed due to {}", exception.message()),
         );
-        screen.complain(thrown);
+        output.error(exception);
         0
     })
 }
 
 /// Returns whether the command line caused the exception.
-fn is_usage(thrown: &Thrown) -> bool {
-    thrown.is_a("IllegalArgumentException") || thrown.class().starts_with("joptsimple.")
+fn is_usage(exception: &JavaException) -> bool {
+    exception.is_a("IllegalArgumentException") || exception.class().starts_with("joptsimple.")
 }
 
-fn print_error(screen: &mut Screen, message: &str) {
-    screen.line(format!("\nError: {message}"));
+fn print_error(output: &mut Output, message: &str) {
+    output.line(format!("\nError: {message}"));
 }
 
-async fn act(parsed: &Parsed, screen: &mut Screen) -> Result<(), Stop> {
+async fn act(parsed: &Parsed, output: &mut Output) -> Result<(), Stop> {
     if let Some(regex) = parsed.value(options::VALIDATE_REGEX)? {
-        screen.line(regex::verdict(&regex));
+        output.line(regex::verdict(&regex));
         return Ok(());
     }
     let config = command_config(parsed.value(options::COMMAND_CONFIG)?.as_deref())
-        .map_err(Thrown::in_runtime)?;
-    let link = Link::new(parsed.value(options::BOOTSTRAP_SERVER)?.as_deref(), &config)?;
+        .map_err(JavaException::in_runtime)?;
+    let client = LazyAdmin::new(parsed.value(options::BOOTSTRAP_SERVER)?.as_deref(), &config)?;
     let timeout = parsed.number(options::TIMEOUT)?.unwrap_or(0);
-    let link = link.with_timeout(Duration::from_millis(timeout));
-    let call = Call { parsed, link: &link };
+    let client = client.with_timeout(Duration::from_millis(timeout));
+    let call = Call { parsed, client: &client };
     if parsed.has(options::LIST) {
-        call.list(screen).await
+        call.list(output).await
     } else if parsed.has(options::DESCRIBE) {
-        call.describe(screen).await
+        call.describe(output).await
     } else if parsed.has(options::DELETE) {
-        call.delete(screen).await
+        call.delete(output).await
     } else if parsed.has(options::RESET_OFFSETS) {
-        call.reset(screen).await
+        call.reset(output).await
     } else {
-        call.delete_offsets(screen).await
+        call.delete_offsets(output).await
     }
 }

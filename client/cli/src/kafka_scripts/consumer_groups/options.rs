@@ -177,8 +177,8 @@ const SCENARIOS: &[Opt] =
     &[TO_OFFSET, TO_DATETIME, BY_DURATION, TO_EARLIEST, TO_LATEST, TO_CURRENT, SHIFT_BY, FROM_FILE];
 
 /// Parses and validates the command line. Notices are passed to `remark`.
-pub(super) fn parse(words: &[String], remark: impl FnOnce(&str)) -> Result<Parsed, Stop> {
-    let parsed = PARSER.parse(words)?;
+pub(super) fn parse(args: &[String], remark: impl FnOnce(&str)) -> Result<Parsed, Stop> {
+    let parsed = PARSER.parse(args)?;
     parsed.help_or_version(
         "This tool helps to list, describe, delete and manage the offsets of consumer groups.",
     )?;

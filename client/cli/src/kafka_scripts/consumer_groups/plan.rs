@@ -6,7 +6,7 @@ use protocol::ids::{Offset, PartitionIndex, TopicPartition};
 
 use super::describe::columns;
 use crate::kafka_scripts::java::topic_name;
-use crate::kafka_scripts::{Screen, Thrown, hash_order, partition_hash};
+use crate::kafka_scripts::{JavaException, Output, hash_order, partition_hash};
 
 /// The new offset of each partition.
 pub(super) type Plan = BTreeMap<TopicPartition, Offset>;
@@ -20,22 +20,22 @@ fn rows(plan: &Plan) -> Vec<(&TopicPartition, &Offset)> {
 }
 
 /// Prints the plans of several groups as a table.
-pub(super) fn print(plans: &[(String, Plan)], screen: &mut Screen) {
+pub(super) fn print(plans: &[(String, Plan)], output: &mut Output) {
     let topics = plans.iter().flat_map(|(_, plan)| plan.keys()).map(|of| of.topic.len());
     let group = plans.iter().map(|(group, _)| group.len()).max().unwrap_or(0).max(15);
     let widths = [group, topics.max().unwrap_or(0).max(15), 10, 0];
     if !plans.is_empty() {
         let header = ["GROUP", "TOPIC", "PARTITION", "NEW-OFFSET"];
-        screen.text(format!("\n{}", columns(&header, &widths)));
+        output.text(format!("\n{}", columns(&header, &widths)));
     }
     for (group, plan) in plans {
         for (of, offset) in rows(plan) {
             let cells =
                 [group.clone(), of.topic.to_string(), of.partition.to_string(), offset.to_string()];
-            screen.text(format!("\n{}", columns(&cells, &widths)));
+            output.text(format!("\n{}", columns(&cells, &widths)));
         }
     }
-    screen.line("");
+    output.line("");
 }
 
 /// Formats plans as CSV. Includes a group column unless `single` is set.
@@ -58,7 +58,10 @@ fn field(text: &str) -> String {
 }
 
 /// Parses a CSV file, and returns the plans by group. Lines without a group column belong to the group named by `single`.
-pub(super) fn parse(text: &str, single: Option<&str>) -> Result<BTreeMap<String, Plan>, Thrown> {
+pub(super) fn parse(
+    text: &str,
+    single: Option<&str>,
+) -> Result<BTreeMap<String, Plan>, JavaException> {
     let mut plans: BTreeMap<String, Plan> = BTreeMap::new();
     for line in text.lines().filter(|line| !line.trim().is_empty()) {
         let fields: Vec<String> = line.split(',').map(unquoted).collect();
@@ -84,9 +87,9 @@ fn unquoted(field: &str) -> String {
     }
 }
 
-fn malformed(line: &str) -> Thrown {
+fn malformed(line: &str) -> JavaException {
     let class = "com.fasterxml.jackson.dataformat.csv.CsvReadException";
-    Thrown::new(class, format!("invalid line \"{line}\"")).in_runtime()
+    JavaException::new(class, format!("invalid line \"{line}\"")).in_runtime()
 }
 
 #[cfg(test)]

@@ -7,42 +7,42 @@ use protocol::ids::TopicPartition;
 use super::options::{ALL_TOPICS, DRY_RUN, EXECUTE, EXPORT, FROM_FILE, GROUP, TOPIC};
 use super::plan::{self, Plan};
 use super::{Call, print_error};
-use crate::kafka_scripts::{Screen, Stop, Thrown, hash_map_order};
+use crate::kafka_scripts::{JavaException, Output, Stop, hash_map_order};
 
 impl Call<'_> {
     /// Computes new offsets for the groups, commits them with `--execute`, and prints them.
-    pub(super) async fn reset(&self, screen: &mut Screen) -> Result<(), Stop> {
-        let groups = self.groups(screen).await?;
+    pub(super) async fn reset(&self, output: &mut Output) -> Result<(), Stop> {
+        let groups = self.groups(output).await?;
         let mut plans = Vec::new();
         for group in hash_map_order(groups, String::clone) {
-            let plan = self.reset_group(&group, screen).await?;
+            let plan = self.reset_group(&group, output).await?;
             plans.push((group, plan));
         }
         if self.parsed.has(EXPORT) {
             let single = self.parsed.values(GROUP)?.len() == 1;
-            screen.line(plan::csv(&plans, single));
+            output.line(plan::csv(&plans, single));
         } else {
-            plan::print(&plans, screen);
+            plan::print(&plans, output);
         }
         Ok(())
     }
 
-    async fn reset_group(&self, group: &str, screen: &mut Screen) -> Result<Plan, Stop> {
-        self.link
-            .reach("describeConsumerGroups(api=FIND_COORDINATOR)", screen)
+    async fn reset_group(&self, group: &str, output: &mut Output) -> Result<Plan, Stop> {
+        self.client
+            .reach("describeConsumerGroups(api=FIND_COORDINATOR)", output)
             .await
-            .map_err(|thrown| thrown.in_execution().in_runtime())?;
-        let each = self.link.admin.describe_groups(&[group]).await?;
+            .map_err(|exception| exception.in_execution().in_runtime())?;
+        let each = self.client.admin.describe_groups(&[group]).await?;
         let state = match each.into_iter().next().map(|(_, described)| described) {
             Some(Ok(described)) => described.state,
             Some(Err(error)) if error.code() != Some(ErrorCode::GroupIdNotFound) => {
-                return Err(Thrown::wrapped(error).in_runtime().into());
+                return Err(JavaException::wrapped(error).in_runtime().into());
             }
             _ => "Dead".into(),
         };
         if state != "Empty" && state != "Dead" {
             print_error(
-                screen,
+                output,
                 &format!(
                     "Assignments can only be reset if the group '{group}' is inactive, but the current state is {state}."
                 ),
@@ -51,11 +51,11 @@ impl Call<'_> {
         }
         let partitions = self.partitions(group).await?;
         self.check(&partitions).await?;
-        let plan = self.plan(group, &partitions, screen).await?;
+        let plan = self.plan(group, &partitions, output).await?;
         if self.parsed.has(EXECUTE) && !self.parsed.has(DRY_RUN) && !plan.is_empty() {
             let commit =
                 |(of, offset): (&TopicPartition, &_)| (of.clone(), CommittedOffset::at(*offset));
-            self.link.admin.commit_offsets(group, &plan.iter().map(commit).collect()).await?;
+            self.client.admin.commit_offsets(group, &plan.iter().map(commit).collect()).await?;
         }
         Ok(plan)
     }
@@ -78,7 +78,7 @@ impl Call<'_> {
     }
 
     /// Returns the partitions in arguments like `--topic a --topic b:0,1`.
-    async fn named_partitions(&self) -> Result<Vec<TopicPartition>, Thrown> {
+    async fn named_partitions(&self) -> Result<Vec<TopicPartition>, JavaException> {
         let (mut partitions, whole) = self.topic_arguments()?;
         for topic in self.topics(&whole).await? {
             let of = |index| TopicPartition { topic: topic.name.clone(), partition: index };
@@ -88,9 +88,9 @@ impl Call<'_> {
     }
 
     /// Throws an exception if a partition does not exist or has no leader.
-    async fn check(&self, partitions: &[TopicPartition]) -> Result<(), Thrown> {
+    async fn check(&self, partitions: &[TopicPartition]) -> Result<(), JavaException> {
         let topics = self.topics_of(partitions).await;
-        let topics = topics.map_err(|thrown| thrown.in_execution().in_runtime())?;
+        let topics = topics.map_err(|exception| exception.in_execution().in_runtime())?;
         let leader = |of: &TopicPartition| {
             let topic = topics.iter().find(|topic| topic.name == of.topic)?;
             topic.partitions.iter().find(|partition| partition.index == of.partition)
@@ -102,11 +102,11 @@ impl Call<'_> {
         };
         if let Some(names) = listed(&|of| leader(of).is_none()) {
             let message = format!("The partitions \"{names}\" do not exist");
-            return Err(Thrown::kafka("UnknownTopicOrPartitionException", message));
+            return Err(JavaException::kafka("UnknownTopicOrPartitionException", message));
         }
         if let Some(names) = listed(&|of| leader(of).is_some_and(|found| found.leader.is_none())) {
             let message = format!("The partitions \"{names}\" have no leader");
-            return Err(Thrown::kafka("LeaderNotAvailableException", message));
+            return Err(JavaException::kafka("LeaderNotAvailableException", message));
         }
         Ok(())
     }

@@ -8,7 +8,7 @@ use client::admin::{
 use protocol::ids::{LeaderEpoch, Offset, TopicPartition};
 
 use super::{Call, MISSING};
-use crate::kafka_scripts::Thrown;
+use crate::kafka_scripts::JavaException;
 
 /// One row.
 #[derive(Clone, Debug)]
@@ -48,7 +48,7 @@ impl Row {
 impl Call<'_> {
     /// Returns the rows of a group. Assigned partitions come first, grouped by member, starting with the member that has the most
     /// partitions. Unassigned partitions follow.
-    pub(super) async fn rows(&self, group: &GroupDescription) -> Result<Vec<Row>, Thrown> {
+    pub(super) async fn rows(&self, group: &GroupDescription) -> Result<Vec<Row>, JavaException> {
         let committed = self.committed(&group.group).await?;
         let mut members: Vec<&GroupMember> =
             group.members.iter().filter(|member| !member.assignment.is_empty()).collect();
@@ -69,9 +69,9 @@ impl Call<'_> {
     }
 
     /// Returns a group's committed offsets.
-    pub(super) async fn committed(&self, group: &str) -> Result<GroupOffsets, Thrown> {
-        let committed = self.link.admin.committed_offsets(group).await;
-        committed.map_err(|error| Thrown::wrapped(error).in_runtime())
+    pub(super) async fn committed(&self, group: &str) -> Result<GroupOffsets, JavaException> {
+        let committed = self.client.admin.committed_offsets(group).await;
+        committed.map_err(|error| JavaException::wrapped(error).in_runtime())
     }
 
     async fn rows_of(
@@ -80,9 +80,9 @@ impl Call<'_> {
         partitions: &[TopicPartition],
         committed: &GroupOffsets,
         (consumer, host, client): &(String, String, String),
-    ) -> Result<Vec<Row>, Thrown> {
+    ) -> Result<Vec<Row>, JavaException> {
         let topics = self.topics_of(partitions).await;
-        let topics = topics.map_err(|thrown| thrown.in_execution().in_runtime())?;
+        let topics = topics.map_err(|exception| exception.in_execution().in_runtime())?;
         let led: Vec<TopicPartition> = topics
             .iter()
             .flat_map(|topic| {
@@ -120,10 +120,10 @@ impl Call<'_> {
         &self,
         partitions: &[TopicPartition],
         at: OffsetAt,
-    ) -> Result<BTreeMap<TopicPartition, Option<Offset>>, Thrown> {
+    ) -> Result<BTreeMap<TopicPartition, Option<Offset>>, JavaException> {
         let wanted = partitions.iter().map(|of| (of.clone(), at)).collect();
-        let failed = |error| Thrown::wrapped(error).in_runtime();
-        let listed = self.link.admin.list_offsets(&wanted, Isolation::ReadUncommitted).await;
+        let failed = |error| JavaException::wrapped(error).in_runtime();
+        let listed = self.client.admin.list_offsets(&wanted, Isolation::ReadUncommitted).await;
         let listed = listed.map_err(failed)?.into_iter();
         listed.map(|(of, listed)| Ok((of, listed.map_err(failed)?.offset))).collect()
     }

@@ -10,7 +10,7 @@ use super::options::{
 use super::plan::{self, Plan};
 use super::{Call, print_error, time};
 use crate::clock;
-use crate::kafka_scripts::{Screen, Stop, Thrown, hash_order, json, partition_hash};
+use crate::kafka_scripts::{JavaException, Output, Stop, hash_order, json, partition_hash};
 
 impl Call<'_> {
     /// Computes the new offsets for these partitions of a group.
@@ -18,7 +18,7 @@ impl Call<'_> {
         &self,
         group: &str,
         partitions: &[TopicPartition],
-        screen: &mut Screen,
+        output: &mut Output,
     ) -> Result<Plan, Stop> {
         let parsed = self.parsed;
         if parsed.has(TO_OFFSET) {
@@ -33,12 +33,12 @@ impl Call<'_> {
             let by = parsed.number(SHIFT_BY)?.unwrap_or(0);
             self.within_range(shifted(partitions, &self.committed(group).await?, by)?).await
         } else if let Some(text) = parsed.value(TO_DATETIME)? {
-            self.at_time(partitions, time::datetime(&text)?, screen).await
+            self.at_time(partitions, time::datetime(&text)?, output).await
         } else if let Some(text) = parsed.value(BY_DURATION)? {
             let at = clock::now().get() - time::duration(&text)?;
-            self.at_time(partitions, at, screen).await
+            self.at_time(partitions, at, output).await
         } else if let Some(path) = parsed.value(FROM_FILE)? {
-            self.planned_in_file(group, &path, screen).await
+            self.planned_in_file(group, &path, output).await
         } else if parsed.has(TO_CURRENT) {
             self.current(partitions, &self.committed(group).await?).await
         } else {
@@ -69,14 +69,14 @@ impl Call<'_> {
         &self,
         partitions: &[TopicPartition],
         at: i64,
-        screen: &mut Screen,
+        output: &mut Output,
     ) -> Result<Plan, Stop> {
         let found = self.offsets_at(partitions, OffsetAt::Timestamp(TimestampMs(at))).await?;
         let (found, late): (Vec<_>, Vec<_>) =
             found.into_iter().partition(|(_, offset)| offset.is_some());
         let late: Vec<TopicPartition> = late.into_iter().map(|(of, _)| of).collect();
         for of in hash_order(late.clone(), partition_hash) {
-            screen.line(format!(
+            output.line(format!(
                 "\nWarn: Partition {} from topic {} is empty. Falling back to latest known offset.",
                 of.partition, of.topic
             ));
@@ -90,15 +90,15 @@ impl Call<'_> {
         &self,
         group: &str,
         path: &str,
-        screen: &mut Screen,
+        output: &mut Output,
     ) -> Result<Plan, Stop> {
-        let text = json::file(path).map_err(Thrown::in_runtime)?;
+        let text = json::file(path).map_err(JavaException::in_runtime)?;
         let groups = self.parsed.values(GROUP)?;
         let single = Some(group).filter(|_| groups.len() == 1);
         match plan::parse(&text, single)?.remove(group) {
             Some(wanted) => self.within_range(wanted).await,
             None => {
-                print_error(screen, &format!("No reset plan for group {group} found"));
+                print_error(output, &format!("No reset plan for group {group} found"));
                 Ok(Plan::new())
             }
         }
@@ -128,10 +128,10 @@ fn shifted(
     partitions: &[TopicPartition],
     committed: &GroupOffsets,
     by: i64,
-) -> Result<Plan, Thrown> {
+) -> Result<Plan, JavaException> {
     let shift = |of: &TopicPartition| match commit_of(committed, of) {
         Some(at) => Ok((of.clone(), Offset(at.offset.get().saturating_add(by)))),
-        None => Err(Thrown::illegal_argument(format!(
+        None => Err(JavaException::illegal_argument(format!(
             "Cannot shift offset for partition {of} since there is no current committed offset"
         ))),
     };

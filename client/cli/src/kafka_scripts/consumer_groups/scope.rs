@@ -8,31 +8,33 @@ use protocol::ids::{PartitionIndex, TopicName, TopicPartition};
 use super::Call;
 use super::options::{ALL_GROUPS, GROUP, TOPIC};
 use crate::kafka_scripts::java::topic_name;
-use crate::kafka_scripts::{Screen, Thrown, hash_map_order};
+use crate::kafka_scripts::{JavaException, Output, hash_map_order};
 
 impl Call<'_> {
     /// Returns the groups selected with `--group` or `--all-groups`.
-    pub(super) async fn groups(&self, screen: &mut Screen) -> Result<Vec<String>, Thrown> {
+    pub(super) async fn groups(&self, output: &mut Output) -> Result<Vec<String>, JavaException> {
         if !self.parsed.has(ALL_GROUPS) {
             return self.parsed.values(GROUP);
         }
-        let groups = self.consumer_groups(screen).await;
-        let groups = groups.map_err(|thrown| thrown.in_execution().in_runtime())?;
+        let groups = self.consumer_groups(output).await;
+        let groups = groups.map_err(|exception| exception.in_execution().in_runtime())?;
         Ok(groups.into_iter().map(|group| group.group).collect())
     }
 
     /// Returns every consumer group, in the same order as Kafka's tool.
     pub(super) async fn consumer_groups(
         &self,
-        screen: &mut Screen,
-    ) -> Result<Vec<ListedGroup>, Thrown> {
-        let mut groups = self.link.groups(screen).await?;
+        output: &mut Output,
+    ) -> Result<Vec<ListedGroup>, JavaException> {
+        let mut groups = self.client.groups(output).await?;
         groups.retain(|group| matches!(group.protocol_type.as_str(), "" | "consumer"));
         Ok(hash_map_order(groups, |group| group.group.clone()))
     }
 
     /// Splits arguments like `--topic a --topic b:0,1` into single partitions and whole topics.
-    pub(super) fn topic_arguments(&self) -> Result<(Vec<TopicPartition>, Vec<TopicName>), Thrown> {
+    pub(super) fn topic_arguments(
+        &self,
+    ) -> Result<(Vec<TopicPartition>, Vec<TopicName>), JavaException> {
         let (mut partitions, mut topics) = (Vec::new(), Vec::new());
         for text in self.parsed.values(TOPIC)? {
             match text.contains(':') {
@@ -47,7 +49,7 @@ impl Call<'_> {
     pub(super) async fn topics_of(
         &self,
         partitions: &[TopicPartition],
-    ) -> Result<Vec<TopicDescription>, Thrown> {
+    ) -> Result<Vec<TopicDescription>, JavaException> {
         let names: BTreeSet<&TopicName> = partitions.iter().map(|of| &of.topic).collect();
         self.topics(&names.into_iter().cloned().collect::<Vec<_>>()).await
     }
@@ -56,23 +58,23 @@ impl Call<'_> {
     pub(super) async fn topics(
         &self,
         names: &[TopicName],
-    ) -> Result<Vec<TopicDescription>, Thrown> {
-        let each = self.link.admin.describe_topics(names, 2000).await?;
-        each.into_iter().map(|(_, topic)| topic.map_err(Thrown::from)).collect()
+    ) -> Result<Vec<TopicDescription>, JavaException> {
+        let each = self.client.admin.describe_topics(names, 2000).await?;
+        each.into_iter().map(|(_, topic)| topic.map_err(JavaException::from)).collect()
     }
 }
 
 /// Parses `topic:0,1,2`.
-fn listed_partitions(text: &str) -> Result<Vec<TopicPartition>, Thrown> {
+fn listed_partitions(text: &str) -> Result<Vec<TopicPartition>, JavaException> {
     let parts: Vec<&str> = text.trim_end_matches(':').split(':').collect();
     let [topic, partitions] = parts[..] else {
         let message = format!("Invalid topic arg '{text}', expected topic name and partitions");
-        return Err(Thrown::illegal_argument(message));
+        return Err(JavaException::illegal_argument(message));
     };
     let name = topic_name(topic)?;
     let partition = |part: &str| {
         let message = format!("Invalid partition '{part}' specified in topic arg '{text}''");
-        let index = part.parse().map_err(|_| Thrown::illegal_argument(message))?;
+        let index = part.parse().map_err(|_| JavaException::illegal_argument(message))?;
         Ok(TopicPartition { topic: name.clone(), partition: PartitionIndex(index) })
     };
     partitions.split(',').map(partition).collect()

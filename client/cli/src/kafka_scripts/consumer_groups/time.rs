@@ -3,13 +3,14 @@
 use jiff::civil::{Date, Time};
 use jiff::tz::Offset;
 
-use crate::kafka_scripts::Thrown;
+use crate::kafka_scripts::JavaException;
 
 const NANOS_PER_MS: i32 = 1_000_000;
 
 /// Parses a time such as `2024-01-31T23:59:59.999`, optionally followed by `Z` or `+01:00`, to milliseconds since 1970.
-pub(super) fn datetime(text: &str) -> Result<i64, Thrown> {
-    let failed = |message: String| Thrown::new("java.text.ParseException", message).in_runtime();
+pub(super) fn datetime(text: &str) -> Result<i64, JavaException> {
+    let failed =
+        |message: String| JavaException::new("java.text.ParseException", message).in_runtime();
     let Some((_, time)) = text.split_once('T') else {
         let message =
             "Error parsing timestamp. It does not contain a 'T' according to ISO8601 format";
@@ -55,10 +56,10 @@ fn offset(zone: &str) -> Option<Offset> {
 }
 
 /// Parses an ISO 8601 duration (`PnDTnHnMn.nS`) to milliseconds.
-pub(super) fn duration(text: &str) -> Result<i64, Thrown> {
+pub(super) fn duration(text: &str) -> Result<i64, JavaException> {
     span(text).ok_or_else(|| {
         let class = "java.time.format.DateTimeParseException";
-        Thrown::new(class, "Text cannot be parsed to a Duration")
+        JavaException::new(class, "Text cannot be parsed to a Duration")
     })
 }
 

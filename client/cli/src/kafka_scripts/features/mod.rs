@@ -10,8 +10,8 @@ use client::error::Error;
 use protocol::ids::NodeId;
 
 use super::argparse::{Parsed, Refused};
-use super::link::{Link, command_config, unassigned};
-use super::{Screen, Script, Thrown};
+use super::lazy_admin::{LazyAdmin, command_config, unassigned};
+use super::{JavaException, Output, Script};
 use options::{
     BOOTSTRAP_CONTROLLER, BOOTSTRAP_SERVER, COMMAND_CONFIG, DESCRIBE, DISABLE, FEATURE,
     FEATURE_DEPENDENCIES, NODE_ID, PARSER, RELEASE_VERSION, VERSION_MAPPING,
@@ -25,16 +25,16 @@ pub(super) const SCRIPT: Script = Script {
     run,
 };
 
-fn run(words: Vec<String>) -> ExitCode {
-    super::start(async move |screen| {
-        let parsed = match PARSER.parse_tersely(&words, screen, usage_error) {
+fn run(args: Vec<String>) -> ExitCode {
+    super::start(async move |output| {
+        let parsed = match PARSER.parse_tersely(&args, output, usage_error) {
             Ok(parsed) => parsed,
             Err(Refused::Help) => return 0,
             Err(Refused::Invalid) => return 1,
         };
-        match features(&parsed, screen).await {
+        match features(&parsed, output).await {
             Ok(code) => code,
-            Err(thrown) => screen.caught(&thrown),
+            Err(exception) => output.caught(&exception),
         }
     })
 }
@@ -45,17 +45,17 @@ fn usage_error(why: &str) -> String {
 }
 
 /// Runs the command, and returns the exit code.
-async fn features(parsed: &Parsed, screen: &mut Screen) -> Result<u8, Thrown> {
+async fn features(parsed: &Parsed, output: &mut Output) -> Result<u8, JavaException> {
     let command = parsed.command().unwrap_or_default();
     match command {
         VERSION_MAPPING => {
-            releases::print_mapping(parsed.text(&RELEASE_VERSION).as_deref(), screen)?;
+            releases::print_mapping(parsed.text(&RELEASE_VERSION).as_deref(), output)?;
             return Ok(0);
         }
         FEATURE_DEPENDENCIES => {
             for asked in parsed.texts(&FEATURE) {
                 let (name, level) = name_and_level(&asked)?;
-                releases::print_dependencies(name, level, screen)?;
+                releases::print_dependencies(name, level, output)?;
             }
             return Ok(0);
         }
@@ -66,35 +66,39 @@ async fn features(parsed: &Parsed, screen: &mut Screen) -> Result<u8, Thrown> {
         (parsed.text(&BOOTSTRAP_SERVER), parsed.text(&BOOTSTRAP_CONTROLLER));
     if servers.is_none() && controllers.is_none() {
         let why = "You must specify either --bootstrap-controller or --bootstrap-server.";
-        screen.complain_text(usage_error(why));
+        output.error_text(usage_error(why));
         return Ok(1);
     }
-    let link = Link::either(servers.as_deref(), controllers.as_deref(), &config)?;
+    let client = LazyAdmin::either(servers.as_deref(), controllers.as_deref(), &config)?;
     match command {
-        DESCRIBE => describe(parsed.number(&NODE_ID), &link, screen).await?,
+        DESCRIBE => describe(parsed.number(&NODE_ID), &client, output).await?,
         DISABLE => {
             let off = parsed.texts(&FEATURE).into_iter().map(|name| (name, 0)).collect();
-            update::update(command, off, parsed, &link, screen).await?;
+            update::update(command, off, parsed, &client, output).await?;
         }
         _ => {
-            let wanted = update::wanted(command, parsed, screen)?;
-            update::update(command, wanted, parsed, &link, screen).await?;
+            let wanted = update::wanted(command, parsed, output)?;
+            update::update(command, wanted, parsed, &client, output).await?;
         }
     }
     Ok(0)
 }
 
-async fn describe(node: Option<i32>, link: &Link, screen: &mut Screen) -> Result<(), Thrown> {
+async fn describe(
+    node: Option<i32>,
+    client: &LazyAdmin,
+    output: &mut Output,
+) -> Result<(), JavaException> {
     if let Some(node) = node.filter(|node| *node < 0) {
         let message = format!("Invalid node id {node}: must be non-negative.");
-        return Err(Thrown::illegal_argument(message));
+        return Err(JavaException::illegal_argument(message));
     }
-    link.reach_wrapped("describeFeatures", screen).await?;
-    let asked = || link.admin.features(node.map(NodeId));
-    let features = link.admin.cluster().retrying(asked).await.map_err(|error| match error {
+    client.reach_wrapped("describeFeatures", output).await?;
+    let asked = || client.admin.features(node.map(NodeId));
+    let features = client.admin.cluster().retrying(asked).await.map_err(|error| match error {
         // The node was not reachable, even after several attempts.
         Error::Unreachable { .. } => unassigned("describeFeatures").in_execution(),
-        error => Thrown::wrapped(error),
+        error => JavaException::wrapped(error),
     })?;
     let epoch = features.epoch.map_or_else(|| "-".into(), |epoch| epoch.to_string());
     for feature in features.known {
@@ -104,7 +108,7 @@ async fn describe(node: Option<i32>, link: &Link, screen: &mut Screen) -> Result
             None => format!("UNKNOWN {level}"),
         };
         let (first, last) = (shown(*feature.supported.start()), shown(*feature.supported.end()));
-        screen.line(format!(
+        output.line(format!(
             "Feature: {:40}  SupportedMinVersion: {first:15}  SupportedMaxVersion: {last:15}  FinalizedVersionLevel: {:15}  Epoch: {epoch}",
             feature.name,
             shown(feature.level),
@@ -113,9 +117,10 @@ async fn describe(node: Option<i32>, link: &Link, screen: &mut Screen) -> Result
     Ok(())
 }
 
-fn name_and_level(text: &str) -> Result<(&str, i16), Thrown> {
-    let failed =
-        |why: &str| Thrown::runtime(format!("Can't parse feature=level string {text}: {why}"));
+fn name_and_level(text: &str) -> Result<(&str, i16), JavaException> {
+    let failed = |why: &str| {
+        JavaException::runtime(format!("Can't parse feature=level string {text}: {why}"))
+    };
     let (name, level) = text.split_once('=').ok_or_else(|| failed("equals sign not found."))?;
     let (name, level) = (name.trim(), level.trim());
     match level.parse() {

@@ -2,7 +2,7 @@
 //!
 //! This data describes Kafka and not the connected cluster: Sapwood's brokers only support `metadata.version`.
 
-use crate::kafka_scripts::{Screen, Thrown};
+use crate::kafka_scripts::{JavaException, Output};
 
 /// The feature that determines which metadata records a cluster can write.
 pub(super) const METADATA_VERSION: &str = "metadata.version";
@@ -81,12 +81,15 @@ pub(super) fn defaults(metadata: i16) -> impl Iterator<Item = (&'static str, i16
 }
 
 /// Runs `version-mapping`.
-pub(super) fn print_mapping(release: Option<&str>, screen: &mut Screen) -> Result<(), Thrown> {
+pub(super) fn print_mapping(
+    release: Option<&str>,
+    output: &mut Output,
+) -> Result<(), JavaException> {
     let release = release.unwrap_or(LATEST);
-    let metadata = metadata_level(release).map_err(Thrown::terse)?;
-    screen.line(format!("{METADATA_VERSION}={metadata} ({release})"));
+    let metadata = metadata_level(release).map_err(JavaException::terse)?;
+    output.line(format!("{METADATA_VERSION}={metadata} ({release})"));
     for (name, level) in defaults(metadata) {
-        screen.line(format!("{name}={level}"));
+        output.line(format!("{name}={level}"));
     }
     Ok(())
 }
@@ -95,28 +98,28 @@ pub(super) fn print_mapping(release: Option<&str>, screen: &mut Screen) -> Resul
 pub(super) fn print_dependencies(
     name: &str,
     level: i16,
-    screen: &mut Screen,
-) -> Result<(), Thrown> {
+    output: &mut Output,
+) -> Result<(), JavaException> {
     if name == METADATA_VERSION {
         let Some(version) = metadata_version(level) else {
-            return Err(Thrown::terse(format!("Unknown metadata.version {level}")));
+            return Err(JavaException::terse(format!("Unknown metadata.version {level}")));
         };
-        screen.line(format!("{name}={level} ({version}) has no dependencies."));
+        output.line(format!("{name}={level} ({version}) has no dependencies."));
         return Ok(());
     }
     let Some(feature) = FEATURES.iter().find(|feature| feature.name == name) else {
-        return Err(Thrown::terse(format!("Unknown feature: {name}")));
+        return Err(JavaException::terse(format!("Unknown feature: {name}")));
     };
     if !(0..=feature.last).contains(&level) {
         let message = format!("No feature:{name} with feature level {level}");
-        return Err(Thrown::illegal_argument(message));
+        return Err(JavaException::illegal_argument(message));
     }
     match feature.needs.filter(|(of, _)| *of == level) {
-        None => screen.line(format!("{name}={level} has no dependencies.")),
+        None => output.line(format!("{name}={level} has no dependencies.")),
         Some((_, metadata)) => {
             let version = metadata_version(metadata).unwrap_or_default();
-            screen.line(format!("{name}={level} requires:"));
-            screen.line(format!("    {METADATA_VERSION}={metadata} ({version})"));
+            output.line(format!("{name}={level} requires:"));
+            output.line(format!("    {METADATA_VERSION}={metadata} ({version})"));
         }
     }
     Ok(())

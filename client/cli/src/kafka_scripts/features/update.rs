@@ -8,23 +8,23 @@ use super::options::{
 };
 use super::releases::{self, METADATA_VERSION};
 use crate::kafka_scripts::argparse::Parsed;
-use crate::kafka_scripts::{Link, Screen, Thrown, hash_map_order};
+use crate::kafka_scripts::{JavaException, LazyAdmin, Output, hash_map_order};
 
 /// Returns the requested feature levels, which are either given individually or derived from `--release-version`.
 pub(super) fn wanted(
     command: &str,
     parsed: &Parsed,
-    screen: &mut Screen,
-) -> Result<Vec<(String, i16)>, Thrown> {
+    output: &mut Output,
+) -> Result<Vec<(String, i16)>, JavaException> {
     let (metadata, named) = (parsed.text(&METADATA), parsed.texts(&FEATURE));
     let mut wanted = Vec::new();
     if let Some(release) = parsed.text(&RELEASE_VERSION) {
         if metadata.is_some() || !named.is_empty() {
-            return Err(Thrown::terse(
+            return Err(JavaException::terse(
                 "Can not specify `release-version` with other feature flags.",
             ));
         }
-        let metadata = releases::metadata_level(&release).map_err(Thrown::terse)?;
+        let metadata = releases::metadata_level(&release).map_err(JavaException::terse)?;
         wanted.push((METADATA_VERSION.to_owned(), metadata));
         // Only a downgrade disables the features that the release does not have.
         let others =
@@ -33,8 +33,8 @@ pub(super) fn wanted(
         return Ok(wanted);
     }
     if let Some(release) = metadata {
-        screen.line(" `metadata` flag is deprecated and may be removed in a future release.");
-        let level = releases::metadata_level(&release).map_err(Thrown::terse)?;
+        output.line(" `metadata` flag is deprecated and may be removed in a future release.");
+        let level = releases::metadata_level(&release).map_err(JavaException::terse)?;
         wanted.push((METADATA_VERSION.to_owned(), level));
     }
     for asked in &named {
@@ -45,28 +45,32 @@ pub(super) fn wanted(
 }
 
 /// Validates the changes like Kafka's client, before sending a request.
-fn check(changes: &[(String, i16)], command: &str) -> Result<(), Thrown> {
+fn check(changes: &[(String, i16)], command: &str) -> Result<(), JavaException> {
     let mut seen: Vec<&str> = Vec::new();
     for (name, level) in changes {
         if *level < 0 {
-            return Err(Thrown::illegal_argument("Cannot specify a negative version level."));
+            return Err(JavaException::illegal_argument(
+                "Cannot specify a negative version level.",
+            ));
         }
         if *level == 0 && command == UPGRADE {
-            return Err(Thrown::illegal_argument(
+            return Err(JavaException::illegal_argument(
                 "The upgradeType flag should be set to SAFE_DOWNGRADE or UNSAFE_DOWNGRADE when the provided maxVersionLevel:0 is < 1.",
             ));
         }
         if seen.contains(&name.as_str()) {
             let message = format!("Feature {name} was specified more than once.");
-            return Err(Thrown::runtime(message));
+            return Err(JavaException::runtime(message));
         }
         seen.push(name);
     }
     if changes.is_empty() {
-        return Err(Thrown::terse(format!("You must specify at least one feature to {command}")));
+        return Err(JavaException::terse(format!(
+            "You must specify at least one feature to {command}"
+        )));
     }
     match seen.iter().any(|name| name.trim().is_empty()) {
-        true => Err(Thrown::illegal_argument("Provided feature can not be empty.")),
+        true => Err(JavaException::illegal_argument("Provided feature can not be empty.")),
         false => Ok(()),
     }
 }
@@ -76,9 +80,9 @@ pub(super) async fn update(
     command: &str,
     changes: Vec<(String, i16)>,
     parsed: &Parsed,
-    link: &Link,
-    screen: &mut Screen,
-) -> Result<(), Thrown> {
+    client: &LazyAdmin,
+    output: &mut Output,
+) -> Result<(), JavaException> {
     check(&changes, command)?;
     let kind = match command {
         UPGRADE => UpgradeType::Upgrade,
@@ -90,18 +94,20 @@ pub(super) async fn update(
     let asked =
         changes.iter().map(|(name, level)| FeatureChange { name: name.clone(), level: *level });
     let asked: Vec<FeatureChange> = asked.collect();
-    let outcome = match link.reach("updateFeatures", screen).await {
-        Ok(()) => link.admin.update_features(&asked, kind, dry_run).await.map_err(Thrown::from),
-        Err(thrown) => Err(thrown),
+    let outcome = match client.reach("updateFeatures", output).await {
+        Ok(()) => {
+            client.admin.update_features(&asked, kind, dry_run).await.map_err(JavaException::from)
+        }
+        Err(exception) => Err(exception),
     };
     changes.sort();
     for (name, level) in &changes {
         let is_off = command == DISABLE;
-        screen.line(match (&outcome, dry_run) {
-            (Err(thrown), _) => {
+        output.line(match (&outcome, dry_run) {
+            (Err(exception), _) => {
                 let could = if dry_run { "Can not" } else { "Could not" };
                 let to = if is_off { String::new() } else { format!(" to {level}") };
-                format!("{could} {command} {name}{to}. {}", thrown.message())
+                format!("{could} {command} {name}{to}. {}", exception.message())
             }
             (Ok(()), _) => {
                 let done = if dry_run { "can be" } else { "was" };
@@ -115,7 +121,7 @@ pub(super) async fn update(
         Ok(()) => Ok(()),
         Err(_) => {
             let all = changes.len();
-            Err(Thrown::terse(format!("{all} out of {all} operation(s) failed.")))
+            Err(JavaException::terse(format!("{all} out of {all} operation(s) failed.")))
         }
     }
 }

@@ -7,7 +7,7 @@ use regex::Regex;
 use super::options::{PARTITIONS, RULE, TOPIC, TOPIC_PARTITIONS};
 use crate::kafka_scripts::java::parse_int;
 use crate::kafka_scripts::topics::include_list;
-use crate::kafka_scripts::{Parsed, Thrown};
+use crate::kafka_scripts::{JavaException, Parsed};
 
 /// A list of rules. A partition must match at least one.
 #[derive(Debug)]
@@ -28,7 +28,7 @@ enum Partitions {
 
 impl Filter {
     /// Reads the rules from `--topic-partitions`, or from `--topic` and `--partitions`.
-    pub(super) fn of(parsed: &Parsed) -> Result<Self, Thrown> {
+    pub(super) fn of(parsed: &Parsed) -> Result<Self, JavaException> {
         if let Some(rules) = parsed.value(TOPIC_PARTITIONS)? {
             let rules =
                 rules.trim_end_matches(',').split(',').map(rule).collect::<Result<_, _>>()?;
@@ -63,19 +63,19 @@ impl Partitions {
     }
 }
 
-fn numbers(list: &str) -> Result<Vec<i32>, Thrown> {
+fn numbers(list: &str) -> Result<Vec<i32>, JavaException> {
     let wrong = || {
         let expected = "--partitions expects a comma separated list of numeric partition ids";
-        Thrown::terse(format!("{expected}, but received: {list}"))
+        JavaException::terse(format!("{expected}, but received: {list}"))
     };
     list.split(',').map(|text| text.parse().map_err(|_| wrong())).collect()
 }
 
-fn rule(text: &str) -> Result<Rule, Thrown> {
+fn rule(text: &str) -> Result<Rule, JavaException> {
     let pattern = Regex::new(RULE).expect("the pattern is a regular expression");
     let Some(groups) = pattern.captures(text) else {
-        let thrown = Thrown::terse(format!("Invalid rule specification: {text}"));
-        return Err(thrown.in_runtime());
+        let exception = JavaException::terse(format!("Invalid rule specification: {text}"));
+        return Err(exception.in_runtime());
     };
     let group =
         |at: usize| groups.get(at).map(|found| found.as_str()).filter(|text| !text.is_empty());

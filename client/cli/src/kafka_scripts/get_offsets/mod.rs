@@ -6,11 +6,11 @@ mod options;
 use std::process::ExitCode;
 
 use client::admin::{Isolation, OffsetAt};
-use client::cluster::Wanted;
+use client::cluster::TopicSelection;
 use protocol::ids::{TimestampMs, TopicName, TopicPartition};
 
-use super::link::{Link, command_config};
-use super::{Parsed, Screen, Script, Stop, Thrown, hash_map_order};
+use super::lazy_admin::{LazyAdmin, command_config};
+use super::{JavaException, Output, Parsed, Script, Stop, hash_map_order};
 use filter::Filter;
 use options::{
     BOOTSTRAP_SERVER, COMMAND_CONFIG, EXCLUDE_INTERNAL, PARSER, PARTITIONS, TIME, TOPIC,
@@ -34,40 +34,40 @@ const TIMES: &[(&str, i64)] = &[
     ("earliest-pending-upload", -6),
 ];
 
-fn run(words: Vec<String>) -> ExitCode {
-    super::start(async move |screen| {
-        let Err(stop) = get_offsets(&words, screen).await else { return 0 };
-        stop.settle(&PARSER, screen).unwrap_or_else(|thrown| {
-            screen.complain(format!("Error occurred: {}", thrown.message()));
+fn run(args: Vec<String>) -> ExitCode {
+    super::start(async move |output| {
+        let Err(stop) = get_offsets(&args, output).await else { return 0 };
+        stop.settle(&PARSER, output).unwrap_or_else(|exception| {
+            output.error(format!("Error occurred: {}", exception.message()));
             1
         })
     })
 }
 
-async fn get_offsets(words: &[String], screen: &mut Screen) -> Result<(), Stop> {
-    let parsed = options::parse(words)?;
+async fn get_offsets(args: &[String], output: &mut Output) -> Result<(), Stop> {
+    let parsed = options::parse(args)?;
     if parsed.has(TOPIC_PARTITIONS) && parsed.count(&[TOPIC, PARTITIONS]) > 0 {
         let message = "--topic-partitions cannot be used with --topic or --partitions";
-        return Err(Thrown::terse(message).into());
+        return Err(JavaException::terse(message).into());
     }
     let at = time(&parsed)?;
     let filter = Filter::of(&parsed)?;
     let mut config = command_config(parsed.value(COMMAND_CONFIG)?.as_deref())?;
     config.set("client.id", "GetOffsetShell");
-    let link = Link::new(parsed.value(BOOTSTRAP_SERVER)?.as_deref(), &config)?;
-    let partitions = partitions(&parsed, &filter, &link, screen).await?;
+    let client = LazyAdmin::new(parsed.value(BOOTSTRAP_SERVER)?.as_deref(), &config)?;
+    let partitions = partitions(&parsed, &filter, &client, output).await?;
     if partitions.is_empty() {
         let message = "Could not match any topic-partitions with the specified filters";
-        return Err(Thrown::terse(message).into());
+        return Err(JavaException::terse(message).into());
     }
-    Ok(print(&partitions, at, &link, screen).await?)
+    Ok(print(&partitions, at, &client, output).await?)
 }
 
-fn time(parsed: &Parsed) -> Result<OffsetAt, Thrown> {
+fn time(parsed: &Parsed) -> Result<OffsetAt, JavaException> {
     let text = parsed.value(TIME)?.unwrap_or_default();
     let named = TIMES.iter().find(|(name, _)| *name == text).map(|(_, number)| *number);
     let malformed = || {
-        Thrown::terse(format!(
+        JavaException::terse(format!(
             "Malformed time argument {text}. Please use -1 or latest / -2 or earliest / -3 or max-timestamp / -4 or \
              earliest-local / -5 or latest-tiered / -6 or earliest-pending-upload, or a specified long format timestamp"
         ))
@@ -80,11 +80,11 @@ fn time(parsed: &Parsed) -> Result<OffsetAt, Thrown> {
 async fn partitions(
     parsed: &Parsed,
     filter: &Filter,
-    link: &Link,
-    screen: &mut Screen,
-) -> Result<Vec<TopicPartition>, Thrown> {
-    link.reach_wrapped("listTopics", screen).await?;
-    let view = link.admin.cluster().refresh(Wanted::All).await?;
+    client: &LazyAdmin,
+    output: &mut Output,
+) -> Result<Vec<TopicPartition>, JavaException> {
+    client.reach_wrapped("listTopics", output).await?;
+    let view = client.admin.cluster().refresh(TopicSelection::All).await?;
     let exclude = parsed.has(EXCLUDE_INTERNAL);
     let topics = view.topics.values().filter(|topic| !(exclude && topic.internal));
     let topics = topics.filter(|topic| filter.takes_topic(&topic.name)).collect();
@@ -96,11 +96,11 @@ async fn partitions(
 async fn print(
     partitions: &[TopicPartition],
     at: OffsetAt,
-    link: &Link,
-    screen: &mut Screen,
-) -> Result<(), Thrown> {
+    client: &LazyAdmin,
+    output: &mut Output,
+) -> Result<(), JavaException> {
     let wanted = partitions.iter().map(|of| (of.clone(), at)).collect();
-    let mut listed = link.admin.list_offsets(&wanted, Isolation::ReadUncommitted).await?;
+    let mut listed = client.admin.list_offsets(&wanted, Isolation::ReadUncommitted).await?;
     let mut found: Vec<(String, &TopicName, i32, i64)> = Vec::new();
     for of in partitions {
         match listed.remove(of) {
@@ -109,16 +109,16 @@ async fn print(
                     .offset
                     .map(|offset| (of.to_string(), &of.topic, of.partition.get(), offset.get())),
             ),
-            Some(Err(error)) => screen.complain(format!(
+            Some(Err(error)) => output.error(format!(
                 "Skip getting offsets for topic-partition {of} due to error: {}",
-                Thrown::from(error)
+                JavaException::from(error)
             )),
             None => {}
         }
     }
     found.sort();
     for (_, topic, partition, offset) in found {
-        screen.line(format!("{topic}:{partition}:{offset}"));
+        output.line(format!("{topic}:{partition}:{offset}"));
     }
     Ok(())
 }

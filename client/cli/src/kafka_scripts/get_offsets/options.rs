@@ -72,8 +72,8 @@ pub(super) const PARSER: Parser = Parser::new(
 );
 
 /// Parses and validates the command line.
-pub(super) fn parse(words: &[String]) -> Result<Parsed, Stop> {
-    let parsed = PARSER.parse(words)?;
+pub(super) fn parse(args: &[String]) -> Result<Parsed, Stop> {
+    let parsed = PARSER.parse(args)?;
     parsed.help_or_version("An interactive shell for getting topic-partition offsets.")?;
     parsed.require(&[BOOTSTRAP_SERVER])?;
     let servers = parsed.value(BOOTSTRAP_SERVER)?.unwrap_or_default();

@@ -11,7 +11,7 @@ mod parse;
 
 use std::process::ExitCode;
 
-use super::{Screen, Stop, Thrown};
+use super::{JavaException, Output, Stop};
 pub(super) use breaks::pieces;
 pub use parse::Parsed;
 
@@ -50,7 +50,7 @@ impl Kind {
 
 /// The number of arguments that an option takes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Takes {
+enum Arity {
     Nothing,
     Required,
     Optional,
@@ -62,7 +62,7 @@ pub struct Opt {
     /// The name without dashes.
     pub name: &'static str,
     description: &'static str,
-    takes: Takes,
+    arity: Arity,
     kind: Kind,
     /// The name of the argument on the help page.
     argument: &'static str,
@@ -84,7 +84,7 @@ impl Opt {
         Self {
             name,
             description,
-            takes: Takes::Nothing,
+            arity: Arity::Nothing,
             kind: Kind::Text,
             argument: "",
             default: None,
@@ -101,7 +101,7 @@ impl Opt {
         argument: &'static str,
         description: &'static str,
     ) -> Self {
-        Self { takes: Takes::Required, argument, ..Self::flag(name, description) }
+        Self { arity: Arity::Required, argument, ..Self::flag(name, description) }
     }
 
     /// Sets the type of the argument.
@@ -111,7 +111,7 @@ impl Opt {
 
     /// Makes the argument optional.
     pub const fn optional(self) -> Self {
-        Self { takes: Takes::Optional, ..self }
+        Self { arity: Arity::Optional, ..self }
     }
 
     /// Sets the default value.
@@ -135,9 +135,9 @@ impl Opt {
     }
 
     /// Creates joptsimple's exception for an invalid value of this option.
-    pub(super) fn invalid(self, value: &str) -> Thrown {
+    pub(super) fn invalid(self, value: &str) -> JavaException {
         let message = format!("Cannot parse argument '{value}' of option {}", self.name);
-        Thrown::new("joptsimple.OptionArgumentConversionException", message)
+        JavaException::new("joptsimple.OptionArgumentConversionException", message)
     }
 
     const fn for_help(self) -> Self {
@@ -167,12 +167,12 @@ impl Parser {
     /// Runs a tool. If it throws an exception, prints only the exception's message.
     pub(super) fn run(
         &self,
-        words: &[String],
-        tool: impl AsyncFnOnce(&[String], &mut Screen) -> Result<(), Stop>,
+        args: &[String],
+        tool: impl AsyncFnOnce(&[String], &mut Output) -> Result<(), Stop>,
     ) -> ExitCode {
-        super::start(async move |screen| match tool(words, screen).await {
+        super::start(async move |output| match tool(args, output).await {
             Ok(()) => 0,
-            Err(stop) => stop.end(self, screen),
+            Err(stop) => stop.end(self, output),
         })
     }
 

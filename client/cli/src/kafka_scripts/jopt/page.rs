@@ -1,6 +1,6 @@
 //! The help page: joptsimple's two-column layout, 80 characters wide.
 
-use super::{Opt, Parser, Takes, breaks};
+use super::{Arity, Opt, Parser, breaks};
 
 /// The width of the page.
 const WIDTH: usize = 80;
@@ -34,10 +34,10 @@ fn left(option: &Opt) -> String {
         "" => option.kind.name().to_owned(),
         argument => format!("{}: {argument}", option.kind.name()),
     };
-    let argument = match option.takes {
-        Takes::Nothing => String::new(),
-        Takes::Required => format!(" <{argument}>"),
-        Takes::Optional => format!(" [{argument}]"),
+    let argument = match option.arity {
+        Arity::Nothing => String::new(),
+        Arity::Required => format!(" <{argument}>"),
+        Arity::Optional => format!(" [{argument}]"),
     };
     format!("{star}{dashes}{}{argument}", option.name)
 }

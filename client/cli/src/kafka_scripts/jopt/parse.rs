@@ -1,15 +1,15 @@
 //! Parsing command lines, with joptsimple's errors.
 
-use super::{Opt, Parser, Takes};
+use super::{Arity, Opt, Parser};
 use crate::kafka_scripts::{
-    Stop, Thrown, hash_map_order, hash_order, java::string_hash, removed_flags::Tool,
+    JavaException, Stop, hash_map_order, hash_order, java::string_hash, removed_flags::Tool,
 };
 
 /// A parsed command line.
 #[derive(Clone, Debug, Default)]
 pub struct Parsed {
-    /// The total number of words.
-    pub(super) words: usize,
+    /// The total number of arguments.
+    pub(super) arg_count: usize,
     /// The names of the options in the order of the command line.
     order: Vec<&'static str>,
     /// The options that were given, with their values.
@@ -19,26 +19,26 @@ pub struct Parsed {
 }
 
 /// Creates a joptsimple exception.
-fn thrown(class: &str, message: String) -> Thrown {
-    Thrown::new(&format!("joptsimple.{class}"), message)
+fn exception(class: &str, message: String) -> JavaException {
+    JavaException::new(&format!("joptsimple.{class}"), message)
 }
 
-fn unrecognized(name: &str) -> Thrown {
-    thrown("UnrecognizedOptionException", format!("{name} is not a recognized option"))
+fn unrecognized(name: &str) -> JavaException {
+    exception("UnrecognizedOptionException", format!("{name} is not a recognized option"))
 }
 
 impl Parser {
     /// Parses the command line. Values are only validated when they are read.
-    pub fn parse(&self, words: &[String]) -> Result<Parsed, Stop> {
-        self.read(words).or_else(|_| {
+    pub fn parse(&self, args: &[String]) -> Result<Parsed, Stop> {
+        self.read(args).or_else(|_| {
             let tool = Tool { script: self.script(), knows: &|name| self.knows(name) };
-            Ok(self.read(&tool.modernize(words).map_err(Stop::Instead)?)?)
+            Ok(self.read(&tool.modernize(args).map_err(Stop::Instead)?)?)
         })
     }
 
-    fn read(&self, words: &[String]) -> Result<Parsed, Thrown> {
-        let mut parsed = Parsed { words: words.len(), ..Parsed::default() };
-        let mut rest = words.iter().map(String::as_str).peekable();
+    fn read(&self, args: &[String]) -> Result<Parsed, JavaException> {
+        let mut parsed = Parsed { arg_count: args.len(), ..Parsed::default() };
+        let mut rest = args.iter().map(String::as_str).peekable();
         while let Some(word) = rest.next() {
             match word {
                 "--" => {
@@ -68,7 +68,7 @@ impl Parser {
         long: bool,
         rest: &mut std::iter::Peekable<impl Iterator<Item = &'a str>>,
         parsed: &mut Parsed,
-    ) -> Result<(), Thrown> {
+    ) -> Result<(), JavaException> {
         let (name, value) = match word.split_once('=') {
             Some((name, value)) => (name, Some(value)),
             None => (word, None),
@@ -77,20 +77,20 @@ impl Parser {
             let first = word.chars().next().map(String::from).unwrap_or_default();
             return Err(unrecognized(if long { name } else { &first }));
         };
-        let value = match (option.takes, value) {
-            (Takes::Nothing, _) => None,
+        let value = match (option.arity, value) {
+            (Arity::Nothing, _) => None,
             (_, Some(value)) => Some(value),
-            (Takes::Required, None) => Some(rest.next().ok_or_else(|| {
+            (Arity::Required, None) => Some(rest.next().ok_or_else(|| {
                 let message = format!("Option {} requires an argument", option.name);
-                thrown("OptionMissingRequiredArgumentException", message)
+                exception("OptionMissingRequiredArgumentException", message)
             })?),
-            (Takes::Optional, None) => rest.next_if(|next| is_argument(option, next)),
+            (Arity::Optional, None) => rest.next_if(|next| is_argument(option, next)),
         };
         parsed.add(option, value);
         Ok(())
     }
 
-    fn check_required(&self, parsed: &Parsed) -> Result<(), Thrown> {
+    fn check_required(&self, parsed: &Parsed) -> Result<(), JavaException> {
         let missing: Vec<String> = self
             .all()
             .filter(|option| option.required && !parsed.has(*option))
@@ -101,10 +101,10 @@ impl Parser {
         }
         let missing = hash_map_order(missing, String::clone).join(", ");
         let message = format!("Missing required option(s) [{missing}]");
-        Err(thrown("MissingRequiredOptionsException", message))
+        Err(exception("MissingRequiredOptionsException", message))
     }
 
-    fn check_available(&self, parsed: &Parsed) -> Result<(), Thrown> {
+    fn check_available(&self, parsed: &Parsed) -> Result<(), JavaException> {
         let given = |name: &&str| self.option(name).is_some_and(|option| parsed.has(option));
         let unavailable = |option: &Opt| {
             !option.available_if.is_empty()
@@ -122,7 +122,7 @@ impl Parser {
         let message = format!(
             "Option(s) [{unavailable}] are unavailable given other options on the command line"
         );
-        Err(thrown("UnavailableOptionException", message))
+        Err(exception("UnavailableOptionException", message))
     }
 }
 
@@ -170,7 +170,7 @@ impl Parsed {
     }
 
     /// Returns the option's values, or its default. Fails if one has the wrong type.
-    pub fn values(&self, option: Opt) -> Result<Vec<String>, Thrown> {
+    pub fn values(&self, option: Opt) -> Result<Vec<String>, JavaException> {
         let values = self.texts(option);
         match values.iter().find(|value| !option.kind.takes(value)) {
             None => Ok(values),
@@ -179,19 +179,19 @@ impl Parsed {
     }
 
     /// Returns the option's only value, or its default.
-    pub fn value(&self, option: Opt) -> Result<Option<String>, Thrown> {
+    pub fn value(&self, option: Opt) -> Result<Option<String>, JavaException> {
         let mut values = self.values(option)?;
         if values.len() > 1 {
             let name = option.name;
             let message =
                 format!("Found multiple arguments for option {name}, but you asked for only one");
-            return Err(thrown("MultipleArgumentsForOptionException", message));
+            return Err(exception("MultipleArgumentsForOptionException", message));
         }
         Ok(values.pop())
     }
 
     /// Returns the option's only value as a number.
-    pub fn number<N: std::str::FromStr>(&self, option: Opt) -> Result<Option<N>, Thrown> {
+    pub fn number<N: std::str::FromStr>(&self, option: Opt) -> Result<Option<N>, JavaException> {
         Ok(self.value(option)?.and_then(|value| value.trim().parse().ok()))
     }
 }
@@ -207,7 +207,7 @@ mod tests {
     const STATE: Opt = Opt::value("state", "", "").optional();
     const PARSER: Parser = Parser::new("kafka-x", &[LIST, TOPIC, COUNT, STATE]);
 
-    fn parse(line: &str) -> Result<Parsed, Thrown> {
+    fn parse(line: &str) -> Result<Parsed, JavaException> {
         PARSER.read(&line.split(' ').map(str::to_owned).collect::<Vec<_>>())
     }
 

@@ -7,7 +7,7 @@ use protocol::ids::{NodeId, TopicPartition};
 use serde_json::{Value, json};
 
 use crate::kafka_scripts::java::join;
-use crate::kafka_scripts::{Thrown, broker_ids, duplicates, json, partition_hash};
+use crate::kafka_scripts::{JavaException, broker_ids, duplicates, json, partition_hash};
 
 /// The only version of the file format.
 const VERSION: i32 = 1;
@@ -41,7 +41,7 @@ pub(super) struct Assignment {
 
 impl Assignment {
     /// Parses a file.
-    pub(super) fn read(text: &str) -> Result<Self, Thrown> {
+    pub(super) fn read(text: &str) -> Result<Self, JavaException> {
         let file: Value =
             serde_json::from_str(text).map_err(|error| wrong_file(error.to_string()))?;
         let mut assignment = Self::default();
@@ -51,7 +51,7 @@ impl Assignment {
         Ok(assignment)
     }
 
-    fn add(&mut self, entry: &Value) -> Result<(), Thrown> {
+    fn add(&mut self, entry: &Value) -> Result<(), JavaException> {
         let id = json::partition(entry)?;
         let broker = |id: &Value| json::integer(id).map(NodeId);
         let replicas = json::list(json::field(entry, "replicas")?, broker)?;
@@ -79,7 +79,7 @@ impl Assignment {
     }
 
     /// Like [`Assignment::replicas`], but fails if the assignment is invalid.
-    pub(super) fn executable(&self) -> Result<Replicas, Thrown> {
+    pub(super) fn executable(&self) -> Result<Replicas, JavaException> {
         if self.partitions.is_empty() {
             return Err(failed("Partition reassignment list cannot be empty"));
         }
@@ -111,7 +111,7 @@ impl Assignment {
 }
 
 /// Parses the topics in a file for `--generate`.
-pub(super) fn topics(text: &str) -> Result<Vec<String>, Thrown> {
+pub(super) fn topics(text: &str) -> Result<Vec<String>, JavaException> {
     let file: Value = serde_json::from_str(text)
         .map_err(|_| wrong_file("The input string is not a valid JSON"))?;
     let topic = |entry: &Value| json::text(json::field(entry, "topic")?);
@@ -119,7 +119,7 @@ pub(super) fn topics(text: &str) -> Result<Vec<String>, Thrown> {
 }
 
 /// Returns the elements of the array field `name`, or an empty slice if the field is missing.
-fn entries<'a>(file: &'a Value, name: &str) -> Result<&'a [Value], Thrown> {
+fn entries<'a>(file: &'a Value, name: &str) -> Result<&'a [Value], JavaException> {
     let version = json::optional(file, "version")?.map_or(Ok(VERSION), json::integer)?;
     if version != VERSION {
         return Err(wrong_file(format!("Not supported version field value {version}")));
@@ -145,13 +145,13 @@ pub(super) fn to_json(replicas: &Replicas, log_dirs: &BTreeMap<Replica, String>)
 }
 
 /// Creates the exception for a request that cannot be carried out.
-pub(super) fn failed(message: impl Into<String>) -> Thrown {
-    Thrown::new("org.apache.kafka.tools.AdminCommandFailedException", message)
+pub(super) fn failed(message: impl Into<String>) -> JavaException {
+    JavaException::new("org.apache.kafka.tools.AdminCommandFailedException", message)
 }
 
 /// Creates the exception for invalid input.
-pub(super) fn wrong_file(message: impl Into<String>) -> Thrown {
-    Thrown::new("org.apache.kafka.tools.AdminOperationException", message)
+pub(super) fn wrong_file(message: impl Into<String>) -> JavaException {
+    JavaException::new("org.apache.kafka.tools.AdminOperationException", message)
 }
 
 #[cfg(test)]

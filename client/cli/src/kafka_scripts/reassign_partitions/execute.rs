@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use client::admin::{Reassignment, ReplicationFactor, Target};
-use client::cluster::{ClusterView, Wanted};
+use client::cluster::{ClusterView, TopicSelection};
 use protocol::ErrorCode;
 use protocol::ids::{NodeId, TopicPartition};
 
@@ -17,7 +17,7 @@ use super::throttles::{self, plural};
 use super::{existing, log_dirs, replicas_of};
 use crate::kafka_scripts::java::join;
 use crate::kafka_scripts::{
-    Link, Parsed, Screen, Thrown, broker_ids, hash_order, json, partition_hash,
+    JavaException, LazyAdmin, Output, Parsed, broker_ids, hash_order, json, partition_hash,
 };
 
 const ONGOING: &str = "Cannot execute because there is an existing partition assignment.  Use --additional to override this \
@@ -29,38 +29,38 @@ const VERIFY_LATER: &str = "Warning: You must run --verify periodically, until t
 /// Starts the reassignments in the file, and prints the current assignment for a rollback.
 pub(super) async fn execute(
     parsed: &Parsed,
-    link: &Link,
-    screen: &mut Screen,
-) -> Result<(), Thrown> {
+    client: &LazyAdmin,
+    output: &mut Output,
+) -> Result<(), JavaException> {
     let text = json::file(&parsed.value(REASSIGNMENT_JSON_FILE)?.unwrap_or_default())?;
     let rates = Rates::of(parsed)?;
     let timeout = timeout(parsed)?;
     let file = Assignment::read(&text)?;
     let targets = file.executable()?;
-    let ongoing = super::ongoing(link, screen).await?;
+    let ongoing = super::ongoing(client, output).await?;
     if !parsed.has(ADDITIONAL) && !ongoing.is_empty() {
-        return Err(Thrown::terse(ONGOING));
+        return Err(JavaException::terse(ONGOING));
     }
-    let view = link.admin.cluster().refresh(Wanted::All).await?;
+    let view = client.admin.cluster().refresh(TopicSelection::All).await?;
     check_brokers(&view, &targets)?;
     let current = current(&view, &targets)?;
-    let dirs = log_dirs::current(link, replicas_of(&current, &view)).await?;
-    screen.line("Current partition replica assignment\n");
-    screen.line(assignment::to_json(&current, &dirs));
-    screen.line("\nSave this to use as the --reassignment-json-file option during rollback");
-    rates.set(link, &Moves { ongoing, current, targets: &targets, file: &file }, screen).await?;
+    let dirs = log_dirs::current(client, replicas_of(&current, &view)).await?;
+    output.line("Current partition replica assignment\n");
+    output.line(assignment::to_json(&current, &dirs));
+    output.line("\nSave this to use as the --reassignment-json-file option during rollback");
+    rates.set(client, &Moves { ongoing, current, targets: &targets, file: &file }, output).await?;
     let factor = match parsed.has(KEEP_FACTOR) {
         true => ReplicationFactor::MustStay,
         false => ReplicationFactor::MayChange,
     };
     let wanted = targets.iter().map(|(id, replicas)| (id.clone(), Some(replicas.clone())));
-    change(link, wanted.collect(), factor, |_| "Error reassigning partition(s):".into()).await?;
+    change(client, wanted.collect(), factor, |_| "Error reassigning partition(s):".into()).await?;
     let (count, names) = (plural(targets.len()), join(targets.keys(), ","));
-    screen.line(format!("Successfully started partition reassignment{count} for {names}"));
-    log_dirs::start_moves(link, file.log_dirs, timeout, screen).await
+    output.line(format!("Successfully started partition reassignment{count} for {names}"));
+    log_dirs::start_moves(client, file.log_dirs, timeout, output).await
 }
 
-fn timeout(parsed: &Parsed) -> Result<Duration, Thrown> {
+fn timeout(parsed: &Parsed) -> Result<Duration, JavaException> {
     let millis: i64 = parsed.number(TIMEOUT)?.unwrap_or_default();
     Ok(Duration::from_millis(millis.try_into().unwrap_or(0)))
 }
@@ -80,31 +80,36 @@ struct Rates {
 }
 
 impl Rates {
-    fn of(parsed: &Parsed) -> Result<Self, Thrown> {
-        let rate = |option| -> Result<Option<i64>, Thrown> {
+    fn of(parsed: &Parsed) -> Result<Self, JavaException> {
+        let rate = |option| -> Result<Option<i64>, JavaException> {
             Ok(parsed.number(option)?.filter(|rate| *rate >= 0))
         };
         Ok(Self { between_brokers: rate(THROTTLE)?, between_log_dirs: rate(LOG_DIRS_THROTTLE)? })
     }
 
-    async fn set(&self, link: &Link, moves: &Moves<'_>, screen: &mut Screen) -> Result<(), Thrown> {
+    async fn set(
+        &self,
+        client: &LazyAdmin,
+        moves: &Moves<'_>,
+        output: &mut Output,
+    ) -> Result<(), JavaException> {
         if self.between_brokers.or(self.between_log_dirs).is_some() {
-            screen.line(VERIFY_LATER);
+            output.line(VERIFY_LATER);
         }
         if let Some(rate) = self.between_brokers {
             let Moves { ongoing, current, targets, .. } = moves;
-            throttles::limit_copies(link, ongoing, current, targets, rate).await?;
-            screen.line(format!("The inter-broker throttle limit was set to {rate} B/s"));
+            throttles::limit_copies(client, ongoing, current, targets, rate).await?;
+            output.line(format!("The inter-broker throttle limit was set to {rate} B/s"));
         }
         if let Some(rate) = self.between_log_dirs {
-            throttles::limit_log_dirs(link, moves.file.log_dirs.keys(), rate).await?;
-            screen.line(format!("The replica-alter-dir throttle limit was set to {rate} B/s"));
+            throttles::limit_log_dirs(client, moves.file.log_dirs.keys(), rate).await?;
+            output.line(format!("The replica-alter-dir throttle limit was set to {rate} B/s"));
         }
         Ok(())
     }
 }
 
-fn check_brokers(view: &ClusterView, targets: &Replicas) -> Result<(), Thrown> {
+fn check_brokers(view: &ClusterView, targets: &Replicas) -> Result<(), JavaException> {
     let wanted: BTreeSet<NodeId> = targets.values().flatten().copied().collect();
     let wanted = broker_ids::set_order(wanted.into_iter().collect());
     match wanted.iter().find(|id| !view.brokers.contains_key(id)) {
@@ -114,7 +119,7 @@ fn check_brokers(view: &ClusterView, targets: &Replicas) -> Result<(), Thrown> {
 }
 
 /// Returns the current replicas of these partitions.
-fn current(view: &ClusterView, of: &Replicas) -> Result<Replicas, Thrown> {
+fn current(view: &ClusterView, of: &Replicas) -> Result<Replicas, JavaException> {
     let topics: BTreeSet<String> = of.keys().map(|id| id.topic.to_string()).collect();
     existing(view, topics.into_iter().collect())?;
     let missing: Vec<_> = of.keys().filter(|id| view.partition(id).is_none()).collect();
@@ -124,60 +129,60 @@ fn current(view: &ClusterView, of: &Replicas) -> Result<Replicas, Thrown> {
     }
     let missing = hash_order(missing, |id| partition_hash(id));
     let message = format!("Unable to find partition: {}", join(missing, ", "));
-    Err(Thrown::of_code(ErrorCode::UnknownTopicOrPartition, Some(&message)).in_execution())
+    Err(JavaException::of_code(ErrorCode::UnknownTopicOrPartition, Some(&message)).in_execution())
 }
 
 /// Cancels the current reassignments of the partitions in the file.
 pub(super) async fn cancel(
     parsed: &Parsed,
-    link: &Link,
-    screen: &mut Screen,
-) -> Result<(), Thrown> {
+    client: &LazyAdmin,
+    output: &mut Output,
+) -> Result<(), JavaException> {
     let text = json::file(&parsed.value(REASSIGNMENT_JSON_FILE)?.unwrap_or_default())?;
     let timeout = timeout(parsed)?;
     let file = Assignment::read(&text)?;
     let partitions = file.replicas();
-    let mut moving = super::ongoing(link, screen).await?;
+    let mut moving = super::ongoing(client, output).await?;
     moving.retain(|id, _| partitions.contains_key(id));
     if moving.is_empty() {
-        screen.line("None of the specified partition reassignments are active.");
+        output.line("None of the specified partition reassignments are active.");
     } else {
         let back = moving.keys().map(|id| (id.clone(), None)).collect();
-        change(link, back, ReplicationFactor::MayChange, |count| {
+        change(client, back, ReplicationFactor::MayChange, |count| {
             format!("Error cancelling partition reassignment{} for:", plural(count))
         })
         .await?;
         let (count, names) = (plural(moving.len()), join(moving.keys(), ","));
-        screen.line(format!("Successfully cancelled partition reassignment{count} for: {names}"));
+        output.line(format!("Successfully cancelled partition reassignment{count} for: {names}"));
     }
-    let back = log_dirs::moving(link, &file.log_dirs).await?;
+    let back = log_dirs::moving(client, &file.log_dirs).await?;
     match back.is_empty() {
         // Like Kafka's tool, print this message without a line break.
-        true => screen.text("None of the specified partition moves are active."),
-        false => log_dirs::start_moves(link, back, timeout, screen).await?,
+        true => output.text("None of the specified partition moves are active."),
+        false => log_dirs::start_moves(client, back, timeout, output).await?,
     }
     match parsed.has(PRESERVE_THROTTLES) {
         true => Ok(()),
-        false => throttles::clear(link, &partitions, screen).await,
+        false => throttles::clear(client, &partitions, output).await,
     }
 }
 
 /// Sends the reassignments to the controller. Failures are listed below a heading, which `headline` builds from their count.
 async fn change(
-    link: &Link,
+    client: &LazyAdmin,
     targets: Vec<(TopicPartition, Target)>,
     factor: ReplicationFactor,
     headline: impl Fn(usize) -> String,
-) -> Result<(), Thrown> {
-    let mut each = link.admin.reassign_each(&targets, factor).await?;
+) -> Result<(), JavaException> {
+    let mut each = client.admin.reassign_each(&targets, factor).await?;
     each.sort_by(|(one, _), (other, _)| one.cmp(other));
     let refused = each.into_iter().filter_map(|(id, done)| {
-        let thrown = Thrown::from(done.err()?);
-        Some(format!("{id}: {}", thrown.message()))
+        let exception = JavaException::from(done.err()?);
+        Some(format!("{id}: {}", exception.message()))
     });
     let refused: Vec<String> = refused.collect();
     match refused.len() {
         0 => Ok(()),
-        count => Err(Thrown::terse(format!("{}\n{}", headline(count), refused.join("\n")))),
+        count => Err(JavaException::terse(format!("{}\n{}", headline(count), refused.join("\n")))),
     }
 }

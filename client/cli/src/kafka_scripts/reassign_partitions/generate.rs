@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use client::cluster::{ClusterView, Wanted};
+use client::cluster::{ClusterView, TopicSelection};
 use protocol::ids::{NodeId, TopicName};
 use protocol::placement::Planner;
 
@@ -14,35 +14,37 @@ use super::options::{BROKER_LIST, DISABLE_RACK_AWARE, TOPICS_TO_MOVE_JSON_FILE};
 use super::{existing, log_dirs, replicas_of};
 use crate::commands::placement;
 use crate::kafka_scripts::java::string_hash;
-use crate::kafka_scripts::{Link, Parsed, Screen, Thrown, broker_ids, duplicates, json};
+use crate::kafka_scripts::{
+    JavaException, LazyAdmin, Output, Parsed, broker_ids, duplicates, json,
+};
 
 /// Prints the current and the proposed assignment.
 pub(super) async fn generate(
     parsed: &Parsed,
-    link: &Link,
-    screen: &mut Screen,
-) -> Result<(), Thrown> {
+    client: &LazyAdmin,
+    output: &mut Output,
+) -> Result<(), JavaException> {
     let text = json::file(&parsed.value(TOPICS_TO_MOVE_JSON_FILE)?.unwrap_or_default())?;
     let brokers = brokers(&parsed.value(BROKER_LIST)?.unwrap_or_default())?;
     let topics = topics(&text)?;
-    link.reach("listNodes", screen).await.map_err(Thrown::in_execution)?;
-    let mut view = ClusterView::clone(&*link.admin.cluster().refresh(Wanted::All).await?);
+    client.reach("listNodes", output).await.map_err(JavaException::in_execution)?;
+    let mut view = ClusterView::clone(&*client.admin.cluster().refresh(TopicSelection::All).await?);
     let topics: BTreeSet<TopicName> =
         existing(&view, topics)?.into_iter().map(|topic| topic.name.clone()).collect();
     view.topics.retain(|name, _| topics.contains(name));
     let current = held(&view);
-    let dirs = log_dirs::current(link, replicas_of(&current, &view)).await?;
+    let dirs = log_dirs::current(client, replicas_of(&current, &view)).await?;
     view.brokers.retain(|id, _| brokers.contains(id));
     arrange_racks(&mut view, !parsed.has(DISABLE_RACK_AWARE))?;
     let proposed = proposed(&view)?;
-    screen.line("Current partition replica assignment");
-    screen.line(assignment::to_json(&current, &dirs));
-    screen.line("\nProposed partition reassignment configuration");
-    screen.line(assignment::to_json(&proposed, &Default::default()));
+    output.line("Current partition replica assignment");
+    output.line(assignment::to_json(&current, &dirs));
+    output.line("\nProposed partition reassignment configuration");
+    output.line(assignment::to_json(&proposed, &Default::default()));
     Ok(())
 }
 
-fn brokers(list: &str) -> Result<Vec<NodeId>, Thrown> {
+fn brokers(list: &str) -> Result<Vec<NodeId>, JavaException> {
     let ids = list.trim_end_matches(',').split(',').map(broker_ids::parse);
     let ids = ids.collect::<Result<Vec<_>, _>>()?;
     let twice = duplicates(&ids, broker_ids::hash);
@@ -55,7 +57,7 @@ fn brokers(list: &str) -> Result<Vec<NodeId>, Thrown> {
     }
 }
 
-fn topics(text: &str) -> Result<Vec<String>, Thrown> {
+fn topics(text: &str) -> Result<Vec<String>, JavaException> {
     let topics = assignment::topics(text)?;
     let twice = duplicates(&topics, |topic| string_hash(topic));
     match twice.is_empty() {
@@ -74,7 +76,7 @@ fn held(view: &ClusterView) -> Replicas {
 }
 
 /// Clears the racks if rack awareness is disabled. Otherwise, either all brokers or none must have a rack.
-fn arrange_racks(view: &mut ClusterView, matter: bool) -> Result<(), Thrown> {
+fn arrange_racks(view: &mut ClusterView, matter: bool) -> Result<(), JavaException> {
     if !matter {
         view.brokers.values_mut().for_each(|broker| broker.rack = None);
     }
@@ -89,11 +91,11 @@ fn arrange_racks(view: &mut ClusterView, matter: bool) -> Result<(), Thrown> {
 }
 
 /// Proposes replicas on the brokers of the view.
-fn proposed(view: &ClusterView) -> Result<Replicas, Thrown> {
+fn proposed(view: &ClusterView) -> Result<Replicas, JavaException> {
     let held = held(view);
     let factor = held.values().map(Vec::len).max().unwrap_or(0);
     let refused =
-        |message: String| Err(Thrown::kafka("InvalidReplicationFactorException", message));
+        |message: String| Err(JavaException::kafka("InvalidReplicationFactorException", message));
     match view.brokers.len() {
         0 if factor > 0 => {
             return refused(
@@ -127,7 +129,10 @@ mod tests {
     use super::*;
 
     /// Returns the proposal for these topics and brokers: the replicas of each partition, by topic.
-    fn proposal(brokers: &[i32], topics: &[&[&[i32]]]) -> Result<Vec<Vec<Vec<i32>>>, Thrown> {
+    fn proposal(
+        brokers: &[i32],
+        topics: &[&[&[i32]]],
+    ) -> Result<Vec<Vec<Vec<i32>>>, JavaException> {
         let broker = |id: &i32| {
             let id = NodeId(*id);
             (id, Broker { id, address: Address::new("localhost", 9092), rack: None })

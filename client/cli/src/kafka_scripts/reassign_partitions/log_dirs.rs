@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep};
 use super::assignment::{Replica, failed};
 use super::throttles::plural;
 use crate::kafka_scripts::java::join;
-use crate::kafka_scripts::{Link, Screen, Thrown};
+use crate::kafka_scripts::{JavaException, LazyAdmin, Output};
 
 /// The delay before a broker is asked again to move a replica that it does not have yet.
 const RETRY_DELAY: Duration = Duration::from_millis(100);
@@ -26,16 +26,20 @@ pub(super) struct Location {
 
 /// Returns the locations of these replicas.
 pub(super) async fn locations(
-    link: &Link,
+    client: &LazyAdmin,
     replicas: impl Iterator<Item = Replica>,
-) -> Result<BTreeMap<Replica, Location>, Thrown> {
+) -> Result<BTreeMap<Replica, Location>, JavaException> {
     let mut by_broker: BTreeMap<NodeId, Vec<TopicPartition>> = BTreeMap::new();
     for replica in replicas {
         by_broker.entry(replica.broker).or_default().push(replica.of);
     }
     let mut locations = BTreeMap::new();
     for (broker, partitions) in by_broker {
-        let dirs = link.admin.log_dirs_with(broker, &partitions).await.map_err(Thrown::wrapped)?;
+        let dirs = client
+            .admin
+            .log_dirs_with(broker, &partitions)
+            .await
+            .map_err(JavaException::wrapped)?;
         for of in partitions {
             locations.insert(Replica { broker, of }, Location::default());
         }
@@ -54,19 +58,19 @@ pub(super) async fn locations(
 
 /// Returns the directories of those replicas that exist.
 pub(super) async fn current(
-    link: &Link,
+    client: &LazyAdmin,
     replicas: impl Iterator<Item = Replica>,
-) -> Result<BTreeMap<Replica, String>, Thrown> {
-    let locations = locations(link, replicas).await?.into_iter();
+) -> Result<BTreeMap<Replica, String>, JavaException> {
+    let locations = locations(client, replicas).await?.into_iter();
     Ok(locations.filter_map(|(replica, location)| Some((replica, location.current?))).collect())
 }
 
 /// Returns the current directories of those replicas that are moving to another one.
 pub(super) async fn moving(
-    link: &Link,
+    client: &LazyAdmin,
     wanted: &BTreeMap<Replica, String>,
-) -> Result<BTreeMap<Replica, String>, Thrown> {
-    let mut locations = locations(link, wanted.keys().cloned()).await?;
+) -> Result<BTreeMap<Replica, String>, JavaException> {
+    let mut locations = locations(client, wanted.keys().cloned()).await?;
     locations.retain(|_, location| location.future.is_some());
     let locations = locations.into_iter();
     Ok(locations.filter_map(|(replica, location)| Some((replica, location.current?))).collect())
@@ -74,17 +78,17 @@ pub(super) async fn moving(
 
 /// Starts the moves. A reassignment may still have to create a replica, so missing replicas are retried until the timeout.
 pub(super) async fn start_moves(
-    link: &Link,
+    client: &LazyAdmin,
     mut pending: BTreeMap<Replica, String>,
     timeout: Duration,
-    screen: &mut Screen,
-) -> Result<(), Thrown> {
+    output: &mut Output,
+) -> Result<(), JavaException> {
     let began = Instant::now();
     loop {
-        for replica in try_moves(link, &pending).await? {
+        for replica in try_moves(client, &pending).await? {
             let (Replica { of, broker }, log_dir) = (&replica, pending.remove(&replica));
             let log_dir = log_dir.unwrap_or_default();
-            screen.line(format!(
+            output.line(format!(
                 "Successfully started moving log directory to {log_dir} for replica {of} with broker {broker} "
             ));
         }
@@ -93,7 +97,7 @@ pub(super) async fn start_moves(
         }
         if began.elapsed() >= timeout {
             let (count, names) = (plural(pending.len()), join(pending.keys(), ","));
-            return Err(Thrown::terse(format!(
+            return Err(JavaException::terse(format!(
                 "Timed out before log directory move{count} could be started for: {names}"
             )));
         }
@@ -103,23 +107,24 @@ pub(super) async fn start_moves(
 
 /// Asks the brokers to move replicas, and returns the replicas whose moves have started.
 async fn try_moves(
-    link: &Link,
+    client: &LazyAdmin,
     wanted: &BTreeMap<Replica, String>,
-) -> Result<BTreeSet<Replica>, Thrown> {
+) -> Result<BTreeSet<Replica>, JavaException> {
     let mut by_broker: BTreeMap<NodeId, BTreeMap<TopicPartition, String>> = BTreeMap::new();
     for (replica, log_dir) in wanted {
         by_broker.entry(replica.broker).or_default().insert(replica.of.clone(), log_dir.clone());
     }
     let mut started = BTreeSet::new();
     for (broker, targets) in by_broker {
-        let each = link.admin.move_replicas(broker, &targets).await.map_err(Thrown::wrapped)?;
+        let each =
+            client.admin.move_replicas(broker, &targets).await.map_err(JavaException::wrapped)?;
         for (of, outcome) in each {
             let replica = Replica { broker, of };
             match outcome {
                 Ok(()) => drop(started.insert(replica)),
                 Err(error) if error.code() == Some(ErrorCode::ReplicaNotAvailable) => {}
                 Err(error) => {
-                    let why = Thrown::from(error);
+                    let why = JavaException::from(error);
                     let why = why.message();
                     return Err(failed(format!("Failed to alter dir for {replica}: {why}")));
                 }

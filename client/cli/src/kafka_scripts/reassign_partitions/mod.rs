@@ -19,8 +19,8 @@ use client::cluster::{ClusterView, Topic};
 use protocol::ErrorCode;
 use protocol::ids::{TopicName, TopicPartition};
 
-use super::link::{Link, command_config};
-use super::{Parsed, Screen, Script, Thrown, hash_map_order};
+use super::lazy_admin::{LazyAdmin, command_config};
+use super::{JavaException, Output, Parsed, Script, hash_map_order};
 use assignment::{Replica, Replicas};
 use options::{
     BOOTSTRAP_CONTROLLER, BOOTSTRAP_SERVER, CANCEL, COMMAND_CONFIG, EXECUTE, GENERATE, PARSER,
@@ -34,46 +34,46 @@ pub(super) const SCRIPT: Script = Script {
         "org.apache.kafka.tools.reassign.ReassignPartitionsCommand",
         "kafka.admin.ReassignPartitionsCommand",
     ],
-    run: |words| super::start(async move |screen| reassign_partitions(&words, screen).await),
+    run: |args| super::start(async move |output| reassign_partitions(&args, output).await),
 };
 
 /// The default `client.id`.
 const CLIENT_ID: &str = "reassign-partitions-tool";
 
 /// Runs the tool. Usage errors go to standard error, and all other errors to standard output.
-async fn reassign_partitions(words: &[String], screen: &mut Screen) -> u8 {
-    let parsed = match options::parse(words) {
+async fn reassign_partitions(args: &[String], output: &mut Output) -> u8 {
+    let parsed = match options::parse(args) {
         Ok(parsed) => parsed,
         Err(stop) => {
-            let settled = stop.settle(&PARSER, screen);
-            return settled.unwrap_or_else(|thrown| screen.uncaught(&thrown));
+            let settled = stop.settle(&PARSER, output);
+            return settled.unwrap_or_else(|exception| output.uncaught(&exception));
         }
     };
-    let Err(thrown) = act(&parsed, screen).await else { return 0 };
-    let message = thrown.message();
-    screen.line(match thrown.is_a("TerseException") {
+    let Err(exception) = act(&parsed, output).await else { return 0 };
+    let message = exception.message();
+    output.line(match exception.is_a("TerseException") {
         true => message.to_owned(),
         false => format!("Error: {message}"),
     });
     1
 }
 
-async fn act(parsed: &Parsed, screen: &mut Screen) -> Result<(), Thrown> {
-    let link = &link(parsed)?;
+async fn act(parsed: &Parsed, output: &mut Output) -> Result<(), JavaException> {
+    let client = &lazy_admin(parsed)?;
     if parsed.has(VERIFY) {
-        verify::verify(parsed, link, screen).await
+        verify::verify(parsed, client, output).await
     } else if parsed.has(GENERATE) {
-        generate::generate(parsed, link, screen).await
+        generate::generate(parsed, client, output).await
     } else if parsed.has(EXECUTE) {
-        execute::execute(parsed, link, screen).await
+        execute::execute(parsed, client, output).await
     } else if parsed.has(CANCEL) {
-        execute::cancel(parsed, link, screen).await
+        execute::cancel(parsed, client, output).await
     } else {
-        verify::list(link, screen).await
+        verify::list(client, output).await
     }
 }
 
-fn link(parsed: &Parsed) -> Result<Link, Thrown> {
+fn lazy_admin(parsed: &Parsed) -> Result<LazyAdmin, JavaException> {
     let mut config = command_config(parsed.value(COMMAND_CONFIG)?.as_deref())?;
     if config.get("client.id").is_none() {
         config.set("client.id", CLIENT_ID);
@@ -81,27 +81,27 @@ fn link(parsed: &Parsed) -> Result<Link, Thrown> {
     let (servers, controllers) =
         (parsed.value(BOOTSTRAP_SERVER)?, parsed.value(BOOTSTRAP_CONTROLLER)?);
     if servers.is_none() && controllers.is_none() {
-        return Err(Thrown::bare("java.lang.NullPointerException"));
+        return Err(JavaException::bare("java.lang.NullPointerException"));
     }
-    Link::either(servers.as_deref(), controllers.as_deref(), &config)
+    LazyAdmin::either(servers.as_deref(), controllers.as_deref(), &config)
 }
 
 /// Returns all current reassignments.
 async fn ongoing(
-    link: &Link,
-    screen: &mut Screen,
-) -> Result<BTreeMap<TopicPartition, Reassignment>, Thrown> {
-    link.reach_wrapped("listPartitionReassignments", screen).await?;
-    link.admin.reassignments().await.map_err(Thrown::wrapped)
+    client: &LazyAdmin,
+    output: &mut Output,
+) -> Result<BTreeMap<TopicPartition, Reassignment>, JavaException> {
+    client.reach_wrapped("listPartitionReassignments", output).await?;
+    client.admin.reassignments().await.map_err(JavaException::wrapped)
 }
 
 /// Returns these topics. Fails if one does not exist.
-fn existing(view: &ClusterView, topics: Vec<String>) -> Result<Vec<&Arc<Topic>>, Thrown> {
+fn existing(view: &ClusterView, topics: Vec<String>) -> Result<Vec<&Arc<Topic>>, JavaException> {
     let topics = hash_map_order(topics, String::clone);
     let found = |topic: &String| {
         let known = TopicName::new(topic).ok().and_then(|name| view.topics.get(&name));
         let message = format!("Topic {topic} not found.");
-        let missing = || Thrown::of_code(ErrorCode::UnknownTopicOrPartition, Some(&message));
+        let missing = || JavaException::of_code(ErrorCode::UnknownTopicOrPartition, Some(&message));
         known.ok_or_else(|| missing().in_execution())
     };
     topics.iter().map(found).collect()

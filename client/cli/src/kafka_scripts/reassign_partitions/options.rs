@@ -173,8 +173,8 @@ const ACTIONS: [Action; 5] = [
 ];
 
 /// Parses the command line. It must have exactly one action with its required options.
-pub(super) fn parse(words: &[String]) -> Result<Parsed, Stop> {
-    let parsed = PARSER.parse(words)?;
+pub(super) fn parse(args: &[String]) -> Result<Parsed, Stop> {
+    let parsed = PARSER.parse(args)?;
     parsed.help_or_version("This tool helps to move topic partitions between replicas.")?;
     let given: Vec<&Action> = ACTIONS.iter().filter(|action| parsed.has(action.option)).collect();
     let [action] = given[..] else {

@@ -6,11 +6,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use client::admin::{ConfigChange, Reassignment, Resource};
-use client::cluster::Wanted;
+use client::cluster::TopicSelection;
 use protocol::ids::{NodeId, TopicName, TopicPartition};
 
 use super::assignment::{Replica, Replicas};
-use crate::kafka_scripts::{Link, Screen, Thrown, broker_ids, hash_map_order};
+use crate::kafka_scripts::{JavaException, LazyAdmin, Output, broker_ids, hash_map_order};
 
 const LEADER_RATE: &str = "leader.replication.throttled.rate";
 const FOLLOWER_RATE: &str = "follower.replication.throttled.rate";
@@ -27,12 +27,12 @@ struct Copying {
 
 /// Throttles replication for the moves from `current` to `targets`, and for reassignments in progress.
 pub(super) async fn limit_copies(
-    link: &Link,
+    client: &LazyAdmin,
     ongoing: &BTreeMap<TopicPartition, Reassignment>,
     current: &Replicas,
     targets: &Replicas,
     bytes_per_second: i64,
-) -> Result<(), Thrown> {
+) -> Result<(), JavaException> {
     let copies = copies(ongoing, current, targets);
     let mut topics: BTreeMap<&TopicName, [BTreeSet<String>; 2]> = BTreeMap::new();
     for (id, copying) in &copies {
@@ -49,31 +49,31 @@ pub(super) async fn limit_copies(
             (LEADER_REPLICAS.to_owned(), listed(from)),
             (FOLLOWER_REPLICAS.to_owned(), listed(to)),
         ];
-        alter(link, &Resource::Topic(topic.to_string()), &changes).await?;
+        alter(client, &Resource::Topic(topic.to_string()), &changes).await?;
     }
     let brokers = copies.values().flat_map(|copying| copying.from.iter().chain(&copying.to));
-    limit(link, brokers.copied(), &[LEADER_RATE, FOLLOWER_RATE], bytes_per_second).await
+    limit(client, brokers.copied(), &[LEADER_RATE, FOLLOWER_RATE], bytes_per_second).await
 }
 
 /// Limits the rate of moves between log directories on the brokers of these replicas.
 pub(super) async fn limit_log_dirs(
-    link: &Link,
+    client: &LazyAdmin,
     replicas: impl Iterator<Item = &Replica>,
     bytes_per_second: i64,
-) -> Result<(), Thrown> {
-    limit(link, replicas.map(|replica| replica.broker), &[LOG_DIRS_RATE], bytes_per_second).await
+) -> Result<(), JavaException> {
+    limit(client, replicas.map(|replica| replica.broker), &[LOG_DIRS_RATE], bytes_per_second).await
 }
 
 async fn limit(
-    link: &Link,
+    client: &LazyAdmin,
     brokers: impl Iterator<Item = NodeId>,
     rates: &[&str],
     bytes_per_second: i64,
-) -> Result<(), Thrown> {
+) -> Result<(), JavaException> {
     let set = |rate: &&str| ((*rate).to_owned(), ConfigChange::Set(bytes_per_second.to_string()));
     let changes: Vec<_> = rates.iter().map(set).collect();
     for broker in brokers.collect::<BTreeSet<_>>() {
-        alter(link, &Resource::Broker(Some(broker)), &changes).await?;
+        alter(client, &Resource::Broker(Some(broker)), &changes).await?;
     }
     Ok(())
 }
@@ -103,26 +103,26 @@ fn copies(
 /// Removes all throttles from the topics of these partitions. Also removes the rate limits from every broker, since the
 /// source brokers are no longer known.
 pub(super) async fn clear(
-    link: &Link,
+    client: &LazyAdmin,
     partitions: &Replicas,
-    screen: &mut Screen,
-) -> Result<(), Thrown> {
-    let view = link.admin.cluster().refresh(Wanted::Brokers).await?;
+    output: &mut Output,
+) -> Result<(), JavaException> {
+    let view = client.admin.cluster().refresh(TopicSelection::Brokers).await?;
     let mut brokers: BTreeSet<NodeId> = view.brokers.keys().copied().collect();
     brokers.extend(partitions.values().flatten());
     let brokers = broker_ids::set_order(brokers.into_iter().collect());
     let (count, ids) = (plural(brokers.len()), broker_ids::joined(&brokers));
-    screen.line(format!("Clearing broker-level throttles on broker{count} {ids}"));
+    output.line(format!("Clearing broker-level throttles on broker{count} {ids}"));
     for broker in brokers {
         let rates = [LEADER_RATE, FOLLOWER_RATE, LOG_DIRS_RATE];
-        delete(link, &Resource::Broker(Some(broker)), &rates).await?;
+        delete(client, &Resource::Broker(Some(broker)), &rates).await?;
     }
     let topics: BTreeSet<String> = partitions.keys().map(|id| id.topic.to_string()).collect();
     let topics = hash_map_order(topics.into_iter().collect(), String::clone);
     let (count, names) = (plural(topics.len()), topics.join(","));
-    screen.line(format!("Clearing topic-level throttles on topic{count} {names}"));
+    output.line(format!("Clearing topic-level throttles on topic{count} {names}"));
     for topic in topics {
-        delete(link, &Resource::Topic(topic), &[LEADER_REPLICAS, FOLLOWER_REPLICAS]).await?;
+        delete(client, &Resource::Topic(topic), &[LEADER_REPLICAS, FOLLOWER_REPLICAS]).await?;
     }
     Ok(())
 }
@@ -132,16 +132,16 @@ pub(super) fn plural(count: usize) -> &'static str {
     if count == 1 { "" } else { "s" }
 }
 
-async fn delete(link: &Link, of: &Resource, names: &[&str]) -> Result<(), Thrown> {
+async fn delete(client: &LazyAdmin, of: &Resource, names: &[&str]) -> Result<(), JavaException> {
     let changes: Vec<_> =
         names.iter().map(|name| ((*name).to_owned(), ConfigChange::Delete)).collect();
-    alter(link, of, &changes).await
+    alter(client, of, &changes).await
 }
 
 async fn alter(
-    link: &Link,
+    client: &LazyAdmin,
     of: &Resource,
     changes: &[(String, ConfigChange)],
-) -> Result<(), Thrown> {
-    link.admin.alter_configs(of, changes, false).await.map_err(Thrown::wrapped)
+) -> Result<(), JavaException> {
+    client.admin.alter_configs(of, changes, false).await.map_err(JavaException::wrapped)
 }

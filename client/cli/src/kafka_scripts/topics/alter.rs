@@ -2,22 +2,26 @@
 
 use super::options::PARTITIONS;
 use super::{create, partition, select};
-use crate::kafka_scripts::link::Link;
-use crate::kafka_scripts::{Parsed, Screen, Thrown};
+use crate::kafka_scripts::lazy_admin::LazyAdmin;
+use crate::kafka_scripts::{JavaException, Output, Parsed};
 
 /// Adds partitions to topics.
-pub(super) async fn alter(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(), Thrown> {
+pub(super) async fn alter(
+    parsed: &Parsed,
+    client: &LazyAdmin,
+    output: &mut Output,
+) -> Result<(), JavaException> {
     let assignment = partition::assignment(parsed)?;
     create::configs(parsed)?;
     let count = parsed.number(PARTITIONS)?.unwrap_or(0);
-    let topics = select::topics(parsed, link, screen).await?;
+    let topics = select::topics(parsed, client, output).await?;
     select::ensure_found(parsed, &topics)?;
-    let view = link.admin.cluster().view();
+    let view = client.admin.cluster().view();
     for topic in &topics {
         let there = view.topics.get(topic).map_or(0, |topic| topic.partitions.len());
         let new = assignment.get(there.min(assignment.len())..).unwrap_or_default();
         let new = (!assignment.is_empty()).then_some(new);
-        link.admin.create_partitions_at(topic, count, new).await?;
+        client.admin.create_partitions_at(topic, count, new).await?;
     }
     Ok(())
 }
@@ -25,14 +29,14 @@ pub(super) async fn alter(parsed: &Parsed, link: &Link, screen: &mut Screen) -> 
 /// Deletes topics.
 pub(super) async fn delete(
     parsed: &Parsed,
-    link: &Link,
-    screen: &mut Screen,
-) -> Result<(), Thrown> {
-    let topics = select::topics(parsed, link, screen).await?;
+    client: &LazyAdmin,
+    output: &mut Output,
+) -> Result<(), JavaException> {
+    let topics = select::topics(parsed, client, output).await?;
     select::ensure_found(parsed, &topics)?;
     if topics.is_empty() {
         return Ok(());
     }
-    let each = link.admin.delete_topics(&topics).await?;
-    each.into_iter().try_for_each(|(_, done)| done).map_err(Thrown::from)
+    let each = client.admin.delete_topics(&topics).await?;
+    each.into_iter().try_for_each(|(_, done)| done).map_err(JavaException::from)
 }

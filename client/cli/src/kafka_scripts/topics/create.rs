@@ -6,8 +6,8 @@ use protocol::ErrorCode;
 
 use super::options::{CONFIG, IF_NOT_EXISTS, PARTITIONS, REPLICATION_FACTOR, TOPIC};
 use super::{partition, settings};
-use crate::kafka_scripts::link::Link;
-use crate::kafka_scripts::{Parsed, Screen, Thrown};
+use crate::kafka_scripts::lazy_admin::LazyAdmin;
+use crate::kafka_scripts::{JavaException, Output, Parsed};
 
 const COLLISION: &str = "WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') \
                          could collide. To avoid issues it is best to use either, but not both.";
@@ -15,36 +15,36 @@ const COLLISION: &str = "WARNING: Due to limitations in metric names, topics wit
 /// Creates the topic.
 pub(super) async fn create(
     parsed: &Parsed,
-    link: &Link,
-    screen: &mut Screen,
-) -> Result<(), Thrown> {
+    client: &LazyAdmin,
+    output: &mut Output,
+) -> Result<(), JavaException> {
     let topic = new_topic(parsed)?;
     let collides = topic.name.contains(['.', '_']);
     if let Err(refused) = check_counts(parsed) {
-        warn(collides, screen);
+        warn(collides, output);
         return Err(refused);
     }
-    link.reach("createTopics", screen).await?;
-    let created = link.admin.create_topics(std::slice::from_ref(&topic), false).await;
+    client.reach("createTopics", output).await?;
+    let created = client.admin.create_topics(std::slice::from_ref(&topic), false).await;
     let created =
         created.and_then(|each| each.into_iter().try_for_each(|(_, done)| done.map(drop)));
     let code = created.as_ref().err().and_then(Error::code);
-    warn(collides, screen);
+    warn(collides, output);
     match created {
-        Ok(()) => screen.line(format!("Created topic {}.", topic.name)),
+        Ok(()) => output.line(format!("Created topic {}.", topic.name)),
         Err(_) if code == Some(ErrorCode::TopicAlreadyExists) && parsed.has(IF_NOT_EXISTS) => {}
         Err(error) => return Err(error.into()),
     }
     Ok(())
 }
 
-fn warn(collides: bool, screen: &mut Screen) {
+fn warn(collides: bool, output: &mut Output) {
     if collides {
-        screen.line(COLLISION);
+        output.line(COLLISION);
     }
 }
 
-fn new_topic(parsed: &Parsed) -> Result<NewTopic, Thrown> {
+fn new_topic(parsed: &Parsed) -> Result<NewTopic, JavaException> {
     let mut topic = NewTopic::new(parsed.value(TOPIC)?.unwrap_or_default());
     topic.partitions = parsed.number(PARTITIONS)?;
     topic.assignment = partition::assignment(parsed)?;
@@ -57,19 +57,19 @@ fn new_topic(parsed: &Parsed) -> Result<NewTopic, Thrown> {
 }
 
 /// Checks the limits that Kafka's tool enforces itself.
-fn check_counts(parsed: &Parsed) -> Result<(), Thrown> {
+fn check_counts(parsed: &Parsed) -> Result<(), JavaException> {
     if parsed.number::<i32>(REPLICATION_FACTOR)?.is_some_and(|n| !(1..=32767).contains(&n)) {
         let message = "The replication factor must be between 1 and 32767 inclusive";
-        return Err(Thrown::illegal_argument(message));
+        return Err(JavaException::illegal_argument(message));
     }
     if parsed.number::<i32>(PARTITIONS)?.is_some_and(|n| n < 1) {
-        return Err(Thrown::illegal_argument("The partitions must be greater than 0"));
+        return Err(JavaException::illegal_argument("The partitions must be greater than 0"));
     }
     Ok(())
 }
 
 /// Parses all arguments of the form `--config name=value`.
-pub(super) fn configs(parsed: &Parsed) -> Result<Vec<(String, String)>, Thrown> {
+pub(super) fn configs(parsed: &Parsed) -> Result<Vec<(String, String)>, JavaException> {
     let mut configs: Vec<(String, String)> = Vec::new();
     for text in parsed.values(CONFIG)? {
         // Java's `split` drops empty strings at the end, so a value cannot be empty.
@@ -79,7 +79,7 @@ pub(super) fn configs(parsed: &Parsed) -> Result<Vec<(String, String)>, Thrown> 
         }
         let [name, value] = parts[..] else {
             let message = "requirement failed: Invalid topic config: all configs to be added must be in the format \"key=val\".";
-            return Err(Thrown::illegal_argument(message));
+            return Err(JavaException::illegal_argument(message));
         };
         configs.retain(|(known, _)| known != name);
         configs.push((name.into(), value.into()));

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use client::admin::{ConfigEntry, ConfigSource, PartitionDescription, Resource, TopicDescription};
-use client::cluster::Wanted;
+use client::cluster::TopicSelection;
 use protocol::ids::{TopicId, TopicName};
 
 use super::options::{
@@ -13,8 +13,8 @@ use super::options::{
 use super::select;
 use crate::commands::topic::facts::Reassignments;
 use crate::kafka_scripts::java::{sized_order, string_hash};
-use crate::kafka_scripts::link::Link;
-use crate::kafka_scripts::{Parsed, Screen, Thrown, broker_ids, hash_map_order, uuid_error};
+use crate::kafka_scripts::lazy_admin::LazyAdmin;
+use crate::kafka_scripts::{JavaException, Output, Parsed, broker_ids, hash_map_order, uuid_error};
 
 /// The default `--partition-size-limit-per-response`.
 const SIZE_LIMIT_DEFAULT: i32 = 2000;
@@ -22,80 +22,82 @@ const SIZE_LIMIT_DEFAULT: i32 = 2000;
 /// Prints the topics with their partitions, or only the partitions with problems.
 pub(super) async fn describe(
     parsed: &Parsed,
-    link: &Link,
-    screen: &mut Screen,
-) -> Result<(), Thrown> {
+    client: &LazyAdmin,
+    output: &mut Output,
+) -> Result<(), JavaException> {
     let topics = match wanted_id(parsed)? {
-        Some(id) => by_id(parsed, link, id, screen).await?,
-        None => by_name(parsed, link, screen).await?,
+        Some(id) => by_id(parsed, client, id, output).await?,
+        None => by_name(parsed, client, output).await?,
     };
-    let configs = configs(link, &topics).await?;
+    let configs = configs(client, &topics).await?;
     let mut partitions = topics.iter().flat_map(|topic| &topic.partitions);
     let all_in_sync = partitions.all(|one| one.in_sync.len() == one.replicas.len());
-    let reassignments = &Reassignments::unless(all_in_sync, &link.admin).await;
+    let reassignments = &Reassignments::unless(all_in_sync, &client.admin).await;
     let no_configs = Vec::new();
     for topic in &topics {
         let configs = configs.get(&topic.name).unwrap_or(&no_configs);
-        let printer = TopicPrinter { parsed, link, topic, configs, reassignments };
+        let printer = TopicPrinter { parsed, client, topic, configs, reassignments };
         if printer.whole_topics() && !(parsed.has(WITH_OVERRIDES) && overrides(configs).is_empty())
         {
-            screen.line(printer.topic_line());
+            output.line(printer.topic_line());
         }
         if !parsed.has(WITH_OVERRIDES) {
             let shown = topic.partitions.iter().filter(|partition| printer.shows(partition));
-            shown.for_each(|partition| screen.line(printer.partition_line(partition)));
+            shown.for_each(|partition| output.line(printer.partition_line(partition)));
         }
     }
     Ok(())
 }
 
-fn wanted_id(parsed: &Parsed) -> Result<Option<TopicId>, Thrown> {
+fn wanted_id(parsed: &Parsed) -> Result<Option<TopicId>, JavaException> {
     let Some(text) = parsed.value(TOPIC_ID)? else { return Ok(None) };
-    let id: TopicId = text.parse().map_err(|_| Thrown::illegal_argument(uuid_error(&text)))?;
+    let id: TopicId =
+        text.parse().map_err(|_| JavaException::illegal_argument(uuid_error(&text)))?;
     Ok(Some(id).filter(|id| *id != TopicId::ZERO))
 }
 
 async fn by_id(
     parsed: &Parsed,
-    link: &Link,
+    client: &LazyAdmin,
     id: TopicId,
-    screen: &mut Screen,
-) -> Result<Vec<TopicDescription>, Thrown> {
-    link.reach("listTopics", screen).await?;
-    let view = link.admin.cluster().refresh(Wanted::All).await?;
+    output: &mut Output,
+) -> Result<Vec<TopicDescription>, JavaException> {
+    client.reach("listTopics", output).await?;
+    let view = client.admin.cluster().refresh(TopicSelection::All).await?;
     let found = view.topics.values().find(|topic| topic.id == id);
     match found {
         Some(topic) => Ok(vec![TopicDescription::from_view(topic)]),
         None if parsed.has(IF_EXISTS) => Ok(Vec::new()),
         None => {
             let message = format!("TopicId '{id}' does not exist as expected");
-            Err(Thrown::illegal_argument(message))
+            Err(JavaException::illegal_argument(message))
         }
     }
 }
 
 async fn by_name(
     parsed: &Parsed,
-    link: &Link,
-    screen: &mut Screen,
-) -> Result<Vec<TopicDescription>, Thrown> {
+    client: &LazyAdmin,
+    output: &mut Output,
+) -> Result<Vec<TopicDescription>, JavaException> {
     let limit = parsed.number(SIZE_LIMIT)?.unwrap_or(SIZE_LIMIT_DEFAULT);
-    let names = select::topics(parsed, link, screen).await?;
+    let names = select::topics(parsed, client, output).await?;
     select::ensure_found(parsed, &names)?;
-    let each = link.admin.describe_topics(&names, limit).await?;
+    let each = client.admin.describe_topics(&names, limit).await?;
     let topics = each.into_iter().map(|(_, topic)| topic).collect::<Result<Vec<_>, _>>()?;
     let count = topics.len();
     Ok(sized_order(topics, count, |topic: &TopicDescription| string_hash(&topic.name)))
 }
 
 async fn configs(
-    link: &Link,
+    client: &LazyAdmin,
     topics: &[TopicDescription],
-) -> Result<BTreeMap<TopicName, Vec<ConfigEntry>>, Thrown> {
+) -> Result<BTreeMap<TopicName, Vec<ConfigEntry>>, JavaException> {
     let resources: Vec<Resource> =
         topics.iter().map(|topic| Resource::Topic(topic.name.to_string())).collect();
     let mut configs = BTreeMap::new();
-    for (topic, (_, entries)) in topics.iter().zip(link.admin.describe_configs(&resources).await?) {
+    for (topic, (_, entries)) in topics.iter().zip(client.admin.describe_configs(&resources).await?)
+    {
         let entries = hash_map_order(entries?, |entry: &ConfigEntry| entry.name.clone());
         configs.insert(topic.name.clone(), entries);
     }
@@ -110,7 +112,7 @@ fn overrides(configs: &[ConfigEntry]) -> Vec<&ConfigEntry> {
 /// A topic to print, with its settings.
 struct TopicPrinter<'a> {
     parsed: &'a Parsed,
-    link: &'a Link,
+    client: &'a LazyAdmin,
     topic: &'a TopicDescription,
     configs: &'a [ConfigEntry],
     reassignments: &'a Reassignments,
@@ -167,7 +169,7 @@ impl TopicPrinter<'_> {
     fn shows(&self, partition: &PartitionDescription) -> bool {
         let has = |option| self.parsed.has(option);
         let (in_sync, least) = (partition.in_sync.len(), self.min_in_sync());
-        let alive = |id| self.link.admin.cluster().view().brokers.contains_key(&id);
+        let alive = |id| self.client.admin.cluster().view().brokers.contains_key(&id);
         self.whole_topics()
             || has(UNDER_REPLICATED) && self.replication_factor(partition) > in_sync
             || has(UNAVAILABLE) && !partition.leader.is_some_and(alive)

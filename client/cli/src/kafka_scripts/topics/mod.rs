@@ -8,8 +8,8 @@ mod partition;
 mod select;
 mod settings;
 
-use super::link::Link;
-use super::{Parsed, Screen, Script, Stop, Thrown};
+use super::lazy_admin::LazyAdmin;
+use super::{JavaException, Output, Parsed, Script, Stop};
 use options::PARSER;
 pub(super) use select::include_list;
 
@@ -17,49 +17,53 @@ pub(super) use select::include_list;
 pub(super) const SCRIPT: Script = Script {
     name: "kafka-topics",
     classes: &["org.apache.kafka.tools.TopicCommand", "kafka.admin.TopicCommand"],
-    run: |words| super::start(async move |screen| topics(&words, screen).await),
+    run: |args| super::start(async move |output| topics(&args, output).await),
 };
 
 /// Runs the tool. Usage errors go to standard error, and errors from the action go to standard output.
-async fn topics(words: &[String], screen: &mut Screen) -> u8 {
-    let (parsed, link) = match prepare(words, screen) {
+async fn topics(args: &[String], output: &mut Output) -> u8 {
+    let (parsed, client) = match prepare(args, output) {
         Ok(prepared) => prepared,
-        Err(stop) => return stop.end(&PARSER, screen),
+        Err(stop) => return stop.end(&PARSER, output),
     };
-    match act(&parsed, &link, screen).await {
+    match act(&parsed, &client, output).await {
         Ok(()) => 0,
-        Err(thrown) => {
-            screen.line(format!("Error while executing topic command : {}", thrown.message()));
+        Err(exception) => {
+            output.line(format!("Error while executing topic command : {}", exception.message()));
             1
         }
     }
 }
 
-fn prepare(words: &[String], screen: &mut Screen) -> Result<(Parsed, Link), Stop> {
-    let parsed = options::parse(words, |remark| screen.complain(remark))?;
+fn prepare(args: &[String], output: &mut Output) -> Result<(Parsed, LazyAdmin), Stop> {
+    let parsed = options::parse(args, |remark| output.error(remark))?;
     if parsed.has(options::IF_EXISTS) && parsed.has(options::TOPIC) && parsed.has(options::TOPIC_ID)
     {
-        screen.line(
+        output.line(
             "Only topic id will be used when both --topic and --topic-id are specified and topicId is not Uuid.ZERO_UUID",
         );
     }
-    let link = Link::of(&parsed, options::BOOTSTRAP_SERVER, options::COMMAND_CONFIG)?;
-    Ok((parsed, link))
+    let client = LazyAdmin::of(&parsed, options::BOOTSTRAP_SERVER, options::COMMAND_CONFIG)?;
+    Ok((parsed, client))
 }
 
-async fn act(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(), Thrown> {
+async fn act(
+    parsed: &Parsed,
+    client: &LazyAdmin,
+    output: &mut Output,
+) -> Result<(), JavaException> {
     if parsed.has(options::CREATE) {
-        create::create(parsed, link, screen).await
+        create::create(parsed, client, output).await
     } else if parsed.has(options::ALTER) {
-        alter::alter(parsed, link, screen).await
+        alter::alter(parsed, client, output).await
     } else if parsed.has(options::LIST) {
-        let topics = select::topics(parsed, link, screen).await?;
+        let topics = select::topics(parsed, client, output).await?;
         let names: Vec<&str> = topics.iter().map(|name| name.as_str()).collect();
-        screen.line(names.join("\n"));
+        output.line(names.join("\n"));
         Ok(())
     } else if parsed.has(options::DESCRIBE) {
-        describe::describe(parsed, link, screen).await
+        describe::describe(parsed, client, output).await
     } else {
-        alter::delete(parsed, link, screen).await
+        alter::delete(parsed, client, output).await
     }
 }

@@ -1,6 +1,6 @@
 //! The options of `kafka-topics`.
 
-use crate::kafka_scripts::{Kind, Opt, Parsed, Parser, Stop, Thrown};
+use crate::kafka_scripts::{JavaException, Kind, Opt, Parsed, Parser, Stop};
 
 /// A suffix shared by two descriptions and a message.
 macro_rules! configs_tool {
@@ -158,9 +158,9 @@ const ALLOWED: &[(Opt, &[Opt], &[Opt])] = &[
 ];
 
 /// Parses and validates the command line. Notices are passed to `remark`, for standard error.
-pub(super) fn parse(words: &[String], mut remark: impl FnMut(&str)) -> Result<Parsed, Stop> {
-    let parsed = PARSER.parse(words)?;
-    if words.is_empty() {
+pub(super) fn parse(args: &[String], mut remark: impl FnMut(&str)) -> Result<Parsed, Stop> {
+    let parsed = PARSER.parse(args)?;
+    if args.is_empty() {
         return Err(Stop::Usage("Create, delete, describe, or change a topic.".into()));
     }
     parsed.help_or_version("This tool helps to create, delete, describe, or change a topic.")?;
@@ -181,7 +181,7 @@ pub(super) fn parse(words: &[String], mut remark: impl FnMut(&str)) -> Result<Pa
 
 fn check_required(parsed: &Parsed) -> Result<(), Stop> {
     if !parsed.has(BOOTSTRAP_SERVER) {
-        return Err(Thrown::illegal_argument("--bootstrap-server must be specified").into());
+        return Err(JavaException::illegal_argument("--bootstrap-server must be specified").into());
     }
     if parsed.has(DESCRIBE) && parsed.has(IF_EXISTS) && parsed.count(&[TOPIC, TOPIC_ID]) == 0 {
         return Err(Stop::Usage("--topic or --topic-id is required to describe a topic".into()));

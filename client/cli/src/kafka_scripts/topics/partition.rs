@@ -3,10 +3,10 @@
 use protocol::ids::NodeId;
 
 use super::options::REPLICA_ASSIGNMENT;
-use crate::kafka_scripts::{Parsed, Thrown, broker_ids, duplicates};
+use crate::kafka_scripts::{JavaException, Parsed, broker_ids, duplicates};
 
 /// Parses `--replica-assignment 1:2,2:1`: the replicas of each partition.
-pub(super) fn assignment(parsed: &Parsed) -> Result<Vec<Vec<NodeId>>, Thrown> {
+pub(super) fn assignment(parsed: &Parsed) -> Result<Vec<Vec<NodeId>>, JavaException> {
     let Some(text) = parsed.value(REPLICA_ASSIGNMENT)?.filter(|text| !text.is_empty()) else {
         return Ok(Vec::new());
     };
@@ -22,7 +22,7 @@ pub(super) fn assignment(parsed: &Parsed) -> Result<Vec<Vec<NodeId>>, Thrown> {
                 "Partition {partition} has different replication factor: {}",
                 broker_ids::bracketed(&brokers)
             );
-            return Err(Thrown::new(
+            return Err(JavaException::new(
                 "org.apache.kafka.server.common.AdminOperationException",
                 message,
             ));
@@ -32,12 +32,12 @@ pub(super) fn assignment(parsed: &Parsed) -> Result<Vec<Vec<NodeId>>, Thrown> {
     Ok(all)
 }
 
-fn check_duplicates(brokers: &[NodeId]) -> Result<(), Thrown> {
+fn check_duplicates(brokers: &[NodeId]) -> Result<(), JavaException> {
     let repeated = duplicates(brokers, broker_ids::hash);
     if repeated.is_empty() {
         return Ok(());
     }
     let repeated = broker_ids::joined(&repeated);
     let message = format!("Partition replica lists may not contain duplicate entries: {repeated}");
-    Err(Thrown::new("org.apache.kafka.server.common.AdminCommandFailedException", message))
+    Err(JavaException::new("org.apache.kafka.server.common.AdminCommandFailedException", message))
 }

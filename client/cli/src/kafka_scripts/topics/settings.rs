@@ -1,6 +1,6 @@
 //! Validating the settings of a new topic, which Kafka's tool does before it sends the request.
 
-use crate::kafka_scripts::Thrown;
+use crate::kafka_scripts::JavaException;
 
 /// The settings of topics: `name<TAB>type<TAB>rule`. A rule is `any`, `among A, B`, `range LOW [HIGH [OR]]` or `replicas`.
 const SETTINGS: &str = include_str!("settings.tsv");
@@ -23,13 +23,13 @@ fn settings() -> impl Iterator<Item = ConfigDef> {
 }
 
 /// Throws an exception if a name is unknown or a value is invalid.
-pub(super) fn validate(configs: &[(String, String)]) -> Result<(), Thrown> {
+pub(super) fn validate(configs: &[(String, String)]) -> Result<(), JavaException> {
     let value =
         |name: &str| configs.iter().find(|(key, _)| key == name).map(|(_, value)| value.as_str());
     for (name, _) in configs {
         if !settings().any(|setting| setting.name == name) {
             let message = format!("Unknown topic config name: {name}");
-            return Err(Thrown::kafka("InvalidConfigurationException", message));
+            return Err(JavaException::kafka("InvalidConfigurationException", message));
         }
     }
     for setting in settings() {
@@ -40,14 +40,14 @@ pub(super) fn validate(configs: &[(String, String)]) -> Result<(), Thrown> {
     check_lags(value("min.compaction.lag.ms"), value("max.compaction.lag.ms"))
 }
 
-fn check_lags(least: Option<&str>, most: Option<&str>) -> Result<(), Thrown> {
+fn check_lags(least: Option<&str>, most: Option<&str>) -> Result<(), JavaException> {
     let number = |text: Option<&str>| text.and_then(|text| text.trim().parse::<i64>().ok());
     match (number(least), number(most)) {
         (Some(least), Some(most)) if least > most => {
             let message = format!(
                 "conflict topic config setting min.compaction.lag.ms ({least}) > max.compaction.lag.ms ({most})"
             );
-            Err(Thrown::kafka("InvalidConfigurationException", message))
+            Err(JavaException::kafka("InvalidConfigurationException", message))
         }
         _ => Ok(()),
     }
@@ -57,9 +57,9 @@ fn check_lags(least: Option<&str>, most: Option<&str>) -> Result<(), Thrown> {
 type Fault = (String, String);
 
 impl ConfigDef {
-    fn invalid(&self, value: &str, why: &str) -> Thrown {
+    fn invalid(&self, value: &str, why: &str) -> JavaException {
         let message = format!("Invalid value {value} for configuration {}: {why}", self.name);
-        Thrown::new("org.apache.kafka.common.config.ConfigException", message)
+        JavaException::new("org.apache.kafka.common.config.ConfigException", message)
     }
 
     fn check(&self, value: &str) -> Result<(), Fault> {
@@ -136,7 +136,8 @@ mod tests {
 
     fn verdict(name: &str, value: &str) -> String {
         let configs = [(name.to_owned(), value.to_owned())];
-        validate(&configs).map_or_else(|thrown| thrown.message().to_owned(), |()| "good".into())
+        validate(&configs)
+            .map_or_else(|exception| exception.message().to_owned(), |()| "good".into())
     }
 
     #[test]

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use client::admin::{ActiveProducer, OpenTransaction, open_transactions};
-use client::cluster::Wanted;
+use client::cluster::TopicSelection;
 use client::error::Error;
 use protocol::ids::{NodeId, ProducerId, TimestampMs, TopicName, TopicPartition};
 
@@ -13,13 +13,17 @@ use super::{partition, reach};
 use crate::clock;
 use crate::kafka_scripts::argparse::Parsed;
 use crate::kafka_scripts::java::sized_order;
-use crate::kafka_scripts::{Link, Screen, Thrown, hash_order, partition_hash, table};
+use crate::kafka_scripts::{JavaException, LazyAdmin, Output, hash_order, partition_hash, table};
 
 const MINUTE_MS: i64 = 60_000;
 /// The number of partitions per request. Error messages include this number.
 const BATCH: usize = 500;
 
-pub(super) async fn run(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(), String> {
+pub(super) async fn run(
+    parsed: &Parsed,
+    client: &LazyAdmin,
+    output: &mut Output,
+) -> Result<(), String> {
     let broker = parsed.number(&SEARCHED_BROKER).map(NodeId);
     if !parsed.has(&SEARCHED_TOPIC) && broker.is_none() {
         return Err("The `find-hanging` command requires either --topic or --broker-id to limit the scope of the search".into());
@@ -29,14 +33,14 @@ pub(super) async fn run(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Re
     }
     let partitions = match parsed.has(&SEARCHED_PARTITION) {
         true => vec![partition(parsed, &SEARCHED_TOPIC, &SEARCHED_PARTITION)?],
-        false => partitions(parsed, link, broker, screen).await?,
+        false => partitions(parsed, client, broker, output).await?,
     };
     let now = clock::now();
     let timeout_ms = parsed.number(&MAX_TIMEOUT).unwrap_or(0_i64).saturating_mul(MINUTE_MS);
     let idle_since = TimestampMs(now.get().saturating_sub(timeout_ms));
     let mut open = Vec::new();
     for some in partitions.chunks(BATCH) {
-        let found = producers(link, some, broker).await;
+        let found = producers(client, some, broker).await;
         let at = broker.map_or("Optional.empty".into(), |id| format!("Optional[{id}]"));
         let what =
             format!("Failed to describe producers for {} partitions on broker {at}", some.len());
@@ -44,35 +48,35 @@ pub(super) async fn run(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Re
         let found = sized_order(found, some.len(), |(of, _)| partition_hash(of));
         open.extend(open_transactions(found, idle_since));
     }
-    let hanging = hanging(link, in_order(&open)).await?;
-    print(&hanging, now, screen);
+    let hanging = hanging(client, in_order(&open)).await?;
+    print(&hanging, now, output);
     Ok(())
 }
 
 fn why(what: String, error: Error) -> String {
-    failed(what, Thrown::from(error).message())
+    failed(what, JavaException::from(error).message())
 }
 
 /// Returns the partitions of the given topic, or of all topics. If a broker is given, returns only those with a replica on it.
 async fn partitions(
     parsed: &Parsed,
-    link: &Link,
+    client: &LazyAdmin,
     broker: Option<NodeId>,
-    screen: &mut Screen,
+    output: &mut Output,
 ) -> Result<Vec<TopicPartition>, String> {
     const ALL: &str = "Failed to list topics";
     const ONE: &str = "Failed to describe 1 topics";
     let view = match parsed.text(&SEARCHED_TOPIC) {
         Some(name) => {
-            reach(link, "listNodes", ONE, screen).await?;
+            reach(client, "listNodes", ONE, output).await?;
             let name = TopicName::new(&name).map_err(|error| failed(ONE, &error.to_string()))?;
-            let view = link.admin.cluster().require(std::slice::from_ref(&name)).await;
+            let view = client.admin.cluster().require(std::slice::from_ref(&name)).await;
             let view = view.map_err(|error| why(ONE.into(), error))?;
             view.topics.get(&name).cloned().into_iter().collect::<Vec<_>>()
         }
         None => {
-            reach(link, "listTopics", ALL, screen).await?;
-            let view = link.admin.cluster().refresh(Wanted::All).await;
+            reach(client, "listTopics", ALL, output).await?;
+            let view = client.admin.cluster().refresh(TopicSelection::All).await;
             view.map_err(|error| why(ALL.into(), error))?.topics.values().cloned().collect()
         }
     };
@@ -86,13 +90,13 @@ async fn partitions(
 }
 
 async fn producers(
-    link: &Link,
+    client: &LazyAdmin,
     partitions: &[TopicPartition],
     broker: Option<NodeId>,
 ) -> Result<Vec<(TopicPartition, Vec<ActiveProducer>)>, Error> {
     let each = match broker {
-        Some(id) => link.admin.describe_producers_on(id, partitions).await?,
-        None => link.admin.describe_producers(partitions.iter().cloned()).await?,
+        Some(id) => client.admin.describe_producers_on(id, partitions).await?,
+        None => client.admin.describe_producers(partitions.iter().cloned()).await?,
     };
     // A single failure makes the whole command fail.
     each.into_iter().map(|(of, producers)| Ok((of, producers?))).collect()
@@ -112,16 +116,19 @@ fn in_order(open: &[OpenTransaction]) -> Vec<OpenTransaction> {
     producers.into_iter().flat_map(of).collect()
 }
 
-async fn hanging(link: &Link, open: Vec<OpenTransaction>) -> Result<Vec<OpenTransaction>, String> {
+async fn hanging(
+    client: &LazyAdmin,
+    open: Vec<OpenTransaction>,
+) -> Result<Vec<OpenTransaction>, String> {
     let producers: BTreeSet<ProducerId> = open.iter().map(|one| one.producer.id).collect();
     let what = format!("Failed to list transactions for {} producers", producers.len());
-    let ids = link.admin.transactional_ids(producers).await;
+    let ids = client.admin.transactional_ids(producers).await;
     let ids = ids.map_err(|error| why(what, error))?;
     let what = format!("Failed to describe {} transactions", ids.len());
-    link.admin.hanging(open, &ids).await.map_err(|error| why(what, error))
+    client.admin.hanging(open, &ids).await.map_err(|error| why(what, error))
 }
 
-fn print(hanging: &[OpenTransaction], now: TimestampMs, screen: &mut Screen) {
+fn print(hanging: &[OpenTransaction], now: TimestampMs, output: &mut Output) {
     let row = |one: &OpenTransaction| {
         let producer = &one.producer;
         let idle_ms = now.get() - producer.last_timestamp.get();
@@ -146,5 +153,5 @@ fn print(hanging: &[OpenTransaction], now: TimestampMs, screen: &mut Screen) {
         "LastTimestamp",
         "Duration(min)",
     ];
-    table::print(headings, &hanging.iter().map(row).collect::<Vec<_>>(), screen);
+    table::print(headings, &hanging.iter().map(row).collect::<Vec<_>>(), output);
 }

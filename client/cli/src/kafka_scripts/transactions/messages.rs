@@ -5,7 +5,7 @@ use client::error::Error;
 use protocol::ErrorCode as E;
 use protocol::ids::{NodeId, TopicPartition};
 
-use crate::kafka_scripts::Thrown;
+use crate::kafka_scripts::JavaException;
 
 /// Formats the final message of the tool: what failed, and why.
 pub(super) fn failed(what: impl std::fmt::Display, why: &str) -> String {
@@ -13,7 +13,7 @@ pub(super) fn failed(what: impl std::fmt::Display, why: &str) -> String {
 }
 
 fn plain(error: Error) -> String {
-    Thrown::from(error).message().to_owned()
+    JavaException::from(error).message().to_owned()
 }
 
 pub(super) fn of_describe(id: &str, error: Error) -> String {

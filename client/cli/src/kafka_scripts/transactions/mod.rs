@@ -17,8 +17,8 @@ use protocol::ids::{
 use self::messages::failed;
 use self::options::*;
 use super::argparse::{Arg, Parsed, VERSION};
-use super::link::{Link, command_config, unassigned};
-use super::{KAFKA_VERSION, Screen, Script, Thrown, hash_order, partition_hash, table};
+use super::lazy_admin::{LazyAdmin, command_config, unassigned};
+use super::{JavaException, KAFKA_VERSION, Output, Script, hash_order, partition_hash, table};
 use crate::clock;
 
 /// `kafka-transactions.sh`.
@@ -31,32 +31,32 @@ pub(super) const SCRIPT: Script = Script {
 /// The commit of [`KAFKA_VERSION`], which this tool prints with the version.
 const KAFKA_COMMIT: &str = "1156b2752aaa28ea";
 
-fn run(words: Vec<String>) -> ExitCode {
-    super::start(async move |screen| {
+fn run(args: Vec<String>) -> ExitCode {
+    super::start(async move |output| {
         // This tool exits with code 1 even for `--help`.
-        let Ok(parsed) = PARSER.parse(&words, screen) else { return 1 };
+        let Ok(parsed) = PARSER.parse(&args, output) else { return 1 };
         if parsed.has(&VERSION) {
-            screen.line(format!("{KAFKA_VERSION} (Commit:{KAFKA_COMMIT})"));
+            output.line(format!("{KAFKA_VERSION} (Commit:{KAFKA_COMMIT})"));
             return 0;
         }
         let config = match command_config(parsed.text(&COMMAND_CONFIG).as_deref()) {
             Ok(config) => config,
-            Err(thrown) if thrown.is_a("IllegalArgumentException") => {
-                return screen.uncaught(&thrown);
+            Err(exception) if exception.is_a("IllegalArgumentException") => {
+                return output.uncaught(&exception);
             }
-            Err(thrown) => {
-                screen.complain(failed("Failed to load admin client properties", thrown.message()));
+            Err(exception) => {
+                output.error(failed("Failed to load admin client properties", exception.message()));
                 return 1;
             }
         };
-        let link = match Link::new(parsed.text(&BOOTSTRAP_SERVER).as_deref(), &config) {
-            Ok(link) => link,
-            Err(thrown) => return screen.uncaught(&thrown),
+        let client = match LazyAdmin::new(parsed.text(&BOOTSTRAP_SERVER).as_deref(), &config) {
+            Ok(client) => client,
+            Err(exception) => return output.uncaught(&exception),
         };
-        match transactions(&parsed, &link, screen).await {
+        match transactions(&parsed, &client, output).await {
             Ok(()) => 0,
             Err(message) => {
-                screen.complain(message);
+                output.error(message);
                 1
             }
         }
@@ -64,26 +64,35 @@ fn run(words: Vec<String>) -> ExitCode {
 }
 
 /// Runs the command. The error is the final message of the tool.
-async fn transactions(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(), String> {
+async fn transactions(
+    parsed: &Parsed,
+    client: &LazyAdmin,
+    output: &mut Output,
+) -> Result<(), String> {
     match parsed.command() {
-        Some(LIST) => list(parsed, link, screen).await,
-        Some(DESCRIBE) => describe(parsed, link, screen).await,
-        Some(DESCRIBE_PRODUCERS) => describe_producers(parsed, link, screen).await,
-        Some(ABORT) => abort(parsed, link, screen).await,
-        Some(FIND_HANGING) => find_hanging::run(parsed, link, screen).await,
-        _ => terminate(parsed, link, screen).await,
+        Some(LIST) => list(parsed, client, output).await,
+        Some(DESCRIBE) => describe(parsed, client, output).await,
+        Some(DESCRIBE_PRODUCERS) => describe_producers(parsed, client, output).await,
+        Some(ABORT) => abort(parsed, client, output).await,
+        Some(FIND_HANGING) => find_hanging::run(parsed, client, output).await,
+        _ => terminate(parsed, client, output).await,
     }
 }
 
 /// Connects to the cluster. On failure, the message begins with `what`.
-async fn reach(link: &Link, call: &str, what: &str, screen: &mut Screen) -> Result<(), String> {
-    let reached = link.reach(call, screen).await;
-    reached.map_err(|thrown| failed(what, thrown.message()))
+async fn reach(
+    client: &LazyAdmin,
+    call: &str,
+    what: &str,
+    output: &mut Output,
+) -> Result<(), String> {
+    let reached = client.reach(call, output).await;
+    reached.map_err(|exception| failed(what, exception.message()))
 }
 
-async fn list(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(), String> {
+async fn list(parsed: &Parsed, client: &LazyAdmin, output: &mut Output) -> Result<(), String> {
     const FAILED: &str = "Failed to list transactions";
-    reach(link, "listTransactions(api=METADATA)", FAILED, screen).await?;
+    reach(client, "listTransactions(api=METADATA)", FAILED, output).await?;
     let duration: Option<i64> = parsed.number(&DURATION_FILTER);
     let filter = TransactionFilter {
         open_for: duration
@@ -92,9 +101,9 @@ async fn list(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(), S
         pattern: parsed.text(&ID_PATTERN),
         ..TransactionFilter::default()
     };
-    let listed = match link.admin.list_transactions(&filter).await {
+    let listed = match client.admin.list_transactions(&filter).await {
         Ok(listed) => listed,
-        Err(error) => return Err(failed(FAILED, &why_not_listed(link, error).await)),
+        Err(error) => return Err(failed(FAILED, &why_not_listed(client, error).await)),
     };
     let rows: Vec<[String; 4]> = listed
         .into_iter()
@@ -103,15 +112,15 @@ async fn list(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(), S
     table::print(
         ["TransactionalId", "Coordinator", "ProducerId", "TransactionState"],
         &rows,
-        screen,
+        output,
     );
     Ok(())
 }
 
 /// Returns the error message. Older brokers do not support filtering by a pattern.
-async fn why_not_listed(link: &Link, error: Error) -> String {
+async fn why_not_listed(client: &LazyAdmin, error: Error) -> String {
     if let (Error::Unsupported { address, .. }, Ok(connection)) =
-        (&error, link.admin.cluster().any().await)
+        (&error, client.admin.cluster().any().await)
         && let Ok(version) = connection.versions().pick(ApiKey::ListTransactions, address)
     {
         let (field, api) = ("[TransactionalIdPattern]", "LIST_TRANSACTIONS API version");
@@ -119,14 +128,14 @@ async fn why_not_listed(link: &Link, error: Error) -> String {
             "The cluster does not support {field} in {api} {version}. Upgrade the cluster to {api} >= 2 to enable {field}."
         );
     }
-    Thrown::from(error).message().to_owned()
+    JavaException::from(error).message().to_owned()
 }
 
-async fn describe(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(), String> {
+async fn describe(parsed: &Parsed, client: &LazyAdmin, output: &mut Output) -> Result<(), String> {
     let id = parsed.text(&TRANSACTIONAL_ID).unwrap_or_default();
     let what = format!("Failed to describe transaction state of transactional-id `{id}`");
-    reach(link, "describeTransactions(api=FIND_COORDINATOR)", &what, screen).await?;
-    for (id, described) in link.admin.describe_transactions(&[&id]).await {
+    reach(client, "describeTransactions(api=FIND_COORDINATOR)", &what, output).await?;
+    for (id, described) in client.admin.describe_transactions(&[&id]).await {
         let known = described.map_err(|error| failed(&what, &messages::of_describe(&id, error)))?;
         let started = known.started.map(TimestampMs::get);
         let or_none = |ms: Option<i64>| ms.map_or("None".into(), |ms| ms.to_string());
@@ -154,7 +163,7 @@ async fn describe(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(
             "TransactionDurationMs",
             "TopicPartitions",
         ];
-        table::print(headings, &[row], screen);
+        table::print(headings, &[row], output);
     }
     Ok(())
 }
@@ -168,18 +177,18 @@ fn partition(parsed: &Parsed, topic: &Arg, partition: &Arg) -> Result<TopicParti
 
 /// Returns the producers of a partition, from its leader or from the replica on this broker.
 async fn producers(
-    link: &Link,
+    client: &LazyAdmin,
     of: &TopicPartition,
     broker: Option<NodeId>,
 ) -> Result<Vec<ActiveProducer>, String> {
     let wanted = [of.clone()];
     let each = match broker {
-        Some(id) if !link.admin.cluster().view().brokers.contains_key(&id) => {
+        Some(id) if !client.admin.cluster().view().brokers.contains_key(&id) => {
             let timeout = unassigned("describeProducers(api=DESCRIBE_PRODUCERS)");
             return Err(timeout.message().to_owned());
         }
-        Some(id) => link.admin.describe_producers_on(id, &wanted).await,
-        None => link.admin.describe_producers(wanted).await,
+        Some(id) => client.admin.describe_producers_on(id, &wanted).await,
+        None => client.admin.describe_producers(wanted).await,
     };
     let found = each.and_then(|each| each.into_values().next().unwrap_or_else(|| Ok(Vec::new())));
     found.map_err(|error| messages::of_producers(of, broker, error))
@@ -187,15 +196,15 @@ async fn producers(
 
 async fn describe_producers(
     parsed: &Parsed,
-    link: &Link,
-    screen: &mut Screen,
+    client: &LazyAdmin,
+    output: &mut Output,
 ) -> Result<(), String> {
     let of = partition(parsed, &TOPIC, &PARTITION)?;
     let broker = parsed.number(&REPLICA).map(NodeId);
     let at = broker.map_or("leader".into(), |id| format!("broker {id}"));
     let what = format!("Failed to describe producers for partition {of} on {at}");
-    reach(link, "describeProducers(api=METADATA)", &what, screen).await?;
-    let producers = producers(link, &of, broker).await.map_err(|why| failed(what, &why))?;
+    reach(client, "describeProducers(api=METADATA)", &what, output).await?;
+    let producers = producers(client, &of, broker).await.map_err(|why| failed(what, &why))?;
     let row = |producer: &ActiveProducer| {
         [
             producer.id.to_string(),
@@ -214,34 +223,34 @@ async fn describe_producers(
         "LastTimestamp",
         "CurrentTransactionStartOffset",
     ];
-    table::print(headings, &producers.iter().map(row).collect::<Vec<_>>(), screen);
+    table::print(headings, &producers.iter().map(row).collect::<Vec<_>>(), output);
     Ok(())
 }
 
-async fn abort(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(), String> {
+async fn abort(parsed: &Parsed, client: &LazyAdmin, output: &mut Output) -> Result<(), String> {
     let of = partition(parsed, &TOPIC, &PARTITION)?;
     let transaction = match parsed.number(&START_OFFSET).map(Offset) {
-        Some(since) => open_since(link, &of, since, screen).await?,
+        Some(since) => open_since(client, &of, since, output).await?,
         None => named(parsed)?,
     };
     let spec = messages::spec(&of, transaction);
     let what = format!("Failed to abort transaction {spec}");
-    reach(link, "abortTransaction(api=METADATA)", &what, screen).await?;
-    let aborted = link.admin.abort_transaction(&of, transaction).await;
+    reach(client, "abortTransaction(api=METADATA)", &what, output).await?;
+    let aborted = client.admin.abort_transaction(&of, transaction).await;
     let why = |error| messages::of_abort(&spec, transaction.coordinator_epoch, error);
     aborted.map_err(|error| failed(what, &why(error)))
 }
 
 /// Returns the transaction that begins at this offset.
 async fn open_since(
-    link: &Link,
+    client: &LazyAdmin,
     of: &TopicPartition,
     since: Offset,
-    screen: &mut Screen,
+    output: &mut Output,
 ) -> Result<TransactionInPartition, String> {
     let what = format!("Failed to validate producer state for partition {of}");
-    reach(link, "describeProducers(api=METADATA)", &what, screen).await?;
-    let producers = producers(link, of, None).await.map_err(|why| failed(what, &why))?;
+    reach(client, "describeProducers(api=METADATA)", &what, output).await?;
+    let producers = producers(client, of, None).await.map_err(|why| failed(what, &why))?;
     let found = producers.iter().find(|producer| producer.open_since == Some(since));
     found.map(ActiveProducer::transaction).ok_or_else(|| {
         format!("Could not find any open transactions starting at offset {since} on partition {of}")
@@ -263,10 +272,10 @@ fn named(parsed: &Parsed) -> Result<TransactionInPartition, String> {
     Ok(TransactionInPartition { producer, epoch, coordinator_epoch: coordinator_epoch.max(0) })
 }
 
-async fn terminate(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(), String> {
+async fn terminate(parsed: &Parsed, client: &LazyAdmin, output: &mut Output) -> Result<(), String> {
     let id = parsed.text(&TERMINATED_ID).unwrap_or_default();
     let what = format!("Failed to force terminate transactionalId `{id}`");
-    reach(link, "fenceProducer(api=FIND_COORDINATOR)", &what, screen).await?;
-    let fenced = link.admin.fence_producer(&id).await;
+    reach(client, "fenceProducer(api=FIND_COORDINATOR)", &what, output).await?;
+    let fenced = client.admin.fence_producer(&id).await;
     fenced.map_err(|error| failed(what, &messages::of_fence(&id, error)))
 }

@@ -10,7 +10,7 @@ use std::io::Read;
 use std::path::Path;
 
 use client::admin::{Admin, ConfigEntry, Resource};
-use client::cluster::Wanted;
+use client::cluster::TopicSelection;
 use protocol::ids::NodeId;
 use serde::Deserialize;
 use serde_json::Value;
@@ -122,7 +122,7 @@ pub(super) async fn own(admin: &Admin, scope: Scope) -> Result<Vec<ConfigEntry>,
 
 /// Returns the scopes: the one for all brokers, and one for each live broker.
 pub(super) async fn scopes(admin: &Admin) -> Result<Vec<Scope>, Failure> {
-    let view = admin.cluster().refresh(Wanted::Brokers).await?;
+    let view = admin.cluster().refresh(TopicSelection::Brokers).await?;
     Ok(std::iter::once(None).chain(view.brokers.keys().copied().map(Some)).collect())
 }
 

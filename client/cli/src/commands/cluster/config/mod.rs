@@ -8,7 +8,7 @@ use std::io::Write;
 
 use clap::{Args, Subcommand};
 use client::admin::{Admin, ConfigSource, Resource};
-use client::cluster::Wanted;
+use client::cluster::TopicSelection;
 use protocol::ids::NodeId;
 
 use crate::commands::configs::{Config, Owner};
@@ -52,7 +52,7 @@ impl Owner for OfBroker {
     }
 
     async fn to_show(&self, admin: &Admin) -> Result<Resource, Failure> {
-        let view = admin.cluster().refresh(Wanted::Brokers).await?;
+        let view = admin.cluster().refresh(TopicSelection::Brokers).await?;
         let live = match self.broker.map(NodeId) {
             Some(id) => view.brokers.contains_key(&id).then_some(id),
             None => view.brokers.keys().next().copied(),

@@ -6,7 +6,7 @@ use std::io;
 use client::admin::{
     Acl, AclFilter, Admin, ConfigChange, CredentialChange, Each, PatternFilter, Resource,
 };
-use client::cluster::Wanted;
+use client::cluster::TopicSelection;
 use client::error::Error;
 use protocol::ErrorCode;
 use protocol::acl::ResourceType;
@@ -171,7 +171,7 @@ impl<'a> Executor<'a> {
                 }
                 moving => moving?,
             };
-            let view = cluster.refresh(Wanted::All).await?;
+            let view = cluster.refresh(TopicSelection::All).await?;
             let mut waiting = moving.iter().filter(|(id, to)| {
                 let applies =
                     !matches!(resource, Resource::Topic(name) if name != id.topic.as_str());

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use client::admin::{Acl, AclFilter, Admin, ConfigResourceKind, QuotaEntity, Resource};
-use client::cluster::Wanted;
+use client::cluster::TopicSelection;
 use client::error::{Error, Kind};
 use client::sasl::scram::ScramHash;
 use protocol::ErrorCode;
@@ -81,7 +81,7 @@ async fn topics(admin: &Admin) -> Result<BTreeMap<TopicName, Topic>, Error> {
         Err(error) if error.kind() == Kind::Denied => BTreeMap::new(),
         moving => moving?,
     };
-    let view = admin.cluster().refresh(Wanted::All).await?;
+    let view = admin.cluster().refresh(TopicSelection::All).await?;
     let configs = settings(admin, view.topics.keys(), |name| Resource::Topic(name.to_string()));
     let topics = configs.await?.into_iter().map(|(name, config)| {
         let topic = &view.topics[name];

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use client::admin::{Acl, Admin, Resource};
-use client::cluster::Wanted;
+use client::cluster::TopicSelection;
 use client::error::{Error, Kind};
 use client::sasl::Login;
 use client::sasl::scram::ScramHash;
@@ -43,7 +43,7 @@ impl Caller {
             None if !has_certificate => (Some("ANONYMOUS"), None),
             _ => (None, None),
         };
-        let view = admin.cluster().refresh(Wanted::Brokers).await?;
+        let view = admin.cluster().refresh(TopicSelection::Brokers).await?;
         let mut entries = Vec::new();
         for id in view.brokers.keys() {
             match admin.describe_configs_with_synonyms(&Resource::Broker(Some(*id))).await {

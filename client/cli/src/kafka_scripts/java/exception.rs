@@ -13,12 +13,12 @@ const ERRORS_PACKAGE: &str = "org.apache.kafka.common.errors.";
 
 /// A thrown exception.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Thrown {
+pub struct JavaException {
     class: String,
     message: Option<String>,
 }
 
-impl Thrown {
+impl JavaException {
     /// Creates an exception of this fully qualified class.
     pub fn new(class: &str, message: impl Into<String>) -> Self {
         Self { class: class.into(), message: Some(message.into()) }
@@ -93,7 +93,7 @@ impl Thrown {
     }
 }
 
-impl fmt::Display for Thrown {
+impl fmt::Display for JavaException {
     /// Writes the result of `toString()`: the class and the message.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.message {
@@ -103,7 +103,7 @@ impl fmt::Display for Thrown {
     }
 }
 
-impl From<Error> for Thrown {
+impl From<Error> for JavaException {
     fn from(error: Error) -> Self {
         match &error {
             Error::Refused { code, message, .. } => Self::of_code(*code, message.as_deref()),
@@ -133,8 +133,8 @@ mod tests {
     #[test]
     fn every_code_has_a_class_and_a_message() {
         for code in ErrorCode::ALL.iter().filter(|code| !code.is_none()) {
-            let thrown = Thrown::of_code(*code, None);
-            assert!(!thrown.message().is_empty() && !thrown.class().is_empty(), "{code}");
+            let exception = JavaException::of_code(*code, None);
+            assert!(!exception.message().is_empty() && !exception.class().is_empty(), "{code}");
         }
     }
 
@@ -142,8 +142,8 @@ mod tests {
     fn the_brokers_message_replaces_kafkas_default() {
         let code = ErrorCode::UnknownTopicOrPartition;
         let name = "org.apache.kafka.common.errors.UnknownTopicOrPartitionException";
-        let told = Thrown::of_code(code, None).to_string();
+        let told = JavaException::of_code(code, None).to_string();
         assert_eq!(told, format!("{name}: This server does not host this topic-partition."));
-        assert_eq!(Thrown::of_code(code, Some("gone")).message(), "gone");
+        assert_eq!(JavaException::of_code(code, Some("gone")).message(), "gone");
     }
 }

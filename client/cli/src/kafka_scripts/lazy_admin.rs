@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use client::address::Address;
 use client::admin::{Admin, ListedGroup};
-use client::cluster::{Cluster, ClusterOptions, EndpointType, Wanted};
+use client::cluster::{Cluster, ClusterOptions, EndpointType, TopicSelection};
 use client::error::Error;
 use client::settings::Kind;
 
-use super::settings::{settings, thrown};
-use super::{Opt, Parsed, Properties, Screen, Thrown};
+use super::settings::{exception, settings};
+use super::{JavaException, Opt, Output, Parsed, Properties};
 
 /// The default `default.api.timeout.ms`, which limits the time for reaching the cluster.
 const API_TIMEOUT: Duration = Duration::from_secs(60);
@@ -20,37 +20,37 @@ const CLIENT_ID: &str = "adminclient-1";
 
 /// An admin client that has not connected yet, with its time limit.
 #[derive(Debug)]
-pub struct Link {
+pub struct LazyAdmin {
     /// The admin client.
     pub admin: Admin,
     api_timeout: Duration,
 }
 
 /// Returns the properties in the `--command-config` file, if one was given.
-pub fn command_config(path: Option<&str>) -> Result<Properties, Thrown> {
+pub fn command_config(path: Option<&str>) -> Result<Properties, JavaException> {
     let Some(path) = path else { return Ok(Properties::default()) };
     match std::fs::read(path) {
         Ok(bytes) => Properties::parse(&bytes)
-            .map_err(|_| Thrown::illegal_argument("Malformed \\uxxxx encoding.")),
+            .map_err(|_| JavaException::illegal_argument("Malformed \\uxxxx encoding.")),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
-            Err(Thrown::new("java.nio.file.NoSuchFileException", path))
+            Err(JavaException::new("java.nio.file.NoSuchFileException", path))
         }
-        Err(error) => Err(Thrown::new("java.io.IOException", error.to_string())),
+        Err(error) => Err(JavaException::new("java.io.IOException", error.to_string())),
     }
 }
 
-impl Link {
-    /// Creates a link from these settings. The bootstrap servers of the command line override those in the file.
-    pub fn new(bootstrap: Option<&str>, config: &Properties) -> Result<Self, Thrown> {
+impl LazyAdmin {
+    /// Creates a client from these settings. The bootstrap servers of the command line override those in the file.
+    pub fn new(bootstrap: Option<&str>, config: &Properties) -> Result<Self, JavaException> {
         Self::to(EndpointType::Brokers, bootstrap, config)
     }
 
-    /// Creates a link to brokers or to controllers, depending on the arguments.
+    /// Creates a client for brokers or for controllers, depending on the arguments.
     pub(super) fn either(
         servers: Option<&str>,
         controllers: Option<&str>,
         config: &Properties,
-    ) -> Result<Self, Thrown> {
+    ) -> Result<Self, JavaException> {
         match controllers {
             Some(_) => Self::to(EndpointType::Controllers, controllers, config),
             None => Self::new(servers, config),
@@ -61,7 +61,7 @@ impl Link {
         endpoint_type: EndpointType,
         bootstrap: Option<&str>,
         config: &Properties,
-    ) -> Result<Self, Thrown> {
+    ) -> Result<Self, JavaException> {
         let known = settings(Kind::Cluster, config)?;
         let servers = bootstrap.or_else(|| known.get("bootstrap.servers")).unwrap_or_default();
         let mut options =
@@ -69,15 +69,15 @@ impl Link {
         options.operation_timeout = API_TIMEOUT;
         options.connection.request_timeout = REQUEST_TIMEOUT;
         options.connection.client_id = protocol::StrBytes::from_static_str(CLIENT_ID);
-        known.apply_to_cluster(&mut options).map_err(thrown)?;
+        known.apply_to_cluster(&mut options).map_err(exception)?;
         let connection = &mut options.connection;
         connection.connect_timeout = connection.request_timeout.min(connection.connect_timeout);
         let api_timeout = options.operation_timeout;
         Ok(Self { admin: Admin::new(Cluster::lazily(options)), api_timeout })
     }
 
-    /// Creates a link from a parsed command line, given the options for the servers and the properties file.
-    pub(super) fn of(parsed: &Parsed, servers: Opt, file: Opt) -> Result<Self, Thrown> {
+    /// Creates a client from a parsed command line, given the options for the servers and the properties file.
+    pub(super) fn of(parsed: &Parsed, servers: Opt, file: Opt) -> Result<Self, JavaException> {
         let config = command_config(parsed.value(file)?.as_deref())?;
         Self::new(parsed.value(servers)?.as_deref(), &config)
     }
@@ -89,16 +89,19 @@ impl Link {
     }
 
     /// Returns all groups of all brokers.
-    pub(super) async fn groups(&self, screen: &mut Screen) -> Result<Vec<ListedGroup>, Thrown> {
+    pub(super) async fn groups(
+        &self,
+        output: &mut Output,
+    ) -> Result<Vec<ListedGroup>, JavaException> {
         let class = "org.apache.kafka.common.KafkaException";
-        let no_brokers = |_| Thrown::new(class, "Failed to find brokers to send ListGroups");
-        self.reach("findAllBrokers", screen).await.map_err(no_brokers)?;
+        let no_brokers = |_| JavaException::new(class, "Failed to find brokers to send ListGroups");
+        self.reach("findAllBrokers", output).await.map_err(no_brokers)?;
         Ok(self.admin.list_groups().await?)
     }
 
     /// Connects to the cluster, or throws the exception that Kafka's admin client throws after its timeout. `call` is
     /// the name that Kafka's admin client uses for the next request.
-    pub async fn reach(&self, call: &str, screen: &mut Screen) -> Result<(), Thrown> {
+    pub async fn reach(&self, call: &str, output: &mut Output) -> Result<(), JavaException> {
         let cluster = self.admin.cluster();
         let mut attempts = cluster.attempts(self.api_timeout);
         let mut has_warned = false;
@@ -109,7 +112,7 @@ impl Link {
                 Err(error) => return Err(error.into()),
             };
             if !has_warned {
-                screen.complain(warning(&error, self.api_timeout));
+                output.error(warning(&error, self.api_timeout));
                 has_warned = true;
             }
             if !attempts.again().await {
@@ -118,25 +121,29 @@ impl Link {
         }
     }
 
-    /// Like [`Link::reach`], for tools that do not unwrap the `ExecutionException`.
-    pub async fn reach_wrapped(&self, call: &str, screen: &mut Screen) -> Result<(), Thrown> {
-        self.reach(call, screen).await.map_err(Thrown::in_execution)
+    /// Like [`LazyAdmin::reach`], for tools that do not unwrap the `ExecutionException`.
+    pub async fn reach_wrapped(
+        &self,
+        call: &str,
+        output: &mut Output,
+    ) -> Result<(), JavaException> {
+        self.reach(call, output).await.map_err(JavaException::in_execution)
     }
 
     /// Checks that a node responds, and that it is a broker or a controller as expected.
     async fn probe(&self) -> Result<(), Error> {
         let cluster = self.admin.cluster();
         match cluster.view().brokers.is_empty() {
-            true => cluster.refresh(Wanted::Brokers).await.map(drop),
+            true => cluster.refresh(TopicSelection::Brokers).await.map(drop),
             false => cluster.any().await.map(drop),
         }
     }
 }
 
 /// Creates the exception that Kafka's admin client throws when the cluster is unreachable.
-pub(super) fn unassigned(call: &str) -> Thrown {
+pub(super) fn unassigned(call: &str) -> JavaException {
     let message = format!("Timed out waiting for a node assignment. Call: {call}");
-    Thrown::kafka("TimeoutException", message)
+    JavaException::kafka("TimeoutException", message)
 }
 
 /// Formats the warning about an unreachable cluster. Kafka's tools log such warnings repeatedly; Sapwood prints only one.
@@ -160,9 +167,9 @@ pub fn check_servers(servers: &str) -> Result<(), String> {
 }
 
 /// Parses a list of addresses. As in Kafka, every parse error has the same message.
-fn addresses(servers: &str) -> Result<Vec<Address>, Thrown> {
+fn addresses(servers: &str) -> Result<Vec<Address>, JavaException> {
     let failed = || {
-        Thrown::new(
+        JavaException::new(
             "org.apache.kafka.common.KafkaException",
             "Failed to create new KafkaAdminClient",
         )

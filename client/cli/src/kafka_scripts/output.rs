@@ -3,18 +3,18 @@
 use std::fmt::Display;
 use std::io::{self, Stdout, Write};
 
-use super::Thrown;
+use super::JavaException;
 
 /// The output of a tool. As in Java, errors in writing to standard output are ignored, since the reader may have closed it. Tools
 /// that run indefinitely check for these errors.
 #[derive(Debug)]
-pub struct Screen {
+pub struct Output {
     out: io::BufWriter<Stdout>,
     /// True if output has been lost.
     has_failed: bool,
 }
 
-impl Screen {
+impl Output {
     pub(super) fn standard() -> Self {
         Self { out: io::BufWriter::with_capacity(64 << 10, io::stdout()), has_failed: false }
     }
@@ -35,26 +35,26 @@ impl Screen {
     }
 
     /// Flushes standard output, and prints a line to standard error.
-    pub fn complain(&mut self, text: impl Display) {
+    pub fn error(&mut self, text: impl Display) {
         self.flush();
         let _ = writeln!(io::stderr(), "{text}");
     }
 
     /// Flushes standard output, and prints text to standard error without a line break.
-    pub fn complain_text(&mut self, text: impl Display) {
+    pub fn error_text(&mut self, text: impl Display) {
         self.flush();
         let _ = write!(io::stderr(), "{text}");
     }
 
     /// Prints an uncaught exception like Java, and returns the exit code.
-    pub fn uncaught(&mut self, thrown: &Thrown) -> u8 {
-        self.complain(format!("Exception in thread \"main\" {thrown}"));
+    pub fn uncaught(&mut self, exception: &JavaException) -> u8 {
+        self.error(format!("Exception in thread \"main\" {exception}"));
         1
     }
 
     /// Prints only the message of a caught exception, and returns the exit code.
-    pub(super) fn caught(&mut self, thrown: &Thrown) -> u8 {
-        self.complain(thrown.message());
+    pub(super) fn caught(&mut self, exception: &JavaException) -> u8 {
+        self.error(exception.message());
         1
     }
 
