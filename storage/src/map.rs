@@ -18,7 +18,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
-use memmap2::{Advice, MmapOptions, MmapRaw, UncheckedAdvice};
+use memmap2::{MmapOptions, MmapRaw, UncheckedAdvice};
 
 use crate::disk::DiskMap;
 use crate::lock;
@@ -138,11 +138,15 @@ impl DiskMap for Map {
         // SAFETY: start is page-aligned and start..end lies in the window; `pages` has a byte for each page of the range.
         let result = unsafe {
             let from = self.window.as_mut_ptr().add(start);
-            libc::mincore(from.cast(), end - start, pages.as_mut_ptr())
+            libc::mincore(from.cast(), end - start, pages.as_mut_ptr().cast())
         };
         result == 0 && pages.iter().all(|page| page & 1 == 1)
     }
 
+    #[cfg(not(target_os = "linux"))]
+    fn populate(&self, _: Range<u64>) {}
+
+    #[cfg(target_os = "linux")]
     fn populate(&self, range: Range<u64>) {
         let end = range.end.min(self.allocated.load(Ordering::Relaxed));
         let (Ok(start), Ok(end)) = (usize::try_from(range.start), usize::try_from(end)) else {
@@ -151,7 +155,7 @@ impl DiskMap for Map {
         let start = Self::page_start(start);
         if start < end {
             // Older kernels do not support this. The pages are then added when they are accessed.
-            let _ = self.window.advise_range(Advice::PopulateWrite, start, end - start);
+            let _ = self.window.advise_range(memmap2::Advice::PopulateWrite, start, end - start);
         }
     }
 

@@ -1,19 +1,24 @@
 //! Checks that the real and the simulated disk obey the `Disk` contract, and that the simulated disk loses unsynced data in a power cut.
 
+use std::convert::identity;
 use std::io::{Error, IoSlice};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 use storage::disk::{
-    AnyDisk, Disk, DiskFile, DiskMap, Fault, MemDisk, OpenMode, OsDisk, Work, has_run_out,
+    AnyDisk, Disk, DiskFile, DiskMap, Fault, MemDisk, OpenMode, OsDisk, OsFile, Work, has_run_out,
     read_file,
 };
 
 /// Checks the contract that every disk must obey.
 fn keeps_the_contract<D: Disk>(disk: &D, root: &Path) {
+    keeps_the_contract_with(disk, root, identity);
+}
+
+fn keeps_the_contract_with<D: Disk>(disk: &D, root: &Path, adapt: fn(D::File) -> D::File) {
     let (path, other) = (root.join("a"), root.join("b"));
-    let file = disk.open(&path, OpenMode::CreateNew).expect("a new file");
+    let file = disk.open(&path, OpenMode::CreateNew).map(adapt).expect("a new file");
     assert!(disk.open(&path, OpenMode::CreateNew).is_err(), "the name is taken");
 
     file.write_at(&[IoSlice::new(b"hello "), IoSlice::new(b""), IoSlice::new(b"log")], 2)
@@ -56,6 +61,39 @@ fn keeps_the_contract<D: Disk>(disk: &D, root: &Path) {
 fn the_operating_systems_disk_keeps_the_contract() {
     let root = tempfile::tempdir().expect("a folder");
     keeps_the_contract(&OsDisk, root.path());
+}
+
+#[test]
+fn the_portable_code_keeps_the_contract() {
+    let root = tempfile::tempdir().expect("a folder");
+    keeps_the_contract_with(&OsDisk, root.path(), OsFile::into_portable);
+}
+
+#[test]
+fn native_and_portable_files_zero_exactly_the_given_range() {
+    for adapt in [identity, OsFile::into_portable] {
+        let root = tempfile::tempdir().expect("a folder");
+        let path = root.path().join("a");
+        let file = OsDisk.open(&path, OpenMode::Create).map(adapt).expect("made");
+        let mut content = vec![1; 200_000];
+        file.write_at(&[IoSlice::new(&content)], 0).expect("written");
+        file.zero(3..150_001).expect("zeroed");
+        content[3..150_001].fill(0);
+        assert!(read_file(&OsDisk, &path).expect("read") == content);
+    }
+}
+
+#[test]
+fn native_and_portable_locks_are_held_until_their_file_is_closed() {
+    for adapt in [identity, OsFile::into_portable] {
+        let root = tempfile::tempdir().expect("a folder");
+        let open = || OsDisk.open(&root.path().join("lock"), OpenMode::Create).map(adapt);
+        let (first, second) = (open().expect("opened"), open().expect("opened"));
+        assert!(first.try_lock().expect("locked"));
+        assert!(!second.try_lock().expect("asked"));
+        drop(first);
+        assert!(second.try_lock().expect("locked"));
+    }
 }
 
 #[test]
@@ -224,6 +262,7 @@ fn resident_bytes() -> u64 {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 fn allocated_space_takes_no_memory() {
     let disk = MemDisk::new();
     let before = resident_bytes();
@@ -244,6 +283,7 @@ fn allocated_space_takes_no_memory() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 fn a_removed_file_frees_its_memory_with_its_last_map() {
     const LEN: usize = 64 << 20;
     let disk = MemDisk::new();

@@ -1,6 +1,5 @@
 //! A driver: the thread that hands each record to its producer when the record is due.
 
-use std::num::NonZeroU64;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -227,7 +226,8 @@ impl ProducerSlot {
 /// Asks the kernel to end this thread's sleeps on time, instead of up to 50 µs later to save a wake-up.
 fn minimize_timer_slack() {
     // If this call fails, the measurements are less precise but still valid.
-    let _ = rustix::thread::set_current_timer_slack(NonZeroU64::new(1));
+    #[cfg(target_os = "linux")]
+    let _ = rustix::thread::set_current_timer_slack(std::num::NonZeroU64::new(1));
 }
 
 #[expect(clippy::disallowed_methods, reason = "a driver has its own thread to sleep in")]

@@ -68,6 +68,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
     fn this_process_uses_something() {
         let usage = Usage::of("self").expect("Linux has /proc");
         assert!(usage.memory_bytes > 100_000, "{usage:?}");

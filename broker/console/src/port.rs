@@ -15,7 +15,6 @@ use platform::watch;
 use server::auth::PrincipalCell;
 use server::net::port::Port;
 use server::net::tls::ServerTls;
-use socket2::SockRef;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::task::JoinHandle;
 use tracing::{debug, warn};
@@ -29,6 +28,7 @@ const CONNECTIONS_MAX: usize = 128;
 const HEAD_WAIT: Duration = Duration::from_secs(10);
 
 /// The time after which the kernel closes a connection whose client does not read.
+#[cfg(target_os = "linux")]
 const UNREAD_WAIT: Duration = Duration::from_secs(30);
 
 /// A port that is bound but not served yet.
@@ -89,7 +89,8 @@ async fn accept(port: Port, tls: Option<Arc<ServerTls>>, console: Console) {
     loop {
         let (stream, from) = port.accept().await;
         // If this fails, a client that does not read keeps its connection.
-        let _ = SockRef::from(&stream).set_tcp_user_timeout(Some(UNREAD_WAIT));
+        #[cfg(target_os = "linux")]
+        let _ = socket2::SockRef::from(&stream).set_tcp_user_timeout(Some(UNREAD_WAIT));
         let service = TowerToHyperService::new(router.clone().layer(Extension(from)));
         make_room(&mut open);
         let task = match &tls {

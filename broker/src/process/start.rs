@@ -149,9 +149,15 @@ fn announce_as_kafka(sources: &Sources) {
 /// Raises the limit on file descriptors as far as the system allows. Connections would soon use up a shell's usual 1,024.
 fn raise_file_limit() {
     let limit = getrlimit(Resource::Nofile);
-    // If this is refused, the limit stays as it was.
-    let _ = setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, ..limit });
+    let set = |current| setrlimit(Resource::Nofile, Rlimit { current, ..limit });
+    if set(limit.maximum).is_err() && limit.current.is_some_and(|current| current < OPEN_MAX) {
+        // If this is refused too, the limit stays as it was.
+        let _ = set(Some(OPEN_MAX));
+    }
 }
+
+/// A limit on file descriptors that macOS accepts. It reports no maximum, but may refuse more.
+const OPEN_MAX: u64 = 10_240;
 
 /// The number of tasks that a thread runs before it checks for new events.
 const EVENT_INTERVAL: u32 = 4;

@@ -1,21 +1,25 @@
 //! The operating system's disk: fallocate, positioned vectored IO, fdatasync, and maps.
 
+#[cfg(target_os = "linux")]
+mod linux;
+#[cfg(target_os = "linux")]
 mod memory;
+mod portable;
 
-use std::fs::{self, File, OpenOptions, TryLockError};
-use std::io::{self, IoSlice, IoSliceMut};
-use std::num::NonZeroU64;
+use std::fmt::Debug;
+use std::fs::{self, File, OpenOptions};
+use std::io::{self, IoSlice};
 use std::ops::Range;
-use std::os::fd::AsRawFd;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
 use protocol::ids::TimestampMs;
-use rustix::fs::{Advice, FallocateFlags, fadvise, fallocate, statvfs};
-use rustix::io::{Errno, ReadWriteFlags, preadv2, pwritev, retry_on_intr};
+use rustix::fs::{FallocateFlags, fallocate, statvfs};
+use rustix::io::{pwritev, retry_on_intr};
 
+use self::portable::Portable;
 use super::{DirEntry, Disk, DiskFile, FileInfo, OpenMode};
 use crate::map::Map;
 
@@ -25,9 +29,26 @@ pub struct OsDisk;
 
 /// A file of the operating system.
 #[derive(Debug)]
-pub struct OsFile(File);
+pub struct OsFile {
+    file: File,
+    system: &'static dyn System,
+}
 
-/// The maximum number of parts in one `pwritev` (IOV_MAX on Linux).
+/// The methods of [`Disk`] and [`DiskFile`] that differ between operating systems.
+trait System: Debug + Sync {
+    fn is_memory_short(&self) -> bool;
+    fn read_resident_at(&self, file: &File, into: &mut [u8], at: u64) -> io::Result<Option<usize>>;
+    fn zero(&self, file: &File, range: Range<u64>) -> io::Result<()>;
+    fn forget_cached(&self, file: &File, range: Range<u64>) -> io::Result<()>;
+    fn try_lock(&self, file: &File) -> io::Result<bool>;
+}
+
+#[cfg(target_os = "linux")]
+const NATIVE: &dyn System = &linux::Linux;
+#[cfg(not(target_os = "linux"))]
+const NATIVE: &dyn System = &Portable;
+
+/// The maximum number of parts in one `pwritev` (IOV_MAX on Linux and macOS).
 const PARTS_MAX: usize = 1024;
 
 impl Disk for OsDisk {
@@ -37,7 +58,7 @@ impl Disk for OsDisk {
         let mut options = OpenOptions::new();
         options.read(true).write(mode != OpenMode::Read);
         options.create(mode == OpenMode::Create).create_new(mode == OpenMode::CreateNew);
-        options.open(path).map(OsFile)
+        options.open(path).map(|file| OsFile { file, system: NATIVE })
     }
 
     fn create_dir(&self, path: &Path) -> io::Result<()> {
@@ -85,7 +106,7 @@ impl Disk for OsDisk {
     }
 
     fn is_memory_short(&self) -> bool {
-        memory::is_short()
+        NATIVE.is_memory_short()
     }
 }
 
@@ -93,13 +114,13 @@ impl DiskFile for OsFile {
     type Map = Map;
 
     fn size(&self) -> io::Result<u64> {
-        Ok(self.0.metadata()?.len())
+        Ok(self.file.metadata()?.len())
     }
 
     fn read_at(&self, into: &mut [u8], at: u64) -> io::Result<usize> {
         let mut done = 0;
         while let Some(rest @ [_, ..]) = into.get_mut(done..) {
-            match self.0.read_at(rest, at + done as u64) {
+            match self.file.read_at(rest, at + done as u64) {
                 Ok(0) => break,
                 Ok(read) => done += read,
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
@@ -110,19 +131,7 @@ impl DiskFile for OsFile {
     }
 
     fn read_resident_at(&self, into: &mut [u8], at: u64) -> io::Result<Option<usize>> {
-        let mut done = 0;
-        while let Some(rest @ [_, ..]) = into.get_mut(done..) {
-            let parts = &mut [IoSliceMut::new(rest)];
-            match preadv2(&self.0, parts, at + done as u64, ReadWriteFlags::NOWAIT) {
-                Ok(0) => break,
-                Ok(read) => done += read,
-                Err(Errno::INTR) => {}
-                // Either the data is not in memory, or the file system cannot tell. Treat both cases the same.
-                Err(Errno::AGAIN | Errno::OPNOTSUPP) => return Ok(None),
-                Err(error) => return Err(error.into()),
-            }
-        }
-        Ok(Some(done))
+        self.system.read_resident_at(&self.file, into, at)
     }
 
     fn write_at(&self, parts: &[IoSlice<'_>], at: u64) -> io::Result<()> {
@@ -132,7 +141,7 @@ impl DiskFile for OsFile {
             let mut rest = parts.as_mut_slice();
             IoSlice::advance_slices(&mut rest, 0);
             while !rest.is_empty() {
-                let written = retry_on_intr(|| pwritev(&self.0, rest, at))?;
+                let written = retry_on_intr(|| pwritev(&self.file, rest, at))?;
                 if written == 0 {
                     return Err(io::ErrorKind::WriteZero.into());
                 }
@@ -148,92 +157,50 @@ impl DiskFile for OsFile {
         if len <= before {
             return Ok(());
         }
-        self.fallocate(FallocateFlags::empty(), before..len).or_else(|error| {
+        let extend = || fallocate(&self.file, FallocateFlags::empty(), before, len - before);
+        retry_on_intr(extend).or_else(|error| {
             // fallocate may have extended the file before it ran out of space.
-            self.0.set_len(before)?;
+            self.file.set_len(before)?;
             Err(error.into())
         })
     }
 
     fn set_len(&self, len: u64) -> io::Result<()> {
-        self.0.set_len(len)
+        self.file.set_len(len)
     }
 
     fn zero(&self, range: Range<u64>) -> io::Result<()> {
         if range.is_empty() {
             return Ok(());
         }
-        let mode = FallocateFlags::ZERO_RANGE | FallocateFlags::KEEP_SIZE;
-        match self.fallocate(mode, range.clone()) {
-            Err(Errno::OPNOTSUPP) => self.write_zeros(range),
-            result => Ok(result?),
-        }
+        self.system.zero(&self.file, range)
     }
 
     fn sync(&self) -> io::Result<()> {
         // fdatasync also writes the length, and the extents that are needed to read the data.
-        self.0.sync_data()
+        self.file.sync_data()
     }
 
     fn forget_cached(&self, range: Range<u64>) -> io::Result<()> {
-        // The kernel takes signed positions.
-        let len = range.end.min(i64::MAX as u64) - range.start;
-        Ok(fadvise(&self.0, range.start, NonZeroU64::new(len), Advice::DontNeed)?)
+        self.system.forget_cached(&self.file, range)
     }
 
     fn map(&self, len: u64, readable: u64) -> io::Result<Option<Arc<Map>>> {
         self.open_map(len, readable).map(|map| Some(Arc::new(map)))
     }
 
-    /// Takes both kinds of Linux file lock, which do not see each other: `flock`, and a record lock, which Java uses.
     fn try_lock(&self) -> io::Result<bool> {
-        match self.0.try_lock() {
-            Ok(()) => try_record_lock(&self.0),
-            Err(TryLockError::WouldBlock) => Ok(false),
-            Err(TryLockError::Error(error)) => Err(error),
-        }
+        self.system.try_lock(&self.file)
     }
 }
 
 impl OsFile {
+    /// Makes this file use the code that runs on macOS, so that tests can check it on Linux.
+    pub fn into_portable(self) -> Self {
+        Self { system: &Portable, ..self }
+    }
+
     pub(super) fn open_map(&self, len: u64, readable: u64) -> io::Result<Map> {
-        Map::open(&self.0, len, readable)
-    }
-
-    fn fallocate(&self, mode: FallocateFlags, range: Range<u64>) -> Result<(), Errno> {
-        retry_on_intr(|| fallocate(&self.0, mode, range.start, range.end - range.start))
-    }
-
-    /// Writes zeros, for file systems without FALLOC_FL_ZERO_RANGE (tmpfs, NFS).
-    fn write_zeros(&self, range: Range<u64>) -> io::Result<()> {
-        let zeros = [0; 64 * 1024];
-        let mut at = range.start;
-        while at < range.end {
-            let len = zeros.len().min(usize::try_from(range.end - at).unwrap_or(usize::MAX));
-            self.write_at(&[IoSlice::new(zeros.get(..len).unwrap_or(&zeros))], at)?;
-            at += len as u64;
-        }
-        Ok(())
-    }
-}
-
-/// Takes a record lock on the whole file until it is closed. Returns `false` if another process has one.
-///
-/// The lock belongs to the open file, whereas Java's belongs to the process. The two kinds exclude each other.
-#[expect(unsafe_code, reason = "std has no record locks")]
-fn try_record_lock(file: &File) -> io::Result<bool> {
-    // SAFETY: zeros are valid for this plain struct; they select the whole file, however long it grows, and no process ID.
-    let mut lock: libc::flock = unsafe { std::mem::zeroed() };
-    lock.l_type = libc::F_WRLCK as libc::c_short;
-    lock.l_whence = libc::SEEK_SET as libc::c_short;
-    // SAFETY: the descriptor is open for as long as `file` is borrowed, and `lock` outlives the call.
-    let result = unsafe { libc::fcntl(file.as_raw_fd(), libc::F_OFD_SETLK, &raw const lock) };
-    if result >= 0 {
-        return Ok(true);
-    }
-    let error = io::Error::last_os_error();
-    match error.raw_os_error() {
-        Some(libc::EAGAIN | libc::EACCES) => Ok(false),
-        _ => Err(error),
+        Map::open(&self.file, len, readable)
     }
 }

@@ -34,6 +34,10 @@ const SIGNALS: &[(&str, Signal)] = &[
 ];
 
 fn run(args: Vec<String>) -> ExitCode {
+    if !cfg!(target_os = "linux") {
+        eprintln!("kafka-server-stop needs Linux's /proc to find brokers; use kill instead");
+        return ExitCode::FAILURE;
+    }
     let chosen = Selection::parse(args);
     if chosen.node.is_some() && chosen.role.is_some() {
         println!(

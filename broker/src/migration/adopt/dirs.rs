@@ -63,6 +63,13 @@ impl Dirs {
                 Err(error) => problems.push(unusable(&error)),
             }
         }
+        if !cfg!(target_os = "linux") {
+            problems.push(Problem::error(
+                "cannot check that Kafka has stopped",
+                "the check needs Linux's /proc",
+                "Run this command on Linux",
+            ));
+        }
         // In early releases of Kafka, a node that is only a controller takes no lock.
         let log = dirs.metadata.path.join(METADATA_DIR);
         if !dirs.is_in_use

@@ -13,6 +13,7 @@ use anyhow::{Context, Result};
 
 /// A set of namespaces. Clones refer to the same place.
 #[derive(Clone, Debug)]
+#[cfg_attr(not(target_os = "linux"), expect(dead_code, reason = "only Linux enters a place"))]
 pub struct Place {
     network: Arc<File>,
     mounts: Arc<File>,
@@ -35,10 +36,7 @@ impl Place {
 
     /// The same place with a new, empty network.
     pub(super) fn apart(&self) -> Result<Self> {
-        let network = self.run(|| {
-            unshare(libc::CLONE_NEWNET)?;
-            File::open("/proc/thread-self/ns/net")
-        });
+        let network = self.run(new_network);
         Ok(Self { network: Arc::new(network.context("a new network")?), ..self.clone() })
     }
 
@@ -58,6 +56,12 @@ impl Place {
         })
     }
 
+    #[cfg(not(target_os = "linux"))]
+    fn enter(&self) -> io::Result<()> {
+        Err(io::Error::other("namespaces need Linux"))
+    }
+
+    #[cfg(target_os = "linux")]
     fn enter(&self) -> io::Result<()> {
         // By default, threads share their working directory. A thread that shares it cannot enter another mount namespace.
         unshare(libc::CLONE_FS)?;
@@ -67,18 +71,32 @@ impl Place {
     }
 }
 
+#[cfg(not(target_os = "linux"))]
+fn new_network() -> io::Result<File> {
+    Err(io::Error::other("namespaces need Linux"))
+}
+
+#[cfg(target_os = "linux")]
+fn new_network() -> io::Result<File> {
+    unshare(libc::CLONE_NEWNET)?;
+    File::open("/proc/thread-self/ns/net")
+}
+
+#[cfg(target_os = "linux")]
 #[expect(unsafe_code, reason = "namespaces have no safe wrapper in std")]
 fn unshare(what: libc::c_int) -> io::Result<()> {
     // SAFETY: unshare(2) touches no memory of ours, and affects only the calling thread.
     done(unsafe { libc::unshare(what) })
 }
 
+#[cfg(target_os = "linux")]
 #[expect(unsafe_code, reason = "namespaces have no safe wrapper in std")]
 fn set(namespace: &File, kind: libc::c_int) -> io::Result<()> {
     // SAFETY: setns(2) touches no memory of ours; the descriptor is open for the duration of the call.
     done(unsafe { libc::setns(namespace.as_raw_fd(), kind) })
 }
 
+#[cfg(target_os = "linux")]
 fn done(code: libc::c_int) -> io::Result<()> {
     if code == 0 { Ok(()) } else { Err(io::Error::last_os_error()) }
 }
