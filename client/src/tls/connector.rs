@@ -43,6 +43,11 @@ impl Default for TlsOptions {
 impl TlsOptions {
     /// Adds TLS to the streams of `under`.
     pub fn over(self, under: Arc<dyn Connector>) -> Result<Tls, Error> {
+        Ok(Tls { connector: TlsConnector::from(Arc::new(self.into_config()?)), under })
+    }
+
+    /// Returns these options in the form that rustls takes.
+    pub fn into_config(self) -> Result<ClientConfig, Error> {
         let provider = Arc::new(aws_lc_rs::default_provider());
         let trusted = Arc::new(roots(self.trusted)?);
         let verifier = WebPkiServerVerifier::builder_with_provider(trusted, Arc::clone(&provider));
@@ -55,11 +60,10 @@ impl TlsOptions {
             .with_safe_default_protocol_versions()?
             .dangerous()
             .with_custom_certificate_verifier(verifier);
-        let config = match self.identity {
-            Some(Identity { chain, key }) => builder.with_client_auth_cert(chain, key)?,
-            None => builder.with_no_client_auth(),
-        };
-        Ok(Tls { connector: TlsConnector::from(Arc::new(config)), under })
+        match self.identity {
+            Some(Identity { chain, key }) => builder.with_client_auth_cert(chain, key),
+            None => Ok(builder.with_no_client_auth()),
+        }
     }
 }
 

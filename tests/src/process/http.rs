@@ -1,9 +1,13 @@
-//! A minimal HTTP client. It opens a connection for each request, and reads until the server closes it.
+//! Blocking HTTP requests. Each opens a connection, uses no proxy and follows no redirect.
+
+use std::net::SocketAddr;
+use std::panic::resume_unwind;
+use std::thread;
+use std::time::Duration;
 
 use anyhow::{Context, Result};
-use std::io::{Read, Write};
-use std::net::{SocketAddr, TcpStream};
-use std::time::Duration;
+use reqwest::RequestBuilder;
+use tokio::runtime::{Builder, Handle};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -46,53 +50,56 @@ pub fn request_with(
     path: &str,
     headers: &str,
 ) -> Result<Answer> {
-    ask(address, &format!("{method} {path}"), headers, "")
+    send(address, method, path, headers, "")
 }
 
 /// Sends a `PUT` request with a JSON body.
 pub fn put(address: SocketAddr, path: &str, json: &str) -> Result<Answer> {
-    let length = json.len();
-    let headers = format!("content-type: application/json\r\ncontent-length: {length}\r\n");
-    ask(address, &format!("PUT {path}"), &headers, json)
+    send(address, "PUT", path, "content-type: application/json\r\n", json)
 }
 
 /// Sends a `POST` request with the fields of a form, and with additional headers like [`request_with`].
 pub fn post(address: SocketAddr, path: &str, headers: &str, fields: &str) -> Result<Answer> {
     let kind = "content-type: application/x-www-form-urlencoded";
     let headers = format!("{headers}{kind}\r\ncontent-length: {}\r\n", fields.len());
-    ask(address, &format!("POST {path}"), &headers, fields)
+    send(address, "POST", path, &headers, fields)
 }
 
-fn ask(address: SocketAddr, what: &str, headers: &str, body: &str) -> Result<Answer> {
-    let mut stream = TcpStream::connect_timeout(&address, TIMEOUT)?;
-    stream.set_read_timeout(Some(TIMEOUT))?;
-    let head = format!("{what} HTTP/1.1\r\nhost: {address}\r\nconnection: close\r\n{headers}\r\n");
-    stream.write_all((head + body).as_bytes())?;
-    let mut bytes = Vec::new();
-    stream.read_to_end(&mut bytes).with_context(|| format!("read the answer to {what}"))?;
-    parse(&String::from_utf8(bytes)?).with_context(|| format!("parse the answer to {what}"))
-}
-
-fn parse(text: &str) -> Result<Answer> {
-    let (head, body) = text.split_once("\r\n\r\n").context("no empty line after the headers")?;
-    let (first, head) = head.split_once("\r\n").unwrap_or((head, ""));
-    let status = first.split(' ').nth(1).context("no status code")?.parse()?;
-    let mut answer = Answer { status, head: head.to_owned(), body: body.to_owned() };
-    if answer.header("transfer-encoding") == Some("chunked") {
-        answer.body = joined(body).context("invalid chunked encoding")?;
+fn send(
+    address: SocketAddr,
+    method: &str,
+    path: &str,
+    headers: &str,
+    body: &str,
+) -> Result<Answer> {
+    let client = client::url::plain_client().no_proxy().timeout(TIMEOUT).build()?;
+    let mut request = client
+        .request(method.parse()?, format!("http://{address}{path}"))
+        .header("connection", "close")
+        .body(body.to_owned());
+    for line in headers.lines() {
+        let (name, value) = line.split_once(':').context("a header needs a colon")?;
+        request = request.header(name, value.trim());
     }
-    Ok(answer)
+    let run = || Builder::new_current_thread().enable_all().build()?.block_on(exchange(request));
+    // Runtimes cannot nest. Other callers keep their thread, because a `Place` cannot start one.
+    let response = match Handle::try_current() {
+        Ok(_) => thread::scope(|scope| scope.spawn(run).join())
+            .unwrap_or_else(|panic| resume_unwind(panic)),
+        Err(_) => run(),
+    };
+    response.with_context(|| format!("{method} {path}"))
 }
 
-fn joined(mut chunks: &str) -> Option<String> {
-    let mut body = String::new();
-    loop {
-        let (size, rest) = chunks.split_once("\r\n")?;
-        let size = usize::from_str_radix(size, 16).ok()?;
-        if size == 0 {
-            return Some(body);
-        }
-        body.push_str(rest.get(..size)?);
-        chunks = rest.get(size..)?.strip_prefix("\r\n")?;
-    }
+async fn exchange(request: RequestBuilder) -> Result<Answer> {
+    let response = request.send().await?;
+    let lines = response
+        .headers()
+        .iter()
+        .map(|(name, value)| format!("{name}: {}", String::from_utf8_lossy(value.as_bytes())));
+    Ok(Answer {
+        status: response.status().as_u16(),
+        head: lines.collect::<Vec<_>>().join("\r\n"),
+        body: String::from_utf8(response.bytes().await?.into())?,
+    })
 }

@@ -1,50 +1,56 @@
 //! The runbooks, to which the alerts link. The page is `docs/runbooks.md`, so operators need no other web site.
-//!
-//! Only the Markdown that this file uses is supported: headings, paragraphs, code, emphasis and links.
 
-use std::sync::LazyLock;
-
-use maud::{Markup, html};
-use regex::{Captures, Regex};
+use maud::{Markup, PreEscaped, html};
+use pulldown_cmark::HeadingLevel::H3;
+use pulldown_cmark::{Event, Parser, Tag, TagEnd, TextMergeStream};
 
 use super::layout::layout;
 
 const RUNBOOKS: &str = include_str!("../../../../docs/runbooks.md");
 
-/// Matches the next piece of a paragraph.
-static SPAN: LazyLock<Regex> = LazyLock::new(|| {
-    let pattern = r"(?sx) `(?<code>.+?)` | \*\*(?<strong>.+?)\*\* | \*(?<em>.+?)\*
-        | \[(?<label>[^\]]+)\]\((?<target>.+?)\) | .[^`*\[]*";
-    Regex::new(pattern).expect("the pattern is valid")
-});
-
 pub(super) async fn page() -> Markup {
-    let content = html! { article { @for text in RUNBOOKS.split("\n\n") { (block(text)) } } };
-    layout("Runbooks", "/runbooks", &content)
+    layout("Runbooks", "/runbooks", &html! { article { (render(RUNBOOKS)) } })
 }
 
-fn block(text: &str) -> Markup {
-    html! {
-        @match text.split_once(' ') {
-            Some(("#", title)) => h1 { (title) },
-            Some(("##", title)) => h2 { (title) },
-            Some(("###", alert)) => h3 id=(alert.to_lowercase()) { (alert) },
-            _ => p { @for found in SPAN.captures_iter(text) { (span(&found)) } },
+fn render(markdown: &str) -> Markup {
+    let mut input = TextMergeStream::new(Parser::new(markdown)).peekable();
+    let mut output = Vec::new();
+    while let Some(event) = input.next() {
+        match (event, input.peek()) {
+            // An alert links to its name in lower case.
+            (
+                Event::Start(Tag::Heading { level: H3, classes, attrs, .. }),
+                Some(Event::Text(alert)),
+            ) => {
+                let id = Some(alert.to_lowercase().into());
+                output.push(Event::Start(Tag::Heading { level: H3, id, classes, attrs }));
+            }
+            // The broker does not serve the other pages of the documentation.
+            (Event::Start(Tag::Link { dest_url, .. }), _) if !dest_url.starts_with('#') => {
+                output.extend(input.by_ref().take_while(|next| *next != Event::End(TagEnd::Link)));
+                let file = html! { " " small { "(docs/" (&*dest_url) ")" } };
+                output.push(Event::InlineHtml(file.into_string().into()));
+            }
+            (Event::Html(text) | Event::InlineHtml(text), _) => output.push(Event::Text(text)),
+            (event, _) => output.push(event),
         }
     }
+    let mut page = String::new();
+    pulldown_cmark::html::push_html(&mut page, output.into_iter());
+    // Like the other pages, this one has no line break before a paragraph.
+    PreEscaped(page.replace("\n<p>", "<p>"))
 }
 
-fn span(found: &Captures<'_>) -> Markup {
-    let part = |name: &str| found.name(name).map(|part| part.as_str());
-    html! {
-        @if let Some(code) = part("code") { code { (code) } }
-        @else if let Some(text) = part("strong") { strong { (text) } }
-        @else if let Some(text) = part("em") { em { (text) } }
-        @else if let Some((label, target)) = part("label").zip(part("target")) {
-            // The broker does not serve the other pages of the documentation.
-            @if target.starts_with('#') { a href=(target) { (label) } }
-            @else { (label) " " small { "(docs/" (target) ")" } }
-        }
-        @else { (&found[0]) }
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn alerts_get_anchors_and_other_pages_are_only_named() {
+        assert_eq!(
+            render("### Down\n\n[a](#b) [`c`](d.md) <e>").into_string(),
+            "<h3 id=\"down\">Down</h3><p><a href=\"#b\">a</a> \
+             <code>c</code> <small>(docs/d.md)</small> &lt;e&gt;</p>\n"
+        );
     }
 }

@@ -1,15 +1,13 @@
 //! A client for the API server of Kubernetes, which authenticates with the pod's service account.
 
-use std::sync::Arc;
 use std::{env, fs};
 
 use bytes::Bytes;
 use cli::Failure;
 use client::address::Address;
-use client::platform::Tcp;
-use client::tls::{Passwords, Store, Tls, TlsOptions};
-use client::url::exchange;
-use hyper::{Method, Request};
+use client::tls::{Passwords, Store, TlsOptions};
+use client::url::{exchange, http_client};
+use reqwest::{Client, Method};
 use serde_json::Value;
 
 const ACCOUNT_DIR: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
@@ -28,7 +26,7 @@ pub(super) enum Object<'a> {
 #[derive(Debug)]
 pub(super) struct Api {
     address: Address,
-    connector: Tls,
+    client: Client,
     namespace: String,
 }
 
@@ -43,11 +41,13 @@ impl Api {
         let trusted = Store::of(Some(&account_file("ca.crt")?), None)
             .and_then(|store| store.map(|store| store.trusted(Passwords::default())).transpose())
             .map_err(|error| Failure::other("read the API server's certificate", &error))?;
-        let connector = TlsOptions { trusted, ..TlsOptions::default() }
-            .over(Arc::new(Tcp))
+        let tls = TlsOptions { trusted, ..TlsOptions::default() }
+            .into_config()
             .map_err(|error| Failure::other("use the API server's certificate", &error))?;
+        let client = http_client(tls).no_proxy().build();
+        let client = client.map_err(|error| Failure::other("create an HTTP client", &error))?;
         let namespace = account_file("namespace")?;
-        Ok(Self { address: Address::new(&host, port), connector, namespace })
+        Ok(Self { address: Address::new(&host, port), client, namespace })
     }
 
     /// Returns an object, or `Null` if it does not exist.
@@ -70,18 +70,16 @@ impl Api {
     async fn send(&self, verb: Method, object: Object<'_>, body: Bytes) -> Result<Value, Failure> {
         let path = self.path(object);
         let doing = format!("{verb} {path}");
-        let request = Request::builder()
-            .method(verb)
-            .uri(path)
-            .header("host", self.address.to_string())
+        let request = self
+            .client
+            .request(verb, format!("https://{}{path}", self.address))
             // The kubelet replaces the token before it expires.
             .header("authorization", format!("Bearer {}", account_file("token")?))
             .header("content-type", "application/merge-patch+json")
-            .body(body)
-            .map_err(|error| Failure::other(&doing, &error))?;
-        let response = exchange(&self.connector, &self.address, request).await;
-        let response = response.map_err(|error| Failure::other(&doing, &error))?;
-        let (status, body) = (response.status(), serde_json::from_slice::<Value>(response.body()));
+            .body(body);
+        let response = exchange(request).await;
+        let (status, body) = response.map_err(|error| Failure::other(&doing, &error))?;
+        let body = serde_json::from_slice::<Value>(&body);
         if status.is_success() {
             return body.map_err(|error| Failure::other(&doing, &error));
         }
