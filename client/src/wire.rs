@@ -5,9 +5,9 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use bytes::Bytes;
+use protocol::codec::{self, ApiBody, RequestBody};
 use protocol::fields::text;
 use protocol::ids::{TopicName, TopicPartition};
-use protocol::message::{self, ApiBody, RequestBody};
 use protocol::{ApiKey, ErrorCode, StrBytes, header, messages, versions};
 
 /// The last version of OffsetCommit and OffsetFetch with topic names. Later ones only use topic ids, but a group may
@@ -42,15 +42,15 @@ pub(crate) fn encode<R: Call>(
     correlation: i32,
     client_id: &StrBytes,
 ) -> Result<Vec<Bytes>, String> {
-    let frame = message::encode_request(version, correlation, Some(client_id.as_str()), request);
-    frame.map(message::Chunks::into_vec).map_err(|error| error.to_string())
+    let frame = codec::encode_request(version, correlation, Some(client_id.as_str()), request);
+    frame.map(codec::Chunks::into_vec).map_err(|error| error.to_string())
 }
 
 /// Decodes the response in a frame, whose correlation id has been checked.
 pub(crate) fn decode<R: Call>(version: i16, mut frame: Bytes) -> Result<R::Response, String> {
     header::decode_correlation_id(&mut frame).map_err(|error| error.to_string())?;
     let version = if is_refusal::<R>(&frame) { 0 } else { version };
-    message::decode_response::<R::Response>(version, &mut frame).map_err(|error| error.to_string())
+    codec::decode_response::<R::Response>(version, &mut frame).map_err(|error| error.to_string())
 }
 
 /// Returns whether this is an ApiVersions response that rejects the request's version. Such a response uses version 0 (KIP-511).

@@ -5,8 +5,8 @@ use std::hint::black_box;
 
 use bytes::{Buf, Bytes};
 use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_main};
+use sapwood_protocol::codec::{decode_request, encode_request, encode_response};
 use sapwood_protocol::frame::{FrameDecoder, FrameLimits};
-use sapwood_protocol::message::{decode_request, encode_request, encode_response};
 use sapwood_protocol::messages::fetch_response::{FetchableTopicResponse, PartitionData};
 use sapwood_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use sapwood_protocol::messages::{FetchResponse, ProduceRequest, TopicName};

@@ -5,6 +5,7 @@
 pub mod acl;
 pub mod batch;
 pub mod clock_skew;
+pub mod codec;
 pub mod commit_time;
 pub mod consumer;
 pub mod control;
@@ -25,7 +26,6 @@ pub mod link;
 pub mod log_end;
 pub mod log_growth;
 pub mod lost_records;
-pub mod message;
 pub mod messages;
 pub mod placement;
 pub mod replication;

@@ -84,7 +84,7 @@ pub fn all_synced(partition: &PartitionData) -> Offset {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::message;
+    use crate::codec;
     use crate::messages::fetch_request::FetchTopic;
     use crate::messages::fetch_response::FetchableTopicResponse;
     use crate::messages::{FetchRequest, FetchResponse};
@@ -95,10 +95,10 @@ mod tests {
         let partitions = vec![said, FetchPartition::default()];
         let topic = FetchTopic::default().with_partitions(partitions);
         let request = FetchRequest::default().with_topics(vec![topic]);
-        let frame = message::encode_request(18, 1, None, &request).expect("it can be encoded");
+        let frame = codec::encode_request(18, 1, None, &request).expect("it can be encoded");
         let mut body = Bytes::from(frame.into_vec().concat()).slice(4..);
         crate::header::decode_request_head(&mut body).expect("a header");
-        let heard: FetchRequest = message::decode_request(18, &mut body).expect("a request");
+        let heard: FetchRequest = codec::decode_request(18, &mut body).expect("a request");
         let heard = heard.topics[0].partitions.iter().map(|one| (start_on_disk(one), synced(one)));
         let heard: Vec<_> = heard.collect();
         assert_eq!(heard, [(Some(Offset(3)), Offset(7)), (None, Offset::ZERO)]);
@@ -108,10 +108,10 @@ mod tests {
         let topic = FetchableTopicResponse::default().with_partitions(partitions);
         let response = FetchResponse::default().with_responses(vec![topic]);
         let key = crate::ApiKey::Fetch;
-        let frame = message::encode_response(key, 18, 1, &response).expect("it can be encoded");
+        let frame = codec::encode_response(key, 18, 1, &response).expect("it can be encoded");
         let mut body = Bytes::from(frame.into_vec().concat()).slice(4..);
         crate::header::decode_correlation_id(&mut body).expect("a header");
-        let heard: FetchResponse = message::decode_response(18, &mut body).expect("a response");
+        let heard: FetchResponse = codec::decode_response(18, &mut body).expect("a response");
         let heard = heard.responses[0].partitions.iter().map(is_sync_awaited);
         assert_eq!(heard.collect::<Vec<_>>(), [true, false]);
     }

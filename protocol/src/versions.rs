@@ -112,15 +112,15 @@ macro_rules! tables {
         }
 
         $(
-            impl super::message::ApiBody for $request {
+            impl super::codec::ApiBody for $request {
                 const KEY: ApiKey = ApiKey::$key;
                 const IS_REQUEST: bool = true;
             }
-            impl super::message::ApiBody for $response {
+            impl super::codec::ApiBody for $response {
                 const KEY: ApiKey = ApiKey::$key;
                 const IS_REQUEST: bool = false;
             }
-            impl super::message::RequestBody for $request {
+            impl super::codec::RequestBody for $request {
                 type Response = $response;
             }
         )*

@@ -11,8 +11,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use protocol::batch::{BatchBuilder, BatchOptions};
+use protocol::codec::{self, RequestBody};
 use protocol::ids::{Offset, TimestampMs};
-use protocol::message::{self, RequestBody};
 use protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use protocol::messages::{
     ApiVersionsRequest, ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse,
@@ -44,15 +44,15 @@ impl RawClient {
     pub fn log_in(address: SocketAddr, user: &str, password: &str) -> Self {
         let mut client = Self::connect(address);
         let mechanism = SaslHandshakeRequest::default().with_mechanism("PLAIN".into());
-        assert_eq!(client.ask(1, &mechanism).error_code, 0);
+        assert_eq!(client.call(1, &mechanism).error_code, 0);
         let token = Bytes::from(format!("\0{user}\0{password}"));
         let login = SaslAuthenticateRequest::default().with_auth_bytes(token);
-        assert_eq!(client.ask(2, &login).error_code, 0);
+        assert_eq!(client.call(2, &login).error_code, 0);
         client
     }
 
     /// Sends a request and decodes the response, which must have no bytes left over.
-    pub fn ask<R: RequestBody>(&mut self, version: i16, request: &R) -> R::Response {
+    pub fn call<R: RequestBody>(&mut self, version: i16, request: &R) -> R::Response {
         let answer = self.send(&frame(version, request));
         Self::decode::<R>(version, answer)
     }
@@ -65,16 +65,17 @@ impl RawClient {
         let find = FindCoordinatorRequest::default().with_key(member.group_id.0.clone());
         let not_yet = [ErrorCode::CoordinatorLoadInProgress, ErrorCode::CoordinatorNotAvailable];
         let joined = wait::until("a coordinator", ANSWER_LIMIT, || {
-            self.ask(3, &find);
-            let told = self.ask(1, member);
+            self.call(3, &find);
+            let response = self.call(1, member);
             let waits = not_yet.iter().chain([&ErrorCode::NotCoordinator]);
-            (!waits.map(|error| error.code()).any(|code| code == told.error_code)).then_some(told)
+            (!waits.map(|error| error.code()).any(|code| code == response.error_code))
+                .then_some(response)
         });
         joined.expect("the member joins in time")
     }
 
     /// Sends the same request `count` times, and then reads the responses.
-    pub fn ask_at_once<R: RequestBody>(
+    pub fn call_at_once<R: RequestBody>(
         &mut self,
         count: usize,
         version: i16,
@@ -88,7 +89,7 @@ impl RawClient {
     pub fn decode<R: RequestBody>(version: i16, answer: Vec<u8>) -> R::Response {
         let mut answer = Bytes::from(answer);
         assert_eq!(header::decode_correlation_id(&mut answer), Ok(CORRELATION_ID));
-        let response = message::decode_response(version, &mut answer);
+        let response = codec::decode_response(version, &mut answer);
         let response = response.unwrap_or_else(|error| panic!("{:?} {version}: {error}", R::KEY));
         assert!(answer.is_empty(), "{:?} {version}: {} bytes are left over", R::KEY, answer.len());
         response
@@ -116,7 +117,7 @@ impl RawClient {
 
 /// Encodes a request as a frame.
 pub fn frame<R: RequestBody>(version: i16, request: &R) -> Vec<u8> {
-    let frame = message::encode_request(version, CORRELATION_ID, Some("raw"), request);
+    let frame = codec::encode_request(version, CORRELATION_ID, Some("raw"), request);
     frame.unwrap_or_else(|error| panic!("{:?} {version}: {error}", R::KEY)).into_bytes().to_vec()
 }
 
@@ -149,7 +150,7 @@ pub struct Advertised(BTreeMap<i16, RangeInclusive<i16>>);
 impl Advertised {
     /// Sends an ApiVersions request.
     pub fn by(client: &mut RawClient) -> Self {
-        let versions = client.ask(0, &ApiVersionsRequest::default());
+        let versions = client.call(0, &ApiVersionsRequest::default());
         let row = |row: &protocol::messages::api_versions_response::ApiVersion| {
             (row.api_key, row.min_version..=row.max_version)
         };

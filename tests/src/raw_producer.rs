@@ -60,7 +60,7 @@ impl RawProducer {
             .with_key_type(1)
             .with_coordinator_keys(vec![StrBytes::from_static_str(id)]);
         let coordinator_at = wait::until("the coordinator", LIMIT, || {
-            let found = &leader.ask(4, &find).coordinators[0];
+            let found = &leader.call(4, &find).coordinators[0];
             let at = || format!("{}:{}", found.host, found.port).parse().expect("an address");
             (found.error_code == 0).then(at)
         })
@@ -70,7 +70,7 @@ impl RawProducer {
             .with_allow_auto_topic_creation(true)
             .with_topics(Some(vec![MetadataRequestTopic::default().with_name(Some(name))]));
         wait::until("the topic", LIMIT, || {
-            let found = leader.ask(9, &metadata);
+            let found = leader.call(9, &metadata);
             (found.topics[0].error_code == 0).then_some(())
         })
         .expect("the topic is created");
@@ -102,7 +102,7 @@ impl RawProducer {
             .with_transactional_id(Some(self.id()))
             .with_transaction_timeout_ms(timeout_ms);
         wait::until("a producer", LIMIT, || {
-            let given = self.coordinator.ask(5, &request);
+            let given = self.coordinator.call(5, &request);
             (given.error_code == 0).then_some((given.producer_id.0, given.producer_epoch))
         })
         .expect("the producer is initialized")
@@ -124,7 +124,7 @@ impl RawProducer {
             .with_v3_and_below_producer_id(WireProducerId(producer))
             .with_v3_and_below_producer_epoch(epoch)
             .with_v3_and_below_topics(vec![topic]);
-        let answer = self.coordinator.ask(ADD_PARTITIONS, &request);
+        let answer = self.coordinator.call(ADD_PARTITIONS, &request);
         let partitions = &answer.results_by_topic_v3_and_below[0].results_by_partition;
         code(partitions[0].partition_error_code)
     }
@@ -150,7 +150,7 @@ impl RawProducer {
             .with_producer_epoch(epoch)
             .with_topics(vec![topic]);
         let request = AddPartitionsToTxnRequest::default().with_transactions(vec![transaction]);
-        let answers = self.coordinator.ask_at_once(count, ADD_PARTITIONS_OF_BROKERS, &request);
+        let answers = self.coordinator.call_at_once(count, ADD_PARTITIONS_OF_BROKERS, &request);
         let codes = answers.iter().map(|answer| {
             let topics = &answer.results_by_transaction[0].topic_results;
             code(topics[0].results_by_partition[0].partition_error_code)
@@ -169,7 +169,7 @@ impl RawProducer {
                 .with_replica_id(BrokerId(-1))
                 .with_isolation_level(isolation_level)
                 .with_topics(vec![topic]);
-            self.leader.ask(7, &request).topics[0].partitions[0].offset
+            self.leader.call(7, &request).topics[0].partitions[0].offset
         };
         (end(0), end(1))
     }
@@ -179,7 +179,7 @@ impl RawProducer {
         let topic =
             TopicRequest::default().with_name(self.topic_name()).with_partition_indexes(vec![0]);
         let request = DescribeProducersRequest::default().with_topics(vec![topic]);
-        let answer = self.leader.ask(0, &request);
+        let answer = self.leader.call(0, &request);
         let producers = answer.topics[0].partitions[0].active_producers.iter();
         producers.map(|one| one.current_txn_start_offset).filter(|begin| *begin >= 0).collect()
     }
@@ -191,7 +191,7 @@ impl RawProducer {
             .with_producer_id(WireProducerId(producer))
             .with_producer_epoch(epoch)
             .with_group_id(GroupId(StrBytes::from_static_str(group)));
-        code(self.coordinator.ask(ADD_OFFSETS, &request).error_code)
+        code(self.coordinator.call(ADD_OFFSETS, &request).error_code)
     }
 
     /// Ends the transaction, and returns the producer id and epoch for the next one.
@@ -205,7 +205,7 @@ impl RawProducer {
             .with_producer_id(WireProducerId(producer))
             .with_producer_epoch(epoch)
             .with_committed(committed);
-        let ended = self.coordinator.ask(self.versions.end, &request);
+        let ended = self.coordinator.call(self.versions.end, &request);
         match code(ended.error_code) {
             ErrorCode::None if self.versions.end < SECOND.end => Ok((producer, epoch)),
             ErrorCode::None => Ok((ended.producer_id.0, ended.producer_epoch)),
@@ -217,7 +217,7 @@ impl RawProducer {
     pub fn state(&mut self) -> String {
         let request =
             DescribeTransactionsRequest::default().with_transactional_ids(vec![self.id()]);
-        self.coordinator.ask(0, &request).transaction_states[0].transaction_state.to_string()
+        self.coordinator.call(0, &request).transaction_states[0].transaction_state.to_string()
     }
 }
 
@@ -251,7 +251,7 @@ pub fn record(
 
 /// Sends the request, and returns the error code of its record.
 pub fn write(leader: &mut RawClient, version: i16, record: &ProduceRequest) -> ErrorCode {
-    let answer = leader.ask(version, record);
+    let answer = leader.call(version, record);
     code(answer.responses[0].partition_responses[0].error_code)
 }
 

@@ -18,7 +18,7 @@ pub const EPHEMERAL: i32 = 1;
 pub const SEQUENTIAL: i32 = 2;
 
 /// A result, or ZooKeeper's error code.
-pub type Answer<T> = Result<T, i32>;
+pub type Response<T> = Result<T, i32>;
 
 /// Enables the service on a free port.
 pub fn enable(properties: &mut Properties) {
@@ -77,13 +77,13 @@ impl ZkClient {
     }
 
     /// Sends a request, and returns the body of its response.
-    pub fn call(&mut self, op: i32, body: impl FnOnce(Writer) -> Writer) -> Answer<Vec<u8>> {
+    pub fn call(&mut self, op: i32, body: impl FnOnce(Writer) -> Writer) -> Response<Vec<u8>> {
         let request = body(Writer::default().int(1).int(op)).into_frame();
         self.exchange(&request).expect("a response")
     }
 
     /// Sends a frame, and returns the body of its response, or the error of the connection.
-    pub fn exchange(&mut self, frame: &[u8]) -> io::Result<Answer<Vec<u8>>> {
+    pub fn exchange(&mut self, frame: &[u8]) -> io::Result<Response<Vec<u8>>> {
         self.stream.write_all(frame)?;
         loop {
             if let Some(answer) = self.receive()? {
@@ -93,7 +93,7 @@ impl ZkClient {
     }
 
     /// Creates a node that everyone may access, and returns its path.
-    pub fn create(&mut self, path: &str, data: &str, flags: i32) -> Answer<String> {
+    pub fn create(&mut self, path: &str, data: &str, flags: i32) -> Response<String> {
         let body = self.call(1, |to| {
             to.string(path).string(data).int(1).int(31).string("world").string("anyone").int(flags)
         })?;
@@ -101,28 +101,28 @@ impl ZkClient {
     }
 
     /// Deletes a node of any version.
-    pub fn delete(&mut self, path: &str) -> Answer<()> {
+    pub fn delete(&mut self, path: &str) -> Response<()> {
         self.call(2, |to| to.string(path).int(-1)).map(drop)
     }
 
     /// Checks that a node exists.
-    pub fn exists(&mut self, path: &str, watch: bool) -> Answer<()> {
+    pub fn exists(&mut self, path: &str, watch: bool) -> Response<()> {
         self.call(3, |to| to.string(path).flag(watch)).map(|stat| assert_eq!(stat.len(), 68))
     }
 
     /// Returns the data of a node.
-    pub fn get(&mut self, path: &str, watch: bool) -> Answer<String> {
+    pub fn get(&mut self, path: &str, watch: bool) -> Response<String> {
         let body = self.call(4, |to| to.string(path).flag(watch))?;
         Ok(Reader(&body).string().expect("text").to_owned())
     }
 
     /// Replaces the data of a node that has this version, or any version for −1.
-    pub fn set(&mut self, path: &str, data: &str, version: i32) -> Answer<()> {
+    pub fn set(&mut self, path: &str, data: &str, version: i32) -> Response<()> {
         self.call(5, |to| to.string(path).string(data).int(version)).map(drop)
     }
 
     /// Returns the children of a node, separated by spaces.
-    pub fn children(&mut self, path: &str, watch: bool) -> Answer<String> {
+    pub fn children(&mut self, path: &str, watch: bool) -> Response<String> {
         let body = self.call(8, |to| to.string(path).flag(watch))?;
         Ok(Reader(&body).strings().expect("names").join(" "))
     }
@@ -146,7 +146,7 @@ impl ZkClient {
     }
 
     /// Reads a frame. Returns `None` if it is an event.
-    fn receive(&mut self) -> io::Result<Option<Answer<Vec<u8>>>> {
+    fn receive(&mut self) -> io::Result<Option<Response<Vec<u8>>>> {
         let frame = read_frame(&mut self.stream)?;
         let mut reader = Reader(&frame);
         let (xid, zxid) = (reader.int().expect("an xid"), reader.long().expect("a zxid"));

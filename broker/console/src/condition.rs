@@ -7,14 +7,14 @@ use super::report::TopicUsage;
 
 /// A partition that is not healthy.
 #[derive(Clone, Debug)]
-pub(crate) struct Troubled {
+pub(crate) struct UnhealthyPartition {
     pub(crate) id: TopicPartition,
     pub(crate) condition: Condition,
     /// The brokers whose replicas cause the condition.
     pub(crate) blamed: Vec<NodeId>,
 }
 
-impl Troubled {
+impl UnhealthyPartition {
     /// Returns the key that sorts partitions for display: those that reject writes first, and internal topics after those of users.
     pub(crate) fn rank(&self) -> (bool, bool, bool, Condition) {
         let (condition, is_internal) = (self.condition, self.id.topic.is_internal());

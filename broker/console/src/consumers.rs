@@ -8,7 +8,7 @@ use client::cluster::TopicSelection;
 use protocol::ErrorCode;
 use protocol::ids::{Offset, TopicName, TopicPartition};
 
-use super::inquiry::Inquiry;
+use super::query::ClusterQuery;
 
 /// The maximum number of groups that a page describes.
 const GROUPS_MAX: usize = 1000;
@@ -62,7 +62,7 @@ impl GroupLag {
 
 /// Returns the groups whose names `is_wanted` accepts, with the most lag first. A topic limits the result to the offsets in that topic.
 pub(crate) async fn groups(
-    inquiry: &Inquiry,
+    inquiry: &ClusterQuery,
     topic: Option<&TopicName>,
     is_wanted: impl Fn(&str) -> bool,
 ) -> Vec<GroupLag> {
@@ -90,13 +90,13 @@ pub(crate) async fn groups(
 }
 
 /// Returns one group.
-pub(crate) async fn group(inquiry: &Inquiry, name: &str) -> Result<GroupLag, Error> {
-    let mut group = inquiry.ask(describe(inquiry, name)).await?;
+pub(crate) async fn group(inquiry: &ClusterQuery, name: &str) -> Result<GroupLag, Error> {
+    let mut group = inquiry.call(describe(inquiry, name)).await?;
     add_extents(inquiry, std::slice::from_mut(&mut group)).await;
     Ok(group)
 }
 
-async fn describe(inquiry: &Inquiry, name: &str) -> Result<GroupLag, Error> {
+async fn describe(inquiry: &ClusterQuery, name: &str) -> Result<GroupLag, Error> {
     let missing =
         || Error::refused(format!("describe group \"{name}\""), ErrorCode::GroupIdNotFound, None);
     let (_, description) =
@@ -109,7 +109,7 @@ async fn describe(inquiry: &Inquiry, name: &str) -> Result<GroupLag, Error> {
     Ok(GroupLag { description, positions: positions.collect() })
 }
 
-async fn add_extents(inquiry: &Inquiry, groups: &mut [GroupLag]) {
+async fn add_extents(inquiry: &ClusterQuery, groups: &mut [GroupLag]) {
     let partitions: BTreeSet<TopicPartition> =
         groups.iter().flat_map(|group| &group.positions).map(|at| at.partition.clone()).collect();
     let mut topics: Vec<TopicName> = partitions.iter().map(|of| of.topic.clone()).collect();

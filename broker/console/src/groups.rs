@@ -52,8 +52,8 @@ pub(crate) struct Position {
 }
 
 /// Returns all groups of this broker, sorted by name. Groups whose coordinator is loading or does not respond in time are left out.
-pub(crate) async fn survey(broker: &Arc<Broker>) -> Vec<Group> {
-    let listed = broker.groups().ask_all(&ListGroups::default()).into_iter();
+pub(crate) async fn snapshot(broker: &Arc<Broker>) -> Vec<Group> {
+    let listed = broker.groups().call_all(&ListGroups::default()).into_iter();
     let listed = in_turn(listed.map(|reply| timeout(COORDINATOR_TIMEOUT, reply))).await;
     let groups = listed.into_iter().flatten().flat_map(|reply| reply.groups);
     let mut ids: Vec<_> = groups.map(|group| group.group).collect();
@@ -67,12 +67,12 @@ pub(crate) async fn survey(broker: &Arc<Broker>) -> Vec<Group> {
 /// Returns a group; `None` if it does not exist, or if its coordinator is gone or does not respond in time.
 fn group(broker: &Broker, id: GroupId) -> impl Future<Output = Option<Group>> {
     let groups = broker.groups();
-    let classic = groups.ask(DescribeGroup { group: id.clone() });
-    let consumers = groups.ask(DescribeConsumers { group: id.clone() });
+    let classic = groups.call(DescribeGroup { group: id.clone() });
+    let consumers = groups.call(DescribeConsumers { group: id.clone() });
     let fetch =
         OffsetFetch { group: id.clone(), member: None, topics: None, require_stable: false };
     let replies =
-        timeout(COORDINATOR_TIMEOUT, future::join3(classic, consumers, groups.ask(fetch)));
+        timeout(COORDINATOR_TIMEOUT, future::join3(classic, consumers, groups.call(fetch)));
     async move {
         let (classic, consumers, fetched) = replies.await.ok()?;
         let (state, members) = match (classic.state, consumers.state) {

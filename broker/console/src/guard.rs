@@ -20,7 +20,7 @@ use protocol::impersonation::Impersonation;
 use server::auth::is_password;
 use server::node::Broker;
 use server::node::access::audit::{ANONYMOUS, Client, Interface};
-use server::node::access::permissions::Rights;
+use server::node::access::permissions::Permissions;
 
 use super::state::Console;
 
@@ -101,11 +101,11 @@ pub(crate) async fn require_login(
         let Some((user, password)) = credentials(request.headers()) else { return ask_for_login() };
         // Checking a password hashes it, which takes a millisecond.
         let log_in = || log_in(broker, from, &user, &password);
-        let Some(rights) = broker.platform().workers.block_in_place_if(true, log_in) else {
+        let Some(permissions) = broker.platform().workers.block_in_place_if(true, log_in) else {
             return ask_for_login();
         };
-        principal = rights.principal().expect("an authorizer checks the rights").to_owned();
-        request.extensions_mut().insert(rights);
+        principal = permissions.principal().expect("an authorizer checks the rights").to_owned();
+        request.extensions_mut().insert(permissions);
     }
     request.extensions_mut().insert(Impersonation { principal, address: from.ip() });
     next.run(request).await
@@ -125,7 +125,7 @@ fn credentials(headers: &HeaderMap) -> Option<(String, String)> {
 }
 
 /// Returns the user's rights, if the password is right and the user may use the console.
-fn log_in(broker: &Broker, from: SocketAddr, user: &str, password: &str) -> Option<Rights> {
+fn log_in(broker: &Broker, from: SocketAddr, user: &str, password: &str) -> Option<Permissions> {
     let (image, config) = (broker.image(), broker.config());
     let logins = config.cluster.listeners.iter().filter_map(|listener| listener.logins.as_ref());
     let client = |principal: &str| Client::new(principal.into(), from.ip(), "", Interface::Http);
@@ -133,9 +133,9 @@ fn log_in(broker: &Broker, from: SocketAddr, user: &str, password: &str) -> Opti
         broker.access().record_failed_login(&client(ANONYMOUS), "HTTP", "Basic", Some(user));
         return None;
     }
-    let rights = Rights::new(broker, || client(&format!("User:{user}")));
-    rights.require(Operation::Describe, ResourceType::Cluster, CLUSTER_NAME).ok()?;
-    Some(rights)
+    let permissions = Permissions::new(broker, || client(&format!("User:{user}")));
+    permissions.require(Operation::Describe, ResourceType::Cluster, CLUSTER_NAME).ok()?;
+    Some(permissions)
 }
 
 /// Returns whether a browser has sent the request on behalf of another site. Browsers send `Sec-Fetch-Site` only to HTTPS and loopback

@@ -10,7 +10,7 @@ use protocol::ids::NodeId;
 use protocol::replication::required_in_sync;
 use server::node::Broker;
 use server::node::partitions::disk_space::space;
-use server::node::partitions::hosted::Hosted;
+use server::node::partitions::hosted::HostedPartition;
 use server::node::peers::clock_check::Skew;
 use server::telemetry::foreign::*;
 use server::telemetry::rows::*;
@@ -85,7 +85,7 @@ fn hosted(broker: &Broker, image: &Image, page: &mut Page) {
 /// replicas in `adding` are expected to lag.
 fn partition(
     broker: &Broker,
-    hosted: &Hosted,
+    hosted: &HostedPartition,
     adding: &[NodeId],
     most_lag: &mut i64,
     page: &mut Page,

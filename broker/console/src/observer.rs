@@ -73,7 +73,7 @@ pub(crate) enum Question {
 
 /// A broker's reaction to a question.
 #[derive(Debug)]
-pub(crate) enum Answer<T> {
+pub(crate) enum PeerResponse<T> {
     Given(T),
     /// The broker is up, but runs an older release or has refused the question.
     Withheld,
@@ -81,7 +81,7 @@ pub(crate) enum Answer<T> {
     Silence,
 }
 
-impl<T> Answer<T> {
+impl<T> PeerResponse<T> {
     pub(crate) fn given(self) -> Option<T> {
         match self {
             Self::Given(answer) => Some(answer),
@@ -94,7 +94,7 @@ impl<T> Answer<T> {
 pub(crate) async fn ask_all<T: DeserializeOwned>(
     broker: &Arc<Broker>,
     question: &Question,
-) -> Vec<(NodeId, Answer<T>)> {
+) -> Vec<(NodeId, PeerResponse<T>)> {
     let ask_one = |(id, is_fenced): (NodeId, bool)| async move {
         let wait = if is_fenced { FENCED_WAIT } else { ANSWER_WAIT };
         let wait = if id == broker.node_id() { Duration::MAX } else { wait };
@@ -110,7 +110,7 @@ async fn ask<T: DeserializeOwned>(
     id: NodeId,
     question: &Question,
     wait: Duration,
-) -> Answer<T> {
+) -> PeerResponse<T> {
     // Extents have their own connection, because they would otherwise queue behind a `Lag` question that waits for a silent broker.
     let task = if matches!(question, Question::Extents(_)) { "lag" } else { "console" };
     let question = encode(question).unwrap_or_default();
@@ -120,17 +120,17 @@ async fn ask<T: DeserializeOwned>(
             false => Box::pin(broker.ask_for_report(task, id, question)).await,
         }
     };
-    let Ok(Ok(json)) = timeout(wait, answer).await else { return Answer::Silence };
+    let Ok(Ok(json)) = timeout(wait, answer).await else { return PeerResponse::Silence };
     let answer = json.and_then(|json| {
         let parse = || serde_json::from_slice(&json).ok();
         broker.platform().workers.block_in_place_if(json.len() > INLINE_BYTES_MAX, parse)
     });
-    answer.map_or(Answer::Withheld, Answer::Given)
+    answer.map_or(PeerResponse::Withheld, PeerResponse::Given)
 }
 
 /// Returns the groups that this broker coordinates, with their lag in each partition whose leader answers within `wait`.
 pub(crate) async fn groups_with_lag(broker: &Arc<Broker>, wait: Duration) -> Vec<Group> {
-    let mut groups = groups::survey(broker).await;
+    let mut groups = groups::snapshot(broker).await;
     let ask_leader = |(id, wanted): (NodeId, Wanted)| async move {
         ask::<Extents>(broker, id, &Question::Extents(wanted), wait).await.given()
     };

@@ -18,7 +18,7 @@ use protocol::ids::{Offset, TopicPartition};
 use tokio::sync::Semaphore;
 use tokio::time::timeout_at;
 
-use super::inquiry::{Inquiry, sentence};
+use super::query::{ClusterQuery, sentence};
 
 /// The number of bytes after which a search stops.
 const BUDGET_BYTES: usize = 64 << 20;
@@ -62,7 +62,7 @@ pub(crate) struct Found {
 }
 
 impl Search {
-    pub(crate) async fn run(&self, inquiry: &Inquiry, ranges: Ranges) -> Found {
+    pub(crate) async fn run(&self, inquiry: &ClusterQuery, ranges: Ranges) -> Found {
         let fetch_bytes = BUDGET_BYTES / 4 / ranges.len().max(1);
         let fetch_bytes = fetch_bytes.clamp(FETCH_BYTES.start, FETCH_BYTES.end);
         let new = |(partition, range)| Scan {
@@ -85,7 +85,7 @@ impl Search {
         Found { records, remaining, scanned, is_cut_short }
     }
 
-    async fn scan(&self, inquiry: &Inquiry, scans: &mut [Scan]) {
+    async fn scan(&self, inquiry: &ClusterQuery, scans: &mut [Scan]) {
         let _permit = RUNNING.acquire().await;
         let search = Arc::new(self.clone());
         let mut waiting: VecDeque<&mut Scan> = scans.iter_mut().collect();
@@ -192,7 +192,7 @@ impl Scan {
     }
 
     /// Scans one fetch. Returns the scan, and the number of bytes to charge to the budget.
-    async fn step(&mut self, inquiry: &Inquiry, search: &Arc<Search>) -> (&mut Self, usize) {
+    async fn step(&mut self, inquiry: &ClusterQuery, search: &Arc<Search>) -> (&mut Self, usize) {
         let Range { start, end } = self.range;
         let from = if search.newest_first { start.max(end - self.span) } else { start };
         let sifted = match self.read(inquiry, Arc::clone(search), from).await {
@@ -231,7 +231,7 @@ impl Scan {
 
     async fn read(
         &self,
-        inquiry: &Inquiry,
+        inquiry: &ClusterQuery,
         search: Arc<Search>,
         from: i64,
     ) -> Result<Sifted, Error> {

@@ -10,7 +10,7 @@ use protocol::ids::NodeId;
 use raft::{RaftHost, ReplicaInfo};
 use tokio::time::timeout;
 
-use super::survey::active_controller;
+use super::snapshot::active_controller;
 
 /// The time that another controller may take to accept a connection.
 const CONNECT_WAIT: Duration = Duration::from_secs(1);

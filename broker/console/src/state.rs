@@ -17,9 +17,9 @@ use super::cached::Cached;
 use super::derived::Derived;
 use super::observer::Observer;
 use super::sessions::Sessions;
+use super::snapshot::ClusterSnapshot;
 use super::startup::{Joining, MissingQuorum};
 use super::submissions::Submissions;
-use super::survey::Survey;
 use super::{events, sampler};
 
 /// The maximum number of browsers that tail topics at once. Each keeps a connection open, and the remaining connections must stay free for
@@ -41,7 +41,7 @@ pub struct Console {
     pub(crate) is_local: bool,
     pub(crate) is_https: bool,
     pub(crate) observer: Arc<Observer>,
-    surveys: Arc<Cached<Survey>>,
+    surveys: Arc<Cached<ClusterSnapshot>>,
     /// Empty until the metadata log is open.
     joining: Arc<OnceLock<Joining>>,
     missing_quorum: Arc<Cached<MissingQuorum>>,
@@ -112,10 +112,10 @@ impl Console {
         })
     }
 
-    /// Returns the state of the cluster; `None` if the broker is starting, or if the survey takes longer than `wait`.
-    pub(crate) async fn survey(&self, wait: Duration) -> Option<Arc<Survey>> {
+    /// Returns the state of the cluster; `None` if the broker is starting, or if the snapshot takes longer than `wait`.
+    pub(crate) async fn snapshot(&self, wait: Duration) -> Option<Arc<ClusterSnapshot>> {
         let broker = self.broker()?;
-        self.surveys.get(wait, || Survey::take(Arc::clone(broker))).await
+        self.surveys.get(wait, || ClusterSnapshot::take(Arc::clone(broker))).await
     }
 
     /// Returns the quorum if the broker cannot start without it.

@@ -11,7 +11,7 @@ use engine::txn::ListTransactions;
 use protocol::ids::{Offset, ProducerId, TopicPartition};
 use server::node::Broker;
 use server::node::coordinators::groups::in_turn;
-use server::node::partitions::hosted::Hosted;
+use server::node::partitions::hosted::HostedPartition;
 use tokio::time::timeout;
 
 use super::groups::COORDINATOR_TIMEOUT;
@@ -28,8 +28,8 @@ pub(crate) struct Coordinated {
 
 /// Queries all coordinators. Those that do not respond in time are left out.
 pub(crate) async fn coordinated(broker: &Arc<Broker>) -> Coordinated {
-    let asked = broker.transactions().ask_all(&ListTransactions::default());
-    let listed = timeout(COORDINATOR_TIMEOUT, in_turn(asked)).await.unwrap_or_default();
+    let pending = broker.transactions().call_all(&ListTransactions::default());
+    let listed = timeout(COORDINATOR_TIMEOUT, in_turn(pending)).await.unwrap_or_default();
     let mut found = Coordinated::default();
     for (_, _, state) in listed.into_iter().flat_map(|listed| listed.transactions) {
         *found.states.entry(state.name()).or_default() += 1;
@@ -49,7 +49,7 @@ pub(crate) struct BlockingTransaction {
 }
 
 /// Returns the transaction that blocks consumers of a partition, if this broker leads it.
-fn blocking_transaction(broker: &Broker, hosted: &Hosted) -> Option<BlockingTransaction> {
+fn blocking_transaction(broker: &Broker, hosted: &HostedPartition) -> Option<BlockingTransaction> {
     let partition = broker.partitions().observe(hosted)?;
     partition.leader().ok()?;
     let offsets = partition.offsets();

@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep};
 
 use super::configured::{ASK_AGAIN, Answers, ConfiguredController, JoinOptions, address};
 use super::host::RaftHost;
-use super::message::Introduction;
+use super::message::NodeInfo;
 use super::quorum::{QuorumInfo, ReplicaInfo};
 use super::start_error::StartError;
 
@@ -22,7 +22,7 @@ impl RaftHost {
     /// log does not contain gets some time to respond, since the nodes may be starting together.
     pub(crate) async fn check_cluster(
         &self,
-        me: &Introduction,
+        me: &NodeInfo,
         options: &JoinOptions,
         mut answers: Answers<'_>,
     ) -> Result<(), StartError> {
@@ -36,7 +36,7 @@ impl RaftHost {
             let introduced = self.local.introduced();
             let introduced = introduced.iter().filter(|peer| options.names(&peer.endpoints));
             let answered = answers.iter().filter_map(|(_, answer)| answer.as_ref().ok());
-            let others: Vec<&Introduction> = answered.chain(introduced).collect();
+            let others: Vec<&NodeInfo> = answered.chain(introduced).collect();
             if let Some(why) = foreign_controller(me, &members, &others) {
                 return Err(StartError::OtherControllers(why));
             }
@@ -46,7 +46,7 @@ impl RaftHost {
                 return Ok(());
             }
             sleep(ASK_AGAIN).await;
-            answers = self.ask_all(me, options).await;
+            answers = self.call_all(me, options).await;
         }
     }
 }
@@ -76,13 +76,9 @@ fn is_known(named: &ConfiguredController, members: &QuorumInfo) -> bool {
 ///
 /// If that controller has the same node id as another voter in the log, it has taken over that voter's address. This must not stop
 /// a healthy majority, so a voter only logs a warning. An observer fails only if it can reach no member of its own cluster.
-fn foreign_controller(
-    me: &Introduction,
-    members: &QuorumInfo,
-    others: &[&Introduction],
-) -> Option<String> {
+fn foreign_controller(me: &NodeInfo, members: &QuorumInfo, others: &[&NodeInfo]) -> Option<String> {
     let votes = members.voters.iter().any(|voter| voter.directory_id == me.directory_id);
-    let is_ours = |other: &&Introduction| {
+    let is_ours = |other: &&NodeInfo| {
         other.directory_id != me.directory_id && other.cluster_id == me.cluster_id
     };
     let reaches_ours = others.iter().any(is_ours);
@@ -102,11 +98,7 @@ fn foreign_controller(
 }
 
 /// Returns an error message if the two nodes belong to different clusters.
-pub(crate) fn belongs_elsewhere(
-    me: &Introduction,
-    other: &Introduction,
-    at: &str,
-) -> Option<String> {
+pub(crate) fn belongs_elsewhere(me: &NodeInfo, other: &NodeInfo, at: &str) -> Option<String> {
     let (ours, theirs) = (me.cluster_id.as_ref()?, other.cluster_id.as_ref()?);
     let node = other.node_id;
     (ours != theirs).then(|| {
@@ -122,8 +114,8 @@ mod tests {
     use super::*;
     use crate::adopted::AdoptedEnd;
 
-    fn introduction(id: i32, cluster: &str) -> Introduction {
-        Introduction {
+    fn introduction(id: i32, cluster: &str) -> NodeInfo {
+        NodeInfo {
             node_id: NodeId(id),
             directory_id: DirectoryId::from_random(u128::try_from(id).expect("small") << 8),
             cluster_id: Some(cluster.into()),
@@ -135,7 +127,7 @@ mod tests {
     }
 
     /// Runs the check against another configured controller, as a member of a cluster with these voters.
-    fn met(voters: &[i32], other: &Introduction, ours_answers: bool) -> Option<String> {
+    fn met(voters: &[i32], other: &NodeInfo, ours_answers: bool) -> Option<String> {
         let of_ours = |id| introduction(id, "ours");
         let voter = |id: &i32| ReplicaInfo::unheard(NodeId(*id), of_ours(*id).directory_id);
         let voters = voters.iter().map(voter).collect();
@@ -147,7 +139,7 @@ mod tests {
 
     #[test]
     fn a_member_rejects_foreign_controllers_unless_they_replace_one_of_its_own() {
-        let theirs = |id| Introduction {
+        let theirs = |id| NodeInfo {
             directory_id: DirectoryId::from_random(99 << 8),
             ..introduction(id, "theirs")
         };
@@ -158,7 +150,7 @@ mod tests {
         assert!(met(&[1, 2, 3], &theirs(3), false).is_none(), "it may be the first to start");
         assert!(met(&[2, 3], &theirs(3), false).is_some(), "a broker with wrong addresses");
         assert!(met(&[2, 3], &theirs(3), true).is_none(), "a broker with one wrong address");
-        let empty = Introduction { has_log: false, ..theirs(2) };
+        let empty = NodeInfo { has_log: false, ..theirs(2) };
         assert!(met(&[1], &empty, false).is_none(), "it has no log yet");
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use engine::metadata::Endpoint;
 use protocol::ids::NodeId;
 
-use super::message::{Introduction, QuorumRole};
+use super::message::{NodeInfo, QuorumRole};
 
 /// The delay between two rounds of requests to the controllers.
 pub(crate) const ASK_AGAIN: Duration = Duration::from_millis(100);
@@ -32,7 +32,7 @@ pub struct JoinOptions {
 }
 
 /// The introductions of the controllers in the configuration.
-pub(crate) type Answers<'a> = Vec<(&'a ConfiguredController, Result<Introduction, String>)>;
+pub(crate) type Answers<'a> = Vec<(&'a ConfiguredController, Result<NodeInfo, String>)>;
 
 pub(crate) fn address(at: &[Endpoint]) -> String {
     at.first().map_or_else(String::new, |at| format!("{}:{}", at.host, at.port))

@@ -22,7 +22,7 @@ use storage::dir::DirectoryId;
 use storage::disk::{Disk, read_file};
 use tokio::time::Instant;
 
-use super::types::Confirmed;
+use super::types::DurableState;
 use super::writer::{CONFIRMED_FILE, Writer};
 
 /// The minimum time between two writes of the file.
@@ -31,7 +31,7 @@ const WRITE_INTERVAL: Duration = Duration::from_secs(10);
 /// The last known state of each member.
 #[derive(Debug, Default)]
 pub(crate) struct Known {
-    members: BTreeMap<DirectoryId, Confirmed>,
+    members: BTreeMap<DirectoryId, DurableState>,
     is_written: bool,
     written_at: Option<Instant>,
 }
@@ -49,15 +49,15 @@ impl Known {
     }
 
     pub(crate) fn to_text(&self) -> String {
-        let line = |(member, confirmed): (&DirectoryId, &Confirmed)| {
-            let Confirmed { term, leader, entries } = confirmed;
+        let line = |(member, confirmed): (&DirectoryId, &DurableState)| {
+            let DurableState { term, leader, entries } = confirmed;
             format!("{member} {term} {leader} {entries}\n")
         };
         self.members.iter().map(line).collect()
     }
 
     /// Updates the state of a member. Ignores older states, since responses may arrive out of order.
-    pub(crate) fn note(&mut self, member: DirectoryId, confirmed: Confirmed) {
+    pub(crate) fn note(&mut self, member: DirectoryId, confirmed: DurableState) {
         let known = self.members.get(&member).copied();
         if Some(confirmed) > known {
             self.members.insert(member, confirmed);
@@ -66,12 +66,12 @@ impl Known {
     }
 }
 
-fn parse(line: &str) -> Option<(DirectoryId, Confirmed)> {
+fn parse(line: &str) -> Option<(DirectoryId, DurableState)> {
     let mut words = line.split(' ');
     let member = words.next()?.parse().ok()?;
     let (term, leader) = (words.next()?.parse().ok()?, words.next()?.parse().ok()?);
     let entries = words.next()?.parse().ok()?;
-    Some((member, Confirmed { term, leader, entries }))
+    Some((member, DurableState { term, leader, entries }))
 }
 
 /// The votes and entries that each member has confirmed to this node. Clones share their state.
@@ -88,7 +88,7 @@ impl Confirmations {
     }
 
     /// Stores the state that a member has confirmed to be on its disk.
-    pub(crate) fn note(&self, member: DirectoryId, confirmed: Confirmed) {
+    pub(crate) fn note(&self, member: DirectoryId, confirmed: DurableState) {
         let mut known = self.known.lock();
         known.note(member, confirmed);
         if known.written_at.is_none_or(|at| at.elapsed() >= WRITE_INTERVAL) {
@@ -97,7 +97,7 @@ impl Confirmations {
     }
 
     /// Returns the latest state that a member has confirmed.
-    pub(crate) fn of(&self, member: DirectoryId) -> Option<Confirmed> {
+    pub(crate) fn of(&self, member: DirectoryId) -> Option<DurableState> {
         self.known.lock().members.get(&member).copied()
     }
 
@@ -125,8 +125,8 @@ mod tests {
         DirectoryId::from_random(number << 8)
     }
 
-    fn state(term: u64, leader: u128, entries: u64) -> Confirmed {
-        Confirmed { term, leader: dir(leader), entries }
+    fn state(term: u64, leader: u128, entries: u64) -> DurableState {
+        DurableState { term, leader: dir(leader), entries }
     }
 
     #[test]

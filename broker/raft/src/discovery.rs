@@ -24,7 +24,7 @@ use tokio::time::{sleep, timeout};
 
 use super::configured::{ASK_AGAIN, Answers, ConfiguredController, JoinOptions, address};
 use super::host::RaftHost;
-use super::message::{Answer, Fetch, Introduction, Joining, Message, QuorumRole, RelayedMessage};
+use super::message::{Fetch, Joining, Message, NodeInfo, QuorumRole, RelayedMessage, Response};
 use super::network::Lane;
 use super::start_error::StartError;
 use super::types::Member;
@@ -55,9 +55,9 @@ impl RaftHost {
         let mut is_participating = self.is_participating.clone();
         let mut me = self.unless_stopped(self.local.introduction().await).await?;
         // Run both at once, so that an unresponsive machine delays the start only once.
-        let asked = self.ask_all(&me, options);
+        let pending = self.call_all(&me, options);
         let checked = async { is_participating.wait_for(|yes| *yes).await.map(drop) };
-        let (checked, mut answers) = join(checked, asked).await;
+        let (checked, mut answers) = join(checked, pending).await;
         if checked.is_err() {
             return Err(self.why_stopped().await);
         }
@@ -82,7 +82,7 @@ impl RaftHost {
             }
             sleep(ASK_AGAIN).await;
             me = self.unless_stopped(self.local.introduction().await).await?;
-            answers = self.ask_all(&me, options).await;
+            answers = self.call_all(&me, options).await;
         }
     }
 
@@ -95,9 +95,9 @@ impl RaftHost {
     }
 
     /// Asks every other controller in the configuration for its introduction.
-    pub(crate) async fn ask_all<'a>(
+    pub(crate) async fn call_all<'a>(
         &self,
-        me: &Introduction,
+        me: &NodeInfo,
         options: &'a JoinOptions,
     ) -> Answers<'a> {
         let ask = |named| async move { (named, self.request_introduction(named).await) };
@@ -135,7 +135,7 @@ impl RaftHost {
     /// Asks these controllers to add this node, following their redirects. Returns a log message with the result.
     async fn request_join(
         &self,
-        me: &Introduction,
+        me: &NodeInfo,
         options: &JoinOptions,
         at: Vec<Arc<[Endpoint]>>,
     ) -> String {
@@ -144,7 +144,7 @@ impl RaftHost {
         let member = Member { node_id: me.node_id, endpoints, features: me.features.clone() };
         let joining = Joining { directory_id: me.directory_id, member, role: options.role };
         match self.ask_active(&Message::Join(joining), at).await {
-            Ok(Answer::JoinedAsObserver(why)) => {
+            Ok(Response::JoinedAsObserver(why)) => {
                 format!("this node has joined the quorum as an observer: {why}")
             }
             Ok(_) => "this node has joined the cluster".into(),
@@ -157,12 +157,12 @@ impl RaftHost {
         &self,
         message: &Message,
         at: Vec<Arc<[Endpoint]>>,
-    ) -> Result<Answer, String> {
+    ) -> Result<Response, String> {
         let (mut next, mut asked, mut refusals) = (VecDeque::from(at), Vec::new(), Vec::new());
         if self.is_leader() {
             let answer = self.local.receive(message.encode(None, self.node)).await;
             match decode_answer(&answer)? {
-                Answer::Redirect(leader) => next.push_front(leader.into()),
+                Response::Redirect(leader) => next.push_front(leader.into()),
                 answer => return Ok(answer),
             }
         }
@@ -170,8 +170,8 @@ impl RaftHost {
             if asked.contains(&at) {
                 continue;
             }
-            match self.ask_at(&at, Lane::Requests, message, JOIN_WAIT_MAX).await {
-                Ok(Answer::Redirect(leader)) => next.push_front(leader.into()),
+            match self.call_at(&at, Lane::Requests, message, JOIN_WAIT_MAX).await {
+                Ok(Response::Redirect(leader)) => next.push_front(leader.into()),
                 Ok(answer) => return Ok(answer),
                 Err(why) => refusals.push(format!("{}: {why}", address(&at))),
             }
@@ -180,29 +180,26 @@ impl RaftHost {
         Err(refusals.join("; "))
     }
 
-    async fn request_introduction(
-        &self,
-        named: &ConfiguredController,
-    ) -> Result<Introduction, String> {
+    async fn request_introduction(&self, named: &ConfiguredController) -> Result<NodeInfo, String> {
         let me = self.local.introduction().await?;
         // A standalone node with an authorizer would refuse its own anonymous connection.
         if named.endpoints.iter().any(|at| is_own(at, &me.endpoints)) {
             return Ok(me);
         }
         let message = Message::Introduce(me);
-        match self.ask_at(&named.endpoints, Lane::Requests, &message, ANSWER_WAIT_MAX).await? {
-            Answer::Introduced(introduction) => Ok(introduction),
+        match self.call_at(&named.endpoints, Lane::Requests, &message, ANSWER_WAIT_MAX).await? {
+            Response::Introduced(introduction) => Ok(introduction),
             _ => Err("unexpected response".into()),
         }
     }
 
-    async fn ask_at(
+    async fn call_at(
         &self,
         at: &Arc<[Endpoint]>,
         lane: Lane,
         message: &Message,
         wait: Duration,
-    ) -> Result<Answer, String> {
+    ) -> Result<Response, String> {
         let call = self.transport.call(at, lane, message.encode(None, self.node));
         let answer = timeout(wait, call).await.map_err(|_| "no response".to_owned())?;
         decode_answer(&answer.map_err(|error| error.to_string())?)
@@ -255,8 +252,8 @@ impl RaftHost {
         let mut answered = None;
         loop {
             let fetch = Fetch { directory_id: me, answered: answered.take() };
-            match self.ask_at(&at, Lane::Relay, &Message::Fetch(fetch), FETCH_WAIT_MAX).await {
-                Ok(Answer::Fetched(Some(RelayedMessage { number, bytes }))) => {
+            match self.call_at(&at, Lane::Relay, &Message::Fetch(fetch), FETCH_WAIT_MAX).await {
+                Ok(Response::Fetched(Some(RelayedMessage { number, bytes }))) => {
                     answered =
                         Some(RelayedMessage { number, bytes: self.local.receive(bytes).await });
                 }
@@ -272,9 +269,9 @@ fn is_own(at: &Endpoint, own: &[Endpoint]) -> bool {
     is_loopback(&at.host) && own.iter().any(|own| own.port == at.port && own.host == at.host)
 }
 
-fn decode_answer(answer: &[u8]) -> Result<Answer, String> {
-    match Answer::decode(answer) {
-        Ok(Answer::Refused(why)) => Err(why.to_string()),
+fn decode_answer(answer: &[u8]) -> Result<Response, String> {
+    match Response::decode(answer) {
+        Ok(Response::Refused(why)) => Err(why.to_string()),
         Ok(answer) => Ok(answer),
         Err(error) => Err(error.to_string()),
     }

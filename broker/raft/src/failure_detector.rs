@@ -71,7 +71,7 @@ impl FailureDetector {
             }
             info!(broker = %broker.id, "a broker's process has ended; fencing the broker");
             let gone = BrokerGone { id: broker.id, epoch: broker.epoch };
-            if let Err(error) = self.inbox.ask(gone.into(), REPORT_WAIT_MAX).await {
+            if let Err(error) = self.inbox.call(gone.into(), REPORT_WAIT_MAX).await {
                 debug!(broker = %broker.id, %error, "cannot fence the broker now; it is fenced when its session ends");
             }
         }

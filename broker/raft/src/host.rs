@@ -14,7 +14,7 @@ use tokio::time::timeout;
 use super::clocks::{ClockReading, Clocks, ClocksCompared};
 use super::failure_detector::FailureDetector;
 use super::inbox::ControllerInbox;
-use super::message::{Answer, Message, Submit, Submitted};
+use super::message::{Message, Response, Submit, Submitted};
 use super::network::{Lane, Transport};
 use super::quorum::{QuorumInfo, ReplicaInfo};
 use super::receiver::LocalMember;
@@ -62,19 +62,19 @@ impl RaftHost {
         request: R,
         wait: Duration,
     ) -> Result<R::Reply, SubmitError> {
-        let reply = timeout(wait, self.ask(request.into(), wait)).await;
+        let reply = timeout(wait, self.call(request.into(), wait)).await;
         let reply = reply.unwrap_or(Err(SubmitError::TimedOut))?;
         Ok(R::reply(reply).expect("the reply matches the request"))
     }
 
     /// Sends the request to the current leader, and retries until a controller accepts it.
-    async fn ask(&self, request: Request, wait: Duration) -> Result<Reply, SubmitError> {
+    async fn call(&self, request: Request, wait: Duration) -> Result<Reply, SubmitError> {
         let mut quorum = self.quorum.clone();
         loop {
             let leader = quorum.borrow_and_update().leading().cloned();
             let reply = match leader.filter(|leader| leader.id != self.node) {
                 Some(leader) => self.forward(&leader, request.clone(), wait).await,
-                None => self.inbox.ask(request.clone(), wait).await,
+                None => self.inbox.call(request.clone(), wait).await,
             };
             if !matches!(reply, Err(SubmitError::NotController(_))) {
                 return reply;
@@ -99,21 +99,21 @@ impl RaftHost {
         let message = Message::Submit(Submit { request, wait_ms })
             .encode(Some(leader.directory_id), self.node);
         let answer = match self.transport.call(&leader.endpoints, lane, message).await {
-            Ok(answer) => Answer::decode(&answer),
+            Ok(answer) => Response::decode(&answer),
             Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => {
                 return Err(SubmitError::NotController(None));
             }
             Err(_) => return Err(SubmitError::Interrupted),
         };
         match answer {
-            Ok(Answer::Submitted(Submitted { reply, applied })) => {
+            Ok(Response::Submitted(Submitted { reply, applied })) => {
                 let mut images = self.images.clone();
                 match images.wait_for(|_| self.inbox.applied() >= applied).await {
                     Ok(_) => reply,
                     Err(_) => Err(SubmitError::Stopped),
                 }
             }
-            Ok(Answer::Refused(_)) => Err(SubmitError::NotController(None)),
+            Ok(Response::Refused(_)) => Err(SubmitError::NotController(None)),
             Ok(_) | Err(_) => Err(SubmitError::Interrupted),
         }
     }
@@ -162,8 +162,8 @@ impl RaftHost {
         let message = Message::Describe.encode(Some(leader.directory_id), self.node);
         let answer = self.transport.call(&leader.endpoints, Lane::Requests, message);
         let Ok(Ok(answer)) = timeout(DESCRIBE_WAIT, answer).await else { return here };
-        match Answer::decode(&answer) {
-            Ok(Answer::Described(there)) => there,
+        match Response::decode(&answer) {
+            Ok(Response::Described(there)) => there,
             _ => here,
         }
     }
@@ -231,8 +231,8 @@ impl RaftHost {
         let answer = self.transport.call(&leader.endpoints, Lane::Requests, message);
         let answer =
             timeout(wait, answer).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
-        match answer.map(|answer| Answer::decode(&answer)) {
-            Ok(Ok(Answer::ClocksHeard(heard))) => {
+        match answer.map(|answer| Response::decode(&answer)) {
+            Ok(Ok(Response::ClocksHeard(heard))) => {
                 // The controller is assumed to have read its clock halfway between request and response.
                 let half = clock.instant().since(asked.instant).as_millis() / 2;
                 let ours = asked.wall.get().saturating_add(i64::try_from(half).unwrap_or(i64::MAX));
@@ -241,7 +241,7 @@ impl RaftHost {
                     heard.ahead_ms.into_iter().map(|ahead| ahead.saturating_add(controller));
                 ClocksCompared::Ahead(others.chain([controller]).collect())
             }
-            Ok(Ok(Answer::Refused(_))) => ClocksCompared::Unheard,
+            Ok(Ok(Response::Refused(_))) => ClocksCompared::Unheard,
             Ok(_) | Err(_) => ClocksCompared::Unanswered,
         }
     }

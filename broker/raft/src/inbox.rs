@@ -25,7 +25,11 @@ pub(crate) struct ControllerInbox {
 
 impl ControllerInbox {
     /// Submits a request to this node's controller, which might not be active. The reply comes after the changes are in the image.
-    pub(crate) async fn ask(&self, request: Request, wait: Duration) -> Result<Reply, SubmitError> {
+    pub(crate) async fn call(
+        &self,
+        request: Request,
+        wait: Duration,
+    ) -> Result<Reply, SubmitError> {
         let way = match request {
             Request::Heartbeat(_) => &self.heartbeats,
             _ => &self.submissions,

@@ -22,7 +22,7 @@ use tokio::time::{sleep, timeout};
 use tracing::{debug, info};
 
 use super::addresses::Addresses;
-use super::message::{Answer, Joining, Leaving, QuorumRole};
+use super::message::{Joining, Leaving, QuorumRole, Response};
 use super::state_machine::Raft;
 use super::types::{Member, Membership, Metrics, error_text};
 
@@ -73,7 +73,7 @@ impl<D: Disk> Members<D> {
     }
 
     /// Adds a node, replacing an earlier member with the same `node.id`, or updates its entry.
-    pub(crate) async fn add(&self, joining: Joining) -> Result<Answer, String> {
+    pub(crate) async fn add(&self, joining: Joining) -> Result<Response, String> {
         if let Some(elsewhere) = redirect(&self.metrics(), &self.addresses)? {
             return Ok(elsewhere);
         }
@@ -84,12 +84,12 @@ impl<D: Disk> Members<D> {
                 self.wait_for_copy(id, node, index).await?;
                 self.promote(id, node, role).await
             }
-            _ => Ok(Answer::Accepted),
+            _ => Ok(Response::Accepted),
         }
     }
 
     /// Removes a member, or demotes a voter to an observer.
-    pub(crate) async fn remove(&self, leaving: Leaving) -> Result<Answer, String> {
+    pub(crate) async fn remove(&self, leaving: Leaving) -> Result<Response, String> {
         if let Some(elsewhere) = redirect(&self.metrics(), &self.addresses)? {
             return Ok(elsewhere);
         }
@@ -117,7 +117,7 @@ impl<D: Disk> Members<D> {
                 }
             }
         }
-        Ok(Answer::Accepted)
+        Ok(Response::Accepted)
     }
 
     /// Completes a change of voters that was interrupted because the client or the active controller that started it is gone.
@@ -189,11 +189,11 @@ impl<D: Disk> Members<D> {
         id: DirectoryId,
         node: NodeId,
         role: QuorumRole,
-    ) -> Result<Answer, String> {
+    ) -> Result<Response, String> {
         let mut turn = self.turn().await?;
         let voters = turn.voters();
         if voters.contains(&id) {
-            return Ok(Answer::Accepted);
+            return Ok(Response::Accepted);
         }
         let staying = &voters - &self.replaced_by(&turn, id, node)?;
         let new = if role == QuorumRole::VoterNow || staying != voters {
@@ -202,13 +202,13 @@ impl<D: Disk> Members<D> {
             turn.granted(id, self.clock.instant())
         };
         if !new.contains(&id) {
-            return Ok(Answer::JoinedAsObserver(
+            return Ok(Response::JoinedAsObserver(
                 "the number of voters would be even; another controller must join first".into(),
             ));
         }
         self.raft.change_membership(&staying | &new, false).await.map_err(error_text)?;
         info!(%node, directory = %id, "a node became a voter");
-        Ok(Answer::Accepted)
+        Ok(Response::Accepted)
     }
 
     /// Returns the other directories with this `node.id`. Fails if one of them is alive, since two nodes then have the same id.
@@ -293,14 +293,14 @@ impl Turn<'_> {
 }
 
 /// Returns where to find the active controller, or `None` if it is this node.
-fn redirect(metrics: &Metrics, addresses: &Addresses) -> Result<Option<Answer>, String> {
+fn redirect(metrics: &Metrics, addresses: &Addresses) -> Result<Option<Response>, String> {
     if metrics.state == ServerState::Leader {
         return Ok(None);
     }
     let leader = metrics.current_leader.filter(|leader| *leader != metrics.id);
     let leader = leader.map(|leader| addresses.of(leader)).filter(|at| !at.is_empty());
     match leader {
-        Some(leader) => Ok(Some(Answer::Redirect(leader.to_vec()))),
+        Some(leader) => Ok(Some(Response::Redirect(leader.to_vec()))),
         None => Err(NO_CONTROLLER.into()),
     }
 }

@@ -26,7 +26,7 @@ use super::adopted::AdoptedEnd;
 use super::clocks::{ClockReading, ClocksHeard};
 use super::format::Openraft;
 use super::quorum::QuorumInfo;
-use super::types::{Confirmed, LogId, Member, SnapshotMeta, Types, Vote};
+use super::types::{DurableState, LogId, Member, SnapshotMeta, Types, Vote};
 
 /// The version of all messages and answers, and the newest that can be read.
 const VERSION: u8 = 0;
@@ -47,7 +47,7 @@ pub(crate) enum Message {
     /// Submits a metadata request to the active controller.
     Submit(Submit),
     /// Introduces the sender, and asks for the receiver's introduction. Needs no directory id.
-    Introduce(Introduction),
+    Introduce(NodeInfo),
     /// Asks to add a node, or to update its entry. Needs no directory id.
     Join(Joining),
     /// Asks to remove a member. Needs no directory id.
@@ -111,7 +111,7 @@ pub(crate) struct RelayedMessage {
 
 /// A controller's introduction.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Introduction {
+pub(crate) struct NodeInfo {
     /// `node.id`.
     pub(crate) node_id: NodeId,
     /// The directory of its log, which may not exist yet.
@@ -132,16 +132,16 @@ pub(crate) struct Introduction {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Confirmation {
     pub(crate) member: DirectoryId,
-    pub(crate) confirmed: Confirmed,
+    pub(crate) confirmed: DurableState,
 }
 
 /// The last state of a member that a controller remembers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Remembered {
+pub(crate) struct LastKnownState {
     /// The controller.
     pub(crate) by: NodeId,
     /// The state that the member has confirmed to it.
-    pub(crate) confirmed: Option<Confirmed>,
+    pub(crate) confirmed: Option<DurableState>,
 }
 
 /// A request to the active controller.
@@ -176,7 +176,7 @@ pub(crate) struct SnapshotChunk {
 
 /// The answer to a [`Message`].
 #[derive(Clone, Debug)]
-pub(crate) enum Answer {
+pub(crate) enum Response {
     /// To `Vote` and `PreVote`.
     Voted(VoteResponse<Types>),
     /// To `Append`.
@@ -196,11 +196,11 @@ pub(crate) enum Answer {
     /// To `Submit`.
     Submitted(Submitted),
     /// To `Introduce`.
-    Introduced(Introduction),
+    Introduced(NodeInfo),
     /// To `Describe`: this node's view of the quorum.
     Described(QuorumInfo),
     /// To `Recall`.
-    Remembers(Remembered),
+    Remembers(LastKnownState),
     /// The request failed for this reason.
     Refused(Arc<str>),
     /// To `CompareClocks`.
@@ -233,7 +233,7 @@ enums! {
         0 => Voter(it),
         1 => Node(it),
     }
-    Answer: "unknown controller response" {
+    Response: "unknown controller response" {
         0 => Voted(it),
         1 => Appended(it),
         2 => Accepted,
@@ -265,11 +265,11 @@ structs! {
     SnapshotChunk { vote, meta, at, bytes, is_last }
     Submit { request, wait_ms }
     Submitted { reply, applied }
-    Introduction { node_id, directory_id, cluster_id, has_log, endpoints, features, adopted }
+    NodeInfo { node_id, directory_id, cluster_id, has_log, endpoints, features, adopted }
     Joining { directory_id, member, role }
     Fetch { directory_id, answered }
     RelayedMessage { number, bytes }
-    Remembered { by, confirmed }
+    LastKnownState { by, confirmed }
     Confirmation { member, confirmed }
 }
 
@@ -320,7 +320,7 @@ impl Message {
     }
 }
 
-impl Answer {
+impl Response {
     pub(crate) fn encode(&self) -> Vec<u8> {
         let mut out = vec![VERSION];
         self.put(&mut out);
@@ -388,7 +388,7 @@ mod tests {
             AppendEntriesRequest { vote, prev_log_id: Some(last), entries, leader_commit: None };
         let meta = SnapshotMeta { last_log_id: Some(last), ..SnapshotMeta::default() };
         let chunk = SnapshotChunk { vote, meta, at: 9, bytes: [4, 5].into(), is_last: true };
-        let introduction = Introduction {
+        let introduction = NodeInfo {
             node_id: NodeId(3),
             directory_id: dir(3),
             cluster_id: Some("ours".into()),
@@ -402,7 +402,7 @@ mod tests {
         let member = Member { node_id: NodeId(3), endpoints: Vec::new(), features: Vec::new() };
         let messages = [
             Message::Introduce(introduction.clone()),
-            Message::Introduce(Introduction { adopted, ..introduction.clone() }),
+            Message::Introduce(NodeInfo { adopted, ..introduction.clone() }),
             Message::Describe,
             Message::CompareClocks(ClockReading { node: NodeId(9), wall_ms: 8 }),
             Message::Join(Joining { directory_id: dir(3), member, role: QuorumRole::VoterNow }),
@@ -412,7 +412,7 @@ mod tests {
             Message::Recall(dir(3)),
             Message::Confirm(Confirmation {
                 member: dir(3),
-                confirmed: Confirmed::new(&vote, None),
+                confirmed: DurableState::new(&vote, None),
             }),
             Message::Vote(VoteRequest::new(vote, Some(last))),
             Message::PreVote(VoteRequest::new(vote, None)),
@@ -429,38 +429,38 @@ mod tests {
             assert_eq!((to, format!("{heard:?}")), (Some(dir(4)), format!("{message:?}")));
         }
         let answers = [
-            Answer::Voted(VoteResponse::new(vote, Some(last), true)),
-            Answer::Appended(AppendEntriesResponse::Success),
-            Answer::Appended(AppendEntriesResponse::PartialSuccess(Some(last))),
-            Answer::Appended(AppendEntriesResponse::Conflict),
-            Answer::Appended(AppendEntriesResponse::HigherVote(vote)),
-            Answer::Accepted,
-            Answer::Installed(vote),
-            Answer::Campaigning,
-            Answer::Refused("not here".into()),
-            Answer::Introduced(introduction),
-            Answer::JoinedAsObserver("they would be two".into()),
-            Answer::Redirect(Vec::new()),
-            Answer::Fetched(Some(relayed)),
-            Answer::Remembers(Remembered {
+            Response::Voted(VoteResponse::new(vote, Some(last), true)),
+            Response::Appended(AppendEntriesResponse::Success),
+            Response::Appended(AppendEntriesResponse::PartialSuccess(Some(last))),
+            Response::Appended(AppendEntriesResponse::Conflict),
+            Response::Appended(AppendEntriesResponse::HigherVote(vote)),
+            Response::Accepted,
+            Response::Installed(vote),
+            Response::Campaigning,
+            Response::Refused("not here".into()),
+            Response::Introduced(introduction),
+            Response::JoinedAsObserver("they would be two".into()),
+            Response::Redirect(Vec::new()),
+            Response::Fetched(Some(relayed)),
+            Response::Remembers(LastKnownState {
                 by: NodeId(3),
-                confirmed: Some(Confirmed::new(&vote, Some(last))),
+                confirmed: Some(DurableState::new(&vote, Some(last))),
             }),
-            Answer::ClocksHeard(ClocksHeard { wall_ms: 7, ahead_ms: vec![1, -1] }),
-            Answer::Described(QuorumInfo { epoch: 3, ..QuorumInfo::default() }),
+            Response::ClocksHeard(ClocksHeard { wall_ms: 7, ahead_ms: vec![1, -1] }),
+            Response::Described(QuorumInfo { epoch: 3, ..QuorumInfo::default() }),
         ];
         for answer in answers {
-            let heard = Answer::decode(&answer.encode()).expect("it was just sent");
+            let heard = Response::decode(&answer.encode()).expect("it was just sent");
             assert_eq!(format!("{heard:?}"), format!("{answer:?}"));
         }
     }
 
     #[test]
     fn messages_of_a_newer_version_or_with_trailing_bytes_are_rejected() {
-        let mut bytes = Answer::Accepted.encode();
+        let mut bytes = Response::Accepted.encode();
         bytes.push(0);
-        assert!(matches!(Answer::decode(&bytes), Err(CodecError::Invalid(_))));
+        assert!(matches!(Response::decode(&bytes), Err(CodecError::Invalid(_))));
         bytes[0] = VERSION + 1;
-        assert!(matches!(Answer::decode(&bytes), Err(CodecError::UnknownVersion { .. })));
+        assert!(matches!(Response::decode(&bytes), Err(CodecError::UnknownVersion { .. })));
     }
 }

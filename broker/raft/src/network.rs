@@ -26,9 +26,9 @@ use tokio::time::timeout;
 use super::addresses::Addresses;
 use super::confirmed::Confirmations;
 use super::mailboxes::Mailboxes;
-use super::message::{Answer, Confirmation, Message, SnapshotChunk};
+use super::message::{Confirmation, Message, Response, SnapshotChunk};
 use super::snapshot::{Snapshot, SnapshotBytes};
-use super::types::{Confirmed, LogId, Member, Types, Vote};
+use super::types::{DurableState, LogId, Member, Types, Vote};
 use super::writer::Writer;
 
 /// A class of messages to a node. Messages in different lanes do not wait for each other.
@@ -112,7 +112,7 @@ pub(crate) struct Peer {
     /// The lane for `Append` messages: [`Lane::Log`], or [`Lane::Urgent`] for heartbeats.
     lane: Lane,
     /// The last state of this node's disk that was reported to the member.
-    told: Option<Confirmed>,
+    told: Option<DurableState>,
     network: Network,
 }
 
@@ -130,7 +130,11 @@ impl RaftNetworkFactory<Types> for Network {
 }
 
 impl Peer {
-    async fn ask(&self, message: &Message, wait: Duration) -> Result<Answer, Unreachable<Types>> {
+    async fn call(
+        &self,
+        message: &Message,
+        wait: Duration,
+    ) -> Result<Response, Unreachable<Types>> {
         let lane = match message {
             Message::Vote(_)
             | Message::PreVote(_)
@@ -148,28 +152,28 @@ impl Peer {
             false => transport.call(&endpoints, lane, message),
         };
         let answer = match timeout(wait, call).await {
-            Ok(Ok(bytes)) => Answer::decode(&bytes).map_err(|error| error.to_string()),
+            Ok(Ok(bytes)) => Response::decode(&bytes).map_err(|error| error.to_string()),
             Ok(Err(error)) => Err(error.to_string()),
             Err(_) => Err(format!("no response within {wait:?}")),
         };
         match answer {
-            Ok(Answer::Refused(why)) => Err(Unreachable::from_string(why)),
+            Ok(Response::Refused(why)) => Err(Unreachable::from_string(why)),
             Ok(answer) => Ok(answer),
             Err(why) => Err(Unreachable::from_string(why)),
         }
     }
 
     /// Reports the state of this node's disk along with a heartbeat. Returns the last state that the member has received.
-    async fn confirm(&self, wait: Duration) -> Option<Confirmed> {
+    async fn confirm(&self, wait: Duration) -> Option<DurableState> {
         let synced = self.network.writer.synced().filter(|_| self.lane == Lane::Urgent);
         let Some(confirmed) = synced.filter(|_| synced != self.told) else { return self.told };
         let message = Message::Confirm(Confirmation { member: self.network.me, confirmed });
-        self.ask(&message, wait).await.map_or(self.told, |_| synced)
+        self.call(&message, wait).await.map_or(self.told, |_| synced)
     }
 
     /// Stores the state that the member has confirmed to be on its disk.
     fn note(&self, vote: &Vote, last: Option<LogId>) {
-        self.network.confirmations.note(self.to, Confirmed::new(vote, last));
+        self.network.confirmations.note(self.to, DurableState::new(vote, last));
     }
 
     async fn ask_for_vote(
@@ -177,8 +181,8 @@ impl Peer {
         message: Message,
         option: RPCOption,
     ) -> Result<VoteResponse<Types>, RPCError<Types>> {
-        match self.ask(&message, option.soft_ttl()).await? {
-            Answer::Voted(answer) => Ok(answer),
+        match self.call(&message, option.soft_ttl()).await? {
+            Response::Voted(answer) => Ok(answer),
             other => Err(unexpected(&other).into()),
         }
     }
@@ -198,9 +202,9 @@ impl Peer {
                 bytes: bytes[at..end].into(),
                 is_last,
             };
-            match self.ask(&Message::SnapshotChunk(chunk), APPEND_WAIT_MAX).await {
-                Ok(Answer::Accepted) if !is_last => at = end,
-                Ok(Answer::Installed(vote)) => return Ok(vote),
+            match self.call(&Message::SnapshotChunk(chunk), APPEND_WAIT_MAX).await {
+                Ok(Response::Accepted) if !is_last => at = end,
+                Ok(Response::Installed(vote)) => return Ok(vote),
                 Ok(other) => return Err(unexpected(&other).to_string()),
                 Err(error) => return Err(error.to_string()),
             }
@@ -208,7 +212,7 @@ impl Peer {
     }
 }
 
-fn unexpected(answer: &Answer) -> Unreachable<Types> {
+fn unexpected(answer: &Response) -> Unreachable<Types> {
     Unreachable::from_string(format!("unexpected response: {answer:?}"))
 }
 
@@ -224,10 +228,10 @@ impl RaftNetworkV2<Types> for Peer {
         let (vote, last) = (request.vote, request.entries.last().map(|entry| entry.log_id));
         let last = last.or(request.prev_log_id);
         let message = Message::Append(request);
-        let (answer, told) = join(self.ask(&message, wait), self.confirm(wait)).await;
+        let (answer, told) = join(self.call(&message, wait), self.confirm(wait)).await;
         self.told = told;
         match answer? {
-            Answer::Appended(answer) => {
+            Response::Appended(answer) => {
                 match answer {
                     AppendEntriesResponse::Success => self.note(&vote, last),
                     AppendEntriesResponse::PartialSuccess(last) => self.note(&vote, last),
@@ -280,8 +284,8 @@ impl RaftNetworkV2<Types> for Peer {
         request: TransferLeaderRequest<Types>,
         option: RPCOption,
     ) -> Result<TransferLeaderResponse<Types>, RPCError<Types>> {
-        match self.ask(&Message::TransferLeader(request), option.soft_ttl()).await? {
-            Answer::Campaigning => Ok(Ok(())),
+        match self.call(&Message::TransferLeader(request), option.soft_ttl()).await? {
+            Response::Campaigning => Ok(Ok(())),
             other => Err(unexpected(&other).into()),
         }
     }

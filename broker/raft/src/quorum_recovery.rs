@@ -18,7 +18,7 @@ use storage::disk::{Disk, write_file};
 
 use super::journal::JournalRecord;
 use super::stopped_log::StoppedLog;
-use super::types::{Batch, Confirmed, Entry, LeaderId, LogId, Membership, Payload, Vote};
+use super::types::{Batch, DurableState, Entry, LeaderId, LogId, Membership, Payload, Vote};
 use super::writer::CONFIRMED_FILE;
 
 /// The number of terms that a recovery skips, because the lost voters may have held elections that this node never saw.
@@ -48,7 +48,7 @@ impl<D: Disk> StoppedLog<D> {
         members
             .keys()
             .filter(|id| **id != me)
-            .for_each(|id| self.log.known.note(*id, Confirmed::abandoned(me)));
+            .for_each(|id| self.log.known.note(*id, DurableState::abandoned(me)));
         let membership = Membership::new(vec![BTreeSet::from([me])], members)
             .map_err(|error| io::Error::other(error.to_string()))?;
         let voted = self.log.contents.vote.map_or(0, |vote| vote.leader_id.term);

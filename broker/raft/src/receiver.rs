@@ -22,7 +22,7 @@ use super::inbox::ControllerInbox;
 use super::mailboxes::Mailboxes;
 use super::membership::{HEARD_WITHIN, Members};
 use super::message::{
-    Answer, Confirmation, Fetch, Introduction, Message, Remembered, SnapshotChunk, Submit,
+    Confirmation, Fetch, LastKnownState, Message, NodeInfo, Response, SnapshotChunk, Submit,
     Submitted,
 };
 use super::options::{Deps, RaftOptions};
@@ -45,13 +45,13 @@ pub(crate) trait LocalMember: Send + Sync {
     /// election timeout.
     fn take_over(&self) -> BoxFuture<'_, Result<(), String>>;
     /// Returns this node's introduction.
-    fn introduction(&self) -> BoxFuture<'_, Result<Introduction, String>>;
+    fn introduction(&self) -> BoxFuture<'_, Result<NodeInfo, String>>;
     /// Returns this node's entry in the membership and whether it votes, or `None` if it is not a member.
     fn membership_entry(&self) -> BoxFuture<'_, Result<Option<(Member, bool)>, String>>;
     /// Returns the metadata that this node has adopted from Apache Kafka.
     fn adopted(&self) -> Option<&Adopted>;
     /// Returns the controllers that have introduced themselves to this node.
-    fn introduced(&self) -> Vec<Introduction>;
+    fn introduced(&self) -> Vec<NodeInfo>;
     /// Returns whether the active controller still sends this node the metadata log.
     fn hears_leader(&self) -> bool;
 }
@@ -85,7 +85,7 @@ struct Receiver<D: Disk> {
     /// The cluster id in this node's log dirs, if they already belong to a cluster.
     cluster_id: Option<Arc<str>>,
     adopted: Option<Arc<Adopted>>,
-    introduced: Mutex<BTreeMap<DirectoryId, Introduction>>,
+    introduced: Mutex<BTreeMap<DirectoryId, NodeInfo>>,
     /// True if this node votes and accepts entries. False until its disk has passed the stale disk check.
     is_participating: watch::Receiver<bool>,
 }
@@ -144,7 +144,7 @@ impl<D: Disk> LocalMember for Receiver<D> {
                 Ok((_, message)) => self.answer(message).await,
                 Err(error) => Err(error.to_string()),
             };
-            answer.unwrap_or_else(|why| Answer::Refused(why.into())).encode()
+            answer.unwrap_or_else(|why| Response::Refused(why.into())).encode()
         }
         .boxed()
     }
@@ -167,14 +167,14 @@ impl<D: Disk> LocalMember for Receiver<D> {
         .boxed()
     }
 
-    fn introduction(&self) -> BoxFuture<'_, Result<Introduction, String>> {
+    fn introduction(&self) -> BoxFuture<'_, Result<NodeInfo, String>> {
         async move {
             // After startup, the image is empty until a leader reports the committed entries.
             let in_image = self.images.borrow().cluster_id().map(Arc::from);
             // The image is read first. Otherwise, a founder could report no log at all, and another node would create a cluster too.
             let has_log = self.raft.is_initialized().await.map_err(error_text)?;
             let adopted = self.adopted.as_ref().filter(|_| in_image.is_none());
-            Ok(Introduction {
+            Ok(NodeInfo {
                 node_id: self.node_id,
                 directory_id: self.me,
                 cluster_id: in_image.or_else(|| self.cluster_id.clone()),
@@ -209,13 +209,13 @@ impl<D: Disk> LocalMember for Receiver<D> {
         self.heard.lock().is_some_and(|at| now.since(at) < 2 * HEARD_WITHIN)
     }
 
-    fn introduced(&self) -> Vec<Introduction> {
+    fn introduced(&self) -> Vec<NodeInfo> {
         self.introduced.lock().values().cloned().collect()
     }
 }
 
 impl<D: Disk> Receiver<D> {
-    async fn answer(&self, message: Message) -> Result<Answer, String> {
+    async fn answer(&self, message: Message) -> Result<Response, String> {
         if message.is_raft_protocol() && !*self.is_participating.borrow() {
             return Err(
                 "this controller is still starting and does not take part in the quorum yet".into(),
@@ -223,51 +223,53 @@ impl<D: Disk> Receiver<D> {
         }
         let raft = &self.raft;
         Ok(match message {
-            Message::Vote(request) => Answer::Voted(raft.vote(request).await.map_err(error_text)?),
+            Message::Vote(request) => {
+                Response::Voted(raft.vote(request).await.map_err(error_text)?)
+            }
             Message::PreVote(request) => {
-                Answer::Voted(raft.pre_vote(request).await.map_err(error_text)?)
+                Response::Voted(raft.pre_vote(request).await.map_err(error_text)?)
             }
             Message::Append(request) => {
                 *self.heard.lock() = Some(self.clock.instant());
-                Answer::Appended(raft.append_entries(request).await.map_err(error_text)?)
+                Response::Appended(raft.append_entries(request).await.map_err(error_text)?)
             }
             Message::SnapshotChunk(chunk) => self.take(chunk).await?,
             Message::Submit(Submit { request, wait_ms }) => {
-                let reply = self.inbox.ask(request, Duration::from_millis(wait_ms)).await;
-                Answer::Submitted(Submitted { reply, applied: self.inbox.applied() })
+                let reply = self.inbox.call(request, Duration::from_millis(wait_ms)).await;
+                Response::Submitted(Submitted { reply, applied: self.inbox.applied() })
             }
             Message::Describe => {
-                Answer::Described(self.quorum.borrow().clone().reported_by(self.node_id))
+                Response::Described(self.quorum.borrow().clone().reported_by(self.node_id))
             }
             Message::Recall(member) => {
                 let confirmed = self.confirmations.of(member);
-                Answer::Remembers(Remembered { by: self.node_id, confirmed })
+                Response::Remembers(LastKnownState { by: self.node_id, confirmed })
             }
             Message::Confirm(Confirmation { member, confirmed }) => {
                 self.confirmations.note(member, confirmed);
-                Answer::Accepted
+                Response::Accepted
             }
             Message::Introduce(peer) => {
                 self.mailboxes.restarted(peer.directory_id);
                 self.remember(peer);
-                Answer::Introduced(self.introduction().await?)
+                Response::Introduced(self.introduction().await?)
             }
             Message::CompareClocks(reading) => {
-                Answer::ClocksHeard(self.clocks.hear(self.clock.now(), reading))
+                Response::ClocksHeard(self.clocks.hear(self.clock.now(), reading))
             }
             Message::Join(joining) => self.members.add(joining).await?,
             Message::Leave(leaving) => self.members.remove(leaving).await?,
             Message::Fetch(Fetch { directory_id, answered }) => {
-                Answer::Fetched(self.mailboxes.fetch(directory_id, answered).await)
+                Response::Fetched(self.mailboxes.fetch(directory_id, answered).await)
             }
             Message::TransferLeader(request) => {
                 let stands = raft.handle_transfer_leader(request).await.map_err(error_text)?;
-                stands.map(|()| Answer::Campaigning).map_err(error_text)?
+                stands.map(|()| Response::Campaigning).map_err(error_text)?
             }
         })
     }
 
-    fn remember(&self, peer: Introduction) {
+    fn remember(&self, peer: NodeInfo) {
         let mut introduced = self.introduced.lock();
         if introduced.len() < INTRODUCTIONS_MAX {
             introduced.insert(peer.directory_id, peer);
@@ -275,7 +277,7 @@ impl<D: Disk> Receiver<D> {
     }
 
     /// Assembles the chunks of a snapshot, and installs it after the last one.
-    async fn take(&self, chunk: SnapshotChunk) -> Result<Answer, String> {
+    async fn take(&self, chunk: SnapshotChunk) -> Result<Response, String> {
         let SnapshotChunk { vote, meta, at, bytes, is_last } = chunk;
         let whole = {
             let mut incoming = self.incoming.lock();
@@ -293,13 +295,13 @@ impl<D: Disk> Receiver<D> {
             snapshot.bytes.extend_from_slice(&bytes);
             if !is_last {
                 *incoming = Some(snapshot);
-                return Ok(Answer::Accepted);
+                return Ok(Response::Accepted);
             }
             snapshot.bytes
         };
         let snapshot = Snapshot { meta, snapshot: SnapshotBytes::received(whole) };
         let installed =
             self.raft.install_full_snapshot(vote, snapshot).await.map_err(error_text)?;
-        Ok(Answer::Installed(installed.vote))
+        Ok(Response::Installed(installed.vote))
     }
 }

@@ -18,10 +18,10 @@ use storage::dir::DirectoryId;
 use tokio::time::{sleep, timeout};
 
 use super::addresses::Addresses;
-use super::message::{Answer, Message, Remembered};
+use super::message::{LastKnownState, Message, Response};
 use super::network::{Lane, Transport};
 use super::options::{Deps, METADATA_DIR_NAME, RaftOptions};
-use super::types::{Confirmed, Membership};
+use super::types::{DurableState, Membership};
 use super::writer::{CONFIRMED_FILE, Writer};
 
 /// The timeout for another controller's response.
@@ -69,7 +69,7 @@ impl StaleDiskCheck {
     /// # Errors
     /// If the disk is older than the state that this node has confirmed to another controller.
     pub(crate) async fn run(&self) -> Result<Silent, String> {
-        self.ask_all(self.controllers.clone()).await
+        self.call_all(self.controllers.clone()).await
     }
 
     /// Asks the silent controllers until they respond. This is needed after a power failure, when all members start at the same time.
@@ -79,25 +79,25 @@ impl StaleDiskCheck {
     pub(crate) async fn ask_again(&self, mut silent: Silent) -> Result<(), String> {
         while !silent.is_empty() {
             sleep(ASK_AGAIN).await;
-            silent = self.ask_all(silent).await?;
+            silent = self.call_all(silent).await?;
         }
         Ok(())
     }
 
     /// Returns the state of the disk, or `None` if this node has never voted. A snapshot received from a leader may be
     /// ahead of the journal, so its entries count too.
-    fn on_disk(&self) -> Option<Confirmed> {
+    fn on_disk(&self) -> Option<DurableState> {
         let next = self.next.load(Ordering::Acquire);
         let synced = self.writer.synced();
-        synced.map(|synced| Confirmed { entries: synced.entries.max(next), ..synced })
+        synced.map(|synced| DurableState { entries: synced.entries.max(next), ..synced })
     }
 
-    async fn ask_all(&self, controllers: Silent) -> Result<Silent, String> {
-        let answers = join_all(controllers.iter().map(|at| self.ask(at))).await;
+    async fn call_all(&self, controllers: Silent) -> Result<Silent, String> {
+        let answers = join_all(controllers.iter().map(|at| self.call(at))).await;
         let mut silent = Vec::new();
         for (at, answer) in controllers.into_iter().zip(answers) {
             match answer {
-                Some(Answer::Remembers(remembered)) => self.compare(remembered)?,
+                Some(Response::Remembers(remembered)) => self.compare(remembered)?,
                 // The other controller's release does not support this message.
                 Some(_) => {}
                 None => silent.push(at),
@@ -106,19 +106,19 @@ impl StaleDiskCheck {
         Ok(silent)
     }
 
-    async fn ask(&self, at: &Arc<[Endpoint]>) -> Option<Answer> {
+    async fn call(&self, at: &Arc<[Endpoint]>) -> Option<Response> {
         let message = Message::Recall(self.directory.0).encode(None, self.node);
         let answer = timeout(ANSWER_WAIT_MAX, self.transport.call(at, Lane::Urgent, message));
-        Answer::decode(&answer.await.ok()?.ok()?).ok()
+        Response::decode(&answer.await.ok()?.ok()?).ok()
     }
 
-    fn compare(&self, Remembered { by, confirmed }: Remembered) -> Result<(), String> {
+    fn compare(&self, LastKnownState { by, confirmed }: LastKnownState) -> Result<(), String> {
         // By now the disk has everything that this node has confirmed since its start.
         let on_disk = self.on_disk();
         if on_disk >= confirmed {
             return Ok(());
         }
-        if confirmed.is_some_and(|state| state == Confirmed::abandoned(state.leader)) {
+        if confirmed.is_some_and(|state| state == DurableState::abandoned(state.leader)) {
             return Err(format!(
                 "node {by} has recovered the quorum without this disk, so their metadata and partitions may differ. Keep the disk if you \
                  need its records, and start this node with an empty one: it copies everything from the others"
@@ -152,7 +152,7 @@ pub(crate) fn peer_addresses(
     known
 }
 
-fn described(state: Option<Confirmed>) -> String {
-    let Some(Confirmed { term, entries, .. }) = state else { return "nothing".into() };
+fn described(state: Option<DurableState>) -> String {
+    let Some(DurableState { term, entries, .. }) = state else { return "nothing".into() };
     format!("{entries} entries and a vote in term {term}")
 }

@@ -77,7 +77,7 @@ pub(crate) fn error_text(error: impl ToString) -> String {
 /// The state of a member's disk. Later states compare greater: votes only move forward, and a log only shrinks when the member
 /// follows a new leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Confirmed {
+pub(crate) struct DurableState {
     /// The term of the latest vote.
     pub(crate) term: u64,
     /// The candidate that got the vote, or the current leader.
@@ -86,7 +86,7 @@ pub(crate) struct Confirmed {
     pub(crate) entries: u64,
 }
 
-impl Confirmed {
+impl DurableState {
     /// Returns a state that no disk can reach, for a member that `by` has given up in a [recovery](super::quorum_recovery).
     pub(crate) fn abandoned(by: DirectoryId) -> Self {
         Self { term: u64::MAX, leader: by, entries: 0 }
@@ -100,5 +100,5 @@ impl Confirmed {
 }
 
 structs! {
-    Confirmed { term, leader, entries }
+    DurableState { term, leader, entries }
 }

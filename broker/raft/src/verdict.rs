@@ -11,7 +11,7 @@ use storage::dir::DirectoryId;
 use super::adopted::Adopted;
 use super::cluster_check::belongs_elsewhere;
 use super::configured::{ConfiguredController, JoinOptions, address};
-use super::message::Introduction;
+use super::message::NodeInfo;
 use super::types::Member;
 
 /// The next step after a round of introductions.
@@ -31,10 +31,10 @@ pub(crate) enum Verdict {
 
 /// Decides the next step. `adopted` is the metadata that this node has adopted.
 pub(crate) fn judge(
-    me: &Introduction,
+    me: &NodeInfo,
     adopted: Option<&Adopted>,
     options: &JoinOptions,
-    answers: &[(&ConfiguredController, Result<Introduction, String>)],
+    answers: &[(&ConfiguredController, Result<NodeInfo, String>)],
 ) -> Verdict {
     let mut missing = Vec::new();
     let mut members = Vec::new();
@@ -72,15 +72,15 @@ pub(crate) fn judge(
         return Verdict::Wait("none of the configured controllers belongs to a cluster yet".into());
     }
     let others = answers.iter().filter_map(|(_, answer)| answer.as_ref().ok());
-    let all: Vec<&Introduction> = others.chain([me]).collect();
+    let all: Vec<&NodeInfo> = others.chain([me]).collect();
     choose_creator(me, adopted, &all, founders)
 }
 
 /// Chooses the controller that creates the cluster: the one with the most recent adopted log, or else the lowest id.
 fn choose_creator(
-    me: &Introduction,
+    me: &NodeInfo,
     adopted: Option<&Adopted>,
-    all: &[&Introduction],
+    all: &[&NodeInfo],
     founders: BTreeMap<DirectoryId, Member>,
 ) -> Verdict {
     let creator = all.iter().max_by_key(|one| (one.adopted, Reverse(one.node_id)));
@@ -113,11 +113,7 @@ fn wait_for(missing: &str, options: &JoinOptions) -> Verdict {
 }
 
 /// Returns a verdict if another controller's answer contradicts the configuration.
-fn contradiction(
-    me: &Introduction,
-    named: &ConfiguredController,
-    other: &Introduction,
-) -> Option<Verdict> {
+fn contradiction(me: &NodeInfo, named: &ConfiguredController, other: &NodeInfo) -> Option<Verdict> {
     let (at, found) = (address(&named.endpoints), other.node_id);
     if let Some(id) = named.id.filter(|id| found != *id) {
         let why = format!("expected node {id} at {at}, but found node {found}");
@@ -127,7 +123,7 @@ fn contradiction(
 }
 
 /// Returns a controller's entry in the first membership. The address of a controller with a configured id comes from the configuration.
-fn founder(introduction: &Introduction, named: &ConfiguredController) -> Member {
+fn founder(introduction: &NodeInfo, named: &ConfiguredController) -> Member {
     let advertises = named.id.is_none() && !introduction.endpoints.is_empty();
     let endpoints =
         if advertises { introduction.endpoints.clone() } else { named.endpoints.to_vec() };
@@ -143,9 +139,9 @@ mod tests {
     use crate::adopted::{AdoptedEnd, LogEnd};
     use crate::message::QuorumRole;
 
-    fn introduction(id: i32, has_log: bool) -> Introduction {
+    fn introduction(id: i32, has_log: bool) -> NodeInfo {
         let directory_id = DirectoryId::from_random(u128::try_from(id).expect("small") << 8);
-        Introduction {
+        NodeInfo {
             node_id: NodeId(id),
             directory_id,
             cluster_id: None,
@@ -164,7 +160,7 @@ mod tests {
         ConfiguredController { id: Some(NodeId(id)), endpoints: Vec::new().into() }
     }
 
-    fn judged(me: i32, answers: [Result<Introduction, String>; 2]) -> Verdict {
+    fn judged(me: i32, answers: [Result<NodeInfo, String>; 2]) -> Verdict {
         let options = options([1, 2, 3].map(named).into());
         let others = options.controllers.iter().filter(|named| named.id != Some(NodeId(me)));
         judge(&introduction(me, false), None, &options, &others.zip(answers).collect::<Vec<_>>())
@@ -199,7 +195,7 @@ mod tests {
 
     #[test]
     fn controllers_of_different_clusters_do_not_merge() {
-        let of = |id, cluster: &str| Introduction {
+        let of = |id, cluster: &str| NodeInfo {
             cluster_id: Some(cluster.into()),
             ..introduction(id, false)
         };
@@ -217,7 +213,7 @@ mod tests {
         let of = |id: i32| {
             let end = ends[usize::try_from(id - 1).expect("small")];
             let end = end.map(|end| LogEnd { epoch: LeaderEpoch(end.0), offset: Offset(end.1) });
-            Introduction { adopted: AdoptedEnd(end), ..introduction(id, false) }
+            NodeInfo { adopted: AdoptedEnd(end), ..introduction(id, false) }
         };
         [1, 2, 3].map(|me| {
             let voters = [1, 2, 3].map(NodeId).to_vec();

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use engine::controller::Refusal;
+use engine::controller::ApiError;
 use protocol::ErrorCode;
 use protocol::ids::NodeId;
 use storage::dir::DirectoryId;
@@ -19,20 +19,20 @@ const REMOVE_RETRY_DELAY: Duration = Duration::from_millis(500);
 
 impl RaftHost {
     /// Makes a controller a voter. The controller must be running, and receives the whole log before it becomes a voter.
-    pub async fn add_voter(&self, id: DirectoryId, member: Member) -> Result<(), Refusal> {
+    pub async fn add_voter(&self, id: DirectoryId, member: Member) -> Result<(), ApiError> {
         let voters = self.describe_quorum().await.voters;
         let node = member.node_id;
         if let Some(known) = voters.iter().find(|voter| voter.id == node) {
             let message =
                 format!("node {node} is already a voter, with directory.id {}", known.directory_id);
-            return Err(Refusal::new(ErrorCode::DuplicateVoter, message));
+            return Err(ApiError::new(ErrorCode::DuplicateVoter, message));
         }
         let joining = Joining { directory_id: id, member, role: QuorumRole::VoterNow };
         self.ask_leader(Message::Join(joining)).await
     }
 
     /// Demotes a voter to an observer. It still receives the log until it stops.
-    pub async fn remove_voter(&self, node: NodeId, id: DirectoryId) -> Result<(), Refusal> {
+    pub async fn remove_voter(&self, node: NodeId, id: DirectoryId) -> Result<(), ApiError> {
         let voters = self.describe_quorum().await.voters;
         if !voters.iter().any(|voter| (voter.id, voter.directory_id) == (node, id)) {
             let voters: BTreeSet<String> =
@@ -41,7 +41,7 @@ impl RaftHost {
             let message = format!(
                 "node {node} with directory.id {id} is not a voter; the voters are: {voters}"
             );
-            return Err(Refusal::new(ErrorCode::VoterNotFound, message));
+            return Err(ApiError::new(ErrorCode::VoterNotFound, message));
         }
         self.ask_leader(Message::Leave(Leaving::Voter(id))).await
     }
@@ -49,7 +49,7 @@ impl RaftHost {
     /// Removes a node that is permanently gone, unless it is a voter.
     ///
     /// A node that has just stopped may still count as alive, so the request is retried for a few seconds.
-    pub async fn forget(&self, node: NodeId) -> Result<(), Refusal> {
+    pub async fn forget(&self, node: NodeId) -> Result<(), ApiError> {
         let until = Instant::now() + 2 * HEARD_WITHIN;
         loop {
             let outcome = self.ask_leader(Message::Leave(Leaving::Node(node))).await;
@@ -60,8 +60,8 @@ impl RaftHost {
         }
     }
 
-    async fn ask_leader(&self, message: Message) -> Result<(), Refusal> {
+    async fn ask_leader(&self, message: Message) -> Result<(), ApiError> {
         let outcome = self.ask_active(&message, self.known_controllers(&[])).await;
-        outcome.map(drop).map_err(|why| Refusal::new(ErrorCode::InvalidRequest, why))
+        outcome.map(drop).map_err(|why| ApiError::new(ErrorCode::InvalidRequest, why))
     }
 }

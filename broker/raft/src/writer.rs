@@ -14,7 +14,7 @@ use storage::disk::Disk;
 use tokio::sync::{mpsc, oneshot};
 
 use super::journal::{Journal, JournalRecord};
-use super::types::{Confirmed, Types};
+use super::types::{DurableState, Types};
 
 /// The name of the file with the confirmed states of the members.
 pub(crate) const CONFIRMED_FILE: &str = "confirmed";
@@ -53,7 +53,7 @@ pub(crate) struct Writer {
 }
 
 /// The state of the disk after the last sync.
-type Synced = Arc<Mutex<Option<Confirmed>>>;
+type Synced = Arc<Mutex<Option<DurableState>>>;
 
 /// The task that performs the writes. It must be running for [`Writer`] handles to work.
 pub(crate) struct WriterTask<D: Disk> {
@@ -97,7 +97,7 @@ impl Writer {
     }
 
     /// Returns the state of the disk after the last sync.
-    pub(crate) fn synced(&self) -> Option<Confirmed> {
+    pub(crate) fn synced(&self) -> Option<DurableState> {
         *self.synced.lock()
     }
 

@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 use protocol::impersonation::Impersonation;
 use server::node::Broker;
 use server::node::access::audit::{ANONYMOUS, Client, Interface};
-use server::node::access::permissions::Rights;
+use server::node::access::permissions::Permissions;
 use tokio::time::{Instant, sleep_until};
 
 use super::service::client_options;
@@ -46,8 +46,8 @@ impl Peer {
     }
 
     /// Returns the peer's current permissions.
-    pub(super) fn rights(&self, broker: &Broker) -> Rights {
-        Rights::new(broker, || {
+    pub(super) fn rights(&self, broker: &Broker) -> Permissions {
+        Permissions::new(broker, || {
             Client::new(ANONYMOUS.into(), self.address, "", Interface::ZooKeeper)
         })
     }

@@ -3,10 +3,10 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use protocol::StrBytes;
+use protocol::codec::{ApiBody, Chunks, encode_response};
 use protocol::frame::{FrameDecoder, FrameLimits};
 use protocol::header::decode_request_head;
 use protocol::ids::{PartitionIndex, TopicName};
-use protocol::message::{ApiBody, Chunks, encode_response};
 use protocol::messages::api_versions_response::ApiVersion;
 use protocol::messages::metadata_response::{
     MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic,

@@ -2,9 +2,9 @@
 
 use bytes::BytesMut;
 use protocol::ApiKey;
+use protocol::codec::{ApiBody, Chunks, encode_response};
 use protocol::frame::{FrameDecoder, FrameLimits};
 use protocol::header::{RequestHead, decode_request_head};
-use protocol::message::{ApiBody, Chunks, encode_response};
 use protocol::messages::api_versions_response::ApiVersion;
 use protocol::messages::{
     ApiVersionsResponse, HeartbeatRequest, HeartbeatResponse, ListGroupsRequest,

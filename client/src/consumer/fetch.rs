@@ -36,7 +36,7 @@ pub(super) const BY_NAME_MAX: i16 = 12;
 pub(super) struct Fetcher {
     cluster: Cluster,
     options: ConsumerOptions,
-    in_flight: FuturesUnordered<BoxFuture<'static, Answer>>,
+    in_flight: FuturesUnordered<BoxFuture<'static, Response>>,
     /// The leaders with a fetch in flight.
     busy: BTreeSet<NodeId>,
     completed: VecDeque<CompletedFetch>,
@@ -45,7 +45,7 @@ pub(super) struct Fetcher {
 }
 
 /// The result of one fetch.
-pub(super) struct Answer {
+pub(super) struct Response {
     leader: NodeId,
     /// The requested offset of each partition, and the epoch of its leader.
     asked: BTreeMap<TopicPartition, (Offset, LeaderEpoch)>,
@@ -71,12 +71,12 @@ impl Fetcher {
     }
 
     /// Waits for the next response. Returns `None` at once if no fetch is in flight.
-    pub(super) async fn answer(&mut self) -> Option<Answer> {
+    pub(super) async fn answer(&mut self) -> Option<Response> {
         self.in_flight.next().await
     }
 
     /// Returns a response that has already arrived, if any. Also polls newly added fetches, which starts them.
-    pub(super) fn answer_now(&mut self) -> Option<Answer> {
+    pub(super) fn answer_now(&mut self) -> Option<Response> {
         futures::FutureExt::now_or_never(self.in_flight.next()).flatten()
     }
 
@@ -139,7 +139,7 @@ impl Fetcher {
         let wait = self.options.fetch_wait;
         self.in_flight.push(Box::pin(async move {
             let result = fetch(&cluster, leader, &request, limit, wait).await;
-            Answer { leader, asked, view, result }
+            Response { leader, asked, view, result }
         }));
     }
 
@@ -183,11 +183,11 @@ impl Fetcher {
     /// Errors: those that the application must handle, such as a missing permission, or an offset out of range without a reset policy.
     pub(super) fn handle_response(
         &mut self,
-        answer: Answer,
+        answer: Response,
         positions: &mut Positions,
         now: Instant,
     ) -> Result<bool, Error> {
-        let Answer { leader, asked, view, result } = answer;
+        let Response { leader, asked, view, result } = answer;
         self.busy.remove(&leader);
         let rest = now + self.cluster.options().backoff.initial;
         let response = result.and_then(|response| {

@@ -313,7 +313,7 @@ impl Consumer {
         Ok(true)
     }
 
-    fn take_answer(&mut self, answer: fetch::Answer) -> Result<(), Error> {
+    fn take_answer(&mut self, answer: fetch::Response) -> Result<(), Error> {
         self.wants_metadata |=
             self.fetcher.handle_response(answer, &mut self.positions, Instant::now())?;
         Ok(())

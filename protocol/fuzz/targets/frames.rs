@@ -8,7 +8,7 @@
 use bytes::Bytes;
 use libfuzzer_sys::fuzz_target;
 use protocol::header::decode_request_head;
-use protocol::message::{DecodeError, RequestBody, decode_request};
+use protocol::codec::{DecodeError, RequestBody, decode_request};
 use protocol::{ApiKey, messages::*};
 
 fn decodes<R: RequestBody>(version: i16, body: &mut Bytes) {

@@ -5,7 +5,7 @@ use bytes::Bytes;
 use super::counting::peak_of;
 use super::sample::{Random, Shape, body};
 use super::*;
-use crate::message::{ApiBody, ChunkWriter, Wire};
+use crate::codec::{ApiBody, ChunkWriter, Wire};
 use crate::messages::*;
 use crate::versions::{SUPPORTED, with_apis};
 

@@ -104,7 +104,7 @@ impl Prometheus {
 
     /// The current values of an expression.
     pub fn query(&self, expression: &str) -> Result<Vec<Value>> {
-        let answer = self.ask(&format!("/api/v1/query?query={}", encoded(expression)))?;
+        let answer = self.call(&format!("/api/v1/query?query={}", encoded(expression)))?;
         let values = answer["result"].as_array().with_context(|| answer.to_string())?.iter();
         // Prometheus returns every value as text.
         let number = |value: &Value| -> Option<Value> {
@@ -153,14 +153,14 @@ impl Prometheus {
 
     /// The loaded rules with their health.
     pub fn rules(&self) -> Result<Vec<Value>> {
-        let answer = self.ask("/api/v1/rules")?;
+        let answer = self.call("/api/v1/rules")?;
         let groups = answer["groups"].as_array().context("groups")?.iter();
         Ok(groups
             .flat_map(|group| group["rules"].as_array().cloned().unwrap_or_default())
             .collect())
     }
 
-    fn ask(&self, path: &str) -> Result<Value> {
+    fn call(&self, path: &str) -> Result<Value> {
         let answer = http::get(self.address, path)?;
         ensure!(answer.status == 200, "{path}: {answer:?}");
         let mut told: Value = serde_json::from_str(&answer.body)?;

@@ -13,7 +13,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A response.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Answer {
+pub struct Response {
     /// The status code, such as 200 or 404.
     pub status: u16,
     /// The headers, one per line.
@@ -22,7 +22,7 @@ pub struct Answer {
     pub body: String,
 }
 
-impl Answer {
+impl Response {
     /// Returns a header by its name, ignoring case.
     pub fn header(&self, name: &str) -> Option<&str> {
         let lines = self.head.lines().filter_map(|line| line.split_once(':'));
@@ -34,12 +34,12 @@ impl Answer {
 }
 
 /// Sends a `GET` request.
-pub fn get(address: SocketAddr, path: &str) -> Result<Answer> {
+pub fn get(address: SocketAddr, path: &str) -> Result<Response> {
     request(address, "GET", path)
 }
 
 /// Sends a request without a body.
-pub fn request(address: SocketAddr, method: &str, path: &str) -> Result<Answer> {
+pub fn request(address: SocketAddr, method: &str, path: &str) -> Result<Response> {
     request_with(address, method, path, "")
 }
 
@@ -49,17 +49,17 @@ pub fn request_with(
     method: &str,
     path: &str,
     headers: &str,
-) -> Result<Answer> {
+) -> Result<Response> {
     send(address, method, path, headers, "")
 }
 
 /// Sends a `PUT` request with a JSON body.
-pub fn put(address: SocketAddr, path: &str, json: &str) -> Result<Answer> {
+pub fn put(address: SocketAddr, path: &str, json: &str) -> Result<Response> {
     send(address, "PUT", path, "content-type: application/json\r\n", json)
 }
 
 /// Sends a `POST` request with the fields of a form, and with additional headers like [`request_with`].
-pub fn post(address: SocketAddr, path: &str, headers: &str, fields: &str) -> Result<Answer> {
+pub fn post(address: SocketAddr, path: &str, headers: &str, fields: &str) -> Result<Response> {
     let kind = "content-type: application/x-www-form-urlencoded";
     let headers = format!("{headers}{kind}\r\ncontent-length: {}\r\n", fields.len());
     send(address, "POST", path, &headers, fields)
@@ -71,7 +71,7 @@ fn send(
     path: &str,
     headers: &str,
     body: &str,
-) -> Result<Answer> {
+) -> Result<Response> {
     let client = client::url::plain_client().no_proxy().timeout(TIMEOUT).build()?;
     let mut request = client
         .request(method.parse()?, format!("http://{address}{path}"))
@@ -91,13 +91,13 @@ fn send(
     response.with_context(|| format!("{method} {path}"))
 }
 
-async fn exchange(request: RequestBuilder) -> Result<Answer> {
+async fn exchange(request: RequestBuilder) -> Result<Response> {
     let response = request.send().await?;
     let lines = response
         .headers()
         .iter()
         .map(|(name, value)| format!("{name}: {}", String::from_utf8_lossy(value.as_bytes())));
-    Ok(Answer {
+    Ok(Response {
         status: response.status().as_u16(),
         head: lines.collect::<Vec<_>>().join("\r\n"),
         body: String::from_utf8(response.bytes().await?.into())?,

@@ -32,7 +32,7 @@ fn begin(settings: &[(&str, &str)]) -> (Sapwood, RawClient) {
         .with_replication_factor(1)
         .with_configs(settings.iter().map(setting).collect());
     let create = CreateTopicsRequest::default().with_topics(vec![made]).with_timeout_ms(5000);
-    let answer = client.ask(7, &create).topics.remove(0);
+    let answer = client.call(7, &create).topics.remove(0);
     assert_eq!((answer.error_code, answer.error_message), (0, None));
     (broker, client)
 }
@@ -48,14 +48,14 @@ fn a_coordinator_is_returned_only_once_it_is_ready() {
             let mut client = RawClient::connect(address);
             let find = FindCoordinatorRequest::default().with_key(text("g"));
             let found = wait::until("a coordinator", Duration::from_secs(30), || {
-                let code = client.ask(3, &find).error_code;
+                let code = client.call(3, &find).error_code;
                 let later = ErrorCode::CoordinatorNotAvailable.code();
                 assert!([0, later].contains(&code), "FindCoordinator returned {code}");
                 (code == 0).then_some(())
             });
             found.expect("the group has a coordinator");
             let fetch = OffsetFetchRequest::default().with_group_id(group()).with_topics(None);
-            client.ask(7, &fetch).error_code
+            client.call(7, &fetch).error_code
         }
     };
     #[expect(clippy::disallowed_methods, reason = "clients that ask at the same time")]
@@ -68,9 +68,9 @@ fn a_coordinator_is_returned_only_once_it_is_ready() {
 #[test]
 fn partitions_cannot_be_added_to_the_offsets_topic() {
     let (_broker, mut client) = begin(&[]);
-    client.ask(3, &FindCoordinatorRequest::default().with_key(text("g")));
+    client.call(3, &FindCoordinatorRequest::default().with_key(text("g")));
     let partitions = |client: &mut RawClient| {
-        let all = client.ask(12, &MetadataRequest::default().with_topics(None));
+        let all = client.call(12, &MetadataRequest::default().with_topics(None));
         all.topics.iter().map(|known| known.partitions.len()).max()
     };
     let before = partitions(&mut client);
@@ -79,7 +79,7 @@ fn partitions_cannot_be_added_to_the_offsets_topic() {
         .with_count(60)
         .with_assignments(None);
     let more = CreatePartitionsRequest::default().with_topics(vec![more]).with_timeout_ms(5000);
-    let answer = client.ask(3, &more).results.remove(0);
+    let answer = client.call(3, &more).results.remove(0);
     assert_eq!(answer.error_code, ErrorCode::InvalidPartitions.code(), "{answer:?}");
     assert_eq!(partitions(&mut client), before);
 }
@@ -89,12 +89,12 @@ fn partitions_cannot_be_added_to_the_offsets_topic() {
 fn deleting_offsets_of_an_unknown_partition_is_an_error() {
     use offset_delete_request::{OffsetDeleteRequestPartition, OffsetDeleteRequestTopic};
     let (_broker, mut client) = begin(&[]);
-    client.ask(3, &FindCoordinatorRequest::default().with_key(text("g")));
+    client.call(3, &FindCoordinatorRequest::default().with_key(text("g")));
     let one = offset_commit_request::OffsetCommitRequestTopic::default()
         .with_name(topic("t"))
         .with_partitions(vec![Default::default()]);
     let commit = OffsetCommitRequest::default().with_group_id(GroupId(text("g")));
-    let committed = client.ask(8, &commit.with_topics(vec![one])).topics.remove(0);
+    let committed = client.call(8, &commit.with_topics(vec![one])).topics.remove(0);
     assert_eq!(committed.partitions[0].error_code, 0);
     let of = |name, index| {
         let index = OffsetDeleteRequestPartition::default().with_partition_index(index);
@@ -103,7 +103,7 @@ fn deleting_offsets_of_an_unknown_partition_is_an_error() {
     let delete = OffsetDeleteRequest::default()
         .with_group_id(GroupId(text("g")))
         .with_topics(vec![of("t", 0), of("t", 5), of("tt", 0)]);
-    let answer = client.ask(0, &delete);
+    let answer = client.call(0, &delete);
     let told = answer.topics.iter().flat_map(|topic| {
         let partitions = topic.partitions.iter();
         partitions.map(|one| (topic.name.to_string(), one.partition_index, one.error_code))
@@ -125,26 +125,26 @@ fn authorized_operations_are_returned_on_request() {
     let metadata =
         MetadataRequest::default().with_topics(None).with_include_topic_authorized_operations(true);
     let of_cluster = metadata.clone().with_include_cluster_authorized_operations(true);
-    let told = client.ask(8, &of_cluster);
-    assert_eq!(told.cluster_authorized_operations, CLUSTER);
+    let response = client.call(8, &of_cluster);
+    assert_eq!(response.cluster_authorized_operations, CLUSTER);
     for version in [8, 12] {
-        let told = client.ask(version, &metadata);
-        assert_eq!(told.topics[0].topic_authorized_operations, TOPICS);
+        let response = client.call(version, &metadata);
+        assert_eq!(response.topics[0].topic_authorized_operations, TOPICS);
     }
     let cluster =
         DescribeClusterRequest::default().with_include_cluster_authorized_operations(true);
-    assert_eq!(client.ask(0, &cluster).cluster_authorized_operations, CLUSTER);
-    client.ask(3, &FindCoordinatorRequest::default().with_key(text("g")));
+    assert_eq!(client.call(0, &cluster).cluster_authorized_operations, CLUSTER);
+    client.call(3, &FindCoordinatorRequest::default().with_key(text("g")));
     let join = JoinGroupRequest::default()
         .with_group_id(GroupId(text("g")))
         .with_protocol_type(text("consumer"))
         .with_session_timeout_ms(10_000)
         .with_protocols(vec![Default::default()]);
-    assert_eq!(client.ask(3, &join).error_code, 0);
+    assert_eq!(client.call(3, &join).error_code, 0);
     let groups = DescribeGroupsRequest::default()
         .with_groups(vec![GroupId(text("g"))])
         .with_include_authorized_operations(true);
-    assert_eq!(client.ask(5, &groups).groups[0].authorized_operations, GROUPS);
+    assert_eq!(client.call(5, &groups).groups[0].authorized_operations, GROUPS);
 }
 
 /// Some tools still create topics with configs that Kafka has removed. Previously, these were stored but hidden, and values were untrimmed.
@@ -157,9 +157,9 @@ fn removed_configs_are_ignored_and_values_are_trimmed() {
         .with_resource_name(text("t"))
         .with_configuration_keys(Some(set.map(|(key, _)| text(key)).to_vec()));
     let describe = DescribeConfigsRequest::default().with_resources(vec![of]);
-    let mut told = client.ask(4, &describe).results.remove(0).configs;
-    let told: Vec<_> = told.drain(..).map(|one| (one.name, one.value)).collect();
-    assert_eq!(told, [(text("retention.ms"), Some(text("5000")))]);
+    let mut response = client.call(4, &describe).results.remove(0).configs;
+    let response: Vec<_> = response.drain(..).map(|one| (one.name, one.value)).collect();
+    assert_eq!(response, [(text("retention.ms"), Some(text("5000")))]);
 }
 
 /// Previously, appending 0.4 MB to a list config took 29 seconds, during which nothing else could be changed.
@@ -178,7 +178,7 @@ fn a_list_config_has_a_maximum_length() {
             .with_resource_name(text("t"))
             .with_configs(vec![change]);
         let alter = IncrementalAlterConfigsRequest::default().with_resources(vec![of]);
-        client.ask(1, &alter).responses.remove(0)
+        client.call(1, &alter).responses.remove(0)
     };
     // The decoder limits each string, so a list can only grow too long in several steps.
     assert_eq!(append(0..4000).error_code, 0);
@@ -199,22 +199,22 @@ fn clients_cannot_change_the_records_of_any_internal_topic() {
         let new = CreatableTopic::default().with_name(topic(name)).with_num_partitions(1);
         let create =
             CreateTopicsRequest::default().with_topics(vec![new.with_replication_factor(1)]);
-        assert_eq!(client.ask(7, &create.with_timeout_ms(5000)).topics[0].error_code, 0, "{name}");
-        let all = client.ask(12, &MetadataRequest::default().with_topics(None)).topics;
+        assert_eq!(client.call(7, &create.with_timeout_ms(5000)).topics[0].error_code, 0, "{name}");
+        let all = client.call(12, &MetadataRequest::default().with_topics(None)).topics;
         assert!(all.iter().any(|one| one.name == Some(topic(name)) && one.is_internal), "{name}");
 
         let data = TopicProduceData::default()
             .with_name(topic(name))
             .with_partition_data(vec![PartitionProduceData::default()]);
         let produce = ProduceRequest::default().with_acks(1).with_topic_data(vec![data]);
-        let code = client.ask(9, &produce).responses[0].partition_responses[0].error_code;
+        let code = client.call(9, &produce).responses[0].partition_responses[0].error_code;
         assert_eq!(code, ErrorCode::InvalidTopicException.code(), "{name}");
 
         let records = DeleteRecordsTopic::default()
             .with_name(topic(name))
             .with_partitions(vec![DeleteRecordsPartition::default()]);
         let delete = DeleteRecordsRequest::default().with_topics(vec![records]);
-        let code = client.ask(2, &delete).topics[0].partitions[0].error_code;
+        let code = client.call(2, &delete).topics[0].partitions[0].error_code;
         assert_eq!(code, ErrorCode::InvalidTopicException.code(), "{name}");
 
         let added = |name| {
@@ -223,7 +223,7 @@ fn clients_cannot_change_the_records_of_any_internal_topic() {
         let add = AddPartitionsToTxnRequest::default()
             .with_v3_and_below_transactional_id(TransactionalId(text("id")))
             .with_v3_and_below_topics(vec![added(name), added("t")]);
-        let results = client.ask(3, &add).results_by_topic_v3_and_below;
+        let results = client.call(3, &add).results_by_topic_v3_and_below;
         let codes: Vec<i16> =
             results.iter().map(|one| one.results_by_partition[0].partition_error_code).collect();
         let expected = [ErrorCode::TopicAuthorizationFailed, ErrorCode::OperationNotAttempted];
@@ -238,13 +238,13 @@ fn an_error_message_that_quotes_the_request_stays_decodable() {
     let long = text(&"x".repeat(32_767));
     let user = describe_user_scram_credentials_request::UserName::default().with_name(long.clone());
     let users = DescribeUserScramCredentialsRequest::default().with_users(Some(vec![user]));
-    let message = client.ask(0, &users).results.remove(0).error_message;
+    let message = client.call(0, &users).results.remove(0).error_message;
     assert_eq!(message.map(|message| message.len()), Some(32_767));
 
     let groups = DescribeGroupsRequest::default().with_groups(vec![GroupId(long.clone())]);
     let describe = || {
-        client.ask(3, &FindCoordinatorRequest::default().with_key(long.clone()));
-        let group = client.ask(6, &groups).groups.remove(0);
+        client.call(3, &FindCoordinatorRequest::default().with_key(long.clone()));
+        let group = client.call(6, &groups).groups.remove(0);
         group.error_message.filter(|_| group.error_code == ErrorCode::GroupIdNotFound.code())
     };
     let message = wait::until("the coordinator", Duration::from_secs(60), describe);

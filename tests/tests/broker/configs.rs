@@ -65,7 +65,7 @@ impl Asked {
         Self { _broker: broker, test_client }
     }
 
-    async fn ask(&self, kind: i8, name: &str, keys: Option<&[&str]>) -> DescribeConfigsResult {
+    async fn call(&self, kind: i8, name: &str, keys: Option<&[&str]>) -> DescribeConfigsResult {
         let text = |text: &str| StrBytes::from_string(text.to_owned());
         let keys = keys.map(|keys| keys.iter().map(|key| text(key)).collect());
         let resource = DescribeConfigsResource::default()
@@ -83,7 +83,7 @@ impl Asked {
 
     /// All keys of a resource.
     async fn all(&self, kind: i8, name: &str) -> BTreeMap<String, Entry> {
-        let result = self.ask(kind, name, None).await;
+        let result = self.call(kind, name, None).await;
         assert_eq!(result.error_code, 0, "{:?}", result.error_message);
         let count = result.configs.len();
         let named = result.configs.into_iter().map(|entry| (entry.name.to_string(), entry));
@@ -243,7 +243,7 @@ async fn a_group_can_have_its_own_session_timeout() {
     let groups = ["brisk", "calm"].map(|group| GroupId(StrBytes::from_static_str(group)));
     let describe = ConsumerGroupDescribeRequest::default().with_group_ids(groups.into());
     let others = wait::until("the silent member to be evicted", LIMIT, || {
-        let groups = client.ask(1, &describe).groups;
+        let groups = client.call(1, &describe).groups;
         groups[0].members.is_empty().then(|| groups[1].members.len())
     });
     assert_eq!(others.expect("the silent member is evicted"), 1);
@@ -252,11 +252,11 @@ async fn a_group_can_have_its_own_session_timeout() {
 #[tokio::test]
 async fn only_requested_configs_are_returned_and_unknown_resources_are_errors() {
     let asked = Asked::begin().await;
-    let some = asked.ask(TOPIC, "asked", Some(&["retention.ms", "no.such.key"])).await;
+    let some = asked.call(TOPIC, "asked", Some(&["retention.ms", "no.such.key"])).await;
     let names: Vec<&str> = some.configs.iter().map(|entry| entry.name.as_str()).collect();
     assert_eq!((some.error_code, names), (0, vec!["retention.ms"]));
     let refused = async |kind, name| {
-        let result = asked.ask(kind, name, None).await;
+        let result = asked.call(kind, name, None).await;
         assert!(result.configs.is_empty() && result.error_message.is_some());
         result.error_code
     };

@@ -35,17 +35,17 @@ fn a_classic_group_is_converted_only_if_no_assignment_data_is_lost() {
             .with_rebalance_timeout_ms(600_000)
             .with_protocol_type("consumer".into())
             .with_protocols(vec![protocol.with_metadata(Subscription::default().encode())]);
-        let joined = client.ask(3, &join);
+        let joined = client.call(3, &join);
         let share = SyncGroupRequestAssignment::default().with_member_id(joined.member_id.clone());
         let sync = SyncGroupRequest::default()
             .with_group_id(newcomer.group_id.clone())
             .with_generation_id(joined.generation_id)
             .with_member_id(joined.member_id)
             .with_assignments(vec![share.with_assignment(assignment.clone())]);
-        assert_eq!(client.ask(2, &sync).error_code, 0, "{group}");
-        assert_eq!(client.ask(1, &newcomer).error_code, expected.code(), "{group}");
+        assert_eq!(client.call(2, &sync).error_code, 0, "{group}");
+        assert_eq!(client.call(1, &newcomer).error_code, expected.code(), "{group}");
         if expected != ErrorCode::None {
-            assert_eq!(client.ask(2, &sync).assignment, assignment, "{group} is unchanged");
+            assert_eq!(client.call(2, &sync).assignment, assignment, "{group} is unchanged");
         }
     }
 }

@@ -76,7 +76,7 @@ fn false_lengths_and_counts_do_not_harm_a_controller() {
     }
     siege.check("false lengths sent to its controller");
     let mut client = RawClient::connect(controller.parse().expect("an address"));
-    client.ask(0, &DescribeQuorumRequest::default());
+    client.call(0, &DescribeQuorumRequest::default());
 }
 
 #[test]

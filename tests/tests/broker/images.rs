@@ -157,7 +157,7 @@ fn three_nodes_with_bitnamis_variables_form_one_secured_cluster() {
     let port = ports[0].0;
     let mut ada = RawClient::log_in(local(port), "ada", "hers");
     let mut whole = || {
-        Some(ada.ask(0, &DescribeClusterRequest::default())).filter(|all| all.brokers.len() == 3)
+        Some(ada.call(0, &DescribeClusterRequest::default())).filter(|all| all.brokers.len() == 3)
     };
     assert_eq!(
         &*wait::until("three brokers", LIMIT, &mut whole).expect("one cluster").cluster_id,
@@ -170,9 +170,13 @@ fn three_nodes_with_bitnamis_variables_form_one_secured_cluster() {
     assert!(!creates_topic(port, "PLAIN", "bob", "his"), "no ACL allows it");
 
     let mut client = RawClient::connect(local(ports[0].1));
-    client.ask(1, &SaslHandshakeRequest::default().with_mechanism("PLAIN".into()));
+    client.call(1, &SaslHandshakeRequest::default().with_mechanism("PLAIN".into()));
     let login = SaslAuthenticateRequest::default().with_auth_bytes("\0ada\0hers".into());
-    assert_ne!(client.ask(1, &login).error_code, 0, "ada is not a user of the controller listener");
+    assert_ne!(
+        client.call(1, &login).error_code,
+        0,
+        "ada is not a user of the controller listener"
+    );
 
     // Without a login, the controller listener serves neither administrators nor nodes.
     let controller = local(ports[0].1);

@@ -154,24 +154,26 @@ fn a_request_for_many_resources_logs_one_line() {
     let metadata = MetadataRequest::default()
         .with_allow_auto_topic_creation(true)
         .with_topics(Some(topics.collect()));
-    let answer = client.ask(9, &metadata);
+    let answer = client.call(9, &metadata);
     assert!(answer.topics.iter().all(|topic| topic.error_code != 0), "one broker is not enough");
     let topics = names().map(|name| CreatableTopic::default().with_name(TopicName(name)));
-    client.ask(5, &CreateTopicsRequest::default().with_topics(topics.collect()));
-    client
-        .ask(5, &DeleteTopicsRequest::default().with_topic_names(names().map(TopicName).collect()));
+    client.call(5, &CreateTopicsRequest::default().with_topics(topics.collect()));
+    client.call(
+        5,
+        &DeleteTopicsRequest::default().with_topic_names(names().map(TopicName).collect()),
+    );
     let members = names().map(|name| MemberIdentity::default().with_member_id(name));
     let leave = LeaveGroupRequest::default()
         .with_group_id(GroupId(StrBytes::from_static_str("group")))
         .with_members(members.collect());
-    client.ask(5, &leave);
+    client.call(5, &leave);
     let groups = names().map(GroupId).collect();
-    client.ask(2, &DeleteGroupsRequest::default().with_groups_names(groups));
+    client.call(2, &DeleteGroupsRequest::default().with_groups_names(groups));
     let partition = || vec![DeleteRecordsPartition::default()];
     let topics = names().map(|name| {
         DeleteRecordsTopic::default().with_name(TopicName(name)).with_partitions(partition())
     });
-    client.ask(2, &DeleteRecordsRequest::default().with_topics(topics.collect()));
+    client.call(2, &DeleteRecordsRequest::default().with_topics(topics.collect()));
     let output = broker.child().output();
     let printed: Vec<&str> = output.lines().skip(before).collect();
     let told = printed.iter().filter(|line| line.contains("cannot create topics on first use"));

@@ -6,7 +6,7 @@ use protocol::StrBytes;
 use protocol::messages::FetchRequest;
 use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use sapwood_tests::metrics::{AFTER_A_LOSS, MetricsFixture, OF_LINKS, READ, RECORD_BYTES, Samples};
-use sapwood_tests::process::http::{Answer, get, request};
+use sapwood_tests::process::http::{Response, get, request};
 use sapwood_tests::process::{
     Child, CmdOutput, Properties, Sapwood, binary, free_port, signal, wait,
 };
@@ -125,7 +125,7 @@ fn http_address() -> SocketAddr {
 }
 
 /// The names of the failed checks in a verbose response.
-fn wrong(answer: &Answer) -> BTreeSet<String> {
+fn wrong(answer: &Response) -> BTreeSet<String> {
     let told: Value = serde_json::from_str(&answer.body).expect("JSON");
     let checks = told["checks"].as_array().expect("checks").iter();
     checks

@@ -5,7 +5,7 @@ use std::net::{SocketAddr, TcpStream};
 
 use bytes::Bytes;
 use protocol::StrBytes;
-use protocol::message::RequestBody;
+use protocol::codec::RequestBody;
 use protocol::messages::{self, *};
 use sapwood_tests::process::Sapwood;
 use sapwood_tests::raw_client::{Advertised, RawClient, frame, one_record};
@@ -29,14 +29,14 @@ impl Asked {
         Self { client, advertised }
     }
 
-    fn ask<R: RequestBody>(&mut self, version: i16, request: &R) -> R::Response {
-        self.client.ask(version, request)
+    fn call<R: RequestBody>(&mut self, version: i16, request: &R) -> R::Response {
+        self.client.call(version, request)
     }
 
     /// Sends a request in every version that is served. `request` creates the request for a version.
     fn every<R: RequestBody>(&mut self, request: impl Fn(i16) -> R) {
         for version in self.advertised.take(R::KEY) {
-            self.ask(version, &request(version));
+            self.call(version, &request(version));
         }
     }
 }
@@ -70,7 +70,7 @@ fn every_advertised_version_is_served() {
     asked.every::<CreateTopicsRequest>(|_| {
         CreateTopicsRequest::default().with_topics(vec![named.clone()]).with_timeout_ms(5000)
     });
-    let metadata = asked.ask(12, &MetadataRequest::default().with_topics(None));
+    let metadata = asked.call(12, &MetadataRequest::default().with_topics(None));
     let known = metadata.topics.iter().find(|known| known.name == Some(topic())).expect("created");
     let id = known.topic_id;
     data(&mut asked, id);
@@ -89,7 +89,7 @@ fn features_that_can_be_disabled_are_listed_only_from_version_4_of_api_versions(
     let controller = broker.properties().get("controller.quorum.bootstrap.servers");
     for address in [broker.address(), controller.parse().expect("an address")] {
         let lowest = |version| {
-            let answer = RawClient::connect(address).ask(version, &api_versions());
+            let answer = RawClient::connect(address).call(version, &api_versions());
             answer.supported_features.iter().map(|feature| feature.min_version).min()
         };
         assert!(lowest(3) >= Some(1), "{:?}", lowest(3));
@@ -121,13 +121,13 @@ fn create(asked: &mut Asked, configs: Vec<create_topics_request::CreatableTopicC
         .with_replication_factor(1)
         .with_configs(configs);
     let create = CreateTopicsRequest::default().with_topics(vec![named]).with_timeout_ms(5000);
-    assert_eq!(asked.ask(7, &create).topics[0].error_code, 0);
+    assert_eq!(asked.call(7, &create).topics[0].error_code, 0);
 }
 
 /// Sends one record with `acks=all`, and returns the error code and the record's offset.
 fn produce(asked: &mut Asked, timeout_ms: i32) -> (i16, i64) {
     let answer =
-        &asked.ask(9, &one_record("asked", timeout_ms)).responses[0].partition_responses[0];
+        &asked.call(9, &one_record("asked", timeout_ms)).responses[0].partition_responses[0];
     (answer.error_code, answer.base_offset)
 }
 
@@ -162,7 +162,7 @@ fn version_0_of_list_offsets_returns_the_start_of_each_segment() {
         let of = ListOffsetsTopic::default().with_name(topic()).with_partitions(vec![partition]);
         let request =
             ListOffsetsRequest::default().with_replica_id(BrokerId(-1)).with_topics(vec![of]);
-        let answer = asked.ask(0, &request);
+        let answer = asked.call(0, &request);
         answer.topics[0].partitions.iter().map(|found| found.offset).collect::<Vec<_>>()
     };
     assert_eq!(listed(-1, 10), [2, 0], "the end offset and the start of each segment");
@@ -175,7 +175,7 @@ fn version_0_of_list_offsets_returns_the_start_of_each_segment() {
 #[test]
 fn a_login_to_a_listener_without_authentication_gets_an_error() {
     let broker = Sapwood::start().expect("a broker");
-    let answer = Asked::new(&broker).ask(1, &SaslHandshakeRequest::default());
+    let answer = Asked::new(&broker).call(1, &SaslHandshakeRequest::default());
     assert_eq!(answer.error_code, protocol::ErrorCode::IllegalSaslState.code());
 }
 

@@ -52,7 +52,7 @@ pub(crate) fn populate(
             .with_replication_factor(1)
     };
     let create = CreateTopicsRequest::default().with_topics(names().map(topic).collect());
-    let created = client.ask(5, &create.with_timeout_ms(60_000));
+    let created = client.call(5, &create.with_timeout_ms(60_000));
     assert!(created.topics.iter().all(|topic| topic.error_code == 0));
 
     let partition = |index| {
@@ -74,19 +74,19 @@ pub(crate) fn populate(
     // The broker may have to open a thousand partitions first, which takes a while on a busy disk.
     let ready = wait::until("the coordinators", Duration::from_secs(120), || {
         for key_type in [0, 1] {
-            client.ask(
+            client.call(
                 1,
                 &FindCoordinatorRequest::default().with_key("t0".into()).with_key_type(key_type),
             );
         }
-        let answer = client.ask(5, &commit);
+        let answer = client.call(5, &commit);
         let mut partitions = answer.topics.iter().flat_map(|topic| &topic.partitions);
         let is_committed = partitions.all(|partition| partition.error_code == 0);
-        (is_committed && client.ask(2, &init).error_code == 0).then_some(())
+        (is_committed && client.call(2, &init).error_code == 0).then_some(())
     });
     ready.expect("the group commits, and the producer is initialized");
 
-    let all = client.ask(12, &MetadataRequest::default().with_topics(None));
+    let all = client.call(12, &MetadataRequest::default().with_topics(None));
     let id = |topic: MetadataResponseTopic| Some((topic.name?.to_string(), topic.topic_id));
     all.topics.into_iter().filter_map(id).collect()
 }

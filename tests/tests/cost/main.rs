@@ -48,7 +48,7 @@ fn offset_fetch_has_the_same_limit_on_groups_as_describe_groups() {
     let mut errors = |count: usize| -> Vec<i16> {
         let ids = (0..count).map(|number| GroupId(StrBytes::from_string(format!("g{number}"))));
         let groups = ids.map(|id| OffsetFetchRequestGroup::default().with_group_id(id));
-        let response = client.ask(8, &OffsetFetchRequest::default().with_groups(groups.collect()));
+        let response = client.call(8, &OffsetFetchRequest::default().with_groups(groups.collect()));
         response.groups.iter().map(|group| group.error_code).collect()
     };
     assert_eq!(errors(20_000).len(), 20_000);

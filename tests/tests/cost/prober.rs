@@ -5,7 +5,7 @@ use std::fmt::Debug;
 use std::net::{Ipv4Addr, SocketAddr};
 
 use protocol::ApiKey;
-use protocol::message::RequestBody;
+use protocol::codec::RequestBody;
 use protocol::messages::{ListGroupsRequest, MetadataRequest};
 use sapwood_tests::process::{Sapwood, free_port};
 use sapwood_tests::raw_client::{Advertised, RawClient, frame};
@@ -27,7 +27,7 @@ struct Prober<'a> {
 }
 
 impl Prober<'_> {
-    fn ask<R: RequestBody<Response: Debug>>(&mut self, version: i16, kind: &str, request: &R) {
+    fn call<R: RequestBody<Response: Debug>>(&mut self, version: i16, kind: &str, request: &R) {
         let response = self.client.try_send(&frame(version, request));
         let response =
             response.map(|bytes| format!("{:?}", RawClient::decode::<R>(version, bytes)));
@@ -49,10 +49,10 @@ impl Sender for Prober<'_> {
         for version in versions {
             for kind in [Kind::Things, Kind::Parts] {
                 let request = request(version, Items { kind, size: 2, ids: self.ids });
-                self.ask(version, &format!("{kind:?}"), &request);
+                self.call(version, &format!("{kind:?}"), &request);
             }
             // Many APIs treat a request without names as a request for everything.
-            self.ask(
+            self.call(
                 version,
                 "nothing",
                 &request(version, Items { kind: Kind::Things, size: 0, ids: self.ids }),
@@ -72,10 +72,10 @@ pub(super) fn probe(
     let mut prober = Prober { address, client, advertised, ids, responses: Responses::new() };
     recipes::all(&mut prober);
     for version in 1..=13 {
-        prober.ask(version, "all", &MetadataRequest::default().with_topics(None));
+        prober.call(version, "all", &MetadataRequest::default().with_topics(None));
     }
     for version in 0..=5 {
-        prober.ask(version, "all", &ListGroupsRequest::default());
+        prober.call(version, "all", &ListGroupsRequest::default());
     }
     prober.responses
 }

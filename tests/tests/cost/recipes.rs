@@ -6,7 +6,7 @@ use std::fmt::Debug;
 
 use bytes::Bytes;
 use protocol::StrBytes;
-use protocol::message::RequestBody;
+use protocol::codec::RequestBody;
 use protocol::messages::{self, *};
 
 use super::items::{Items, Kind};

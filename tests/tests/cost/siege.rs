@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
-use protocol::message::RequestBody;
+use protocol::codec::RequestBody;
 use sapwood_tests::process::{Sapwood, cpu_seconds, forget_peak_bytes, free_port, peak_bytes};
 use sapwood_tests::raw_client::{Advertised, RawClient, frame};
 use uuid::Uuid;

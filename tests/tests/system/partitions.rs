@@ -19,7 +19,7 @@ const OUTAGE_TIME: Duration = Duration::from_secs(SESSION.as_secs() + 3);
 
 /// Sends one record with `acks=all`, and returns the error code.
 fn write(client: &mut RawClient, topic: &'static str) -> i16 {
-    client.ask(9, &one_record(topic, 500)).responses[0].partition_responses[0].error_code
+    client.call(9, &one_record(topic, 500)).responses[0].partition_responses[0].error_code
 }
 
 #[test]

@@ -12,7 +12,7 @@ section! {
 
     /// The address for metrics, health checks and web pages, as `host:port` or `https://host:port`; empty to disable the listener. HTTPS
     /// uses the certificate in `ssl.keystore.location` or `listener.name.http.ssl.keystore.location`. Without `authorizer.class.name`, the
-    /// listener requires no authentication: anyone who can reach it can [read all topics](page.md#who-can-see-it). If the default port is
+    /// listener requires no authentication: anyone who can reach it can [read all topics](console.md#who-can-see-it). If the default port is
     /// in use, the broker logs a warning and starts without this listener. Sapwood-specific.
     http_listener: HttpListener = "http.listener", "127.0.0.1:9644", Check::Any, READ_ONLY;
     /// Controls whether the web console can make changes: `read-only`, `read-write`, or `auto`, which allows changes if users must log in

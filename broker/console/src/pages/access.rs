@@ -7,32 +7,33 @@ use futures::future::join3;
 use maud::{Markup, html};
 use protocol::acl::{PatternType, ResourceType};
 
+use super::context::{PageContext, PageError};
 use super::controls::badge;
 use super::layout::{in_path, layout, scrolling_table};
 use super::numbers;
 use super::topic::heading;
-use super::visit::{Refusal, Visit};
-use crate::inquiry::sentence;
+use crate::query::sentence;
 
 /// The maximum number of rows in a table.
 const ROWS_MAX: usize = 1000;
 
-pub(super) async fn page(visit: Visit) -> Result<Markup, Refusal> {
-    let inquiry = visit.inquire().await?;
-    let (admin, any, part) = (&inquiry.admin, AclFilter::default(), visit.fields.text("q").trim());
+pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
+    let inquiry = context.inquire().await?;
+    let (admin, any, part) =
+        (&inquiry.admin, AclFilter::default(), context.fields.text("q").trim());
     let (all_users, all_acls, all_quotas) = Box::pin(join3(
-        inquiry.ask(admin.describe_users(&[])),
-        inquiry.ask(admin.describe_acls(&any)),
-        inquiry.ask(admin.describe_quotas(&[])),
+        inquiry.call(admin.describe_users(&[])),
+        inquiry.call(admin.describe_acls(&any)),
+        inquiry.call(admin.describe_quotas(&[])),
     ))
     .await;
-    let config = visit.broker.config();
+    let config = context.broker.config();
     let super_users: Vec<&str> = config.authorization.super_users().collect();
-    let has_authorizer = visit.broker.authorizer().is_some();
+    let has_authorizer = context.broker.authorizer().is_some();
     let content = html! {
         h1 { "Users, ACLs and quotas" }
         @if has_authorizer {
-            p { "You are logged in as " code { (visit.user.principal) } @if super_users.contains(&&*visit.user.principal) { ", a super user" } "." }
+            p { "You are logged in as " code { (context.user.principal) } @if super_users.contains(&&*context.user.principal) { ", a super user" } "." }
         }
         form.filter method="get" action="/access" role="search" {
             input type="search" name="q" value=(part) placeholder="Part of a user or resource" aria-label="Part of a user or resource";
@@ -41,7 +42,7 @@ pub(super) async fn page(visit: Visit) -> Result<Markup, Refusal> {
         h2 { "Users" }
         (section(all_users.map(|all| users(all, part))))
         h2 { "Access control lists" }
-        (acl_section(&visit, all_acls, part))
+        (acl_section(&context, all_acls, part))
         h2 { "Quotas" }
         (section(all_quotas.map(|all| quotas(all, part))))
         h2 { "On the command line" }
@@ -51,8 +52,11 @@ pub(super) async fn page(visit: Visit) -> Result<Markup, Refusal> {
 }
 
 /// Renders the ACLs that apply to a topic: by its name, by a prefix, or by the wildcard.
-pub(super) async fn of_topic(Path(name): Path<String>, visit: Visit) -> Result<Markup, Refusal> {
-    let inquiry = visit.inquire().await?;
+pub(super) async fn of_topic(
+    Path(name): Path<String>,
+    context: PageContext,
+) -> Result<Markup, PageError> {
+    let inquiry = context.inquire().await?;
     inquiry.topic(&name).await?;
     let filter = AclFilter {
         resource: Some(ResourceType::Topic),
@@ -60,18 +64,18 @@ pub(super) async fn of_topic(Path(name): Path<String>, visit: Visit) -> Result<M
         pattern: PatternFilter::Match,
         ..AclFilter::default()
     };
-    let matching = inquiry.ask(inquiry.admin.describe_acls(&filter)).await;
+    let matching = inquiry.call(inquiry.admin.describe_acls(&filter)).await;
     let content = html! {
         (heading(&name, "ACLs"))
-        (acl_section(&visit, matching, ""))
+        (acl_section(&context, matching, ""))
         h2 { "On the command line" }
         pre.command { "sapwood acl create --allow NAME --producer --topic " (name) }
     };
     Ok(layout(&name, "/topics", &content))
 }
 
-fn acl_section(visit: &Visit, all: Result<Vec<Acl>, Error>, part: &str) -> Markup {
-    if visit.broker.authorizer().is_some() {
+fn acl_section(context: &PageContext, all: Result<Vec<Acl>, Error>, part: &str) -> Markup {
+    if context.broker.authorizer().is_some() {
         return section(all.map(|all| acls(all, part)));
     }
     html! { p.quiet { "Every client may do everything, because " code { "authorizer.class.name" } " is not set." } }

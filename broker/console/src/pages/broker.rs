@@ -15,23 +15,23 @@ use super::widgets::{badge, fullness, or_dash, overloaded, size, tile};
 use super::{brokers, chart, numbers, widgets, words};
 use crate::history::Track;
 use crate::report::{LogDir, Report};
+use crate::snapshot::{ClusterSnapshot, Member, Status};
 use crate::state::{Console, SURVEY_WAIT};
-use crate::survey::{Member, Status, Survey};
 
 pub(super) async fn page(
     State(console): State<Console>,
     Path(id): Path<String>,
     viewer: Viewer,
 ) -> Response {
-    let Some(survey) = console.survey(SURVEY_WAIT).await else { return overloaded() };
-    let Some(member) = id.parse().ok().and_then(|id| survey.member(NodeId(id))) else {
+    let Some(snapshot) = console.snapshot(SURVEY_WAIT).await else { return overloaded() };
+    let Some(member) = id.parse().ok().and_then(|id| snapshot.member(NodeId(id))) else {
         return missing("broker", &id, "/brokers");
     };
     let title = format!("Broker {}", member.id);
     let content = html! {
         div.title {
             (widgets::title("/brokers", "Brokers", &title))
-            p { (brokers::status(&survey, member)) }
+            p { (brokers::status(&snapshot, member)) }
             a.button href={ "/settings?broker=" (member.id) } { "Settings" }
         }
         @match &member.report {
@@ -47,9 +47,9 @@ pub(super) async fn page(
             None => p.quiet { "It gives no report: it runs an older release, or this node lacks the ClusterAction permission." }
         }
         h2 { "Unhealthy partitions that it affects" }
-        (brokers::troubled(&survey, &viewer, Some(member.id)))
+        (brokers::troubled(&snapshot, &viewer, Some(member.id)))
         h2 { "About this broker" }
-        (facts(&survey, member))
+        (facts(&snapshot, member))
         h2 { "On the command line" }
         pre.command { "sapwood cluster health --can-stop " (member.id) }
     };
@@ -106,8 +106,8 @@ fn log_dirs(report: &Report) -> Markup {
     scrolling_table("Log dirs", &head, &body)
 }
 
-fn facts(survey: &Survey, member: &Member) -> Markup {
-    let registered = survey.image.brokers().get(member.id);
+fn facts(snapshot: &ClusterSnapshot, member: &Member) -> Markup {
+    let registered = snapshot.image.brokers().get(member.id);
     let endpoints = registered.map_or(&[][..], |registered| &registered.endpoints);
     html! {
         dl.facts {
@@ -115,7 +115,7 @@ fn facts(survey: &Survey, member: &Member) -> Markup {
                 dt { "Listener " (at.listener) } dd { code { (at.host) ":" (at.port) } }
             }
             @if let Some(rack) = &member.rack { dt { "Rack" } dd { (rack) } }
-            @if let Some(at) = member.fenced_since { dt { "Fenced since" } dd { (words::time(at, survey.taken)) } }
+            @if let Some(at) = member.fenced_since { dt { "Fenced since" } dd { (words::time(at, snapshot.taken)) } }
             @if let Some(report) = &member.report {
                 dt { "Version" } dd { (report.version) }
                 dt { "Uptime" } dd { (numbers::duration(Duration::from_secs(report.uptime_seconds))) }

@@ -12,31 +12,31 @@ use super::layout::{in_path, layout, scrolling_table};
 use super::numbers;
 use super::viewer::Viewer;
 use super::widgets::{badge, fullness, health, or_dash, overloaded, size};
-use crate::condition::Troubled;
+use crate::condition::UnhealthyPartition;
 use crate::report::Report;
+use crate::snapshot::{ClusterSnapshot, Member, Status};
 use crate::state::{Console, SURVEY_WAIT};
-use crate::survey::{Member, Status, Survey};
 
 /// The maximum number of partitions that are listed by name.
 const NAMED_MAX: usize = 50;
 
 pub(super) async fn page(State(console): State<Console>, viewer: Viewer) -> Response {
-    let Some(survey) = console.survey(SURVEY_WAIT).await else { return overloaded() };
+    let Some(snapshot) = console.snapshot(SURVEY_WAIT).await else { return overloaded() };
     let content = html! {
         h1 { "Brokers" }
-        (table(&survey))
+        (table(&snapshot))
         h2 { "Controllers" }
-        (controllers(&survey))
+        (controllers(&snapshot))
         h2 { "Partitions with problems" }
-        (troubled(&survey, &viewer, None))
+        (troubled(&snapshot, &viewer, None))
         h2 { "On the command line" }
-        pre.command { "sapwood cluster health\nsapwood cluster health --can-stop " (survey.here) }
+        pre.command { "sapwood cluster health\nsapwood cluster health --can-stop " (snapshot.here) }
     };
     layout("Brokers", "/brokers", &content).into_response()
 }
 
 /// Renders the load of all brokers side by side.
-pub(super) fn table(survey: &Survey) -> Markup {
+pub(super) fn table(snapshot: &ClusterSnapshot) -> Markup {
     let head = html! {
         th scope="col" { "Broker" }
         th scope="col" { "State" }
@@ -49,7 +49,7 @@ pub(super) fn table(survey: &Survey) -> Markup {
         th.number.wide scope="col" { "Disk used" }
     };
     let body = html! {
-        @for member in &survey.members {
+        @for member in &snapshot.members {
             @let report = member.report.as_ref();
             @let disks = report.and_then(|report| report.usage.as_ref()).into_iter().flat_map(|usage| usage.disks.values());
             tr {
@@ -57,7 +57,7 @@ pub(super) fn table(survey: &Survey) -> Markup {
                     a href={ "/brokers/" (member.id) } { "Broker\u{a0}" (member.id) }
                     small.wide { (member.address) @if let Some(rack) = &member.rack { ", rack " (rack) } }
                 }
-                td { (status(survey, member)) }
+                td { (status(snapshot, member)) }
                 td.number { (numbers::whole(member.leaders as u64)) }
                 td.number.wide {
                     (numbers::whole(member.replicas as u64))
@@ -75,32 +75,36 @@ pub(super) fn table(survey: &Survey) -> Markup {
 }
 
 /// Renders the status of a broker.
-pub(super) fn status(survey: &Survey, member: &Member) -> Markup {
+pub(super) fn status(snapshot: &ClusterSnapshot, member: &Member) -> Markup {
     let status = match member.status {
         Status::Up => badge("good", "up"),
         Status::Stopping => badge("planned", "stopping"),
         Status::ReadOnly => badge("degraded", "read-only"),
         Status::Fenced => badge("degraded", "fenced"),
         Status::Silent => badge("degraded", "not responding"),
-        Status::Down if survey.is_cut_off => badge("degraded", "unreachable"),
+        Status::Down if snapshot.is_cut_off => badge("degraded", "unreachable"),
         Status::Down => badge("critical", "down"),
     };
-    html! { (status) @if survey.controller == Some(member.id) { " " (badge("planned", "controller")) } }
+    html! { (status) @if snapshot.controller == Some(member.id) { " " (badge("planned", "controller")) } }
 }
 
 /// Lists the troubled partitions, or only those that a broker affects. Those that reject writes come first.
-pub(super) fn troubled(survey: &Survey, viewer: &Viewer, blamed: Option<NodeId>) -> Markup {
-    let is_listed = |one: &&Troubled| blamed.is_none_or(|id| one.blamed.contains(&id));
-    let all: Vec<&Troubled> = survey.troubled.iter().filter(is_listed).collect();
+pub(super) fn troubled(
+    snapshot: &ClusterSnapshot,
+    viewer: &Viewer,
+    blamed: Option<NodeId>,
+) -> Markup {
+    let is_listed = |one: &&UnhealthyPartition| blamed.is_none_or(|id| one.blamed.contains(&id));
+    let all: Vec<&UnhealthyPartition> = snapshot.troubled.iter().filter(is_listed).collect();
     let shown = all.iter().filter(|one| viewer.may_name_topic(&one.id.topic)).take(NAMED_MAX);
     let shown: Vec<_> = shown
-        .filter_map(|one| Some((one, survey.image.partition(&one.id.topic, one.id.partition)?)))
+        .filter_map(|one| Some((one, snapshot.image.partition(&one.id.topic, one.id.partition)?)))
         .collect();
     let nodes = |ids: &[NodeId]| {
         html! {
             @for (at, id) in ids.iter().enumerate() {
                 @if at > 0 { ", " }
-                @if survey.is_down(*id) { span.bad { (id) "\u{a0}(down)" } } @else { (id) }
+                @if snapshot.is_down(*id) { span.bad { (id) "\u{a0}(down)" } } @else { (id) }
             }
             @if ids.is_empty() { "none" }
         }
@@ -131,12 +135,12 @@ pub(super) fn troubled(survey: &Survey, viewer: &Viewer, blamed: Option<NodeId>)
 }
 
 /// Lists the members of the metadata quorum, as reported by its leader.
-fn controllers(survey: &Survey) -> Markup {
-    let quorum = &survey.quorum;
+fn controllers(snapshot: &ClusterSnapshot) -> Markup {
+    let quorum = &snapshot.quorum;
     let voters = quorum
         .voters
         .iter()
-        .map(|one| (one, if survey.controller == Some(one.id) { "active" } else { "voter" }));
+        .map(|one| (one, if snapshot.controller == Some(one.id) { "active" } else { "voter" }));
     let observers = quorum.observers.iter().map(|one| (one, "observer"));
     let end = quorum.voters.iter().map(|one| one.log_end_offset.get()).max().unwrap_or_default();
     let head = html! {
@@ -146,12 +150,12 @@ fn controllers(survey: &Survey) -> Markup {
         th.number scope="col" { "Last contact" }
     };
     let status_of =
-        |id| html! { @if let Some(member) = survey.member(id) { (status(survey, member)) } };
+        |id| html! { @if let Some(member) = snapshot.member(id) { (status(snapshot, member)) } };
     let body = html! {
         @for (one, part) in voters.chain(observers) {
             tr {
                 td { (one.id) }
-                td { (part) @if survey.is_down(one.id) { " " (status_of(one.id)) } }
+                td { (part) @if snapshot.is_down(one.id) { " " (status_of(one.id)) } }
                 td.number { (behind(one, end)) }
                 td.number { (heard(one, quorum.leader)) }
             }

@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
 
-use super::visit::Visit;
+use super::context::PageContext;
 use crate::guard::Mode;
 
 /// The permission that a change needs: an operation on a resource with a name.
@@ -14,7 +14,7 @@ pub(super) fn on_cluster(operation: Operation) -> Permission<'static> {
     (operation, ResourceType::Cluster, CLUSTER_NAME)
 }
 
-impl Visit {
+impl PageContext {
     /// Renders a form that makes a change, or else the reason why the user cannot make it.
     pub(super) fn form(
         &self,

@@ -15,7 +15,7 @@ use super::words::{agree, count, list};
 use crate::startup::MissingQuorum;
 use crate::state::Console;
 
-/// The time that a page waits for its banner. After that it uses the previous survey.
+/// The time that a page waits for its banner. After that it uses the previous snapshot.
 const BANNER_WAIT: Duration = Duration::from_millis(500);
 
 /// Gives the page its banner. While the broker starts, it responds instead of the page.
@@ -31,9 +31,9 @@ pub(super) async fn with_banner(
     if request.method() != Method::GET || request.uri().path() == "/" {
         return next.run(request).await;
     }
-    let survey = console.survey(BANNER_WAIT).await;
-    let findings = survey.map(|survey| {
-        survey.work(broker, || diagnose(&survey, &|topic| viewer.may_name_topic(topic)))
+    let snapshot = console.snapshot(BANNER_WAIT).await;
+    let findings = snapshot.map(|snapshot| {
+        snapshot.work(broker, || diagnose(&snapshot, &|topic| viewer.may_name_topic(topic)))
     });
     BANNER.scope(banner(&findings.unwrap_or_default()), next.run(request)).await
 }

@@ -14,10 +14,10 @@ use protocol::impersonation::Impersonation;
 use server::node::access::audit::{Client, Interface};
 use tokio::time::timeout;
 
+use super::context::{PageContext, PageError};
 use super::layout::RESULT;
-use super::visit::{Refusal, Visit};
 use crate::guard::{Mode, is_cross_site};
-use crate::inquiry::{sentence, timed_out};
+use crate::query::{sentence, timed_out};
 use crate::sessions::{self, CHANGE_TIME};
 use crate::state::Console;
 use crate::submissions::{Fields, Outcome};
@@ -33,7 +33,7 @@ pub(super) struct Form {
     pub(super) fields: Fields,
     /// Sends requests as the user.
     pub(super) admin: Admin,
-    visit: Visit,
+    context: PageContext,
 }
 
 /// A change that was made.
@@ -45,18 +45,18 @@ pub(super) struct Done {
 }
 
 impl FromRequest<Console> for Form {
-    type Rejection = Refusal;
+    type Rejection = PageError;
 
-    async fn from_request(request: Request, console: &Console) -> Result<Self, Refusal> {
+    async fn from_request(request: Request, console: &Console) -> Result<Self, PageError> {
         let (mut parts, body) = request.into_parts();
-        let visit = Visit::from_request_parts(&mut parts, console).await?;
+        let context = PageContext::from_request_parts(&mut parts, console).await?;
         let body = timeout(BODY_WAIT, axum::body::to_bytes(body, BODY_BYTES_MAX)).await;
         let Ok(Ok(body)) = body else {
             let why = format!("The form is incomplete, or larger than {BODY_BYTES_MAX} bytes.");
-            return Err(Refusal(StatusCode::PAYLOAD_TOO_LARGE, why));
+            return Err(PageError(StatusCode::PAYLOAD_TOO_LARGE, why));
         };
-        let (fields, user) = (Fields::parse(&body), &visit.user);
-        let refused = match visit.mode {
+        let (fields, user) = (Fields::parse(&body), &context.user);
+        let refused = match context.mode {
             Mode::ReadOnly(why) => Some(why),
             _ if is_cross_site(&parts.headers) => Some("The form was sent from another site."),
             _ if !console.submissions.is_token(&user.principal, fields.text("token")) => Some(
@@ -65,12 +65,12 @@ impl FromRequest<Console> for Form {
             _ => None,
         };
         let client = Client::new(user.principal.as_str().into(), user.address, "", Interface::Http);
-        visit.broker.access().record_form(&client, parts.uri.path(), refused.is_none());
+        context.broker.access().record_form(&client, parts.uri.path(), refused.is_none());
         if let Some(why) = refused {
-            return Err(Refusal(StatusCode::FORBIDDEN, why.into()));
+            return Err(PageError(StatusCode::FORBIDDEN, why.into()));
         }
-        let admin = Admin::new(sessions::for_changing(&visit.broker, user));
-        Ok(Self { fields, admin, visit })
+        let admin = Admin::new(sessions::for_changing(&context.broker, user));
+        Ok(Self { fields, admin, context })
     }
 }
 
@@ -86,7 +86,7 @@ impl Form {
             Ok(Done { message, next }) => (next, Outcome::Done(message)),
             Err(error) => (back.to_owned(), Outcome::Failed(explain(&error), self.fields.clone())),
         };
-        let Visit { console, broker, user, .. } = &self.visit;
+        let PageContext { console, broker, user, .. } = &self.context;
         let id = broker.platform().random.uuid().simple().to_string();
         console.submissions.keep(&id, &user.principal, outcome);
         let separator = if next.contains('?') { '&' } else { '?' };

@@ -13,22 +13,25 @@ use protocol::acl::{Operation, ResourceType};
 use protocol::ids::TopicName;
 
 use super::chart::{Line, chart};
+use super::context::{PageContext, PageError, with_notes};
 use super::controls::tabs;
 use super::form::{Done, Form};
 use super::layout::{in_path, scrolling_table};
-use super::visit::{Refusal, Visit, with_notes};
 use super::widgets::title;
 use super::{groups, numbers};
 use crate::consumers::{self, GroupLag, Position};
-use crate::inquiry::Inquiry;
 use crate::lag_history::{self, Samples};
 use crate::observer::{Question, answers};
+use crate::query::ClusterQuery;
 
-pub(super) async fn page(Path(name): Path<String>, visit: Visit) -> Result<Markup, Refusal> {
-    let inquiry = visit.inquire().await?;
+pub(super) async fn page(
+    Path(name): Path<String>,
+    context: PageContext,
+) -> Result<Markup, PageError> {
+    let inquiry = context.inquire().await?;
     let question = Question::LagHistory(name.clone());
     let (group, samples) =
-        Box::pin(join(find(&visit, &inquiry, &name), answers(&visit.broker, &question))).await;
+        Box::pin(join(find(&context, &inquiry, &name), answers(&context.broker, &question))).await;
     let group = group?;
     let description = &group.description;
     let needs = (Operation::Delete, ResourceType::Group, name.as_str());
@@ -42,34 +45,34 @@ pub(super) async fn page(Path(name): Path<String>, visit: Visit) -> Result<Marku
             div { dt { "Assignor" } dd { @if description.assignor.is_empty() { "–" } @else { (description.assignor) } } }
             div { dt { "Coordinator" } dd { "Broker\u{a0}" (description.coordinator) } }
         }
-        (lag_chart(&visit, &group, samples))
+        (lag_chart(&context, &group, samples))
         h2 { "Committed offsets" }
         (positions(&group))
         h2 { "Members" }
         (members(&description.members))
         h2 { "On the command line" }
         pre.command { "sapwood group lag " (name) " --watch\nsapwood group seek " (name) " --to start" }
-        (visit.deletion(&format!("/groups/{}/delete", in_path(&name)), needs, warning))
+        (context.deletion(&format!("/groups/{}/delete", in_path(&name)), needs, warning))
     };
     Ok(with_notes(&inquiry, &name, "/groups", &content))
 }
 
 /// Returns a group, or the reason why it cannot be shown.
 pub(super) async fn find(
-    visit: &Visit,
-    inquiry: &Inquiry,
+    context: &PageContext,
+    inquiry: &ClusterQuery,
     name: &str,
-) -> Result<GroupLag, Refusal> {
+) -> Result<GroupLag, PageError> {
     // Looking for a coordinator would create this topic.
-    if visit.broker.image().topic(TopicName::CONSUMER_OFFSETS).is_none() {
-        return Err(Refusal(StatusCode::NOT_FOUND, "The cluster has no groups yet.".into()));
+    if context.broker.image().topic(TopicName::CONSUMER_OFFSETS).is_none() {
+        return Err(PageError(StatusCode::NOT_FOUND, "The cluster has no groups yet.".into()));
     }
     consumers::group(inquiry, name).await.map_err(|error| {
         let is_outage = matches!(error.kind(), Kind::Unreachable | Kind::Failed);
-        let Refusal(status, why) = error.into();
+        let PageError(status, why) = error.into();
         let cause =
             format!("The group's coordinator is not available. {}", inquiry.notes().join(" "));
-        Refusal(status, if is_outage { format!("{cause} {why}") } else { why })
+        PageError(status, if is_outage { format!("{cause} {why}") } else { why })
     })
 }
 
@@ -91,9 +94,9 @@ pub(super) async fn delete(Path(name): Path<String>, form: Form) -> Redirect {
 }
 
 /// Draws the samples that the brokers have of the group's lag, and ends the line at the current lag.
-fn lag_chart(visit: &Visit, group: &GroupLag, samples: Vec<Samples>) -> Markup {
+fn lag_chart(context: &PageContext, group: &GroupLag, samples: Vec<Samples>) -> Markup {
     let mut points =
-        lag_history::points(&samples.into_iter().flatten().collect(), visit.broker.date());
+        lag_history::points(&samples.into_iter().flatten().collect(), context.broker.date());
     match points.last_mut() {
         None => {
             return html! { p.quiet { "The chart of the lag begins with the coordinator's next sample." } };

@@ -3,20 +3,20 @@
 use maud::{Markup, html};
 use protocol::acl::{Operation, ResourceType};
 
+use super::context::{PageContext, PageError, with_notes};
 use super::controls::badge;
 use super::layout::{in_path, scrolling_table};
 use super::numbers;
-use super::visit::{Refusal, Visit, with_notes};
 use crate::consumers::{self, GroupLag};
 
 /// The maximum number of topics that a row names.
 const TOPICS_MAX: usize = 3;
 
-pub(super) async fn page(visit: Visit) -> Result<Markup, Refusal> {
-    let inquiry = visit.inquire().await?;
-    let part = visit.fields.text("q").trim();
+pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
+    let inquiry = context.inquire().await?;
+    let part = context.fields.text("q").trim();
     let is_wanted = |group: &str| {
-        group.contains(part) && visit.may(Operation::Describe, ResourceType::Group, group)
+        group.contains(part) && context.may(Operation::Describe, ResourceType::Group, group)
     };
     let groups = consumers::groups(&inquiry, None, is_wanted).await;
     let content = html! {

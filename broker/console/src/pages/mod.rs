@@ -1,12 +1,13 @@
 //! The web pages of the broker.
 //!
 //! Each request renders the whole page on the server. Pages work without JavaScript and load nothing from other hosts. There is
-//! one optional script, which updates a topic's newest records. Pages with forms start from a [`visit::Visit`].
+//! one optional script, which updates a topic's newest records. Pages with forms start from a [`context::PageContext`].
 
 mod access;
 mod broker;
 mod brokers;
 mod chart;
+mod context;
 mod controls;
 mod diagnosis;
 mod events;
@@ -31,7 +32,6 @@ mod topic_changes;
 mod topics;
 mod transactions;
 mod viewer;
-mod visit;
 mod warnings;
 mod widgets;
 mod words;

@@ -6,9 +6,9 @@ use client::admin::NewTopic;
 use maud::{Markup, html};
 use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
 
+use super::context::PageContext;
 use super::form::{Done, Form};
 use super::layout::{in_path, layout};
-use super::visit::Visit;
 use super::widgets::title;
 
 const POLICIES: [(&str, &str); 4] = [
@@ -27,22 +27,22 @@ const RETENTIONS: [(&str, &str); 6] = [
     ("-1", "Unlimited"),
 ];
 
-pub(super) async fn page(visit: Visit) -> Markup {
-    let config = visit.broker.config();
-    let may_see = visit.may(Operation::DescribeConfigs, ResourceType::Cluster, CLUSTER_NAME);
+pub(super) async fn page(context: PageContext) -> Markup {
+    let config = context.broker.config();
+    let may_see = context.may(Operation::DescribeConfigs, ResourceType::Cluster, CLUSTER_NAME);
     let default =
         |number: i32| if may_see { format!("default: {number}") } else { "default".into() };
     let controls = html! {
-        (visit.input("Name", "name", "letters, digits, . _ -"))
-        (visit.number("Partitions", "partitions", 1, &default(config.topics.num_partitions)))
-        (visit.number("Replication factor", "replicas", 1, &default(config.topics.default_replication_factor)))
-        (visit.select("Cleanup policy", "cleanup.policy", &POLICIES))
-        (visit.select("Retention", "retention.ms", &RETENTIONS))
-        (visit.lines("Other settings, one on each line (optional)", "settings", 4, "min.insync.replicas=2\nretention.bytes=1073741824"))
+        (context.input("Name", "name", "letters, digits, . _ -"))
+        (context.number("Partitions", "partitions", 1, &default(config.topics.num_partitions)))
+        (context.number("Replication factor", "replicas", 1, &default(config.topics.default_replication_factor)))
+        (context.select("Cleanup policy", "cleanup.policy", &POLICIES))
+        (context.select("Retention", "retention.ms", &RETENTIONS))
+        (context.lines("Other settings, one on each line (optional)", "settings", 4, "min.insync.replicas=2\nretention.bytes=1073741824"))
         button.primary { "Create topic" }
     };
     // The permission depends on the name, so only the broker can check it.
-    let content = html! { (title("/topics", "Topics", "Create a topic")) div.panel { (visit.form("/new-topic", None, &controls)) } };
+    let content = html! { (title("/topics", "Topics", "Create a topic")) div.panel { (context.form("/new-topic", None, &controls)) } };
     layout("Create a topic", "/topics", &content)
 }
 

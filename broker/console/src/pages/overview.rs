@@ -14,46 +14,48 @@ use crate::history::{Rates, Track};
 use crate::lag::{self, GroupLag};
 use crate::observer::{Question, answers};
 use crate::report::Report;
+use crate::snapshot::{ClusterSnapshot, Status};
 use crate::state::{Console, SURVEY_WAIT};
-use crate::survey::{Status, Survey};
 
 /// The maximum number of topics and of groups in the overview. Their own pages show all of them.
 const SHOWN: usize = 8;
 
 pub(super) async fn page(State(console): State<Console>, viewer: Viewer) -> Response {
     let Some(broker) = console.broker() else { return starting() };
-    let (survey, lags) = tokio::join!(console.survey(SURVEY_WAIT), answers(broker, &Question::Lag));
-    let Some(survey) = survey else { return overloaded() };
-    let found = survey.work(broker, || diagnose(&survey, &|topic| viewer.may_name_topic(topic)));
-    let mut groups = survey.work(broker, || lag::combine(&lags));
+    let (snapshot, lags) =
+        tokio::join!(console.snapshot(SURVEY_WAIT), answers(broker, &Question::Lag));
+    let Some(snapshot) = snapshot else { return overloaded() };
+    let found =
+        snapshot.work(broker, || diagnose(&snapshot, &|topic| viewer.may_name_topic(topic)));
+    let mut groups = snapshot.work(broker, || lag::combine(&lags));
     groups.retain(|group| viewer.may_name_group(&group.id));
-    let history = Track::sum(survey.reports().map(|report| &report.history[..]));
+    let history = Track::sum(snapshot.reports().map(|report| &report.history[..]));
     let content = html! {
         div.title {
             h1 { "Cluster overview" }
-            p.quiet { code { (broker.cluster_id()) } ", as seen by node " (survey.here) }
+            p.quiet { code { (broker.cluster_id()) } ", as seen by node " (snapshot.here) }
         }
-        (verdict(&survey, &found))
-        (survey.work(broker, || warnings::section(broker, &survey, &viewer)))
-        (tiles(&survey))
+        (verdict(&snapshot, &found))
+        (snapshot.work(broker, || warnings::section(broker, &snapshot, &viewer)))
+        (tiles(&snapshot))
         (chart::load(&history))
         h2 { "Brokers" }
-        (brokers::table(&survey))
+        (brokers::table(&snapshot))
         h2 { "Busiest topics" }
-        (survey.work(broker, || busiest(&survey, &viewer)))
+        (snapshot.work(broker, || busiest(&snapshot, &viewer)))
         h2 { "Groups with the most lag" }
         (lagging(&groups[..groups.len().min(SHOWN)]))
     };
     layout("Overview", "/", &content).into_response()
 }
 
-fn verdict(survey: &Survey, found: &[Finding]) -> Markup {
+fn verdict(snapshot: &ClusterSnapshot, found: &[Finding]) -> Markup {
     html! {
         @if found.iter().all(|finding| finding.severity == Severity::Notice) {
             section.finding.good {
                 h2 { "The cluster is healthy." }
                 p {
-                    @match survey.members.len() {
+                    @match snapshot.members.len() {
                         1 => "The broker is up",
                         _ => "All brokers are up",
                     }
@@ -65,18 +67,18 @@ fn verdict(survey: &Survey, found: &[Finding]) -> Markup {
     }
 }
 
-fn tiles(survey: &Survey) -> Markup {
+fn tiles(snapshot: &ClusterSnapshot) -> Markup {
     let mut rates = Rates::default();
-    survey.reports().for_each(|report| rates += report.rates);
-    let connections: i64 = survey.reports().map(|report| report.connections).sum();
-    let stored: u64 = survey.reports().filter_map(Report::stored_bytes).sum();
+    snapshot.reports().for_each(|report| rates += report.rates);
+    let connections: i64 = snapshot.reports().map(|report| report.connections).sum();
+    let stored: u64 = snapshot.reports().filter_map(Report::stored_bytes).sum();
     let is_up = |status| !matches!(status, Status::Down | Status::Silent);
-    let up = survey.members.iter().filter(|member| is_up(member.status)).count();
+    let up = snapshot.members.iter().filter(|member| is_up(member.status)).count();
     html! {
         dl.tiles {
-            (tile("Brokers up", format!("{up} of {}", survey.members.len())))
-            (tile("Topics", numbers::whole(survey.image.topics().len() as u64)))
-            (tile("Partitions", numbers::whole(survey.partitions as u64)))
+            (tile("Brokers up", format!("{up} of {}", snapshot.members.len())))
+            (tile("Topics", numbers::whole(snapshot.image.topics().len() as u64)))
+            (tile("Partitions", numbers::whole(snapshot.partitions as u64)))
             (tile("Stored", numbers::bytes(stored as f64)))
             (tile("In", numbers::bytes_per_second(rates.bytes_in)))
             (tile("Out", numbers::bytes_per_second(rates.bytes_out)))
@@ -86,8 +88,8 @@ fn tiles(survey: &Survey) -> Markup {
     }
 }
 
-fn busiest(survey: &Survey, viewer: &Viewer) -> Markup {
-    let listed = topics::list(survey, viewer);
+fn busiest(snapshot: &ClusterSnapshot, viewer: &Viewer) -> Markup {
+    let listed = topics::list(snapshot, viewer);
     let mut busiest: Vec<_> = listed.iter().filter(|topic| !topic.name.is_internal()).collect();
     let all = count(busiest.len(), "topic");
     busiest

@@ -8,7 +8,7 @@ use protocol::ids::{PartitionIndex, TimestampMs, TopicPartition};
 use super::layout::in_path;
 use crate::avro::Schema;
 use crate::decode::{Decoder, Format};
-use crate::inquiry::Inquiry;
+use crate::query::ClusterQuery;
 use crate::search::{Ranges, Search};
 use crate::submissions::Fields;
 
@@ -55,7 +55,7 @@ pub(super) fn decoder(fields: &Fields, chars_max: usize) -> Result<Decoder, Erro
 
 /// Returns the committed offsets of the selected partitions, as far as their leaders answer.
 pub(super) async fn extents(
-    inquiry: &Inquiry,
+    inquiry: &ClusterQuery,
     topic: &Topic,
     fields: &Fields,
 ) -> Result<Ranges, Error> {
@@ -72,7 +72,7 @@ pub(super) async fn extents(
 
 /// Narrows the ranges to the records from the query's starting point on: the end of the last page, an offset, or a time.
 pub(super) async fn narrow(
-    inquiry: &Inquiry,
+    inquiry: &ClusterQuery,
     fields: &Fields,
     search: &Search,
     ranges: &mut Ranges,

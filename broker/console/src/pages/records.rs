@@ -8,13 +8,13 @@ use maud::{Markup, html};
 use protocol::acl::{Operation, ResourceType};
 use protocol::ids::{PartitionIndex, TopicPartition};
 
+use super::context::{PageContext, PageError, with_notes};
 use super::numbers;
 use super::record_query::{self, SEARCH_FIELDS, cursor, repeat};
 use super::record_row::{data, rows, value};
 use super::topic::heading;
-use super::visit::{Refusal, Visit, with_notes};
 use crate::decode::LISTED_CHARS;
-use crate::inquiry::{Inquiry, sentence};
+use crate::query::{ClusterQuery, sentence};
 use crate::search::{Found, Ranges, Search};
 use crate::submissions::Fields;
 
@@ -29,27 +29,30 @@ const FORMATS: [(&str, &str); 5] = [
     ("avro", "Avro"),
 ];
 
-pub(super) async fn page(Path(name): Path<String>, visit: Visit) -> Result<Markup, Refusal> {
-    let inquiry = visit.inquire().await?;
+pub(super) async fn page(
+    Path(name): Path<String>,
+    context: PageContext,
+) -> Result<Markup, PageError> {
+    let inquiry = context.inquire().await?;
     let topic = inquiry.topic(&name).await?;
-    require_read(&visit, &name)?;
-    let results = results(&inquiry, &topic, &visit.fields).await;
+    require_read(&context, &name)?;
+    let results = results(&inquiry, &topic, &context.fields).await;
     let content = html! {
         (heading(&name, "Records"))
         form.fields.panel method="get" action={ "/topics/" (name) "/records" } role="search" {
-            (visit.input("Key contains", "key", ""))
-            (visit.input("Value contains", "value", ""))
-            (visit.number("Partition", "partition", 0, "all"))
-            (visit.select("Order", "order", &[("", "Newest first"), ("oldest", "Oldest first")]))
-            (visit.select("Show values as", "format", &FORMATS))
+            (context.input("Key contains", "key", ""))
+            (context.input("Value contains", "value", ""))
+            (context.number("Partition", "partition", 0, "all"))
+            (context.select("Order", "order", &[("", "Newest first"), ("oldest", "Oldest first")]))
+            (context.select("Show values as", "format", &FORMATS))
             button.primary { "Search" }
-            details.whole open[["offset", "time", "schema"].iter().any(|name| visit.fields.get(name).is_some())] {
+            details.whole open[["offset", "time", "schema"].iter().any(|name| context.fields.get(name).is_some())] {
                 summary { "Starting point, page size and Avro schema" }
                 div.fields {
-                    (visit.number("Start at offset", "offset", 0, ""))
-                    (visit.time("Start at time", "time"))
-                    (visit.number("Records on a page", "limit", 1, "50"))
-                    (schema_field(&visit))
+                    (context.number("Start at offset", "offset", 0, ""))
+                    (context.time("Start at time", "time"))
+                    (context.number("Records on a page", "limit", 1, "50"))
+                    (schema_field(&context))
                 }
             }
         }
@@ -61,34 +64,34 @@ pub(super) async fn page(Path(name): Path<String>, visit: Visit) -> Result<Marku
     Ok(with_notes(&inquiry, &name, "/topics", &content))
 }
 
-fn schema_field(visit: &Visit) -> Markup {
+fn schema_field(context: &PageContext) -> Markup {
     let label =
         "Avro writer schema, for plain datums and Confluent's framing. Container files need none.";
-    visit.lines(label, "schema", 3, r#"{"type": "record", "name": …}"#)
+    context.lines(label, "schema", 3, r#"{"type": "record", "name": …}"#)
 }
 
 /// Refuses a user who may not read the topic, whose fetches would all be denied.
-pub(super) fn require_read(visit: &Visit, topic: &str) -> Result<(), Refusal> {
+pub(super) fn require_read(context: &PageContext, topic: &str) -> Result<(), PageError> {
     let why = || {
         format!(
             "{} needs the permission READ on the topic to see its records.",
-            visit.user.principal
+            context.user.principal
         )
     };
-    match visit.may(Operation::Read, ResourceType::Topic, topic) {
+    match context.may(Operation::Read, ResourceType::Topic, topic) {
         true => Ok(()),
-        false => Err(Refusal(StatusCode::FORBIDDEN, why())),
+        false => Err(PageError(StatusCode::FORBIDDEN, why())),
     }
 }
 
 /// Renders the newest records of a topic, or the reason why they are not shown.
 pub(super) async fn newest(
-    visit: &Visit,
-    inquiry: &Inquiry,
+    context: &PageContext,
+    inquiry: &ClusterQuery,
     topic: &Topic,
     limit: usize,
 ) -> Markup {
-    if let Err(Refusal(_, why)) = require_read(visit, &topic.name) {
+    if let Err(PageError(_, why)) = require_read(context, &topic.name) {
         return html! { p.quiet { (why) } };
     }
     let results =
@@ -96,7 +99,7 @@ pub(super) async fn newest(
     results.unwrap_or_else(|error| html! { p.quiet { (sentence(&error)) } })
 }
 
-async fn results(inquiry: &Inquiry, topic: &Topic, fields: &Fields) -> Result<Markup, Error> {
+async fn results(inquiry: &ClusterQuery, topic: &Topic, fields: &Fields) -> Result<Markup, Error> {
     let search = record_query::search(fields)?;
     let decoder = record_query::decoder(fields, LISTED_CHARS)?;
     let mut ranges = record_query::extents(inquiry, topic, fields).await?;
@@ -156,12 +159,12 @@ fn summary(found: &Found, shown: usize) -> String {
 /// Renders the page of a single record.
 pub(super) async fn one(
     Path((name, index, offset)): Path<(String, i32, u64)>,
-    visit: Visit,
-) -> Result<Markup, Refusal> {
-    let inquiry = visit.inquire().await?;
+    context: PageContext,
+) -> Result<Markup, PageError> {
+    let inquiry = context.inquire().await?;
     let topic = inquiry.topic(&name).await?;
-    require_read(&visit, &name)?;
-    let decoder = record_query::decoder(&visit.fields, SINGLE_CHARS)?;
+    require_read(&context, &name)?;
+    let decoder = record_query::decoder(&context.fields, SINGLE_CHARS)?;
     let of = TopicPartition { topic: topic.name.clone(), partition: PartitionIndex(index) };
     let offset = i64::try_from(offset).unwrap_or(i64::MAX);
     let search = Search { limit: 1, ..Search::default() };
@@ -171,7 +174,7 @@ pub(super) async fn one(
             "Found no committed record at offset {offset} of {name}-{index}. {}",
             inquiry.notes().join(" ")
         );
-        return Err(Refusal(StatusCode::NOT_FOUND, why));
+        return Err(PageError(StatusCode::NOT_FOUND, why));
     };
     let content = html! {
         (heading(&name, "Records"))
@@ -190,8 +193,8 @@ pub(super) async fn one(
             dl.facts.panel { @for (name, text) in &record.headers { dt { code { (name) } } dd.data { (data(text.as_deref())) } } }
         }
         form.fields.panel method="get" {
-            (visit.select("Show the value as", "format", &FORMATS))
-            (schema_field(&visit))
+            (context.select("Show the value as", "format", &FORMATS))
+            (schema_field(&context))
             button { "Show" }
         }
     };

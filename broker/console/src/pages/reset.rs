@@ -11,13 +11,13 @@ use protocol::ErrorCode;
 use protocol::acl::{Operation, ResourceType};
 use protocol::ids::{Offset, PartitionIndex, TimestampMs, TopicName, TopicPartition};
 
+use super::context::{PageContext, PageError, with_notes};
 use super::form::{Done, Form};
 use super::group::{find, heading};
 use super::layout::{in_path, scrolling_table};
 use super::numbers;
-use super::visit::{Refusal, Visit, with_notes};
 use crate::consumers::{GroupLag, between};
-use crate::inquiry::{Inquiry, sentence};
+use crate::query::{ClusterQuery, sentence};
 use crate::submissions::Fields;
 
 const TARGETS: [(&str, &str); 5] = [
@@ -40,11 +40,14 @@ struct Step {
     lag: i64,
 }
 
-pub(super) async fn page(Path(name): Path<String>, visit: Visit) -> Result<Markup, Refusal> {
-    let inquiry = visit.inquire().await?;
-    let group = find(&visit, &inquiry, &name).await?;
-    let steps = match visit.fields.get("to") {
-        Some(_) => Some(plan(&inquiry, &group, &visit.fields).await),
+pub(super) async fn page(
+    Path(name): Path<String>,
+    context: PageContext,
+) -> Result<Markup, PageError> {
+    let inquiry = context.inquire().await?;
+    let group = find(&context, &inquiry, &name).await?;
+    let steps = match context.fields.get("to") {
+        Some(_) => Some(plan(&inquiry, &group, &context.fields).await),
         None => None,
     };
     let topics = group.topics().into_iter().map(|topic| (topic.as_str(), topic.as_str()));
@@ -52,20 +55,20 @@ pub(super) async fn page(Path(name): Path<String>, visit: Visit) -> Result<Marku
     let is_active = !group.description.members.is_empty();
     let content = html! {
         (heading(&name, "Reset offsets"))
-        @if is_active && !visit.has_failed { p.message.partial { (sentence(&Error::Invalid(ACTIVE.into()))) } }
+        @if is_active && !context.has_failed { p.message.partial { (sentence(&Error::Invalid(ACTIVE.into()))) } }
         form.fields.panel method="get" action={ "/groups/" (in_path(&name)) "/reset" } {
-            (visit.select("Topic", "topic", &topics))
-            (visit.number("Partition", "partition", 0, "all"))
-            (visit.select("Move to", "to", &TARGETS))
-            (visit.time("Time", "time"))
-            (visit.input("Offset or number", "number", "such as 1200 or -10"))
+            (context.select("Topic", "topic", &topics))
+            (context.number("Partition", "partition", 0, "all"))
+            (context.select("Move to", "to", &TARGETS))
+            (context.time("Time", "time"))
+            (context.input("Offset or number", "number", "such as 1200 or -10"))
             button { "Preview" }
         }
         @match &steps {
             Some(Ok(steps)) => {
                 h2 { "Preview" }
                 (preview(steps))
-                @if !is_active { (confirmation(&visit, &name, steps)) }
+                @if !is_active { (confirmation(&context, &name, steps)) }
             }
             Some(Err(error)) => p.message.failed role="alert" { (sentence(error)) },
             None => p.quiet { "Nothing changes until you confirm the preview." },
@@ -75,7 +78,11 @@ pub(super) async fn page(Path(name): Path<String>, visit: Visit) -> Result<Marku
 }
 
 /// Computes the new offset of every selected partition of the group's topics. It is always within the partition's log.
-async fn plan(inquiry: &Inquiry, group: &GroupLag, fields: &Fields) -> Result<Vec<Step>, Error> {
+async fn plan(
+    inquiry: &ClusterQuery,
+    group: &GroupLag,
+    fields: &Fields,
+) -> Result<Vec<Step>, Error> {
     let (view, only) = (inquiry.cluster().view(), fields.number("partition")?.map(PartitionIndex));
     let mut topics = group.topics();
     topics.retain(|topic| fields.get("topic").is_none_or(|wanted| wanted == topic.as_str()));
@@ -87,7 +94,7 @@ async fn plan(inquiry: &Inquiry, group: &GroupLag, fields: &Fields) -> Result<Ve
         "time" => {
             let at = OffsetAt::Timestamp(TimestampMs(fields.time("time")?.ok_or(needs("a time"))?));
             let wanted: BTreeMap<_, _> = partitions.iter().map(|of| (of.clone(), at)).collect();
-            inquiry.ask(inquiry.admin.list_offsets(&wanted, Isolation::ReadUncommitted)).await?
+            inquiry.call(inquiry.admin.list_offsets(&wanted, Isolation::ReadUncommitted)).await?
         }
         _ => BTreeMap::new(),
     };
@@ -149,7 +156,7 @@ fn preview(steps: &[Step]) -> Markup {
     scrolling_table("Preview", &head, &body)
 }
 
-fn confirmation(visit: &Visit, group: &str, steps: &[Step]) -> Markup {
+fn confirmation(context: &PageContext, group: &str, steps: &[Step]) -> Markup {
     let entry =
         |step: &Step| format!("{}:{}:{}", step.partition.topic, step.partition.partition, step.to);
     let controls = html! {
@@ -157,7 +164,7 @@ fn confirmation(visit: &Visit, group: &str, steps: &[Step]) -> Markup {
         button.primary { "Reset these offsets" }
     };
     let needs = (Operation::Read, ResourceType::Group, group);
-    html! { div.below { (visit.form(&format!("/groups/{}/reset", in_path(group)), Some(needs), &controls)) } }
+    html! { div.below { (context.form(&format!("/groups/{}/reset", in_path(group)), Some(needs), &controls)) } }
 }
 
 pub(super) async fn apply(Path(name): Path<String>, form: Form) -> Redirect {

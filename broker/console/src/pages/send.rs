@@ -9,16 +9,19 @@ use maud::{Markup, html};
 use protocol::acl::{Operation, ResourceType};
 use protocol::ids::{PartitionIndex, TopicName};
 
+use super::context::{PageContext, PageError};
 use super::form::{Done, Form};
 use super::layout::{in_path, layout};
 use super::topic::heading;
-use super::visit::{Refusal, Visit};
-use crate::inquiry::require_topic;
+use crate::query::require_topic;
 use crate::sessions::CHANGE_TIME;
 use crate::submissions::Fields;
 
-pub(super) async fn page(Path(name): Path<String>, visit: Visit) -> Result<Markup, Refusal> {
-    visit.inquire().await?.topic(&name).await?;
+pub(super) async fn page(
+    Path(name): Path<String>,
+    context: PageContext,
+) -> Result<Markup, PageError> {
+    context.inquire().await?.topic(&name).await?;
     let kinds = [
         ("text", "Text"),
         ("json", "JSON, checked"),
@@ -26,17 +29,17 @@ pub(super) async fn page(Path(name): Path<String>, visit: Visit) -> Result<Marku
         ("null", "Null (a tombstone)"),
     ];
     let controls = html! {
-        (visit.input("Key", "key", "null"))
-        (visit.number("Partition", "partition", 0, "by key"))
-        (visit.select("Value format", "format", &kinds))
-        (visit.lines("Value", "value", 8, ""))
-        (visit.lines("Headers, one on each line (optional)", "headers", 2, "source=console"))
+        (context.input("Key", "key", "null"))
+        (context.number("Partition", "partition", 0, "by key"))
+        (context.select("Value format", "format", &kinds))
+        (context.lines("Value", "value", 8, ""))
+        (context.lines("Headers, one on each line (optional)", "headers", 2, "source=console"))
         button.primary { "Send record" }
     };
     let needs = (Operation::Write, ResourceType::Topic, name.as_str());
     let content = html! {
         (heading(&name, "Send"))
-        div.panel { (visit.form(&format!("/topics/{name}/send"), Some(needs), &controls)) }
+        div.panel { (context.form(&format!("/topics/{name}/send"), Some(needs), &controls)) }
     };
     Ok(layout(&name, "/topics", &content))
 }

@@ -13,19 +13,19 @@ use maud::{Markup, html};
 use protocol::acl::{Operation, ResourceType};
 use protocol::ids::NodeId;
 
+use super::context::{PageContext, PageError};
 use super::controls::{Permission, on_cluster, tabs};
 use super::form::{Done, Form};
 use super::layout::{in_path, layout, scrolling_table};
 use super::numbers;
 use super::topic::heading;
-use super::visit::{Refusal, Visit};
 use crate::guard::Mode;
-use crate::inquiry::{Inquiry, sentence};
+use crate::query::{ClusterQuery, sentence};
 use crate::submissions::Fields;
 
 /// The page of one resource's settings.
 struct Sheet<'a> {
-    visit: &'a Visit,
+    context: &'a PageContext,
     /// The path of the page and of its form.
     path: String,
     owner: Owner,
@@ -37,13 +37,16 @@ struct Sheet<'a> {
 /// A setting with its documentation.
 type Line<'a> = (&'a ConfigEntry, Option<&'a Page>);
 
-pub(super) async fn of_topic(Path(name): Path<String>, visit: Visit) -> Result<Markup, Refusal> {
-    let inquiry = visit.inquire().await?;
+pub(super) async fn of_topic(
+    Path(name): Path<String>,
+    context: PageContext,
+) -> Result<Markup, PageError> {
+    let inquiry = context.inquire().await?;
     inquiry.topic(&name).await?;
     let resource = Resource::Topic(name.clone());
-    let entries = inquiry.ask(inquiry.admin.describe_configs_with_synonyms(&resource)).await;
+    let entries = inquiry.call(inquiry.admin.describe_configs_with_synonyms(&resource)).await;
     let sheet = Sheet {
-        visit: &visit,
+        context: &context,
         path: format!("/topics/{name}/settings"),
         owner: Owner::Topic,
         source: ConfigSource::Topic,
@@ -53,14 +56,14 @@ pub(super) async fn of_topic(Path(name): Path<String>, visit: Visit) -> Result<M
     let content = html! {
         (heading(&name, "Settings"))
         (sheet.render(entries))
-        (visit.deletion(&format!("/topics/{name}/delete"), needs, "All records of the topic are deleted on all brokers."))
+        (context.deletion(&format!("/topics/{name}/delete"), needs, "All records of the topic are deleted on all brokers."))
     };
     Ok(layout(&name, "/topics", &content))
 }
 
-pub(super) async fn of_broker(visit: Visit) -> Result<Markup, Refusal> {
-    let (inquiry, id) = (visit.inquire().await?, broker(&visit.fields)?);
-    let (image, here) = (visit.broker.image(), visit.broker.node_id());
+pub(super) async fn of_broker(context: PageContext) -> Result<Markup, PageError> {
+    let (inquiry, id) = (context.inquire().await?, broker(&context.fields)?);
+    let (image, here) = (context.broker.image(), context.broker.node_id());
     let example = image.brokers().active().map(|one| one.id).min_by_key(|id| *id != here);
     let entries = match id {
         Some(_) => describe(&inquiry, id).await,
@@ -71,7 +74,7 @@ pub(super) async fn of_broker(visit: Visit) -> Result<Markup, Refusal> {
         }
     };
     let sheet = Sheet {
-        visit: &visit,
+        context: &context,
         path: "/settings".into(),
         owner: Owner::Broker,
         source: if id.is_some() { ConfigSource::Broker } else { ConfigSource::AllBrokers },
@@ -100,8 +103,8 @@ fn broker_page(id: Option<NodeId>) -> String {
     id.map_or("/settings".into(), |id| format!("/settings?broker={id}"))
 }
 
-async fn describe(inquiry: &Inquiry, id: Option<NodeId>) -> Result<Vec<ConfigEntry>, Error> {
-    inquiry.ask(inquiry.admin.describe_configs_with_synonyms(&Resource::Broker(id))).await
+async fn describe(inquiry: &ClusterQuery, id: Option<NodeId>) -> Result<Vec<ConfigEntry>, Error> {
+    inquiry.call(inquiry.admin.describe_configs_with_synonyms(&Resource::Broker(id))).await
 }
 
 /// Adds the keys that can be set for all brokers but are not, as one broker has them. DescribeConfigs returns only those that are set.
@@ -131,7 +134,7 @@ impl Sheet<'_> {
             Ok(entries) => entries,
             Err(error) => return html! { p.message.partial { (sentence(&error)) } },
         };
-        let fields = &self.visit.fields;
+        let fields = &self.context.fields;
         let editor = entries.iter().find(|entry| entry.name == fields.text("key"));
         let editor = editor.map(|entry| self.editor(entry));
         entries.retain(|entry| entry.name.contains(fields.text("q").trim()));
@@ -154,14 +157,14 @@ impl Sheet<'_> {
     }
 
     fn broker_field(&self) -> Markup {
-        html! { @if let Some(id) = self.visit.fields.get("broker") { input type="hidden" name="broker" value=(id); } }
+        html! { @if let Some(id) = self.context.fields.get("broker") { input type="hidden" name="broker" value=(id); } }
     }
 
     fn table(&self, lines: &[Line<'_>]) -> Markup {
-        let broker = self.visit.fields.get("broker").map(|id| format!("&broker={}", in_path(id)));
+        let broker = self.context.fields.get("broker").map(|id| format!("&broker={}", in_path(id)));
         let (operation, resource, name) = self.needs;
         let can_change =
-            self.visit.mode == Mode::ReadWrite && self.visit.may(operation, resource, name);
+            self.context.mode == Mode::ReadWrite && self.context.may(operation, resource, name);
         let head = html! {
             th scope="col" { "Key" }
             th scope="col" { "Value" }
@@ -194,7 +197,7 @@ impl Sheet<'_> {
     /// Renders the description of a key, and the form that changes it.
     fn editor(&self, entry: &ConfigEntry) -> Markup {
         let page = catalogue::find(&entry.name).into_iter().find(|page| page.owner == self.owner);
-        let typed = self.visit.has_failed.then(|| self.visit.fields.text("value"));
+        let typed = self.context.has_failed.then(|| self.context.fields.text("value"));
         let controls = html! {
             input type="hidden" name="key" value=(entry.name);
             (self.broker_field())
@@ -217,7 +220,7 @@ impl Sheet<'_> {
                 @if entry.read_only {
                     p.quiet { "To change this key, edit the broker's configuration file and restart the broker." }
                 } @else {
-                    (self.visit.form(&self.path, Some(self.needs), &controls))
+                    (self.context.form(&self.path, Some(self.needs), &controls))
                 }
             }
         }
@@ -248,7 +251,7 @@ pub(super) async fn change_topic(Path(name): Path<String>, form: Form) -> Redire
     form.finish(&page, change(&form, Resource::Topic(name), &page)).await
 }
 
-pub(super) async fn change_broker(form: Form) -> Result<Redirect, Refusal> {
+pub(super) async fn change_broker(form: Form) -> Result<Redirect, PageError> {
     let id = broker(&form.fields)?;
     let page = broker_page(id);
     Ok(form.finish(&page, change(&form, Resource::Broker(id), &page)).await)

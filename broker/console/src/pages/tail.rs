@@ -18,10 +18,10 @@ use protocol::ids::PartitionIndex;
 use serde::Serialize;
 use tokio::sync::OwnedSemaphorePermit;
 
+use super::context::{PageContext, PageError};
 use super::record_query::{self, cursor, parse_cursor};
 use super::record_row::rows;
 use super::records::require_read;
-use super::visit::{Refusal, Visit};
 use crate::decode::LISTED_CHARS;
 use crate::search::Search;
 
@@ -33,7 +33,7 @@ const RECORDS: usize = 50;
 const LIFETIME: Duration = Duration::from_secs(300);
 
 struct Tail {
-    visit: Visit,
+    context: PageContext,
     topic: String,
     search: Search,
     /// The offsets up to which partitions have been shown.
@@ -53,23 +53,23 @@ struct Update {
 pub(super) async fn stream(
     Path(topic): Path<String>,
     headers: HeaderMap,
-    visit: Visit,
-) -> Result<Response, Refusal> {
-    visit.inquire().await?.topic(&topic).await?;
-    require_read(&visit, &topic)?;
+    context: PageContext,
+) -> Result<Response, PageError> {
+    context.inquire().await?.topic(&topic).await?;
+    require_read(&context, &topic)?;
     let search =
-        Search { newest_first: true, limit: RECORDS, ..record_query::search(&visit.fields)? };
-    let Ok(permit) = Arc::clone(&visit.console.tails).try_acquire_owned() else {
+        Search { newest_first: true, limit: RECORDS, ..record_query::search(&context.fields)? };
+    let Ok(permit) = Arc::clone(&context.console.tails).try_acquire_owned() else {
         let why = "Too many clients are following topics. Try again later.";
-        return Err(Refusal(StatusCode::SERVICE_UNAVAILABLE, why.into()));
+        return Err(PageError(StatusCode::SERVICE_UNAVAILABLE, why.into()));
     };
     // A browser that reconnects sends the id of the last event.
     let last = headers.get("last-event-id").and_then(|id| id.to_str().ok());
-    let positions = parse_cursor(last.unwrap_or(visit.fields.text("from")));
-    let tail = Box::new(Tail { visit, topic, search, positions, _permit: permit });
+    let positions = parse_cursor(last.unwrap_or(context.fields.text("from")));
+    let tail = Box::new(Tail { context, topic, search, positions, _permit: permit });
     let events = stream::unfold(tail, |mut tail| async move {
         tokio::time::sleep(PAUSE).await;
-        let update = tail.read().await.unwrap_or_else(|Refusal(_, why)| Update {
+        let update = tail.read().await.unwrap_or_else(|PageError(_, why)| Update {
             rows: String::new(),
             passed_over: 0,
             notes: vec![why],
@@ -84,8 +84,8 @@ pub(super) async fn stream(
 
 impl Tail {
     /// Returns the records since the positions, and advances the positions to the end.
-    async fn read(&mut self) -> Result<Update, Refusal> {
-        let (inquiry, fields) = (self.visit.inquire().await?, &self.visit.fields);
+    async fn read(&mut self) -> Result<Update, PageError> {
+        let (inquiry, fields) = (self.context.inquire().await?, &self.context.fields);
         let topic = inquiry.topic(&self.topic).await?;
         let decoder = record_query::decoder(fields, LISTED_CHARS)?;
         let mut ranges = record_query::extents(&inquiry, &topic, fields).await?;

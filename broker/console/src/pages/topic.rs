@@ -11,15 +11,15 @@ use protocol::acl::{Operation, ResourceType};
 use protocol::ids::{NodeId, Offset, TopicPartition};
 
 use super::chart::throughput;
+use super::context::{PageContext, PageError, with_notes};
 use super::controls::tabs;
 use super::layout::scrolling_table;
-use super::visit::{Refusal, Visit, with_notes};
 use super::widgets::{tile, title};
 use super::{groups, numbers, records, topic_changes, words};
 use crate::consumers;
 use crate::history::{Rates, Track};
-use crate::inquiry::Inquiry;
-use crate::observer::{Answer, Question, ask_all};
+use crate::observer::{PeerResponse, Question, ask_all};
+use crate::query::ClusterQuery;
 
 /// The number of records to show.
 const RECORDS: usize = 10;
@@ -27,27 +27,30 @@ const RECORDS: usize = 10;
 type Extents = BTreeMap<TopicPartition, (Offset, Offset)>;
 type Sizes = BTreeMap<TopicPartition, i64>;
 
-pub(super) async fn page(Path(name): Path<String>, visit: Visit) -> Result<Markup, Refusal> {
-    let inquiry = visit.inquire().await?;
+pub(super) async fn page(
+    Path(name): Path<String>,
+    context: PageContext,
+) -> Result<Markup, PageError> {
+    let inquiry = context.inquire().await?;
     let topic = inquiry.topic(&name).await?;
     let all: Vec<TopicPartition> = topic.topic_partitions().collect();
-    let may_see = |group: &str| visit.may(Operation::Describe, ResourceType::Group, group);
+    let may_see = |group: &str| context.may(Operation::Describe, ResourceType::Group, group);
     let question = Question::TopicHistory(name.clone());
     let (extents, sizes, newest, readers, traffic) = Box::pin(join5(
         inquiry.extents(&all, Isolation::ReadUncommitted),
         sizes(&inquiry, &all),
-        records::newest(&visit, &inquiry, &topic, RECORDS),
+        records::newest(&context, &inquiry, &topic, RECORDS),
         consumers::groups(&inquiry, Some(&topic.name), may_see),
-        ask_all(&visit.broker, &question),
+        ask_all(&context.broker, &question),
     ))
     .await;
     let content = html! {
         (heading(&name, "Overview"))
-        dl.tiles { (tiles(&topic, &extents, &sizes)) (retention(&visit, &topic)) }
+        dl.tiles { (tiles(&topic, &extents, &sizes)) (retention(&context, &topic)) }
         (charts(traffic))
         h2 { "Partitions" }
         (partitions(&topic, &extents, &sizes))
-        div.actions { (topic_changes::partition_forms(&visit, &topic)) }
+        div.actions { (topic_changes::partition_forms(&context, &topic)) }
         h2 { "Consumer groups" }
         @if readers.is_empty() {
             p.quiet { "No group has committed offsets for this topic." }
@@ -77,7 +80,7 @@ pub(super) fn heading(name: &str, here: &str) -> Markup {
 }
 
 /// Returns the size of each partition on its leader.
-async fn sizes(inquiry: &Inquiry, all: &[TopicPartition]) -> Sizes {
+async fn sizes(inquiry: &ClusterQuery, all: &[TopicPartition]) -> Sizes {
     let led = inquiry.by_leader(all);
     let requests = led.iter().map(|(leader, led)| inquiry.admin.sizes_on(*leader, led)).collect();
     inquiry.get_all(requests).await.into_iter().flatten().collect()
@@ -99,11 +102,11 @@ fn tiles(topic: &Topic, extents: &Extents, sizes: &Sizes) -> Markup {
 }
 
 /// Renders the tiles that say how long records are kept, if the user may see the topic's configuration.
-fn retention(visit: &Visit, topic: &Topic) -> Markup {
-    if !visit.may(Operation::DescribeConfigs, ResourceType::Topic, &topic.name) {
+fn retention(context: &PageContext, topic: &Topic) -> Markup {
+    if !context.may(Operation::DescribeConfigs, ResourceType::Topic, &topic.name) {
         return Markup::default();
     }
-    let config = visit.broker.resolve_topic(&visit.broker.image(), &topic.name);
+    let config = context.broker.resolve_topic(&context.broker.image(), &topic.name);
     let (policy, ms, bytes) = (&config.cleanup_policy, config.retention_ms, config.retention_bytes);
     let time = numbers::setting("retention.ms", ms, Some("milliseconds"));
     html! {
@@ -121,7 +124,7 @@ fn retention(visit: &Visit, topic: &Topic) -> Markup {
 }
 
 /// Draws the sum of the topic's traffic on all brokers.
-fn charts(answers: Vec<(NodeId, Answer<Vec<Rates>>)>) -> Markup {
+fn charts(answers: Vec<(NodeId, PeerResponse<Vec<Rates>>)>) -> Markup {
     let (mut histories, mut missing) = (Vec::new(), Vec::new());
     for (id, answer) in answers {
         match answer.given() {

@@ -10,34 +10,34 @@ use protocol::ErrorCode;
 use protocol::acl::{Operation, ResourceType};
 use protocol::ids::{NodeId, PartitionIndex, TopicPartition};
 
+use super::context::PageContext;
 use super::controls::on_cluster;
 use super::form::{Done, Form};
 use super::layout::in_path;
-use super::visit::Visit;
-use crate::inquiry::require_topic;
+use crate::query::require_topic;
 
 /// Renders the forms that belong below the table of partitions.
-pub(super) fn partition_forms(visit: &Visit, topic: &Topic) -> Markup {
+pub(super) fn partition_forms(context: &PageContext, topic: &Topic) -> Markup {
     let (name, count) = (&topic.name, topic.partitions.len() as i64);
     let add = html! {
         p.whole { "Partitions cannot be removed again, and new records may go to another partition than older ones with the same key." }
-        (visit.number("New total", "count", count + 1, &format!("more than {count}")))
+        (context.number("New total", "count", count + 1, &format!("more than {count}")))
         button.primary { "Add partitions" }
     };
     let needs = (Operation::Alter, ResourceType::Topic, name.as_str());
-    let add = visit.form(&format!("/topics/{name}/partitions"), Some(needs), &add);
+    let add = context.form(&format!("/topics/{name}/partitions"), Some(needs), &add);
     let leader = html! {
         p.whole { "The broker must have an in-sync replica. It becomes the preferred leader, and no data is copied." }
-        (visit.number("Partition", "partition", 0, &format!("0 to {}", count - 1)))
-        (visit.number("To broker", "leader", 0, "id"))
+        (context.number("Partition", "partition", 0, &format!("0 to {}", count - 1)))
+        (context.number("To broker", "leader", 0, "id"))
         button.primary { "Move leader" }
     };
     let needs = on_cluster(Operation::Alter);
-    let leader = visit.form(&format!("/topics/{name}/leader"), Some(needs), &leader);
+    let leader = context.form(&format!("/topics/{name}/leader"), Some(needs), &leader);
     html! {
-        (visit.disclosure("Add partitions", "count", &add))
+        (context.disclosure("Add partitions", "count", &add))
         @if topic.partitions.iter().any(|partition| partition.replicas.len() > 1) {
-            (visit.disclosure("Move a leader", "leader", &leader))
+            (context.disclosure("Move a leader", "leader", &leader))
         }
     }
 }

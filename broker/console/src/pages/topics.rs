@@ -14,8 +14,8 @@ use super::widgets::{health, or_dash, overloaded, size};
 use super::{numbers, words};
 use crate::condition::Condition;
 use crate::history::Rates;
+use crate::snapshot::{ClusterSnapshot, Member};
 use crate::state::{Console, SURVEY_WAIT};
-use crate::survey::{Member, Survey};
 
 /// The maximum number of rows. The filter and the order reach the others.
 const ROWS_MAX: usize = 1_000;
@@ -62,16 +62,16 @@ pub(super) enum Sort {
 }
 
 /// Returns the topics that the viewer may see, sorted by name.
-pub(super) fn list(survey: &Survey, viewer: &Viewer) -> Vec<TopicRow> {
+pub(super) fn list(snapshot: &ClusterSnapshot, viewer: &Viewer) -> Vec<TopicRow> {
     let mut worst = BTreeMap::new();
-    for troubled in &survey.troubled {
+    for troubled in &snapshot.troubled {
         worst.entry(&troubled.id.topic).or_insert(troubled.condition);
     }
-    let visible = survey.image.topics().iter().filter(|topic| viewer.may_name_topic(&topic.name));
+    let visible = snapshot.image.topics().iter().filter(|topic| viewer.may_name_topic(&topic.name));
     let listed = visible.map(|topic| {
         let (name, mut rates) = (topic.name.as_str(), Rates::default());
-        survey.reports().filter_map(|of| of.topic_rates.get(name)).for_each(|one| rates += *one);
-        let usages = || survey.reports().filter_map(|of| of.usage.as_ref()?.topics.get(name));
+        snapshot.reports().filter_map(|of| of.topic_rates.get(name)).for_each(|one| rates += *one);
+        let usages = || snapshot.reports().filter_map(|of| of.usage.as_ref()?.topics.get(name));
         TopicRow {
             name: topic.name.clone(),
             condition: worst.get(&topic.name).copied(),
@@ -91,8 +91,8 @@ pub(super) async fn page(
     viewer: Viewer,
 ) -> Response {
     let Some(broker) = console.broker() else { return starting() };
-    let Some(survey) = console.survey(SURVEY_WAIT).await else { return overloaded() };
-    let all = survey.work(broker, || list(&survey, &viewer));
+    let Some(snapshot) = console.snapshot(SURVEY_WAIT).await else { return overloaded() };
+    let all = snapshot.work(broker, || list(&snapshot, &viewer));
     let wants_internal = params.internal.is_some();
     let mut shown: Vec<&TopicRow> = all
         .iter()
@@ -101,7 +101,7 @@ pub(super) async fn page(
         .collect();
     order(&mut shown, params.sort);
     let is_unknown = |of: &&Member| of.report.as_ref().is_none_or(|report| report.usage.is_none());
-    let unknown: Vec<_> = survey.members.iter().filter(is_unknown).map(|of| of.id).collect();
+    let unknown: Vec<_> = snapshot.members.iter().filter(is_unknown).map(|of| of.id).collect();
     let content = html! {
         div.title { h1 { "Topics" } a.button.primary href="/new-topic" { "Create a topic" } }
         form.filter method="get" {

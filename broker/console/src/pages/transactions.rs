@@ -9,11 +9,11 @@ use maud::{Markup, html};
 use protocol::acl::{Operation, ResourceType};
 use protocol::ids::{Offset, TimestampMs, TopicPartition};
 
+use super::context::{PageContext, PageError, with_notes};
 use super::controls::badge;
 use super::layout::scrolling_table;
 use super::numbers;
-use super::visit::{Refusal, Visit, with_notes};
-use crate::inquiry::Inquiry;
+use crate::query::ClusterQuery;
 use crate::transactions::BlockingTransaction;
 
 /// The maximum number of transactions, and of partitions, that are described.
@@ -23,15 +23,15 @@ type Open = Vec<(String, TransactionDescription)>;
 /// A partition with its last stable offset, and the transaction that begins there if the user may see it.
 type Blocked = (TopicPartition, Offset, Option<BlockingTransaction>);
 
-pub(super) async fn page(visit: Visit) -> Result<Markup, Refusal> {
-    let inquiry = visit.inquire().await?;
-    let (open, blocked) = Box::pin(join(open(&inquiry), blocked(&visit, &inquiry))).await;
+pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
+    let inquiry = context.inquire().await?;
+    let (open, blocked) = Box::pin(join(open(&inquiry), blocked(&context, &inquiry))).await;
     let content = html! {
         h1 { "Transactions" }
         h2 { "Open transactions" }
-        @if open.is_empty() { p.quiet { "No transaction is open." } } @else { (open_table(&visit, &open)) }
+        @if open.is_empty() { p.quiet { "No transaction is open." } } @else { (open_table(&context, &open)) }
         h2 { "Partitions blocking read_committed consumers" }
-        @if blocked.is_empty() { p.quiet { "None." } } @else { (blocked_table(&visit, &blocked, &open)) }
+        @if blocked.is_empty() { p.quiet { "None." } } @else { (blocked_table(&context, &blocked, &open)) }
         h2 { "On the command line" }
         pre.command { "sapwood txn list --states ongoing\nsapwood txn find-hanging" }
     };
@@ -39,7 +39,7 @@ pub(super) async fn page(visit: Visit) -> Result<Markup, Refusal> {
 }
 
 /// Returns the open transactions, oldest first.
-async fn open(inquiry: &Inquiry) -> Open {
+async fn open(inquiry: &ClusterQuery) -> Open {
     let states = ["Ongoing", "PrepareCommit", "PrepareAbort"].map(String::from).into();
     let (admin, filter) =
         (&inquiry.admin, TransactionFilter { states, ..TransactionFilter::default() });
@@ -59,7 +59,7 @@ async fn open(inquiry: &Inquiry) -> Open {
 }
 
 /// Returns the partitions whose last stable offset is behind their high watermark, the longest idle first.
-async fn blocked(visit: &Visit, inquiry: &Inquiry) -> Vec<Blocked> {
+async fn blocked(context: &PageContext, inquiry: &ClusterQuery) -> Vec<Blocked> {
     let view =
         inquiry.get(inquiry.cluster().refresh(TopicSelection::All)).await.unwrap_or_default();
     let all: Vec<_> = view.topics.values().flat_map(|topic| topic.topic_partitions()).collect();
@@ -70,7 +70,7 @@ async fn blocked(visit: &Visit, inquiry: &Inquiry) -> Vec<Blocked> {
     stable.retain(|(of, stable)| ends.get(of).is_some_and(|end| stable < end));
     limit(inquiry, &mut stable, "blocked partitions");
     let mut readable: Vec<_> = stable.iter().map(|(of, _)| of.clone()).collect();
-    readable.retain(|of| visit.may(Operation::Read, ResourceType::Topic, &of.topic));
+    readable.retain(|of| context.may(Operation::Read, ResourceType::Topic, &of.topic));
     let producers =
         inquiry.get(inquiry.admin.describe_producers(readable)).await.unwrap_or_default();
     let describe = |(partition, offset): (TopicPartition, Offset)| {
@@ -80,7 +80,7 @@ async fn blocked(visit: &Visit, inquiry: &Inquiry) -> Vec<Blocked> {
                 partition: partition.clone(),
                 offset,
                 producer: one.id,
-                idle: since(visit, one.last_timestamp),
+                idle: since(context, one.last_timestamp),
             });
         (partition, offset, blocking)
     };
@@ -89,19 +89,19 @@ async fn blocked(visit: &Visit, inquiry: &Inquiry) -> Vec<Blocked> {
     blocked
 }
 
-fn limit<T>(inquiry: &Inquiry, items: &mut Vec<T>, what: &str) {
+fn limit<T>(inquiry: &ClusterQuery, items: &mut Vec<T>, what: &str) {
     if items.len() > DESCRIBED_MAX {
         inquiry.note(format!("Only {DESCRIBED_MAX} of {} {what} are shown.", items.len()));
         items.truncate(DESCRIBED_MAX);
     }
 }
 
-fn since(visit: &Visit, time: TimestampMs) -> Duration {
-    let millis = visit.broker.platform().clock.wall().get().saturating_sub(time.get());
+fn since(context: &PageContext, time: TimestampMs) -> Duration {
+    let millis = context.broker.platform().clock.wall().get().saturating_sub(time.get());
     Duration::from_millis(u64::try_from(millis).unwrap_or(0))
 }
 
-fn open_table(visit: &Visit, open: &Open) -> Markup {
+fn open_table(context: &PageContext, open: &Open) -> Markup {
     let head = html! {
         th scope="col" { "Transactional id" }
         th scope="col" { "State" }
@@ -115,7 +115,7 @@ fn open_table(visit: &Visit, open: &Open) -> Markup {
             tr {
                 td.name { (id) }
                 td { (badge(&transaction.state)) }
-                td.number { @if let Some(started) = transaction.started { (numbers::duration(since(visit, started))) } }
+                td.number { @if let Some(started) = transaction.started { (numbers::duration(since(context, started))) } }
                 td.number.wide { (numbers::duration(Duration::from_millis(transaction.timeout_ms.unsigned_abs().into()))) }
                 td.number.wide { (transaction.partitions.len()) }
                 td.number.wide { (transaction.coordinator) }
@@ -125,7 +125,7 @@ fn open_table(visit: &Visit, open: &Open) -> Markup {
     scrolling_table("Open transactions", &head, &body)
 }
 
-fn blocked_table(visit: &Visit, blocked: &[Blocked], open: &Open) -> Markup {
+fn blocked_table(context: &PageContext, blocked: &[Blocked], open: &Open) -> Markup {
     let head = html! {
         th scope="col" { "Partition" }
         th.number.wide scope="col" { "From offset" }
@@ -143,7 +143,7 @@ fn blocked_table(visit: &Visit, blocked: &[Blocked], open: &Open) -> Markup {
                     @let known = open.iter().find(|(_, known)| known.producer == one.producer && known.partitions.contains(partition));
                     td.wide { @match known { Some((id, _)) => (id), None => (one.producer) } }
                     td.number { (numbers::duration(one.idle)) " ago" }
-                    td { (badge(if known.is_none() && one.is_late(&visit.broker) { "hanging" } else { "open" })) }
+                    td { (badge(if known.is_none() && one.is_late(&context.broker) { "hanging" } else { "open" })) }
                 } @else {
                     td.wide { "–" } td.number { "–" } td { (badge("open")) }
                 }

@@ -5,14 +5,14 @@ use std::convert::Infallible;
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use protocol::acl::{Operation, ResourceType};
-use server::node::access::permissions::Rights;
+use server::node::access::permissions::Permissions;
 
 use crate::state::Console;
 
 /// The permissions of the user who has requested a page.
 #[derive(Clone, Debug)]
 pub(super) struct Viewer {
-    rights: Option<Rights>,
+    permissions: Option<Permissions>,
     /// True if the broker has no authorizer. Otherwise a request without rights sees no names.
     is_open: bool,
 }
@@ -20,7 +20,10 @@ pub(super) struct Viewer {
 impl Viewer {
     pub(super) fn may(&self, operation: Operation, resource: ResourceType, name: &str) -> bool {
         self.is_open
-            || self.rights.as_ref().is_some_and(|rights| rights.may_see(operation, resource, name))
+            || self
+                .permissions
+                .as_ref()
+                .is_some_and(|permissions| permissions.may_see(operation, resource, name))
     }
 
     pub(super) fn may_name_topic(&self, name: &str) -> bool {
@@ -37,6 +40,6 @@ impl FromRequestParts<Console> for Viewer {
 
     async fn from_request_parts(parts: &mut Parts, console: &Console) -> Result<Self, Infallible> {
         let is_open = console.broker().is_some_and(|broker| broker.authorizer().is_none());
-        Ok(Self { rights: parts.extensions.get().cloned(), is_open })
+        Ok(Self { permissions: parts.extensions.get().cloned(), is_open })
     }
 }

@@ -1,4 +1,4 @@
-//! Shows the warnings of [`client::warnings`], for the facts in a survey.
+//! Shows the warnings of [`client::warnings`], for the facts in a snapshot.
 
 use std::time::Duration;
 
@@ -13,11 +13,11 @@ use super::findings::with_code;
 use super::viewer::Viewer;
 use super::words::count;
 use crate::report::Report;
-use crate::survey::{Member, Survey};
+use crate::snapshot::{ClusterSnapshot, Member};
 
 /// Renders the warnings. They are folded unless one is critical, because some may be accepted risks.
-pub(super) fn section(broker: &Broker, survey: &Survey, viewer: &Viewer) -> Markup {
-    let warnings = facts(broker, survey, viewer).warnings();
+pub(super) fn section(broker: &Broker, snapshot: &ClusterSnapshot, viewer: &Viewer) -> Markup {
+    let warnings = facts(broker, snapshot, viewer).warnings();
     let Some(first) = warnings.first() else { return html! {} };
     html! {
         details.finding.degraded open[first.is_critical] {
@@ -41,8 +41,8 @@ fn subjects(warnings: &[Warning]) -> String {
     subjects.join(", ")
 }
 
-fn facts(broker: &Broker, survey: &Survey, viewer: &Viewer) -> Facts {
-    let image = &survey.image;
+fn facts(broker: &Broker, snapshot: &ClusterSnapshot, viewer: &Viewer) -> Facts {
+    let image = &snapshot.image;
     let inherited = broker.settings().topic(&ConfigValues::new()).min_insync_replicas;
     let visible = image.topics().iter().filter(|topic| viewer.may_name_topic(&topic.name));
     let topics = visible.map(|topic| {
@@ -61,17 +61,17 @@ fn facts(broker: &Broker, survey: &Survey, viewer: &Viewer) -> Facts {
         peers: peers.clone(),
     });
     let mut facts = Facts {
-        brokers: survey.members.len(),
+        brokers: snapshot.members.len(),
         topics: topics.collect(),
         advertised: advertised.collect(),
         ..Facts::default()
     };
-    for member in &survey.members {
+    for member in &snapshot.members {
         facts
             .loads
             .push(Load { owner: format!("broker {}", member.id), replicas: member.replicas });
         if let Some(report) = &member.report {
-            add_report(&mut facts, member, report, survey.taken.get() / 1_000);
+            add_report(&mut facts, member, report, snapshot.taken.get() / 1_000);
         }
     }
     facts

@@ -57,7 +57,7 @@ pub(super) fn or_dash(text: Option<String>) -> String {
     text.unwrap_or_else(|| "–".to_owned())
 }
 
-/// Returns the page that is shown if this broker cannot survey the cluster in time.
+/// Returns the page that is shown if this broker cannot snapshot the cluster in time.
 pub(super) fn overloaded() -> Response {
     let content = html! {
         h1 { "The broker is overloaded" }

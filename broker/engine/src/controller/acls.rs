@@ -5,7 +5,7 @@ use protocol::acl::{ANY, CLUSTER_NAME, PatternType, ResourceType, is_host};
 
 use super::credentials::check_level;
 use super::draft::Draft;
-use super::{Controller, Refusal};
+use super::{ApiError, Controller};
 use crate::machine::fields::TEXT_BYTES_MAX;
 use crate::metadata::codec::structs;
 use crate::metadata::{AclEntry, AclFilter, AclRecord, ResourcePattern};
@@ -34,7 +34,7 @@ impl Controller {
         &self,
         request: CreateAcls,
         draft: &mut Draft,
-    ) -> Vec<Result<(), Refusal>> {
+    ) -> Vec<Result<(), ApiError>> {
         let create = |(pattern, entry)| create_one(pattern, entry, draft);
         request.entries.into_iter().map(create).collect()
     }
@@ -61,9 +61,9 @@ pub(super) fn create_one(
     pattern: ResourcePattern,
     entry: AclEntry,
     draft: &mut Draft,
-) -> Result<(), Refusal> {
+) -> Result<(), ApiError> {
     check_level(draft, "access control lists")?;
-    check(&pattern, &entry).map_err(|why| Refusal::new(ErrorCode::InvalidRequest, why))?;
+    check(&pattern, &entry).map_err(|why| ApiError::new(ErrorCode::InvalidRequest, why))?;
     if !draft.image().acls().of(&pattern).is_some_and(|held| held.contains(&entry)) {
         draft.add(AclRecord { pattern, entry, is_present: true });
     }

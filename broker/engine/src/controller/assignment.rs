@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use protocol::ErrorCode;
 use protocol::ids::NodeId;
 
-use super::Refusal;
+use super::ApiError;
 use crate::metadata::Brokers;
 
 /// Checks the assignments of partitions that must each have `copies` replicas.
@@ -13,11 +13,11 @@ pub(super) fn check(
     assignments: &[Vec<NodeId>],
     copies: usize,
     brokers: &Brokers,
-) -> Result<(), Refusal> {
+) -> Result<(), ApiError> {
     assignments.iter().try_for_each(|replicas| check_one(replicas, copies, brokers))
 }
 
-fn check_one(replicas: &[NodeId], copies: usize, brokers: &Brokers) -> Result<(), Refusal> {
+fn check_one(replicas: &[NodeId], copies: usize, brokers: &Brokers) -> Result<(), ApiError> {
     if replicas.is_empty() {
         return Err(invalid("a partition has an empty replica list".into()));
     }
@@ -47,6 +47,6 @@ fn check_one(replicas: &[NodeId], copies: usize, brokers: &Brokers) -> Result<()
     Ok(())
 }
 
-pub(super) fn invalid(message: String) -> Refusal {
-    Refusal::new(ErrorCode::InvalidReplicaAssignment, message)
+pub(super) fn invalid(message: String) -> ApiError {
+    ApiError::new(ErrorCode::InvalidReplicaAssignment, message)
 }

@@ -20,7 +20,7 @@ use uuid::Uuid;
 use super::completion::finish;
 use super::draft::Draft;
 use super::leaders::{ClusterEvent, settle};
-use super::{Controller, Refusal, cordons};
+use super::{ApiError, Controller, cordons};
 use crate::machine::Now;
 use crate::metadata::codec::structs;
 use crate::metadata::{
@@ -102,7 +102,7 @@ impl Controller {
         now: Now,
         request: RegisterBroker,
         draft: &mut Draft,
-    ) -> Result<i64, Refusal> {
+    ) -> Result<i64, ApiError> {
         self.check_registration(now, &request, draft)?;
         self.sessions.await_first(now.instant, request.id);
         let before = draft.image().brokers().get(request.id).cloned();
@@ -135,7 +135,7 @@ impl Controller {
         now: Now,
         request: &RegisterBroker,
         draft: &Draft,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ApiError> {
         let (ours, theirs) = (draft.image().cluster_id(), request.cluster_id.as_deref());
         if theirs.is_some() && ours != theirs {
             let message = format!(
@@ -144,7 +144,7 @@ impl Controller {
                 theirs.unwrap_or_default(),
                 ours.unwrap_or_default()
             );
-            return Err(Refusal::new(ErrorCode::InconsistentClusterId, message));
+            return Err(ApiError::new(ErrorCode::InconsistentClusterId, message));
         }
         let Some(before) = draft.image().brokers().get(request.id) else {
             return Ok(());
@@ -159,7 +159,7 @@ impl Controller {
                 addresses(&before.endpoints),
                 addresses(&request.endpoints)
             );
-            return Err(Refusal::new(ErrorCode::DuplicateBrokerRegistration, message));
+            return Err(ApiError::new(ErrorCode::DuplicateBrokerRegistration, message));
         }
         Ok(())
     }
@@ -168,11 +168,11 @@ impl Controller {
         &mut self,
         request: UnregisterBroker,
         draft: &mut Draft,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ApiError> {
         let id = request.id;
         if draft.image().brokers().get(id).is_none() {
             let message = format!("broker {id} is not registered");
-            return Err(Refusal::new(ErrorCode::BrokerIdNotRegistered, message));
+            return Err(ApiError::new(ErrorCode::BrokerIdNotRegistered, message));
         }
         cordons::forget(id, draft);
         draft.add(RemoveBrokerRecord { id });
@@ -209,7 +209,7 @@ impl Controller {
         now: Now,
         request: Heartbeat,
         draft: &mut Draft,
-    ) -> Result<HeartbeatReply, Refusal> {
+    ) -> Result<HeartbeatReply, ApiError> {
         let broker = check_epoch(request.id, request.epoch, draft)?;
         // Searching all partitions is only worthwhile for a broker that is about to stop.
         let stopping = broker.shutting_down || request.want_shut_down;
@@ -248,7 +248,7 @@ impl Controller {
         &mut self,
         request: BrokerGone,
         draft: &mut Draft,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ApiError> {
         let broker = check_epoch(request.id, request.epoch, draft)?;
         change_status(&broker, Status { fenced: true, ..Status::of(&broker) }, draft);
         self.sessions.forget(request.id);
@@ -273,10 +273,10 @@ fn addresses(endpoints: &[Endpoint]) -> String {
 }
 
 /// Returns the broker, if the epoch is that of its current process.
-pub(super) fn check_epoch(id: NodeId, epoch: i64, draft: &Draft) -> Result<Arc<Broker>, Refusal> {
+pub(super) fn check_epoch(id: NodeId, epoch: i64, draft: &Draft) -> Result<Arc<Broker>, ApiError> {
     match draft.image().brokers().get(id) {
         Some(broker) if broker.epoch == epoch => Ok(broker.clone()),
-        _ => Err(Refusal::new(
+        _ => Err(ApiError::new(
             ErrorCode::StaleBrokerEpoch,
             format!("broker {id} is not registered with epoch {epoch}"),
         )),

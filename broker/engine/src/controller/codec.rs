@@ -5,12 +5,12 @@
 
 use protocol::{ConfigOperation, ErrorCode};
 
-use super::{Refusal, SubmitError};
+use super::{ApiError, SubmitError};
 use crate::metadata::TopicRef;
 use crate::metadata::codec::{CodecError, Field, Reader, codes, enums, structs};
 
 structs! {
-    Refusal { code, message }
+    ApiError { code, message }
 }
 
 enums! {
@@ -89,7 +89,7 @@ mod tests {
         };
         let resources = vec![(ConfigResource::all_brokers(), vec![change])];
         same(&Request::from(IncrementalAlterConfigs { resources, validate_only: false }));
-        let refusal = Refusal::new(ErrorCode::TopicAlreadyExists, "it exists");
+        let refusal = ApiError::new(ErrorCode::TopicAlreadyExists, "it exists");
         let created = CreatedTopic {
             name: TopicName::new("t").expect("a valid topic name"),
             id: TopicId::ZERO,

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use protocol::ConfigOperation;
 
-use super::Refusal;
+use super::ApiError;
 use crate::metadata::{ConfigResource, ConfigValues};
 
 /// The rules of configuration keys. They must be pure: the same arguments always give the same result.
@@ -17,10 +17,10 @@ pub trait ConfigRules: fmt::Debug + Send + Sync {
         resource: &ConfigResource,
         change: &ConfigChange,
         current: Option<&str>,
-    ) -> Result<Option<Arc<str>>, Refusal>;
+    ) -> Result<Option<Arc<str>>, ApiError>;
 
     /// Checks whether `values`, each valid on its own, are consistent as the whole configuration of `resource`.
-    fn check(&self, resource: &ConfigResource, values: &ConfigValues) -> Result<(), Refusal>;
+    fn check(&self, resource: &ConfigResource, values: &ConfigValues) -> Result<(), ApiError>;
 
     /// Returns the settings of a topic that the controller needs.
     fn topic(&self, values: &ConfigValues) -> TopicRules;
@@ -65,10 +65,10 @@ impl ConfigRules for AnyConfig {
         _: &ConfigResource,
         change: &ConfigChange,
         _: Option<&str>,
-    ) -> Result<Option<Arc<str>>, Refusal> {
+    ) -> Result<Option<Arc<str>>, ApiError> {
         Ok(change.value.clone().filter(|_| change.operation != ConfigOperation::Delete))
     }
-    fn check(&self, _: &ConfigResource, _: &ConfigValues) -> Result<(), Refusal> {
+    fn check(&self, _: &ConfigResource, _: &ConfigValues) -> Result<(), ApiError> {
         Ok(())
     }
     fn topic(&self, values: &ConfigValues) -> TopicRules {

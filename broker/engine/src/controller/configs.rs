@@ -13,7 +13,7 @@ use protocol::{ConfigOperation, ErrorCode};
 use super::config_rules::ConfigChange;
 use super::draft::Draft;
 use super::link_copies::check_copied_configs;
-use super::{Controller, Duplicates, Refusal};
+use super::{ApiError, Controller, Duplicates};
 use crate::metadata::codec::structs;
 use crate::metadata::{ConfigRecord, ConfigResource, ConfigValues, ResourceKind};
 
@@ -49,7 +49,7 @@ impl Controller {
         &self,
         request: AlterConfigs,
         draft: &mut Draft,
-    ) -> Vec<Result<(), Refusal>> {
+    ) -> Vec<Result<(), ApiError>> {
         let AlterConfigs { resources, validate_only } = request;
         let duplicates = Duplicates::among(resources.iter().map(|(resource, _)| resource));
         let replace = |(resource, values): (ConfigResource, Vec<_>)| {
@@ -64,7 +64,7 @@ impl Controller {
         resource: &ConfigResource,
         values: Vec<KeyValue>,
         draft: &mut Draft,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ApiError> {
         check_exists(resource, draft)?;
         let before = held(resource, draft);
         let wanted: BTreeSet<Arc<str>> = values.iter().map(|(key, _)| key.clone()).collect();
@@ -83,7 +83,7 @@ impl Controller {
         &self,
         request: IncrementalAlterConfigs,
         draft: &mut Draft,
-    ) -> Vec<Result<(), Refusal>> {
+    ) -> Vec<Result<(), ApiError>> {
         let IncrementalAlterConfigs { resources, validate_only } = request;
         let duplicates = Duplicates::among(resources.iter().map(|(resource, _)| resource));
         let change = |(resource, changes): (ConfigResource, Vec<ConfigChange>)| {
@@ -98,7 +98,7 @@ impl Controller {
         resource: &ConfigResource,
         changes: &[ConfigChange],
         draft: &mut Draft,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ApiError> {
         check_exists(resource, draft)?;
         let before = held(resource, draft);
         let duplicates = Duplicates::among(changes.iter().map(|change| &change.key));
@@ -119,7 +119,7 @@ impl Controller {
         resource: &ConfigResource,
         change: &ConfigChange,
         draft: &mut Draft,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ApiError> {
         change.value.iter().try_for_each(|value| check_length(&change.key, value))?;
         let current = draft.image().configs().value(resource, &change.key).cloned();
         let value = self.rules.apply(resource, change, current.as_deref())?;
@@ -133,7 +133,7 @@ impl Controller {
         &self,
         resource: &ConfigResource,
         draft: &Draft,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ApiError> {
         self.rules.check(resource, &held(resource, draft))
     }
 }
@@ -141,13 +141,13 @@ impl Controller {
 /// The maximum length of a value: the longest string that Kafka clients can decode.
 const VALUE_BYTES_MAX: usize = i16::MAX as usize;
 
-fn check_length(key: &str, value: &str) -> Result<(), Refusal> {
+fn check_length(key: &str, value: &str) -> Result<(), ApiError> {
     if value.len() <= VALUE_BYTES_MAX {
         return Ok(());
     }
     let message =
         format!("the value of {key} has {} bytes; the maximum is {VALUE_BYTES_MAX}", value.len());
-    Err(Refusal::new(ErrorCode::InvalidConfig, message))
+    Err(ApiError::new(ErrorCode::InvalidConfig, message))
 }
 
 fn held(resource: &ConfigResource, draft: &Draft) -> Arc<ConfigValues> {
@@ -161,9 +161,9 @@ fn set(resource: &ConfigResource, key: &Arc<str>, value: Option<Arc<str>>, draft
     }
 }
 
-fn check_exists(resource: &ConfigResource, draft: &Draft) -> Result<(), Refusal> {
+fn check_exists(resource: &ConfigResource, draft: &Draft) -> Result<(), ApiError> {
     let (image, name) = (draft.image(), &*resource.name);
-    let refuse = |code, message: String| Err(Refusal::new(code, message));
+    let refuse = |code, message: String| Err(ApiError::new(code, message));
     match resource.kind {
         ResourceKind::Topic if image.topic(name).is_none() => {
             refuse(ErrorCode::UnknownTopicOrPartition, format!("topic {name:?} does not exist"))
@@ -183,8 +183,8 @@ fn check_exists(resource: &ConfigResource, draft: &Draft) -> Result<(), Refusal>
     }
 }
 
-fn no_value(key: &str) -> Refusal {
-    Refusal::new(ErrorCode::InvalidRequest, format!("configuration key {key} has no value"))
+fn no_value(key: &str) -> ApiError {
+    ApiError::new(ErrorCode::InvalidRequest, format!("configuration key {key} has no value"))
 }
 
 /// Returns the resource's name for error messages.

@@ -9,7 +9,7 @@ use protocol::ids::NodeId;
 use protocol::{ErrorCode, cordon};
 
 use super::draft::Draft;
-use super::{Controller, Refusal, assignment};
+use super::{ApiError, Controller, assignment};
 use crate::metadata::codec::structs;
 use crate::metadata::{Broker, ConfigRecord, ConfigResource};
 
@@ -32,11 +32,11 @@ structs! {
 pub(super) type Reports = BTreeMap<NodeId, BrokerCordoned>;
 
 impl Controller {
-    pub(super) fn note_cordoned(&mut self, report: BrokerCordoned) -> Result<(), Refusal> {
+    pub(super) fn note_cordoned(&mut self, report: BrokerCordoned) -> Result<(), ApiError> {
         let brokers = self.image.brokers();
         if brokers.get(report.id).is_none_or(|broker| broker.epoch != report.epoch) {
             let message = format!("broker {} is not registered with this epoch", report.id);
-            return Err(Refusal::new(ErrorCode::StaleBrokerEpoch, message));
+            return Err(ApiError::new(ErrorCode::StaleBrokerEpoch, message));
         }
         self.cordons.retain(|id, _| brokers.get(*id).is_some());
         self.cordons.insert(report.id, report);
@@ -62,7 +62,7 @@ impl Controller {
 pub(super) fn check<'a>(
     added: impl IntoIterator<Item = &'a NodeId>,
     cordoned: &BTreeSet<NodeId>,
-) -> Result<(), Refusal> {
+) -> Result<(), ApiError> {
     match added.into_iter().find(|id| cordoned.contains(id)) {
         None => Ok(()),
         Some(id) => Err(assignment::invalid(format!(

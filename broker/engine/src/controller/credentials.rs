@@ -6,7 +6,7 @@ use protocol::ErrorCode;
 use protocol::sasl::scram::ScramHash;
 
 use super::draft::Draft;
-use super::{Controller, Refusal};
+use super::{ApiError, Controller};
 use crate::metadata::codec::structs;
 use crate::metadata::{MetadataVersion, ScramCredential, ScramCredentialRecord};
 
@@ -36,19 +36,19 @@ impl Controller {
         &self,
         request: AlterCredentials,
         draft: &mut Draft,
-    ) -> Vec<Result<(), Refusal>> {
+    ) -> Vec<Result<(), ApiError>> {
         let change = |change| draft.attempt(false, |draft| alter_one(change, draft));
         request.users.into_iter().map(change).collect()
     }
 }
 
-fn alter_one(change: UserChange, draft: &mut Draft) -> Result<(), Refusal> {
+fn alter_one(change: UserChange, draft: &mut Draft) -> Result<(), ApiError> {
     check_level(draft, "users")?;
     let UserChange { user, credentials } = change;
     for (hash, credential) in credentials {
         if credential.is_none() && draft.image().users().credential(&user, hash).is_none() {
             let message = format!("user {user:?} has no {} credential", hash.mechanism());
-            return Err(Refusal::new(ErrorCode::ResourceNotFound, message));
+            return Err(ApiError::new(ErrorCode::ResourceNotFound, message));
         }
         draft.add(ScramCredentialRecord { user: user.clone(), hash, credential });
     }
@@ -56,12 +56,12 @@ fn alter_one(change: UserChange, draft: &mut Draft) -> Result<(), Refusal> {
 }
 
 /// Checks that every node of the cluster understands records about `what`.
-pub(super) fn check_level(draft: &Draft, what: &str) -> Result<(), Refusal> {
+pub(super) fn check_level(draft: &Draft, what: &str) -> Result<(), ApiError> {
     if draft.image().features().metadata_version() >= MetadataVersion::SECURITY {
         return Ok(());
     }
     let message = format!(
         "{what} are not enabled in this cluster yet. Once all nodes run this release, run `sapwood cluster upgrade`"
     );
-    Err(Refusal::new(ErrorCode::UnsupportedVersion, message))
+    Err(ApiError::new(ErrorCode::UnsupportedVersion, message))
 }

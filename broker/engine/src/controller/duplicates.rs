@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use protocol::ErrorCode;
 
-use super::Refusal;
+use super::ApiError;
 
 /// The duplicate items of a request.
 pub(super) struct Duplicates<T>(BTreeSet<T>);
@@ -19,11 +19,11 @@ impl<T: Ord + Clone> Duplicates<T> {
     }
 
     /// Returns an error if `name` is a duplicate. `what` describes it in the message.
-    pub(super) fn check(&self, name: &T, what: impl FnOnce() -> String) -> Result<(), Refusal> {
+    pub(super) fn check(&self, name: &T, what: impl FnOnce() -> String) -> Result<(), ApiError> {
         if !self.0.contains(name) {
             return Ok(());
         }
         let message = format!("{} is in the request more than once", what());
-        Err(Refusal::new(ErrorCode::InvalidRequest, message))
+        Err(ApiError::new(ErrorCode::InvalidRequest, message))
     }
 }

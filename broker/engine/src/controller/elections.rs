@@ -7,7 +7,7 @@ use protocol::ids::{NodeId, PartitionIndex};
 
 use super::draft::Draft;
 use super::leaders::Settled;
-use super::{Controller, Refusal};
+use super::{ApiError, Controller};
 use crate::machine::Instant;
 use crate::metadata::codec::structs;
 use crate::metadata::{Partition, Topic};
@@ -50,7 +50,7 @@ pub struct Election {
     /// The partition.
     pub partition: PartitionIndex,
     /// The error if there is no new leader.
-    pub outcome: Result<(), Refusal>,
+    pub outcome: Result<(), ApiError>,
 }
 
 structs! {
@@ -87,7 +87,7 @@ impl Controller {
             let outcome = elect(&topic, partition, draft, |found, draft| {
                 if only_if_enabled && !allows_unclean(&topic, draft) {
                     let message = "unclean.leader.election.enable is false for this topic";
-                    return Err(Refusal::new(ErrorCode::EligibleLeadersNotAvailable, message));
+                    return Err(ApiError::new(ErrorCode::EligibleLeadersNotAvailable, message));
                 }
                 let brokers = draft.image().brokers();
                 elect_unclean(found, &replicas, |id| brokers.may_lead(id))
@@ -144,13 +144,13 @@ fn elect(
     name: &str,
     index: PartitionIndex,
     draft: &mut Draft,
-    choose: impl FnOnce(&Partition, &Draft) -> Result<Settled, Refusal>,
-) -> Result<(), Refusal> {
+    choose: impl FnOnce(&Partition, &Draft) -> Result<Settled, ApiError>,
+) -> Result<(), ApiError> {
     let image = draft.image().clone();
     let found = image.topic(name).and_then(|topic| Some((topic, topic.partition(index)?)));
     let Some((topic, partition)) = found else {
         let message = format!("partition {name}-{index} does not exist");
-        return Err(Refusal::new(ErrorCode::UnknownTopicOrPartition, message));
+        return Err(ApiError::new(ErrorCode::UnknownTopicOrPartition, message));
     };
     let settled = choose(partition, draft)?;
     draft.add(settled.record(topic.id, index, partition));
@@ -160,11 +160,11 @@ fn elect(
 fn elect_preferred(
     partition: &Partition,
     able: impl Fn(NodeId) -> bool,
-) -> Result<Settled, Refusal> {
+) -> Result<Settled, ApiError> {
     let preferred = partition.replicas.first().copied();
     if partition.leader == preferred {
         let message = "the preferred replica is already the leader";
-        return Err(Refusal::new(ErrorCode::ElectionNotNeeded, message));
+        return Err(ApiError::new(ErrorCode::ElectionNotNeeded, message));
     }
     let may = preferred.filter(|id| partition.isr.contains(id) && able(*id));
     match may {
@@ -174,7 +174,7 @@ fn elect_preferred(
             eligible: partition.eligible.clone(),
             new_leadership: true,
         }),
-        None => Err(Refusal::new(
+        None => Err(ApiError::new(
             ErrorCode::PreferredLeaderNotAvailable,
             "the preferred replica is not alive or not in sync",
         )),
@@ -186,9 +186,9 @@ fn elect_unclean(
     partition: &Partition,
     ranked: &[NodeId],
     alive: impl Fn(NodeId) -> bool,
-) -> Result<Settled, Refusal> {
+) -> Result<Settled, ApiError> {
     if partition.leader.is_some() {
-        return Err(Refusal::new(
+        return Err(ApiError::new(
             ErrorCode::ElectionNotNeeded,
             "the partition already has a leader",
         ));
@@ -206,7 +206,7 @@ fn elect_unclean(
     let ranked: Vec<NodeId> = ranked.iter().copied().filter(is_replica).collect();
     let Some(leader) = candidates(&ranked) else {
         let message = "no live replica has reported its log end offset";
-        return Err(Refusal::new(ErrorCode::EligibleLeadersNotAvailable, message));
+        return Err(ApiError::new(ErrorCode::EligibleLeadersNotAvailable, message));
     };
     // The records that the new leader lacks are abandoned, so replicas that have them are no longer eligible.
     Ok(Settled {

@@ -4,7 +4,7 @@ use protocol::ids::{NodeId, PartitionIndex, TopicId};
 
 use super::draft::Draft;
 use super::leaders::{ClusterEvent, settled};
-use super::{Controller, Refusal, brokers};
+use super::{ApiError, Controller, brokers};
 use crate::metadata::codec::structs;
 
 /// A report that a broker cannot serve some of its replicas until it restarts.
@@ -42,7 +42,7 @@ impl Controller {
         &self,
         request: &ReplicasFailed,
         draft: &mut Draft,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ApiError> {
         brokers::check_epoch(request.id, request.epoch, draft)?;
         settle_each(&request.partitions, ClusterEvent::Failed(request.id), draft);
         Ok(())
@@ -53,7 +53,7 @@ impl Controller {
         &self,
         request: &ReplicasLost,
         draft: &mut Draft,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ApiError> {
         brokers::check_epoch(request.id, request.epoch, draft)?;
         settle_each(&request.partitions, ClusterEvent::Emptied(request.id), draft);
         Ok(())

@@ -6,7 +6,7 @@ use protocol::ErrorCode;
 use protocol::ids::NodeId;
 
 use super::draft::Draft;
-use super::{AlterCredentials, Controller, Refusal, UserChange};
+use super::{AlterCredentials, ApiError, Controller, UserChange};
 use crate::metadata::codec::structs;
 use crate::metadata::{
     ClusterRecord, FeatureRecord, KnownFeature, LINK_VERSION, METADATA_VERSION, MetadataVersion,
@@ -66,10 +66,10 @@ impl Controller {
         &self,
         request: Bootstrap,
         draft: &mut Draft,
-    ) -> Result<Arc<str>, Refusal> {
+    ) -> Result<Arc<str>, ApiError> {
         let Bootstrap { cluster_id: wanted, fresh_cluster_id } = request;
         match (draft.image().cluster_id(), wanted) {
-            (Some(held), Some(wanted)) if *held != *wanted => Err(Refusal::new(
+            (Some(held), Some(wanted)) if *held != *wanted => Err(ApiError::new(
                 ErrorCode::InconsistentClusterId,
                 format!("the cluster id is {held}, not {wanted}"),
             )),
@@ -94,7 +94,7 @@ impl Controller {
         &self,
         request: BootstrapWithUsers,
         draft: &mut Draft,
-    ) -> Result<Arc<str>, Refusal> {
+    ) -> Result<Arc<str>, ApiError> {
         let is_new = draft.image().cluster_id().is_none();
         let cluster_id = self.bootstrap(request.cluster, draft)?;
         if is_new {
@@ -108,7 +108,7 @@ impl Controller {
         &self,
         request: UpdateFeatures,
         draft: &mut Draft,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ApiError> {
         let UpdateFeatures { updates, validate_only, known } = request;
         draft.attempt(validate_only, |draft| {
             updates.into_iter().try_for_each(|update| self.update_one(update, &known, draft))
@@ -120,7 +120,7 @@ impl Controller {
         update: FeatureUpdate,
         known: &[(NodeId, Vec<KnownFeature>)],
         draft: &mut Draft,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ApiError> {
         let image = draft.image();
         let held = image.features().level(&update.name);
         let FeatureUpdate { name, level, allow_downgrade } = update;
@@ -132,11 +132,11 @@ impl Controller {
             let message = format!(
                 "feature {name} is at level {held}; lowering it requires an explicit downgrade"
             );
-            return Err(Refusal::new(ErrorCode::InvalidUpdateVersion, message));
+            return Err(ApiError::new(ErrorCode::InvalidUpdateVersion, message));
         }
         if level > held && allow_downgrade {
             let message = format!("feature {name} is at level {held}; {level} is not a downgrade");
-            return Err(Refusal::new(ErrorCode::InvalidUpdateVersion, message));
+            return Err(ApiError::new(ErrorCode::InvalidUpdateVersion, message));
         }
         let is_before_security =
             *name == *METADATA_VERSION && level < MetadataVersion::SECURITY.level();
@@ -144,14 +144,14 @@ impl Controller {
             let message = format!(
                 "feature {name} cannot be set to level {level} while the cluster has users, access control lists or quotas"
             );
-            return Err(Refusal::new(ErrorCode::InvalidUpdateVersion, message));
+            return Err(ApiError::new(ErrorCode::InvalidUpdateVersion, message));
         }
         let disables_links = is_before_security || (*name == *LINK_VERSION && level == 0);
         if disables_links && !image.links().is_empty() {
             let message = format!(
                 "feature {name} cannot be set to level {level} while the cluster has links; finish them first"
             );
-            return Err(Refusal::new(ErrorCode::InvalidUpdateVersion, message));
+            return Err(ApiError::new(ErrorCode::InvalidUpdateVersion, message));
         }
         if level != held {
             draft.add(FeatureRecord { name, level });
@@ -161,8 +161,8 @@ impl Controller {
 }
 
 /// Checks that a node supports the level, since it could not run otherwise.
-fn check_known(node: &str, known: &[KnownFeature], name: &str, level: i16) -> Result<(), Refusal> {
-    let refuse = |message| Err(Refusal::new(ErrorCode::InvalidUpdateVersion, message));
+fn check_known(node: &str, known: &[KnownFeature], name: &str, level: i16) -> Result<(), ApiError> {
+    let refuse = |message| Err(ApiError::new(ErrorCode::InvalidUpdateVersion, message));
     match known.iter().find(|known| known.name == name) {
         Some(known) if known.levels.contains(&level) => Ok(()),
         Some(KnownFeature { levels, .. }) => refuse(format!(

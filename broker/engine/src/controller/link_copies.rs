@@ -12,7 +12,7 @@ use super::draft::Draft;
 use super::links::{NOT_SELECTED, check_unlinked, find_link, stop_topic};
 use super::request::reviewed;
 use super::{
-    ConfigChange, Controller, MorePartitions, NewTopic, QuotaChange, Refusal, StopLinkedTopic,
+    ApiError, ConfigChange, Controller, MorePartitions, NewTopic, QuotaChange, StopLinkedTopic,
     acls, quotas,
 };
 use crate::machine::Now;
@@ -91,7 +91,7 @@ impl Controller {
         now: Now,
         request: &CopyTopics,
         draft: &mut Draft,
-    ) -> Result<CopiedTopics, Refusal> {
+    ) -> Result<CopiedTopics, ApiError> {
         let chosen_factor = find_link(&request.link, draft.image())?.spec.replication_factor;
         let first = LinkedTopic {
             link: request.link.clone(),
@@ -133,11 +133,11 @@ impl Controller {
         chosen_factor: Option<i16>,
         total: &mut usize,
         draft: &mut Draft,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ApiError> {
         let id = if source.source_id == TopicId::ZERO { source.fresh_id } else { source.source_id };
         if let Some(other) = draft.image().topics().by_id(id) {
             let message = format!("topic {} already has its id {id}", other.name);
-            return Err(Refusal::new(ErrorCode::TopicAlreadyExists, message));
+            return Err(ApiError::new(ErrorCode::TopicAlreadyExists, message));
         }
         let wanted = total.saturating_add(usize::try_from(source.partitions).unwrap_or(0));
         self.check_partitions_per_request(wanted)?;
@@ -167,7 +167,7 @@ impl Controller {
         topic: &Topic,
         total: &mut usize,
         draft: &mut Draft,
-    ) -> Result<bool, Refusal> {
+    ) -> Result<bool, ApiError> {
         let Some(linked) = draft.image().links().topic(topic.id).filter(|one| *one.link == *link)
         else {
             let message = match draft.image().links().topic(topic.id) {
@@ -177,7 +177,7 @@ impl Controller {
                 None => "a topic of that name exists here; delete it, or exclude it from the link"
                     .into(),
             };
-            return Err(Refusal::new(ErrorCode::TopicAlreadyExists, message));
+            return Err(ApiError::new(ErrorCode::TopicAlreadyExists, message));
         };
         let linked = linked.clone();
         if !linked.state.is_copy()
@@ -212,7 +212,7 @@ impl Controller {
         let held =
             |draft: &Draft| draft.image().configs().of(&resource).cloned().unwrap_or_default();
         let before = held(draft);
-        let mut report = |refusal: Refusal| {
+        let mut report = |refusal: ApiError| {
             let (name, why) = (&source.name, refusal.message);
             copied.problems.push(format!("a setting of topic {name} is not copied: {why}"));
         };
@@ -254,7 +254,7 @@ pub(super) fn check_copied_configs(
     before: &ConfigValues,
     after: &ConfigValues,
     image: &Image,
-) -> Result<(), Refusal> {
+) -> Result<(), ApiError> {
     let topic = image.topic(&resource.name).filter(|_| resource.kind == ResourceKind::Topic);
     let Some(topic) = topic else { return Ok(()) };
     let linked = image.links().topic(topic.id);
@@ -271,7 +271,7 @@ fn is_local(key: &str) -> bool {
     key.ends_with(".replication.throttled.replicas") || key.ends_with(".placement.constraints")
 }
 
-pub(super) fn copy_items(request: CopyItems, draft: &mut Draft) -> Result<Vec<String>, Refusal> {
+pub(super) fn copy_items(request: CopyItems, draft: &mut Draft) -> Result<Vec<String>, ApiError> {
     let CopyItems { link, changes } = request;
     find_link(&link, draft.image())?;
     let problems = changes.into_iter().filter_map(|change| {
@@ -282,12 +282,12 @@ pub(super) fn copy_items(request: CopyItems, draft: &mut Draft) -> Result<Vec<St
     Ok(problems.collect())
 }
 
-fn copy_item(link: &Arc<str>, change: ItemChange, draft: &mut Draft) -> Result<(), Refusal> {
+fn copy_item(link: &Arc<str>, change: ItemChange, draft: &mut Draft) -> Result<(), ApiError> {
     let ItemChange { item, is_present, quota } = change;
     let is_owned = match draft.image().links().owner(&item) {
         Some(other) if *other != **link => {
             let message = format!("link {other:?} has already copied it");
-            return Err(Refusal::new(ErrorCode::DuplicateResource, message));
+            return Err(ApiError::new(ErrorCode::DuplicateResource, message));
         }
         None if !is_present => return Ok(()),
         owner => owner.is_some(),

@@ -9,7 +9,7 @@ use protocol::link::{LinkSpec, LinkState};
 
 use super::credentials::check_level;
 use super::draft::Draft;
-use super::{Refusal, topics};
+use super::{ApiError, topics};
 use crate::machine::Now;
 use crate::metadata::codec::structs;
 use crate::metadata::{
@@ -92,7 +92,7 @@ structs! {
     RaiseLeaderEpochs { partitions }
 }
 
-pub(super) fn put(request: PutLink, draft: &mut Draft) -> Result<(), Refusal> {
+pub(super) fn put(request: PutLink, draft: &mut Draft) -> Result<(), ApiError> {
     let PutLink { spec, source_cluster_id, is_new } = request;
     let (image, name) = (draft.image(), Arc::<str>::from(spec.name.as_str()));
     check_level(draft, "links")?;
@@ -118,14 +118,14 @@ pub(super) fn put(request: PutLink, draft: &mut Draft) -> Result<(), Refusal> {
     Ok(())
 }
 
-fn check_new(name: &str, image: &Image) -> Result<(), Refusal> {
+fn check_new(name: &str, image: &Image) -> Result<(), ApiError> {
     if image.links().get(name).is_some() {
         let message = format!("link {name:?} already exists");
-        return Err(Refusal::new(ErrorCode::DuplicateResource, message));
+        return Err(ApiError::new(ErrorCode::DuplicateResource, message));
     }
     if image.links().iter().count() >= LINKS_MAX {
         let message = format!("a cluster may have at most {LINKS_MAX} links; finish one first");
-        return Err(Refusal::new(ErrorCode::PolicyViolation, message));
+        return Err(ApiError::new(ErrorCode::PolicyViolation, message));
     }
     Ok(())
 }
@@ -134,7 +134,7 @@ pub(super) fn change_state(
     now: Now,
     request: &ChangeLinkState,
     draft: &mut Draft,
-) -> Result<(), Refusal> {
+) -> Result<(), ApiError> {
     let link = Arc::clone(find_link(&request.link, draft.image())?);
     check_others(request, draft.image())?;
     draft.attempt(false, |draft| {
@@ -162,7 +162,7 @@ pub(super) fn change_state(
 }
 
 /// Rejects a request that another command has overtaken. Two partial switches could otherwise each leave the groups to the other.
-fn check_others(request: &ChangeLinkState, image: &Image) -> Result<(), Refusal> {
+fn check_others(request: &ChangeLinkState, image: &Image) -> Result<(), ApiError> {
     let Some(are_joined) = request.others_are_joined else { return Ok(()) };
     let named: BTreeSet<TopicId> = request.topics.iter().map(|(id, _)| *id).collect();
     let others = image.links().topics_of(&request.link).filter(|(id, _)| !named.contains(id));
@@ -171,7 +171,7 @@ fn check_others(request: &ChangeLinkState, image: &Image) -> Result<(), Refusal>
         states.contains(&LinkState::Switching) || states.contains(&LinkState::SwitchingBack);
     if is_held || states.contains(&LinkState::Joined) != are_joined {
         let message = "another command is changing other topics of the link; try again";
-        return Err(Refusal::new(ErrorCode::InvalidUpdateVersion, message));
+        return Err(ApiError::new(ErrorCode::InvalidUpdateVersion, message));
     }
     Ok(())
 }
@@ -182,7 +182,7 @@ fn check_transition(
     topic: &Topic,
     since: TimestampMs,
     image: &Image,
-) -> Result<LinkedTopic, Refusal> {
+) -> Result<LinkedTopic, ApiError> {
     let (ChangeLinkState { link, to, .. }, name) = (request, &topic.name);
     let Some(was) = image.links().topic(topic.id).filter(|was| was.link == *link) else {
         return Err(invalid(format!("topic {name} does not belong to link {link:?}")));
@@ -190,7 +190,7 @@ fn check_transition(
     let state = was.state;
     if was.since != since {
         let message = format!("another command has changed topic {name}; it is now {state}");
-        return Err(Refusal::new(ErrorCode::InvalidUpdateVersion, message));
+        return Err(ApiError::new(ErrorCode::InvalidUpdateVersion, message));
     }
     if !state.may_become(*to) {
         return Err(invalid(format!("topic {name} cannot go from {state} to {to}")));
@@ -217,7 +217,7 @@ fn reserve_producer_ids(link: &Link, first: ProducerId, draft: &mut Draft) {
     }
 }
 
-pub(super) fn finish(request: &FinishLink, draft: &mut Draft) -> Result<(), Refusal> {
+pub(super) fn finish(request: &FinishLink, draft: &mut Draft) -> Result<(), ApiError> {
     let image = draft.image().clone();
     find_link(&request.link, &image)?;
     let linked = image.links().topics_of(&request.link);
@@ -248,7 +248,7 @@ pub(super) fn stop_topic(request: StopLinkedTopic, draft: &mut Draft) -> bool {
     true
 }
 
-pub(super) fn raise_epochs(request: &RaiseLeaderEpochs, draft: &mut Draft) -> Result<(), Refusal> {
+pub(super) fn raise_epochs(request: &RaiseLeaderEpochs, draft: &mut Draft) -> Result<(), ApiError> {
     let mut outcome = Ok(());
     for ((id, index), above) in &request.partitions {
         if *above > EPOCH_MAX {
@@ -291,9 +291,9 @@ fn highest_epoch(topic: &Topic) -> LeaderEpoch {
 }
 
 /// Returns the link with this name.
-pub fn find_link<'a>(name: &str, image: &'a Image) -> Result<&'a Arc<Link>, Refusal> {
+pub fn find_link<'a>(name: &str, image: &'a Image) -> Result<&'a Arc<Link>, ApiError> {
     image.links().get(name).ok_or_else(|| {
-        Refusal::new(ErrorCode::ResourceNotFound, format!("link {name:?} does not exist"))
+        ApiError::new(ErrorCode::ResourceNotFound, format!("link {name:?} does not exist"))
     })
 }
 
@@ -304,7 +304,7 @@ pub fn check_unlinked(
     what: &str,
     remedy: &str,
     image: &Image,
-) -> Result<(), Refusal> {
+) -> Result<(), ApiError> {
     let Some(linked) = image.links().topic(topic.id) else { return Ok(()) };
     let source = image.links().get(&linked.link).map_or("", |link| link.spec.bootstrap.as_str());
     let advice = match linked.state.is_copy() {
@@ -315,12 +315,12 @@ pub fn check_unlinked(
 }
 
 /// Returns the error for a local change to a linked topic.
-pub(super) fn refuse_local_change(topic: &Topic, advice: &str, image: &Image) -> Refusal {
+pub(super) fn refuse_local_change(topic: &Topic, advice: &str, image: &Image) -> ApiError {
     let link = image.links().topic(topic.id).map_or("", |linked| &*linked.link);
     let message = format!("topic {} belongs to link {link:?}: {advice}", topic.name);
-    Refusal::new(ErrorCode::PolicyViolation, message)
+    ApiError::new(ErrorCode::PolicyViolation, message)
 }
 
-fn invalid(message: String) -> Refusal {
-    Refusal::new(ErrorCode::InvalidRequest, message)
+fn invalid(message: String) -> ApiError {
+    ApiError::new(ErrorCode::InvalidRequest, message)
 }

@@ -47,7 +47,6 @@ mod producer_ids;
 mod quotas;
 mod reachability;
 mod reassignments;
-mod refusal;
 mod request;
 pub mod sessions;
 mod submit_error;
@@ -63,6 +62,7 @@ use protocol::ids::{NodeId, PartitionIndex, TopicId};
 use crate::machine::{Instant, Machine, Now, Out, Ticket};
 use crate::metadata::{Image, KNOWN_FEATURES, KnownFeature, Record};
 
+pub use crate::machine::ApiError;
 pub use acls::{CreateAcls, DeleteAcls};
 pub use active::{ActiveController, Answered, LogSpace, Proposal, Submission};
 pub use brokers::{BrokerGone, Heartbeat, HeartbeatReply, RegisterBroker, UnregisterBroker};
@@ -83,7 +83,6 @@ pub use producer_ids::{AllocateProducerIds, PRODUCER_IDS_BLOCK, ProducerIdBlock}
 pub use quotas::{AlterQuotas, QuotaChange};
 pub use reachability::BrokersUnreachable;
 pub use reassignments::{AlterReassignments, BalanceReplicas, Reassign};
-pub use refusal::Refusal;
 pub use request::{Ask, Reply, Request};
 pub use submit_error::SubmitError;
 pub use tokens::{ChangeToken, TokenChange};
@@ -172,7 +171,7 @@ pub enum Input {
 
 /// A reply from the controller.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Answer {
+pub struct Response {
     /// The ticket of the request.
     pub ticket: Ticket,
     /// The reply.
@@ -209,7 +208,7 @@ impl Controller {
 impl Machine for Controller {
     type Input = Input;
     type Record = Record;
-    type Output = Answer;
+    type Output = Response;
 
     fn handle(&mut self, now: Now, input: Input, out: &mut Out<Self>) {
         let mut draft = Draft::new(&self.image, Arc::clone(&self.rules), self.options.local);
@@ -218,7 +217,7 @@ impl Machine for Controller {
         }
         let answer = match input {
             Input::Request(ticket, request) => {
-                Some(Answer { ticket, reply: self.decide(now, request, &mut draft) })
+                Some(Response { ticket, reply: self.decide(now, request, &mut draft) })
             }
             Input::Tick => {
                 self.fence_expired_brokers(now, &mut draft);

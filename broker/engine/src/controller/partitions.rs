@@ -9,7 +9,7 @@ use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicId, TopicName};
 use super::draft::Draft;
 use super::eligible::{Next, eligible};
 use super::topics;
-use super::{Controller, Duplicates, Refusal, assignment, completion, cordons, placement};
+use super::{ApiError, Controller, Duplicates, assignment, completion, cordons, placement};
 use crate::metadata::codec::structs;
 use crate::metadata::{Partition, PartitionChangeRecord, Topic, TopicRef};
 
@@ -87,7 +87,7 @@ impl Controller {
         &self,
         request: CreatePartitions,
         draft: &mut Draft,
-    ) -> Vec<Result<(), Refusal>> {
+    ) -> Vec<Result<(), ApiError>> {
         let CreatePartitions { topics, validate_only } = request;
         let duplicates = Duplicates::among(topics.iter().map(|topic| &topic.name));
         let mut total = 0;
@@ -107,7 +107,7 @@ impl Controller {
         request: &MorePartitions,
         total: &mut usize,
         draft: &mut Draft,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ApiError> {
         let topic = topics::find(&TopicRef::Name(request.name.clone()), draft)?.clone();
         let more = additional_partitions(request, &topic)?;
         *total += more;
@@ -141,7 +141,7 @@ impl Controller {
         &self,
         request: &AlterPartition,
         draft: &mut Draft,
-    ) -> Result<Vec<Result<PartitionState, Refusal>>, Refusal> {
+    ) -> Result<Vec<Result<PartitionState, ApiError>>, ApiError> {
         super::brokers::check_epoch(request.broker, request.broker_epoch, draft)?;
         draft.heard_of(request.broker);
         let alter = |change| alter_one(request.broker, change, draft);
@@ -149,7 +149,7 @@ impl Controller {
     }
 }
 
-fn additional_partitions(request: &MorePartitions, topic: &Topic) -> Result<usize, Refusal> {
+fn additional_partitions(request: &MorePartitions, topic: &Topic) -> Result<usize, ApiError> {
     check_may_grow(&topic.name)?;
     let (has, wanted) = (topic.partitions.len(), request.count);
     let more = usize::try_from(wanted).ok().and_then(|wanted| wanted.checked_sub(has));
@@ -158,20 +158,20 @@ fn additional_partitions(request: &MorePartitions, topic: &Topic) -> Result<usiz
             "topic {} already has {has} partition(s); the new count {wanted} must be higher",
             topic.name
         );
-        Refusal::new(ErrorCode::InvalidPartitions, message)
+        ApiError::new(ErrorCode::InvalidPartitions, message)
     })
 }
 
 /// Checks that a topic may get more partitions. Internal topics may not: the partition count determines where each group or transactional
 /// id is stored, so after a change almost all ids would be looked up in the wrong partition.
-fn check_may_grow(topic: &TopicName) -> Result<(), Refusal> {
+fn check_may_grow(topic: &TopicName) -> Result<(), ApiError> {
     if !topic.is_internal() {
         return Ok(());
     }
     let message = format!(
         "the number of partitions of {topic} cannot change: it determines where each group or transactional id is stored"
     );
-    Err(Refusal::new(ErrorCode::InvalidPartitions, message))
+    Err(ApiError::new(ErrorCode::InvalidPartitions, message))
 }
 
 fn check_added(
@@ -179,13 +179,13 @@ fn check_added(
     more: usize,
     topic: &Topic,
     draft: &Draft,
-) -> Result<(), Refusal> {
+) -> Result<(), ApiError> {
     if assignments.len() != more {
         let message = format!(
             "expected {more} replica assignment(s), one per new partition, but got {}",
             assignments.len()
         );
-        return Err(Refusal::new(ErrorCode::InvalidReplicaAssignment, message));
+        return Err(ApiError::new(ErrorCode::InvalidReplicaAssignment, message));
     }
     assignment::check(assignments, topic.replication_factor(), draft.image().brokers())
 }
@@ -195,11 +195,11 @@ fn alter_one(
     broker: NodeId,
     change: &IsrChange,
     draft: &mut Draft,
-) -> Result<PartitionState, Refusal> {
+) -> Result<PartitionState, ApiError> {
     let topic = topics::find(&TopicRef::Id(change.topic_id), draft)?.clone();
     let Some(partition) = topic.partition(change.partition) else {
         let message = format!("topic {} has no partition {}", topic.name, change.partition);
-        return Err(Refusal::new(ErrorCode::UnknownTopicOrPartition, message));
+        return Err(ApiError::new(ErrorCode::UnknownTopicOrPartition, message));
     };
     check_proposal(broker, change, &topic, partition)?;
     check_proposed(change, &topic.name, partition, draft)?;
@@ -228,13 +228,13 @@ fn check_proposal(
     change: &IsrChange,
     topic: &Topic,
     partition: &Partition,
-) -> Result<(), Refusal> {
+) -> Result<(), ApiError> {
     let refuse = |code, what: &str| {
         let message = format!(
             "broker {broker} cannot change the ISR of {}-{}: {what}",
             topic.name, change.partition
         );
-        Err(Refusal::new(code, message))
+        Err(ApiError::new(code, message))
     };
     // If the broker has newer epochs, this controller has been replaced.
     let ahead = change.leader_epoch > partition.leader_epoch
@@ -260,7 +260,7 @@ fn check_proposed(
     topic: &TopicName,
     partition: &Partition,
     draft: &Draft,
-) -> Result<(), Refusal> {
+) -> Result<(), ApiError> {
     let distinct: BTreeSet<&NodeId> = change.isr.iter().collect();
     let are_replicas = change.isr.iter().all(|id| partition.replicas.contains(id));
     let with_leader = partition.leader.is_some_and(|leader| change.isr.contains(&leader));
@@ -269,7 +269,7 @@ fn check_proposed(
             "invalid ISR {:?} for {topic}-{}: must be distinct replicas and include the leader",
             change.isr, change.partition
         );
-        return Err(Refusal::new(ErrorCode::InvalidRequest, message));
+        return Err(ApiError::new(ErrorCode::InvalidRequest, message));
     }
     // Only joining replicas are checked. One that stays in the ISR has every acknowledged record, whatever its broker's status.
     for id in change.isr.iter().filter(|id| !partition.isr.contains(id)) {
@@ -277,7 +277,7 @@ fn check_proposed(
         let epoch = heard.map_or(-1, |(_, epoch)| *epoch);
         draft.image().brokers().check_in_sync(*id, Some(epoch)).map_err(|why| {
             let message = format!("broker {id} cannot join the ISR: it {why}");
-            Refusal::new(ErrorCode::IneligibleReplica, message)
+            ApiError::new(ErrorCode::IneligibleReplica, message)
         })?;
     }
     Ok(())

@@ -6,7 +6,7 @@ use protocol::ErrorCode;
 use protocol::ids::{NodeId, PartitionIndex, TopicId};
 use protocol::placement::{self, State};
 
-use super::Refusal;
+use super::ApiError;
 use crate::metadata::{Broker, Brokers};
 
 /// The partitions to place.
@@ -29,14 +29,14 @@ pub(super) fn place(
     request: &Request,
     brokers: &Brokers,
     cordoned: &BTreeSet<NodeId>,
-) -> Result<Vec<Vec<NodeId>>, Refusal> {
+) -> Result<Vec<Vec<NodeId>>, ApiError> {
     if request.copies > brokers.len() {
         let message = format!(
             "a replication factor of {} cannot be reached: only {} broker(s) are registered",
             request.copies,
             brokers.len()
         );
-        return Err(Refusal::new(ErrorCode::InvalidReplicationFactor, message));
+        return Err(ApiError::new(ErrorCode::InvalidReplicationFactor, message));
     }
     let mut candidates: Vec<_> = brokers.iter().map(|one| candidate(one, cordoned)).collect();
     let uncordoned = brokers.len() - cordoned.len();
@@ -49,12 +49,12 @@ pub(super) fn place(
             cordoned.len(),
             brokers.len()
         );
-        return Err(Refusal::new(ErrorCode::InvalidReplicationFactor, message));
+        return Err(ApiError::new(ErrorCode::InvalidReplicationFactor, message));
     }
     if candidates.iter().all(|broker| broker.state == State::Down) {
         let message =
             "no partition can be placed: all brokers are fenced, shutting down or cordoned";
-        return Err(Refusal::new(ErrorCode::InvalidReplicationFactor, message));
+        return Err(ApiError::new(ErrorCode::InvalidReplicationFactor, message));
     }
     let start = (request.topic.0.as_u128() as usize).wrapping_add(request.first.get() as usize);
     Ok(placement::place(&candidates, start, request.partitions, request.copies))

@@ -4,7 +4,7 @@ use protocol::ErrorCode;
 use protocol::ids::{NodeId, ProducerId};
 
 use super::draft::Draft;
-use super::{Controller, Refusal};
+use super::{ApiError, Controller};
 use crate::metadata::ProducerIdsRecord;
 use crate::metadata::codec::structs;
 
@@ -39,12 +39,12 @@ impl Controller {
         &self,
         request: AllocateProducerIds,
         draft: &mut Draft,
-    ) -> Result<ProducerIdBlock, Refusal> {
+    ) -> Result<ProducerIdBlock, ApiError> {
         super::brokers::check_epoch(request.broker, request.broker_epoch, draft)?;
         let first = draft.image().producer_ids().next;
         let Some(next) = first.get().checked_add(PRODUCER_IDS_BLOCK) else {
             let message = "the cluster has no producer ids left";
-            return Err(Refusal::new(ErrorCode::UnknownServerError, message));
+            return Err(ApiError::new(ErrorCode::UnknownServerError, message));
         };
         draft.add(ProducerIdsRecord { next: ProducerId(next) });
         Ok(ProducerIdBlock { first, count: PRODUCER_IDS_BLOCK })

@@ -4,7 +4,7 @@ use protocol::ErrorCode;
 
 use super::credentials::check_level;
 use super::draft::Draft;
-use super::{Controller, Refusal};
+use super::{ApiError, Controller};
 use crate::metadata::codec::structs;
 use crate::metadata::{Quota, QuotaEntity, QuotaKey, QuotaRecord};
 
@@ -36,20 +36,20 @@ impl Controller {
         &self,
         request: AlterQuotas,
         draft: &mut Draft,
-    ) -> Vec<Result<(), Refusal>> {
+    ) -> Vec<Result<(), ApiError>> {
         let AlterQuotas { entities, validate_only } = request;
         let change = |change| draft.attempt(validate_only, |draft| alter_one(change, draft));
         entities.into_iter().map(change).collect()
     }
 }
 
-pub(super) fn alter_one(change: QuotaChange, draft: &mut Draft) -> Result<(), Refusal> {
+pub(super) fn alter_one(change: QuotaChange, draft: &mut Draft) -> Result<(), ApiError> {
     check_level(draft, "quotas")?;
     let QuotaChange { entity, quotas } = change;
     for (key, quota) in quotas {
         if quota.is_some_and(|quota| !quota.per_second().is_finite() || quota.per_second() <= 0.0) {
             let message = format!("{} must be above 0", key.name());
-            return Err(Refusal::new(ErrorCode::InvalidRequest, message));
+            return Err(ApiError::new(ErrorCode::InvalidRequest, message));
         }
         let held = draft.image().quotas().of(&entity).and_then(|held| held.get(&key)).copied();
         if held != quota {

@@ -24,7 +24,7 @@ use super::completion::{finish, is_complete, next_leadership, without};
 use super::draft::Draft;
 use super::eligible::{Next, eligible};
 use super::topics;
-use super::{Controller, Duplicates, Refusal, assignment, cordons};
+use super::{ApiError, Controller, Duplicates, assignment, cordons};
 use crate::metadata::codec::structs;
 use crate::metadata::{PartitionChangeRecord, Reassignment, TopicRef};
 
@@ -66,7 +66,7 @@ impl Controller {
         &self,
         request: AlterReassignments,
         draft: &mut Draft,
-    ) -> Vec<Result<(), Refusal>> {
+    ) -> Vec<Result<(), ApiError>> {
         let name = |one: &Reassign| (one.topic.clone(), one.partition);
         let names: Vec<_> = request.partitions.iter().map(name).collect();
         let duplicates = Duplicates::among(names.iter());
@@ -88,8 +88,8 @@ impl Controller {
         &self,
         request: BalanceReplicas,
         draft: &mut Draft,
-    ) -> Result<(), Refusal> {
-        let outdated = |why| Err(Refusal::new(ErrorCode::ReassignmentInProgress, why));
+    ) -> Result<(), ApiError> {
+        let outdated = |why| Err(ApiError::new(ErrorCode::ReassignmentInProgress, why));
         let (image, cordoned) = (draft.image().clone(), self.cordoned(draft));
         let mut partitions = image.topics().iter().flat_map(|topic| &topic.partitions);
         if partitions.any(|partition| !partition.reassignment.is_none()) {
@@ -150,7 +150,7 @@ fn check_cordons(
     request: &Reassign,
     cordoned: &BTreeSet<NodeId>,
     draft: &Draft,
-) -> Result<(), Refusal> {
+) -> Result<(), ApiError> {
     let Some(held) = draft.image().partition(&request.topic, request.partition) else {
         return Ok(());
     };
@@ -159,7 +159,7 @@ fn check_cordons(
 }
 
 /// Rejects a reassignment that changes the replication factor. Replicas that are already being removed are not counted.
-fn check_factor(request: &Reassign, draft: &Draft) -> Result<(), Refusal> {
+fn check_factor(request: &Reassign, draft: &Draft) -> Result<(), ApiError> {
     let topic = topics::find(&TopicRef::Name(request.topic.clone()), draft)?;
     let (Some(partition), Some(target)) = (topic.partition(request.partition), &request.replicas)
     else {
@@ -169,19 +169,19 @@ fn check_factor(request: &Reassign, draft: &Draft) -> Result<(), Refusal> {
         (without(&partition.replicas, &partition.reassignment.removing).len(), target.len());
     match has == gets {
         true => Ok(()),
-        false => Err(Refusal::new(
+        false => Err(ApiError::new(
             ErrorCode::InvalidReplicationFactor,
             format!("The replication factor is changed from {has} to {gets}"),
         )),
     }
 }
 
-fn reassign(request: Reassign, draft: &mut Draft) -> Result<(), Refusal> {
+fn reassign(request: Reassign, draft: &mut Draft) -> Result<(), ApiError> {
     let Reassign { topic: name, partition: index, replicas } = request;
     let topic = topics::find(&TopicRef::Name(name.clone()), draft)?.clone();
     let Some(partition) = topic.partition(index) else {
         let message = format!("topic {name} has no partition {index}");
-        return Err(Refusal::new(ErrorCode::UnknownTopicOrPartition, message));
+        return Err(ApiError::new(ErrorCode::UnknownTopicOrPartition, message));
     };
     let under_way = &partition.reassignment;
     let settled = without(&partition.replicas, &under_way.adding);
@@ -196,7 +196,7 @@ fn reassign(request: Reassign, draft: &mut Draft) -> Result<(), Refusal> {
         }
         None if under_way.is_none() => {
             let message = format!("no reassignment of {name}-{index} is in progress");
-            return Err(Refusal::new(ErrorCode::NoReassignmentInProgress, message));
+            return Err(ApiError::new(ErrorCode::NoReassignmentInProgress, message));
         }
         None => settled.clone(),
     };

@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use super::{
     AllocateProducerIds, AlterConfigs, AlterCredentials, AlterPartition, AlterQuotas,
-    AlterReassignments, BalanceReplicas, Bootstrap, BootstrapWithUsers, BrokerCordoned, BrokerGone,
-    BrokersUnreachable, ChangeToken, CreateAcls, CreatePartitions, CreateTopics, CreatedTopic,
-    DeleteAcls, DeleteTopics, DeletedTopic, ElectLeaders, Election, Heartbeat, HeartbeatReply,
-    IncrementalAlterConfigs, PartitionState, ProducerIdBlock, Refusal, RegisterBroker,
+    AlterReassignments, ApiError, BalanceReplicas, Bootstrap, BootstrapWithUsers, BrokerCordoned,
+    BrokerGone, BrokersUnreachable, ChangeToken, CreateAcls, CreatePartitions, CreateTopics,
+    CreatedTopic, DeleteAcls, DeleteTopics, DeletedTopic, ElectLeaders, Election, Heartbeat,
+    HeartbeatReply, IncrementalAlterConfigs, PartitionState, ProducerIdBlock, RegisterBroker,
     ReplicasFailed, ReplicasLost, UncleanElections, UnregisterBroker, UpdateFeatures,
 };
 use super::{ChangeLinkState, FinishLink, PutLink, RaiseLeaderEpochs, StopLinkedTopic};
@@ -31,73 +31,73 @@ macro_rules! numbered {
 // A reply that is a list has one item per item of the request, in the same order.
 numbered! {
     /// A node starts a cluster or rejoins it. The reply is the cluster id.
-    0: Bootstrap => Result<Arc<str>, Refusal>;
+    0: Bootstrap => Result<Arc<str>, ApiError>;
     /// Like `Bootstrap`, with the initial users of a new cluster.
-    21: BootstrapWithUsers => Result<Arc<str>, Refusal>;
+    21: BootstrapWithUsers => Result<Arc<str>, ApiError>;
     /// CreateTopics (KIP-4).
-    1: CreateTopics => Vec<Result<CreatedTopic, Refusal>>;
+    1: CreateTopics => Vec<Result<CreatedTopic, ApiError>>;
     /// DeleteTopics, by name or by id.
-    2: DeleteTopics => Vec<Result<DeletedTopic, Refusal>>;
+    2: DeleteTopics => Vec<Result<DeletedTopic, ApiError>>;
     /// CreatePartitions: adds partitions to topics.
-    3: CreatePartitions => Vec<Result<(), Refusal>>;
+    3: CreatePartitions => Vec<Result<(), ApiError>>;
     /// AlterPartition: a leader proposes an ISR (KIP-497).
-    4: AlterPartition => Result<Vec<Result<PartitionState, Refusal>>, Refusal>;
+    4: AlterPartition => Result<Vec<Result<PartitionState, ApiError>>, ApiError>;
     /// ElectLeaders, preferred or unclean (KIP-460). Each item is a partition with its outcome.
     5: ElectLeaders => Vec<Election>;
     /// AlterConfigs: replaces the configuration of resources.
-    6: AlterConfigs => Vec<Result<(), Refusal>>;
+    6: AlterConfigs => Vec<Result<(), ApiError>>;
     /// IncrementalAlterConfigs: sets, deletes, appends to or subtracts from keys (KIP-339).
-    7: IncrementalAlterConfigs => Vec<Result<(), Refusal>>;
+    7: IncrementalAlterConfigs => Vec<Result<(), ApiError>>;
     /// A broker's process registers (KIP-631). The reply is its broker epoch.
-    8: RegisterBroker => Result<i64, Refusal>;
+    8: RegisterBroker => Result<i64, ApiError>;
     /// An operator removes a broker permanently.
-    9: UnregisterBroker => Result<(), Refusal>;
+    9: UnregisterBroker => Result<(), ApiError>;
     /// A broker's heartbeat (KIP-631).
-    10: Heartbeat => Result<HeartbeatReply, Refusal>;
+    10: Heartbeat => Result<HeartbeatReply, ApiError>;
     /// AlterPartitionReassignments: moves partitions to other replicas (KIP-455).
-    14: AlterReassignments => Vec<Result<(), Refusal>>;
+    14: AlterReassignments => Vec<Result<(), ApiError>>;
     /// Another node has detected that a broker's process has ended.
-    13: BrokerGone => Result<(), Refusal>;
+    13: BrokerGone => Result<(), ApiError>;
     /// A broker cannot connect to other brokers.
     24: BrokersUnreachable => ();
     /// A broker's log dirs are all cordoned (KIP-1066).
-    25: BrokerCordoned => Result<(), Refusal>;
+    25: BrokerCordoned => Result<(), ApiError>;
     /// Automatic balancing starts some reassignments.
-    26: BalanceReplicas => Result<(), Refusal>;
+    26: BalanceReplicas => Result<(), ApiError>;
     /// Replicas are offline although their broker is alive (KIP-112).
-    15: ReplicasFailed => Result<(), Refusal>;
+    15: ReplicasFailed => Result<(), ApiError>;
     /// A starting broker reports that some of its replicas lack records.
-    22: ReplicasLost => Result<(), Refusal>;
+    22: ReplicasLost => Result<(), ApiError>;
     /// Elects leaders that may lack records, for partitions without a leader. Each item is a partition with its outcome.
     23: UncleanElections => Vec<Election>;
     /// A broker requests a block of producer ids (KIP-730).
-    11: AllocateProducerIds => Result<ProducerIdBlock, Refusal>;
+    11: AllocateProducerIds => Result<ProducerIdBlock, ApiError>;
     /// UpdateFeatures: changes feature levels (KIP-584).
-    12: UpdateFeatures => Result<(), Refusal>;
+    12: UpdateFeatures => Result<(), ApiError>;
     /// AlterUserScramCredentials: sets and deletes passwords (KIP-554).
-    16: AlterCredentials => Vec<Result<(), Refusal>>;
+    16: AlterCredentials => Vec<Result<(), ApiError>>;
     /// AlterClientQuotas (KIP-546).
-    19: AlterQuotas => Vec<Result<(), Refusal>>;
+    19: AlterQuotas => Vec<Result<(), ApiError>>;
     /// Creates, renews or expires a delegation token (KIP-48). The reply is its expiry time.
-    20: ChangeToken => Result<i64, Refusal>;
+    20: ChangeToken => Result<i64, ApiError>;
     /// CreateAcls (KIP-140).
-    17: CreateAcls => Vec<Result<(), Refusal>>;
+    17: CreateAcls => Vec<Result<(), ApiError>>;
     /// DeleteAcls. Each item lists the entries that one filter deleted.
     18: DeleteAcls => Vec<Vec<(ResourcePattern, AclEntry)>>;
     /// Creates a link, or replaces its definition.
-    27: PutLink => Result<(), Refusal>;
+    27: PutLink => Result<(), ApiError>;
     /// Changes the state of linked topics.
-    28: ChangeLinkState => Result<(), Refusal>;
+    28: ChangeLinkState => Result<(), ApiError>;
     /// Ends a link.
-    29: FinishLink => Result<(), Refusal>;
+    29: FinishLink => Result<(), ApiError>;
     /// A broker has found that a topic cannot be copied any further. The reply is false if it was not being copied.
     30: StopLinkedTopic => bool;
     /// The leader of copied partitions has seen later epochs at the source.
-    31: RaiseLeaderEpochs => Result<(), Refusal>;
+    31: RaiseLeaderEpochs => Result<(), ApiError>;
     /// A broker has read the topics of a link's source.
-    32: CopyTopics => Result<CopiedTopics, Refusal>;
+    32: CopyTopics => Result<CopiedTopics, ApiError>;
     /// A broker has read the ACLs and quotas of a link's source.
-    33: CopyItems => Result<Vec<String>, Refusal>;
+    33: CopyItems => Result<Vec<String>, ApiError>;
 }
 
 impl Request {

@@ -23,6 +23,13 @@ pub enum SubmitError {
     Stopped,
 }
 
+/// Converts a missing reply to an error, which is reported for each item of the request.
+impl From<SubmitError> for crate::machine::ApiError {
+    fn from(error: SubmitError) -> Self {
+        Self::new(error.code(), error.to_string())
+    }
+}
+
 impl SubmitError {
     /// Returns the error code for clients. All of these errors are temporary, so all codes are retriable.
     pub const fn code(&self) -> ErrorCode {

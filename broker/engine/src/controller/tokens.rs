@@ -6,7 +6,7 @@ use protocol::ErrorCode;
 
 use super::credentials::check_level;
 use super::draft::Draft;
-use super::{Controller, Refusal};
+use super::{ApiError, Controller};
 use crate::machine::Now;
 use crate::metadata::codec::{enums, structs};
 use crate::metadata::{DelegationToken, DelegationTokenRecord};
@@ -53,12 +53,12 @@ impl Controller {
         now: Now,
         request: ChangeToken,
         draft: &mut Draft,
-    ) -> Result<i64, Refusal> {
+    ) -> Result<i64, ApiError> {
         check_level(draft, "delegation tokens")?;
         let ChangeToken { id, change } = request;
         let held = draft.image().tokens().get(&id).map(|held| (**held).clone());
         let missing =
-            || Refusal::new(ErrorCode::DelegationTokenNotFound, "the token does not exist");
+            || ApiError::new(ErrorCode::DelegationTokenNotFound, "the token does not exist");
         let token = match change {
             TokenChange::Create(token) => {
                 self.check_limits(&token, draft)?;
@@ -68,7 +68,7 @@ impl Controller {
                 let held = held.ok_or_else(missing)?;
                 if held.until < now.wall.get() {
                     let message = "the token has expired and cannot be renewed";
-                    return Err(Refusal::new(ErrorCode::DelegationTokenExpired, message));
+                    return Err(ApiError::new(ErrorCode::DelegationTokenExpired, message));
                 }
                 Some(DelegationToken { until: until.min(held.latest), ..held })
             }
@@ -80,8 +80,8 @@ impl Controller {
     }
 
     /// Checks the limits on a new token. Every authenticated user may create tokens.
-    fn check_limits(&self, token: &DelegationToken, draft: &Draft) -> Result<(), Refusal> {
-        let refuse = |message: String| Err(Refusal::new(ErrorCode::PolicyViolation, message));
+    fn check_limits(&self, token: &DelegationToken, draft: &Draft) -> Result<(), ApiError> {
+        let refuse = |message: String| Err(ApiError::new(ErrorCode::PolicyViolation, message));
         let principals = token.renewers.iter().chain([&token.owner, &token.requester]);
         if principals.map(|principal| principal.len()).sum::<usize>() > PRINCIPALS_BYTES_MAX {
             return refuse(format!("the token's principals exceed {PRINCIPALS_BYTES_MAX} bytes"));

@@ -8,7 +8,7 @@ use protocol::ids::{NodeId, PartitionIndex, TopicId, TopicName};
 
 use super::config_rules::ConfigChange;
 use super::draft::Draft;
-use super::{Controller, Duplicates, KeyValue, Refusal, assignment, cordons, leaders, placement};
+use super::{ApiError, Controller, Duplicates, KeyValue, assignment, cordons, leaders, placement};
 use crate::metadata::codec::structs;
 use crate::metadata::{
     Brokers, ConfigResource, PartitionRecord, RemoveTopicRecord, Topic, TopicRecord, TopicRef,
@@ -96,7 +96,7 @@ impl Controller {
         &self,
         request: CreateTopics,
         draft: &mut Draft,
-    ) -> Vec<Result<CreatedTopic, Refusal>> {
+    ) -> Vec<Result<CreatedTopic, ApiError>> {
         let CreateTopics { topics, validate_only } = request;
         if let Err(refusal) = self.check_total(&topics) {
             return topics.iter().map(|_| Err(refusal.clone())).collect();
@@ -108,7 +108,7 @@ impl Controller {
                     duplicates.check(&topic.name, || format!("topic {:?}", topic.name))?;
                     draft.attempt(false, |draft| self.create_topic(topic, draft))
                 };
-                Ok::<_, Refusal>(topics.into_iter().map(create).collect())
+                Ok::<_, ApiError>(topics.into_iter().map(create).collect())
             })
             .unwrap_or_default()
     }
@@ -117,7 +117,7 @@ impl Controller {
         &self,
         topic: NewTopic,
         draft: &mut Draft,
-    ) -> Result<CreatedTopic, Refusal> {
+    ) -> Result<CreatedTopic, ApiError> {
         let name = check_new_name(&topic.name, draft)?;
         let assignments = self.assign(&topic, draft)?;
         let partitions = assignments.len() as i32;
@@ -131,7 +131,7 @@ impl Controller {
     }
 
     /// Returns the replicas of each partition of a new topic, chosen by the request or by the controller.
-    fn assign(&self, topic: &NewTopic, draft: &Draft) -> Result<Vec<Vec<NodeId>>, Refusal> {
+    fn assign(&self, topic: &NewTopic, draft: &Draft) -> Result<Vec<Vec<NodeId>>, ApiError> {
         let cordoned = self.cordoned(draft);
         if !topic.assignments.is_empty() {
             let assignments = manual_assignment(topic, draft.image().brokers())?;
@@ -146,11 +146,11 @@ impl Controller {
         placement::place(&request, draft.image().brokers(), &cordoned)
     }
 
-    fn partitions(&self, requested: i32) -> Result<usize, Refusal> {
+    fn partitions(&self, requested: i32) -> Result<usize, ApiError> {
         match requested {
             -1 => Ok(self.options.partitions_default.max(1) as usize),
             1.. => Ok(requested as usize),
-            _ => Err(Refusal::new(
+            _ => Err(ApiError::new(
                 ErrorCode::InvalidPartitions,
                 format!(
                     "invalid partition count {requested}: must be at least 1, or -1 for the default"
@@ -159,11 +159,11 @@ impl Controller {
         }
     }
 
-    fn copies(&self, requested: i16) -> Result<usize, Refusal> {
+    fn copies(&self, requested: i16) -> Result<usize, ApiError> {
         match requested {
             -1 => Ok(self.options.replication_factor_default.max(1) as usize),
             1.. => Ok(requested as usize),
-            _ => Err(Refusal::new(
+            _ => Err(ApiError::new(
                 ErrorCode::InvalidReplicationFactor,
                 format!(
                     "invalid replication factor {requested}: must be at least 1, or -1 for the default"
@@ -173,18 +173,18 @@ impl Controller {
     }
 
     /// Limits the partitions that a request creates, and so the size of its batch of records.
-    fn check_total(&self, topics: &[NewTopic]) -> Result<(), Refusal> {
+    fn check_total(&self, topics: &[NewTopic]) -> Result<(), ApiError> {
         let wanted = |topic: &NewTopic| topic.partitions_wanted(self.options.partitions_default);
         self.check_partitions_per_request(topics.iter().map(wanted).fold(0, usize::saturating_add))
     }
 
     /// Rejects a request that would create too many partitions.
-    pub(super) fn check_partitions_per_request(&self, partitions: usize) -> Result<(), Refusal> {
+    pub(super) fn check_partitions_per_request(&self, partitions: usize) -> Result<(), ApiError> {
         let max = self.options.partitions_per_request_max;
         if partitions <= max {
             return Ok(());
         }
-        Err(Refusal::new(
+        Err(ApiError::new(
             ErrorCode::PolicyViolation,
             format!("the request creates {partitions} partitions; the maximum is {max}"),
         ))
@@ -195,12 +195,12 @@ impl Controller {
         name: &TopicName,
         configs: Vec<KeyValue>,
         draft: &mut Draft,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ApiError> {
         let resource = ConfigResource::topic(name);
         for (key, value) in configs {
             let no_value = || {
                 let message = format!("configuration key {key} of topic {name} has no value");
-                Refusal::new(ErrorCode::InvalidConfig, message)
+                ApiError::new(ErrorCode::InvalidConfig, message)
             };
             let value = value.ok_or_else(no_value)?;
             self.change_config(&resource, &ConfigChange::set(key, value), draft)?;
@@ -212,7 +212,7 @@ impl Controller {
         &self,
         request: &DeleteTopics,
         draft: &mut Draft,
-    ) -> Vec<Result<DeletedTopic, Refusal>> {
+    ) -> Vec<Result<DeletedTopic, ApiError>> {
         let duplicates = Duplicates::among(request.topics.iter());
         let delete = |topic: &TopicRef| {
             duplicates.check(topic, || topic.to_string())?;
@@ -221,10 +221,10 @@ impl Controller {
         request.topics.iter().map(delete).collect()
     }
 
-    fn delete_topic(&self, topic: &TopicRef, draft: &mut Draft) -> Result<DeletedTopic, Refusal> {
+    fn delete_topic(&self, topic: &TopicRef, draft: &mut Draft) -> Result<DeletedTopic, ApiError> {
         if !self.options.delete_topics {
             let message = "topic deletion is disabled: delete.topic.enable is false";
-            return Err(Refusal::new(ErrorCode::TopicDeletionDisabled, message));
+            return Err(ApiError::new(ErrorCode::TopicDeletionDisabled, message));
         }
         let topic = find(topic, draft)?;
         // Only a stopped copy may be deleted. If the source still has the topic, the link then copies it again.
@@ -245,42 +245,42 @@ pub(super) fn new_partition(
     partition: PartitionIndex,
     replicas: &[NodeId],
     draft: &Draft,
-) -> Result<PartitionRecord, Refusal> {
+) -> Result<PartitionRecord, ApiError> {
     let brokers = draft.image().brokers();
     let alive = replicas.iter().copied().filter(|id| brokers.may_lead(*id));
     let isr = leaders::writable_first(alive.collect(), brokers);
     if isr.is_empty() {
         let message = format!("all brokers of partition {partition} are fenced or shutting down");
-        return Err(Refusal::new(ErrorCode::InvalidReplicaAssignment, message));
+        return Err(ApiError::new(ErrorCode::InvalidReplicaAssignment, message));
     }
     Ok(PartitionRecord::new(topic_id, partition, replicas, &isr))
 }
 
 /// Returns the topic that a request refers to.
-pub(super) fn find<'a>(topic: &TopicRef, draft: &'a Draft) -> Result<&'a Arc<Topic>, Refusal> {
+pub(super) fn find<'a>(topic: &TopicRef, draft: &'a Draft) -> Result<&'a Arc<Topic>, ApiError> {
     draft.image().topics().get(topic).ok_or_else(|| {
         let message = match topic {
             TopicRef::Name(name) => format!("topic {name:?} does not exist"),
             TopicRef::Id(id) => format!("topic with id {id} does not exist"),
         };
-        Refusal::new(topic.unknown(), message)
+        ApiError::new(topic.unknown(), message)
     })
 }
 
-fn check_new_name(name: &str, draft: &Draft) -> Result<TopicName, Refusal> {
+fn check_new_name(name: &str, draft: &Draft) -> Result<TopicName, ApiError> {
     let name = TopicName::new(name)
-        .map_err(|error| Refusal::new(ErrorCode::InvalidTopicException, error.to_string()))?;
+        .map_err(|error| ApiError::new(ErrorCode::InvalidTopicException, error.to_string()))?;
     if name.as_str() == METADATA_TOPIC {
         let message = format!("{METADATA_TOPIC} is the cluster's own log and cannot be created");
-        return Err(Refusal::new(ErrorCode::InvalidRequest, message));
+        return Err(ApiError::new(ErrorCode::InvalidRequest, message));
     }
     if draft.image().topic(&name).is_some() {
         let message = format!("Topic '{name}' already exists.");
-        return Err(Refusal::new(ErrorCode::TopicAlreadyExists, message));
+        return Err(ApiError::new(ErrorCode::TopicAlreadyExists, message));
     }
     match find_collision(&name, draft) {
         None => Ok(name),
-        Some(other) => Err(Refusal::new(
+        Some(other) => Err(ApiError::new(
             ErrorCode::InvalidTopicException,
             format!(
                 "topic {name:?} collides with {other:?}: metric names do not distinguish '.' from '_'"
@@ -309,7 +309,7 @@ fn find_collision<'a>(name: &TopicName, draft: &'a Draft) -> Option<&'a TopicNam
 }
 
 /// Returns the replicas of each partition of a new topic, in partition order, as the request assigns them.
-fn manual_assignment(topic: &NewTopic, brokers: &Brokers) -> Result<Vec<Vec<NodeId>>, Refusal> {
+fn manual_assignment(topic: &NewTopic, brokers: &Brokers) -> Result<Vec<Vec<NodeId>>, ApiError> {
     if topic.partitions != -1 {
         return Err(assignment_conflict("number of partitions"));
     }
@@ -335,7 +335,7 @@ fn manual_assignment(topic: &NewTopic, brokers: &Brokers) -> Result<Vec<Vec<Node
     Ok(assignments)
 }
 
-fn assignment_conflict(what: &str) -> Refusal {
+fn assignment_conflict(what: &str) -> ApiError {
     let message = format!("with a manual assignment, the {what} must be -1");
-    Refusal::new(ErrorCode::InvalidRequest, message)
+    ApiError::new(ErrorCode::InvalidRequest, message)
 }

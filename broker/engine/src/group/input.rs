@@ -55,7 +55,7 @@ requests! {
     /// Removes members, at their own request or at an administrator's.
     LeaveGroup => LeaveGroupReply;
     /// Joins a group of the consumer protocol, stays in it, or leaves it.
-    ConsumerHeartbeat => Result<ConsumerHeartbeatReply, Refused>;
+    ConsumerHeartbeat => Result<ConsumerHeartbeatReply, ApiError>;
     /// Describes a group of the consumer protocol.
     DescribeConsumers => DescribedConsumerGroup;
     /// Commits offsets.
@@ -189,8 +189,8 @@ impl Reply {
 }
 
 /// Returns an error without a message, because the error code is self-explanatory.
-fn without_message(error: ErrorCode) -> Refused {
-    Refused { error, message: String::new() }
+fn without_message(error: ErrorCode) -> ApiError {
+    ApiError::new(error, String::new())
 }
 
 /// Replaces COORDINATOR_NOT_AVAILABLE, which consumers before 3.9 cannot handle in the response to an OffsetFetch.

@@ -43,7 +43,7 @@ impl Host {
         outputs.into_iter().map(|(_, output)| output.reply).collect()
     }
 
-    fn ask(&mut self, request: impl Into<Request>) -> Vec<Reply> {
+    fn call(&mut self, request: impl Into<Request>) -> Vec<Reply> {
         self.tickets += 1;
         self.handle(Input::Request(Ticket(self.tickets), request.into()))
     }
@@ -113,9 +113,9 @@ fn two_hundred_members_that_start_together_settle_in_one_generation() {
     let mut host = Host::new();
     let clients: Vec<_> = (0..200).map(|number| format!("c{number:03}")).collect();
     for client in &clients {
-        let asked = host.ask(join(client, ""));
-        let id = joined(&asked).first().expect("a member id").member_id.clone();
-        host.ask(join(client, &id));
+        let pending = host.call(join(client, ""));
+        let id = joined(&pending).first().expect("a member id").member_id.clone();
+        host.call(join(client, &id));
         host.wait(Duration::from_millis(10));
     }
     let replies = host.wait(Duration::from_secs(10));
@@ -125,24 +125,24 @@ fn two_hundred_members_that_start_together_settle_in_one_generation() {
     let leaders: Vec<_> = replies.iter().filter(|reply| !reply.members.is_empty()).collect();
     assert_eq!(leaders.len(), 1);
 
-    host.ask(sync(leaders[0], &Bytes::from_static(b"share")));
+    host.call(sync(leaders[0], &Bytes::from_static(b"share")));
     assert_eq!(host.log.len(), 1, "one record for two hundred members");
 }
 
 #[test]
 fn a_group_record_of_a_megabyte_is_written_and_loaded() {
     let mut host = Host::new();
-    let asked = host.ask(join("a", ""));
-    let id = joined(&asked).first().expect("a member id").member_id.clone();
-    host.ask(join("a", &id));
+    let pending = host.call(join("a", ""));
+    let id = joined(&pending).first().expect("a member id").member_id.clone();
+    host.call(join("a", &id));
     let replies = host.wait(Duration::from_secs(3));
     let leader = joined(&replies)[0].clone();
     let assignment = Bytes::from(vec![7; 1_000_000]);
-    host.ask(sync(&leader, &assignment));
+    host.call(sync(&leader, &assignment));
 
     let mut next = Host::new();
     host.log.iter().for_each(|record| next.coordinator.apply(record));
-    let replies = next.ask(DescribeGroup { group: "g".into() });
+    let replies = next.call(DescribeGroup { group: "g".into() });
     let Some(Reply::DescribeGroup(group)) = replies.first() else { panic!("{replies:?}") };
     assert_eq!(group.members.first().map(|member| member.assignment.len()), Some(assignment.len()));
 }
@@ -163,7 +163,7 @@ fn strings_that_are_too_long_for_a_record_are_rejected() {
             ..join("a", "")
         },
     ] {
-        assert_eq!(refused(&host.ask(request)), Some(ErrorCode::InvalidRequest));
+        assert_eq!(refused(&host.call(request)), Some(ErrorCode::InvalidRequest));
     }
     let commit = |group: &str, metadata: &str| OffsetCommit {
         group: group.into(),
@@ -191,7 +191,7 @@ fn strings_that_are_too_long_for_a_record_are_rejected() {
         (commit(&long[..=GroupId::LENGTH_MAX], ""), ErrorCode::InvalidGroupId),
         (commit("g", &long), ErrorCode::OffsetMetadataTooLarge),
     ] {
-        let replies = host.ask(request);
+        let replies = host.call(request);
         let Some(Reply::OffsetCommit(reply)) = replies.first() else { panic!("{replies:?}") };
         assert_eq!(reply.topics[0].partitions[0].1, error);
     }
@@ -203,15 +203,15 @@ fn strings_that_are_too_long_for_a_record_are_rejected() {
 fn a_static_member_that_rejoins_with_an_oversized_subscription_is_removed() {
     let mut host = Host::new();
     let member = || JoinGroup { instance_id: Some("i".into()), ..join("a", "") };
-    host.ask(member());
+    host.call(member());
     let replies = host.wait(Duration::from_secs(3));
     let leader = joined(&replies)[0].clone();
     let sync = SyncGroup { instance_id: Some("i".into()), ..sync(&leader, &Bytes::new()) };
-    host.ask(sync);
+    host.call(sync);
 
     let metadata = Bytes::from(vec![0; 2_000_000]);
     let protocols = vec![Protocol { name: "range".into(), metadata }];
-    let replies = host.ask(JoinGroup { protocols, unique: "2".into(), ..member() });
+    let replies = host.call(JoinGroup { protocols, unique: "2".into(), ..member() });
     assert_eq!(
         joined(&replies).first().map(|reply| reply.error),
         Some(ErrorCode::UnknownServerError)

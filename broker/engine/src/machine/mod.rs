@@ -21,6 +21,7 @@
 //! - **determinism**: the same inputs at the same times give the same records and outputs;
 //! - **forgetting**: the state that `apply` rebuilds is valid even though all soft state is lost.
 
+mod api_error;
 pub mod fields;
 mod marker_cursor;
 mod partitioner;
@@ -33,6 +34,7 @@ use std::time::Duration;
 
 use protocol::ids::TimestampMs;
 
+pub use api_error::ApiError;
 pub use marker_cursor::MarkerCursor;
 pub use partitioner::partition_for;
 pub use producer::{BatchKind, Producer};

@@ -34,7 +34,7 @@ use std::path::{Path, PathBuf};
 
 use storage::disk::{Disk, DiskFile, OpenMode, WriteFileError, has_run_out, write_file};
 
-use super::types::{Confirmed, Entry, LogId, Vote};
+use super::types::{DurableState, Entry, LogId, Vote};
 use frame::Frame;
 
 pub(crate) use record::JournalRecord;
@@ -223,8 +223,8 @@ impl<D: Disk> Journal<D> {
     }
 
     /// Returns the state of the log, if this node has voted. It is durable after [`Journal::sync`].
-    pub(crate) fn state(&self) -> Option<Confirmed> {
-        self.vote.map(|vote| Confirmed::new(&vote, self.last))
+    pub(crate) fn state(&self) -> Option<DurableState> {
+        self.vote.map(|vote| DurableState::new(&vote, self.last))
     }
 
     /// Replaces a small file beside the segments. If there is no space, the old file remains.

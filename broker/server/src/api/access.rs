@@ -3,9 +3,9 @@
 //! Items that the client may not access are removed from the request, so the handler never sees them, and their error is the same
 //! whether they exist or not. A response that lists resources is filtered to those that the client may see.
 
-use protocol::message::RequestBody;
+use protocol::codec::RequestBody;
 
-use crate::node::access::permissions::{Denial, Rights};
+use crate::node::access::permissions::{Denial, Permissions};
 
 /// Implements the authorization of an [`Api`](super::call::Api).
 ///
@@ -36,9 +36,9 @@ macro_rules! needs {
         );
 
         fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
-            $(gate.rights.require(Operation::$operation, ResourceType::$resource, needs!(@name self $($field)?))?;)*
-            $(gate.each(self, |request| &mut request.$list, |rights, item| {
-                rights.require(Operation::$each_operation, ResourceType::$each_resource, &(*item)$(.$key)?)
+            $(gate.permissions.require(Operation::$operation, ResourceType::$resource, needs!(@name self $($field)?))?;)*
+            $(gate.each(self, |request| &mut request.$list, |permissions, item| {
+                permissions.require(Operation::$each_operation, ResourceType::$each_resource, &(*item)$(.$key)?)
             });)?
             Ok(())
         }
@@ -55,7 +55,7 @@ pub(super) use needs;
 
 /// The authorization of one request.
 pub(super) struct Gate<'a, A: RequestBody> {
-    pub(super) rights: &'a Rights,
+    pub(super) permissions: &'a Permissions,
     /// The version of the request.
     pub(super) version: i16,
     pub(super) amendments: Amendments<A>,
@@ -71,8 +71,12 @@ pub(super) struct Amendments<A: RequestBody> {
 type Redaction<R> = Box<dyn FnOnce(&mut R) + Send>;
 
 impl<'a, A: RequestBody + Default + 'static> Gate<'a, A> {
-    pub(super) fn new(rights: &'a Rights, version: i16) -> Self {
-        Self { rights, version, amendments: Amendments { redaction: None, denied: Vec::new() } }
+    pub(super) fn new(permissions: &'a Permissions, version: i16) -> Self {
+        Self {
+            permissions,
+            version,
+            amendments: Amendments { redaction: None, denied: Vec::new() },
+        }
     }
 
     /// Removes the items of a list that fail the `check`. The response reports them with their error.
@@ -80,12 +84,12 @@ impl<'a, A: RequestBody + Default + 'static> Gate<'a, A> {
         &mut self,
         request: &mut A,
         list: fn(&mut A) -> &mut Vec<T>,
-        mut check: impl FnMut(&Rights, &T) -> Result<(), Denial>,
+        mut check: impl FnMut(&Permissions, &T) -> Result<(), Denial>,
     ) {
         let (items, denied) = (list(request), &mut self.amendments.denied);
         let denial = std::cell::Cell::new(None);
         let is_denied = |item: &mut T| {
-            denial.set(check(self.rights, item).err());
+            denial.set(check(self.permissions, item).err());
             denial.get().is_some()
         };
         for item in items.extract_if(.., is_denied) {
@@ -102,11 +106,13 @@ impl<'a, A: RequestBody + Default + 'static> Gate<'a, A> {
     /// Registers `redact`, which removes everything that the client may not see from the handler's response.
     pub(super) fn redact(
         &mut self,
-        redact: impl FnOnce(&Rights, &mut A::Response) + Send + 'static,
+        redact: impl FnOnce(&Permissions, &mut A::Response) + Send + 'static,
     ) {
-        let rights = self.rights.clone();
-        let earlier =
-            self.amendments.redaction.replace(Box::new(move |response| redact(&rights, response)));
+        let permissions = self.permissions.clone();
+        let earlier = self
+            .amendments
+            .redaction
+            .replace(Box::new(move |response| redact(&permissions, response)));
         assert!(earlier.is_none(), "a response is redacted once");
     }
 }

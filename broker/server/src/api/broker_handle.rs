@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock, Weak};
 use bytes::Bytes;
 use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
 
-use super::{Dispatcher, Peer, RawResponse};
+use super::{ClientConnection, Dispatcher, RawResponse};
 use crate::node::Broker;
 use crate::node::access::audit::Interface;
 
@@ -26,7 +26,7 @@ impl BrokerHandle {
     }
 
     /// Audits the denial of an inter-node message. The audit log only exists once the node has joined.
-    pub(crate) fn audit_denial(&self, peer: &Peer) {
+    pub(crate) fn audit_denial(&self, peer: &ClientConnection) {
         let Some(broker) = self.0.get().and_then(Weak::upgrade) else { return };
         let (client, cluster) =
             (peer.client("", Interface::Raft), (ResourceType::Cluster, CLUSTER_NAME));
@@ -34,7 +34,7 @@ impl BrokerHandle {
     }
 
     /// Runs the part of a request that must finish before the connection's next request is handled.
-    pub(crate) fn dispatch(&self, peer: &mut Peer, request: Bytes) -> RawResponse {
+    pub(crate) fn dispatch(&self, peer: &mut ClientConnection, request: Bytes) -> RawResponse {
         match self.0.get().map(Weak::upgrade) {
             Some(Some(broker)) => Dispatcher::new(broker).dispatch(peer, request),
             Some(None) => RawResponse::Close("this controller is shutting down".into()),

@@ -5,14 +5,14 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
+use protocol::codec::RequestBody;
 use protocol::header::RequestHead;
-use protocol::message::RequestBody;
 
 use super::access::Gate;
-use super::peer::Peer;
+use super::peer::ClientConnection;
 use super::shape::Rejection;
 use crate::node::Broker;
-use crate::node::access::permissions::{Denial, Rights};
+use crate::node::access::permissions::{Denial, Permissions};
 
 /// A Kafka API. The trait is implemented on the API's request type.
 ///
@@ -122,10 +122,10 @@ impl<R: Send + 'static> Stage<R> {
 #[derive(Debug)]
 pub(crate) struct Call<'a> {
     pub(crate) broker: &'a Arc<Broker>,
-    pub(crate) peer: &'a mut Peer,
+    pub(crate) peer: &'a mut ClientConnection,
     pub(crate) head: &'a RequestHead,
     /// The client's permissions, for checks that depend on what the handler finds, such as the topics that match a pattern.
-    pub(crate) rights: Rights,
+    pub(crate) permissions: Permissions,
 }
 
 impl Call<'_> {

@@ -1,6 +1,6 @@
 //! Forwards changes to the controller, and converts its decisions for the response.
 
-use engine::controller::{Ask, Refusal};
+use engine::controller::{ApiError, Ask};
 use protocol::StrBytes;
 
 use crate::node::Broker;
@@ -8,20 +8,20 @@ use crate::node::Broker;
 /// Submits to the controller the items that have not been refused yet. Returns an outcome for each item, in the order of `asked`.
 pub(super) async fn decide<T, A, R>(
     broker: &Broker,
-    asked: Vec<Result<T, Refusal>>,
+    requested: Vec<Result<T, ApiError>>,
     ask: impl FnOnce(Vec<T>) -> A,
-) -> Vec<Result<R, Refusal>>
+) -> Vec<Result<R, ApiError>>
 where
-    A: Ask<Reply = Vec<Result<R, Refusal>>>,
+    A: Ask<Reply = Vec<Result<R, ApiError>>>,
 {
-    let refused: Vec<Option<Refusal>> =
-        asked.iter().map(|one| one.as_ref().err().cloned()).collect();
-    let left: Vec<T> = asked.into_iter().flatten().collect();
+    let refused: Vec<Option<ApiError>> =
+        requested.iter().map(|one| one.as_ref().err().cloned()).collect();
+    let left: Vec<T> = requested.into_iter().flatten().collect();
     let decided = match left.is_empty() {
         true => Ok(Vec::new()),
         false => broker.controller.submit(ask(left)).await,
     };
-    let mut decided = decided.map(Vec::into_iter).map_err(Refusal::from);
+    let mut decided = decided.map(Vec::into_iter).map_err(ApiError::from);
     let outcome = |refused| match (refused, &mut decided) {
         (Some(refusal), _) => Err(refusal),
         (None, Ok(decided)) => decided.next().expect("an outcome for each"),
@@ -31,15 +31,15 @@ where
 }
 
 /// Submits a single change to the controller.
-pub(super) async fn decide_one<A, R>(broker: &Broker, ask: A) -> Result<R, Refusal>
+pub(super) async fn decide_one<A, R>(broker: &Broker, ask: A) -> Result<R, ApiError>
 where
-    A: Ask<Reply = Result<R, Refusal>>,
+    A: Ask<Reply = Result<R, ApiError>>,
 {
     broker.controller.submit(ask).await?
 }
 
 /// Returns the error code and the message that report an outcome.
-pub(super) fn code_and_message(outcome: Result<(), Refusal>) -> (i16, Option<StrBytes>) {
+pub(super) fn code_and_message(outcome: Result<(), ApiError>) -> (i16, Option<StrBytes>) {
     match outcome {
         Ok(()) => (0, None),
         Err(refusal) => (refusal.code.code(), Some(StrBytes::from_string(refusal.message))),

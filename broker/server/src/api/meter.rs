@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use engine::controller::Refusal;
+use engine::controller::ApiError;
 use engine::machine::Instant;
 use engine::metadata::{Image, QuotaEntity, QuotaKey};
 use protocol::ErrorCode;
@@ -73,7 +73,7 @@ impl Meter {
         meter: Option<&Self>,
         partitions: usize,
         supports_error: bool,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ApiError> {
         let Some(meter) = meter else { return Ok(()) };
         let Some(quota) = meter.client_quota(QuotaKey::Mutations) else { return Ok(()) };
         if !supports_error {
@@ -89,7 +89,7 @@ impl Meter {
                 QuotaKey::Mutations.name(),
                 wait.as_millis()
             );
-            Refusal::new(ErrorCode::ThrottlingQuotaExceeded, message)
+            ApiError::new(ErrorCode::ThrottlingQuotaExceeded, message)
         })
     }
 

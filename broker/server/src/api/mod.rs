@@ -36,7 +36,7 @@ use self::pipeline::Row;
 pub(crate) use self::broker_handle::BrokerHandle;
 pub(crate) use self::call::RawResponse;
 pub(crate) use self::node_login::log_in_node;
-pub(crate) use self::peer::{Origin, Peer};
+pub(crate) use self::peer::{ClientConnection, Origin};
 pub(crate) use self::pipeline::Dispatcher;
 
 /// The imports that all API files share.

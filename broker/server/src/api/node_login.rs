@@ -9,8 +9,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use engine::metadata::Image;
 use platform::Platform;
+use protocol::codec::{self, ApiBody};
 use protocol::header::{self, RequestHead};
-use protocol::message::{self, ApiBody};
 use protocol::messages::api_versions_response::ApiVersion;
 use protocol::messages::{
     ApiVersionsResponse, SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest,
@@ -18,20 +18,24 @@ use protocol::messages::{
 };
 use protocol::{ApiKey, ErrorCode};
 
-use super::{Peer, RawResponse};
+use super::{ClientConnection, RawResponse};
 use crate::auth::{Framing, LoginContext};
 
 /// The delay of the response to a wrong password, which slows down peers that guess passwords.
 const FAILURE_DELAY: Duration = Duration::from_millis(100);
 
 /// Answers a step of a login. Any other request closes the connection.
-pub(crate) fn log_in_node(platform: &Platform, peer: &mut Peer, frame: Bytes) -> RawResponse {
+pub(crate) fn log_in_node(
+    platform: &Platform,
+    peer: &mut ClientConnection,
+    frame: Bytes,
+) -> RawResponse {
     answer(platform, peer, frame).unwrap_or_else(|error| RawResponse::Close(error.to_string()))
 }
 
 fn answer(
     platform: &Platform,
-    peer: &mut Peer,
+    peer: &mut ClientConnection,
     mut frame: Bytes,
 ) -> Result<RawResponse, Box<dyn Error>> {
     let head = header::decode_request_head(&mut frame)?;
@@ -47,15 +51,14 @@ fn answer(
             Ok(RawResponse::Ready(encode(&head, &response)?))
         }
         Some(ApiKey::SaslHandshake) => {
-            let request: SaslHandshakeRequest = message::decode_request(head.version, &mut frame)?;
+            let request: SaslHandshakeRequest = codec::decode_request(head.version, &mut frame)?;
             let code = peer.login.choose(&request.mechanism, Framing::Requests).err();
             let code = code.unwrap_or(ErrorCode::None).code();
             let response = SaslHandshakeResponse::default().with_error_code(code);
             Ok(RawResponse::Ready(encode(&head, &response)?))
         }
         Some(ApiKey::SaslAuthenticate) => {
-            let request: SaslAuthenticateRequest =
-                message::decode_request(head.version, &mut frame)?;
+            let request: SaslAuthenticateRequest = codec::decode_request(head.version, &mut frame)?;
             authenticate(platform, peer, &head, &request.auth_bytes)
         }
         _ => Err("this controller is not part of a cluster yet".into()),
@@ -64,7 +67,7 @@ fn answer(
 
 fn authenticate(
     platform: &Platform,
-    peer: &mut Peer,
+    peer: &mut ClientConnection,
     head: &RequestHead,
     token: &[u8],
 ) -> Result<RawResponse, Box<dyn Error>> {
@@ -91,6 +94,6 @@ fn authenticate(
 }
 
 fn encode<B: ApiBody>(head: &RequestHead, response: &B) -> Result<Vec<Bytes>, Box<dyn Error>> {
-    let frame = message::encode_response(B::KEY, head.version, head.correlation_id, response)?;
+    let frame = codec::encode_response(B::KEY, head.version, head.correlation_id, response)?;
     Ok(vec![frame.into_bytes()])
 }

@@ -65,7 +65,7 @@ impl Pause {
 
 /// The client at the other end of a connection.
 #[derive(Debug)]
-pub(crate) struct Peer {
+pub(crate) struct ClientConnection {
     /// The address of the client.
     pub(crate) address: SocketAddr,
     /// The name of the listener that it is connected to.
@@ -103,13 +103,21 @@ pub(super) struct Identity {
 
 impl Identity {
     /// Returns a peer that is authorized and metered like the original.
-    pub(super) fn to_peer(&self) -> Peer {
-        let peer = Peer::new(self.address, Arc::clone(&self.listener), PrincipalCell::default());
-        Peer { impersonated: Some(Arc::clone(&self.principal)), pause: self.pause.clone(), ..peer }
+    pub(super) fn to_peer(&self) -> ClientConnection {
+        let peer = ClientConnection::new(
+            self.address,
+            Arc::clone(&self.listener),
+            PrincipalCell::default(),
+        );
+        ClientConnection {
+            impersonated: Some(Arc::clone(&self.principal)),
+            pause: self.pause.clone(),
+            ..peer
+        }
     }
 }
 
-impl Peer {
+impl ClientConnection {
     pub(crate) fn new(
         address: SocketAddr,
         listener: Arc<str>,

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 use engine::machine::Instant;
 use platform::{Clock, Workers};
+use protocol::codec::{self, Checked, DecodeError};
 use protocol::header::{self, RequestHead};
-use protocol::message::{self, Checked, DecodeError};
 use protocol::messages::ApiVersionsRequest;
 use protocol::{ApiKey, ErrorCode};
 use tracing::warn;
@@ -16,14 +16,14 @@ use super::access::{Amendments, Gate};
 use super::call::{Api, Call, DESCRIPTIONS_MAX, RawResponse, Stage};
 use super::cluster::api_versions;
 use super::meter::Meter;
-use super::peer::{EndpointType, Peer};
+use super::peer::{ClientConnection, EndpointType};
 use super::relay::Relayed;
 use super::security::sasl_authenticate;
 use super::served;
 use super::shape::Rejection;
 use crate::node::Broker;
 use crate::node::access::audit::Interface;
-use crate::node::access::permissions::{Denial, Rights};
+use crate::node::access::permissions::{Denial, Permissions};
 use crate::telemetry::Metrics;
 
 /// The maximum number of items to handle on a thread shared with other connections. Larger requests take a millisecond or more.
@@ -79,7 +79,7 @@ impl Dispatcher {
     }
 
     /// Runs the part of a request that must finish before the connection's next request is handled.
-    pub(crate) fn dispatch(&self, peer: &mut Peer, mut frame: Bytes) -> RawResponse {
+    pub(crate) fn dispatch(&self, peer: &mut ClientConnection, mut frame: Bytes) -> RawResponse {
         if peer.login.takes_bare_token() {
             return match sasl_authenticate::log_in(&self.broker, peer, "", &frame) {
                 Ok(token) => {
@@ -116,8 +116,9 @@ impl Dispatcher {
             return unsupported(row, &head);
         }
         let client_id = head.client_id.as_deref().unwrap_or_default();
-        let rights = Rights::new(&self.broker, || peer.client(client_id, Interface::Api(row.key)));
-        let call = Call { broker: &self.broker, peer, head: &head, rights };
+        let permissions =
+            Permissions::new(&self.broker, || peer.client(client_id, Interface::Api(row.key)));
+        let call = Call { broker: &self.broker, peer, head: &head, permissions };
         let meter = Meter::of(&call).filter(|_| row.key != ApiKey::Heartbeat);
         let answer = (row.serve)(call, &mut frame).unwrap_or_else(|error| {
             RawResponse::Close(format!(
@@ -132,7 +133,7 @@ impl Dispatcher {
     }
 
     /// Returns why the client is not authenticated, or why its session has ended.
-    fn why_unauthenticated(&self, peer: &Peer) -> Option<&'static str> {
+    fn why_unauthenticated(&self, peer: &ClientConnection) -> Option<&'static str> {
         match peer.login.session() {
             Some(session) => {
                 session.why_invalid(&self.broker.image(), self.broker.platform.clock.instant())
@@ -147,7 +148,7 @@ fn serve<A: Api>(
     body: &mut Bytes,
     handle: fn(Call<'_>, A) -> Stage<A::Response>,
 ) -> Result<RawResponse, DecodeError> {
-    let checked = message::check::<A>(call.version(), body)?;
+    let checked = codec::check::<A>(call.version(), body)?;
     let is_large = checked.elements() > INLINE_ITEMS_MAX;
     let workers = call.broker.platform.workers.clone();
     workers
@@ -170,7 +171,7 @@ fn process<A: Api>(
         .and_then(|()| check_limit(&call, A::KEY, request.descriptions(), DESCRIPTIONS_MAX));
     let admitted = within_limits.and_then(|()| {
         request.deduplicate();
-        let authorized = authorize(&mut request, version, &call.rights);
+        let authorized = authorize(&mut request, version, &call.permissions);
         authorized.map_err(|denial| Rejection::new(version, denial.code(), &denial))
     });
     let converted = A::has_converted_records(version)
@@ -197,10 +198,10 @@ fn process<A: Api>(
 fn authorize<A: Api>(
     request: &mut A,
     version: i16,
-    rights: &Rights,
+    permissions: &Permissions,
 ) -> Result<Amendments<A>, Denial> {
-    let mut gate = Gate::new(rights, version);
-    if !rights.are_unchecked() {
+    let mut gate = Gate::new(permissions, version);
+    if !permissions.are_unchecked() {
         request.authorize(&mut gate)?;
     }
     Ok(gate.amendments)
@@ -226,7 +227,7 @@ fn check_limit(call: &Call<'_>, api: ApiKey, items: usize, most: usize) -> Resul
 }
 
 fn encode<A: Api>(version: i16, correlation_id: i32, response: &A::Response) -> Vec<Bytes> {
-    match message::encode_response(A::KEY, version, correlation_id, response) {
+    match codec::encode_response(A::KEY, version, correlation_id, response) {
         Ok(chunks) => chunks.into_vec(),
         // A response that does not encode in its own version is a bug. Dropping it would make the client wait forever.
         Err(error) => panic!("cannot encode {:?} version {version}: {error}", A::KEY),

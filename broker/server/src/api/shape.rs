@@ -145,7 +145,7 @@ macro_rules! errors {
     };
 }
 
-/// Returns a result with the error code and message of a `Result<(), Refusal>`.
+/// Returns a result with the error code and message of a `Result<(), ApiError>`.
 macro_rules! with_outcome {
     ($result:expr, $outcome:expr) => {{
         let (code, message) = $crate::api::forward::code_and_message($outcome);

@@ -29,7 +29,7 @@ use tokio::task::JoinSet;
 use tracing::{error, info, warn};
 
 use crate::node::Broker;
-use crate::node::partitions::hosted::Hosted;
+use crate::node::partitions::hosted::HostedPartition;
 use crate::node::partitions::topic::COMPACTED_BATCH_MAX;
 use crate::node::replication::following::Key;
 
@@ -66,7 +66,7 @@ impl Drop for Reserved<'_> {
 
 /// A log that is due for compaction.
 struct Job {
-    hosted: Arc<Hosted>,
+    hosted: Arc<HostedPartition>,
     config: Arc<TopicConfig>,
     compaction: Compaction<AnyDisk>,
     /// The number of truncations of the log, at the start of the round.
@@ -96,7 +96,7 @@ impl Cleaner {
 
     /// Prevents the compaction of a log while its segments are repaired or moved. Dropping the guard also clears the log's
     /// damaged mark. Returns `None` if the log is being compacted or is already reserved.
-    pub(super) fn reserve(&self, hosted: &Hosted) -> Option<Reserved<'_>> {
+    pub(super) fn reserve(&self, hosted: &HostedPartition) -> Option<Reserved<'_>> {
         let log = hosted.key();
         let is_free = self.taken.lock().insert(log);
         is_free.then(|| Reserved { cleaner: self, log })
@@ -168,7 +168,7 @@ impl Cleaner {
         is_free.then_some(job)
     }
 
-    fn job(&self, hosted: &Arc<Hosted>, config: &Arc<TopicConfig>) -> Option<Job> {
+    fn job(&self, hosted: &Arc<HostedPartition>, config: &Arc<TopicConfig>) -> Option<Job> {
         if self.taken.lock().contains(&hosted.key()) || self.damaged.lock().contains(&hosted.key())
         {
             return None;
@@ -281,7 +281,7 @@ impl Cleaner {
         }
     }
 
-    fn note(&self, hosted: &Hosted, point: Offset) -> Outcome {
+    fn note(&self, hosted: &HostedPartition, point: Offset) -> Outcome {
         match hosted.lock() {
             Ok(partition) if partition.is_in_service() => {
                 self.broker.partitions.logs.note_cleaner_point(hosted.log_dir(), &hosted.id, point);
@@ -307,7 +307,7 @@ impl Cleaner {
 }
 
 /// Ends a round whose topic was deleted. By then, the files in the directory may belong to a new topic with the same name.
-fn is_served(hosted: &Hosted) -> Result<(), CompactError> {
+fn is_served(hosted: &HostedPartition) -> Result<(), CompactError> {
     hosted.lock().map(drop).map_err(|_| CompactError::Stopped)
 }
 
@@ -376,7 +376,7 @@ mod tests {
     use crate::telemetry::Metrics;
 
     /// A partition whose log, in this directory, has a few full segments.
-    fn written(folder: &std::path::Path) -> Arc<Hosted> {
+    fn written(folder: &std::path::Path) -> Arc<HostedPartition> {
         let topic = TopicName::new("settings").expect("a legal name");
         let id = TopicPartition { topic, partition: PartitionIndex(0) };
         let opening = Opening {
@@ -403,7 +403,7 @@ mod tests {
         }
         let flushed = partition.unflushed().expect("there is something to sync").run();
         drop(partition.flushed(flushed.expect("it is synced")));
-        Hosted::new(partition, 0, Metrics::default().topics.of(&id.topic))
+        HostedPartition::new(partition, 0, Metrics::default().topics.of(&id.topic))
     }
 
     /// Regression test: the log dir went offline when a compacted topic was deleted and recreated during a round. The new log's file

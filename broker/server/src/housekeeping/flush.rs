@@ -15,7 +15,7 @@ use tokio::sync::oneshot;
 use tracing::warn;
 
 use crate::node::Broker;
-use crate::node::partitions::hosted::Hosted;
+use crate::node::partitions::hosted::HostedPartition;
 
 /// Starts `count` flushers for each log dir. They end after
 /// [`FlushQueue::close`](crate::node::partitions::flush_queue::FlushQueue::close). Returns one receiver per flusher, which fires when it ends.
@@ -52,7 +52,7 @@ impl Flusher {
         }
     }
 
-    async fn sync(&self, hosted: &Arc<Hosted>) {
+    async fn sync(&self, hosted: &Arc<HostedPartition>) {
         let _guard = hosted.begin_sync().await;
         let Some(task) = hosted.lock().ok().and_then(|partition| partition.unflushed()) else {
             return;
@@ -77,7 +77,7 @@ impl Flusher {
         }
     }
 
-    fn failed(&self, hosted: &Arc<Hosted>, failure: &SyncError) {
+    fn failed(&self, hosted: &Arc<HostedPartition>, failure: &SyncError) {
         self.broker.metrics.totals.flush_failures.increment();
         if let SyncError::NoSpace { .. } = failure {
             // Nothing is lost, but acknowledgements have to wait until there is space. Housekeeping requests the sync again.

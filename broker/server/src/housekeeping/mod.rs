@@ -27,7 +27,7 @@ use storage::producer::Limits as ProducerLimits;
 use tracing::{info, warn};
 
 use crate::node::Broker;
-use crate::node::partitions::hosted::Hosted;
+use crate::node::partitions::hosted::HostedPartition;
 
 /// The maximum time that an append stays unsynced if no producer waits for it.
 const LAZY_SYNC: Duration = Duration::from_millis(500);
@@ -87,7 +87,7 @@ impl Broker {
                 let why = std::io::Error::other("a write to one of its logs failed");
                 self.partitions.fail_log_dir(hosted.log_dir(), "append", &why);
             } else if is_left {
-                self.partitions.flush_queue.ask(&hosted);
+                self.partitions.flush_queue.enqueue(&hosted);
             }
         }
     }
@@ -122,7 +122,7 @@ impl Broker {
     /// deletes up to the start of the log that it copies. While the clock cannot be trusted, nothing is deleted by age.
     fn retain(
         &self,
-        hosted: &Hosted,
+        hosted: &HostedPartition,
         now: Now,
     ) -> Result<Option<Removal<AnyDisk>>, storage::log::AppendError> {
         let Ok(mut partition) = hosted.lock() else { return Ok(None) };

@@ -13,7 +13,7 @@ use tracing::{error, info, warn};
 
 use super::cleaner::Cleaner;
 use crate::node::Broker;
-use crate::node::partitions::hosted::Hosted;
+use crate::node::partitions::hosted::HostedPartition;
 use crate::replication;
 
 /// The delay of the first round after a start, unless the configured interval is shorter.
@@ -92,7 +92,7 @@ impl Scrubber {
 
     async fn repair(
         &self,
-        hosted: &Arc<Hosted>,
+        hosted: &Arc<HostedPartition>,
         segment: &SealedSegment<AnyDisk>,
         truncations: u64,
         damage: &Damage,
@@ -120,7 +120,7 @@ impl Scrubber {
 }
 
 /// Returns the full segments that every in-sync replica has, and the number of truncations of the log.
-fn segments(hosted: &Hosted) -> Option<(Vec<SealedSegment<AnyDisk>>, u64)> {
+fn segments(hosted: &HostedPartition) -> Option<(Vec<SealedSegment<AnyDisk>>, u64)> {
     let partition = hosted.lock().ok().filter(|partition| partition.is_in_service())?;
     let (log, visible) = (partition.log(), partition.offsets().high_watermark);
     let mut segments = log.sealed_segments();

@@ -6,7 +6,7 @@ use arc_swap::ArcSwap;
 use config::Settings;
 use config::Target;
 use config::alter::{self, AlterError};
-use engine::controller::{ConfigChange, ConfigRules, Refusal, TopicRules};
+use engine::controller::{ApiError, ConfigChange, ConfigRules, TopicRules};
 use engine::metadata::{ConfigResource, ConfigValues, ResourceKind};
 
 /// Validates changes against this release's key definitions and this broker's settings.
@@ -30,7 +30,7 @@ impl ConfigRules for Rows {
         resource: &ConfigResource,
         change: &ConfigChange,
         current: Option<&str>,
-    ) -> Result<Option<Arc<str>>, Refusal> {
+    ) -> Result<Option<Arc<str>>, ApiError> {
         let (settings, target) = (self.0.load(), target(resource));
         let ConfigChange { key, operation, value } = change;
         alter::apply(settings.layers(), target, key, *operation, current, value.as_deref())
@@ -38,7 +38,7 @@ impl ConfigRules for Rows {
             .map_err(|error| refusal(&error))
     }
 
-    fn check(&self, resource: &ConfigResource, values: &ConfigValues) -> Result<(), Refusal> {
+    fn check(&self, resource: &ConfigResource, values: &ConfigValues) -> Result<(), ApiError> {
         let checked = match target(resource) {
             Target::Topic => alter::check_together(values),
             Target::Group => alter::check_group_together(values, &self.0.load().broker().groups),
@@ -57,6 +57,6 @@ impl ConfigRules for Rows {
     }
 }
 
-fn refusal(error: &AlterError) -> Refusal {
-    Refusal::new(error.code(), error.to_string())
+fn refusal(error: &AlterError) -> ApiError {
+    ApiError::new(error.code(), error.to_string())
 }

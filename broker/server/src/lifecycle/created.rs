@@ -6,10 +6,10 @@ use std::sync::Arc;
 use config::TopicConfig;
 
 use crate::node::Broker;
-use crate::node::partitions::hosted::{Hosted, Registry};
+use crate::node::partitions::hosted::{HostedPartition, Registry};
 
 pub(super) struct Created {
-    hosted: Vec<(Arc<Hosted>, Arc<TopicConfig>)>,
+    hosted: Vec<(Arc<HostedPartition>, Arc<TopicConfig>)>,
     /// The number of partitions in each log dir, including these.
     used: BTreeMap<usize, usize>,
 }
@@ -31,7 +31,7 @@ impl Created {
         self.used.get(&number).copied().unwrap_or(0)
     }
 
-    pub(super) fn push(&mut self, hosted: Arc<Hosted>, config: Arc<TopicConfig>) {
+    pub(super) fn push(&mut self, hosted: Arc<HostedPartition>, config: Arc<TopicConfig>) {
         *self.used.entry(hosted.log_dir()).or_insert(0) += 1;
         self.hosted.push((hosted, config));
     }

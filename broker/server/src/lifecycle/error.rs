@@ -2,7 +2,7 @@
 
 use std::io;
 
-use engine::controller::Refusal;
+use engine::controller::ApiError;
 use raft::SubmitError;
 
 use crate::net::provider::JwksError;
@@ -26,7 +26,7 @@ pub enum StartError {
     NotAdopted,
     /// The controller refused to register this broker.
     #[error("the controller refused to register this broker: {0}")]
-    Refused(Refusal),
+    Refused(ApiError),
     /// The controller did not respond.
     #[error("the controller did not register this broker: {0}")]
     Unregistered(#[from] SubmitError),

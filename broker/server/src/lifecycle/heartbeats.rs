@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use engine::controller::{
-    Heartbeat, HeartbeatReply, Refusal, RegisterBroker, ReplicasFailed, SubmitError,
+    ApiError, Heartbeat, HeartbeatReply, RegisterBroker, ReplicasFailed, SubmitError,
 };
 use platform::watch;
 use protocol::ErrorCode;
@@ -123,7 +123,7 @@ async fn beat(
     caught_up: bool,
     want_shut_down: bool,
     wait: Duration,
-) -> Result<Result<HeartbeatReply, Refusal>, SubmitError> {
+) -> Result<Result<HeartbeatReply, ApiError>, SubmitError> {
     let (id, epoch, read_only) =
         (broker.node_id, broker.epoch(), !broker.partitions.takes_records());
     let heartbeat =

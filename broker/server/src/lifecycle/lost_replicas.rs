@@ -20,7 +20,7 @@ use super::heartbeats::register_again;
 use super::reconciler::Reconciler;
 use super::registration::AGAIN;
 use crate::node::Broker;
-use crate::node::partitions::hosted::Hosted;
+use crate::node::partitions::hosted::HostedPartition;
 
 /// The maximum number of partitions that a log message names.
 const NAMED_MAX: usize = 5;
@@ -48,7 +48,7 @@ impl Reconciler {
 
     /// Makes sure that a checkpoint lists a log before records are appended to it. Otherwise, a restart could
     /// not tell a deleted directory from one that was never created. A single write lists all new logs of the log dir.
-    pub(super) fn list(&mut self, hosted: &Hosted) -> Result<(), String> {
+    pub(super) fn list(&mut self, hosted: &HostedPartition) -> Result<(), String> {
         let unlisted = self.unlisted.entry(hosted.log_dir()).or_default();
         if unlisted.contains(&hosted.id) {
             self.broker

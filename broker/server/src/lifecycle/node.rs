@@ -31,7 +31,7 @@ use crate::housekeeping;
 use crate::housekeeping::cleaner::{self, Cleaner};
 use crate::net::tls;
 use crate::node::Broker;
-use crate::node::links::Sources;
+use crate::node::links::LinkSources;
 use crate::node::partitions::logs::{Logs, LogsError};
 use crate::node::partitions::wake_queue::WakeQueue;
 use crate::replication;
@@ -121,7 +121,7 @@ impl OpenedNode {
         let mut background = Vec::new();
         let wakes = wake_queue(&platform, &mut background)?;
         let cluster_id = cluster_id.into();
-        let sources = Sources::new(Arc::clone(&platform.connector));
+        let sources = LinkSources::new(Arc::clone(&platform.connector));
         let connector = connector("other brokers", config.cluster.to_brokers(), &platform)?;
         let platform = Platform { connector, ..platform };
         let parts = Parts {

@@ -12,7 +12,7 @@ use tracing::error;
 
 use super::reconciler::Reconciler;
 use crate::node::Broker;
-use crate::node::partitions::hosted::{Hosted, Partition};
+use crate::node::partitions::hosted::{HostedPartition, Partition};
 use crate::node::partitions::logs::FoundLog;
 use crate::node::partitions::topic::log_config;
 
@@ -76,7 +76,7 @@ impl Reconciler {
             let metrics = self.broker.metrics.topics.of(&partition.topic);
             let opened = Partition::new(partition, topic_id, log);
             let opened = opened.with_high_watermark(high_watermark);
-            hosted.push((Hosted::new(opened, log_dir, metrics), config));
+            hosted.push((HostedPartition::new(opened, log_dir, metrics), config));
         }
         // A checkpoint must always see a log as either hosted or unopened. For an unopened log, it keeps the previous offsets.
         let dirs: BTreeSet<usize> = hosted.iter().map(|(hosted, _)| hosted.log_dir()).collect();

@@ -12,7 +12,7 @@ use crate::node::Broker;
 use crate::node::access::Access;
 use crate::node::coordinators::Coordinators;
 use crate::node::coordinators::coordinator_map::Services;
-use crate::node::links::Sources;
+use crate::node::links::LinkSources;
 use crate::node::links::switching::Switching;
 use crate::node::partitions::Partitions;
 use crate::node::partitions::logs::Logs;
@@ -31,7 +31,7 @@ pub(super) struct Parts {
     /// The broker epoch that the controller gave this process.
     pub(super) epoch: i64,
     pub(super) wakes: Arc<WakeQueue>,
-    pub(super) sources: Sources,
+    pub(super) sources: LinkSources,
 }
 
 impl Parts {

@@ -25,7 +25,7 @@ use super::created::Created;
 use super::leaderships;
 use crate::node::Broker;
 use crate::node::partitions::disk_space::WriteMode;
-use crate::node::partitions::hosted::{Hosted, Partition};
+use crate::node::partitions::hosted::{HostedPartition, Partition};
 use crate::node::partitions::topic::log_config;
 
 /// The maximum wait for a partition's lock, which is normally held only for a memory copy. A longer wait means that the
@@ -251,7 +251,7 @@ impl Reconciler {
             .insert(id.partition, LocalPartition { topic_id, role, origin: Origin::Assigned });
         let metrics = self.broker.metrics.topics.of(&id.topic);
         let partition = Partition::new(id.clone(), topic_id, log);
-        created.push(Hosted::new(partition, log_dir, metrics), config);
+        created.push(HostedPartition::new(partition, log_dir, metrics), config);
         Ok(())
     }
 
@@ -321,7 +321,7 @@ impl Reconciler {
     /// Locks a partition, unless its disk hangs. In that case the pass stops waiting for other partitions in the same log dir.
     pub(super) fn lock<'a>(
         &mut self,
-        hosted: &'a Hosted,
+        hosted: &'a HostedPartition,
     ) -> Result<MutexGuard<'a, Partition>, String> {
         let is_hanging = self.hanging.contains(&hosted.log_dir());
         let timeout = if is_hanging { Duration::ZERO } else { LOCK_TIMEOUT };
@@ -336,12 +336,16 @@ impl Reconciler {
     }
 
     /// Returns the partition only if its topic has this id. Another topic with the same name does not match.
-    pub(super) fn hosted_of(&self, id: &TopicPartition, topic_id: TopicId) -> Option<Arc<Hosted>> {
+    pub(super) fn hosted_of(
+        &self,
+        id: &TopicPartition,
+        topic_id: TopicId,
+    ) -> Option<Arc<HostedPartition>> {
         let topics = self.broker.partitions.registry.topics();
         topics.by_id(topic_id)?.partition(id.partition).cloned()
     }
 
-    fn hosted(&self, id: &TopicPartition) -> Result<Arc<Hosted>, String> {
+    fn hosted(&self, id: &TopicPartition) -> Result<Arc<HostedPartition>, String> {
         let topics = self.broker.partitions.registry.topics();
         let hosted =
             topics.by_name(&id.topic).and_then(|topic| topic.partition(id.partition)).cloned();

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use engine::controller::{
-    AlterCredentials, FeatureUpdate, PutLink, Refusal, UpdateFeatures, UserChange,
+    AlterCredentials, ApiError, FeatureUpdate, PutLink, UpdateFeatures, UserChange,
 };
 use engine::metadata::{LINK_VERSION, ScramCredential};
 use protocol::ids::TopicName;
@@ -27,7 +27,7 @@ const FETCH_BYTES_LIMIT: i64 = 55 << 20;
 pub(crate) async fn handle(
     broker: &Arc<Broker>,
     request: LinkRequest,
-) -> Result<LinkResponse, Refusal> {
+) -> Result<LinkResponse, ApiError> {
     let mut response = LinkResponse::default();
     match request {
         LinkRequest::Create(spec) => put(broker, spec, true).await?,
@@ -40,8 +40,8 @@ pub(crate) async fn handle(
 }
 
 /// Stores the definition of a link, once this broker has reached the source with it.
-async fn put(broker: &Broker, mut spec: LinkSpec, is_new: bool) -> Result<(), Refusal> {
-    let invalid = |message: String| Refusal::new(ErrorCode::InvalidConfig, message);
+async fn put(broker: &Broker, mut spec: LinkSpec, is_new: bool) -> Result<(), ApiError> {
+    let invalid = |message: String| ApiError::new(ErrorCode::InvalidConfig, message);
     check_limits(&spec).map_err(invalid)?;
     let (config, platform) = (broker.config(), &broker.platform);
     spec.settings = settings::seal(&spec.settings, &config, &platform.random).map_err(invalid)?;
@@ -58,12 +58,12 @@ async fn put(broker: &Broker, mut spec: LinkSpec, is_new: bool) -> Result<(), Re
 }
 
 /// Enables the feature of links. This fails while a node runs a release that could not read their records.
-async fn enable_links(broker: &Broker) -> Result<(), Refusal> {
+async fn enable_links(broker: &Broker) -> Result<(), ApiError> {
     let update = FeatureUpdate { name: LINK_VERSION.into(), level: 1, allow_downgrade: false };
     let enable = UpdateFeatures { updates: vec![update], validate_only: false, known: Vec::new() };
     broker.controller.submit(enable).await?.map_err(|refusal| {
         let message = format!("upgrade all nodes before you create a link: {}", refusal.message);
-        Refusal::new(refusal.code, message)
+        ApiError::new(refusal.code, message)
     })
 }
 
@@ -106,12 +106,12 @@ async fn probe(broker: &Broker, source: &LinkSource) -> Result<String, String> {
     Ok(id)
 }
 
-async fn import_users(broker: &Broker, users: &[LinkUser]) -> Result<(), Refusal> {
+async fn import_users(broker: &Broker, users: &[LinkUser]) -> Result<(), ApiError> {
     let users = users.iter().map(user_change).collect::<Result<_, _>>()?;
     broker.controller.submit(AlterCredentials { users }).await?.into_iter().collect()
 }
 
-fn user_change(user: &LinkUser) -> Result<UserChange, Refusal> {
+fn user_change(user: &LinkUser) -> Result<UserChange, ApiError> {
     let hash = ScramHash::from_code(user.mechanism);
     let allowed = ScramCredential::ITERATIONS;
     let iterations = allowed.contains(&user.iterations).then_some(user.iterations.unsigned_abs());
@@ -124,7 +124,7 @@ fn user_change(user: &LinkUser) -> Result<UserChange, Refusal> {
             allowed.start(),
             allowed.end()
         );
-        return Err(Refusal::new(ErrorCode::UnacceptableCredential, message));
+        return Err(ApiError::new(ErrorCode::UnacceptableCredential, message));
     };
     let keys = Keys { stored: user.stored_key.to_vec(), server: user.server_key.to_vec() };
     let credential = ScramCredential { salt: user.salt.to_vec(), iterations, keys };

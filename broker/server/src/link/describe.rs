@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use client::settings::Settings;
-use engine::controller::{Refusal, find_link};
+use engine::controller::{ApiError, find_link};
 use engine::metadata::{Image, Link, LinkedTopic, Topic};
 use futures::future::join_all;
 use protocol::ids::{NodeId, Offset, PartitionIndex, TopicName, TopicPartition};
@@ -16,10 +16,10 @@ use protocol::messages::DescribeClusterRequest;
 
 use crate::node::Broker;
 use crate::node::links::LinkSource;
-use crate::node::partitions::hosted::Hosted;
+use crate::node::partitions::hosted::HostedPartition;
 
 /// Describes one link, or all of them, as this broker sees them.
-pub(super) fn here(broker: &Broker, name: Option<&str>) -> Result<Vec<LinkDescription>, Refusal> {
+pub(super) fn here(broker: &Broker, name: Option<&str>) -> Result<Vec<LinkDescription>, ApiError> {
     let image = broker.image();
     match name {
         Some(name) => Ok(vec![link(broker, find_link(name, &image)?, &image)]),
@@ -104,7 +104,7 @@ fn topic(
 fn partition(
     broker: &Broker,
     source: Option<&LinkSource>,
-    hosted: &Arc<Hosted>,
+    hosted: &Arc<HostedPartition>,
     is_copy: bool,
 ) -> Option<LinkedPartitionDescription> {
     let led = broker.partitions.observe(hosted).filter(|partition| partition.leader().is_ok());

@@ -80,7 +80,7 @@ async fn round(
             offsets.retain(|partition, _| copy_of(&source.spec.name, partition, &image).is_some());
             let known = state.entry(group.clone()).or_default();
             for due in plan(known, offsets, &ends).chunks(OFFSETS_PER_COMMIT) {
-                replies.push(broker.coordinators.groups.ask(commit(group, due, &image)));
+                replies.push(broker.coordinators.groups.call(commit(group, due, &image)));
                 commits.push((group, due.to_vec()));
             }
         }

@@ -17,7 +17,7 @@ use tokio::time::{sleep, timeout};
 
 use crate::node::Broker;
 use crate::node::coordinators::groups::in_turn;
-use crate::node::partitions::hosted::Hosted;
+use crate::node::partitions::hosted::HostedPartition;
 
 /// The tag of the field in the request and in the response.
 pub(crate) const TAG: i32 = protocol::link::TAG + 1;
@@ -79,7 +79,7 @@ enums! {
 /// Sends a request to a broker, which may be this one.
 pub(super) async fn ask(broker: &Broker, to: NodeId, request: &PeerRequest) -> Reply {
     let request = DescribeClusterRequest::default().with_unknown_tagged_fields(to_fields(request));
-    let response = Box::pin(broker.peers.ask(to, &request, 0)).await;
+    let response = Box::pin(broker.peers.call(to, &request, 0)).await;
     let response = response.map_err(|_| format!("broker {to} does not respond"))?;
     let Some(field) = response.unknown_tagged_fields.get(&TAG) else {
         let why = response.error_message.as_deref().unwrap_or("it cannot take part in a switch");
@@ -144,8 +144,9 @@ async fn report(broker: &Arc<Broker>, asked: Report) -> Reply {
         for topic in asked.topics.iter().filter_map(|(id, _)| registry.by_id(*id)) {
             let (replicas_min, hosted) =
                 (topic.config.min_insync_replicas, topic.partitions.iter());
-            let of =
-                |hosted: &Arc<Hosted>| progress(broker, hosted, replicas_min, drained.is_some());
+            let of = |hosted: &Arc<HostedPartition>| {
+                progress(broker, hosted, replicas_min, drained.is_some())
+            };
             reported.extend(hosted.flatten().filter_map(of));
         }
         reported
@@ -156,7 +157,7 @@ async fn report(broker: &Arc<Broker>, asked: Report) -> Reply {
 /// Returns the progress of a partition, if this broker leads it.
 fn progress(
     broker: &Broker,
-    hosted: &Arc<Hosted>,
+    hosted: &Arc<HostedPartition>,
     replicas_min: i32,
     is_drained: bool,
 ) -> Option<Progress> {
@@ -166,7 +167,7 @@ fn progress(
     let durable = offsets.acknowledged(partition.log().config().write_caching).max(offsets.start);
     drop(partition);
     if is_drained && durable < offsets.end {
-        broker.partitions.flush_queue.ask(hosted);
+        broker.partitions.flush_queue.enqueue(hosted);
     }
     let image = broker.image();
     let linked = image.links().topic(hosted.topic_id)?;
@@ -202,7 +203,7 @@ fn progress(
 async fn import(broker: &Broker, producers: &[ImportedProducer]) -> Result<(), String> {
     let mut left: Vec<&ImportedProducer> = producers.iter().collect();
     while !left.is_empty() {
-        let ask = |one: &&ImportedProducer| broker.coordinators.transactions.ask(one.to_request());
+        let ask = |one: &&ImportedProducer| broker.coordinators.transactions.call(one.to_request());
         let asked: Vec<_> = left.iter().map(ask).collect();
         let replies = in_turn(asked).await;
         for (one, reply) in std::mem::take(&mut left).into_iter().zip(replies) {

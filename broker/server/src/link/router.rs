@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep};
 use super::copier::{Assigned, Assignment, Copier};
 use crate::node::Broker;
 use crate::node::links::LinkSource;
-use crate::node::partitions::hosted::Hosted;
+use crate::node::partitions::hosted::HostedPartition;
 
 /// The interval at which the assignments are recomputed.
 const INTERVAL: Duration = Duration::from_millis(200);
@@ -27,7 +27,7 @@ const METADATA_AGE_MAX: Duration = Duration::from_secs(10);
 const METADATA_AGE_UNASSIGNED: Duration = Duration::from_secs(1);
 
 /// A linked partition that this broker leads, with the state of its topic.
-type Led = (Arc<Hosted>, LinkedTopic);
+type Led = (Arc<HostedPartition>, LinkedTopic);
 
 /// Runs until it is aborted, or until a copier panics.
 pub(super) async fn run(broker: Arc<Broker>, source: Arc<LinkSource>) {
@@ -104,7 +104,7 @@ fn assign(broker: &Broker, source: &LinkSource, led: &[Led]) -> BTreeMap<NodeId,
 }
 
 fn route(
-    hosted: &Arc<Hosted>,
+    hosted: &Arc<HostedPartition>,
     linked: &LinkedTopic,
     view: &ClusterView,
 ) -> Result<(NodeId, Assigned), String> {

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use client::Error;
 use client::admin::{Acl, AclFilter, Admin};
-use engine::controller::{CopyItems, ItemChange, Refusal};
+use engine::controller::{ApiError, CopyItems, ItemChange};
 use engine::metadata::{
     AclEntry, EntityName, Image, LinkedItem, Quota, QuotaEntity, QuotaKey, ResourcePattern,
 };
@@ -68,7 +68,7 @@ impl SecurityCopier {
         for changes in changes.chunks(CHANGES_PER_REQUEST) {
             let request = CopyItems { link: link.into(), changes: changes.to_vec() };
             let copied = broker.controller.submit(request).await;
-            match copied.unwrap_or_else(|error| Err(Refusal::from(error))) {
+            match copied.unwrap_or_else(|error| Err(ApiError::from(error))) {
                 Ok(problems) => found.problems.extend(problems),
                 Err(refusal) => {
                     return vec![format!("cannot copy ACLs and quotas: {}", refusal.message)];

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use client::admin::{Admin, ConfigEntry, ConfigSource, Resource};
 use client::cluster::{ClusterView, Topic};
-use engine::controller::{CopyTopics, NOT_SELECTED, Refusal, SourceTopic};
+use engine::controller::{ApiError, CopyTopics, NOT_SELECTED, SourceTopic};
 use protocol::ErrorCode;
 use protocol::ids::{TopicId, TopicName};
 
@@ -58,7 +58,7 @@ impl TopicCopier {
             let request =
                 CopyTopics { link: source.spec.name.as_str().into(), topics: topics.clone() };
             let copied = broker.controller.submit(request).await;
-            let copied = copied.unwrap_or_else(|error| Err(Refusal::from(error)));
+            let copied = copied.unwrap_or_else(|error| Err(ApiError::from(error)));
             let copied =
                 copied.map_err(|refusal| format!("cannot copy topics: {}", refusal.message))?;
             problems.extend(copied.problems);

@@ -16,7 +16,7 @@ use protocol::ids::NodeId;
 use raft::{RAFT_API, RaftHost};
 
 use super::connection::RequestHandler;
-use crate::api::{BrokerHandle, Peer, RawResponse, log_in_node};
+use crate::api::{BrokerHandle, ClientConnection, RawResponse, log_in_node};
 use crate::auth::{Authorizer, Requester, Session};
 
 /// Handles the requests of one connection.
@@ -26,7 +26,7 @@ pub(crate) struct ControllerHandler {
     /// The node at the other end, once it has identified itself.
     sender: Option<NodeId>,
     broker_handle: BrokerHandle,
-    peer: Peer,
+    peer: ClientConnection,
 }
 
 /// Decides which peers may send inter-node messages.
@@ -52,13 +52,13 @@ impl NodeAdmission {
         Self { authorizer: Authorizer::of(&rules), rules, open, platform }
     }
 
-    fn is_logged_in(&self, peer: &Peer, image: &Image) -> bool {
+    fn is_logged_in(&self, peer: &ClientConnection, image: &Image) -> bool {
         let is_valid =
             |session: &Session| session.why_invalid(image, self.platform.clock.instant()).is_none();
         peer.login.is_accepted() && peer.login.session().is_none_or(is_valid)
     }
 
-    fn is_node(&self, peer: &Peer, image: &Image) -> bool {
+    fn is_node(&self, peer: &ClientConnection, image: &Image) -> bool {
         let Some(authorizer) = &self.authorizer else { return true };
         let requester = Requester { principal: &peer.principal(), host: peer.address.ip() };
         if !self.open.iter().any(|name| name.as_str() == &*peer.listener) {
@@ -76,7 +76,7 @@ impl ControllerHandler {
         host: Arc<RaftHost>,
         admission: Arc<NodeAdmission>,
         broker_handle: BrokerHandle,
-        peer: Peer,
+        peer: ClientConnection,
     ) -> Self {
         Self { host, admission, sender: None, broker_handle, peer: peer.on_controller_listener() }
     }
@@ -153,7 +153,8 @@ mod tests {
             transport: Arc::new(NoTransport),
         };
         let host = RaftHost::start(OsDisk, options, deps).await.expect("the metadata log opens");
-        let peer = Peer::new(([127, 0, 0, 1], 1).into(), "CONTROLLER".into(), Arc::default());
+        let peer =
+            ClientConnection::new(([127, 0, 0, 1], 1).into(), "CONTROLLER".into(), Arc::default());
         let admission = Arc::new(NodeAdmission::new(&BrokerConfig::default(), Platform::system()));
         let served = serve_with(
             ControllerHandler::new(host, admission, BrokerHandle::default(), peer),

@@ -16,7 +16,7 @@ use super::memory::{MemoryBudget, Reservation};
 use super::permit::ConnectionCounts;
 use super::scheduler::{FairScheduler, SchedulerHandle};
 use super::tls::ServerTls;
-use crate::api::Peer;
+use crate::api::ClientConnection;
 use crate::auth::{ListenerAuth, PrincipalCell};
 use crate::telemetry::choices::RefuseReason;
 use crate::telemetry::{Choice, ListenerMetrics};
@@ -28,7 +28,8 @@ pub(super) const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 const EXPIRY_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Creates the handler for the requests of a connection.
-pub(crate) type HandlerFactory = Arc<dyn Fn(Peer) -> Box<dyn RequestHandler + Send> + Send + Sync>;
+pub(crate) type HandlerFactory =
+    Arc<dyn Fn(ClientConnection) -> Box<dyn RequestHandler + Send> + Send + Sync>;
 
 /// Returns how long to delay a new connection from an address, or `None` if it is refused.
 pub(crate) type AcceptDelay = Arc<dyn Fn(IpAddr) -> Option<Duration> + Send + Sync>;
@@ -150,7 +151,7 @@ pub(crate) fn spawn_connection<S>(
             return;
         }
     };
-    let peer = Peer::new(address, Arc::clone(&shared.listener), tls_principal);
+    let peer = ClientConnection::new(address, Arc::clone(&shared.listener), tls_principal);
     let peer = match &shared.auth {
         None => peer,
         Some(auth) => peer.requiring_login(Arc::clone(auth)),

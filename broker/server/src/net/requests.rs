@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use crate::api::{Dispatcher, Peer, RawResponse};
+use crate::api::{ClientConnection, Dispatcher, RawResponse};
 
 /// Handles the requests of one connection.
 pub(crate) trait RequestHandler {
@@ -22,7 +22,7 @@ pub(crate) trait RequestHandler {
     }
 }
 
-impl RequestHandler for (Dispatcher, Peer) {
+impl RequestHandler for (Dispatcher, ClientConnection) {
     fn dispatch(&mut self, request: Bytes) -> RawResponse {
         let (dispatcher, peer) = self;
         dispatcher.dispatch(peer, request)

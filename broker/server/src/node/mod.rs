@@ -29,11 +29,11 @@ use tokio::task::JoinError;
 
 use self::access::Access;
 use self::coordinators::Coordinators;
-use self::links::Sources;
+use self::links::LinkSources;
 use self::links::switching::Switching;
 use self::partitions::Partitions;
 use self::partitions::disk_space::WriteMode;
-use self::partitions::hosted::Hosted;
+use self::partitions::hosted::HostedPartition;
 use self::peers::Peers;
 use self::replication::Replication;
 use crate::telemetry::Metrics;
@@ -55,7 +55,7 @@ pub struct Broker {
     pub(crate) coordinators: Coordinators,
     pub(crate) replication: Replication,
     pub(crate) peers: Peers,
-    pub(crate) sources: Sources,
+    pub(crate) sources: LinkSources,
     pub(crate) switching: Switching,
     pub(crate) access: Arc<Access>,
 }
@@ -103,9 +103,9 @@ impl Broker {
             return Vec::new();
         }
         let is_unserved =
-            |hosted: &Hosted| !write_modes[hosted.log_dir()].accepts(&hosted.id.topic);
+            |hosted: &HostedPartition| !write_modes[hosted.log_dir()].accepts(&hosted.id.topic);
         let image = self.image();
-        let is_counted_on = |hosted: &Arc<Hosted>| {
+        let is_counted_on = |hosted: &Arc<HostedPartition>| {
             let topic = image.topics().by_id(hosted.topic_id);
             let partition = topic.and_then(|topic| topic.partition(hosted.id.partition));
             partition.is_some_and(|one| one.isr.len() > 1 && one.isr.contains(&self.node_id))

@@ -19,7 +19,7 @@ use tracing::{debug, info, warn};
 use super::peer::{PeerError, connect};
 use super::session::{FetchKind, Session};
 use crate::node::Broker;
-use crate::node::partitions::hosted::Hosted;
+use crate::node::partitions::hosted::HostedPartition;
 use crate::node::replication::following::Source;
 
 /// The time for which a partition is paused after an error on the leader or on this broker.
@@ -175,7 +175,7 @@ impl Fetcher {
     }
 
     /// Counts records against the throttle. If the partition is throttled or out of disk space, returns the time at which to resume it.
-    fn held_back(&self, hosted: &Hosted, copied: Option<Copied>) -> Option<Instant> {
+    fn held_back(&self, hosted: &HostedPartition, copied: Option<Copied>) -> Option<Instant> {
         let wait = match self.broker.partitions.may_copy(hosted) {
             true => self.throttled_for(hosted, copied)?.min(RECHECK_INTERVAL),
             false => RECHECK_INTERVAL,
@@ -186,7 +186,7 @@ impl Fetcher {
 
     /// Counts records against the replica's throttle, if it has one, and returns how long it must wait. A replica that is not in sync is
     /// throttled if its topic lists it (KIP-73), or else if a reassignment is adding it.
-    fn throttled_for(&self, hosted: &Hosted, copied: Option<Copied>) -> Option<Duration> {
+    fn throttled_for(&self, hosted: &HostedPartition, copied: Option<Copied>) -> Option<Duration> {
         let Broker { platform, node_id, replication, partitions, .. } = &*self.broker;
         let image = self.broker.image();
         let known = image.partition(&hosted.id.topic, hosted.id.partition)?;
@@ -222,7 +222,7 @@ impl Fetcher {
     /// Handles the response for one partition. If the partition must pause, returns the time at which to resume it.
     async fn copy(
         &self,
-        hosted: &Arc<Hosted>,
+        hosted: &Arc<HostedPartition>,
         epoch: LeaderEpoch,
         data: PartitionData,
     ) -> Result<Option<Instant>, String> {
@@ -273,7 +273,7 @@ impl Fetcher {
                 self.source.note(hosted.key());
             }
             match is_awaited {
-                true => self.broker.partitions.flush_queue.ask(hosted),
+                true => self.broker.partitions.flush_queue.enqueue(hosted),
                 false if wants_sync => self.broker.partitions.flush_queue.note(hosted),
                 false => {}
             }
@@ -281,7 +281,7 @@ impl Fetcher {
         Ok(resume_at)
     }
 
-    fn count(&self, hosted: &Hosted, bytes: u64) {
+    fn count(&self, hosted: &HostedPartition, bytes: u64) {
         let totals = &self.broker.metrics.totals;
         totals.replication_bytes_in.add(bytes);
         if self.broker.is_adding_replica(&hosted.id, self.broker.node_id) {
@@ -292,7 +292,7 @@ impl Fetcher {
     /// Truncates the log to remove the records that the leader does not have.
     async fn truncate(
         &self,
-        hosted: &Arc<Hosted>,
+        hosted: &Arc<HostedPartition>,
         epoch: LeaderEpoch,
         truncation: Truncation,
     ) -> Result<(), String> {

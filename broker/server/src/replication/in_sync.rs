@@ -8,7 +8,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use engine::controller::{AlterPartition, IsrChange, Refusal, SubmitError};
+use engine::controller::{AlterPartition, ApiError, IsrChange, SubmitError};
 use engine::metadata::Image;
 use engine::partition::{IsrProposal, ProposalStatus};
 use protocol::ErrorCode;
@@ -17,7 +17,7 @@ use tokio::time::{MissedTickBehavior, interval, sleep};
 use tracing::{debug, info};
 
 use crate::node::Broker;
-use crate::node::partitions::hosted::Hosted;
+use crate::node::partitions::hosted::HostedPartition;
 
 /// The timeout of a request to the controller.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
@@ -31,7 +31,7 @@ const REPORT_INTERVAL: Duration = Duration::from_secs(3);
 
 /// A proposal in flight.
 struct Proposed {
-    hosted: Arc<Hosted>,
+    hosted: Arc<HostedPartition>,
     proposal: IsrProposal,
 }
 
@@ -59,7 +59,7 @@ pub(super) async fn run(broker: Arc<Broker>) {
         candidates.extend(refused);
         let (now, image) = (broker.platform.clock.instant(), broker.image());
         let serves = |id, epoch| image.brokers().check_in_sync(id, epoch).is_ok();
-        let propose = |hosted: Arc<Hosted>| {
+        let propose = |hosted: Arc<HostedPartition>| {
             let proposal = hosted.lock().ok()?.propose(now, lag_max, serves)?;
             Some(Proposed { hosted, proposal })
         };
@@ -70,7 +70,7 @@ pub(super) async fn run(broker: Arc<Broker>) {
     }
 }
 
-fn is_out_of_sync(hosted: &Hosted, me: NodeId, image: &Image) -> bool {
+fn is_out_of_sync(hosted: &HostedPartition, me: NodeId, image: &Image) -> bool {
     let partition = image.partition(&hosted.id.topic, hosted.id.partition);
     partition.is_some_and(|partition| !partition.isr.contains(&me))
 }
@@ -81,7 +81,7 @@ struct Retries {
     /// Proposals whose outcome is unknown.
     open: Vec<Proposed>,
     /// Partitions whose proposals were rejected. The controller may have newer metadata.
-    refused: Vec<Arc<Hosted>>,
+    refused: Vec<Arc<HostedPartition>>,
 }
 
 impl Retries {
@@ -115,12 +115,12 @@ async fn submit(broker: &Broker, mut proposed: Vec<Proposed>) -> Retries {
         broker_epoch: broker.epoch(),
         partitions: proposed.iter().map(change).collect(),
     };
-    let refused = |refusal: &Refusal| vec![Err(refusal.clone()); proposed.len()];
+    let refused = |refusal: &ApiError| vec![Err(refusal.clone()); proposed.len()];
     let outcomes = match broker.controller.submit_within(request, REQUEST_TIMEOUT).await {
         Ok(Ok(outcomes)) => outcomes,
         Ok(Err(refusal)) => refused(&refusal),
         Err(error @ (SubmitError::NotController(_) | SubmitError::NoSpace)) => {
-            refused(&Refusal::new(ErrorCode::OperationNotAttempted, error.to_string()))
+            refused(&ApiError::new(ErrorCode::OperationNotAttempted, error.to_string()))
         }
         Err(error) => {
             debug!(%error, "the controller did not respond to ISR changes");

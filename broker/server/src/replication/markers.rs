@@ -125,7 +125,7 @@ async fn write(
     }
     let writes = leaders.into_iter().map(async |(leader, partitions)| {
         let request = request(coordinator_epoch, markers, &partitions);
-        match broker.peers.ask(leader, &request, VERSION).await {
+        match broker.peers.call(leader, &request, VERSION).await {
             Ok(response) => {
                 let topics = response.markers.iter().flat_map(|marker| &marker.topics);
                 let written = topics.flat_map(|topic| {

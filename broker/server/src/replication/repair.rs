@@ -17,7 +17,7 @@ use tokio::task::JoinError;
 
 use super::peer::{PeerError, connect};
 use crate::node::Broker;
-use crate::node::partitions::hosted::Hosted;
+use crate::node::partitions::hosted::HostedPartition;
 
 /// The maximum size of one fetch.
 const CHUNK_BYTES: i32 = 1 << 20;
@@ -57,7 +57,7 @@ struct Source {
 /// the time when the caller obtained `segment`.
 pub(crate) async fn repair(
     broker: &Arc<Broker>,
-    hosted: &Arc<Hosted>,
+    hosted: &Arc<HostedPartition>,
     segment: &SealedSegment<AnyDisk>,
     truncations: u64,
 ) -> Result<NodeId, RepairError> {
@@ -82,7 +82,7 @@ pub(crate) async fn repair(
 }
 
 /// Returns the leader, or an in-sync follower if this broker is the leader.
-fn source(broker: &Broker, hosted: &Hosted) -> Option<Source> {
+fn source(broker: &Broker, hosted: &HostedPartition) -> Option<Source> {
     let image = broker.image();
     let partition = image.partition(&hosted.id.topic, hosted.id.partition)?;
     let (leader, epoch, me) = (partition.leader?, partition.leader_epoch, broker.node_id);
@@ -97,7 +97,7 @@ fn source(broker: &Broker, hosted: &Hosted) -> Option<Source> {
 /// Copies the next chunk.
 async fn copy(
     broker: &Arc<Broker>,
-    hosted: &Hosted,
+    hosted: &HostedPartition,
     connection: &Connection,
     source: Source,
     mut mending: SegmentRepair<AnyDisk>,
@@ -123,7 +123,12 @@ async fn copy(
     Ok(broker.blocking(add).await?)
 }
 
-fn request(broker: &Broker, hosted: &Hosted, source: Source, from: Offset) -> FetchRequest {
+fn request(
+    broker: &Broker,
+    hosted: &HostedPartition,
+    source: Source,
+    from: Offset,
+) -> FetchRequest {
     let partition = FetchPartition::default()
         .with_partition(hosted.id.partition.get())
         .with_current_leader_epoch(source.epoch.get())
@@ -147,7 +152,7 @@ fn request(broker: &Broker, hosted: &Hosted, source: Source, from: Offset) -> Fe
 
 fn swap_in(
     broker: &Broker,
-    hosted: &Hosted,
+    hosted: &HostedPartition,
     mending: SegmentRepair<AnyDisk>,
     truncations: u64,
 ) -> Result<(), RepairError> {

@@ -17,7 +17,7 @@ use tokio::time::Instant;
 use super::peer::PeerError;
 use crate::node::Broker;
 use crate::node::partitions::disk_space::WriteMode;
-use crate::node::partitions::hosted::Hosted;
+use crate::node::partitions::hosted::HostedPartition;
 use crate::node::replication::following::{FetchChanges, Key, Source};
 
 /// The version of Fetch that followers send. It includes their broker epoch (KIP-903).
@@ -155,7 +155,7 @@ impl Session {
 
     /// Returns whether the log dir of a partition accepts records. If not, the partition is removed from the session: a
     /// caught-up follower that cannot write would rejoin the ISR, and be removed again at its next heartbeat.
-    fn is_writable(&mut self, hosted: &Hosted) -> bool {
+    fn is_writable(&mut self, hosted: &HostedPartition) -> bool {
         let is_writable = self.write_modes[hosted.log_dir()].accepts(&hosted.id.topic);
         if !is_writable && self.fetched.remove(&hosted.key()).is_some() {
             self.forgotten.push(hosted.key());

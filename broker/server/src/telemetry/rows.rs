@@ -119,7 +119,7 @@ counted! {
     /// Segments that were found damaged on disk. A segment counts again in each round of verification until it is repaired.
     damaged_segments: Counter = "sapwood_damaged_segments_total";
     /// Damaged segments that were restored from another replica.
-    repaired_segments: Counter = "sapwood_mended_segments_total";
+    repaired_segments: Counter = "sapwood_repaired_segments_total";
     /// Attempts to restore a damaged segment from another replica that failed.
     failed_repairs: Counter = "sapwood_failed_segment_repairs_total";
     /// Bytes of record batches that this broker copied from leaders.

@@ -47,12 +47,12 @@ impl Control {
             assignments: Vec::new(),
             configs: vec![("min.insync.replicas".into(), Some(in_sync_min.to_string().into()))],
         };
-        let created = self.ask(CreateTopics { topics: vec![topic], validate_only: false });
+        let created = self.call(CreateTopics { topics: vec![topic], validate_only: false });
         assert!(created.iter().all(Result::is_ok), "{created:?}");
     }
 
     /// Lets the controller decide on a request, and returns the reply.
-    pub(super) fn ask<R: Ask>(&mut self, request: R) -> R::Reply {
+    pub(super) fn call<R: Ask>(&mut self, request: R) -> R::Reply {
         let (now, mut out) = (Now { instant: self.now, wall: TimestampMs(0) }, Effects::new());
         self.controller.handle(now, Input::Request(Ticket(1), request.into()), &mut out);
         let (records, mut answers) = out.into_parts();

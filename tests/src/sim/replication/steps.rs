@@ -117,7 +117,7 @@ impl World {
         let epoch = self.register(id, serial);
         if std::mem::take(&mut self.node(id).has_unreported_loss) {
             let lost = ReplicasLost { id, epoch, partitions: vec![(TOPIC_ID, PARTITION)] };
-            self.control.ask(lost).expect("the epoch is current");
+            self.control.call(lost).expect("the epoch is current");
         }
         let image = self.control.images.len() - 1;
         let node = self.nodes.get_mut(&id)?;
@@ -136,7 +136,7 @@ impl World {
             rack: None,
             fenced: true,
         };
-        self.control.ask(registration).expect("the node id is its own")
+        self.control.call(registration).expect("the node id is its own")
     }
 
     /// Sends a heartbeat, and registers again if the operator has removed the broker.
@@ -144,7 +144,7 @@ impl World {
         let Process { serial, broker_epoch: epoch, .. } = *self.node(id).process.as_ref()?;
         let (want_fence, want_shut_down, read_only) = (false, false, false);
         let beat = Heartbeat { id, epoch, caught_up: true, want_fence, want_shut_down, read_only };
-        if self.control.ask(beat).is_err() {
+        if self.control.call(beat).is_err() {
             self.node(id).process.as_mut()?.broker_epoch = self.register(id, serial);
         }
         Some(format!("broker {id}"))
@@ -309,7 +309,7 @@ impl World {
         if self.rng.random_ratio(1, 10) {
             return Err(ErrorCode::OperationNotAttempted);
         }
-        let outcome = self.control.ask(request).and_then(|mut outcomes| outcomes.remove(0));
+        let outcome = self.control.call(request).and_then(|mut outcomes| outcomes.remove(0));
         outcome.map(drop).map_err(|refusal| refusal.code)
     }
 
@@ -349,17 +349,17 @@ impl World {
     /// Fences a broker, whether it is alive or not.
     fn fence(&mut self, id: NodeId) -> Option<String> {
         let epoch = self.control.image().brokers().get(id)?.epoch;
-        self.control.ask(BrokerGone { id, epoch }).ok()?;
+        self.control.call(BrokerGone { id, epoch }).ok()?;
         Some(format!("broker {id}"))
     }
 
     fn unregister(&mut self, id: NodeId) -> Option<String> {
-        self.control.ask(UnregisterBroker { id }).ok()?;
+        self.control.call(UnregisterBroker { id }).ok()?;
         Some(format!("broker {id}"))
     }
 
     fn elect(&mut self) -> Option<String> {
-        self.control.ask(ElectLeaders { unclean: false, partitions: None });
+        self.control.call(ElectLeaders { unclean: false, partitions: None });
         Some(format!("{:?}", self.control.partition().leader))
     }
 
@@ -373,7 +373,7 @@ impl World {
         let replicas = self.rng.random_ratio(4, 5).then_some(target);
         let what = format!("to {replicas:?}");
         let partitions = vec![Reassign { topic: TOPIC.into(), partition: PARTITION, replicas }];
-        self.control.ask(AlterReassignments { partitions, may_change_factor: true });
+        self.control.call(AlterReassignments { partitions, may_change_factor: true });
         Some(what)
     }
 }

@@ -69,9 +69,9 @@ async fn a_user_sees_who_changed_a_topic_but_no_topic_or_group_that_is_hidden() 
 
     let question = [(10_100, r#""Report""#.into())].into();
     let request = DescribeLogDirsRequest::default().with_unknown_tagged_fields(question);
-    let refused = RawClient::log_in(users, "ada", "hers").ask(4, &request);
+    let refused = RawClient::log_in(users, "ada", "hers").call(4, &request);
     assert_eq!(refused.error_code, ErrorCode::ClusterAuthorizationFailed.code());
     assert!(refused.unknown_tagged_fields.is_empty());
-    let allowed = RawClient::connect(watched.cluster.brokers[0].address()).ask(4, &request);
+    let allowed = RawClient::connect(watched.cluster.brokers[0].address()).call(4, &request);
     assert_eq!(allowed.unknown_tagged_fields.len(), 1);
 }

@@ -22,7 +22,7 @@ fn delete(leader: &Sapwood, before: i64, timeout_ms: i32) -> (i16, i64) {
     let topic = DeleteRecordsTopic::default().with_name(name()).with_partitions(vec![partition]);
     let request =
         DeleteRecordsRequest::default().with_topics(vec![topic]).with_timeout_ms(timeout_ms);
-    let answer = RawClient::connect(leader.address()).ask(2, &request);
+    let answer = RawClient::connect(leader.address()).call(2, &request);
     let result = &answer.topics[0].partitions[0];
     (result.error_code, result.low_watermark)
 }
@@ -34,7 +34,7 @@ fn start(broker: &Sapwood) -> Option<i64> {
     let topic = ListOffsetsTopic::default().with_name(name()).with_partitions(vec![partition]);
     let request =
         ListOffsetsRequest::default().with_replica_id(BrokerId(-1)).with_topics(vec![topic]);
-    let answer = RawClient::connect(broker.address()).ask(6, &request);
+    let answer = RawClient::connect(broker.address()).call(6, &request);
     let result = &answer.topics[0].partitions[0];
     (result.error_code == 0).then_some(result.offset)
 }
@@ -42,7 +42,7 @@ fn start(broker: &Sapwood) -> Option<i64> {
 fn write(leader: &Sapwood, count: usize) {
     let mut client = RawClient::connect(leader.address());
     let mut write = || {
-        let answer = client.ask(9, &one_record("deleted", 10_000));
+        let answer = client.call(9, &one_record("deleted", 10_000));
         (answer.responses[0].partition_responses[0].error_code == 0).then_some(())
     };
     for _ in 0..count {

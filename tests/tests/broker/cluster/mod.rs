@@ -64,7 +64,7 @@ fn pipelined_produce_requests_time_out_together() {
     assert_eq!(created.code, Some(0), "{created:?}");
     let mut client = RawClient::connect(cluster.brokers[0].address());
     let mut write = |count| -> Vec<i16> {
-        let answers = client.ask_at_once(count, 9, &one_record("late", 1_000));
+        let answers = client.call_at_once(count, 9, &one_record("late", 1_000));
         let code = |answer: &ProduceResponse| answer.responses[0].partition_responses[0].error_code;
         answers.iter().map(code).collect()
     };
@@ -104,7 +104,7 @@ fn a_consumer_fetches_from_the_replica_in_its_rack() {
             .with_rack_id(StrBytes::from_static_str(rack))
             .with_topics(vec![topic]);
         let mut client = RawClient::connect(cluster.brokers[broker - 1].address());
-        let answer = client.ask(11, &request).responses.remove(0).partitions.remove(0);
+        let answer = client.call(11, &request).responses.remove(0).partitions.remove(0);
         let bytes = answer.records.map_or(0, |records| records.len());
         (answer.error_code, answer.preferred_read_replica.0, bytes > 0)
     };

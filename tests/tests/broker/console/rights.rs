@@ -172,7 +172,7 @@ fn impersonates(client: &mut RawClient, principal: &str) -> bool {
         ApiVersionsRequest { unknown_tagged_fields: user.to_fields(), ..Default::default() };
     let request =
         request.with_client_software_name("t".into()).with_client_software_version("1".into());
-    let response = client.ask(4, &request);
+    let response = client.call(4, &request);
     let is_confirmed = Impersonation::of(&response.unknown_tagged_fields) == Some(user);
     assert_eq!(is_confirmed, response.error_code == 0);
     is_confirmed
@@ -184,7 +184,7 @@ fn only_a_super_user_can_switch_a_connection_to_another_user_and_only_once() {
     let is_denied = |client: &mut RawClient| {
         let any =
             DescribeAclsRequest::default().with_resource_type_filter(1).with_pattern_type_filter(1);
-        let response = client.ask(3, &any.with_operation(1).with_permission_type(1));
+        let response = client.call(3, &any.with_operation(1).with_permission_type(1));
         response.error_code == ErrorCode::ClusterAuthorizationFailed.code()
     };
     let mut ada = RawClient::log_in(secured.sasl, "ada", "hers");

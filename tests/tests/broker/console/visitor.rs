@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use sapwood_tests::process::http::{self, Answer};
+use sapwood_tests::process::http::{self, Response};
 use sapwood_tests::process::{Cluster, free_port, wait};
 
 pub(super) const LIMIT: Duration = Duration::from_secs(60);
@@ -40,7 +40,7 @@ impl Visitor {
         self.with_header(&format!("authorization: Basic {}", STANDARD.encode(login)))
     }
 
-    pub(super) fn get(&self, path: &str) -> Answer {
+    pub(super) fn get(&self, path: &str) -> Response {
         http::request_with(self.address, "GET", path, &self.headers).expect("an answer")
     }
 
@@ -52,11 +52,11 @@ impl Visitor {
     /// Loads a page until it is complete, which it may not be at first on a busy machine. Returns its HTML.
     pub(super) fn complete(&self, path: &str) -> String {
         let is_complete =
-            |page: &Answer| page.status == 200 && !page.body.contains("is incomplete");
+            |page: &Response| page.status == 200 && !page.body.contains("is incomplete");
         self.load_until(path, "a complete page", is_complete)
     }
 
-    fn load_until(&self, path: &str, what: &str, is_met: impl Fn(&Answer) -> bool) -> String {
+    fn load_until(&self, path: &str, what: &str, is_met: impl Fn(&Response) -> bool) -> String {
         let mut last = String::new();
         let waited = wait::until(what, LIMIT, || {
             let page = self.get(path);
@@ -70,7 +70,7 @@ impl Visitor {
         between(&self.get("/new-topic").body, "name=\"token\" value=\"", "\"").remove(0)
     }
 
-    pub(super) fn post(&self, path: &str, token: &str, fields: &[(&str, &str)]) -> Answer {
+    pub(super) fn post(&self, path: &str, token: &str, fields: &[(&str, &str)]) -> Response {
         let mut body = format!("token={token}");
         for (name, value) in fields {
             write!(body, "&{name}={}", escape(value)).expect("a string grows");

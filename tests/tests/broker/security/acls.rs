@@ -31,7 +31,7 @@ fn entries_that_never_match_are_accepted_as_in_kafka() {
             .with_host(host.into())
             .with_operation(operation.code())
             .with_permission_type(Permission::Allow.code());
-        let created = client.ask(3, &CreateAclsRequest::default().with_creations(vec![entry]));
+        let created = client.call(3, &CreateAclsRequest::default().with_creations(vec![entry]));
         assert_eq!(created.results[0].error_code, expected.code(), "{operation} from {host:?}");
     }
 }

@@ -33,7 +33,7 @@ fn every_api_that_takes_a_pattern_refuses_costly_ones() {
         let text = Some(StrBytes::from_string(pattern.clone()));
         let list = ListTransactionsRequest::default().with_transactional_id_pattern(text.clone());
         let heartbeat = member("g").with_subscribed_topic_regex(text);
-        let errors = [client.ask(2, &list).error_code, client.join(&heartbeat).error_code];
+        let errors = [client.call(2, &list).error_code, client.join(&heartbeat).error_code];
         assert_eq!(errors.map(|code| code == invalid.code()), [is_refused; 2], "{pattern}");
     }
 }
@@ -67,7 +67,7 @@ fn partial_logins_do_not_delay_the_requests_of_other_clients() {
         (samples.get("sapwood_network_reads_paused_total")? >= 10.0).then_some(())
     });
     paused.expect("the logins use up their budget");
-    let answer = RawClient::connect(broker.address()).ask(2, &large(900_000));
+    let answer = RawClient::connect(broker.address()).call(2, &large(900_000));
     assert_eq!(answer.error_code, ErrorCode::IllegalSaslState.code());
 }
 
@@ -86,28 +86,31 @@ fn delegation_tokens_are_limited_per_owner_and_found_by_their_secrets() {
     let _broker = broker.expect("a broker");
     let [mut ada, mut bob] = ["ada", "bob"].map(|user| {
         let mut client = RawClient::connect(address.parse().expect("an address"));
-        client.ask(1, &SaslHandshakeRequest::default().with_mechanism("PLAIN".into()));
+        client.call(1, &SaslHandshakeRequest::default().with_mechanism("PLAIN".into()));
         let token = format!("\0{user}\0secret").into();
-        client.ask(2, &SaslAuthenticateRequest::default().with_auth_bytes(token));
+        client.call(2, &SaslAuthenticateRequest::default().with_auth_bytes(token));
         client
     });
     let expire = |client: &mut RawClient, secret: &Bytes| {
         let request = ExpireDelegationTokenRequest::default().with_expiry_time_period_ms(-1);
-        ErrorCode::from_code(client.ask(2, &request.with_hmac(secret.clone())).error_code)
+        ErrorCode::from_code(client.call(2, &request.with_hmac(secret.clone())).error_code)
     };
     let (create, refused) = (CreateDelegationTokenRequest::default(), ErrorCode::PolicyViolation);
-    let [first, second, third] = [(); 3].map(|()| ada.ask(2, &create));
+    let [first, second, third] = [(); 3].map(|()| ada.call(2, &create));
     assert_eq!([first.error_code, second.error_code, third.error_code], [0, 0, refused.code()]);
-    assert_eq!(bob.ask(2, &create).error_code, 0, "each owner has its own limit");
+    assert_eq!(bob.call(2, &create).error_code, 0, "each owner has its own limit");
     let renewer = CreatableRenewers::default().with_principal_type("User".into());
     let renewer = renewer.with_principal_name("x".repeat(10_000).into());
-    assert_eq!(bob.ask(2, &create.clone().with_renewers(vec![renewer])).error_code, refused.code());
+    assert_eq!(
+        bob.call(2, &create.clone().with_renewers(vec![renewer])).error_code,
+        refused.code()
+    );
 
     assert_eq!(expire(&mut ada, &Bytes::new()), Some(ErrorCode::DelegationTokenNotFound));
     assert_eq!(expire(&mut bob, &first.hmac), Some(ErrorCode::DelegationTokenOwnerMismatch));
     assert_eq!(expire(&mut ada, &first.hmac), Some(ErrorCode::None));
     assert_eq!(expire(&mut bob, &first.hmac), Some(ErrorCode::DelegationTokenNotFound));
-    let later = ada.ask(2, &create);
+    let later = ada.call(2, &create);
     assert_eq!(expire(&mut ada, &later.hmac), Some(ErrorCode::None));
 }
 
@@ -125,12 +128,12 @@ fn long_group_ids_are_refused_and_pending_member_ids_create_no_group() {
         .with_protocol_type("consumer".into())
         .with_protocols(vec![JoinGroupRequestProtocol::default().with_name("range".into())]);
     let errors = [
-        client.ask(5, &join.clone().with_group_id(id(1_024))).error_code,
-        client.ask(5, &join.with_group_id(id(1_025))).error_code,
-        client.ask(1, &member("").with_group_id(id(1_025))).error_code,
+        client.call(5, &join.clone().with_group_id(id(1_024))).error_code,
+        client.call(5, &join.with_group_id(id(1_025))).error_code,
+        client.call(1, &member("").with_group_id(id(1_025))).error_code,
     ];
     let (pending, invalid) = (ErrorCode::MemberIdRequired, ErrorCode::InvalidGroupId);
     assert_eq!(errors, [pending, invalid, invalid].map(ErrorCode::code));
-    let listed = client.ask(4, &ListGroupsRequest::default()).groups;
+    let listed = client.call(4, &ListGroupsRequest::default()).groups;
     assert_eq!(listed.iter().map(|group| group.group_id.as_str()).collect::<Vec<_>>(), ["real"]);
 }

@@ -41,7 +41,7 @@ fn await_text(broker: &Sapwood, words: &str, text: &str) {
 
 fn ask(client: &mut RawClient, tag: i32, field: Bytes) -> i16 {
     let request = DescribeClusterRequest::default().with_unknown_tagged_field(tag, field);
-    client.ask(0, &request).error_code
+    client.call(0, &request).error_code
 }
 
 fn encoded(request: &LinkRequest) -> Bytes {

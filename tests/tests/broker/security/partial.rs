@@ -81,11 +81,11 @@ fn fetch(topics: &[&'static str]) -> FetchRequest {
 fn the_id_of_one_topic_does_not_authorize_deleting_another() {
     let stage = Stage::set();
     let mut ada = stage.user("ada");
-    let own = ada.ask(12, &MetadataRequest::default().with_topics(None)).topics.remove(0);
+    let own = ada.call(12, &MetadataRequest::default().with_topics(None)).topics.remove(0);
     let mixed = delete_topics_request::DeleteTopicState::default()
         .with_name(Some(name("secret")))
         .with_topic_id(own.topic_id);
-    let deleted = ada.ask(6, &DeleteTopicsRequest::default().with_topics(vec![mixed]));
+    let deleted = ada.call(6, &DeleteTopicsRequest::default().with_topics(vec![mixed]));
     assert_eq!(deleted.responses[0].error_code, DENIED);
     assert!(stage.run("topic list").contains("secret"));
 }
@@ -94,29 +94,29 @@ fn the_id_of_one_topic_does_not_authorize_deleting_another() {
 fn a_fetch_session_belongs_to_the_principal_that_created_it() {
     let stage = Stage::set();
     let (mut ada, mut bob) = (stage.user("ada"), stage.user("bob"));
-    let ids = [(); 3].map(|()| ada.ask(11, &fetch(&["logs"])).session_id);
+    let ids = [(); 3].map(|()| ada.call(11, &fetch(&["logs"])).session_id);
     assert!(
         !ids.contains(&0) && ids[1].wrapping_sub(ids[0]) != ids[2].wrapping_sub(ids[1]),
         "{ids:?}"
     );
     let next = |epoch| fetch(&[]).with_session_id(ids[0]).with_session_epoch(epoch);
-    assert_eq!(bob.ask(11, &next(1)).error_code, ErrorCode::FetchSessionIdNotFound.code());
-    bob.ask(11, &next(-1));
-    assert_eq!(ada.ask(11, &next(1)).error_code, 0, "only the owner can end a session");
+    assert_eq!(bob.call(11, &next(1)).error_code, ErrorCode::FetchSessionIdNotFound.code());
+    bob.call(11, &next(-1));
+    assert_eq!(ada.call(11, &next(1)).error_code, 0, "only the owner can end a session");
     let more = fetch(&["secret"]).with_session_id(ids[0]).with_session_epoch(2);
-    assert_eq!(ada.ask(11, &more).error_code, ErrorCode::FetchSessionIdNotFound.code());
-    assert_eq!(ada.ask(11, &fetch(&["secret"])).session_id, 0, "a denied fetch takes no slot");
+    assert_eq!(ada.call(11, &more).error_code, ErrorCode::FetchSessionIdNotFound.code());
+    assert_eq!(ada.call(11, &fetch(&["secret"])).session_id, 0, "a denied fetch takes no slot");
 }
 
 #[test]
 fn a_fetch_is_audited_once_for_each_topic_and_a_repeated_denial_is_logged_once() {
     let mut stage = Stage::set();
     let mut ada = stage.user("ada");
-    ada.ask_at_once(3, 11, &fetch(&["logs", "secret"]));
+    ada.call_at_once(3, 11, &fetch(&["logs", "secret"]));
     let login = SaslAuthenticateRequest::default().with_auth_bytes("\0bob\0guessed".into());
     let mut guesser = RawClient::connect(stage.guarded);
-    guesser.ask(1, &SaslHandshakeRequest::default().with_mechanism("PLAIN".into()));
-    assert_ne!(guesser.ask(2, &login).error_code, 0);
+    guesser.call(1, &SaslHandshakeRequest::default().with_mechanism("PLAIN".into()));
+    assert_ne!(guesser.call(2, &login).error_code, 0);
 
     let audit = wait::until("the failed login in the audit log", SOON, || {
         let lines = fs::read_to_string(stage.dir.path().join("audit.log")).ok()?;
@@ -168,14 +168,14 @@ fn the_offsets_of_a_group_do_not_reveal_its_other_topics() {
         .with_topics(["logs", "secret"].map(topic).into());
     let mut operator = RawClient::connect(stage.broker.address());
     let committed = wait::until("a commit", SOON, || {
-        operator.ask(3, &FindCoordinatorRequest::default().with_key(group().0));
-        (operator.ask(8, &commit).topics[0].partitions[0].error_code == 0).then_some(())
+        operator.call(3, &FindCoordinatorRequest::default().with_key(group().0));
+        (operator.call(8, &commit).topics[0].partitions[0].error_code == 0).then_some(())
     });
     committed.expect("the group has a coordinator");
 
     let mut ada = stage.user("ada");
     let single =
-        ada.ask(7, &OffsetFetchRequest::default().with_group_id(group()).with_topics(None));
+        ada.call(7, &OffsetFetchRequest::default().with_group_id(group()).with_topics(None));
     assert_eq!(
         single.topics.into_iter().map(|topic| topic.name).collect::<Vec<_>>(),
         [name("logs")]
@@ -184,7 +184,8 @@ fn the_offsets_of_a_group_do_not_reveal_its_other_topics() {
         .with_group_id(group())
         .with_topics(None);
     for version in 8..=10 {
-        let batch = ada.ask(version, &OffsetFetchRequest::default().with_groups(vec![all.clone()]));
+        let batch =
+            ada.call(version, &OffsetFetchRequest::default().with_groups(vec![all.clone()]));
         assert_eq!(batch.groups[0].topics.len(), 1, "version {version}");
     }
 }
@@ -198,7 +199,7 @@ fn a_denied_topic_does_not_count_towards_a_page() {
     let describe = DescribeTopicPartitionsRequest::default()
         .with_topics(["logs", "secret"].map(topic).into())
         .with_response_partition_limit(4);
-    let page = stage.user("ada").ask(0, &describe);
+    let page = stage.user("ada").call(0, &describe);
     assert_eq!(page.topics.iter().map(|topic| topic.error_code).collect::<Vec<_>>(), [0, DENIED]);
     assert_eq!(page.next_cursor, None);
 }
@@ -214,13 +215,13 @@ fn creating_a_topic_and_seeing_its_configuration_need_their_own_permissions() {
         .with_num_partitions(-1)
         .with_replication_factor(-1);
     let created =
-        ada.ask(7, &CreateTopicsRequest::default().with_topics(vec![new])).topics.remove(0);
+        ada.call(7, &CreateTopicsRequest::default().with_topics(vec![new])).topics.remove(0);
     assert_eq!((created.error_code, created.topic_config_error_code), (0, DENIED));
     assert_eq!((created.num_partitions, created.configs), (-1, Some(Vec::new())));
 
     let missing =
         metadata_request::MetadataRequestTopic::default().with_name(Some(name("missing")));
-    let described = ada.ask(12, &MetadataRequest::default().with_topics(Some(vec![missing])));
+    let described = ada.call(12, &MetadataRequest::default().with_topics(Some(vec![missing])));
     assert_eq!(described.topics[0].error_code, DENIED, "ada may not create it");
 }
 
@@ -234,7 +235,7 @@ fn long_names_do_not_break_the_responses_of_old_versions() {
         .with_resource_type(ResourceType::Topic.code())
         .with_resource_name(long(32_760));
     let described =
-        operator.ask(1, &DescribeConfigsRequest::default().with_resources(vec![missing]));
+        operator.call(1, &DescribeConfigsRequest::default().with_resources(vec![missing]));
     assert_eq!(described.results[0].error_code, ErrorCode::UnknownTopicOrPartition.code());
 
     let acl = create_acls_request::AclCreation::default()
@@ -264,6 +265,6 @@ fn describing_the_controllers_needs_alter_on_the_cluster() {
     let stage = Stage::set();
     let mut ada = stage.user("ada");
     let mut describe =
-        |kind| ada.ask(1, &DescribeClusterRequest::default().with_endpoint_type(kind)).error_code;
+        |kind| ada.call(1, &DescribeClusterRequest::default().with_endpoint_type(kind)).error_code;
     assert_eq!([describe(1), describe(2)], [0, ErrorCode::ClusterAuthorizationFailed.code()]);
 }

@@ -43,10 +43,11 @@ fn a_member_of_the_consumer_protocol_sees_only_authorized_topics() {
     assert_eq!(found(&mut RawClient::connect(broker.address()), "all"), Some(2));
     let groups = ["hers", "all"].map(|group| GroupId(group.into()));
     let describe = ConsumerGroupDescribeRequest::default().with_group_ids(groups.into());
-    let told = ada.ask(1, &describe).groups;
-    let told = told.iter().map(|group| (&*group.group_id.0, group.error_code, group.members.len()));
+    let response = ada.call(1, &describe).groups;
+    let response =
+        response.iter().map(|group| (&*group.group_id.0, group.error_code, group.members.len()));
     let refused = ErrorCode::TopicAuthorizationFailed.code();
-    assert_eq!(told.collect::<Vec<_>>(), [("hers", 0, 1), ("all", refused, 0)]);
+    assert_eq!(response.collect::<Vec<_>>(), [("hers", 0, 1), ("all", refused, 0)]);
 }
 
 /// Previously, the response listed only the first topic and marked it as forbidden, so the client blamed a topic that was allowed.
@@ -63,8 +64,8 @@ fn the_unauthorized_topics_of_a_transaction_are_named() {
     let request = AddPartitionsToTxnRequest::default()
         .with_v3_and_below_transactional_id(TransactionalId("bank".into()))
         .with_v3_and_below_topics(topics.into());
-    let told = raw(&address).ask(3, &request).results_by_topic_v3_and_below;
-    let told = told.iter().flat_map(|topic| {
+    let response = raw(&address).call(3, &request).results_by_topic_v3_and_below;
+    let response = response.iter().flat_map(|topic| {
         let partitions = topic.results_by_partition.iter();
         partitions.map(|one| (&*topic.name.0, one.partition_index, one.partition_error_code))
     });
@@ -72,7 +73,7 @@ fn the_unauthorized_topics_of_a_transaction_are_named() {
     let (kept, refused) = (kept.code(), refused.code());
     let expected =
         [("logs", 0, kept), ("logs", 1, kept), ("secret", 0, refused), ("secret", 1, refused)];
-    assert_eq!(told.collect::<Vec<_>>(), expected);
+    assert_eq!(response.collect::<Vec<_>>(), expected);
 }
 
 #[test]
@@ -88,14 +89,14 @@ fn describing_a_transaction_hides_unauthorized_topics() {
     operator(&open, &[&["acl", "create", "--allow", "ada"][..], &allowed].concat());
     let ids = ["bank", "another"].map(|id| TransactionalId(id.into()));
     let request = DescribeTransactionsRequest::default().with_transactional_ids(ids.into());
-    let told = raw(&address).ask(0, &request).transaction_states;
-    let told = told.iter().map(|one| {
+    let response = raw(&address).call(0, &request).transaction_states;
+    let response = response.iter().map(|one| {
         let topics = one.topics.iter().map(|topic| &*topic.topic.0);
         (&*one.transactional_id.0, one.error_code, topics.collect::<Vec<_>>())
     });
     let refused = ErrorCode::TransactionalIdAuthorizationFailed.code();
     let expected = [("bank", 0, vec!["logs"]), ("another", refused, vec![])];
-    assert_eq!(told.collect::<Vec<_>>(), expected);
+    assert_eq!(response.collect::<Vec<_>>(), expected);
 }
 
 #[test]

@@ -17,7 +17,7 @@ fn batches_after_a_rejected_one_are_not_stored_before_it() {
     assert_eq!(made.code, Some(0), "{made:?}");
     let mut client = RawClient::connect(broker.address());
     let anybody = InitProducerIdRequest::default().with_transactional_id(None);
-    let last = client.ask(4, &anybody).producer_id.0;
+    let last = client.call(4, &anybody).producer_id.0;
     // Producer ids are assigned in order, so the transactional producer will get one of these. No coordinator knows them yet.
     let next = last + 1..last + 100;
     for id in next.clone() {

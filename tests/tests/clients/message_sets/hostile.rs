@@ -75,12 +75,12 @@ fn an_invalid_message_set_fails_only_its_own_partition() {
     let good = message(Compression::None, b"value");
     for (offset, (name, attack, code)) in (0_i64..).zip(attacks()) {
         let request = produce("attacked", [(0, attack.into()), (1, good.clone().into())]);
-        let response = it.client.ask(offset as i16 % 3, &request);
+        let response = it.client.call(offset as i16 % 3, &request);
         let results = response.responses[0].partition_responses.iter();
         let results: Vec<_> = results.map(|one| (one.error_code, one.base_offset)).collect();
         assert_eq!(results, [(code.code(), -1), (0, offset)], "{name}");
     }
-    let response = it.client.ask(0, &fetch("attacked", 0, 1000));
+    let response = it.client.call(0, &fetch("attacked", 0, 1000));
     assert_eq!(response.responses[0].partitions[0].high_watermark, 0);
 }
 

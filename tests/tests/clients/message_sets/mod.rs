@@ -77,14 +77,14 @@ impl Fixture {
     }
 
     fn write(&mut self, version: i16, request: &ProduceRequest) {
-        let response = self.client.ask(version, request);
+        let response = self.client.call(version, request);
         let results = &response.responses[0].partition_responses;
         assert!(results.iter().all(|one| one.error_code == 0), "{results:?}");
     }
 
     /// Returns the records or the error of the first partition.
     fn read(&mut self, version: i16, request: &FetchRequest) -> Result<Bytes, i16> {
-        let response = self.client.ask(version, request);
+        let response = self.client.call(version, request);
         let first = &response.responses[0].partitions[0];
         match first.error_code {
             0 => Ok(first.records.clone().unwrap_or_default()),
@@ -131,7 +131,7 @@ fn an_old_consumer_advances_past_transaction_markers() {
     let broker = run("transactions");
     let mut client = RawClient::connect(broker.address());
     let mut read = |version, offset| {
-        let response = client.ask(version, &fetch("marked", offset, 1));
+        let response = client.call(version, &fetch("marked", offset, 1));
         response.responses[0].partitions[0].records.clone().expect("a message set")
     };
     for version in 0..=3 {
@@ -167,7 +167,7 @@ fn no_partition_starves_if_a_response_cannot_have_records_of_all() {
     request.topics[0].partitions = all.collect();
     let mut starved: BTreeSet<i32> = (0..PARTITIONS).collect();
     let served = wait::until("records of every partition", LIMIT, || {
-        let response = it.client.ask(0, &request);
+        let response = it.client.call(0, &request);
         let results = &response.responses[0].partitions;
         assert!(results.iter().map(|one| one.partition_index).eq(0..PARTITIONS));
         let served = results.iter().filter(|one| one.records.iter().any(|set| !set.is_empty()));
@@ -213,7 +213,8 @@ fn every_broker_serves_version_0_of_the_offset_apis() {
     for client in &mut clients {
         let unknown = ErrorCode::UnknownTopicOrPartition.code();
         let request = fetch("read", 0, 1);
-        let mut knows = || client.ask(4, &request).responses[0].partitions[0].error_code != unknown;
+        let mut knows =
+            || client.call(4, &request).responses[0].partitions[0].error_code != unknown;
         wait::until("the topic", LIMIT, || knows().then_some(())).expect("the broker knows it");
     }
     let topic = OffsetFetchRequestTopic::default().with_name(name.clone());
@@ -224,9 +225,9 @@ fn every_broker_serves_version_0_of_the_offset_apis() {
         let topic = OffsetCommitRequestTopic::default().with_name(name.clone());
         let commit = OffsetCommitRequest::default().with_group_id(group.clone());
         let commit = commit.with_topics(vec![topic.with_partitions(vec![partition])]);
-        assert_eq!(clients[writer].ask(0, &commit).topics[0].partitions[0].error_code, 0);
+        assert_eq!(clients[writer].call(0, &commit).topics[0].partitions[0].error_code, 0);
         for reader in &mut clients {
-            let response = reader.ask(0, &query);
+            let response = reader.call(0, &query);
             let found = response.topics[0].partitions.iter();
             let found: Vec<_> = found.map(|one| (one.committed_offset, one.error_code)).collect();
             assert_eq!(found, [(offset, 0), (-1, ErrorCode::UnknownTopicOrPartition.code())]);
@@ -237,6 +238,6 @@ fn every_broker_serves_version_0_of_the_offset_apis() {
     let topic = OffsetCommitRequestTopic::default().with_name(name);
     let topics = vec![topic.with_partitions(vec![partition; 300])];
     let huge = OffsetCommitRequest::default().with_group_id(group).with_topics(topics);
-    let code = clients[0].ask(0, &huge).topics[0].partitions[0].error_code;
+    let code = clients[0].call(0, &huge).topics[0].partitions[0].error_code;
     assert_eq!(code, ErrorCode::InvalidRequest.code(), "it is too large to forward");
 }

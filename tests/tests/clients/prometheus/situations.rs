@@ -255,7 +255,7 @@ fn a_damaged_segment_pages_only_if_it_cannot_be_repaired() {
     let brokers = Monitored::start();
     let prometheus = brokers.prometheus();
     for (topic, replicas, evidence, alert) in [
-        ("copied", "1:2:3", "sapwood_mended_segments_total > 0", "SapwoodSegmentDamaged"),
+        ("copied", "1:2:3", "sapwood_repaired_segments_total > 0", "SapwoodSegmentDamaged"),
         ("single", "1", "sapwood_failed_segment_repairs_total > 0", "SapwoodSegmentRepairFailed"),
     ] {
         brokers.run(&format!("topic create {topic} --replica-assignment {replicas}"));

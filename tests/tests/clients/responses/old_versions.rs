@@ -34,10 +34,11 @@ fn metadata_accounts_for_brokers_that_it_does_not_list() {
     });
     let new = &mut create.topics[0];
     (new.num_partitions, new.replication_factor, new.assignments) = (-1, -1, assignments.to_vec());
-    assert_eq!(client.ask(7, &create).topics[0].error_code, 0);
+    assert_eq!(client.call(7, &create).topics[0].error_code, 0);
     let mut partitions = |version| {
         let one = new!(metadata_request::MetadataRequestTopic { name: Some(topic("t")) });
-        let topics = client.ask(version, &new!(MetadataRequest { topics: Some(vec![one]) })).topics;
+        let topics =
+            client.call(version, &new!(MetadataRequest { topics: Some(vec![one]) })).topics;
         let partitions = topics[0].partitions.iter().map(|it| {
             let code = ErrorCode::from_code(it.error_code).expect("a known error");
             (code, it.leader_id.0, it.replica_nodes.len(), it.isr_nodes.len())
@@ -54,9 +55,9 @@ fn delete_topics_reports_that_deletion_is_disabled_since_version_3() {
     let broker = Sapwood::start_with(|it| _ = it.set("delete.topic.enable", "false"));
     let broker = broker.expect("a broker");
     let mut client = RawClient::connect(broker.address());
-    client.ask(7, &creation("t"));
+    client.call(7, &creation("t"));
     let delete = new!(DeleteTopicsRequest { topic_names: vec![topic("t")] });
-    let codes = [2, 3].map(|version| client.ask(version, &delete).responses[0].error_code);
+    let codes = [2, 3].map(|version| client.call(version, &delete).responses[0].error_code);
     assert_eq!(codes, [ErrorCode::InvalidRequest.code(), ErrorCode::TopicDeletionDisabled.code()]);
 }
 
@@ -66,7 +67,7 @@ fn txn_offset_commit_reports_a_loading_coordinator_since_version_2() {
     use txn_offset_commit_request::TxnOffsetCommitRequestTopic;
     let broker = Sapwood::start().expect("a broker");
     let mut client = RawClient::connect(broker.address());
-    client.ask(7, &creation("t"));
+    client.call(7, &creation("t"));
     client.join(&sapwood_tests::raw_client::member("g"));
     // The group has a coordinator, but the transaction has none yet.
     let (name, partitions) = (topic("t"), vec![Default::default()]);
@@ -75,7 +76,7 @@ fn txn_offset_commit_reports_a_loading_coordinator_since_version_2() {
         group_id: group("g"),
         topics: vec![new!(TxnOffsetCommitRequestTopic { name, partitions })],
     });
-    let codes = [1, 2].map(|it| client.ask(it, &commit).topics[0].partitions[0].error_code);
+    let codes = [1, 2].map(|it| client.call(it, &commit).topics[0].partitions[0].error_code);
     let expected = [ErrorCode::CoordinatorNotAvailable, ErrorCode::CoordinatorLoadInProgress];
     assert_eq!(codes, expected.map(ErrorCode::code));
 }

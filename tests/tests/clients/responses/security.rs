@@ -121,7 +121,7 @@ fn logins(session: &mut Session) {
     for version in session.versions(ApiKey::SaslHandshake) {
         for (case, mechanism) in [("", "PLAIN"), ("unknown mechanism", "UNKNOWN")] {
             session.client = RawClient::connect(session.sasl_address());
-            let mut response = session.client.ask(version, &handshake(mechanism));
+            let mut response = session.client.call(version, &handshake(mechanism));
             response.mechanisms.sort();
             session.record(ApiKey::SaslHandshake, case, version, &response);
         }

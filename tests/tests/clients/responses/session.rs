@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use std::ops::Range;
 use std::time::Duration;
 
-use protocol::message::RequestBody;
+use protocol::codec::RequestBody;
 use protocol::messages::alter_client_quotas_request::{EntityData, EntryData, OpData};
 use protocol::messages::describe_client_quotas_request::ComponentData;
 use protocol::messages::*;
@@ -97,7 +97,7 @@ impl Session {
         let response = if case.is_empty() {
             self.prepare(version, request)
         } else {
-            self.ask(version, request)
+            self.call(version, request)
         };
         self.record(R::KEY, case, version, &response);
         response
@@ -121,16 +121,16 @@ impl Session {
     where
         R: RequestBody<Response: Debug>,
     {
-        let response = self.ask(version, request);
+        let response = self.call(version, request);
         let (broker, errors) = (self.broker, Field::of(&response).errors());
         assert!(errors.is_empty(), "{broker} refuses {:?} {version}: {response:?}", R::KEY);
         response
     }
 
     /// Sends a request until the response has no transient error.
-    fn ask<R: RequestBody<Response: Debug>>(&mut self, version: i16, request: &R) -> R::Response {
+    fn call<R: RequestBody<Response: Debug>>(&mut self, version: i16, request: &R) -> R::Response {
         let answered = wait::until("a final response", LIMIT, || {
-            let response = self.client.ask(version, request);
+            let response = self.client.call(version, request);
             let errors = Field::of(&response).errors();
             (!TRANSIENT.iter().any(|error| errors.contains(&error.code()))).then_some(response)
         });
@@ -152,7 +152,7 @@ impl Session {
             let components = vec![new!(ComponentData { entity_type: kind(), _match: name })];
             let describe = new!(DescribeClientQuotasRequest { components });
             let seen = wait::until("the barrier", LIMIT, || {
-                let entries = self.client.ask(1, &describe).entries?;
+                let entries = self.client.call(1, &describe).entries?;
                 (entries.first()?.values[0].value == value).then_some(())
             });
             seen.expect("the broker applies the change");

@@ -181,7 +181,7 @@ fn refuses_recovery(broker: &Sapwood, why: &str) {
 fn new_producer_id(broker: &Sapwood) -> i64 {
     let request = InitProducerIdRequest::default().with_transactional_id(None);
     let ask = || {
-        let answer = RawClient::connect(broker.address()).ask(4, &request);
+        let answer = RawClient::connect(broker.address()).call(4, &request);
         (answer.error_code == 0).then_some(answer.producer_id.0)
     };
     wait::until("a producer id", LIMIT, ask).expect("the broker has a block of ids")
@@ -212,7 +212,7 @@ async fn a_lost_quorum_is_recovered_from_one_survivor() {
     cluster.brokers[0].restart().expect("the survivor starts");
     assert!(Some(new_producer_id(&cluster.brokers[0])) > used);
     let all = MetadataRequest::default().with_topics(None);
-    let topics = RawClient::connect(cluster.brokers[0].address()).ask(12, &all).topics;
+    let topics = RawClient::connect(cluster.brokers[0].address()).call(12, &all).topics;
     let epochs = topics.iter().flat_map(|topic| &topic.partitions).map(|one| one.leader_epoch);
     assert!(epochs.min() >= Some(100_000), "the lost nodes may have used these epochs: {topics:?}");
 

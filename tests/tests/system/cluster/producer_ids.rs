@@ -17,7 +17,7 @@ fn take(broker: &Sapwood, blocks: usize) -> Vec<i64> {
     let anybody = InitProducerIdRequest::default().with_transactional_id(None);
     let mut block = || {
         wait::pause(Duration::from_millis(100));
-        client.ask_at_once(BLOCK, 4, &anybody)
+        client.call_at_once(BLOCK, 4, &anybody)
     };
     let answers = (0..blocks).flat_map(|_| block());
     answers.filter(|answer| answer.error_code == 0).map(|answer| answer.producer_id.0).collect()

@@ -3,7 +3,7 @@
 use protocol::ids::TopicPartition;
 
 use super::Severity;
-use crate::condition::{Condition, Troubled};
+use crate::condition::{Condition, UnhealthyPartition};
 use crate::pages::words::{self, agree, count};
 
 /// The predicate for each condition, in the singular and in the plural.
@@ -31,9 +31,9 @@ const PREDICATES: [(Condition, &str, &str); 5] = [
     ),
 ];
 
-/// The partitions that one cause troubles, in the order of the survey.
+/// The partitions that one cause troubles, in the order of the snapshot.
 pub(super) struct Effects<'a> {
-    pub(super) partitions: Vec<&'a Troubled>,
+    pub(super) partitions: Vec<&'a UnhealthyPartition>,
     pub(super) may_name: &'a dyn Fn(&str) -> bool,
 }
 

@@ -1,4 +1,4 @@
-//! The diagnosis: turns a survey of the cluster into findings, each with a cause, its effects and a remedy.
+//! The diagnosis: turns a snapshot of the cluster into findings, each with a cause, its effects and a remedy.
 //!
 //! Causes are checked from the most general to the most specific. Each one claims the troubled partitions that it explains, so that
 //! a dead broker is one finding instead of one for each symptom. Partitions that no cause claims get findings of their own.
@@ -11,9 +11,9 @@ use protocol::ids::{NodeId, PartitionIndex, TopicName, TopicPartition};
 
 use self::effects::Effects;
 use super::words::{self, agree, count, list};
-use crate::condition::{Condition, Troubled};
+use crate::condition::{Condition, UnhealthyPartition};
 use crate::report::LogDir;
-use crate::survey::{Member, Status, Survey};
+use crate::snapshot::{ClusterSnapshot, Member, Status};
 
 /// A problem of the cluster.
 #[derive(Debug, PartialEq, Eq)]
@@ -40,23 +40,26 @@ pub(super) enum Severity {
 }
 
 /// Returns the findings, the worst first. They name only the topics for which `may_name` is true.
-pub(super) fn diagnose(survey: &Survey, may_name: &dyn Fn(&str) -> bool) -> Vec<Finding> {
-    let unexplained = survey.troubled.iter().collect();
-    let mut diagnosis = Diagnosis { survey, may_name, unexplained, findings: Vec::new() };
-    if survey.controller.is_none() {
-        let active = survey.members.iter().find(|member| {
-            member.id != survey.here
+pub(super) fn diagnose(
+    snapshot: &ClusterSnapshot,
+    may_name: &dyn Fn(&str) -> bool,
+) -> Vec<Finding> {
+    let unexplained = snapshot.troubled.iter().collect();
+    let mut diagnosis = Diagnosis { snapshot, may_name, unexplained, findings: Vec::new() };
+    if snapshot.controller.is_none() {
+        let active = snapshot.members.iter().find(|member| {
+            member.id != snapshot.here
                 && member.report.as_ref().is_some_and(|report| report.is_active_controller)
         });
-        if survey.is_cut_off || active.is_some() {
-            return vec![cut_off(survey.here, active.map(|member| member.id))];
+        if snapshot.is_cut_off || active.is_some() {
+            return vec![cut_off(snapshot.here, active.map(|member| member.id))];
         }
         diagnosis.no_controller();
     } else {
         diagnosis.down_brokers();
         diagnosis.down_controllers();
     }
-    for member in &survey.members {
+    for member in &snapshot.members {
         let dirs = member.report.iter().flat_map(|report| &report.log_dirs);
         let explained = dirs.filter_map(|dir| diagnosis.log_dir(member, dir)).count();
         if explained == 0 || member.status != Status::ReadOnly {
@@ -94,19 +97,20 @@ fn cut_off(here: NodeId, controller: Option<NodeId>) -> Finding {
 }
 
 struct Diagnosis<'a> {
-    survey: &'a Survey,
+    snapshot: &'a ClusterSnapshot,
     may_name: &'a dyn Fn(&str) -> bool,
-    unexplained: Vec<&'a Troubled>,
+    unexplained: Vec<&'a UnhealthyPartition>,
     findings: Vec<Finding>,
 }
 
 impl<'a> Diagnosis<'a> {
     fn no_controller(&mut self) {
-        let (survey, down) = (self.survey, self.down());
-        let effects = self.claim(|troubled| troubled.blamed.iter().any(|id| survey.is_down(*id)));
-        let rejecting = survey.troubled.iter().filter(|one| one.condition.rejects_writes()).count();
+        let (snapshot, down) = (self.snapshot, self.down());
+        let effects = self.claim(|troubled| troubled.blamed.iter().any(|id| snapshot.is_down(*id)));
+        let rejecting =
+            snapshot.troubled.iter().filter(|one| one.condition.rejects_writes()).count();
         let mut sentences = effects.sentences();
-        if rejecting == survey.partitions && rejecting > 0 {
+        if rejecting == snapshot.partitions && rejecting > 0 {
             sentences.insert(0, "Nothing can be written with acks=all.".into());
         }
         sentences
@@ -116,12 +120,12 @@ impl<'a> Diagnosis<'a> {
             0 => "There is no active controller.".to_owned(),
             _ => format!("{} and there is no active controller.", self.share_down(&down)),
         };
-        self.add(Severity::Critical, cause, sentences, &quorum_advice(survey), "/brokers");
+        self.add(Severity::Critical, cause, sentences, &quorum_advice(snapshot), "/brokers");
     }
 
     fn down_brokers(&mut self) {
-        let (survey, down) = (self.survey, self.down());
-        let effects = self.claim(|troubled| troubled.blamed.iter().any(|id| survey.is_down(*id)));
+        let (snapshot, down) = (self.snapshot, self.down());
+        let effects = self.claim(|troubled| troubled.blamed.iter().any(|id| snapshot.is_down(*id)));
         let mut sentences = effects.sentences();
         let (cause, details) = match down[..] {
             [] => return,
@@ -142,12 +146,12 @@ impl<'a> Diagnosis<'a> {
 
     /// Reports the voters that are not brokers. The others have been reported as brokers.
     fn down_controllers(&mut self) {
-        let survey = self.survey;
-        let silent = survey.voters.iter().filter(|(_, is_silent)| *is_silent);
-        let heard = survey.voters.len() - silent.clone().count();
-        for (id, _) in silent.filter(|(id, _)| survey.member(*id).is_none()) {
+        let snapshot = self.snapshot;
+        let silent = snapshot.voters.iter().filter(|(_, is_silent)| *is_silent);
+        let heard = snapshot.voters.len() - silent.clone().count();
+        for (id, _) in silent.filter(|(id, _)| snapshot.member(*id).is_none()) {
             let cause = format!("Controller {id} does not respond to the active controller.");
-            let (all, needed) = (survey.voters.len(), survey.voters.len() / 2 + 1);
+            let (all, needed) = (snapshot.voters.len(), snapshot.voters.len() / 2 + 1);
             let effect =
                 format!("The cluster needs {needed} of its {all} controllers, and has {heard}.");
             let advice = format!("Start node {id}. If it is running, check the network.");
@@ -195,7 +199,7 @@ impl<'a> Diagnosis<'a> {
             ),
             Status::Silent => (
                 Severity::Degraded,
-                format!("does not respond to node {}", self.survey.here),
+                format!("does not respond to node {}", self.snapshot.here),
                 "If it is down, the controller will fence it in a few seconds. Otherwise check the network.",
             ),
         };
@@ -203,7 +207,7 @@ impl<'a> Diagnosis<'a> {
     }
 
     fn hanging_transactions(&mut self) {
-        let usages = self.survey.reports().filter_map(|report| report.usage.as_ref());
+        let usages = self.snapshot.reports().filter_map(|report| report.usage.as_ref());
         let hanging = usages.flat_map(|usage| &usage.hanging).filter_map(|(topic, index)| {
             Some(TopicPartition {
                 topic: TopicName::new(topic).ok()?,
@@ -257,9 +261,9 @@ impl<'a> Diagnosis<'a> {
     }
 
     /// Takes the unexplained partitions that a cause explains. No failure explains a reassignment.
-    fn claim(&mut self, is_explained: impl Fn(&Troubled) -> bool) -> Effects<'a> {
+    fn claim(&mut self, is_explained: impl Fn(&UnhealthyPartition) -> bool) -> Effects<'a> {
         let is_claimed =
-            |one: &mut &Troubled| one.condition != Condition::Moving && is_explained(one);
+            |one: &mut &UnhealthyPartition| one.condition != Condition::Moving && is_explained(one);
         Effects {
             partitions: self.unexplained.extract_if(.., is_claimed).collect(),
             may_name: self.may_name,
@@ -279,11 +283,11 @@ impl<'a> Diagnosis<'a> {
     }
 
     fn down(&self) -> Vec<&'a Member> {
-        self.survey.members.iter().filter(|member| member.status == Status::Down).collect()
+        self.snapshot.members.iter().filter(|member| member.status == Status::Down).collect()
     }
 
     fn share_down(&self, down: &[&Member]) -> String {
-        let all = count(self.survey.members.len(), "broker");
+        let all = count(self.snapshot.members.len(), "broker");
         format!("{} of {all} {} down", down.len(), agree(down.len(), "is", "are"))
     }
 
@@ -291,7 +295,7 @@ impl<'a> Diagnosis<'a> {
         let name = introduce(member);
         match member.fenced_since {
             Some(at) => {
-                format!("{name} has been down since {}.", words::time(at, self.survey.taken))
+                format!("{name} has been down since {}.", words::time(at, self.snapshot.taken))
             }
             None => format!("{name} is down."),
         }
@@ -305,16 +309,16 @@ fn introduce(member: &Member) -> String {
 }
 
 /// Says which nodes to start so that a majority of the controllers runs.
-fn quorum_advice(survey: &Survey) -> String {
-    let voters: Vec<NodeId> = survey.voters.iter().map(|(id, _)| *id).collect();
+fn quorum_advice(snapshot: &ClusterSnapshot) -> String {
+    let voters: Vec<NodeId> = snapshot.voters.iter().map(|(id, _)| *id).collect();
     let majority = voters.len() / 2 + 1;
-    if voters.iter().any(|id| survey.member(*id).is_none()) {
+    if voters.iter().any(|id| snapshot.member(*id).is_none()) {
         let all = list(&voters, "and");
         return format!(
             "Check that at least {majority} of the controllers ({all}) run and reach each other."
         );
     }
-    let down: Vec<NodeId> = voters.iter().copied().filter(|id| survey.is_down(*id)).collect();
+    let down: Vec<NodeId> = voters.iter().copied().filter(|id| snapshot.is_down(*id)).collect();
     start_advice("broker", &down, majority.saturating_sub(voters.len() - down.len()))
 }
 

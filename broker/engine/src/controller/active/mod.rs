@@ -22,7 +22,7 @@ mod tests;
 
 use std::collections::BTreeMap;
 
-use super::{Answer, Controller, Input, Reply, Request, SubmitError};
+use super::{Controller, Input, Reply, Request, Response, SubmitError};
 use crate::machine::{Effects, Instant, Machine, Now, Ticket};
 use crate::metadata::Image;
 use entries::Entries;
@@ -89,7 +89,7 @@ struct Decided<T> {
     entries: Entries,
     /// The clients that are still waiting, with their deadlines.
     asked: BTreeMap<Ticket, (Instant, T)>,
-    answers: Vec<Answer>,
+    answers: Vec<Response>,
     may_use_headroom: bool,
 }
 
@@ -165,7 +165,7 @@ impl<T> ActiveController<T> {
     pub fn committed(&mut self) {
         let mut decided = self.proposed.take().expect("a proposal is in flight");
         self.committed = self.controller.image().clone();
-        for Answer { ticket, reply } in decided.answers {
+        for Response { ticket, reply } in decided.answers {
             // Clients that have timed out already have a reply.
             if let Some((_, reply_to)) = decided.asked.remove(&ticket) {
                 self.answers.push((reply_to, Ok(reply)));

@@ -7,8 +7,8 @@ use protocol::ids::LeaderEpoch;
 #[test]
 fn each_new_process_gets_a_higher_epoch_and_a_repeated_registration_the_same() {
     let mut harness = Harness::with_brokers(&[1]);
-    assert_eq!(harness.ask(registration(1, false)), Ok(1));
-    assert_eq!(harness.ask(registration(2, false)), Ok(2));
+    assert_eq!(harness.call(registration(1, false)), Ok(1));
+    assert_eq!(harness.call(registration(2, false)), Ok(2));
     assert_eq!(harness.log.len(), 2);
 }
 
@@ -16,19 +16,19 @@ fn each_new_process_gets_a_higher_epoch_and_a_repeated_registration_the_same() {
 fn a_second_process_with_the_id_of_a_live_broker_is_rejected_until_its_session_ends() {
     let mut harness = Harness::with_brokers(&[1]);
     let second = || RegisterBroker { incarnation: Uuid::from_u128(99), ..registration(1, false) };
-    assert_eq!(code(harness.ask(second())), ErrorCode::DuplicateBrokerRegistration);
+    assert_eq!(code(harness.call(second())), ErrorCode::DuplicateBrokerRegistration);
     harness.later(Duration::from_secs(9));
-    assert_eq!(harness.ask(second()), Ok(2));
+    assert_eq!(harness.call(second()), Ok(2));
 }
 
 #[test]
 fn a_single_broker_leads_again_immediately_after_a_restart_in_a_new_epoch() {
     let mut harness = Harness::new(Options { local: Some(NodeId(1)), ..Options::default() });
-    harness.ask(registration(1, false)).expect("registered");
+    harness.call(registration(1, false)).expect("registered");
     harness.create("logs", 3, 1);
     let restarted = RegisterBroker { incarnation: Uuid::from_u128(99), ..registration(1, false) };
     let before = harness.log.len();
-    assert_eq!(harness.ask(restarted), Ok(2));
+    assert_eq!(harness.call(restarted), Ok(2));
     assert_eq!(harness.log.len(), before + 1 + 3, "one for the broker, one per partition");
     for index in 0..3 {
         let partition = harness.partition("logs", index);
@@ -44,13 +44,13 @@ fn a_broker_of_another_cluster_is_rejected() {
         cluster_id: wanted.map(Arc::from),
         fresh_cluster_id: "drawn".into(),
     };
-    assert_eq!(harness.ask(bootstrap(Some("ours"))).as_deref(), Ok("ours"));
-    assert_eq!(harness.ask(bootstrap(None)).as_deref(), Ok("ours"), "generated once");
-    assert_eq!(code(harness.ask(bootstrap(Some("theirs")))), ErrorCode::InconsistentClusterId);
+    assert_eq!(harness.call(bootstrap(Some("ours"))).as_deref(), Ok("ours"));
+    assert_eq!(harness.call(bootstrap(None)).as_deref(), Ok("ours"), "generated once");
+    assert_eq!(code(harness.call(bootstrap(Some("theirs")))), ErrorCode::InconsistentClusterId);
     let features = harness.controller.image().features();
     assert_eq!(features.level(METADATA_VERSION), 33, "the level is set from the start");
     let stranger = RegisterBroker { cluster_id: Some("theirs".into()), ..registration(1, false) };
-    assert_eq!(code(harness.ask(stranger)), ErrorCode::InconsistentClusterId);
+    assert_eq!(code(harness.call(stranger)), ErrorCode::InconsistentClusterId);
     let enabled = KNOWN_FEATURES.iter().filter(|known| known.name != crate::metadata::LINK_VERSION);
     assert_eq!(harness.log.len(), 1 + enabled.count());
 }
@@ -58,8 +58,8 @@ fn a_broker_of_another_cluster_is_rejected() {
 #[test]
 fn a_silent_broker_is_fenced_unless_it_is_local_and_never_sent_a_heartbeat() {
     let mut harness = Harness::new(Options { local: Some(NodeId(1)), ..Options::default() });
-    harness.ask(registration(1, false)).expect("registered");
-    harness.ask(registration(2, false)).expect("registered");
+    harness.call(registration(1, false)).expect("registered");
+    harness.call(registration(2, false)).expect("registered");
     let wake = harness.controller.wake_at().expect("the session of broker 2 is tracked");
     assert_eq!(wake, harness.now.instant.after(Duration::from_secs(9)));
     harness.later(Duration::from_millis(8_999));
@@ -105,7 +105,7 @@ fn the_session_of_the_previous_controller_counts_from_its_last_message() {
 #[test]
 fn a_fenced_broker_is_unfenced_once_it_has_caught_up() {
     let mut harness = Harness::new(Options::default());
-    let epoch = harness.ask(registration(1, true)).expect("registered");
+    let epoch = harness.call(registration(1, true)).expect("registered");
     let beat = |caught_up| Heartbeat {
         id: NodeId(1),
         epoch,
@@ -114,10 +114,10 @@ fn a_fenced_broker_is_unfenced_once_it_has_caught_up() {
         want_shut_down: false,
         read_only: false,
     };
-    assert!(harness.ask(beat(false)).expect("a current epoch").fenced);
-    assert!(!harness.ask(beat(true)).expect("a current epoch").fenced);
+    assert!(harness.call(beat(false)).expect("a current epoch").fenced);
+    assert!(!harness.call(beat(true)).expect("a current epoch").fenced);
     let stale = Heartbeat { epoch: 0, ..beat(true) };
-    assert_eq!(code(harness.ask(stale)), ErrorCode::StaleBrokerEpoch);
+    assert_eq!(code(harness.call(stale)), ErrorCode::StaleBrokerEpoch);
 }
 
 #[test]
@@ -134,10 +134,10 @@ fn a_broker_may_shut_down_after_its_leaderships_have_moved() {
         want_shut_down: true,
         read_only: false,
     };
-    let reply = harness.ask(stop).expect("a current epoch");
+    let reply = harness.call(stop).expect("a current epoch");
     assert!(reply.should_shut_down);
     assert_eq!(harness.partition("logs", 0).leader, Some(NodeId(2)));
-    assert!(harness.ask(stop).expect("a current epoch").fenced);
+    assert!(harness.call(stop).expect("a current epoch").fenced);
 }
 
 #[test]
@@ -145,21 +145,21 @@ fn producer_ids_are_allocated_in_blocks_and_never_twice() {
     let mut harness = Harness::with_brokers(&[1]);
     let ask = AllocateProducerIds { broker: NodeId(1), broker_epoch: 1 };
     let blocks: Vec<i64> =
-        (0..3).map(|_| harness.ask(ask).expect("a current epoch").first.get()).collect();
+        (0..3).map(|_| harness.call(ask).expect("a current epoch").first.get()).collect();
     assert_eq!(blocks, [0, 1_000, 2_000]);
     let stale = AllocateProducerIds { broker_epoch: 7, ..ask };
-    assert_eq!(code(harness.ask(stale)), ErrorCode::StaleBrokerEpoch);
+    assert_eq!(code(harness.call(stale)), ErrorCode::StaleBrokerEpoch);
 }
 
 #[test]
 fn an_unregistered_broker_leads_no_partitions() {
     let mut harness = Harness::with_brokers(&[1, 2]);
     harness.create("logs", 4, 2);
-    assert_eq!(harness.ask(UnregisterBroker { id: NodeId(1) }), Ok(()));
+    assert_eq!(harness.call(UnregisterBroker { id: NodeId(1) }), Ok(()));
     for index in 0..4 {
         assert_eq!(harness.partition("logs", index).leader, Some(NodeId(2)));
     }
-    let unknown = harness.ask(UnregisterBroker { id: NodeId(1) });
+    let unknown = harness.call(UnregisterBroker { id: NodeId(1) });
     assert_eq!(code(unknown), ErrorCode::BrokerIdNotRegistered);
 }
 
@@ -171,13 +171,13 @@ fn lowering_a_feature_requires_an_explicit_downgrade() {
         let update = FeatureUpdate { name: name.into(), level, allow_downgrade };
         UpdateFeatures { updates: vec![update], validate_only: false, known: Vec::new() }
     };
-    assert_eq!(harness.ask(update("group.version", 2, false)), Ok(()));
-    let refused = harness.ask(update("group.version", 1, false));
+    assert_eq!(harness.call(update("group.version", 2, false)), Ok(()));
+    let refused = harness.call(update("group.version", 1, false));
     assert_eq!(code(refused), ErrorCode::InvalidUpdateVersion);
-    assert_eq!(harness.ask(update("group.version", 1, true)), Ok(()));
-    let refused = harness.ask(update("group.version", 2, true));
+    assert_eq!(harness.call(update("group.version", 1, true)), Ok(()));
+    let refused = harness.call(update("group.version", 2, true));
     assert_eq!(code(refused), ErrorCode::InvalidUpdateVersion, "this is not a downgrade");
-    assert_eq!(harness.ask(update("group.version", 0, true)), Ok(()));
+    assert_eq!(harness.call(update("group.version", 0, true)), Ok(()));
     assert_eq!(harness.controller.image().features().level("group.version"), 0);
     assert_eq!(harness.controller.image().features().iter().count(), 0);
 }
@@ -189,12 +189,12 @@ fn an_unsupported_feature_level_is_never_finalized() {
         let update = FeatureUpdate { name: name.into(), level, allow_downgrade: true };
         let update =
             UpdateFeatures { updates: vec![update], validate_only: false, known: Vec::new() };
-        assert_eq!(code(harness.ask(update)), ErrorCode::InvalidUpdateVersion);
+        assert_eq!(code(harness.call(update)), ErrorCode::InvalidUpdateVersion);
     }
     let without = FeatureUpdate { name: "x.version".into(), level: 0, allow_downgrade: true };
     let without =
         UpdateFeatures { updates: vec![without], validate_only: false, known: Vec::new() };
-    assert_eq!(harness.ask(without), Ok(()), "the feature is already off");
+    assert_eq!(harness.call(without), Ok(()), "the feature is already off");
     assert!(harness.log.is_empty());
 }
 
@@ -209,12 +209,12 @@ fn if_one_node_does_not_support_a_feature_none_of_the_requested_features_change(
         validate_only: false,
         known: vec![(NodeId(1), vec![known(2)]), (NodeId(7), vec![known(1)])],
     };
-    let refusal = harness.ask(request.clone()).expect_err("node 7 is older");
+    let refusal = harness.call(request.clone()).expect_err("node 7 is older");
     let why = "feature group.version cannot be set to level 2: node 7 supports levels 0 to 1";
     assert_eq!(refusal.message, why);
     assert!(harness.log.is_empty(), "either all features change or none");
     request.known[1].1 = vec![known(2)];
-    assert_eq!(harness.ask(request), Ok(()));
+    assert_eq!(harness.call(request), Ok(()));
 }
 
 #[test]
@@ -222,7 +222,7 @@ fn a_new_controller_completes_a_half_written_change() {
     let mut harness = Harness::with_brokers(&[1, 2]);
     harness.create("logs", 4, 2);
     let before = harness.log.len();
-    harness.ask(UnregisterBroker { id: NodeId(1) }).expect("it is registered");
+    harness.call(UnregisterBroker { id: NodeId(1) }).expect("it is registered");
     // The entry with the broker's removal was committed, but not those with the changes of its partitions.
     let half = Image::default().apply(&harness.log[..=before]);
     assert!(half.check().is_err(), "a partition has an unregistered leader");
@@ -237,12 +237,12 @@ fn a_broker_stops_leading_while_a_majority_of_the_others_cannot_reach_it() {
     let mut stage = Harness::with_brokers(&[1, 2, 3]);
     let leads_after = |stage: &mut Harness, reports: &[(i32, i64)]| {
         for &(id, epoch) in reports {
-            stage.ask(BrokersUnreachable { id: NodeId(id), brokers: vec![(NodeId(1), epoch)] });
+            stage.call(BrokersUnreachable { id: NodeId(id), brokers: vec![(NodeId(1), epoch)] });
         }
         let (id, want_fence, want_shut_down, read_only) = (NodeId(1), false, false, false);
         let beat =
             Heartbeat { id, epoch: 1, caught_up: true, want_fence, want_shut_down, read_only };
-        stage.ask(beat).expect("a current epoch");
+        stage.call(beat).expect("a current epoch");
         stage.controller.image().brokers().get(id).expect("it is registered").takes_records()
     };
     assert!(leads_after(&mut stage, &[(2, 1)]), "broker 2 may be at fault");
@@ -250,7 +250,7 @@ fn a_broker_stops_leading_while_a_majority_of_the_others_cannot_reach_it() {
     assert!(!leads_after(&mut stage, &[(3, 1)]));
     stage.later(Duration::from_secs(14));
     assert!(leads_after(&mut stage, &[]), "the reports have expired");
-    stage.ask(BrokersUnreachable { id: NodeId(2), brokers: vec![(NodeId(1), 1), (NodeId(3), 3)] });
+    stage.call(BrokersUnreachable { id: NodeId(2), brokers: vec![(NodeId(1), 1), (NodeId(3), 3)] });
     assert!(leads_after(&mut stage, &[(3, 1)]), "broker 2 reaches nobody, so it is ignored");
 }
 
@@ -271,7 +271,7 @@ fn a_broker_that_cannot_write_leads_only_partitions_without_other_in_sync_replic
         want_shut_down: false,
         read_only,
     };
-    assert!(!harness.ask(beat(true)).expect("a current epoch").fenced);
+    assert!(!harness.call(beat(true)).expect("a current epoch").fenced);
     harness.leaders_react();
     let stands = |topic| {
         let partition = harness.partition(topic, 0);
@@ -294,10 +294,10 @@ fn a_broker_that_cannot_write_leads_only_partitions_without_other_in_sync_replic
         };
         let request =
             AlterPartition { broker: NodeId(2), broker_epoch: 2, partitions: vec![change] };
-        harness.ask(request).expect("a current epoch").remove(0).map(|state| state.isr.to_vec())
+        harness.call(request).expect("a current epoch").remove(0).map(|state| state.isr.to_vec())
     };
     assert_eq!(code(join(&mut harness)), ErrorCode::IneligibleReplica);
-    harness.ask(beat(false)).expect("a current epoch");
+    harness.call(beat(false)).expect("a current epoch");
     assert_eq!(join(&mut harness), Ok(nodes(&[2, 1])));
 }
 
@@ -309,14 +309,14 @@ fn partitions_of_a_failed_disk_are_led_by_another_in_sync_replica() {
     let partitions = (0..3).map(|index| (topic, PartitionIndex(index))).collect();
     let failed = ReplicasFailed { id: NodeId(1), epoch: 1, partitions };
     for _again in 0..2 {
-        assert_eq!(harness.ask(failed.clone()), Ok(()));
+        assert_eq!(harness.call(failed.clone()), Ok(()));
         for index in 0..2 {
             let partition = harness.partition("both", index);
             assert_eq!((partition.leader, &*partition.isr), (Some(NodeId(2)), &nodes(&[2])[..]));
         }
     }
     let other = ReplicasFailed { id: NodeId(2), epoch: 2, ..failed };
-    assert_eq!(harness.ask(other), Ok(()));
+    assert_eq!(harness.call(other), Ok(()));
     assert_eq!(
         harness.partition("both", 0).leader,
         Some(NodeId(2)),

@@ -19,7 +19,7 @@ impl ConfigRules for Rules {
         _: &ConfigResource,
         change: &ConfigChange,
         current: Option<&str>,
-    ) -> Result<Option<Arc<str>>, Refusal> {
+    ) -> Result<Option<Arc<str>>, ApiError> {
         let value = change.value.as_deref().unwrap_or_default();
         match (change.operation, &*change.key) {
             (ConfigOperation::Delete, _) | (_, "of.the.past") => Ok(None),
@@ -27,15 +27,15 @@ impl ConfigRules for Rules {
                 Ok(Some(format!("{},{value}", current.unwrap_or("delete")).into()))
             }
             (_, "retention.ms") if value.parse::<i64>().is_err() => {
-                Err(Refusal::new(ErrorCode::InvalidConfig, format!("retention.ms is {value}")))
+                Err(ApiError::new(ErrorCode::InvalidConfig, format!("retention.ms is {value}")))
             }
             _ => Ok(Some(value.into())),
         }
     }
 
-    fn check(&self, _: &ConfigResource, values: &ConfigValues) -> Result<(), Refusal> {
+    fn check(&self, _: &ConfigResource, values: &ConfigValues) -> Result<(), ApiError> {
         match values.contains_key("this") && values.contains_key("that") {
-            true => Err(Refusal::new(ErrorCode::InvalidConfig, "this or that")),
+            true => Err(ApiError::new(ErrorCode::InvalidConfig, "this or that")),
             false => Ok(()),
         }
     }
@@ -43,7 +43,7 @@ impl ConfigRules for Rules {
 
 fn harness() -> Harness {
     let mut harness = Harness::with_rules(Options::default(), Arc::new(Rules));
-    harness.ask(registration(1, false)).expect("registered");
+    harness.call(registration(1, false)).expect("registered");
     harness.create("logs", 1, 1);
     harness
 }
@@ -57,9 +57,9 @@ fn change(key: &str, operation: ConfigOperation, value: &str) -> ConfigChange {
     ConfigChange { key: key.into(), operation, value }
 }
 
-fn alter(harness: &mut Harness, changes: &[ConfigChange]) -> Result<(), Refusal> {
+fn alter(harness: &mut Harness, changes: &[ConfigChange]) -> Result<(), ApiError> {
     let resources = vec![(logs(), changes.to_vec())];
-    harness.ask(IncrementalAlterConfigs { resources, validate_only: false }).remove(0)
+    harness.call(IncrementalAlterConfigs { resources, validate_only: false }).remove(0)
 }
 
 fn values(harness: &Harness) -> Vec<(String, String)> {
@@ -132,7 +132,7 @@ fn alter_configs_replaces_all_keys() {
     let replace = |harness: &mut Harness, values: &[(&str, Option<&str>)]| {
         let values = values.iter().map(|(key, value)| ((*key).into(), value.map(Into::into)));
         let resources = vec![(logs(), values.collect())];
-        harness.ask(AlterConfigs { resources, validate_only: false }).remove(0)
+        harness.call(AlterConfigs { resources, validate_only: false }).remove(0)
     };
     assert_eq!(replace(&mut harness, &[("a", Some("1")), ("b", Some("2"))]), Ok(()));
     assert_eq!(replace(&mut harness, &[("b", Some("3"))]), Ok(()));
@@ -162,7 +162,7 @@ fn a_resource_must_exist_and_be_named_once_in_a_request() {
         let changes = vec![change("k", ConfigOperation::Set, "v")];
         let resources = vec![(resource, changes)];
         let reply =
-            harness.ask(IncrementalAlterConfigs { resources, validate_only: false }).remove(0);
+            harness.call(IncrementalAlterConfigs { resources, validate_only: false }).remove(0);
         assert_eq!(
             reply.map_or_else(|refusal| refusal.code, |()| ErrorCode::None),
             expected,
@@ -170,7 +170,7 @@ fn a_resource_must_exist_and_be_named_once_in_a_request() {
         );
     }
     let resources = vec![(logs(), vec![]), (logs(), vec![])];
-    let reply = harness.ask(IncrementalAlterConfigs { resources, validate_only: false });
+    let reply = harness.call(IncrementalAlterConfigs { resources, validate_only: false });
     reply.into_iter().for_each(|each| assert_eq!(code(each), ErrorCode::InvalidRequest));
 }
 

@@ -18,14 +18,14 @@ fn wants_two() -> Harness {
 fn dies(harness: &mut Harness, id: i32) {
     let id = NodeId(id);
     let epoch = harness.controller.image().brokers().get(id).expect("it is registered").epoch;
-    harness.ask(BrokerGone { id, epoch }).expect("a current epoch");
+    harness.call(BrokerGone { id, epoch }).expect("a current epoch");
     harness.leaders_react();
 }
 
 /// Restarts a broker. It registers as unfenced, so it can become a leader at once.
 fn returns(harness: &mut Harness, id: i32) {
     let again = RegisterBroker { incarnation: Uuid::from_u128(99), ..registration(id, false) };
-    harness.ask(again).expect("registered");
+    harness.call(again).expect("registered");
 }
 
 fn state(harness: &Harness) -> (Option<i32>, Vec<NodeId>, Vec<NodeId>) {
@@ -42,7 +42,7 @@ fn set(harness: &mut Harness, key: &str, value: &str) {
     let logs = ConfigResource::topic(&TopicName::new("logs").expect("a valid topic name"));
     let request =
         IncrementalAlterConfigs { resources: vec![(logs, vec![change])], validate_only: false };
-    assert_eq!(harness.ask(request), [Ok(())]);
+    assert_eq!(harness.call(request), [Ok(())]);
 }
 
 #[test]
@@ -91,7 +91,7 @@ fn lowering_min_insync_replicas_completes_a_reassignment() {
         replicas: Some(nodes(&[1, 3])),
     };
     let request = AlterReassignments { partitions: vec![one], may_change_factor: true };
-    assert_eq!(harness.ask(request), [Ok(())]);
+    assert_eq!(harness.call(request), [Ok(())]);
     assert_eq!(
         state(&harness).1,
         nodes(&[1, 2]),

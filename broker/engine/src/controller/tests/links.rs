@@ -12,9 +12,9 @@ use crate::metadata::{
 
 const ID: TopicId = TopicId(Uuid::from_u128(77));
 
-fn set_level(harness: &mut Harness, level: i16) -> Result<(), Refusal> {
+fn set_level(harness: &mut Harness, level: i16) -> Result<(), ApiError> {
     let update = FeatureUpdate { name: LINK_VERSION.into(), level, allow_downgrade: level == 0 };
-    harness.ask(UpdateFeatures { updates: vec![update], validate_only: false, known: Vec::new() })
+    harness.call(UpdateFeatures { updates: vec![update], validate_only: false, known: Vec::new() })
 }
 
 fn put(source: &str, is_new: bool) -> PutLink {
@@ -26,10 +26,10 @@ fn put(source: &str, is_new: bool) -> PutLink {
 /// Returns a cluster of one broker with the link "old".
 fn with_link() -> Harness {
     let mut harness = Harness::new(Options::default());
-    harness.ask(Bootstrap { cluster_id: None, fresh_cluster_id: "ours".into() }).expect("founded");
-    harness.ask(registration(1, false)).expect("registered");
+    harness.call(Bootstrap { cluster_id: None, fresh_cluster_id: "ours".into() }).expect("founded");
+    harness.call(registration(1, false)).expect("registered");
     set_level(&mut harness, 1).expect("enabled");
-    harness.ask(put("theirs", true)).expect("created");
+    harness.call(put("theirs", true)).expect("created");
     harness
 }
 
@@ -45,7 +45,7 @@ fn orders(partitions: i32, configs: &[(&str, &str)]) -> SourceTopic {
 }
 
 fn copy(harness: &mut Harness, topic: SourceTopic) -> CopiedTopics {
-    harness.ask(CopyTopics { link: "old".into(), topics: vec![topic] }).expect("the link exists")
+    harness.call(CopyTopics { link: "old".into(), topics: vec![topic] }).expect("the link exists")
 }
 
 fn linked(harness: &Harness) -> LinkedTopic {
@@ -63,26 +63,26 @@ fn change(harness: &Harness, to: LinkState) -> ChangeLinkState {
     }
 }
 
-fn go(harness: &mut Harness, to: LinkState) -> Result<(), Refusal> {
+fn go(harness: &mut Harness, to: LinkState) -> Result<(), ApiError> {
     let request = change(harness, to);
-    harness.ask(request)
+    harness.call(request)
 }
 
-fn delete(harness: &mut Harness) -> Result<DeletedTopic, Refusal> {
-    harness.ask(DeleteTopics { topics: vec![TopicRef::Id(ID)] }).remove(0)
+fn delete(harness: &mut Harness) -> Result<DeletedTopic, ApiError> {
+    harness.call(DeleteTopics { topics: vec![TopicRef::Id(ID)] }).remove(0)
 }
 
 #[test]
 fn a_link_stays_with_its_source_and_keeps_its_feature_enabled() {
     let mut harness = with_link();
-    assert_eq!(code(harness.ask(put("theirs", true))), ErrorCode::DuplicateResource);
-    assert_eq!(code(harness.ask(put("others", false))), ErrorCode::InvalidRequest);
+    assert_eq!(code(harness.call(put("theirs", true))), ErrorCode::DuplicateResource);
+    assert_eq!(code(harness.call(put("others", false))), ErrorCode::InvalidRequest);
     assert_eq!(code(set_level(&mut harness, 0)), ErrorCode::InvalidUpdateVersion);
     harness
-        .ask(FinishLink { link: "old".into(), force: false, validate_only: false })
+        .call(FinishLink { link: "old".into(), force: false, validate_only: false })
         .expect("finished");
     set_level(&mut harness, 0).expect("disabled");
-    assert_eq!(code(harness.ask(put("theirs", true))), ErrorCode::InvalidRequest);
+    assert_eq!(code(harness.call(put("theirs", true))), ErrorCode::InvalidRequest);
 }
 
 #[test]
@@ -116,7 +116,7 @@ fn a_copy_accepts_no_local_changes_and_may_be_deleted_once_its_source_is_recreat
     let mut harness = with_link();
     copy(&mut harness, orders(1, &[]));
     let topics = vec![MorePartitions { name: "orders".into(), count: 2, assignments: None }];
-    let refused = harness.ask(CreatePartitions { topics, validate_only: false }).remove(0);
+    let refused = harness.call(CreatePartitions { topics, validate_only: false }).remove(0);
     assert_eq!(
         refused.expect_err("the topic is linked").message,
         "topic orders belongs to link \"old\": add partitions at its source (kafka:9092), or finish the link first"
@@ -135,8 +135,8 @@ fn a_change_of_direction_starts_a_leader_epoch_and_a_switch_back_shifts_the_epoc
     copy(&mut harness, orders(1, &[]));
     let epoch = |harness: &Harness| harness.partition("orders", 0).leader_epoch;
     let raise = RaiseLeaderEpochs { partitions: vec![((ID, PartitionIndex(0)), LeaderEpoch(6))] };
-    harness.ask(raise.clone()).expect("raised");
-    harness.ask(raise).expect("a repetition changes nothing");
+    harness.call(raise.clone()).expect("raised");
+    harness.call(raise).expect("a repetition changes nothing");
     assert_eq!(code(go(&mut harness, LinkState::SwitchingBack)), ErrorCode::InvalidRequest);
     go(&mut harness, LinkState::Joined).expect("joined");
     go(&mut harness, LinkState::Switching).expect("switching");
@@ -158,7 +158,7 @@ fn a_switch_that_was_given_up_cannot_complete_a_later_one() {
     let late = ChangeLinkState { producer_ids_from, ..change(&harness, LinkState::Switched) };
     go(&mut harness, LinkState::Joined).expect("given up");
     go(&mut harness, LinkState::Switching).expect("switching again");
-    assert_eq!(code(harness.ask(late)), ErrorCode::InvalidUpdateVersion);
+    assert_eq!(code(harness.call(late)), ErrorCode::InvalidUpdateVersion);
     assert_eq!(harness.controller.image().producer_ids().next, LINKED_PRODUCER_IDS_FROM);
 }
 
@@ -167,24 +167,24 @@ fn a_partial_switch_fails_if_another_command_changes_the_other_topics() {
     let mut harness = with_link();
     let (name, id) = (TopicName::new("other").expect("a valid name"), TopicId(Uuid::from_u128(79)));
     let topics = vec![orders(1, &[]), SourceTopic { name, source_id: id, ..orders(1, &[]) }];
-    harness.ask(CopyTopics { link: "old".into(), topics }).expect("the link exists");
+    harness.call(CopyTopics { link: "old".into(), topics }).expect("the link exists");
     let of_other = |harness: &Harness, to, are_joined| {
         let since = harness.controller.image().links().topic(id).expect("it is linked").since;
         let (topics, others_are_joined) = (vec![(id, since)], Some(are_joined));
         ChangeLinkState { topics, others_are_joined, ..change(harness, to) }
     };
     let join = of_other(&harness, LinkState::Joined, false);
-    harness.ask(join).expect("joined");
+    harness.call(join).expect("joined");
     for state in [LinkState::Joined, LinkState::Switching] {
         go(&mut harness, state).expect("changed");
         let stale = of_other(&harness, LinkState::Switching, false);
-        assert_eq!(code(harness.ask(stale)), ErrorCode::InvalidUpdateVersion, "{state}");
+        assert_eq!(code(harness.call(stale)), ErrorCode::InvalidUpdateVersion, "{state}");
     }
     go(&mut harness, LinkState::Switched).expect("switched");
     let stale = of_other(&harness, LinkState::Switching, true);
-    assert_eq!(code(harness.ask(stale)), ErrorCode::InvalidUpdateVersion);
+    assert_eq!(code(harness.call(stale)), ErrorCode::InvalidUpdateVersion);
     let current = of_other(&harness, LinkState::Switching, false);
-    harness.ask(current).expect("it is the last joined topic");
+    harness.call(current).expect("it is the last joined topic");
 }
 
 #[test]
@@ -192,8 +192,8 @@ fn only_force_finishes_a_link_whose_topics_are_still_copies() {
     let mut harness = with_link();
     copy(&mut harness, orders(1, &[]));
     let finish = |force| FinishLink { link: "old".into(), force, validate_only: false };
-    assert_eq!(code(harness.ask(finish(false))), ErrorCode::InvalidRequest);
-    harness.ask(finish(true)).expect("finished");
+    assert_eq!(code(harness.call(finish(false))), ErrorCode::InvalidRequest);
+    harness.call(finish(true)).expect("finished");
     assert_eq!(harness.controller.image().links().topic(ID), None);
     assert_eq!(harness.partition("orders", 0).leader_epoch, LeaderEpoch(1));
 }
@@ -205,7 +205,7 @@ fn a_link_removes_only_its_own_quotas_and_a_snapshot_keeps_all_of_its_state() {
     let (key, quota) = (QuotaKey::Produced, Some(Quota::new(1.0)));
     let entity = |name: &str| QuotaEntity::Topic(EntityName::Name(name.into()));
     let entities = vec![QuotaChange { entity: entity("local"), quotas: vec![(key, quota)] }];
-    harness.ask(AlterQuotas { entities, validate_only: false }).remove(0).expect("set");
+    harness.call(AlterQuotas { entities, validate_only: false }).remove(0).expect("set");
     let change = |(name, quota): (&str, Option<Quota>)| ItemChange {
         item: LinkedItem::Quota((entity(name), key)),
         is_present: quota.is_some(),
@@ -213,7 +213,7 @@ fn a_link_removes_only_its_own_quotas_and_a_snapshot_keeps_all_of_its_state() {
     };
     let changes = [("kept", quota), ("gone", quota), ("gone", None), ("local", None)].map(change);
     assert_eq!(
-        harness.ask(CopyItems { link: "old".into(), changes: changes.to_vec() }),
+        harness.call(CopyItems { link: "old".into(), changes: changes.to_vec() }),
         Ok(Vec::new())
     );
     let image = harness.controller.image();

@@ -41,13 +41,13 @@ impl Harness {
     pub(super) fn with_brokers(ids: &[i32]) -> Self {
         let mut harness = Self::new(Options::default());
         for id in ids {
-            harness.ask(registration(*id, false)).expect("registered");
+            harness.call(registration(*id, false)).expect("registered");
         }
         harness
     }
 
     /// Submits a request, applies its records and returns the reply.
-    pub(super) fn ask<R: Ask>(&mut self, request: R) -> R::Reply {
+    pub(super) fn call<R: Ask>(&mut self, request: R) -> R::Reply {
         let mut answers = self.handle(Input::Request(Ticket(1), request.into()));
         let answer = answers.pop().expect("every request gets a reply");
         R::reply(answer.reply).expect("the reply matches the request")
@@ -61,7 +61,7 @@ impl Harness {
         self.now.instant = self.now.instant.after(wait);
     }
 
-    fn handle(&mut self, input: Input) -> Vec<Answer> {
+    fn handle(&mut self, input: Input) -> Vec<Response> {
         let mut out = Effects::new();
         self.controller.handle(self.now, input, &mut out);
         let (records, outputs) = out.into_parts();
@@ -87,8 +87,8 @@ impl Harness {
         self.create_one(topic).expect("created")
     }
 
-    pub(super) fn create_one(&mut self, topic: NewTopic) -> Result<CreatedTopic, Refusal> {
-        let mut reply = self.ask(CreateTopics { topics: vec![topic], validate_only: false });
+    pub(super) fn create_one(&mut self, topic: NewTopic) -> Result<CreatedTopic, ApiError> {
+        let mut reply = self.call(CreateTopics { topics: vec![topic], validate_only: false });
         reply.pop().expect("one reply for one topic")
     }
 
@@ -115,7 +115,7 @@ impl Harness {
                 let broker_epoch = image.brokers().get(leader).expect("it leads").epoch;
                 let request =
                     AlterPartition { broker: leader, broker_epoch, partitions: vec![change] };
-                let outcomes = self.ask(request).expect("a current epoch");
+                let outcomes = self.call(request).expect("a current epoch");
                 outcomes.into_iter().for_each(|outcome| drop(outcome.expect("the ISR shrinks")));
             }
         }
@@ -143,6 +143,6 @@ pub(super) fn nodes(ids: &[i32]) -> Vec<NodeId> {
     ids.iter().copied().map(NodeId).collect()
 }
 
-pub(super) fn code<T: std::fmt::Debug>(result: Result<T, Refusal>) -> ErrorCode {
+pub(super) fn code<T: std::fmt::Debug>(result: Result<T, ApiError>) -> ErrorCode {
     result.expect_err("the request is rejected").code
 }

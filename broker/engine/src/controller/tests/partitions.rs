@@ -9,9 +9,9 @@ fn grow(
     harness: &mut Harness,
     count: i32,
     assignments: Option<Vec<Vec<NodeId>>>,
-) -> Result<(), Refusal> {
+) -> Result<(), ApiError> {
     let topics = vec![MorePartitions { name: "logs".into(), count, assignments }];
-    harness.ask(CreatePartitions { topics, validate_only: false }).remove(0)
+    harness.call(CreatePartitions { topics, validate_only: false }).remove(0)
 }
 
 /// Regression: 32 of 40 groups lost their offsets, since a group's partition depends on the number of partitions.
@@ -21,7 +21,7 @@ fn coordinator_topics_cannot_get_more_partitions() {
     for name in ["__consumer_offsets", "__transaction_state"] {
         harness.create(name, 50, 1);
         let topics = vec![MorePartitions { name: name.into(), count: 60, assignments: None }];
-        let reply = harness.ask(CreatePartitions { topics, validate_only: false }).remove(0);
+        let reply = harness.call(CreatePartitions { topics, validate_only: false }).remove(0);
         assert_eq!(code(reply), ErrorCode::InvalidPartitions);
     }
 }
@@ -32,10 +32,10 @@ fn a_topic_that_a_request_names_twice_is_neither_extended_nor_deleted() {
     harness.create("logs", 1, 1);
     let more = |count| MorePartitions { name: "logs".into(), count, assignments: None };
     let reply =
-        harness.ask(CreatePartitions { topics: vec![more(2), more(3)], validate_only: false });
+        harness.call(CreatePartitions { topics: vec![more(2), more(3)], validate_only: false });
     reply.into_iter().for_each(|topic| assert_eq!(code(topic), ErrorCode::InvalidRequest));
     let topic = || TopicRef::Name("logs".into());
-    let reply = harness.ask(DeleteTopics { topics: vec![topic(), topic()] });
+    let reply = harness.call(DeleteTopics { topics: vec![topic(), topic()] });
     reply.into_iter().for_each(|topic| assert_eq!(code(topic), ErrorCode::InvalidRequest));
     assert_eq!(harness.partition("logs", 0).replicas.len(), 1);
 }
@@ -67,7 +67,7 @@ fn the_limit_for_new_partitions_applies_to_the_whole_request() {
     let more =
         |name: &&str| MorePartitions { name: (*name).into(), count: 5_001, assignments: None };
     let topics = names.iter().map(more).collect();
-    let reply = harness.ask(CreatePartitions { topics, validate_only: false });
+    let reply = harness.call(CreatePartitions { topics, validate_only: false });
     let codes: Vec<_> = reply.into_iter().map(|grown| grown.err().map(|why| why.code)).collect();
     assert_eq!(codes, [None, None, Some(ErrorCode::PolicyViolation)]);
 }
@@ -101,11 +101,11 @@ fn propose(
     harness: &mut Harness,
     broker: i32,
     change: IsrChange,
-) -> Result<PartitionState, Refusal> {
+) -> Result<PartitionState, ApiError> {
     let broker = NodeId(broker);
     let broker_epoch = harness.controller.image().brokers().get(broker).expect("registered").epoch;
     let request = AlterPartition { broker, broker_epoch, partitions: vec![change] };
-    harness.ask(request).expect("a current epoch").remove(0)
+    harness.call(request).expect("a current epoch").remove(0)
 }
 
 #[test]
@@ -140,7 +140,7 @@ fn invalid_isr_changes_are_rejected() {
         assert_eq!(code(propose(&mut harness, broker, change.clone())), expected, "{change:?}");
     }
     let request = AlterPartition { broker: NodeId(1), broker_epoch: 99, partitions: vec![good] };
-    assert_eq!(code(harness.ask(request)), ErrorCode::StaleBrokerEpoch);
+    assert_eq!(code(harness.call(request)), ErrorCode::StaleBrokerEpoch);
 }
 
 #[test]
@@ -157,11 +157,11 @@ fn a_restarted_broker_cannot_join_the_isr_with_its_previous_epoch() {
     let mut harness = led_by_1();
     fence(&mut harness, 2);
     let back = heartbeat(&harness, 2);
-    harness.ask(back).expect("a current epoch");
+    harness.call(back).expect("a current epoch");
     let widen = proposal(&harness, &[1, 2]);
     harness.later(Duration::from_secs(60));
     let again = RegisterBroker { incarnation: Uuid::from_u128(9), ..registration(2, false) };
-    harness.ask(again).expect("registered again");
+    harness.call(again).expect("registered again");
     assert_eq!(harness.partition("logs", 0).partition_epoch, widen.partition_epoch);
     assert_eq!(code(propose(&mut harness, 1, widen)), ErrorCode::IneligibleReplica);
     let unheard = IsrChange { joining: Vec::new(), ..proposal(&harness, &[1, 2]) };
@@ -186,12 +186,12 @@ fn heartbeat(harness: &Harness, id: i32) -> Heartbeat {
 /// Sends a heartbeat of a healthy broker.
 pub(super) fn hear_from(harness: &mut Harness, id: i32) {
     let request = heartbeat(harness, id);
-    assert!(!harness.ask(request).expect("a current epoch").fenced);
+    assert!(!harness.call(request).expect("a current epoch").fenced);
 }
 
 fn fence(harness: &mut Harness, id: i32) {
     let request = Heartbeat { want_fence: true, ..heartbeat(harness, id) };
-    assert!(harness.ask(request).expect("a current epoch").fenced);
+    assert!(harness.call(request).expect("a current epoch").fenced);
     harness.leaders_react();
 }
 
@@ -204,14 +204,14 @@ fn when_all_replicas_fail_at_once_the_first_to_return_leads() {
     harness.create_one(topic).expect("created");
     for id in [1, 2, 3] {
         let request = Heartbeat { want_fence: true, ..heartbeat(&harness, id) };
-        assert!(harness.ask(request).expect("a current epoch").fenced);
+        assert!(harness.call(request).expect("a current epoch").fenced);
     }
     let partition = harness.partition("logs", 0);
     assert_eq!((partition.leader, &*partition.isr), (None, &nodes(&[1, 2, 3])[..]));
     let again = RegisterBroker { incarnation: Uuid::from_u128(9), ..registration(2, true) };
-    harness.ask(again).expect("registered again");
+    harness.call(again).expect("registered again");
     let back = heartbeat(&harness, 2);
-    assert!(!harness.ask(back).expect("a current epoch").fenced);
+    assert!(!harness.call(back).expect("a current epoch").fenced);
     assert_eq!(harness.partition("logs", 0).leader, Some(NodeId(2)));
 }
 
@@ -243,12 +243,12 @@ fn old_replicas_stay_until_the_new_ones_are_alive_and_in_sync() {
     let widen = proposal(&harness, &[1, 2]);
     propose(&mut harness, 1, widen).expect("2 has caught up");
     let request = Heartbeat { want_fence: true, ..heartbeat(&harness, 2) };
-    harness.ask(request).expect("a current epoch");
+    harness.call(request).expect("a current epoch");
     let widen = proposal(&harness, &[1, 2, 3]);
     propose(&mut harness, 1, widen).expect("3 has caught up");
     assert_eq!(harness.partition("logs", 0).replicas.len(), 3, "2 is down");
     let back = heartbeat(&harness, 2);
-    harness.ask(back).expect("a current epoch");
+    harness.call(back).expect("a current epoch");
     assert_eq!(*harness.partition("logs", 0).replicas, nodes(&[2, 3]));
 }
 
@@ -261,10 +261,10 @@ fn a_replica_that_lost_records_leaves_the_isr_even_if_it_is_the_last_one() {
     propose(&mut harness, 1, shrink).expect("2 is behind");
     fence(&mut harness, 1);
     let again = RegisterBroker { incarnation: Uuid::from_u128(9), ..registration(1, true) };
-    let epoch = harness.ask(again).expect("registered again");
-    assert_eq!(harness.ask(ReplicasLost { id: NodeId(1), epoch, partitions }), Ok(()));
+    let epoch = harness.call(again).expect("registered again");
+    assert_eq!(harness.call(ReplicasLost { id: NodeId(1), epoch, partitions }), Ok(()));
     let back = heartbeat(&harness, 1);
-    harness.ask(back).expect("a current epoch");
+    harness.call(back).expect("a current epoch");
     let partition = harness.partition("logs", 0);
     assert_eq!((partition.leader, &*partition.isr), (None, &nodes(&[])[..]));
 }
@@ -281,17 +281,17 @@ fn a_fenced_leader_is_replaced_from_the_isr_which_always_keeps_its_last_replica(
     assert_eq!((partition.leader, partition.leader_epoch), (None, LeaderEpoch(2)));
     assert_eq!(*partition.isr, nodes(&[2]), "only broker 2 is known to be complete");
     let back = heartbeat(&harness, 1);
-    assert!(!harness.ask(back).expect("a current epoch").fenced);
+    assert!(!harness.call(back).expect("a current epoch").fenced);
     assert_eq!(harness.partition("logs", 0).leader, None, "broker 1 may lack records");
     let back = heartbeat(&harness, 2);
-    harness.ask(back).expect("a current epoch");
+    harness.call(back).expect("a current epoch");
     let partition = harness.partition("logs", 0);
     assert_eq!((partition.leader, partition.leader_epoch), (Some(NodeId(2)), LeaderEpoch(3)));
 }
 
-fn elect_preferred(harness: &mut Harness) -> Result<(), Refusal> {
+fn elect_preferred(harness: &mut Harness) -> Result<(), ApiError> {
     let partitions = Some(vec![("logs".to_owned(), PartitionIndex(0))]);
-    harness.ask(ElectLeaders { unclean: false, partitions }).remove(0).outcome
+    harness.call(ElectLeaders { unclean: false, partitions }).remove(0).outcome
 }
 
 /// `replicas` lists the replicas that have reported their log end offsets, best first.
@@ -299,11 +299,11 @@ fn elect_unclean(
     harness: &mut Harness,
     replicas: &[i32],
     only_if_enabled: bool,
-) -> Result<(), Refusal> {
+) -> Result<(), ApiError> {
     let replicas = nodes(replicas);
     let election = UncleanElection { topic: "logs".into(), partition: PartitionIndex(0), replicas };
     let request = UncleanElections { partitions: vec![election], only_if_enabled };
-    harness.ask(request).remove(0).outcome
+    harness.call(request).remove(0).outcome
 }
 
 #[test]
@@ -313,14 +313,14 @@ fn the_preferred_replica_is_elected_if_it_is_in_sync() {
     fence(&mut harness, 1);
     assert_eq!(code(elect_preferred(&mut harness)), ErrorCode::PreferredLeaderNotAvailable);
     let back = heartbeat(&harness, 1);
-    harness.ask(back).expect("a current epoch");
+    harness.call(back).expect("a current epoch");
     let widen = proposal(&harness, &[2, 1]);
     propose(&mut harness, 2, widen).expect("the ISR expands");
     assert_eq!(elect_preferred(&mut harness), Ok(()));
     assert_eq!(harness.partition("logs", 0).leader, Some(NodeId(1)));
     let unknown =
         ElectLeaders { unclean: false, partitions: Some(vec![("x".into(), PartitionIndex(0))]) };
-    assert_eq!(code(harness.ask(unknown).remove(0).outcome), ErrorCode::UnknownTopicOrPartition);
+    assert_eq!(code(harness.call(unknown).remove(0).outcome), ErrorCode::UnknownTopicOrPartition);
 }
 
 #[test]
@@ -354,13 +354,13 @@ fn an_automatic_unclean_election_must_be_enabled_for_the_topic() {
     let allow = ConfigChange::set("unclean.leader.election.enable".into(), "true".into());
     let logs = ConfigResource::topic(&TopicName::new("logs").expect("a valid topic name"));
     let resources = vec![(logs, vec![allow])];
-    harness.ask(IncrementalAlterConfigs { resources, validate_only: false });
+    harness.call(IncrementalAlterConfigs { resources, validate_only: false });
     assert_eq!(elect_unclean(&mut harness, &[2], true), Ok(()));
     let partition = harness.partition("logs", 0);
     assert_eq!((partition.leader, &*partition.isr), (Some(NodeId(2)), &nodes(&[2])[..]));
 }
 
-fn reassign(harness: &mut Harness, replicas: Option<&[i32]>) -> Result<(), Refusal> {
+fn reassign(harness: &mut Harness, replicas: Option<&[i32]>) -> Result<(), ApiError> {
     reassign_with(harness, replicas, true)
 }
 
@@ -368,13 +368,13 @@ fn reassign_with(
     harness: &mut Harness,
     replicas: Option<&[i32]>,
     may_change_factor: bool,
-) -> Result<(), Refusal> {
+) -> Result<(), ApiError> {
     let one = Reassign {
         topic: "logs".into(),
         partition: PartitionIndex(0),
         replicas: replicas.map(nodes),
     };
-    harness.ask(AlterReassignments { partitions: vec![one], may_change_factor }).remove(0)
+    harness.call(AlterReassignments { partitions: vec![one], may_change_factor }).remove(0)
 }
 
 /// Returns a harness with three brokers, and a topic whose only replica is on broker 1.
@@ -424,15 +424,15 @@ fn coordinator_topics_get_more_replicas_when_brokers_join() {
         transactions_replication_factor: 2,
         ..Options::default()
     });
-    harness.ask(registration(1, false)).expect("registered");
+    harness.call(registration(1, false)).expect("registered");
     for name in names {
         let topic = harness.new_topic(name, 3, 1);
         harness.create_one(topic).expect("created");
     }
     for id in [2, 3, 4] {
-        harness.ask(registration(id, true)).expect("registered");
+        harness.call(registration(id, true)).expect("registered");
         let serves = heartbeat(&harness, id);
-        harness.ask(serves).expect("a current epoch");
+        harness.call(serves).expect("a current epoch");
     }
     for (name, copies) in names.into_iter().zip([3, 2]) {
         for index in 0..3 {
@@ -484,7 +484,7 @@ fn complete_replicas_stay_until_a_remaining_one_proves_that_it_is_alive() {
     let epoch = epoch_of(&harness, 2).expect("it is registered");
     let topic = harness.controller.image().topic("logs").expect("it exists").id;
     let partitions = vec![(topic, PartitionIndex(0))];
-    assert_eq!(harness.ask(ReplicasLost { id: NodeId(2), epoch, partitions }), Ok(()));
+    assert_eq!(harness.call(ReplicasLost { id: NodeId(2), epoch, partitions }), Ok(()));
     hear_from(&mut harness, 2);
     let partition = harness.partition("logs", 0);
     assert_eq!((&*partition.replicas, &*partition.isr), (&nodes(&[2, 1])[..], &nodes(&[1])[..]));

@@ -25,7 +25,7 @@ fn partitions_and_leaders_are_spread_over_the_live_brokers() {
 fn the_brokers_defaults_apply_to_unset_values() {
     let options = Options { partitions_default: 7, ..Options::default() };
     let mut harness = Harness::new(options);
-    harness.ask(registration(1, false)).expect("registered");
+    harness.call(registration(1, false)).expect("registered");
     let created = harness.create("logs", -1, -1);
     assert_eq!((created.partitions, created.replication_factor), (7, 1));
 }
@@ -81,7 +81,7 @@ fn the_error_for_too_few_brokers_contains_their_number() {
 #[test]
 fn no_topic_is_created_without_a_live_broker() {
     let mut harness = Harness::new(Options::default());
-    harness.ask(registration(1, true)).expect("registered");
+    harness.call(registration(1, true)).expect("registered");
     let topic = harness.new_topic("logs", 1, 1);
     assert_eq!(code(harness.create_one(topic)), ErrorCode::InvalidReplicationFactor);
 }
@@ -91,7 +91,7 @@ fn topics_of_one_request_are_checked_against_each_other_and_fail_separately() {
     let mut harness = Harness::with_brokers(&[1]);
     let names = ["a.b", "a_b", "twice", "twice", "fine"];
     let topics = names.map(|name| harness.new_topic(name, 1, 1)).to_vec();
-    let reply = harness.ask(CreateTopics { topics, validate_only: false });
+    let reply = harness.call(CreateTopics { topics, validate_only: false });
     let codes: Vec<_> = reply
         .into_iter()
         .map(|topic| topic.map_or_else(|refusal| refusal.code, |_| ErrorCode::None))
@@ -114,7 +114,7 @@ fn validate_only_returns_the_usual_reply_and_writes_nothing() {
     let mut harness = Harness::with_brokers(&[1]);
     let topics = vec![harness.new_topic("logs", 3, 1), harness.new_topic("bad", 3, 9)];
     let before = harness.log.len();
-    let reply = harness.ask(CreateTopics { topics, validate_only: true });
+    let reply = harness.call(CreateTopics { topics, validate_only: true });
     assert_eq!(reply[0].as_ref().map(|created| created.partitions), Ok(3));
     assert_eq!(code(reply[1].clone()), ErrorCode::InvalidReplicationFactor);
     assert_eq!(harness.log.len(), before);
@@ -125,7 +125,7 @@ fn validate_only_returns_the_usual_reply_and_writes_nothing() {
 fn the_number_of_partitions_that_a_request_creates_is_limited() {
     let mut harness = Harness::with_brokers(&[1]);
     let topics = vec![harness.new_topic("a", 6_000, 1), harness.new_topic("b", 6_000, 1)];
-    let reply = harness.ask(CreateTopics { topics, validate_only: false });
+    let reply = harness.call(CreateTopics { topics, validate_only: false });
     reply.into_iter().for_each(|topic| assert_eq!(code(topic), ErrorCode::PolicyViolation));
     let huge = harness.new_topic("c", i32::MAX, 1);
     assert_eq!(code(harness.create_one(huge)), ErrorCode::PolicyViolation);
@@ -146,7 +146,7 @@ fn a_manual_assignment_is_applied_unchanged() {
 #[test]
 fn an_invalid_manual_assignment_is_rejected() {
     let mut harness = Harness::with_brokers(&[1, 2]);
-    harness.ask(registration(3, true)).expect("registered");
+    harness.call(registration(3, true)).expect("registered");
     let assignment = ErrorCode::InvalidReplicaAssignment;
     type Assignment = &'static [(i32, &'static [i32])];
     let table: [(Assignment, ErrorCode); 7] = [
@@ -176,23 +176,23 @@ fn the_name_of_a_deleted_topic_can_be_reused() {
     let mut harness = Harness::with_brokers(&[1]);
     let first = harness.create("logs", 1, 1);
     let by_name = |name: &str| DeleteTopics { topics: vec![TopicRef::Name(name.into())] };
-    let deleted = harness.ask(by_name("logs"));
+    let deleted = harness.call(by_name("logs"));
     assert_eq!(deleted[0].as_ref().map(|topic| topic.id), Ok(first.id));
-    assert_eq!(code(harness.ask(by_name("logs"))[0].clone()), ErrorCode::UnknownTopicOrPartition);
+    assert_eq!(code(harness.call(by_name("logs"))[0].clone()), ErrorCode::UnknownTopicOrPartition);
     let second = harness.create("logs", 1, 1);
     assert_ne!(first.id, second.id);
     let by_id = |id| DeleteTopics { topics: vec![TopicRef::Id(id)] };
-    assert_eq!(code(harness.ask(by_id(first.id))[0].clone()), ErrorCode::UnknownTopicId);
-    assert!(harness.ask(by_id(second.id))[0].is_ok());
+    assert_eq!(code(harness.call(by_id(first.id))[0].clone()), ErrorCode::UnknownTopicId);
+    assert!(harness.call(by_id(second.id))[0].is_ok());
     assert!(harness.controller.image().topics().is_empty());
 }
 
 #[test]
 fn topics_are_not_deleted_if_delete_topic_enable_is_false() {
     let mut harness = Harness::new(Options { delete_topics: false, ..Options::default() });
-    harness.ask(registration(1, false)).expect("registered");
+    harness.call(registration(1, false)).expect("registered");
     harness.create("logs", 1, 1);
-    let reply = harness.ask(DeleteTopics { topics: vec![TopicRef::Name("logs".into())] });
+    let reply = harness.call(DeleteTopics { topics: vec![TopicRef::Name("logs".into())] });
     assert_eq!(code(reply[0].clone()), ErrorCode::TopicDeletionDisabled);
 }
 
@@ -201,7 +201,7 @@ fn replicas_are_spread_over_the_racks() {
     let mut harness = Harness::new(Options::default());
     for (id, rack) in [(1, "a"), (2, "a"), (3, "b"), (4, "b")] {
         let request = RegisterBroker { rack: Some(rack.into()), ..registration(id, false) };
-        harness.ask(request).expect("registered");
+        harness.call(request).expect("registered");
     }
     harness.create("logs", 8, 2);
     let rack = |id: NodeId| {
@@ -217,7 +217,7 @@ fn replicas_are_spread_over_the_racks() {
 fn only_the_coordinators_topics_use_cordoned_brokers_and_only_as_a_last_resort() {
     let mut stage = Harness::with_brokers(&[1, 2]);
     let epoch = stage.controller.image().brokers().last_epoch();
-    stage.ask(BrokerCordoned { id: NodeId(2), epoch, setting: None }).expect("a current epoch");
+    stage.call(BrokerCordoned { id: NodeId(2), epoch, setting: None }).expect("a current epoch");
     let wide = stage.new_topic("wide", 1, 2);
     assert_eq!(code(stage.create_one(wide)), ErrorCode::InvalidReplicationFactor);
     stage.create("__transaction_state", 2, 1);
@@ -229,11 +229,11 @@ fn only_the_coordinators_topics_use_cordoned_brokers_and_only_as_a_last_resort()
 fn automatic_balancing_is_refused_if_its_plan_is_out_of_date() {
     let mut stage = Harness::with_brokers(&[1]);
     stage.create("logs", 2, 1);
-    stage.ask(registration(2, false)).expect("registered");
+    stage.call(registration(2, false)).expect("registered");
     let mut balance = |partition, before| {
         let (topic, replicas) = ("logs".into(), Some(nodes(&[2])));
         let reassign = Reassign { topic, partition: PartitionIndex(partition), replicas };
-        stage.ask(BalanceReplicas { moves: vec![(reassign, nodes(&[before]))] }).is_ok()
+        stage.call(BalanceReplicas { moves: vec![(reassign, nodes(&[before]))] }).is_ok()
     };
     assert!(!balance(0, 3), "the partition has changed");
     assert!(balance(0, 1));

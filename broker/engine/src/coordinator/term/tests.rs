@@ -77,7 +77,7 @@ impl Driver {
         self.coordinator.loaded(self.now, Ok(*loader));
     }
 
-    fn ask(&mut self, request: impl Into<Request>) -> Vec<Output> {
+    fn call(&mut self, request: impl Into<Request>) -> Vec<Output> {
         self.tickets += 1;
         let input = Input::Request(Ticket(self.tickets), request.into());
         let mut released = Vec::new();
@@ -149,16 +149,16 @@ fn outcomes(released: &[Output]) -> Vec<(ErrorCode, i64)> {
 fn a_commit_is_answered_once_it_is_on_disk_and_survives_a_change_of_leader() {
     let mut driver = Driver::new();
     let loading = (ErrorCode::CoordinatorLoadInProgress, -1);
-    assert_eq!(outcomes(&driver.ask(commit(5))), [loading]);
+    assert_eq!(outcomes(&driver.call(commit(5))), [loading]);
     driver.load();
-    assert_eq!(outcomes(&driver.ask(commit(5))), []);
+    assert_eq!(outcomes(&driver.call(commit(5))), []);
     assert_eq!(driver.coordinator.waits_for(), Some(Offset(1)));
     driver.sync();
     assert_eq!(outcomes(&driver.next().1), [(ErrorCode::None, -1)]);
 
     driver.lead_again(1);
     driver.load();
-    assert_eq!(outcomes(&driver.ask(fetch())), [(ErrorCode::None, 5)]);
+    assert_eq!(outcomes(&driver.call(fetch())), [(ErrorCode::None, 5)]);
 }
 
 /// Regression: a client timed out and aborted. Its offsets arrived after the marker, and began a transaction that never ended:
@@ -171,13 +171,13 @@ fn offsets_are_not_staged_in_a_transaction_that_may_have_ended_since_it_was_veri
     let verified_at = driver.partition.marker_cursor().ok();
     let stage = |verified_at| StageOffsets { producer, verified_at, commit: commit(5) };
     let marker = EndTransactionMarker { outcome: Outcome::Abort, coordinator_epoch: 0 };
-    driver.ask(EndStaged { producer, marker, bumps_epoch: false });
+    driver.call(EndStaged { producer, marker, bumps_epoch: false });
     let refused = [(ErrorCode::CoordinatorLoadInProgress, -1)];
-    assert_eq!(outcomes(&driver.ask(stage(verified_at))), refused);
+    assert_eq!(outcomes(&driver.call(stage(verified_at))), refused);
     assert!(!driver.partition.has_open(producer));
 
     let verified_at = driver.partition.marker_cursor().ok();
-    assert_eq!(outcomes(&driver.ask(stage(verified_at))), [], "it waits for the disk");
+    assert_eq!(outcomes(&driver.call(stage(verified_at))), [], "it waits for the disk");
     assert!(driver.partition.has_open(producer));
 }
 
@@ -186,26 +186,26 @@ fn offsets_are_not_staged_in_a_transaction_that_may_have_ended_since_it_was_veri
 fn loaded_offsets_are_returned_only_once_they_are_acknowledged() {
     let mut driver = Driver::new();
     driver.load();
-    driver.ask(commit(5));
+    driver.call(commit(5));
     driver.lead_again(1);
     driver.load();
     assert!(!driver.coordinator.is_available(&driver.partition));
-    assert_eq!(outcomes(&driver.ask(fetch())), [(ErrorCode::CoordinatorLoadInProgress, -1)]);
+    assert_eq!(outcomes(&driver.call(fetch())), [(ErrorCode::CoordinatorLoadInProgress, -1)]);
     assert_eq!(driver.coordinator.waits_for(), Some(Offset(1)));
     driver.sync();
     assert!(driver.coordinator.is_available(&driver.partition));
-    assert_eq!(outcomes(&driver.ask(fetch())), [(ErrorCode::None, 5)]);
+    assert_eq!(outcomes(&driver.call(fetch())), [(ErrorCode::None, 5)]);
 }
 
 #[test]
 fn pending_requests_fail_when_leadership_is_lost_or_the_disk_is_too_slow() {
     let mut driver = Driver::new();
     driver.load();
-    driver.ask(commit(5));
+    driver.call(commit(5));
     driver.later(GroupConfig::default().commit_timeout);
     assert_eq!(outcomes(&driver.next().1), [(ErrorCode::CoordinatorNotAvailable, -1)]);
 
-    driver.ask(commit(6));
+    driver.call(commit(6));
     driver.partition.become_leader(
         crate::partition::Leadership::alone(ME, LeaderEpoch(1)),
         crate::machine::Instant::default(),
@@ -213,20 +213,20 @@ fn pending_requests_fail_when_leadership_is_lost_or_the_disk_is_too_slow() {
     let (next, released) = driver.next();
     assert!(matches!(next, Next::End));
     assert_eq!(outcomes(&released), [(ErrorCode::NotCoordinator, -1)]);
-    assert_eq!(outcomes(&driver.ask(commit(7))), [(ErrorCode::NotCoordinator, -1)]);
+    assert_eq!(outcomes(&driver.call(commit(7))), [(ErrorCode::NotCoordinator, -1)]);
 }
 
 #[test]
 fn a_coordinator_that_cannot_write_fails_pending_requests_and_reloads_its_log() {
     let mut driver = Driver::new();
     driver.load();
-    driver.ask(commit(5));
+    driver.call(commit(5));
     driver.disk.set_capacity(Some(0));
     let mut large = commit(6);
     large.topics[0].partitions[0].metadata = "m".repeat(4000).into();
     let mut released = Vec::new();
     for _ in 0..1000 {
-        released = driver.ask(large.clone());
+        released = driver.call(large.clone());
         if !released.is_empty() {
             break;
         }
@@ -242,7 +242,7 @@ fn a_coordinator_that_cannot_write_fails_pending_requests_and_reloads_its_log() 
     driver.later(PAUSE);
     driver.load();
     driver.sync();
-    assert_eq!(outcomes(&driver.ask(fetch())), [(ErrorCode::None, 6)]);
+    assert_eq!(outcomes(&driver.call(fetch())), [(ErrorCode::None, 6)]);
 }
 
 #[test]
@@ -251,7 +251,7 @@ fn a_coordinator_that_resigned_while_loading_does_not_become_active() {
     let (Next::Load(loader), _) = driver.next() else { panic!("a load is due") };
     driver.coordinator.resign(&mut Vec::new());
     driver.coordinator.loaded(driver.now, Ok(*loader));
-    let released = driver.ask(DescribeGroup { group: "g".into() });
+    let released = driver.call(DescribeGroup { group: "g".into() });
     let Some(Reply::DescribeGroup(group)) = released.first().map(|output| &output.reply) else {
         panic!("{released:?}")
     };

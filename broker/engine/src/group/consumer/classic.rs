@@ -127,7 +127,7 @@ impl Coordinator {
             }),
         };
         let reply =
-            self.consumer_joins_or_stays(now, &heartbeat, out).map_err(|refused| refused.error)?;
+            self.consumer_joins_or_stays(now, &heartbeat, out).map_err(|refused| refused.code)?;
         Ok(JoinGroupReply {
             generation: Generation(reply.epoch),
             protocol_type: Some(CONSUMER.into()),

@@ -22,7 +22,7 @@ use crate::group::input::{Output, Reply};
 use crate::group::machine::Coordinator;
 use crate::group::member::Member;
 use crate::group::messages::{
-    ConsumerHeartbeat, JoinGroup, JoinGroupReply, Refused, SyncGroupReply,
+    ApiError, ConsumerHeartbeat, JoinGroup, JoinGroupReply, SyncGroupReply,
 };
 use crate::group::protocols::Support;
 use crate::group::records::{
@@ -185,7 +185,7 @@ impl Coordinator {
     pub(super) fn convert_to_consumer(
         &self,
         request: &ConsumerHeartbeat,
-    ) -> Result<(Option<Record>, Vec<Fact>), Refused> {
+    ) -> Result<(Option<Record>, Vec<Fact>), ApiError> {
         let id = &request.group;
         // A pending member id is not a member yet.
         let members = match self.live.get(id).filter(|live| !live.members.is_empty()) {
@@ -198,7 +198,7 @@ impl Coordinator {
                     "Cannot upgrade classic group {id} to consumer group because an unsupported custom assignor is in use. \
                      Please refer to the documentation or switch to a default assignor before re-attempting the upgrade."
                 );
-                return Err(Refused { error: ErrorCode::GroupIdNotFound, message });
+                return Err(ApiError::new(ErrorCode::GroupIdNotFound, message));
             }
             Some(live) => ConsumerGroup::from_classic(live, &request.image),
         };

@@ -12,7 +12,7 @@ use super::{ConsumerGroup, JOIN_EPOCH, LEAVE_EPOCH, PartitionSet, STATIC_LEAVE_E
 use crate::group::ids::{GroupId, MemberId};
 use crate::group::input::{Output, Reply};
 use crate::group::machine::Coordinator;
-use crate::group::messages::{ConsumerHeartbeat, ConsumerHeartbeatReply, Refused};
+use crate::group::messages::{ApiError, ConsumerHeartbeat, ConsumerHeartbeatReply};
 use crate::group::records::{Current, Fact, MemberState, Subscription};
 use crate::group::timers::Timer;
 use crate::machine::fields::TEXT_BYTES_MAX;
@@ -45,12 +45,12 @@ impl Coordinator {
         now: Now,
         request: &ConsumerHeartbeat,
         out: &mut Out<Self>,
-    ) -> Result<ConsumerHeartbeatReply, Refused> {
+    ) -> Result<ConsumerHeartbeatReply, ApiError> {
         validate(request)?;
         let id = &request.group;
         if self.is_refused_id(id) {
             let message = format!("A group id may have at most {} bytes.", GroupId::LENGTH_MAX);
-            return Err(Refused { error: ErrorCode::InvalidGroupId, message });
+            return Err(ApiError::new(ErrorCode::InvalidGroupId, message));
         }
         let (tombstone, members) = self.convert_to_consumer(request)?;
         let empty = ConsumerGroup::default();
@@ -73,7 +73,7 @@ impl Coordinator {
         draft.reconcile(&request.member_id, request.owned.as_ref());
         if !draft.fits(self.config.record_bytes_max) {
             let message = "The subscription or the assignment is too large for a record.";
-            return Err(Refused { error: ErrorCode::InvalidRequest, message: message.into() });
+            return Err(ApiError::new(ErrorCode::InvalidRequest, message));
         }
         let current = draft.group.current(&request.member_id);
         let stale_pattern = stale_pattern(&draft.group, request, soft_state);
@@ -126,24 +126,24 @@ impl Coordinator {
     }
 }
 
-fn refuse(error: ErrorCode, message: impl Into<String>) -> Result<(), Refused> {
-    Err(Refused { error, message: message.into() })
+fn refuse(error: ErrorCode, message: impl Into<String>) -> Result<(), ApiError> {
+    Err(ApiError::new(error, message))
 }
 
-pub(super) fn no_such_group(id: &GroupId) -> Refused {
+pub(super) fn no_such_group(id: &GroupId) -> ApiError {
     let message = format!("Group {id} is not a consumer group.");
-    Refused { error: ErrorCode::GroupIdNotFound, message }
+    ApiError::new(ErrorCode::GroupIdNotFound, message)
 }
 
 /// Returns the error that makes a client rejoin. GROUP_ID_NOT_FOUND is not used, because clients treat it as fatal even if the group has
 /// merely expired or been converted.
-pub(super) fn no_such_member(id: &MemberId) -> Refused {
+pub(super) fn no_such_member(id: &MemberId) -> ApiError {
     let message = format!("Unknown member {id}: it must rejoin.");
-    Refused { error: ErrorCode::UnknownMemberId, message }
+    ApiError::new(ErrorCode::UnknownMemberId, message)
 }
 
 /// Checks everything that does not depend on the group.
-fn validate(request: &ConsumerHeartbeat) -> Result<(), Refused> {
+fn validate(request: &ConsumerHeartbeat) -> Result<(), ApiError> {
     let invalid = |message: &str| refuse(ErrorCode::InvalidRequest, message);
     let is_known = |name: &str| ASSIGNORS.iter().any(|(known, _)| *known == name);
     let subscribes = request.topics.is_some() || request.pattern.is_some();
@@ -177,7 +177,7 @@ fn admit(
     draft: &mut Draft<'_>,
     request: &ConsumerHeartbeat,
     size_max: usize,
-) -> Result<(), Refused> {
+) -> Result<(), ApiError> {
     let (id, joins) = (&request.member_id, request.epoch == JOIN_EPOCH);
     let known = draft.group.members.get_key_value(id).map(|(id, _)| id);
     let holder = match &request.instance_id {
@@ -230,7 +230,7 @@ fn replace(draft: &mut Draft<'_>, old: &MemberId, new: &MemberId) {
 }
 
 /// Fences a member that sends the wrong epoch: its partitions may have new owners.
-fn check_epoch(current: &Current, request: &ConsumerHeartbeat) -> Result<(), Refused> {
+fn check_epoch(current: &Current, request: &ConsumerHeartbeat) -> Result<(), ApiError> {
     let owns_only_assigned = || {
         let owned = request.owned.as_ref();
         owned.is_some_and(|owned| {

@@ -7,7 +7,7 @@ use super::heartbeat::no_such_group;
 use super::{PartitionSet, STATIC_LEAVE_EPOCH};
 use crate::group::ids::{GroupId, MemberId};
 use crate::group::machine::Coordinator;
-use crate::group::messages::{ConsumerHeartbeat, ConsumerHeartbeatReply, Refused};
+use crate::group::messages::{ApiError, ConsumerHeartbeat, ConsumerHeartbeatReply};
 use crate::group::records::{Fact, MemberState};
 use crate::group::timers::Timer;
 use crate::machine::{Now, Out};
@@ -35,7 +35,7 @@ impl Coordinator {
         &mut self,
         request: &ConsumerHeartbeat,
         out: &mut Out<Self>,
-    ) -> Result<ConsumerHeartbeatReply, Refused> {
+    ) -> Result<ConsumerHeartbeatReply, ApiError> {
         let (id, member) = (&request.group, &request.member_id);
         let group = self.stored.consumer_group(id).ok_or_else(|| no_such_group(id))?;
         let known = group.members.get(member);
@@ -46,7 +46,7 @@ impl Coordinator {
                 Some(_) => ErrorCode::FencedInstanceId,
                 None => ErrorCode::UnknownMemberId,
             };
-            return Err(Refused { error, message: format!("Unknown member {member}.") });
+            return Err(ApiError::new(error, format!("Unknown member {member}.")));
         }
         if request.epoch == STATIC_LEAVE_EPOCH && is_static {
             // Its partitions are reserved until its session ends.

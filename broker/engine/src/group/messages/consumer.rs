@@ -10,6 +10,7 @@ use protocol::ids::TopicName;
 use crate::group::consumer::{ConsumerGroupState, PartitionSet, PatternMatch};
 use crate::group::ids::{GroupId, InstanceId, MemberId};
 use crate::group::records::{ClassicMember, Current, Subscription};
+pub use crate::machine::ApiError;
 use crate::metadata::Image;
 
 /// ConsumerGroupHeartbeat, versions 0 and 1. Fields that are missing have not changed.
@@ -60,15 +61,6 @@ pub struct ConsumerHeartbeatReply {
     pub assigned: Option<PartitionSet>,
     /// The member's pattern, if topics have changed since it was last matched. The caller repeats the request with the new matches.
     pub stale_pattern: Option<Arc<str>>,
-}
-
-/// The reason why a heartbeat of the consumer protocol is refused.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Refused {
-    /// The error code, for the client.
-    pub error: ErrorCode,
-    /// The explanation, for the user.
-    pub message: String,
 }
 
 /// One group of a ConsumerGroupDescribe request.

@@ -238,14 +238,14 @@ impl Run {
             image: Arc::clone(image),
             classic: None,
         };
-        let mut reply = self.ask(request.clone(), wait)?;
+        let mut reply = self.call(request.clone(), wait)?;
         if let Ok(told) = &reply
             && told.stale_pattern.is_some()
         {
             let found = Some(Self::found(&request.image));
             let again = ConsumerHeartbeat { epoch: told.epoch, matched: found, ..request };
             let assigned = told.assigned.clone();
-            reply = self.ask(again, Duration::ZERO)?;
+            reply = self.call(again, Duration::ZERO)?;
             reply = reply.map(|reply| ConsumerHeartbeatReply {
                 assigned: reply.assigned.or(assigned),
                 ..reply
@@ -403,14 +403,14 @@ impl Run {
             image: Arc::clone(&self.image),
             classic: None,
         };
-        self.ask(request, wait).map(drop)
+        self.call(request, wait).map(drop)
     }
 
-    fn ask(
+    fn call(
         &mut self,
         request: ConsumerHeartbeat,
         wait: Duration,
-    ) -> Result<Result<ConsumerHeartbeatReply, Refused>, Violation> {
+    ) -> Result<Result<ConsumerHeartbeatReply, ApiError>, Violation> {
         let Reply::ConsumerHeartbeat(reply) = self.exchange(request.into(), wait)? else {
             return Err("a heartbeat got another kind of reply".into());
         };
@@ -496,7 +496,7 @@ fn the_generated_plans_cover_every_error() {
         run.play(&plan).expect("the laws hold");
         for (_, output) in &run.world.said {
             match &output.reply {
-                Reply::ConsumerHeartbeat(Err(refused)) => drop(seen.insert(refused.error.name())),
+                Reply::ConsumerHeartbeat(Err(refused)) => drop(seen.insert(refused.code.name())),
                 Reply::ConsumerHeartbeat(Ok(reply)) if reply.stale_pattern.is_some() => {
                     seen.insert("stale pattern");
                 }

@@ -86,7 +86,7 @@ impl Scenario {
         }
     }
 
-    fn ask(&mut self, who: &str, request: impl Into<Request>) -> Result<(), String> {
+    fn call(&mut self, who: &str, request: impl Into<Request>) -> Result<(), String> {
         self.tickets += 1;
         let ticket = Ticket(self.tickets);
         self.asked.insert(ticket, who.to_owned());
@@ -228,7 +228,7 @@ impl Scenario {
             image: Arc::clone(&self.image),
         };
         self.clients.insert(who.clone(), client);
-        self.ask(&who, join)
+        self.call(&who, join)
     }
 
     fn sync(&mut self, command: &Command) -> Result<(), String> {
@@ -250,7 +250,7 @@ impl Scenario {
             assignments: shares.map(share).collect(),
             image: Arc::clone(&self.image),
         };
-        self.ask(&who, sync)
+        self.call(&who, sync)
     }
 
     fn heartbeat(&mut self, command: &Command) -> Result<(), String> {
@@ -262,7 +262,7 @@ impl Scenario {
             member_id: client.id.as_str().into(),
             instance_id: client.instance.as_deref().map(InstanceId::new),
         };
-        self.ask(&who, heartbeat)
+        self.call(&who, heartbeat)
     }
 
     fn leave(&mut self, command: &Command) -> Result<(), String> {
@@ -278,7 +278,7 @@ impl Scenario {
             });
         }
         let leave = LeaveGroup { group: group.into(), members };
-        self.ask(&who, leave)
+        self.call(&who, leave)
     }
 
     fn commit(&self, who: &str, command: &Command) -> Result<OffsetCommit, String> {
@@ -315,7 +315,7 @@ impl Scenario {
         let outcome = if command.word(0)? == "commit" { Outcome::Commit } else { Outcome::Abort };
         let marker = EndTransactionMarker { outcome, coordinator_epoch: 0 };
         let bumps_epoch = command.get("raises").is_some();
-        self.ask("coordinator", EndStaged { producer: producer(command)?, marker, bumps_epoch })
+        self.call("coordinator", EndStaged { producer: producer(command)?, marker, bumps_epoch })
     }
 
     fn forget(&mut self, command: &Command) -> Result<(), String> {
@@ -325,7 +325,7 @@ impl Scenario {
             |(name, partition)| FetchTopic { name, id: TopicId::ZERO, partitions: vec![partition] };
         let delete =
             OffsetDelete { group: group.as_str().into(), topics: named.map(topic).collect() };
-        self.ask("admin", delete)
+        self.call("admin", delete)
     }
 
     fn about_group<R: Into<Request>>(
@@ -334,7 +334,7 @@ impl Scenario {
         request: impl FnOnce(GroupId) -> R,
     ) -> Result<(), String> {
         let group = GroupId::new(command.word(0)?);
-        self.ask("admin", request(group))
+        self.call("admin", request(group))
     }
 
     fn list(&mut self, command: &Command) -> Result<(), String> {
@@ -343,7 +343,7 @@ impl Scenario {
         };
         let list =
             ListGroups { states: split("states").collect(), types: split("types").collect() };
-        self.ask("admin", list)
+        self.call("admin", list)
     }
 
     fn configure(&mut self, command: &Command) -> Result<(), String> {
@@ -392,10 +392,10 @@ impl Player for Scenario {
                 let who = command.word(0)?;
                 let commit = self.commit(who, command)?;
                 match command.name.as_str() {
-                    "commit" => self.ask(who, commit)?,
+                    "commit" => self.call(who, commit)?,
                     _ => {
                         let producer = producer(command)?;
-                        self.ask(who, StageOffsets { producer, verified_at: None, commit })?
+                        self.call(who, StageOffsets { producer, verified_at: None, commit })?
                     }
                 }
             }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use engine::controller::Refusal;
+use engine::controller::ApiError;
 use engine::metadata::Endpoint;
 use protocol::ids::NodeId;
 use protocol::messages::{AddRaftVoterRequest, AddRaftVoterResponse};
@@ -31,7 +31,7 @@ impl Api for AddRaftVoterRequest {
             let member = Member { node_id, endpoints: endpoints.collect(), features: Vec::new() };
             let outcome =
                 match voter(&broker.cluster_id, &request.cluster_id, request.voter_directory_id) {
-                    Ok(_) if member.endpoints.is_empty() => Err(Refusal::new(
+                    Ok(_) if member.endpoints.is_empty() => Err(ApiError::new(
                         ErrorCode::InvalidRequest,
                         "the request has no endpoint for the controller",
                     )),
@@ -48,13 +48,13 @@ pub(super) fn voter(
     ours: &str,
     cluster_id: &Option<StrBytes>,
     directory_id: uuid::Uuid,
-) -> Result<DirectoryId, Refusal> {
+) -> Result<DirectoryId, ApiError> {
     if let Some(theirs) = cluster_id.as_ref().filter(|theirs| theirs.as_str() != ours) {
         let message = format!("the request is for cluster {theirs}, but this is cluster {ours}");
-        return Err(Refusal::new(ErrorCode::InconsistentClusterId, message));
+        return Err(ApiError::new(ErrorCode::InconsistentClusterId, message));
     }
     DirectoryId::new(directory_id).ok_or_else(|| {
         let message = "missing directory id: see directory.id in the controller's meta.properties";
-        Refusal::new(ErrorCode::InvalidRequest, message)
+        ApiError::new(ErrorCode::InvalidRequest, message)
     })
 }

@@ -20,10 +20,10 @@ impl Api for DescribeClusterRequest {
 
     fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
         if self.endpoint_type == EndpointType::Controllers.code() {
-            gate.rights.require(Operation::Alter, ResourceType::Cluster, CLUSTER_NAME)?;
+            gate.permissions.require(Operation::Alter, ResourceType::Cluster, CLUSTER_NAME)?;
         }
-        gate.redact(|rights, response| {
-            rights.narrow(
+        gate.redact(|permissions, response| {
+            permissions.narrow(
                 &mut response.cluster_authorized_operations,
                 ResourceType::Cluster,
                 CLUSTER_NAME,

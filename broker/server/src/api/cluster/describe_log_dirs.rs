@@ -24,7 +24,7 @@ use storage::log::Lost;
 use crate::api::prelude::*;
 use crate::node::Broker;
 use crate::node::partitions::disk_space::space;
-use crate::node::partitions::hosted::Hosted;
+use crate::node::partitions::hosted::HostedPartition;
 use crate::node::partitions::moves::PendingMove;
 use crate::node::peers::reports::REPORT_TAG;
 
@@ -61,7 +61,7 @@ impl Api for DescribeLogDirsRequest {
 /// Answers another broker's question. Answers name topics and groups, so the permission to describe the cluster is not enough.
 fn report(call: &Call<'_>, question: Bytes) -> Stage<DescribeLogDirsResponse> {
     let allowed =
-        call.rights.require(Operation::ClusterAction, ResourceType::Cluster, CLUSTER_NAME);
+        call.permissions.require(Operation::ClusterAction, ResourceType::Cluster, CLUSTER_NAME);
     if let Err(denial) = allowed {
         let rejection = Rejection::new(call.version(), denial.code(), &denial);
         return DescribeLogDirsRequest::default().refuse(&rejection);
@@ -125,7 +125,7 @@ fn named(topics: &[DescribableLogDirTopic]) -> BTreeMap<&str, BTreeSet<i32>> {
 }
 
 /// Describes a replica.
-fn current(broker: &Broker, hosted: &Hosted) -> Option<DescribeLogDirsPartition> {
+fn current(broker: &Broker, hosted: &HostedPartition) -> Option<DescribeLogDirsPartition> {
     let partition = hosted.lock().ok()?;
     let log = partition.log();
     let lost = log.lost().map(|Lost { from, up_to }| LostRecords { from, up_to }.to_fields());

@@ -3,18 +3,18 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use engine::controller::Refusal;
+use engine::controller::ApiError;
 use protocol::acl::CLUSTER_NAME;
 use protocol::link::{LinkMessage, LinkRequest, LinkResponse, REQUEST_BYTES_MAX};
 use protocol::messages::{BrokerId, DescribeClusterResponse};
 
 use crate::api::prelude::*;
 use crate::link;
-use crate::node::access::permissions::Rights;
+use crate::node::access::permissions::Permissions;
 
 /// Handles the content of the tagged field.
 pub(super) fn handle(call: &Call<'_>, field: Bytes) -> Stage<DescribeClusterResponse> {
-    let request = authorized(field, &call.rights);
+    let request = authorized(field, &call.permissions);
     let broker = Arc::clone(call.broker);
     match request {
         Ok(request) => {
@@ -27,7 +27,7 @@ pub(super) fn handle(call: &Call<'_>, field: Bytes) -> Stage<DescribeClusterResp
 /// Handles the request of another broker, which is running a switch.
 pub(super) fn handle_peer(call: &Call<'_>, field: Bytes) -> Stage<DescribeClusterResponse> {
     let allowed =
-        call.rights.require(Operation::ClusterAction, ResourceType::Cluster, CLUSTER_NAME);
+        call.permissions.require(Operation::ClusterAction, ResourceType::Cluster, CLUSTER_NAME);
     if let Err(denial) = allowed {
         return Stage::Ready(respond(Err(denied(denial))));
     }
@@ -35,8 +35,8 @@ pub(super) fn handle_peer(call: &Call<'_>, field: Bytes) -> Stage<DescribeCluste
     Stage::running(async move { link::peer::handle(&broker, field).await })
 }
 
-fn decode(field: Bytes) -> Result<LinkRequest, Refusal> {
-    let invalid = |message| Refusal::new(ErrorCode::InvalidRequest, message);
+fn decode(field: Bytes) -> Result<LinkRequest, ApiError> {
+    let invalid = |message| ApiError::new(ErrorCode::InvalidRequest, message);
     if field.len() > REQUEST_BYTES_MAX {
         let size = field.len();
         return Err(invalid(format!(
@@ -48,25 +48,25 @@ fn decode(field: Bytes) -> Result<LinkRequest, Refusal> {
 }
 
 /// Decodes a request if the client may make it. AlterConfigs implies DescribeConfigs, so every request needs the latter.
-fn authorized(field: Bytes, rights: &Rights) -> Result<LinkRequest, Refusal> {
+fn authorized(field: Bytes, permissions: &Permissions) -> Result<LinkRequest, ApiError> {
     let (cluster, of_brokers) = (ResourceType::Cluster, Operation::ClusterAction);
-    rights
+    permissions
         .require_or_cluster(Operation::DescribeConfigs, cluster, CLUSTER_NAME, of_brokers)
         .map_err(denied)?;
     let request = decode(field)?;
     // A link creates topics and ACLs, and changes quotas, so a change takes both permissions.
     if !matches!(request, LinkRequest::Describe(_)) {
-        rights.require(Operation::Alter, cluster, CLUSTER_NAME).map_err(denied)?;
-        rights.require(Operation::AlterConfigs, cluster, CLUSTER_NAME).map_err(denied)?;
+        permissions.require(Operation::Alter, cluster, CLUSTER_NAME).map_err(denied)?;
+        permissions.require(Operation::AlterConfigs, cluster, CLUSTER_NAME).map_err(denied)?;
     }
     Ok(request)
 }
 
-fn denied(denial: Denial) -> Refusal {
-    Refusal::new(denial.code(), denial.to_string())
+fn denied(denial: Denial) -> ApiError {
+    ApiError::new(denial.code(), denial.to_string())
 }
 
-fn respond(outcome: Result<LinkResponse, Refusal>) -> DescribeClusterResponse {
+fn respond(outcome: Result<LinkResponse, ApiError>) -> DescribeClusterResponse {
     let response = DescribeClusterResponse::default().with_controller_id(BrokerId(-1));
     match outcome {
         Ok(answer) => response.with_unknown_tagged_fields(answer.to_fields()),

@@ -31,7 +31,7 @@ impl Api for UpdateFeaturesRequest {
                 updates: request
                     .feature_updates
                     .iter()
-                    .map(|asked| update(version, asked))
+                    .map(|requested| update(version, requested))
                     .collect(),
                 validate_only: request.validate_only,
                 known: Vec::new(),
@@ -45,14 +45,14 @@ impl Api for UpdateFeaturesRequest {
     }
 }
 
-fn update(version: i16, asked: &FeatureUpdateKey) -> FeatureUpdate {
+fn update(version: i16, requested: &FeatureUpdateKey) -> FeatureUpdate {
     let allow_downgrade = match version {
-        0 => asked.allow_downgrade,
-        _ => asked.upgrade_type != UPGRADE,
+        0 => requested.allow_downgrade,
+        _ => requested.upgrade_type != UPGRADE,
     };
     FeatureUpdate {
-        name: asked.feature.as_str().into(),
-        level: asked.max_version_level,
+        name: requested.feature.as_str().into(),
+        level: requested.max_version_level,
         allow_downgrade,
     }
 }

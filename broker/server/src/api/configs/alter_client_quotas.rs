@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use engine::controller::{AlterQuotas, QuotaChange, Refusal};
+use engine::controller::{AlterQuotas, ApiError, QuotaChange};
 use engine::machine::fields::TEXT_BYTES_MAX;
 use engine::metadata::{EntityName, Quota, QuotaEntity, QuotaKey};
 use protocol::messages::alter_client_quotas_request::{EntityData, EntryData, OpData};
@@ -33,10 +33,10 @@ impl Api for AlterClientQuotasRequest {
     fn handle(call: Call<'_>, request: Self) -> Stage<AlterClientQuotasResponse> {
         let broker = Arc::clone(call.broker);
         Stage::running(async move {
-            let asked = request.entries.iter().map(change).collect();
+            let requested = request.entries.iter().map(change).collect();
             let validate_only = request.validate_only;
             let ask = |entities| AlterQuotas { entities, validate_only };
-            let outcomes = decide(&broker, asked, ask).await;
+            let outcomes = decide(&broker, requested, ask).await;
             let entries = request.entries.into_iter().zip(outcomes);
             let entries = entries
                 .map(|(entry, outcome)| with_outcome!(result(entry.entity.into_iter()), outcome));
@@ -55,14 +55,15 @@ fn result(entity: impl Iterator<Item = EntityData>) -> response::EntryData {
     response::EntryData::default().with_entity(entity.collect())
 }
 
-fn change(entry: &EntryData) -> Result<QuotaChange, Refusal> {
+fn change(entry: &EntryData) -> Result<QuotaChange, ApiError> {
     let parts = entry.entity.iter().map(part).collect::<Result<Vec<_>, _>>()?;
     let entity = QuotaEntity::from_parts(parts).map_err(invalid)?;
-    let quotas = entry.ops.iter().map(|asked| quota(asked, &entity)).collect::<Result<_, _>>()?;
+    let quotas =
+        entry.ops.iter().map(|requested| quota(requested, &entity)).collect::<Result<_, _>>()?;
     Ok(QuotaChange { entity, quotas })
 }
 
-fn part(part: &EntityData) -> Result<(&str, EntityName), Refusal> {
+fn part(part: &EntityData) -> Result<(&str, EntityName), ApiError> {
     let named = match &part.entity_name {
         None => EntityName::Default,
         Some(name) if name.is_empty() => return Err(invalid("empty entity name".into())),
@@ -74,16 +75,16 @@ fn part(part: &EntityData) -> Result<(&str, EntityName), Refusal> {
     Ok((part.entity_type.as_str(), named))
 }
 
-fn quota(asked: &OpData, entity: &QuotaEntity) -> Result<(QuotaKey, Option<Quota>), Refusal> {
+fn quota(requested: &OpData, entity: &QuotaEntity) -> Result<(QuotaKey, Option<Quota>), ApiError> {
     let key =
-        QuotaKey::from_name(&asked.key).filter(|key| key.is_for(entity)).ok_or_else(|| {
+        QuotaKey::from_name(&requested.key).filter(|key| key.is_for(entity)).ok_or_else(|| {
             let known = QuotaKey::ALL.into_iter().filter(|key| key.is_for(entity));
             let known = known.map(QuotaKey::name).collect::<Vec<_>>().join(", ");
-            invalid(format!("invalid quota {:?} for this entity; valid: {known}", &*asked.key))
+            invalid(format!("invalid quota {:?} for this entity; valid: {known}", &*requested.key))
         })?;
-    Ok((key, (!asked.remove).then(|| Quota::new(asked.value))))
+    Ok((key, (!requested.remove).then(|| Quota::new(requested.value))))
 }
 
-fn invalid(message: String) -> Refusal {
-    Refusal::new(ErrorCode::InvalidRequest, message)
+fn invalid(message: String) -> ApiError {
+    ApiError::new(ErrorCode::InvalidRequest, message)
 }

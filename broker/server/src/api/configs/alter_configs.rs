@@ -31,7 +31,7 @@ impl Api for AlterConfigsRequest {
         let set = topics.flat_map(|topic| &topic.configs);
         warn_of_removed_keys(set.map(|config| &*config.name));
         Stage::running(async move {
-            let asked = request.resources.iter().map(|one| {
+            let requested = request.resources.iter().map(|one| {
                 let values = one.configs.iter().map(|config| {
                     (
                         Arc::from(config.name.as_str()),
@@ -43,7 +43,7 @@ impl Api for AlterConfigsRequest {
             });
             let validate_only = request.validate_only;
             let alter = |resources| controller::AlterConfigs { resources, validate_only };
-            let outcomes = decide(&broker, asked.collect(), alter).await;
+            let outcomes = decide(&broker, requested.collect(), alter).await;
             let named = once(|(one, _): &(AlterConfigsResource, _)| {
                 (one.resource_type, one.resource_name.clone())
             });

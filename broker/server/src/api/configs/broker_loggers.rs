@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use engine::controller::Refusal;
+use engine::controller::ApiError;
 use protocol::messages::describe_configs_response::DescribeConfigsResourceResult;
 use protocol::messages::incremental_alter_configs_request::{
     AlterConfigsResource, AlterableConfig,
@@ -18,7 +18,7 @@ use crate::telemetry::loggers::{Level, Loggers, ROOT};
 pub(super) fn describe(
     broker: &Broker,
     name: &str,
-) -> Result<Vec<DescribeConfigsResourceResult>, Refusal> {
+) -> Result<Vec<DescribeConfigsResourceResult>, ApiError> {
     check_broker(broker, name)?;
     let entry = |(logger, level): (&'static str, Level)| {
         DescribeConfigsResourceResult::default()
@@ -33,11 +33,11 @@ pub(super) fn describe(
 /// Changes log levels: either all of the requested ones, or none.
 pub(super) fn alter(
     broker: &Broker,
-    asked: &AlterConfigsResource,
+    requested: &AlterConfigsResource,
     validate_only: bool,
-) -> Result<(), Refusal> {
-    check_broker(broker, &asked.resource_name)?;
-    let changes: Vec<_> = asked.configs.iter().map(change).collect::<Result<_, _>>()?;
+) -> Result<(), ApiError> {
+    check_broker(broker, &requested.resource_name)?;
+    let changes: Vec<_> = requested.configs.iter().map(change).collect::<Result<_, _>>()?;
     if validate_only {
         return Ok(());
     }
@@ -48,13 +48,13 @@ pub(super) fn alter(
     Ok(())
 }
 
-fn loggers() -> Result<&'static Loggers, Refusal> {
+fn loggers() -> Result<&'static Loggers, ApiError> {
     let nothing =
-        || Refusal::new(ErrorCode::InvalidRequest, "Logging is not enabled in this process.");
+        || ApiError::new(ErrorCode::InvalidRequest, "Logging is not enabled in this process.");
     Loggers::of_process().ok_or_else(nothing)
 }
 
-fn check_broker(broker: &Broker, name: &str) -> Result<(), Refusal> {
+fn check_broker(broker: &Broker, name: &str) -> Result<(), ApiError> {
     if name == broker.node_id.to_string() {
         return Ok(());
     }
@@ -63,36 +63,36 @@ fn check_broker(broker: &Broker, name: &str) -> Result<(), Refusal> {
         Ok(other) => format!("Unexpected broker id, expected {id} but received {other}"),
         Err(_) => format!("Broker id must be an integer, but it is: {name}"),
     };
-    Err(Refusal::new(ErrorCode::InvalidRequest, message))
+    Err(ApiError::new(ErrorCode::InvalidRequest, message))
 }
 
-fn change(asked: &AlterableConfig) -> Result<(&'static str, Option<Level>), Refusal> {
-    let name = asked.name.as_str();
+fn change(requested: &AlterableConfig) -> Result<(&'static str, Option<Level>), ApiError> {
+    let name = requested.name.as_str();
     let logger = Loggers::find(name).ok_or_else(|| {
-        Refusal::new(ErrorCode::InvalidConfig, format!("Logger {name} does not exist!"))
+        ApiError::new(ErrorCode::InvalidConfig, format!("Logger {name} does not exist!"))
     })?;
-    match ConfigOperation::from_code(asked.config_operation) {
+    match ConfigOperation::from_code(requested.config_operation) {
         Some(ConfigOperation::Set) => {
-            level(name, asked.value.as_deref()).map(|level| (logger, Some(level)))
+            level(name, requested.value.as_deref()).map(|level| (logger, Some(level)))
         }
         Some(ConfigOperation::Delete) if logger == ROOT => {
             let message = format!("Removing the log level of the {ROOT} logger is not allowed");
-            Err(Refusal::new(ErrorCode::InvalidRequest, message))
+            Err(ApiError::new(ErrorCode::InvalidRequest, message))
         }
         Some(ConfigOperation::Delete) => Ok((logger, None)),
         other => {
             let operation = match other {
                 Some(ConfigOperation::Append) => "APPEND operation".to_owned(),
                 Some(ConfigOperation::Subtract) => "SUBTRACT operation".to_owned(),
-                _ => format!("Unknown operation type {}", asked.config_operation),
+                _ => format!("Unknown operation type {}", requested.config_operation),
             };
             let message = format!("{operation} is not allowed for the BROKER_LOGGER resource");
-            Err(Refusal::new(ErrorCode::InvalidRequest, message))
+            Err(ApiError::new(ErrorCode::InvalidRequest, message))
         }
     }
 }
 
-fn level(logger: &str, text: Option<&str>) -> Result<Level, Refusal> {
+fn level(logger: &str, text: Option<&str>) -> Result<Level, ApiError> {
     text.and_then(Level::named).ok_or_else(|| {
         let levels: Vec<&str> = Level::ALL.iter().map(|level| level.name()).collect();
         let message = format!(
@@ -100,6 +100,6 @@ fn level(logger: &str, text: Option<&str>) -> Result<Level, Refusal> {
             text.unwrap_or("null"),
             levels.join(", ")
         );
-        Refusal::new(ErrorCode::InvalidConfig, message)
+        ApiError::new(ErrorCode::InvalidConfig, message)
     })
 }

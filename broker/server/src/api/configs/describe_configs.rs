@@ -1,7 +1,7 @@
 //! DescribeConfigs (key 32): returns the configuration of resources, with the value, source and synonyms of each key.
 
 use config::describe::{self, Described, DescribedSynonym};
-use engine::controller::Refusal;
+use engine::controller::ApiError;
 use engine::metadata::{ConfigResource, ConfigValues, ResourceKind};
 use protocol::messages::describe_configs_request::DescribeConfigsResource;
 use protocol::messages::describe_configs_response::{
@@ -32,7 +32,7 @@ impl Api for DescribeConfigsRequest {
         };
         let resources = request.resources.into_iter();
         let mut results: Vec<_> =
-            resources.map(|asked| result(call.broker, asked, details)).collect();
+            resources.map(|requested| result(call.broker, requested, details)).collect();
         if call.version() == 0 {
             // Version 0 has the flag `is_default` instead of the source.
             for entry in results.iter_mut().flat_map(|result| &mut result.configs) {
@@ -53,33 +53,33 @@ struct Details {
 
 fn result(
     broker: &Broker,
-    asked: DescribeConfigsResource,
+    requested: DescribeConfigsResource,
     details: Details,
 ) -> DescribeConfigsResult {
-    let described = match ConfigResourceKind::from_code(asked.resource_type) {
+    let described = match ConfigResourceKind::from_code(requested.resource_type) {
         Some(ConfigResourceKind::BrokerLogger) => {
-            broker_loggers::describe(broker, &asked.resource_name)
+            broker_loggers::describe(broker, &requested.resource_name)
         }
-        _ => resource(asked.resource_type, &asked.resource_name)
+        _ => resource(requested.resource_type, &requested.resource_name)
             .and_then(|one| entries(broker, &one))
             .map(|entries| entries.into_iter().map(|entry| config(entry, details)).collect()),
     };
-    let mut result = DescribeConfigsResult::default().with_resource_type(asked.resource_type);
+    let mut result = DescribeConfigsResult::default().with_resource_type(requested.resource_type);
     let outcome = described.map(|entries| result.configs = entries);
-    if let Some(keys) = &asked.configuration_keys {
+    if let Some(keys) = &requested.configuration_keys {
         result.configs.retain(|entry| keys.contains(&entry.name));
     }
-    with_outcome!(result.with_resource_name(asked.resource_name), outcome)
+    with_outcome!(result.with_resource_name(requested.resource_name), outcome)
 }
 
-fn entries(broker: &Broker, resource: &ConfigResource) -> Result<Vec<Described>, Refusal> {
+fn entries(broker: &Broker, resource: &ConfigResource) -> Result<Vec<Described>, ApiError> {
     let (image, settings) = (broker.image(), broker.settings());
     let nothing = ConfigValues::new();
     let set = image.configs().of(resource).map_or(&nothing, |values| values);
     match resource.kind {
         ResourceKind::Topic if image.topic(&resource.name).is_none() => {
             let message = format!("The topic {:?} does not exist.", resource.name);
-            Err(Refusal::new(ErrorCode::UnknownTopicOrPartition, message))
+            Err(ApiError::new(ErrorCode::UnknownTopicOrPartition, message))
         }
         ResourceKind::Topic => Ok(describe::topic(settings.layers(), set)),
         ResourceKind::Broker if resource.name.is_empty() => Ok(describe::every_broker(set)),
@@ -91,7 +91,7 @@ fn entries(broker: &Broker, resource: &ConfigResource) -> Result<Vec<Described>,
                 "Unexpected broker id, expected {} or empty string, but received {:?}",
                 broker.node_id, resource.name
             );
-            Err(Refusal::new(ErrorCode::InvalidRequest, message))
+            Err(ApiError::new(ErrorCode::InvalidRequest, message))
         }
         ResourceKind::Group => Ok(describe::group(settings.layers(), set)),
         ResourceKind::ClientMetrics => Ok(describe::client_metrics(set)),

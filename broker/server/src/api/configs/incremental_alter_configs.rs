@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use engine::controller::{self, ConfigChange, Refusal};
+use engine::controller::{self, ApiError, ConfigChange};
 use engine::metadata::ConfigResource;
 use protocol::messages::incremental_alter_configs_request::{
     AlterConfigsResource, AlterableConfig,
@@ -63,20 +63,22 @@ impl Api for IncrementalAlterConfigsRequest {
     }
 }
 
-fn changes(asked: &AlterConfigsResource) -> Result<(ConfigResource, Vec<ConfigChange>), Refusal> {
-    let resource = resource(asked.resource_type, &asked.resource_name)?;
-    let changes: Result<Vec<_>, Refusal> = asked.configs.iter().map(change).collect();
+fn changes(
+    requested: &AlterConfigsResource,
+) -> Result<(ConfigResource, Vec<ConfigChange>), ApiError> {
+    let resource = resource(requested.resource_type, &requested.resource_name)?;
+    let changes: Result<Vec<_>, ApiError> = requested.configs.iter().map(change).collect();
     Ok((resource, changes?))
 }
 
-fn change(asked: &AlterableConfig) -> Result<ConfigChange, Refusal> {
+fn change(requested: &AlterableConfig) -> Result<ConfigChange, ApiError> {
     let unknown = || {
-        let operation = asked.config_operation;
+        let operation = requested.config_operation;
         let message =
-            format!("Unknown operation {operation} for configuration key {}.", asked.name);
-        Refusal::new(ErrorCode::InvalidRequest, message)
+            format!("Unknown operation {operation} for configuration key {}.", requested.name);
+        ApiError::new(ErrorCode::InvalidRequest, message)
     };
-    let operation = ConfigOperation::from_code(asked.config_operation).ok_or_else(unknown)?;
-    let value = asked.value.as_ref().map(|value| Arc::from(value.as_str()));
-    Ok(ConfigChange { key: Arc::from(asked.name.as_str()), operation, value })
+    let operation = ConfigOperation::from_code(requested.config_operation).ok_or_else(unknown)?;
+    let value = requested.value.as_ref().map(|value| Arc::from(value.as_str()));
+    Ok(ConfigChange { key: Arc::from(requested.name.as_str()), operation, value })
 }

@@ -18,12 +18,12 @@ impl Api for ListConfigResourcesRequest {
     needs!(DescribeConfigs on Cluster);
 
     fn handle(call: Call<'_>, request: Self) -> Stage<ListConfigResourcesResponse> {
-        let asked = match (call.version(), request.resource_types.as_slice()) {
+        let requested = match (call.version(), request.resource_types.as_slice()) {
             (0, _) => Some(vec![ConfigResourceKind::ClientMetrics]),
             (_, []) => Some(ConfigResourceKind::ALL.to_vec()),
             (_, types) => types.iter().map(|kind| ConfigResourceKind::from_code(*kind)).collect(),
         };
-        let Some(wanted) = asked else {
+        let Some(wanted) = requested else {
             let code = ErrorCode::UnsupportedVersion.code();
             return Stage::Ready(ListConfigResourcesResponse::default().with_error_code(code));
         };

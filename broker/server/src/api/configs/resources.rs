@@ -1,11 +1,11 @@
 //! The resources that the configuration APIs name, and their authorization.
 
-use engine::controller::Refusal;
+use engine::controller::ApiError;
 use engine::metadata::{ConfigResource, ResourceKind};
 use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
 use protocol::{ConfigResourceKind, ErrorCode};
 
-use crate::node::access::permissions::{Denial, Rights};
+use crate::node::access::permissions::{Denial, Permissions};
 
 /// Implements the authorization of an API whose request lists configuration resources.
 macro_rules! needs_on_each_resource {
@@ -19,9 +19,14 @@ macro_rules! needs_on_each_resource {
             gate.each(
                 self,
                 |request| &mut request.resources,
-                |rights, one| {
+                |permissions, one| {
                     let (kind, name) = (one.resource_type, &one.resource_name);
-                    super::resources::authorize_resource(rights, Operation::$operation, kind, name)
+                    super::resources::authorize_resource(
+                        permissions,
+                        Operation::$operation,
+                        kind,
+                        name,
+                    )
                 },
             );
             Ok(())
@@ -35,14 +40,14 @@ pub(super) fn is_topic(kind: i8) -> bool {
 }
 
 /// Decodes the type and name of a resource.
-pub(super) fn resource(kind: i8, name: &str) -> Result<ConfigResource, Refusal> {
+pub(super) fn resource(kind: i8, name: &str) -> Result<ConfigResource, ApiError> {
     match ResourceKind::from_code(kind) {
         Some(kind) => Ok(ConfigResource { kind, name: name.into() }),
-        None if kind == ConfigResourceKind::BrokerLogger.code() => Err(Refusal::new(
+        None if kind == ConfigResourceKind::BrokerLogger.code() => Err(ApiError::new(
             ErrorCode::InvalidRequest,
             "Logger levels can only be changed with IncrementalAlterConfigs.",
         )),
-        None => Err(Refusal::new(
+        None => Err(ApiError::new(
             ErrorCode::InvalidRequest,
             format!("Unexpected resource type: {kind}."),
         )),
@@ -51,14 +56,18 @@ pub(super) fn resource(kind: i8, name: &str) -> Result<ConfigResource, Refusal> 
 
 /// Authorizes an operation on a configuration. Brokers, loggers and client metrics count as the cluster.
 pub(super) fn authorize_resource(
-    rights: &Rights,
+    permissions: &Permissions,
     operation: Operation,
     kind: i8,
     name: &str,
 ) -> Result<(), Denial> {
     match ConfigResourceKind::from_code(kind) {
-        Some(ConfigResourceKind::Topic) => rights.require(operation, ResourceType::Topic, name),
-        Some(ConfigResourceKind::Group) => rights.require(operation, ResourceType::Group, name),
-        _ => rights.require(operation, ResourceType::Cluster, CLUSTER_NAME),
+        Some(ConfigResourceKind::Topic) => {
+            permissions.require(operation, ResourceType::Topic, name)
+        }
+        Some(ConfigResourceKind::Group) => {
+            permissions.require(operation, ResourceType::Group, name)
+        }
+        _ => permissions.require(operation, ResourceType::Cluster, CLUSTER_NAME),
     }
 }

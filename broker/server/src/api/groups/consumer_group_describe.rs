@@ -17,7 +17,7 @@ use super::{ask_each, copied, wire_instance};
 use crate::api::call::DESCRIPTIONS_MAX;
 use crate::api::operations::{self, Operations};
 use crate::api::prelude::*;
-use crate::node::access::permissions::Rights;
+use crate::node::access::permissions::Permissions;
 
 impl Api for ConsumerGroupDescribeRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=1;
@@ -30,10 +30,12 @@ impl Api for ConsumerGroupDescribeRequest {
         gate.each(
             self,
             |request| &mut request.group_ids,
-            |rights, group| rights.require(Operation::Describe, ResourceType::Group, group),
+            |permissions, group| {
+                permissions.require(Operation::Describe, ResourceType::Group, group)
+            },
         );
-        gate.redact(|rights, response| {
-            response.groups.iter_mut().for_each(|group| redact(rights, group))
+        gate.redact(|permissions, response| {
+            response.groups.iter_mut().for_each(|group| redact(permissions, group))
         });
         Ok(())
     }
@@ -52,8 +54,8 @@ impl Api for ConsumerGroupDescribeRequest {
 }
 
 /// Removes the members of a group if they would reveal topics that the client may not see (KAFKA-18813).
-fn redact(rights: &Rights, group: &mut DescribedGroup) {
-    rights.narrow(&mut group.authorized_operations, ResourceType::Group, &group.group_id);
+fn redact(permissions: &Permissions, group: &mut DescribedGroup) {
+    permissions.narrow(&mut group.authorized_operations, ResourceType::Group, &group.group_id);
     let may_see = |member: &Member| {
         // If a member subscribes by pattern, topic names appear only in its assignments.
         let assigned = [&member.assignment, &member.target_assignment]
@@ -61,7 +63,9 @@ fn redact(rights: &Rights, group: &mut DescribedGroup) {
             .flat_map(|one| &one.topic_partitions);
         let mut topics =
             member.subscribed_topic_names.iter().chain(assigned.map(|topic| &topic.topic_name));
-        topics.all(|topic| rights.require(Operation::Describe, ResourceType::Topic, topic).is_ok())
+        topics.all(|topic| {
+            permissions.require(Operation::Describe, ResourceType::Topic, topic).is_ok()
+        })
     };
     if !group.members.iter().all(may_see) {
         (group.error_code, group.members) =

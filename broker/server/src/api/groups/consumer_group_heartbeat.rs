@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use engine::group::consumer::{PartitionSet, PatternMatch};
-use engine::group::{ConsumerHeartbeat, ConsumerHeartbeatReply, GroupId, Refused};
+use engine::group::{ApiError, ConsumerHeartbeat, ConsumerHeartbeatReply, GroupId};
 use engine::metadata::{ConfigResource, Image};
 use protocol::ids::{PartitionIndex, TopicId, TopicName};
 use protocol::messages::consumer_group_heartbeat_response::{Assignment, TopicPartitions};
@@ -19,7 +19,7 @@ use super::copied;
 use crate::api::pattern;
 use crate::api::prelude::*;
 use crate::node::Broker;
-use crate::node::access::permissions::Rights;
+use crate::node::access::permissions::Permissions;
 
 impl Api for ConsumerGroupHeartbeatRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=1;
@@ -28,28 +28,29 @@ impl Api for ConsumerGroupHeartbeatRequest {
     shape!(error_code, error_message);
 
     fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
-        gate.rights.require(Operation::Read, ResourceType::Group, &self.group_id)?;
+        gate.permissions.require(Operation::Read, ResourceType::Group, &self.group_id)?;
         let mut topics = self.subscribed_topic_names.iter().flatten();
         topics.try_for_each(|topic| {
-            gate.rights.require(Operation::Describe, ResourceType::Topic, topic)
+            gate.permissions.require(Operation::Describe, ResourceType::Topic, topic)
         })
     }
 
     fn handle(call: Call<'_>, request: Self) -> Stage<ConsumerGroupHeartbeatResponse> {
-        let (broker, rights) = (Arc::clone(call.broker), call.rights.clone());
-        let heartbeat = match heartbeat(&call, &rights, &request) {
+        let (broker, permissions) = (Arc::clone(call.broker), call.permissions.clone());
+        let heartbeat = match heartbeat(&call, &permissions, &request) {
             Ok(heartbeat) => heartbeat,
             Err(refused) => return Stage::Ready(refusal(&refused)),
         };
         let interval = group_duration(&broker, &heartbeat.group, "consumer.heartbeat.interval.ms");
         let interval = interval.unwrap_or(broker.config().groups.group_consumer_heartbeat_interval);
-        let asked = broker.coordinators.groups.ask(heartbeat.clone());
+        let pending = broker.coordinators.groups.call(heartbeat.clone());
         Stage::waiting(async move {
-            let mut reply = asked.await;
+            let mut reply = pending.await;
             if let Ok(first_reply) = &reply
                 && let Some(pattern) = &first_reply.stale_pattern
             {
-                reply = retry_with_pattern(&broker, &rights, heartbeat, first_reply, pattern).await;
+                reply = retry_with_pattern(&broker, &permissions, heartbeat, first_reply, pattern)
+                    .await;
             }
             match reply {
                 Ok(reply) => response(reply, interval),
@@ -62,28 +63,28 @@ impl Api for ConsumerGroupHeartbeatRequest {
 /// Repeats the heartbeat, with the pattern resolved against the current topics.
 async fn retry_with_pattern(
     broker: &Broker,
-    rights: &Rights,
+    permissions: &Permissions,
     heartbeat: ConsumerHeartbeat,
     first_reply: &ConsumerHeartbeatReply,
     pattern: &Arc<str>,
-) -> Result<ConsumerHeartbeatReply, Refused> {
-    let matched = resolve_pattern(pattern, &heartbeat.image, rights)?;
+) -> Result<ConsumerHeartbeatReply, ApiError> {
+    let matched = resolve_pattern(pattern, &heartbeat.image, permissions)?;
     let heartbeat =
         ConsumerHeartbeat { epoch: first_reply.epoch, matched: Some(matched), ..heartbeat };
-    let reply = broker.coordinators.groups.ask(heartbeat).await?;
+    let reply = broker.coordinators.groups.call(heartbeat).await?;
     let assigned = reply.assigned.or_else(|| first_reply.assigned.clone());
     Ok(ConsumerHeartbeatReply { assigned, ..reply })
 }
 
 fn heartbeat(
     call: &Call<'_>,
-    rights: &Rights,
+    permissions: &Permissions,
     request: &ConsumerGroupHeartbeatRequest,
-) -> Result<ConsumerHeartbeat, Refused> {
+) -> Result<ConsumerHeartbeat, ApiError> {
     let (broker, image) = (call.broker, call.broker.image());
     if !image.features().has_consumer_groups() {
         let message = "The consumer group protocol requires the feature group.version=1, which this cluster has not enabled.";
-        return Err(Refused { error: ErrorCode::UnsupportedVersion, message: message.into() });
+        return Err(ApiError::new(ErrorCode::UnsupportedVersion, message));
     }
     let topics = request.subscribed_topic_names.as_ref();
     // An invalid name matches no topic.
@@ -96,14 +97,15 @@ fn heartbeat(
     let pattern = request.subscribed_topic_regex.as_ref();
     let pattern = pattern.map(|text| (!text.is_empty()).then(|| Arc::from(text.as_str())));
     let matched = pattern.as_ref().and_then(Option::as_ref);
-    let matched = matched.map(|pattern| resolve_pattern(pattern, &image, rights)).transpose()?;
+    let matched =
+        matched.map(|pattern| resolve_pattern(pattern, &image, permissions)).transpose()?;
     let group: GroupId = copied(&request.group_id);
     let session_timeout = group_duration(broker, &group, "consumer.session.timeout.ms");
     let member_id = match request.member_id.is_empty() {
         // Only in version 0 may the broker choose the id (KIP-1082).
         true if call.version() >= 1 => {
             let message = "Since version 1, the member must generate its own id.";
-            return Err(Refused { error: ErrorCode::InvalidRequest, message: message.into() });
+            return Err(ApiError::new(ErrorCode::InvalidRequest, message));
         }
         true if request.member_epoch == 0 => broker.platform.random.uuid().to_string().into(),
         _ => copied(&request.member_id),
@@ -147,21 +149,21 @@ fn group_duration(broker: &Broker, group: &str, key: &str) -> Option<Duration> {
 fn resolve_pattern(
     wanted: &Arc<str>,
     image: &Image,
-    rights: &Rights,
-) -> Result<PatternMatch, Refused> {
+    permissions: &Permissions,
+) -> Result<PatternMatch, ApiError> {
     let regex = pattern::whole(wanted)
-        .map_err(|message| Refused { error: ErrorCode::InvalidRegularExpression, message })?;
+        .map_err(|message| ApiError::new(ErrorCode::InvalidRegularExpression, message))?;
     let topics = image.topics().iter().filter(|topic| {
         !topic.name.is_internal()
-            && rights.may_see(Operation::Describe, ResourceType::Topic, &topic.name)
+            && permissions.may_see(Operation::Describe, ResourceType::Topic, &topic.name)
             && regex.is_match(&topic.name)
     });
     Ok((wanted.clone(), topics.map(|topic| topic.name.clone()).collect()))
 }
 
-fn refusal(refused: &Refused) -> ConsumerGroupHeartbeatResponse {
+fn refusal(refused: &ApiError) -> ConsumerGroupHeartbeatResponse {
     ConsumerGroupHeartbeatResponse::default()
-        .with_error_code(refused.error.code())
+        .with_error_code(refused.code.code())
         .with_error_message((!refused.message.is_empty()).then(|| wire(&refused.message)))
 }
 

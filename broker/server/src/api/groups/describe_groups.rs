@@ -22,11 +22,13 @@ impl Api for DescribeGroupsRequest {
         gate.each(
             self,
             |request| &mut request.groups,
-            |rights, group| rights.require(Operation::Describe, ResourceType::Group, group),
+            |permissions, group| {
+                permissions.require(Operation::Describe, ResourceType::Group, group)
+            },
         );
-        gate.redact(|rights, response| {
+        gate.redact(|permissions, response| {
             for group in &mut response.groups {
-                rights.narrow(
+                permissions.narrow(
                     &mut group.authorized_operations,
                     ResourceType::Group,
                     &group.group_id,

@@ -46,12 +46,12 @@ impl Api for FindCoordinatorRequest {
             _ => ResourceType::Group,
         };
         if gate.version < 4 {
-            return gate.rights.require(Operation::Describe, resource, &self.key);
+            return gate.permissions.require(Operation::Describe, resource, &self.key);
         }
         gate.each(
             self,
             |request| &mut request.coordinator_keys,
-            |rights, key| rights.require(Operation::Describe, resource, key),
+            |permissions, key| permissions.require(Operation::Describe, resource, key),
         );
         Ok(())
     }

@@ -7,9 +7,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use engine::reconcile::CoordinatorKind;
+use protocol::codec::encode_request;
 use protocol::header::RequestHead;
 use protocol::ids::TopicName;
-use protocol::message::encode_request;
 use protocol::versions::oldest_current;
 use tokio::time::{Instant, sleep};
 
@@ -36,7 +36,7 @@ pub(super) fn to_coordinator<A: Api + client::connection::Call>(
         let why = format!("A request of version 0 may have at most {REQUEST_LEN_MAX} bytes.");
         return request.refuse(&Rejection::new(head.version, ErrorCode::InvalidRequest, &why));
     }
-    let rights = call.rights.clone();
+    let permissions = call.permissions.clone();
     Stage::Running(Box::pin(async move {
         if broker.image().topic(TopicName::CONSUMER_OFFSETS).is_none() {
             broker.auto_create(vec![CoordinatorKind::Group.topic()]).await;
@@ -45,7 +45,7 @@ pub(super) fn to_coordinator<A: Api + client::connection::Call>(
         while Instant::now() < deadline {
             if broker.coordinators.groups.is_available(&group) {
                 let mut peer = identity.to_peer();
-                let call = Call { broker: &broker, peer: &mut peer, head: &head, rights };
+                let call = Call { broker: &broker, peer: &mut peer, head: &head, permissions };
                 return A::handle(call, request);
             }
             let place = broker.image().coordinator(TopicName::CONSUMER_OFFSETS, &group);

@@ -107,7 +107,7 @@ mod tests {
     use super::super::versions::in_every_version;
     use super::*;
 
-    fn asked(version: i16, request: &JoinGroupRequest) -> group::JoinGroup {
+    fn requested(version: i16, request: &JoinGroupRequest) -> group::JoinGroup {
         let client =
             Client { id: "c", host: Ipv4Addr::LOCALHOST.into(), unique: Uuid::from_u128(1) };
         join(version, &client, request)
@@ -116,14 +116,14 @@ mod tests {
     #[test]
     fn version_0_uses_the_session_timeout_as_the_rebalance_timeout() {
         let old = JoinGroupRequest::default().with_session_timeout_ms(10_000);
-        assert_eq!(asked(0, &old).rebalance_timeout, Duration::from_secs(10));
+        assert_eq!(requested(0, &old).rebalance_timeout, Duration::from_secs(10));
         let new = old.with_rebalance_timeout_ms(60_000);
-        assert_eq!(asked(1, &new).rebalance_timeout, Duration::from_secs(60));
+        assert_eq!(requested(1, &new).rebalance_timeout, Duration::from_secs(60));
     }
 
     #[test]
     fn a_member_id_is_required_since_version_4_and_the_assignment_may_be_skipped_since_version_9() {
-        let join = |version| asked(version, &JoinGroupRequest::default());
+        let join = |version| requested(version, &JoinGroupRequest::default());
         assert!(!join(3).requires_known_member_id && join(4).requires_known_member_id);
         assert!(!join(8).supports_skipping_assignment && join(9).supports_skipping_assignment);
         assert_eq!(&*join(9).client_host, "/127.0.0.1");

@@ -17,10 +17,10 @@ impl Api for ListGroupsRequest {
     shape!(error_code);
 
     fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
-        if !gate.rights.may_see(Operation::Describe, ResourceType::Cluster, CLUSTER_NAME) {
-            gate.redact(|rights, response| {
+        if !gate.permissions.may_see(Operation::Describe, ResourceType::Cluster, CLUSTER_NAME) {
+            gate.redact(|permissions, response| {
                 response.groups.retain(|group| {
-                    rights.may_see(Operation::Describe, ResourceType::Group, &group.group_id)
+                    permissions.may_see(Operation::Describe, ResourceType::Group, &group.group_id)
                 });
             });
         }
@@ -33,7 +33,7 @@ impl Api for ListGroupsRequest {
             states: request.states_filter.iter().map(|state| state.to_string()).collect(),
             types: request.types_filter.iter().map(|kind| kind.to_string()).collect(),
         };
-        let replies = call.broker.coordinators.groups.ask_all(&list);
+        let replies = call.broker.coordinators.groups.call_all(&list);
         Stage::waiting(async move { response(version, &in_turn(replies).await) })
     }
 }

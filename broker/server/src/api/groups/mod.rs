@@ -54,7 +54,7 @@ fn ask<A: Ask, R: Send + 'static>(
     request: A,
     respond: impl FnOnce(A::Reply) -> R + Send + 'static,
 ) -> Stage<R> {
-    let reply = call.broker.coordinators.groups.ask(request);
+    let reply = call.broker.coordinators.groups.call(request);
     Stage::waiting(async move { respond(reply.await) })
 }
 
@@ -74,7 +74,7 @@ where
     let groups = Arc::clone(&call.broker.coordinators.groups);
     let mut requests = requests.collect::<Vec<_>>().into_iter();
     let mut ask_some = move || -> Vec<_> {
-        requests.by_ref().take(IN_FLIGHT_MAX).map(|request| groups.ask(request)).collect()
+        requests.by_ref().take(IN_FLIGHT_MAX).map(|request| groups.call(request)).collect()
     };
     let mut in_flight = ask_some();
     let are_all_asked = in_flight.len() < IN_FLIGHT_MAX;

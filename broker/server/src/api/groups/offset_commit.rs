@@ -25,11 +25,13 @@ impl Api for OffsetCommitRequest {
     shape!(topics(name, topic_id).partitions(partition_index) => topics.partitions(partition_index));
 
     fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
-        gate.rights.require(Operation::Read, ResourceType::Group, &self.group_id)?;
+        gate.permissions.require(Operation::Read, ResourceType::Group, &self.group_id)?;
         gate.each(
             self,
             |request| &mut request.topics,
-            |rights, topic| rights.require_topic(Operation::Read, &topic.name, topic.topic_id),
+            |permissions, topic| {
+                permissions.require_topic(Operation::Read, &topic.name, topic.topic_id)
+            },
         );
         Ok(())
     }
@@ -51,21 +53,21 @@ fn commit(
     image: &Image,
 ) -> (group::OffsetCommit, Vec<OffsetCommitResponseTopic>) {
     let (mut topics, mut refused) = (Vec::new(), Vec::new());
-    for asked in &request.topics {
+    for requested in &request.topics {
         let by = if version >= 10 {
-            TopicRef::Id(TopicId(asked.topic_id))
+            TopicRef::Id(TopicId(requested.topic_id))
         } else {
-            TopicRef::Name(asked.name.as_str())
+            TopicRef::Name(requested.name.as_str())
         };
         let known = find(image, by);
         let exists = |partition: &&OffsetCommitRequestPartition| {
             let index = PartitionIndex(partition.partition_index);
             known.is_ok_and(|topic| topic.partition(index).is_some())
         };
-        let (existing, missing): (Vec<_>, Vec<_>) = asked.partitions.iter().partition(exists);
+        let (existing, missing): (Vec<_>, Vec<_>) = requested.partitions.iter().partition(exists);
         if !missing.is_empty() {
             let error = known.err().unwrap_or(ErrorCode::UnknownTopicOrPartition);
-            refused.push(refusal(asked, &missing, error));
+            refused.push(refusal(requested, &missing, error));
         }
         topics.extend(
             known.ok().filter(|_| !existing.is_empty()).map(|topic| positions(topic, &existing)),
@@ -100,14 +102,14 @@ fn positions(topic: &Topic, partitions: &[&OffsetCommitRequestPartition]) -> Com
 }
 
 fn refusal(
-    asked: &OffsetCommitRequestTopic,
+    requested: &OffsetCommitRequestTopic,
     partitions: &[&OffsetCommitRequestPartition],
     error: ErrorCode,
 ) -> OffsetCommitResponseTopic {
     let partitions = partitions.iter().map(|partition| outcome(partition.partition_index, error));
     OffsetCommitResponseTopic::default()
-        .with_name(asked.name.clone())
-        .with_topic_id(asked.topic_id)
+        .with_name(requested.name.clone())
+        .with_topic_id(requested.topic_id)
         .with_partitions(partitions.collect())
 }
 

@@ -34,15 +34,15 @@ fn delete(
     image: &Image,
 ) -> (group::OffsetDelete, Vec<OffsetDeleteResponseTopic>) {
     let (mut topics, mut refused) = (Vec::new(), Vec::new());
-    for asked in &request.topics {
-        let known = find(image, TopicRef::Name(&asked.name)).ok();
+    for requested in &request.topics {
+        let known = find(image, TopicRef::Name(&requested.name)).ok();
         let partitions =
-            asked.partitions.iter().map(|partition| PartitionIndex(partition.partition_index));
+            requested.partitions.iter().map(|partition| PartitionIndex(partition.partition_index));
         let (existing, missing): (Vec<_>, Vec<_>) = partitions
             .partition(|index| known.is_some_and(|topic| topic.partition(*index).is_some()));
         if !missing.is_empty() {
             let unknown = |index| (index, ErrorCode::UnknownTopicOrPartition);
-            refused.push(topic_result(asked.name.clone(), missing.into_iter().map(unknown)));
+            refused.push(topic_result(requested.name.clone(), missing.into_iter().map(unknown)));
         }
         topics.extend(known.filter(|_| !existing.is_empty()).map(|topic| FetchTopic {
             name: topic.name.clone(),

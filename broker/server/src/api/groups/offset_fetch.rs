@@ -16,7 +16,7 @@ use uuid::Uuid;
 use super::{ask_each, copied, find, forward};
 use crate::api::prelude::*;
 use crate::api::shape::{keep_first, push};
-use crate::node::access::permissions::Rights;
+use crate::node::access::permissions::Permissions;
 
 impl Api for OffsetFetchRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=10;
@@ -65,24 +65,26 @@ impl Api for OffsetFetchRequest {
     }
 
     fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
-        let describe = |rights: &Rights, group: &str| {
-            rights.require(Operation::Describe, ResourceType::Group, group)
+        let describe = |permissions: &Permissions, group: &str| {
+            permissions.require(Operation::Describe, ResourceType::Group, group)
         };
         if gate.version < 8 {
-            describe(gate.rights, &self.group_id)?;
+            describe(gate.permissions, &self.group_id)?;
             let lists_all = self.topics.is_none();
-            gate.redact(move |rights, response| redact_single(rights, response, lists_all));
+            gate.redact(move |permissions, response| {
+                redact_single(permissions, response, lists_all)
+            });
             return Ok(());
         }
         gate.each(
             self,
             |request| &mut request.groups,
-            |rights, group| describe(rights, &group.group_id),
+            |permissions, group| describe(permissions, &group.group_id),
         );
         let lists_all: Vec<bool> = self.groups.iter().map(|group| group.topics.is_none()).collect();
-        gate.redact(move |rights, response| {
+        gate.redact(move |permissions, response| {
             for (group, lists_all) in response.groups.iter_mut().zip(lists_all) {
-                redact_group(rights, group, lists_all);
+                redact_group(permissions, group, lists_all);
             }
         });
         Ok(())
@@ -129,18 +131,23 @@ fn report_missing(mut response: OffsetFetchResponse) -> OffsetFetchResponse {
 
 /// Returns whether a topic stays in the response, and the error that replaces its offsets. A topic that the client may not describe
 /// is left out, unless the client has named it.
-fn verdict(rights: &Rights, name: &str, id: Uuid, lists_all: bool) -> (bool, Option<ErrorCode>) {
+fn verdict(
+    permissions: &Permissions,
+    name: &str,
+    id: Uuid,
+    lists_all: bool,
+) -> (bool, Option<ErrorCode>) {
     match lists_all {
-        true => (rights.may_see_topic(name, id), None),
+        true => (permissions.may_see_topic(name, id), None),
         false => {
-            (true, rights.require_topic(Operation::Describe, name, id).err().map(Denial::code))
+            (true, permissions.require_topic(Operation::Describe, name, id).err().map(Denial::code))
         }
     }
 }
 
-fn redact_single(rights: &Rights, response: &mut OffsetFetchResponse, lists_all: bool) {
+fn redact_single(permissions: &Permissions, response: &mut OffsetFetchResponse, lists_all: bool) {
     response.topics.retain_mut(|topic| {
-        let (stays, error) = verdict(rights, &topic.name, Uuid::nil(), lists_all);
+        let (stays, error) = verdict(permissions, &topic.name, Uuid::nil(), lists_all);
         for (one, error) in topic.partitions.iter_mut().zip(error.iter().cycle()) {
             let hidden =
                 OffsetFetchResponsePartition::default().with_partition_index(one.partition_index);
@@ -150,9 +157,9 @@ fn redact_single(rights: &Rights, response: &mut OffsetFetchResponse, lists_all:
     });
 }
 
-fn redact_group(rights: &Rights, group: &mut OffsetFetchResponseGroup, lists_all: bool) {
+fn redact_group(permissions: &Permissions, group: &mut OffsetFetchResponseGroup, lists_all: bool) {
     group.topics.retain_mut(|topic| {
-        let (stays, error) = verdict(rights, &topic.name, topic.topic_id, lists_all);
+        let (stays, error) = verdict(permissions, &topic.name, topic.topic_id, lists_all);
         for (one, error) in topic.partitions.iter_mut().zip(error.iter().cycle()) {
             let hidden =
                 OffsetFetchResponsePartitions::default().with_partition_index(one.partition_index);

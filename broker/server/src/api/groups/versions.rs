@@ -4,8 +4,8 @@ use std::fmt::Debug;
 
 use engine::metadata::{Image, PartitionRecord, TopicRecord};
 use protocol::ApiKey;
+use protocol::codec::{ApiBody, decode_response, encode_response};
 use protocol::ids::{NodeId, PartitionIndex, TopicId, TopicName};
-use protocol::message::{ApiBody, decode_response, encode_response};
 use uuid::Uuid;
 
 /// Encodes and decodes the response in each version that we support, and passes the result to

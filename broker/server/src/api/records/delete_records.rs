@@ -18,7 +18,7 @@ use tokio::time::{Instant, timeout_at};
 use super::writer::Writer;
 use crate::api::prelude::*;
 use crate::node::Broker;
-use crate::node::partitions::hosted::Hosted;
+use crate::node::partitions::hosted::HostedPartition;
 use crate::node::partitions::signal::Signal;
 
 impl Api for DeleteRecordsRequest {
@@ -60,7 +60,7 @@ impl Api for DeleteRecordsRequest {
 
 /// A partition whose in-sync replicas do not all have the new log start offset on disk yet.
 struct Pending {
-    hosted: Arc<Hosted>,
+    hosted: Arc<HostedPartition>,
     deletion: Deletion,
     /// The position of its result in the response: topic, partition.
     position: (usize, usize),
@@ -139,7 +139,7 @@ fn delete(
     topic: &str,
     index: PartitionIndex,
     before: Offset,
-) -> Result<(Arc<Hosted>, Deletion), ErrorCode> {
+) -> Result<(Arc<HostedPartition>, Deletion), ErrorCode> {
     if let Ok(name) = TopicName::new(topic) {
         Writer::of(call).check(&name)?;
     }

@@ -11,8 +11,8 @@ use std::sync::Arc;
 
 use engine::metadata::TopicRef;
 use engine::partition::{Isolation, ListedOffset, Listing, OffsetSpec};
+use protocol::codec::offsets_max;
 use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TimestampMs};
-use protocol::message::offsets_max;
 use protocol::messages::list_offsets_request::ListOffsetsPartition;
 use protocol::messages::list_offsets_response::{
     ListOffsetsPartitionResponse, ListOffsetsTopicResponse,

@@ -22,8 +22,8 @@ impl Api for OffsetForLeaderEpochRequest {
         gate.each(
             self,
             |request| &mut request.topics,
-            |rights, one| {
-                rights.require_or_cluster(
+            |permissions, one| {
+                permissions.require_or_cluster(
                     Operation::Describe,
                     ResourceType::Topic,
                     &one.topic,

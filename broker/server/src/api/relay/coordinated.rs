@@ -251,9 +251,9 @@ impl Coordinated for OffsetFetchRequest {
     }
 
     fn arrive(&mut self, group: &mut ArrivingGroup, _: i16, _: Instant) -> Arrival<Self::Response> {
-        for asked in &mut self.groups {
-            if asked.member_id.take_if(|member| group.has(member)).is_some() {
-                asked.member_epoch = -1;
+        for requested in &mut self.groups {
+            if requested.member_id.take_if(|member| group.has(member)).is_some() {
+                requested.member_epoch = -1;
             }
         }
         Arrival::Proceed

@@ -79,12 +79,12 @@ impl Relay {
                     sleep(ARRIVAL_POLL_INTERVAL).await;
                 }
                 Arrival::Proceed if request.wait().is_zero() => {
-                    return self.ask(link.as_deref(), request, &image).await;
+                    return self.call(link.as_deref(), request, &image).await;
                 }
                 // A rebalance may take minutes, so a switch does not wait for it. The request is repeated if the group moves meanwhile.
                 Arrival::Proceed => {
                     drop(pass);
-                    let stage = self.ask(link.as_deref(), request.clone(), &image).await;
+                    let stage = self.call(link.as_deref(), request.clone(), &image).await;
                     if coordinating_link(&self.broker, &self.broker.image(), &request) == link {
                         return stage;
                     }
@@ -117,7 +117,7 @@ impl Relay {
     }
 
     /// Asks the coordinator at the source of `link`, or else the one here.
-    async fn ask<A: Coordinated>(
+    async fn call<A: Coordinated>(
         &self,
         link: Option<&str>,
         request: A,
@@ -226,7 +226,7 @@ fn belongs_to_link<A: Coordinated>(broker: &Broker, of: &Coordination, request: 
 /// Returns whether a broker has sent the request, to hand over the offsets that are stored here.
 fn is_own(call: &Call<'_>) -> bool {
     call.client_id() == SWITCH_CLIENT_ID
-        && call.rights.may_see(Operation::ClusterAction, ResourceType::Cluster, CLUSTER_NAME)
+        && call.permissions.may_see(Operation::ClusterAction, ResourceType::Cluster, CLUSTER_NAME)
 }
 
 /// Returns whether a coordinator at the source may be told about a topic. A group may read any topic of the link, but a transaction

@@ -49,11 +49,11 @@ impl Relayed for ListOffsetsRequest {
 
 fn latest_of_joined(request: &ListOffsetsRequest, image: &Image) -> Wanted {
     let mut wanted = Wanted::new();
-    for asked in &request.topics {
-        let Some(topic) = image.topic(&asked.name) else { continue };
+    for requested in &request.topics {
+        let Some(topic) = image.topic(&requested.name) else { continue };
         let state = image.links().topic(topic.id).map(|linked| linked.state);
         if matches!(state, Some(LinkState::Joined | LinkState::Switching)) {
-            let latest = asked.partitions.iter().filter(|one| one.timestamp == LATEST);
+            let latest = requested.partitions.iter().filter(|one| one.timestamp == LATEST);
             let indexes = latest.map(|one| PartitionIndex(one.partition_index));
             for partition in indexes.filter(|index| topic.partition(*index).is_some()) {
                 wanted

@@ -31,7 +31,7 @@ use engine::switch::{HOLD_MAX, Place};
 use super::call::{Api, Call, Stage};
 use super::peer::Identity;
 use crate::node::Broker;
-use crate::node::access::permissions::Rights;
+use crate::node::access::permissions::Permissions;
 
 /// The interval at which a held request of a transactional producer asks again whether its transaction is open. The request that opens
 /// the transaction may still have been on its way to the source.
@@ -51,7 +51,7 @@ struct Relay {
     broker: Arc<Broker>,
     identity: Identity,
     head: RequestHead,
-    rights: Rights,
+    permissions: Permissions,
     upstream: Upstream,
 }
 
@@ -60,16 +60,16 @@ type Admission = (OwnedRwLockReadGuard<()>, Arc<Image>);
 
 impl Relay {
     fn new(call: Call<'_>) -> Self {
-        let Call { broker, peer, head, rights } = call;
+        let Call { broker, peer, head, permissions } = call;
         let upstream = peer.upstream.get_or_insert_default().clone();
         let (broker, identity, head) = (Arc::clone(broker), peer.identity(), head.clone());
-        Self { broker, identity, head, rights, upstream }
+        Self { broker, identity, head, permissions, upstream }
     }
 
     /// Runs `work` with a call like the original one.
     fn with_call<T>(&self, work: impl FnOnce(Call<'_>) -> T) -> T {
-        let (mut peer, rights) = (self.identity.to_peer(), self.rights.clone());
-        work(Call { broker: &self.broker, peer: &mut peer, head: &self.head, rights })
+        let (mut peer, permissions) = (self.identity.to_peer(), self.permissions.clone());
+        work(Call { broker: &self.broker, peer: &mut peer, head: &self.head, permissions })
     }
 
     /// Handles the request in this cluster.

@@ -16,11 +16,11 @@ use protocol::messages::produce_response::TopicProduceResponse;
 
 use super::topic_data::{find, lookup};
 use crate::node::Broker;
-use crate::node::partitions::hosted::Hosted;
+use crate::node::partitions::hosted::HostedPartition;
 use crate::node::replication::following::Key;
 
 /// The first batch for each partition of a request that this broker hosts.
-pub(super) struct Sequences(BTreeMap<Key, (Arc<Hosted>, [RecordBatch; 1])>);
+pub(super) struct Sequences(BTreeMap<Key, (Arc<HostedPartition>, [RecordBatch; 1])>);
 
 impl Sequences {
     pub(super) fn of(broker: &Broker, topics: &[TopicProduceData], image: &Image) -> Self {

@@ -3,7 +3,7 @@
 use protocol::messages::ApiVersionsResponse;
 
 use crate::api::call::Call;
-use crate::api::peer::{EndpointType, Peer};
+use crate::api::peer::{ClientConnection, EndpointType};
 use crate::api::served;
 use crate::node::Broker;
 
@@ -13,7 +13,7 @@ const TRANSACTION_VERSION: &str = "transaction.version";
 /// Lowers the newest versions of the forwarded APIs, and the transaction protocol, while coordinators are at the source.
 pub(in crate::api) fn narrow_versions(
     broker: &Broker,
-    peer: &mut Peer,
+    peer: &mut ClientConnection,
     response: &mut ApiVersionsResponse,
 ) {
     if !broker.switching.is_at_source(&broker.image()) {

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use client::sasl::scram::{Keys, ScramHash};
-use engine::controller::{AlterCredentials, Refusal, UserChange};
+use engine::controller::{AlterCredentials, ApiError, UserChange};
 use engine::metadata::ScramCredential;
 use protocol::messages::alter_user_scram_credentials_request::ScramCredentialUpsertion;
 use protocol::messages::alter_user_scram_credentials_response::AlterUserScramCredentialsResult;
@@ -62,11 +62,11 @@ impl Api for AlterUserScramCredentialsRequest {
 /// Groups the changes by user. If one of a user's changes is invalid, that user gets an error and none of the changes are applied.
 fn by_user(
     request: &AlterUserScramCredentialsRequest,
-) -> BTreeMap<String, Result<Changes, Refusal>> {
+) -> BTreeMap<String, Result<Changes, ApiError>> {
     let deletions = request.deletions.iter().map(|one| (&one.name, one.mechanism, Ok(None)));
     let upsertions = request.upsertions.iter();
     let upsertions = upsertions.map(|one| (&one.name, one.mechanism, credential(one).map(Some)));
-    let mut users: BTreeMap<String, Result<Changes, Refusal>> = BTreeMap::new();
+    let mut users: BTreeMap<String, Result<Changes, ApiError>> = BTreeMap::new();
     for (name, mechanism, credential) in deletions.chain(upsertions) {
         let changes = users.entry(name.to_string()).or_insert_with(|| Ok(Vec::new()));
         if let Ok(held) = changes {
@@ -82,10 +82,10 @@ fn by_user(
 fn change(
     user: &str,
     mechanism: i8,
-    credential: Result<Option<ScramCredential>, Refusal>,
+    credential: Result<Option<ScramCredential>, ApiError>,
     others: &Changes,
-) -> Result<(ScramHash, Option<ScramCredential>), Refusal> {
-    let refuse = |code, message: &str| Err(Refusal::new(code, message));
+) -> Result<(ScramHash, Option<ScramCredential>), ApiError> {
+    let refuse = |code, message: &str| Err(ApiError::new(code, message));
     let Some(hash) = ScramHash::from_code(mechanism) else {
         return refuse(ErrorCode::UnsupportedSaslMechanism, "Unknown SCRAM mechanism");
     };
@@ -99,19 +99,19 @@ fn change(
     Ok((hash, credential?))
 }
 
-fn credential(asked: &ScramCredentialUpsertion) -> Result<ScramCredential, Refusal> {
-    let refuse = |message: &str| Err(Refusal::new(ErrorCode::UnacceptableCredential, message));
-    let iterations = u32::try_from(asked.iterations).unwrap_or(0);
-    if asked.iterations < *ScramCredential::ITERATIONS.start() {
+fn credential(requested: &ScramCredentialUpsertion) -> Result<ScramCredential, ApiError> {
+    let refuse = |message: &str| Err(ApiError::new(ErrorCode::UnacceptableCredential, message));
+    let iterations = u32::try_from(requested.iterations).unwrap_or(0);
+    if requested.iterations < *ScramCredential::ITERATIONS.start() {
         return refuse("Too few iterations");
     }
-    if asked.iterations > *ScramCredential::ITERATIONS.end() {
+    if requested.iterations > *ScramCredential::ITERATIONS.end() {
         return refuse("Too many iterations");
     }
-    let hash = ScramHash::from_code(asked.mechanism).unwrap_or(ScramHash::Sha256);
-    if asked.salt.is_empty() || asked.salted_password.len() != hash.digest_len() {
+    let hash = ScramHash::from_code(requested.mechanism).unwrap_or(ScramHash::Sha256);
+    if requested.salt.is_empty() || requested.salted_password.len() != hash.digest_len() {
         return refuse("Invalid length of the salt or the salted password");
     }
-    let keys = Keys::of(hash, &asked.salted_password);
-    Ok(ScramCredential { salt: asked.salt.to_vec(), iterations, keys })
+    let keys = Keys::of(hash, &requested.salted_password);
+    Ok(ScramCredential { salt: requested.salt.to_vec(), iterations, keys })
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use engine::controller::{self, Refusal};
+use engine::controller::{self, ApiError};
 use engine::metadata::{AclEntry, ResourcePattern};
 use protocol::acl::{PatternType, Permission};
 use protocol::messages::create_acls_request::AclCreation;
@@ -28,9 +28,9 @@ impl Api for CreateAclsRequest {
         let broker = Arc::clone(call.broker);
         Stage::running(async move {
             let asked = request.creations.iter().map(|asked| match broker.access.authorizer {
-                None => Err(Refusal::new(ErrorCode::SecurityDisabled, NO_AUTHORIZER)),
+                None => Err(ApiError::new(ErrorCode::SecurityDisabled, NO_AUTHORIZER)),
                 Some(_) => {
-                    entry(asked).ok_or_else(|| Refusal::new(ErrorCode::InvalidRequest, UNKNOWN))
+                    entry(asked).ok_or_else(|| ApiError::new(ErrorCode::InvalidRequest, UNKNOWN))
                 }
             });
             let outcomes =
@@ -44,17 +44,17 @@ impl Api for CreateAclsRequest {
     }
 }
 
-fn entry(asked: &AclCreation) -> Option<(ResourcePattern, AclEntry)> {
+fn entry(requested: &AclCreation) -> Option<(ResourcePattern, AclEntry)> {
     let pattern = ResourcePattern {
-        resource: ResourceType::from_code(asked.resource_type)?,
-        pattern: PatternType::from_code(asked.resource_pattern_type)?,
-        name: asked.resource_name.as_str().into(),
+        resource: ResourceType::from_code(requested.resource_type)?,
+        pattern: PatternType::from_code(requested.resource_pattern_type)?,
+        name: requested.resource_name.as_str().into(),
     };
     let entry = AclEntry {
-        principal: asked.principal.as_str().into(),
-        host: asked.host.as_str().into(),
-        operation: Operation::from_code(asked.operation)?,
-        permission: Permission::from_code(asked.permission_type)?,
+        principal: requested.principal.as_str().into(),
+        host: requested.host.as_str().into(),
+        operation: Operation::from_code(requested.operation)?,
+        permission: Permission::from_code(requested.permission_type)?,
     };
     Some((pattern, entry))
 }

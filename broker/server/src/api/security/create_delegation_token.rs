@@ -20,12 +20,17 @@ impl Api for CreateDelegationTokenRequest {
     shape!(error_code);
 
     fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
-        let requester = gate.rights.principal().unwrap_or_default();
+        let requester = gate.permissions.principal().unwrap_or_default();
         match owner(self).filter(|owner| owner != requester) {
-            Some(owner) => gate.rights.require(Operation::CreateTokens, ResourceType::User, &owner),
-            None => {
-                gate.rights.record(Operation::CreateTokens, ResourceType::User, requester, true)
+            Some(owner) => {
+                gate.permissions.require(Operation::CreateTokens, ResourceType::User, &owner)
             }
+            None => gate.permissions.record(
+                Operation::CreateTokens,
+                ResourceType::User,
+                requester,
+                true,
+            ),
         }
     }
 

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use engine::controller::{self, Refusal};
+use engine::controller::{self, ApiError};
 use engine::metadata::{AclEntry, ResourcePattern};
 use protocol::messages::delete_acls_response::{DeleteAclsFilterResult, DeleteAclsMatchingAcl};
 use protocol::messages::{DeleteAclsRequest, DeleteAclsResponse};
@@ -24,13 +24,13 @@ impl Api for DeleteAclsRequest {
         Stage::running(async move {
             let filters: Option<Vec<_>> = request.filters.iter().map(filter).collect();
             let outcome = match (&broker.access.authorizer, filters) {
-                (None, _) => Err(Refusal::new(ErrorCode::SecurityDisabled, NO_AUTHORIZER)),
-                (_, None) => Err(Refusal::new(ErrorCode::InvalidRequest, UNKNOWN)),
+                (None, _) => Err(ApiError::new(ErrorCode::SecurityDisabled, NO_AUTHORIZER)),
+                (_, None) => Err(ApiError::new(ErrorCode::InvalidRequest, UNKNOWN)),
                 (Some(_), Some(filters)) => broker
                     .controller
                     .submit(controller::DeleteAcls { filters })
                     .await
-                    .map_err(Refusal::from),
+                    .map_err(ApiError::from),
             };
             let results = match outcome {
                 Ok(deleted) => deleted

@@ -74,18 +74,18 @@ pub(super) const UNKNOWN: &str =
 const ANY: i8 = 1;
 
 /// Decodes a filter. Returns `None` if it contains an unknown code.
-pub(super) fn filter(asked: &DeleteAclsFilter) -> Option<AclFilter> {
+pub(super) fn filter(requested: &DeleteAclsFilter) -> Option<AclFilter> {
     fn one<T>(code: i8, from_code: fn(i8) -> Option<T>) -> Option<Option<T>> {
         if code == ANY { Some(None) } else { from_code(code).map(Some) }
     }
     let text = |text: &Option<StrBytes>| text.as_ref().map(|text| Arc::from(text.as_str()));
     Some(AclFilter {
-        resource: one(asked.resource_type_filter, ResourceType::from_code)?,
-        name: text(&asked.resource_name_filter),
-        pattern: PatternFilter::from_code(asked.pattern_type_filter)?,
-        principal: text(&asked.principal_filter),
-        host: text(&asked.host_filter),
-        operation: one(asked.operation, Operation::from_code)?,
-        permission: one(asked.permission_type, Permission::from_code)?,
+        resource: one(requested.resource_type_filter, ResourceType::from_code)?,
+        name: text(&requested.resource_name_filter),
+        pattern: PatternFilter::from_code(requested.pattern_type_filter)?,
+        principal: text(&requested.principal_filter),
+        host: text(&requested.host_filter),
+        operation: one(requested.operation, Operation::from_code)?,
+        permission: one(requested.permission_type, Permission::from_code)?,
     })
 }

@@ -35,20 +35,21 @@ impl Api for DescribeDelegationTokenRequest {
             return refused(ErrorCode::DelegationTokenRequestNotAllowed);
         }
         // Kafka's own script sends no owners when it lists the current user's tokens.
-        let asked = request.owners.unwrap_or_default();
-        let asked: Vec<String> = asked
+        let requested = request.owners.unwrap_or_default();
+        let requested: Vec<String> = requested
             .iter()
             .map(|one| format!("{}:{}", one.principal_type, one.principal_name))
             .collect();
-        let (image, rights, principal) = (call.broker.image(), &call.rights, call.peer.principal());
+        let (image, permissions, principal) =
+            (call.broker.image(), &call.permissions, call.peer.principal());
         let may_see = |id: &str, token: &DelegationToken| {
             delegation::is_owner_or_renewer(token, &principal)
-                || rights.may_see(Operation::Describe, ResourceType::DelegationToken, id)
-                || rights.may_see(Operation::DescribeTokens, ResourceType::User, &token.owner)
+                || permissions.may_see(Operation::Describe, ResourceType::DelegationToken, id)
+                || permissions.may_see(Operation::DescribeTokens, ResourceType::User, &token.owner)
         };
         let tokens = image.tokens().iter().filter(|(id, token)| {
-            let matches_filter = asked.is_empty()
-                || asked.iter().any(|one| delegation::is_owner_or_renewer(token, one));
+            let matches_filter = requested.is_empty()
+                || requested.iter().any(|one| delegation::is_owner_or_renewer(token, one));
             matches_filter && may_see(id, token)
         });
         let version = call.version();

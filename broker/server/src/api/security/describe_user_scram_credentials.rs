@@ -25,13 +25,13 @@ impl Api for DescribeUserScramCredentialsRequest {
 
     fn handle(call: Call<'_>, request: Self) -> Stage<DescribeUserScramCredentialsResponse> {
         let image = call.broker.image();
-        let asked = request.users.unwrap_or_default();
-        let results = match asked.is_empty() {
+        let requested = request.users.unwrap_or_default();
+        let results = match requested.is_empty() {
             true => image.users().iter().map(|(user, known)| result(user, Some(known))).collect(),
             false => {
                 let find =
                     |name: &StrBytes| result(name, image.users().get(name).map(|one| &**one));
-                asked.iter().map(|user| find(&user.name)).collect()
+                requested.iter().map(|user| find(&user.name)).collect()
             }
         };
         let response = DescribeUserScramCredentialsResponse::default();

@@ -46,7 +46,7 @@ pub(super) fn set_expiry<R: Send + 'static>(
             .ok_or(ErrorCode::DelegationTokenNotFound)
             .and_then(|(id, token)| {
                 let is_allowed = delegation::is_owner_or_renewer(&token, &principal);
-                let allowed = call.rights.record(
+                let allowed = call.permissions.record(
                     Operation::Alter,
                     ResourceType::DelegationToken,
                     &id,

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use protocol::ApiKey;
 use protocol::messages::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 
-use crate::api::Peer;
+use crate::api::ClientConnection;
 use crate::api::prelude::*;
 use crate::auth::{Login, LoginContext};
 use crate::node::Broker;
@@ -57,7 +57,7 @@ impl Api for SaslAuthenticateRequest {
 /// Evaluates a SASL token from the client, and returns the server's token.
 pub(in crate::api) fn log_in(
     broker: &Broker,
-    peer: &mut Peer,
+    peer: &mut ClientConnection,
     client: &str,
     token: &[u8],
 ) -> Result<Bytes, ErrorCode> {

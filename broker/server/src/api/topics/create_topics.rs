@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use config::describe;
-use engine::controller::{self, CreatedTopic, NewTopic, Refusal};
+use engine::controller::{self, ApiError, CreatedTopic, NewTopic};
 use engine::metadata::ConfigValues;
 use protocol::ids::{NodeId, PartitionIndex, TopicId};
 use protocol::messages::create_topics_request::CreatableTopic;
@@ -20,7 +20,7 @@ use crate::api::meter::Meter;
 use crate::api::prelude::*;
 use crate::api::shape::once;
 use crate::node::Broker;
-use crate::node::access::permissions::Rights;
+use crate::node::access::permissions::Permissions;
 
 /// The first version whose clients understand THROTTLING_QUOTA_EXCEEDED (KIP-599).
 const QUOTA_ERROR_SINCE: i16 = 6;
@@ -39,8 +39,8 @@ impl Api for CreateTopicsRequest {
         gate.each(
             self,
             |request| &mut request.topics,
-            |rights, topic| {
-                rights.require_or_cluster(
+            |permissions, topic| {
+                permissions.require_or_cluster(
                     Operation::Create,
                     ResourceType::Topic,
                     &topic.name,
@@ -49,8 +49,8 @@ impl Api for CreateTopicsRequest {
             },
         );
         if gate.version >= CONFIGS_SINCE {
-            gate.redact(|rights, response| {
-                response.topics.iter_mut().for_each(|topic| redact(rights, topic))
+            gate.redact(|permissions, response| {
+                response.topics.iter_mut().for_each(|topic| redact(permissions, topic))
             });
         }
         Ok(())
@@ -79,8 +79,8 @@ impl Api for CreateTopicsRequest {
                 .topics
                 .into_iter()
                 .zip(outcomes)
-                .filter(once(|(asked, _): &(CreatableTopic, _)| asked.name.clone()))
-                .map(|(asked, outcome)| result(&broker, version, &asked, outcome));
+                .filter(once(|(requested, _): &(CreatableTopic, _)| requested.name.clone()))
+                .map(|(requested, outcome)| result(&broker, version, &requested, outcome));
             CreateTopicsResponse::default()
                 .with_topics(results.collect())
                 .with_throttle_time_ms(Meter::throttle_time_of(meter.as_ref()))
@@ -89,9 +89,9 @@ impl Api for CreateTopicsRequest {
 }
 
 /// Removes a new topic's configuration from the response unless the client may describe it, because it reveals the broker's settings.
-fn redact(rights: &Rights, topic: &mut CreatableTopicResult) {
+fn redact(permissions: &Permissions, topic: &mut CreatableTopicResult) {
     if topic.error_code == 0
-        && !rights.may_see(Operation::DescribeConfigs, ResourceType::Topic, &topic.name)
+        && !permissions.may_see(Operation::DescribeConfigs, ResourceType::Topic, &topic.name)
     {
         topic.topic_config_error_code = ErrorCode::TopicAuthorizationFailed.code();
         (topic.num_partitions, topic.replication_factor, topic.configs) =
@@ -121,14 +121,14 @@ fn new_topic(broker: &Broker, topic: &CreatableTopic) -> NewTopic {
 fn result(
     broker: &Broker,
     version: i16,
-    asked: &CreatableTopic,
-    outcome: Result<CreatedTopic, Refusal>,
+    requested: &CreatableTopic,
+    outcome: Result<CreatedTopic, ApiError>,
 ) -> CreatableTopicResult {
     let result =
-        CreatableTopicResult::default().with_name(asked.name.clone()).with_error_message(None);
+        CreatableTopicResult::default().with_name(requested.name.clone()).with_error_message(None);
     match outcome {
         Ok(created) => {
-            let configs = (version >= CONFIGS_SINCE).then(|| configs(broker, asked));
+            let configs = (version >= CONFIGS_SINCE).then(|| configs(broker, requested));
             result
                 .with_topic_id(created.id.0)
                 .with_num_partitions(created.partitions)

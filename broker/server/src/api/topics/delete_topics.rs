@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use engine::controller::{self, DeletedTopic, Refusal, TopicRef};
+use engine::controller::{self, ApiError, DeletedTopic, TopicRef};
 use protocol::ids::TopicId;
 use protocol::messages::delete_topics_request::DeleteTopicsRequest;
 use protocol::messages::delete_topics_response::DeletableTopicResult;
@@ -14,7 +14,7 @@ use crate::api::forward::decide;
 use crate::api::meter::Meter;
 use crate::api::prelude::*;
 use crate::api::shape::{once, push};
-use crate::node::access::permissions::Rights;
+use crate::node::access::permissions::Permissions;
 
 /// The first version whose clients understand THROTTLING_QUOTA_EXCEEDED (KIP-599).
 const QUOTA_ERROR_SINCE: i16 = 5;
@@ -39,21 +39,25 @@ impl Api for DeleteTopicsRequest {
     }
 
     fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
-        let check = |rights: &Rights, name: &str| {
-            rights.require_or_cluster(
+        let check = |permissions: &Permissions, name: &str| {
+            permissions.require_or_cluster(
                 Operation::Delete,
                 ResourceType::Topic,
                 name,
                 Operation::Delete,
             )
         };
-        gate.each(self, |request| &mut request.topic_names, |rights, name| check(rights, name));
+        gate.each(
+            self,
+            |request| &mut request.topic_names,
+            |permissions, name| check(permissions, name),
+        );
         gate.each(
             self,
             |request| &mut request.topics,
-            |rights, topic| {
+            |permissions, topic| {
                 let name = topic.name.as_ref().map_or("", |name| name.as_str());
-                rights.for_topic(name, topic.topic_id, |name| check(rights, name))
+                permissions.for_topic(name, topic.topic_id, |name| check(permissions, name))
             },
         );
         Ok(())
@@ -61,7 +65,7 @@ impl Api for DeleteTopicsRequest {
 
     fn handle(call: Call<'_>, request: Self) -> Stage<DeleteTopicsResponse> {
         let (broker, version) = (Arc::clone(call.broker), call.version());
-        let topics = asked(request, version);
+        let topics = requested(request, version);
         let meter = Meter::of(&call);
         Stage::running(async move {
             let image = broker.image();
@@ -78,7 +82,8 @@ impl Api for DeleteTopicsRequest {
             let outcomes = decide(&broker, admitted.collect(), delete).await;
             let named = once(|(topic, _): &(TopicRef, _)| topic.clone());
             let responses = topics.into_iter().zip(outcomes).filter(named);
-            let responses = responses.map(|(asked, outcome)| result(version, asked, outcome));
+            let responses =
+                responses.map(|(requested, outcome)| result(version, requested, outcome));
             DeleteTopicsResponse::default()
                 .with_responses(responses.collect())
                 .with_throttle_time_ms(Meter::throttle_time_of(meter.as_ref()))
@@ -87,7 +92,7 @@ impl Api for DeleteTopicsRequest {
 }
 
 /// Returns the requested topics: by name up to version 5, by name or id in later versions (KIP-516).
-fn asked(request: DeleteTopicsRequest, version: i16) -> Vec<TopicRef> {
+fn requested(request: DeleteTopicsRequest, version: i16) -> Vec<TopicRef> {
     if version <= 5 {
         return request.topic_names.iter().map(|name| TopicRef::Name(name.to_string())).collect();
     }
@@ -100,8 +105,8 @@ fn asked(request: DeleteTopicsRequest, version: i16) -> Vec<TopicRef> {
 
 fn result(
     version: i16,
-    asked: TopicRef,
-    outcome: Result<DeletedTopic, Refusal>,
+    requested: TopicRef,
+    outcome: Result<DeletedTopic, ApiError>,
 ) -> DeletableTopicResult {
     let name = |text: &str| Some(WireName(wire(text)));
     match outcome {
@@ -113,7 +118,7 @@ fn result(
                 refusal.code = ErrorCode::InvalidRequest;
             }
             let result = with_outcome!(DeletableTopicResult::default(), Err(refusal));
-            match asked {
+            match requested {
                 TopicRef::Name(text) => result.with_name(name(&text)),
                 TopicRef::Id(id) => result.with_name(None).with_topic_id(id.0),
             }

@@ -23,17 +23,23 @@ impl Api for DescribeTopicPartitionsRequest {
         gate.each(
             self,
             |request| &mut request.topics,
-            |rights, topic| rights.require(Operation::Describe, ResourceType::Topic, &topic.name),
+            |permissions, topic| {
+                permissions.require(Operation::Describe, ResourceType::Topic, &topic.name)
+            },
         );
         // The handler would interpret an empty list as all topics.
         let are_all_denied = !lists_all && self.topics.is_empty();
-        gate.redact(move |rights, response| {
+        gate.redact(move |permissions, response| {
             if are_all_denied {
                 (response.topics, response.next_cursor) = (Vec::new(), None);
             }
             for topic in &mut response.topics {
                 let name = topic.name.as_ref().map_or("", |name| name.as_str());
-                rights.narrow(&mut topic.topic_authorized_operations, ResourceType::Topic, name);
+                permissions.narrow(
+                    &mut topic.topic_authorized_operations,
+                    ResourceType::Topic,
+                    name,
+                );
             }
         });
         Ok(())
@@ -42,7 +48,7 @@ impl Api for DescribeTopicPartitionsRequest {
     fn handle(call: Call<'_>, request: Self) -> Stage<DescribeTopicPartitionsResponse> {
         let image = call.broker.image();
         let may_see =
-            |name: &str| call.rights.may_see(Operation::Describe, ResourceType::Topic, name);
+            |name: &str| call.permissions.may_see(Operation::Describe, ResourceType::Topic, name);
         let most = call.broker.config().network.max_request_partition_size_limit;
         let limit = request.response_partition_limit.clamp(1, most);
         let limit = usize::try_from(limit).expect("at least 1");

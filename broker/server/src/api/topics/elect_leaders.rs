@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use engine::controller::{self, Election, Refusal, SubmitError, UncleanElections};
+use engine::controller::{self, ApiError, Election, SubmitError, UncleanElections};
 use indexmap::IndexMap;
 use protocol::ids::{PartitionIndex, TopicPartition};
 use protocol::messages::elect_leaders_response::{PartitionResult, ReplicaElectionResult};
@@ -101,7 +101,7 @@ async fn elect_unclean(
 
 fn unknown(topic: String, partition: PartitionIndex) -> Election {
     let message = format!("topic {topic:?} does not exist");
-    let outcome = Err(Refusal::new(ErrorCode::UnknownTopicOrPartition, message));
+    let outcome = Err(ApiError::new(ErrorCode::UnknownTopicOrPartition, message));
     Election { topic, partition, outcome }
 }
 

@@ -32,12 +32,12 @@ impl Api for ListPartitionReassignmentsRequest {
         let image = call.broker.image();
         let topics: Vec<OngoingTopicReassignment> = match request.topics {
             None => image.topics().iter().map(|topic| ongoing(topic, |_| true)).collect(),
-            Some(asked) => {
+            Some(requested) => {
                 let known = |one: &ListPartitionReassignmentsTopics| {
                     let topic = image.topic(&one.name)?;
                     Some(ongoing(topic, |index| one.partition_indexes.contains(&index.get())))
                 };
-                asked.iter().filter_map(known).collect()
+                requested.iter().filter_map(known).collect()
             }
         };
         let topics = topics.into_iter().filter(|topic| !topic.partitions.is_empty());

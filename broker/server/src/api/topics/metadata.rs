@@ -21,7 +21,7 @@ use crate::api::operations::{self, Operations};
 use crate::api::prelude::*;
 use crate::api::shape::{keep_first, push};
 use crate::node::Broker;
-use crate::node::access::permissions::Rights;
+use crate::node::access::permissions::Permissions;
 use crate::node::peers::recently_failed::SUSPICION;
 
 /// The first version that may name a topic by its id. Versions 10 and 11 have the field, but their responses need a name.
@@ -68,27 +68,31 @@ impl Api for MetadataRequest {
             gate.each(
                 self,
                 |request| request.topics.get_or_insert_default(),
-                |rights, topic| {
-                    rights.require_topic(Operation::Describe, name(&topic.name), topic.topic_id)
+                |permissions, topic| {
+                    permissions.require_topic(
+                        Operation::Describe,
+                        name(&topic.name),
+                        topic.topic_id,
+                    )
                 },
             );
         }
         // In version 0, the handler would interpret an empty list as all topics.
         let are_all_denied = !lists_all && named(self, gate.version).is_none();
-        gate.redact(move |rights, response| {
+        gate.redact(move |permissions, response| {
             let may_see =
-                |topic: &str| rights.may_see(Operation::Describe, ResourceType::Topic, topic);
+                |topic: &str| permissions.may_see(Operation::Describe, ResourceType::Topic, topic);
             response
                 .topics
                 .retain(|topic| !are_all_denied && (!lists_all || may_see(name(&topic.name))));
             for topic in &mut response.topics {
-                rights.narrow(
+                permissions.narrow(
                     &mut topic.topic_authorized_operations,
                     ResourceType::Topic,
                     name(&topic.name),
                 );
             }
-            rights.narrow(
+            permissions.narrow(
                 &mut response.cluster_authorized_operations,
                 ResourceType::Cluster,
                 CLUSTER_NAME,
@@ -99,16 +103,16 @@ impl Api for MetadataRequest {
 
     fn handle(call: Call<'_>, request: Self) -> Stage<MetadataResponse> {
         let version = call.version();
-        let (mut asked, image) = (asked(&request, version), call.broker.image());
+        let (mut requested, image) = (requested(&request, version), call.broker.image());
         if has_early_ids(&request, version) {
             return request.refuse(&Rejection::new(version, ErrorCode::InvalidRequest, &""));
         }
         // Clients cannot disable auto-creation before version 4.
         let may_create = (version < 4 || request.allow_auto_topic_creation)
             && call.broker.config().topics.auto_create_topics_enable;
-        let creatable = asked.iter_mut().flatten().filter(|_| may_create);
+        let creatable = requested.iter_mut().flatten().filter(|_| may_create);
         let missing: Vec<_> =
-            creatable.filter_map(|one| to_create(&image, &call.rights, one)).collect();
+            creatable.filter_map(|one| to_create(&image, &call.permissions, one)).collect();
         let (broker, listener) = (Arc::clone(call.broker), Arc::clone(&call.peer.listener));
         let allowed = Allowed {
             cluster: operations::CLUSTER
@@ -119,17 +123,17 @@ impl Api for MetadataRequest {
             let suspected = broker.peers.recently_failed.now(broker.platform.clock.instant());
             if suspected.is_empty() {
                 return Stage::Ready(to_response(
-                    &broker, &image, &listener, version, asked, allowed,
+                    &broker, &image, &listener, version, requested, allowed,
                 ));
             }
             return Stage::waiting(async move {
                 await_successors(&broker, &suspected).await;
-                to_response(&broker, &broker.image(), &listener, version, asked, allowed)
+                to_response(&broker, &broker.image(), &listener, version, requested, allowed)
             });
         }
         Stage::running(async move {
             broker.auto_create(missing).await;
-            to_response(&broker, &broker.image(), &listener, version, asked, allowed)
+            to_response(&broker, &broker.image(), &listener, version, requested, allowed)
         })
     }
 }
@@ -168,27 +172,35 @@ fn name(name: &Option<messages::TopicName>) -> &str {
     name.as_ref().map_or("", |name| name.as_str())
 }
 
-fn asked(request: &MetadataRequest, version: i16) -> Option<Vec<RequestedTopic>> {
+fn requested(request: &MetadataRequest, version: i16) -> Option<Vec<RequestedTopic>> {
     let topics = named(request, version)?;
-    let asked = topics.iter().map(|topic| match &topic.name {
+    let requested = topics.iter().map(|topic| match &topic.name {
         Some(name) if topic.topic_id.is_nil() => RequestedTopic::Name(name.0.clone()),
         _ => RequestedTopic::Id(TopicId(topic.topic_id)),
     });
-    Some(asked.collect())
+    Some(requested.collect())
 }
 
 /// Returns the name of a topic if it is missing and the client may create it. Marks it as denied if the client may not.
-fn to_create(image: &Image, rights: &Rights, asked: &mut RequestedTopic) -> Option<TopicName> {
-    let RequestedTopic::Name(name) = asked else { return None };
+fn to_create(
+    image: &Image,
+    permissions: &Permissions,
+    requested: &mut RequestedTopic,
+) -> Option<TopicName> {
+    let RequestedTopic::Name(name) = requested else { return None };
     let missing = image.topic(name).is_none().then(|| TopicName::new(name).ok()).flatten()?;
     if missing.as_str() == LOG_TOPIC {
         // The ZooKeeper service creates its log itself. The default replication factor may be too low for it.
         return None;
     }
-    let allowed =
-        rights.require_or_cluster(Operation::Create, ResourceType::Topic, name, Operation::Create);
+    let allowed = permissions.require_or_cluster(
+        Operation::Create,
+        ResourceType::Topic,
+        name,
+        Operation::Create,
+    );
     if allowed.is_err() {
-        *asked = RequestedTopic::Denied(name.clone());
+        *requested = RequestedTopic::Denied(name.clone());
     }
     allowed.is_ok().then_some(missing)
 }
@@ -198,12 +210,14 @@ fn to_response(
     image: &Image,
     listener: &str,
     version: i16,
-    asked: Option<Vec<RequestedTopic>>,
+    requested: Option<Vec<RequestedTopic>>,
     allowed: Allowed,
 ) -> MetadataResponse {
-    let topics = match asked {
+    let topics = match requested {
         None => image.topics().iter().map(|known| topic(image, known, allowed.topic)).collect(),
-        Some(asked) => asked.into_iter().map(|one| one_topic(image, one, allowed.topic)).collect(),
+        Some(requested) => {
+            requested.into_iter().map(|one| one_topic(image, one, allowed.topic)).collect()
+        }
     };
     let mut response = MetadataResponse::default()
         .with_brokers(brokers(
@@ -253,9 +267,13 @@ fn brokers(image: &Image, listener: &str, just_died: &[NodeId]) -> Vec<MetadataR
     brokers.collect()
 }
 
-fn one_topic(image: &Image, asked: RequestedTopic, allowed: Operations) -> MetadataResponseTopic {
+fn one_topic(
+    image: &Image,
+    requested: RequestedTopic,
+    allowed: Operations,
+) -> MetadataResponseTopic {
     let unknown = MetadataResponseTopic::default();
-    match asked {
+    match requested {
         RequestedTopic::Name(name) => match image.topic(&name) {
             Some(known) => topic(image, known, allowed),
             None => unknown

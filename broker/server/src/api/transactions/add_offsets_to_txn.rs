@@ -28,7 +28,7 @@ impl Api for AddOffsetsToTxnRequest {
             )
         };
         if let Some(partition) = offsets_partition(&broker, &request) {
-            let added = broker.coordinators.transactions.ask(addition(&request, partition));
+            let added = broker.coordinators.transactions.call(addition(&request, partition));
             return Stage::waiting(async move { respond(added.await) });
         }
         // The topic may not exist yet: FindCoordinator creates it, and a client that has never committed has not sent that request.
@@ -36,7 +36,7 @@ impl Api for AddOffsetsToTxnRequest {
             broker.auto_create(vec![CoordinatorKind::Group.topic()]).await;
             match offsets_partition(&broker, &request) {
                 Some(partition) => respond(
-                    broker.coordinators.transactions.ask(addition(&request, partition)).await,
+                    broker.coordinators.transactions.call(addition(&request, partition)).await,
                 ),
                 None => response(ErrorCode::CoordinatorNotAvailable),
             }

@@ -53,18 +53,24 @@ impl Api for AddPartitionsToTxnRequest {
 
     /// All partitions are added to the transaction, or none.
     fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
-        let rights = gate.rights;
+        let permissions = gate.permissions;
         if gate.version >= INTER_BROKER_SINCE {
-            return rights.require(Operation::ClusterAction, ResourceType::Cluster, CLUSTER_NAME);
+            return permissions.require(
+                Operation::ClusterAction,
+                ResourceType::Cluster,
+                CLUSTER_NAME,
+            );
         }
-        rights.require(
+        permissions.require(
             Operation::Write,
             ResourceType::TransactionalId,
             &self.v3_and_below_transactional_id,
         )?;
         let topics = self.v3_and_below_topics.iter();
         let denials: Vec<_> = topics
-            .map(|topic| rights.require(Operation::Write, ResourceType::Topic, &topic.name).err())
+            .map(|topic| {
+                permissions.require(Operation::Write, ResourceType::Topic, &topic.name).err()
+            })
             .collect();
         if denials.iter().any(Option::is_some) {
             let mut denials = denials.into_iter();
@@ -98,7 +104,7 @@ impl Api for AddPartitionsToTxnRequest {
                 return Stage::Ready(to_response(&topics, |one| refused(&missing, one)));
             }
         };
-        let asked = AddPartitions {
+        let requested = AddPartitions {
             id: TransactionalId::new(&request.v3_and_below_transactional_id),
             producer: producer(
                 request.v3_and_below_producer_id,
@@ -106,7 +112,7 @@ impl Api for AddPartitionsToTxnRequest {
             ),
             partitions,
         };
-        let added = broker.coordinators.transactions.ask(asked);
+        let added = broker.coordinators.transactions.call(requested);
         Stage::waiting(async move {
             let code = added
                 .await
@@ -187,16 +193,19 @@ fn to_response(
 /// wait for markers, but must not hold up later requests.
 fn handle_inter_broker(
     broker: &Broker,
-    asked: AddPartitionsToTxnTransaction,
+    requested: AddPartitionsToTxnTransaction,
 ) -> impl Future<Output = AddPartitionsToTxnResult> + Send + use<> {
-    let AddPartitionsToTxnTransaction { transactional_id, topics, verify_only, .. } = asked;
+    let AddPartitionsToTxnTransaction { transactional_id, topics, verify_only, .. } = requested;
     let id = TransactionalId::new(&transactional_id);
-    let producer = producer(asked.producer_id, asked.producer_epoch);
+    let producer = producer(requested.producer_id, requested.producer_epoch);
     let outcome = match verify_only {
         true => {
             let partitions = named(&topics).collect();
-            let missing =
-                broker.coordinators.transactions.ask(VerifyPartitions { id, producer, partitions });
+            let missing = broker.coordinators.transactions.call(VerifyPartitions {
+                id,
+                producer,
+                partitions,
+            });
             let code = |one: &TopicPartition, missing: &Result<BTreeSet<_>, _>| match missing {
                 Ok(missing) if missing.contains(one) => ErrorCode::InvalidTxnState,
                 Ok(_) => ErrorCode::None,
@@ -207,7 +216,7 @@ fn handle_inter_broker(
         // Refuse topics that are not in this broker's metadata yet: the coordinator would treat them as deleted, and write no marker.
         false => match partitions(&topics, &broker.image()) {
             Ok(partitions) => {
-                let added = broker.coordinators.transactions.ask(AddPartitions {
+                let added = broker.coordinators.transactions.call(AddPartitions {
                     id,
                     producer,
                     partitions,

@@ -21,12 +21,14 @@ impl Api for DescribeTransactionsRequest {
         gate.each(
             self,
             |request| &mut request.transactional_ids,
-            |rights, id| rights.require(Operation::Describe, ResourceType::TransactionalId, id),
+            |permissions, id| {
+                permissions.require(Operation::Describe, ResourceType::TransactionalId, id)
+            },
         );
-        gate.redact(|rights, response| {
+        gate.redact(|permissions, response| {
             for transaction in &mut response.transaction_states {
                 transaction.topics.retain(|topic| {
-                    rights.may_see(Operation::Describe, ResourceType::Topic, &topic.topic)
+                    permissions.may_see(Operation::Describe, ResourceType::Topic, &topic.topic)
                 });
             }
         });
@@ -35,11 +37,11 @@ impl Api for DescribeTransactionsRequest {
 
     fn handle(call: Call<'_>, request: Self) -> Stage<DescribeTransactionsResponse> {
         let ids = request.transactional_ids.iter().map(|id| TransactionalId::new(id));
-        let asked =
-            ids.map(|id| call.broker.coordinators.transactions.ask(DescribeTransaction { id }));
-        let asked: Vec<_> = asked.collect();
+        let pending =
+            ids.map(|id| call.broker.coordinators.transactions.call(DescribeTransaction { id }));
+        let pending: Vec<_> = pending.collect();
         Stage::waiting(async move {
-            let described = in_turn(asked).await.into_iter().map(state);
+            let described = in_turn(pending).await.into_iter().map(state);
             DescribeTransactionsResponse::default().with_transaction_states(described.collect())
         })
     }

@@ -29,7 +29,7 @@ impl Api for EndTxnRequest {
             next: producer.next().filter(|_| version >= TXN_V2_SINCE),
         };
         if version < TXN_V2_SINCE || asked.next.is_some() {
-            let ended = broker.coordinators.transactions.ask(asked);
+            let ended = broker.coordinators.transactions.call(asked);
             return Stage::waiting(async move { to_response(version, ended.await) });
         }
         Stage::running(async move {
@@ -37,7 +37,7 @@ impl Api for EndTxnRequest {
                 Ok(fresh) => {
                     let next = Some(Producer::first(fresh));
                     let request = EndTransaction { next, ..asked };
-                    to_response(version, broker.coordinators.transactions.ask(request).await)
+                    to_response(version, broker.coordinators.transactions.call(request).await)
                 }
                 Err(error) => to_response(version, Err(error)),
             }

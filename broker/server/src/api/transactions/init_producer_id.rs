@@ -27,8 +27,10 @@ impl Api for InitProducerIdRequest {
 
     fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
         match &self.transactional_id {
-            Some(id) => gate.rights.require(Operation::Write, ResourceType::TransactionalId, id),
-            None => gate.rights.require_idempotent_write(),
+            Some(id) => {
+                gate.permissions.require(Operation::Write, ResourceType::TransactionalId, id)
+            }
+            None => gate.permissions.require_idempotent_write(),
         }
     }
 
@@ -45,13 +47,13 @@ impl Api for InitProducerIdRequest {
             };
             let Some(id) = id else { return succeeded(Producer::first(fresh)) };
             let known = producer(request.producer_id, request.producer_epoch);
-            let asked = InitProducer {
+            let requested = InitProducer {
                 id,
                 timeout: duration(request.transaction_timeout_ms),
                 expected: (known.id != ProducerId::NONE).then_some(known),
                 fresh,
             };
-            match broker.coordinators.transactions.ask(asked).await {
+            match broker.coordinators.transactions.call(requested).await {
                 Ok(producer) => succeeded(producer),
                 Err(error) => failed(compatible_error(error, version >= 4)),
             }

@@ -45,16 +45,16 @@ impl Api for ListTransactionsRequest {
             producers: request.producer_id_filters.iter().map(|id| ProducerId(id.0)).collect(),
             open_for: u64::try_from(request.duration_filter).ok().map(Duration::from_millis),
         };
-        let asked = call.broker.coordinators.transactions.ask_all(&list);
-        let (rights, workers) = (call.rights, call.broker.platform.workers.clone());
+        let pending = call.broker.coordinators.transactions.call_all(&list);
+        let (permissions, workers) = (call.permissions, call.broker.platform.workers.clone());
         Stage::waiting(async move {
             let mut states = Vec::new();
-            for TransactionListing { error, mut transactions } in in_turn(asked).await {
+            for TransactionListing { error, mut transactions } in in_turn(pending).await {
                 if error != ErrorCode::None {
                     return response.with_error_code(error.code());
                 }
                 let is_wanted = |id: &str| {
-                    rights.may_see(Operation::Describe, ResourceType::TransactionalId, id)
+                    permissions.may_see(Operation::Describe, ResourceType::TransactionalId, id)
                         && pattern.as_ref().is_none_or(|pattern| pattern.is_match(id))
                 };
                 let is_long = pattern.is_some() && !transactions.is_empty();

@@ -39,7 +39,7 @@ impl Api for TxnOffsetCommitRequest {
                 }
                 Err(error) => return respond(version, &request, |_, _| error),
             }
-            to_response(version, &request, &broker.coordinators.groups.ask(staged).await)
+            to_response(version, &request, &broker.coordinators.groups.call(staged).await)
         })
     }
 }
@@ -62,13 +62,13 @@ async fn verify_partition(
     let (place, _) = place.ok_or(ErrorCode::NotCoordinator)?;
     // Producers that add partitions implicitly have a new epoch for each transaction, which fences late offsets.
     let cursor = if adds { None } else { Some(current_cursor(broker, place.partition)?) };
-    let asked = VerifyPartitions {
+    let requested = VerifyPartitions {
         id: TransactionalId::new(&request.transactional_id),
         producer: producer(request.producer_id, request.producer_epoch),
         partitions: BTreeSet::from([place]),
     };
     // Clients expect a different retriable error for offset commits than for produce requests.
-    broker.add_or_verify_transaction(asked, adds).await.map_err(|error| match error {
+    broker.add_or_verify_transaction(requested, adds).await.map_err(|error| match error {
         ErrorCode::NotEnoughReplicas => ErrorCode::CoordinatorLoadInProgress,
         other => other,
     })?;
@@ -84,9 +84,9 @@ fn current_cursor(broker: &Broker, partition: PartitionIndex) -> Result<MarkerCu
 }
 
 fn staged(request: &TxnOffsetCommitRequest, image: &Image) -> StageOffsets {
-    let topics = request.topics.iter().filter_map(|asked| {
-        let topic = image.topic(&asked.name)?;
-        let existing = asked.partitions.iter().filter(|partition| {
+    let topics = request.topics.iter().filter_map(|requested| {
+        let topic = image.topic(&requested.name)?;
+        let existing = requested.partitions.iter().filter(|partition| {
             topic.partition(PartitionIndex(partition.partition_index)).is_some()
         });
         let partitions = existing.map(|partition| CommitPartition {

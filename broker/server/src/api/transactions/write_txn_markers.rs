@@ -51,7 +51,7 @@ impl Api for WriteTxnMarkersRequest {
 
     /// Brokers write markers to end transactions. Administrators write them to abort hanging transactions (KIP-664).
     fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
-        gate.rights.require_or_cluster(
+        gate.permissions.require_or_cluster(
             Operation::ClusterAction,
             ResourceType::Cluster,
             CLUSTER_NAME,
@@ -144,7 +144,7 @@ fn append(
         ProduceError::Append(error) => broker.partitions.append_failed(&hosted, &error),
     })?;
     if let Some(awaited) = produced.awaited {
-        broker.partitions.flush_queue.ask(&hosted);
+        broker.partitions.flush_queue.enqueue(&hosted);
         pending.push(hosted, awaited, place);
     }
     Ok(())

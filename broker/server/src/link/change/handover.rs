@@ -42,7 +42,7 @@ impl Scope {
         }
         let (from, to) = self.sides(direction);
         // A periodic round that began before the logs were equal could overwrite the final offsets with older ones.
-        self.ask_all(&PeerRequest::AwaitOffsets(self.change.link.clone())).await?;
+        self.call_all(&PeerRequest::AwaitOffsets(self.change.link.clone())).await?;
         let moves = self.moves_coordinators();
         let partitions = match moves {
             true => linked_partitions(&self.broker, &self.change.link, |state| {

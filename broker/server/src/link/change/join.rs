@@ -6,7 +6,7 @@ use std::time::Duration;
 use client::Error;
 use client::admin::{ConfigEntry, ListedTransaction, Resource};
 use config::selects_old_format;
-use engine::controller::{ChangeLinkState, Refusal};
+use engine::controller::{ApiError, ChangeLinkState};
 use engine::switch::list;
 use protocol::ErrorCode;
 use protocol::ids::TopicPartition;
@@ -25,7 +25,7 @@ use crate::node::links::switching::RELAY_PREFIX;
 const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(20);
 const PROPAGATION_BACKOFF: Duration = Duration::from_millis(500);
 
-pub(super) async fn join(scope: Scope) -> Result<Vec<LinkCheck>, Refusal> {
+pub(super) async fn join(scope: Scope) -> Result<Vec<LinkCheck>, ApiError> {
     let producer_ids_from = scope.producer_ids_from().await.map_err(unavailable)?;
     let mut checks = vec![source_formats(&scope).await.map_err(unavailable)?];
     if scope.moves_coordinators() {
@@ -35,7 +35,7 @@ pub(super) async fn join(scope: Scope) -> Result<Vec<LinkCheck>, Refusal> {
     apply(&scope, ChangeLinkState { producer_ids_from, ..request }, checks).await
 }
 
-pub(super) async fn leave(scope: Scope) -> Result<Vec<LinkCheck>, Refusal> {
+pub(super) async fn leave(scope: Scope) -> Result<Vec<LinkCheck>, ApiError> {
     let mut checks = Vec::new();
     if scope.moves_coordinators() && !scope.change.force {
         let groups = active_groups(&scope.there, &scope.source).await.map_err(unavailable)?;
@@ -86,7 +86,7 @@ async fn local_clients(scope: &Scope) -> Result<Vec<LinkCheck>, Error> {
 }
 
 /// Checks that a switch back takes no group or transactional id away from topics that stay here.
-pub(super) async fn check_switch_back(scope: &Scope) -> Result<Vec<LinkCheck>, Refusal> {
+pub(super) async fn check_switch_back(scope: &Scope) -> Result<Vec<LinkCheck>, ApiError> {
     let switched =
         linked_partitions(&scope.broker, &scope.change.link, |it| it == LinkState::Switched);
     let known = match switched.len() > scope.partitions().len() {
@@ -128,7 +128,7 @@ async fn apply(
     scope: &Scope,
     request: ChangeLinkState,
     checks: Vec<LinkCheck>,
-) -> Result<Vec<LinkCheck>, Refusal> {
+) -> Result<Vec<LinkCheck>, ApiError> {
     if !scope.change.dry_run && checks.iter().all(|check| check.passed) {
         let (topics, state) = (request.topics.len(), request.to);
         scope.broker.controller.submit(request).await??;
@@ -146,7 +146,7 @@ async fn await_brokers(scope: &Scope) {
     }
     let request = PeerRequest::Report(Report { topics, drains: false });
     let confirming = async {
-        while scope.ask_all(&request).await.is_err() {
+        while scope.call_all(&request).await.is_err() {
             sleep(PROPAGATION_BACKOFF).await;
         }
     };
@@ -159,6 +159,6 @@ async fn await_brokers(scope: &Scope) {
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "it is passed to `map_err`")]
-fn unavailable(error: Error) -> Refusal {
-    Refusal::new(ErrorCode::BrokerNotAvailable, format!("cannot run the checks: {error}"))
+fn unavailable(error: Error) -> ApiError {
+    ApiError::new(ErrorCode::BrokerNotAvailable, format!("cannot run the checks: {error}"))
 }

@@ -35,7 +35,7 @@ impl Scope {
         let mut groups = groups.map_err(|error| format!("cannot describe the groups: {error}"))?;
         let to_source = direction == Direction::Back;
         groups.retain(|group| to_source || group.members.iter().all(is_relayed));
-        self.ask_all(&PeerRequest::Announce((groups.iter().map(moving).collect(), to_source)))
+        self.call_all(&PeerRequest::Announce((groups.iter().map(moving).collect(), to_source)))
             .await?;
         Ok(groups)
     }

@@ -11,7 +11,7 @@ mod switch;
 
 use std::sync::Arc;
 
-use engine::controller::{FinishLink, Refusal};
+use engine::controller::{ApiError, FinishLink};
 use engine::switch::Direction;
 use protocol::ErrorCode;
 use protocol::link::{LinkAction, LinkChange, LinkCheck};
@@ -23,7 +23,7 @@ use crate::node::Broker;
 pub(super) async fn run(
     broker: &Arc<Broker>,
     change: LinkChange,
-) -> Result<Vec<LinkCheck>, Refusal> {
+) -> Result<Vec<LinkCheck>, ApiError> {
     if change.fence && change.action != LinkAction::Switch {
         return Err(invalid(format!("only a switch can fence the source, not {}", change.action)));
     }
@@ -43,10 +43,10 @@ pub(super) async fn run(
     }
     // The switch has its own task, so that it ends its hold even if the operator disconnects.
     let switched = tokio::spawn(switch::run(scope, direction)).await;
-    switched.map_err(|error| Refusal::new(ErrorCode::UnknownServerError, error.to_string()))
+    switched.map_err(|error| ApiError::new(ErrorCode::UnknownServerError, error.to_string()))
 }
 
-async fn finish(broker: &Broker, change: LinkChange) -> Result<(), Refusal> {
+async fn finish(broker: &Broker, change: LinkChange) -> Result<(), ApiError> {
     let LinkChange { link, topics, dry_run, force, .. } = change;
     if !topics.is_empty() {
         return Err(invalid("a link is finished as a whole; do not name any topics".into()));
@@ -64,6 +64,6 @@ fn check(condition: &str, problem: Option<String>) -> LinkCheck {
     }
 }
 
-fn invalid(message: String) -> Refusal {
-    Refusal::new(ErrorCode::InvalidRequest, message)
+fn invalid(message: String) -> ApiError {
+    ApiError::new(ErrorCode::InvalidRequest, message)
 }

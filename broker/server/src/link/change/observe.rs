@@ -50,7 +50,7 @@ impl Scope {
     ) -> Result<BTreeMap<TopicPartition, Progress>, String> {
         let image = self.broker.image();
         let request = PeerRequest::Report(Report { topics: self.versions(|_| true), drains });
-        let replies = self.ask_all(&request).await?;
+        let replies = self.call_all(&request).await?;
         let mut all = BTreeMap::new();
         for (id, reported) in replies {
             for progress in reported {

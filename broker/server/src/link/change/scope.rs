@@ -7,7 +7,7 @@ use std::time::Duration;
 use client::admin::Admin;
 use client::platform::Clock;
 use client::{Address, Cluster, ClusterOptions};
-use engine::controller::{ChangeLinkState, Refusal};
+use engine::controller::{ApiError, ChangeLinkState};
 use engine::metadata::{Image, LinkedTopic, Topic};
 use engine::switch::{Direction, Place, Progress};
 use futures::future::join_all;
@@ -44,7 +44,7 @@ pub(super) struct Scope {
 
 impl Scope {
     /// Selects the topics, and rejects a change that their states do not allow.
-    pub(super) fn new(broker: &Arc<Broker>, change: LinkChange) -> Result<Self, Refusal> {
+    pub(super) fn new(broker: &Arc<Broker>, change: LinkChange) -> Result<Self, ApiError> {
         let (source, image) = (broker.link_source(&change.link)?, broker.image());
         let topics = select(&change, &image)?;
         let selected: BTreeSet<TopicId> = topics.iter().map(|(topic, _)| topic.id).collect();
@@ -85,7 +85,7 @@ impl Scope {
     }
 
     /// Sends a request to the active brokers, and to those that were fenced during the change, which may not know it yet.
-    pub(super) async fn ask_all(
+    pub(super) async fn call_all(
         &self,
         request: &PeerRequest,
     ) -> Result<Vec<(NodeId, Vec<Progress>)>, String> {
@@ -189,7 +189,7 @@ fn partitions_of(topic: &Topic) -> Vec<TopicPartition> {
 }
 
 /// Returns the named topics or, if there are no names, all topics that the action applies to.
-fn select(change: &LinkChange, image: &Image) -> Result<Vec<(Arc<Topic>, LinkedTopic)>, Refusal> {
+fn select(change: &LinkChange, image: &Image) -> Result<Vec<(Arc<Topic>, LinkedTopic)>, ApiError> {
     let LinkChange { link, action, .. } = change;
     let applies = |state: LinkState| match action {
         LinkAction::Join => state == LinkState::Copying,

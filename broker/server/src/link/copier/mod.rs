@@ -16,7 +16,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use client::Cluster;
-use engine::controller::{RaiseLeaderEpochs, Refusal};
+use engine::controller::{ApiError, RaiseLeaderEpochs};
 use engine::partition::CopyPosition;
 use protocol::ids::{LeaderEpoch, NodeId, TopicId};
 use tokio::sync::watch;
@@ -24,7 +24,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::node::Broker;
 use crate::node::links::LinkSource;
-use crate::node::partitions::hosted::Hosted;
+use crate::node::partitions::hosted::HostedPartition;
 use crate::node::replication::following::Key;
 use crate::telemetry::choices::LinkTask;
 
@@ -43,7 +43,7 @@ pub(super) type Assignment = Arc<Vec<Assigned>>;
 /// A partition to copy.
 #[derive(Clone, Debug)]
 pub(super) struct Assigned {
-    pub(super) hosted: Arc<Hosted>,
+    pub(super) hosted: Arc<HostedPartition>,
     /// The topic id at the source; [`TopicId::ZERO`] if it has none.
     pub(super) source_id: TopicId,
     /// The leader epoch at the source.
@@ -168,7 +168,7 @@ impl Copier {
     async fn raise(&mut self, partitions: Vec<(Key, LeaderEpoch)>) {
         let request = RaiseLeaderEpochs { partitions: partitions.clone() };
         let raised = self.broker.controller.submit(request).await;
-        if let Err(refusal) = raised.unwrap_or_else(|error| Err(Refusal::from(error))) {
+        if let Err(refusal) = raised.unwrap_or_else(|error| Err(ApiError::from(error))) {
             for (key, _) in partitions {
                 self.fail(key, format!("cannot raise the leader epoch: {}", refusal.message));
             }

@@ -13,10 +13,10 @@ use protocol::ids::{LeaderEpoch, Offset, TopicPartition};
 use storage::log::ReadLimits;
 
 use super::{Copier, Failure, Position, temporary};
-use crate::node::partitions::hosted::Hosted;
+use crate::node::partitions::hosted::HostedPartition;
 
 /// Returns the end of the source's log, if that log is a prefix of the one here.
-pub(super) async fn locate(copier: &Copier, hosted: &Hosted) -> Result<Position, Failure> {
+pub(super) async fn locate(copier: &Copier, hosted: &HostedPartition) -> Result<Position, Failure> {
     let (broker, cluster, of) = (&copier.broker, &copier.cluster, &hosted.id);
     let own_epoch = copier.own_epoch(hosted)?;
     let view = cluster.refresh(TopicSelection::one(&of.topic)).await?;

@@ -21,7 +21,7 @@ use tokio::time::{Instant, sleep, timeout};
 use self::locate::locate;
 use crate::node::Broker;
 use crate::node::links::LinkSource;
-use crate::node::partitions::hosted::Hosted;
+use crate::node::partitions::hosted::HostedPartition;
 use crate::node::replication::following::Key;
 use crate::telemetry::choices::LinkTask;
 
@@ -158,7 +158,7 @@ impl Copier {
         }
     }
 
-    fn note(&mut self, hosted: &Hosted, result: Result<Position, Failure>) {
+    fn note(&mut self, hosted: &HostedPartition, result: Result<Position, Failure>) {
         self.source.metrics.errors.of(LinkTask::CopyBack).add(u64::from(result.is_err()));
         match result {
             Ok(position) => {
@@ -177,7 +177,7 @@ impl Copier {
     }
 
     /// Forgets the positions that the source no longer confirms.
-    async fn check_ends(&mut self, led: &[(Arc<Hosted>, Offset)]) {
+    async fn check_ends(&mut self, led: &[(Arc<HostedPartition>, Offset)]) {
         let (mut questions, mut expected) = (BTreeMap::new(), BTreeMap::new());
         for (hosted, _) in led {
             if let Some(Cursor::At(at)) = self.cursors.get(&hosted.key()) {
@@ -199,7 +199,7 @@ impl Copier {
 
     /// Returns the switched partitions that this broker leads, each with the offset up to which a power failure loses nothing here.
     /// The source must not get records beyond it.
-    fn led_partitions(&self) -> Vec<(Arc<Hosted>, Offset)> {
+    fn led_partitions(&self) -> Vec<(Arc<HostedPartition>, Offset)> {
         let (image, registry) = (self.broker.image(), self.broker.partitions.registry.topics());
         let linked = image.links().topics_of(&self.source.spec.name);
         let switched = linked.filter(|(_, linked)| !linked.state.is_copy());
@@ -215,7 +215,7 @@ impl Copier {
     }
 
     /// Returns this broker's leader epoch in a partition. Fails if another broker may be leading it, and copying the same batches.
-    fn own_epoch(&self, hosted: &Hosted) -> Result<LeaderEpoch, Failure> {
+    fn own_epoch(&self, hosted: &HostedPartition) -> Result<LeaderEpoch, Failure> {
         if self.broker.peers.may_be_fenced() {
             return Err(temporary("this broker cannot reach a controller"));
         }
@@ -225,7 +225,7 @@ impl Copier {
     /// Reads batches, beginning with the one that contains an offset or else the next. Returns none if the offset is outside the log.
     async fn read(
         &self,
-        hosted: &Hosted,
+        hosted: &HostedPartition,
         from: Offset,
         limits: ReadLimits,
     ) -> Result<Vec<RecordBatch>, Failure> {

@@ -21,7 +21,7 @@ use protocol::messages::{ProduceRequest, ProduceResponse};
 use storage::log::ReadLimits;
 
 use super::{Copier, Failure, Position, temporary};
-use crate::node::partitions::hosted::Hosted;
+use crate::node::partitions::hosted::HostedPartition;
 
 /// The maximum number of batches in a window.
 const BATCHES_MAX: usize = 64;
@@ -38,7 +38,7 @@ const BY_NAME_MAX: i16 = 12;
 
 /// Consecutive batches, of which the first begins at the end of the source's log.
 struct Window<'a> {
-    hosted: &'a Hosted,
+    hosted: &'a HostedPartition,
     at: Position,
     batches: Vec<RecordBatch>,
 }
@@ -47,8 +47,8 @@ struct Window<'a> {
 pub(super) async fn copy<'a>(
     copier: &Copier,
     leader: NodeId,
-    due: &[(&'a Hosted, Position, Offset)],
-) -> Vec<(&'a Hosted, Result<Position, Failure>)> {
+    due: &[(&'a HostedPartition, Position, Offset)],
+) -> Vec<(&'a HostedPartition, Result<Position, Failure>)> {
     let (mut results, mut left) = (Vec::new(), due.iter());
     while left.len() > 0 {
         // Connecting may take long, so it comes before `read` checks the leadership.
@@ -87,7 +87,7 @@ pub(super) async fn copy<'a>(
 /// Reads the batches of a window. It ends before a batch that cannot be copied.
 async fn read(
     copier: &Copier,
-    hosted: &Hosted,
+    hosted: &HostedPartition,
     at: Position,
     up_to: Offset,
 ) -> Result<Vec<RecordBatch>, Failure> {

@@ -16,7 +16,7 @@ use crate::node::Broker;
 
 /// The permissions of a client at the time of its request. `None` if there is neither an authorizer nor an audit log.
 #[derive(Clone, Debug)]
-pub struct Rights(Option<Arc<Checker>>);
+pub struct Permissions(Option<Arc<Checker>>);
 
 #[derive(Debug)]
 struct Checker {
@@ -36,7 +36,7 @@ pub enum Denial {
     NotAttempted,
 }
 
-impl Rights {
+impl Permissions {
     /// Returns the permissions of a client. `client` is only called if they are checked.
     pub fn new(broker: &Broker, client: impl FnOnce() -> Client) -> Self {
         let access = &broker.access;

@@ -23,7 +23,7 @@ use tokio::sync::{Notify, mpsc, oneshot};
 use tracing::error;
 
 use crate::node::partitions::flush_queue::FlushQueue;
-use crate::node::partitions::hosted::{Hosted, Partition};
+use crate::node::partitions::hosted::{HostedPartition, Partition};
 use crate::node::peers::clock_check::ClockCheck;
 use crate::telemetry::Metrics;
 
@@ -62,7 +62,7 @@ pub(crate) type Outbox<O> = mpsc::UnboundedReceiver<Outgoing<O>>;
 /// A coordinator that is driven by a task.
 #[derive(Debug)]
 pub(super) struct RunningCoordinator<M: PartitionMachine> {
-    hosted: Arc<Hosted>,
+    hosted: Arc<HostedPartition>,
     epoch: LeaderEpoch,
     clock_check: Arc<ClockCheck>,
     flush_queue: Arc<FlushQueue>,
@@ -148,7 +148,7 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
     }
 
     /// Sends a request to a coordinator. The reply comes once it is safe to send, and is an error if the coordinator is missing.
-    pub(super) fn ask_at(
+    pub(super) fn call_at(
         &self,
         coordinator: Option<Arc<RunningCoordinator<M>>>,
         input: impl FnOnce(Ticket) -> M::Input,
@@ -178,7 +178,7 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
 
     /// Starts a coordinator for a partition that this broker now leads. It is loaded in the
     /// background.
-    pub(crate) fn load(self: &Arc<Self>, hosted: &Arc<Hosted>, epoch: LeaderEpoch) {
+    pub(crate) fn load(self: &Arc<Self>, hosted: &Arc<HostedPartition>, epoch: LeaderEpoch) {
         let term = CoordinatorTerm::new(hosted.id.clone(), epoch, self.config.clone());
         let state = State { term, reply_senders: BTreeMap::new(), watched: None };
         let coordinator = Arc::new(RunningCoordinator {
@@ -259,7 +259,7 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
 
 /// Reads a whole partition. Blocks.
 fn read<M: PartitionMachine>(
-    hosted: &Hosted,
+    hosted: &HostedPartition,
     mut loader: Loader<M>,
 ) -> Result<Loader<M>, LoadError> {
     loop {
@@ -339,7 +339,7 @@ impl<M: PartitionMachine + 'static> RunningCoordinator<M> {
             if !state.watched.is_some_and(is_watched) {
                 let waker = Waker::from(Arc::clone(self));
                 state.watched = Some((end, partition.park(Watch::Acknowledged, end, waker)));
-                self.flush_queue.ask(&self.hosted);
+                self.flush_queue.enqueue(&self.hosted);
             }
         } else if partition.as_ref().is_some_and(|partition| !partition.log().is_flushed()) {
             // No request waits for the records that a timer writes, such as the tombstones of expired ids.
@@ -383,7 +383,7 @@ mod tests {
 
     /// Returns the coordinator of this partition, loaded.
     fn coordinator(
-        hosted: &Arc<Hosted>,
+        hosted: &Arc<HostedPartition>,
         clock: Clock,
     ) -> Arc<RunningCoordinator<txn::Coordinator>> {
         let (epoch, config) = (LeaderEpoch(0), TransactionConfig::default());

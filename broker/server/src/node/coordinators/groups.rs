@@ -15,21 +15,21 @@ pub(crate) type Groups = CoordinatorMap<group::Coordinator>;
 impl Groups {
     /// Sends a request to its group's coordinator. The reply comes once it is safe to send. There
     /// is always a reply: if there is no coordinator, it is an error.
-    pub fn ask<A: Ask>(&self, request: A) -> impl Future<Output = A::Reply> + Send + use<A> {
+    pub fn call<A: Ask>(&self, request: A) -> impl Future<Output = A::Reply> + Send + use<A> {
         let request: Request = request.into();
         let group = request.group().expect("the request is about one group");
         let coordinator = self.of(group);
-        answer::<A>(self.ask_at(coordinator, |ticket| Input::Request(ticket, request)))
+        answer::<A>(self.call_at(coordinator, |ticket| Input::Request(ticket, request)))
     }
 
     /// Asks every coordinator for its groups.
-    pub fn ask_all(
+    pub fn call_all(
         &self,
         list: &ListGroups,
     ) -> Vec<impl Future<Output = ListGroupsReply> + Send + use<>> {
         let ask = |coordinator| {
             let request = list.clone().into();
-            let asked = self.ask_at(Some(coordinator), |ticket| Input::Request(ticket, request));
+            let asked = self.call_at(Some(coordinator), |ticket| Input::Request(ticket, request));
             answer::<ListGroups>(asked)
         };
         self.all().into_iter().map(ask).collect()
@@ -43,7 +43,7 @@ impl Groups {
     ) -> impl Future<Output = ErrorCode> + Send + use<> {
         let request = ended.into();
         answer::<EndStaged>(
-            self.ask_at(self.at(partition), |ticket| Input::Request(ticket, request)),
+            self.call_at(self.at(partition), |ticket| Input::Request(ticket, request)),
         )
     }
 }

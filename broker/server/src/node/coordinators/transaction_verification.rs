@@ -35,13 +35,13 @@ impl Broker {
             true if adds => {
                 let VerifyPartitions { id, producer, partitions } = asked;
                 let added =
-                    self.coordinators.transactions.ask(AddPartitions { id, producer, partitions });
+                    self.coordinators.transactions.call(AddPartitions { id, producer, partitions });
                 added.await.map(|()| BTreeSet::new())
             }
-            true => self.coordinators.transactions.ask(asked).await,
+            true => self.coordinators.transactions.call(asked).await,
             false => {
                 let request = to_request(&asked, adds);
-                let response = self.peers.ask(coordinator, &request, BROKER_VERSION).await;
+                let response = self.peers.call(coordinator, &request, BROKER_VERSION).await;
                 // The coordinator is down, and will soon be replaced.
                 let response = response.map_err(|_| ErrorCode::NotEnoughReplicas)?;
                 if response.error_code != 0 {

@@ -17,21 +17,24 @@ pub(crate) type Transactions = CoordinatorMap<txn::Coordinator>;
 impl Transactions {
     /// Sends a request to the coordinator of its transactional id. The future resolves once the reply is safe to send.
     /// It always resolves: if there is no coordinator, the reply is an error.
-    pub(crate) fn ask<A: Ask>(&self, request: A) -> impl Future<Output = A::Reply> + Send + use<A> {
+    pub(crate) fn call<A: Ask>(
+        &self,
+        request: A,
+    ) -> impl Future<Output = A::Reply> + Send + use<A> {
         let request: Request = request.into();
         let id = request.id().expect("the request is about one id");
         let coordinator = self.of(id);
-        answer::<A>(self.ask_at(coordinator, |ticket| Input::Request(ticket, request)))
+        answer::<A>(self.call_at(coordinator, |ticket| Input::Request(ticket, request)))
     }
 
     /// Asks every coordinator for its transactional ids.
-    pub fn ask_all(
+    pub fn call_all(
         &self,
         list: &ListTransactions,
     ) -> Vec<impl Future<Output = TransactionListing> + Send + use<>> {
         let ask = |coordinator| {
             let request = list.clone().into();
-            let asked = self.ask_at(Some(coordinator), |ticket| Input::Request(ticket, request));
+            let asked = self.call_at(Some(coordinator), |ticket| Input::Request(ticket, request));
             answer::<ListTransactions>(asked)
         };
         self.all().into_iter().map(ask).collect()

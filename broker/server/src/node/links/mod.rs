@@ -12,7 +12,7 @@ use client::cluster::{ClusterView, TopicSelection};
 use client::platform::{Clock, Connector};
 use client::{Address, Cluster, ClusterOptions, pattern};
 use config::BrokerConfig;
-use engine::controller::{Refusal, find_link};
+use engine::controller::{ApiError, find_link};
 use engine::metadata::Links;
 use parking_lot::Mutex;
 use platform::Platform;
@@ -38,7 +38,7 @@ const NOTICES_MAX: usize = 100;
 
 /// The sources of all links. It is empty until a link is used.
 #[derive(Debug)]
-pub(crate) struct Sources {
+pub(crate) struct LinkSources {
     /// The platform's own connector, without the TLS that this cluster's brokers use among themselves.
     connector: Arc<dyn Connector>,
     open: Mutex<BTreeMap<String, Arc<LinkSource>>>,
@@ -96,7 +96,7 @@ pub(crate) struct Selection {
 
 impl Broker {
     /// Returns the source of a link.
-    pub(crate) fn link_source(&self, name: &str) -> Result<Arc<LinkSource>, Refusal> {
+    pub(crate) fn link_source(&self, name: &str) -> Result<Arc<LinkSource>, ApiError> {
         // The image is read under the lock, so that a slow caller cannot bring back an older definition.
         let mut open = self.sources.open.lock();
         let image = self.image();
@@ -129,7 +129,7 @@ impl Broker {
     }
 }
 
-impl Sources {
+impl LinkSources {
     pub(crate) fn new(connector: Arc<dyn Connector>) -> Self {
         Self { connector, open: Mutex::default(), copiers: Gauge::default() }
     }
@@ -140,8 +140,8 @@ impl Sources {
         spec: LinkSpec,
         config: &BrokerConfig,
         platform: &Platform,
-    ) -> Result<LinkSource, Refusal> {
-        let invalid = |message| Refusal::new(ErrorCode::InvalidConfig, message);
+    ) -> Result<LinkSource, ApiError> {
+        let invalid = |message| ApiError::new(ErrorCode::InvalidConfig, message);
         let options = self.options(&spec, config, platform).map_err(invalid)?;
         Ok(LinkSource {
             cluster: Cluster::lazily(options),

@@ -5,7 +5,7 @@ use protocol::ids::Offset;
 use tracing::warn;
 
 use super::checkpoint_offsets::CheckpointOffsets;
-use super::hosted::Hosted;
+use super::hosted::HostedPartition;
 use crate::node::Broker;
 
 impl Broker {
@@ -61,7 +61,7 @@ impl Broker {
     }
 
     /// Records that the new log start offset is checkpointed. The leader may be waiting for this to answer a DeleteRecords request.
-    fn start_written(&self, hosted: &Hosted, start: Offset) {
+    fn start_written(&self, hosted: &HostedPartition, start: Offset) {
         let Ok(mut partition) = hosted.lock() else { return };
         partition.start_written(start);
         let following = partition.following();

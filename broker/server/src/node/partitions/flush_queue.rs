@@ -7,7 +7,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
-use super::hosted::Hosted;
+use super::hosted::HostedPartition;
 use super::wake_queue::WakeQueue;
 
 /// The work that is queued for the flushers.
@@ -17,13 +17,13 @@ pub(crate) struct FlushQueue {
     queues: Vec<DirQueue>,
     wakes: Arc<WakeQueue>,
     /// The partitions with appends that no request waits for. They are still synced soon.
-    noted: Mutex<Vec<Arc<Hosted>>>,
+    noted: Mutex<Vec<Arc<HostedPartition>>>,
 }
 
 /// The partitions of one log dir that wait for a sync.
 #[derive(Debug)]
 struct DirQueue {
-    waiting: Mutex<VecDeque<Arc<Hosted>>>,
+    waiting: Mutex<VecDeque<Arc<HostedPartition>>>,
     /// Has one permit for each waiting partition. Closed with the queue.
     count: Semaphore,
 }
@@ -37,14 +37,14 @@ impl FlushQueue {
     }
 
     /// Requests a sync of everything that the partition contains now.
-    pub(crate) fn ask(&self, hosted: &Arc<Hosted>) {
+    pub(crate) fn enqueue(&self, hosted: &Arc<HostedPartition>) {
         if hosted.ask_for_sync() {
             self.push(Arc::clone(hosted));
         }
     }
 
     /// Schedules a lazy sync for an append that no request waits for.
-    pub(crate) fn note(&self, hosted: &Arc<Hosted>) {
+    pub(crate) fn note(&self, hosted: &Arc<HostedPartition>) {
         if hosted.note_lazy_sync() {
             self.noted.lock().push(Arc::clone(hosted));
         }
@@ -55,7 +55,7 @@ impl FlushQueue {
         let noted = std::mem::take(&mut *self.noted.lock());
         for hosted in noted {
             hosted.clear_lazy_sync();
-            self.ask(&hosted);
+            self.enqueue(&hosted);
         }
     }
 
@@ -70,14 +70,14 @@ impl FlushQueue {
     }
 
     /// Adds a partition that is already marked as queued.
-    pub(crate) fn push(&self, hosted: Arc<Hosted>) {
+    pub(crate) fn push(&self, hosted: Arc<HostedPartition>) {
         let queue = &self.queues[hosted.log_dir()];
         queue.waiting.lock().push_back(hosted);
         queue.count.add_permits(1);
     }
 
     /// Waits for the next partition to sync in a log dir. Returns `None` once the queue is closed and empty.
-    pub(crate) async fn next(&self, log_dir: usize) -> Option<Arc<Hosted>> {
+    pub(crate) async fn next(&self, log_dir: usize) -> Option<Arc<HostedPartition>> {
         let queue = &self.queues[log_dir];
         // A closed semaphore gives no more permits, but the remaining partitions are still synced.
         if let Ok(permit) = queue.count.acquire().await {

@@ -25,7 +25,7 @@ pub(crate) type Partition = partition::Partition<AnyDisk, Waker>;
 
 /// One partition of this broker, as shared by all tasks.
 #[derive(Debug)]
-pub struct Hosted {
+pub struct HostedPartition {
     /// The topic's name and the partition's index.
     pub id: TopicPartition,
     /// The id of the topic, which differs if the topic is recreated.
@@ -58,7 +58,7 @@ mod flush_state {
     pub(crate) const SYNCING_AND_DIRTY: u8 = 3;
 }
 
-impl Hosted {
+impl HostedPartition {
     pub(crate) fn new(
         partition: Partition,
         log_dir: usize,
@@ -190,12 +190,12 @@ pub struct HostedTopic {
     pub config: Arc<TopicConfig>,
     pub(crate) metrics: Arc<TopicMetrics>,
     /// By partition index; `None` if it is on another broker, or not open yet.
-    pub(crate) partitions: Vec<Option<Arc<Hosted>>>,
+    pub(crate) partitions: Vec<Option<Arc<HostedPartition>>>,
 }
 
 impl HostedTopic {
     /// Returns the topic of a partition, without any partitions yet.
-    fn of(hosted: &Hosted, config: &Arc<TopicConfig>) -> Self {
+    fn of(hosted: &HostedPartition, config: &Arc<TopicConfig>) -> Self {
         Self {
             name: hosted.id.topic.clone(),
             id: hosted.topic_id,
@@ -205,7 +205,7 @@ impl HostedTopic {
         }
     }
 
-    fn put(&mut self, hosted: &Arc<Hosted>) {
+    fn put(&mut self, hosted: &Arc<HostedPartition>) {
         let index =
             usize::try_from(hosted.id.partition.get()).expect("partitions are numbered from 0");
         if self.partitions.len() <= index {
@@ -215,7 +215,7 @@ impl HostedTopic {
     }
 
     /// Returns the partition, if this broker hosts it.
-    pub fn partition(&self, index: PartitionIndex) -> Option<&Arc<Hosted>> {
+    pub fn partition(&self, index: PartitionIndex) -> Option<&Arc<HostedPartition>> {
         self.partitions.get(usize::try_from(index.get()).ok()?)?.as_ref()
     }
 }
@@ -257,19 +257,19 @@ impl Registry {
     }
 
     /// Returns every partition, in no particular order.
-    pub fn partitions(&self) -> Vec<Arc<Hosted>> {
+    pub fn partitions(&self) -> Vec<Arc<HostedPartition>> {
         self.topics().all().flat_map(|topic| topic.partitions.iter().flatten().cloned()).collect()
     }
 
     /// Returns every partition in a log dir, in no particular order.
-    pub(crate) fn partitions_in(&self, log_dir: usize) -> Vec<Arc<Hosted>> {
+    pub(crate) fn partitions_in(&self, log_dir: usize) -> Vec<Arc<HostedPartition>> {
         let mut partitions = self.partitions();
         partitions.retain(|hosted| hosted.log_dir() == log_dir);
         partitions
     }
 
     /// Adds partitions that are now open, all at once, each with its topic's configuration.
-    pub(crate) fn add(&self, opened: &[(Arc<Hosted>, Arc<TopicConfig>)]) {
+    pub(crate) fn add(&self, opened: &[(Arc<HostedPartition>, Arc<TopicConfig>)]) {
         self.change(|topics| topics.add(opened));
     }
 
@@ -298,7 +298,7 @@ impl Registry {
 }
 
 impl Topics {
-    fn add(&mut self, opened: &[(Arc<Hosted>, Arc<TopicConfig>)]) {
+    fn add(&mut self, opened: &[(Arc<HostedPartition>, Arc<TopicConfig>)]) {
         // Each topic is copied once, however many partitions are added to it.
         let mut changed: IndexMap<TopicId, HostedTopic> = IndexMap::new();
         for (hosted, config) in opened {
@@ -318,7 +318,7 @@ impl Topics {
         if self.by_name.get(&id.topic).is_some_and(|topic| topic.id == topic_id) {
             self.by_name.swap_remove(&id.topic);
         }
-        let keep = |hosted: &Option<Arc<Hosted>>| {
+        let keep = |hosted: &Option<Arc<HostedPartition>>| {
             hosted.clone().filter(|hosted| hosted.id.partition != id.partition)
         };
         let partitions: Vec<_> = known.partitions.iter().map(keep).collect();
@@ -334,7 +334,7 @@ impl Topics {
 }
 
 #[cfg(test)]
-pub(super) mod tests {
+pub(crate) mod tests {
     use std::pin::pin;
 
     use protocol::batch::{BatchBuilder, BatchOptions};
@@ -348,7 +348,7 @@ pub(super) mod tests {
     use crate::telemetry::Metrics;
 
     /// Returns an empty partition without other replicas.
-    pub(in crate::node) fn hosted(dir: &TempDir) -> Arc<Hosted> {
+    pub(in crate::node) fn hosted(dir: &TempDir) -> Arc<HostedPartition> {
         let topic = TopicName::new("brief").expect("a legal name");
         let id = TopicPartition { topic, partition: PartitionIndex(0) };
         let opening = Opening {
@@ -368,7 +368,7 @@ pub(super) mod tests {
             engine::partition::Leadership::alone(NodeId(1), LeaderEpoch(0)),
             engine::machine::Instant::default(),
         );
-        Hosted::new(partition, 0, Metrics::default().topics.of(&id.topic))
+        HostedPartition::new(partition, 0, Metrics::default().topics.of(&id.topic))
     }
 
     /// A log dir went offline when a topic was deleted during the first sync of one of its logs:

@@ -6,7 +6,7 @@ use engine::metadata::{Image, TopicRef};
 use protocol::ErrorCode;
 use protocol::ids::{NodeId, PartitionIndex, TopicId, TopicPartition};
 
-use super::hosted::{Hosted, HostedTopic, Topics};
+use super::hosted::{HostedPartition, HostedTopic, Topics};
 use crate::node::Broker;
 
 impl Topics {
@@ -26,7 +26,7 @@ impl Broker {
         topics: &'a Topics,
         topic: TopicRef<&str>,
         index: PartitionIndex,
-    ) -> Result<&'a Arc<Hosted>, ErrorCode> {
+    ) -> Result<&'a Arc<HostedPartition>, ErrorCode> {
         let hosted = topics.topic(topic).and_then(|hosted| hosted.partition(index));
         hosted.ok_or_else(|| self.why_not_hosted(topic, index))
     }

@@ -36,7 +36,7 @@ use self::converted::ConvertedMemory;
 use self::disk_space::{DiskSpace, WriteMode};
 use self::fetch_sessions::Sessions;
 use self::flush_queue::FlushQueue;
-use self::hosted::{Hosted, Partition, Registry};
+use self::hosted::{HostedPartition, Partition, Registry};
 use self::logs::Logs;
 use self::moves::Moves;
 use self::removals::Removals;
@@ -136,7 +136,7 @@ impl Partitions {
     }
 
     /// Locks a partition for monitoring. Returns `None` if it is out of service, or if an append to a hung disk holds the lock.
-    pub fn observe<'a>(&self, hosted: &'a Hosted) -> Option<MutexGuard<'a, Partition>> {
+    pub fn observe<'a>(&self, hosted: &'a HostedPartition) -> Option<MutexGuard<'a, Partition>> {
         let wait = if self.is_responsive(hosted.log_dir()) { OBSERVE_WAIT } else { Duration::ZERO };
         hosted.lock_within(wait)?.ok()
     }
@@ -151,7 +151,7 @@ impl Partitions {
     }
 
     /// Returns the error for a failed append. If the disk has failed, its log dir goes offline.
-    pub(crate) fn append_failed(&self, hosted: &Hosted, error: &AppendError) -> ErrorCode {
+    pub(crate) fn append_failed(&self, hosted: &HostedPartition, error: &AppendError) -> ErrorCode {
         if error.is_disk_failure() {
             self.fail_log_dir(hosted.log_dir(), "append", &io::Error::other(error.to_string()));
         }
@@ -182,7 +182,7 @@ impl Partitions {
 
     /// Returns whether a follower may append to this replica. On a nearly full disk, the remaining space is reserved
     /// for offsets, metadata and deletions.
-    pub(crate) fn may_copy(&self, hosted: &Hosted) -> bool {
+    pub(crate) fn may_copy(&self, hosted: &HostedPartition) -> bool {
         self.disk_space.has_space(hosted.log_dir()) || hosted.id.topic.is_internal()
     }
 
@@ -202,7 +202,7 @@ impl Partitions {
 
     /// Returns the ranges of records that were missing on disk when their partition was opened, sorted by partition.
     pub fn lost_records(&self) -> Vec<(TopicPartition, Lost)> {
-        let lost = |hosted: Arc<Hosted>| {
+        let lost = |hosted: Arc<HostedPartition>| {
             let lost = hosted.lock().ok()?.log().lost()?;
             Some((hosted.id.clone(), lost))
         };

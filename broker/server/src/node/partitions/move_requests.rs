@@ -12,7 +12,7 @@ use tracing::{info, warn};
 use uuid::Uuid;
 
 use super::Partitions;
-use super::hosted::Hosted;
+use super::hosted::HostedPartition;
 use super::moves::PendingMove;
 
 impl Partitions {
@@ -68,7 +68,12 @@ impl Partitions {
     }
 
     /// Checks that a replica of this size can be copied to a log dir. Blocks.
-    pub(crate) fn check_move(&self, hosted: &Hosted, size: u64, target: usize) -> io::Result<()> {
+    pub(crate) fn check_move(
+        &self,
+        hosted: &HostedPartition,
+        size: u64,
+        target: usize,
+    ) -> io::Result<()> {
         if self.has_failed(hosted.log_dir()) {
             return Err(io::Error::other("its current log dir has failed"));
         }
@@ -118,7 +123,7 @@ impl Partitions {
         }
     }
 
-    fn hosted(&self, id: &TopicPartition) -> Option<Arc<Hosted>> {
+    fn hosted(&self, id: &TopicPartition) -> Option<Arc<HostedPartition>> {
         self.registry.topics().by_name(&id.topic)?.partition(id.partition).cloned()
     }
 }

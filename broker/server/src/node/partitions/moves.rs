@@ -9,7 +9,7 @@ use protocol::ids::{Offset, TopicPartition};
 use storage::dir::Move;
 use tokio::sync::Notify;
 
-use super::hosted::Hosted;
+use super::hosted::HostedPartition;
 
 /// The maximum number of replicas that do not exist yet for which a requested log dir is remembered.
 const PREFERENCES_MAX: usize = 100_000;
@@ -29,7 +29,7 @@ pub(crate) struct Moves {
 /// A move that is queued or in progress.
 #[derive(Debug)]
 pub(crate) struct PendingMove {
-    pub(crate) hosted: Arc<Hosted>,
+    pub(crate) hosted: Arc<HostedPartition>,
     /// The index of the target log dir.
     pub(crate) target: usize,
     pub(crate) folders: Move,
@@ -54,7 +54,7 @@ pub(crate) struct MoveGuard<'a> {
 
 impl Moves {
     /// Returns the move of a replica, if there is one.
-    pub(crate) fn of(&self, hosted: &Arc<Hosted>) -> Option<Arc<PendingMove>> {
+    pub(crate) fn of(&self, hosted: &Arc<HostedPartition>) -> Option<Arc<PendingMove>> {
         self.pending.lock().get(&hosted.id).filter(|one| Arc::ptr_eq(&one.hosted, hosted)).cloned()
     }
 
@@ -93,7 +93,7 @@ impl Moves {
         self.preferences.lock().remove(id)
     }
 
-    pub(super) fn add(&self, hosted: Arc<Hosted>, target: usize, folders: Move) {
+    pub(super) fn add(&self, hosted: Arc<HostedPartition>, target: usize, folders: Move) {
         assert_ne!(hosted.log_dir(), target, "a replica moves to another log dir");
         let (id, progress) = (hosted.id.clone(), Mutex::default());
         self.pending.lock().insert(id, Arc::new(PendingMove { hosted, target, folders, progress }));

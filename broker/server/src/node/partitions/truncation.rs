@@ -6,7 +6,7 @@ use std::sync::Arc;
 use engine::partition::TruncationError;
 use protocol::ids::Offset;
 
-use super::hosted::{Hosted, Partition};
+use super::hosted::{HostedPartition, Partition};
 use crate::node::Broker;
 
 /// Lowers the checkpoints of a log to its new end.
@@ -16,7 +16,7 @@ impl Broker {
     /// Runs `truncate` on a thread that may block, and returns the new log end offset. If the disk fails, its log dir goes offline.
     pub(crate) async fn truncate_log<F>(
         self: &Arc<Self>,
-        hosted: &Arc<Hosted>,
+        hosted: &Arc<HostedPartition>,
         truncate: F,
     ) -> Result<Offset, String>
     where

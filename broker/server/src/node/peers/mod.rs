@@ -150,7 +150,7 @@ impl Peers {
     }
 
     /// Sends a request to another broker, or to this one, over a connection that is shared by all requests of the same API.
-    pub(crate) async fn ask<R: client::connection::Call>(
+    pub(crate) async fn call<R: client::connection::Call>(
         &self,
         peer: NodeId,
         request: &R,

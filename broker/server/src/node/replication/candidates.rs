@@ -6,27 +6,27 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-use crate::node::partitions::hosted::Hosted;
+use crate::node::partitions::hosted::HostedPartition;
 
 /// A partition may be in the list more than once.
 #[derive(Debug, Default)]
 pub(crate) struct Candidates {
-    noted: Mutex<Vec<Arc<Hosted>>>,
+    noted: Mutex<Vec<Arc<HostedPartition>>>,
     notify: Notify,
 }
 
 impl Candidates {
-    pub(crate) fn note(&self, hosted: &Arc<Hosted>) {
+    pub(crate) fn note(&self, hosted: &Arc<HostedPartition>) {
         self.note_all([Arc::clone(hosted)]);
     }
 
-    pub(crate) fn note_all(&self, these: impl IntoIterator<Item = Arc<Hosted>>) {
+    pub(crate) fn note_all(&self, these: impl IntoIterator<Item = Arc<HostedPartition>>) {
         self.noted.lock().extend(these);
         self.notify.notify_one();
     }
 
     /// Waits until there are candidates, and takes them.
-    pub(crate) async fn next(&self) -> Vec<Arc<Hosted>> {
+    pub(crate) async fn next(&self) -> Vec<Arc<HostedPartition>> {
         loop {
             self.notify.notified().await;
             let noted = std::mem::take(&mut *self.noted.lock());

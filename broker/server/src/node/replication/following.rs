@@ -12,12 +12,12 @@ use platform::watch;
 use protocol::ids::{NodeId, PartitionIndex, TopicId};
 use tokio::sync::Notify;
 
-use crate::node::partitions::hosted::Hosted;
+use crate::node::partitions::hosted::HostedPartition;
 
 /// A partition, identified by its topic's id: a topic that is recreated has different keys.
 pub(crate) type Key = (TopicId, PartitionIndex);
 
-impl Hosted {
+impl HostedPartition {
     pub(crate) fn key(&self) -> Key {
         (self.topic_id, self.id.partition)
     }
@@ -40,7 +40,7 @@ pub(crate) struct Source {
 
 #[derive(Debug, Default)]
 struct State {
-    followed: IndexMap<Key, Arc<Hosted>>,
+    followed: IndexMap<Key, Arc<HostedPartition>>,
     /// The partitions that have changes to report to their leader.
     changed: IndexSet<Key>,
     /// The partitions that are no longer copied.
@@ -50,13 +50,13 @@ struct State {
 /// The changes that a fetcher reports to its leader.
 #[derive(Debug, Default)]
 pub(crate) struct FetchChanges {
-    pub(crate) changed: Vec<Arc<Hosted>>,
+    pub(crate) changed: Vec<Arc<HostedPartition>>,
     pub(crate) gone: Vec<Key>,
 }
 
 impl Following {
     /// Starts to replicate a partition from this leader.
-    pub(crate) fn follow(&self, leader: NodeId, hosted: &Arc<Hosted>) {
+    pub(crate) fn follow(&self, leader: NodeId, hosted: &Arc<HostedPartition>) {
         let mut sources = self.sources.lock();
         let others = sources.values().filter(|source| source.leader != leader);
         others.for_each(|source| source.forget(hosted));
@@ -68,12 +68,12 @@ impl Following {
     }
 
     /// Stops replicating a partition.
-    pub(crate) fn forget(&self, hosted: &Hosted) {
+    pub(crate) fn forget(&self, hosted: &HostedPartition) {
         self.sources.lock().values().for_each(|source| source.forget(hosted));
     }
 
     /// Records that a partition has synced more records than it has reported to its leader.
-    pub(crate) fn has_synced(&self, leader: NodeId, hosted: &Hosted) {
+    pub(crate) fn has_synced(&self, leader: NodeId, hosted: &HostedPartition) {
         if let Some(source) = self.sources.lock().get(&leader) {
             source.note(hosted.key());
             source.notify.notify_one();
@@ -81,7 +81,7 @@ impl Following {
     }
 
     /// Reports the matching partitions to their leaders again.
-    pub(crate) fn report_again(&self, predicate: impl Fn(&Hosted) -> bool) {
+    pub(crate) fn report_again(&self, predicate: impl Fn(&HostedPartition) -> bool) {
         for source in self.sources() {
             let mut state = source.state.lock();
             let State { followed, changed, .. } = &mut *state;
@@ -109,7 +109,7 @@ impl Source {
         Self { leader, state: Mutex::default(), notify: Notify::new() }
     }
 
-    fn follow(&self, hosted: &Arc<Hosted>) {
+    fn follow(&self, hosted: &Arc<HostedPartition>) {
         let mut state = self.state.lock();
         state.followed.insert(hosted.key(), Arc::clone(hosted));
         state.changed.insert(hosted.key());
@@ -117,7 +117,7 @@ impl Source {
         self.notify.notify_one();
     }
 
-    fn forget(&self, hosted: &Hosted) {
+    fn forget(&self, hosted: &HostedPartition) {
         let (mut state, key) = (self.state.lock(), hosted.key());
         if state.followed.swap_remove(&key).is_some() {
             state.changed.swap_remove(&key);
@@ -144,7 +144,7 @@ impl Source {
     }
 
     /// Returns a partition that is copied from this leader.
-    pub(crate) fn partition(&self, key: Key) -> Option<Arc<Hosted>> {
+    pub(crate) fn partition(&self, key: Key) -> Option<Arc<HostedPartition>> {
         self.state.lock().followed.get(&key).cloned()
     }
 
@@ -165,7 +165,7 @@ impl Source {
     }
 
     /// Returns whether `predicate` holds for any partition that is copied from this leader.
-    pub(crate) fn any(&self, predicate: impl Fn(&Hosted) -> bool) -> bool {
+    pub(crate) fn any(&self, predicate: impl Fn(&HostedPartition) -> bool) -> bool {
         self.state.lock().followed.values().any(|hosted| predicate(hosted))
     }
 

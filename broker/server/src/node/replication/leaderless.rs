@@ -78,7 +78,7 @@ async fn log_ends(
         DescribableLogDirTopic::default().with_topic(name).with_partitions(partitions)
     });
     let request = DescribeLogDirsRequest::default().with_topics(Some(topics.collect()));
-    let response = timeout(RESPONSE_WAIT_MAX, broker.peers.ask(peer, &request, VERSION)).await;
+    let response = timeout(RESPONSE_WAIT_MAX, broker.peers.call(peer, &request, VERSION)).await;
     let Ok(Ok(response)) = response else { return Vec::new() };
     let topics = response.results.into_iter().flat_map(|dir| dir.topics);
     let each = topics.flat_map(|topic| {

@@ -112,18 +112,18 @@ async fn a_member_of_the_consumer_protocol_commits_before_any_other_joins() {
         link.change(action).await;
 
         let waits = ErrorCode::CoordinatorLoadInProgress.code();
-        assert_eq!(client.ask(1, &newcomer).error_code, waits, "{action}");
+        assert_eq!(client.call(1, &newcomer).error_code, waits, "{action}");
         let told = wait::until_slowly("an assignment", LIMIT, || {
-            let response = client.ask(1, &heartbeat);
+            let response = client.call(1, &heartbeat);
             assert_eq!(response.error_code, 0, "{action}");
             response.assignment
         });
         assert_eq!(told.expect("in time").topic_partitions.len(), 0, "{action}");
         assert_eq!(commit(&mut client, joined.member_epoch, offset), 0, "{action}");
         let released = heartbeat.clone().with_topic_partitions(Some(Vec::new()));
-        assert_eq!(client.ask(1, &released).error_code, 0, "{action}");
+        assert_eq!(client.call(1, &released).error_code, 0, "{action}");
 
-        assert_eq!(client.ask(1, &heartbeat).error_code, ErrorCode::UnknownMemberId.code());
+        assert_eq!(client.call(1, &heartbeat).error_code, ErrorCode::UnknownMemberId.code());
         assert_ne!(commit(&mut client, joined.member_epoch, 0), 0, "it owns nothing any more");
         assert_eq!(link.committed(&link.here).await, Some(offset), "{action}");
     }
@@ -140,5 +140,5 @@ fn commit(client: &mut RawClient, epoch: i32, offset: i64) -> i16 {
         .with_member_id("raw".into())
         .with_generation_id_or_member_epoch(epoch)
         .with_topics(vec![topic]);
-    client.ask(9, &request).topics[0].partitions[0].error_code
+    client.call(9, &request).topics[0].partitions[0].error_code
 }

@@ -19,7 +19,7 @@ async fn message_sets_are_converted_and_forwarded_to_the_source() {
     let set = set.expect("a valid batch").messages;
     let mut write = |version: i16, records: &[u8]| {
         request.topic_data[0].partition_data[0].records = Some(records.to_vec().into());
-        let response = client.ask(version, &request);
+        let response = client.call(version, &request);
         let result = &response.responses[0].partition_responses[0];
         (result.error_code, result.base_offset)
     };

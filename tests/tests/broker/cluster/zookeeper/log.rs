@@ -3,8 +3,8 @@
 use client::admin::{ConfigChange, Resource};
 use protocol::ErrorCode;
 use protocol::batch::{BatchBuilder, BatchOptions};
+use protocol::codec::encode_request;
 use protocol::ids::{Offset, TimestampMs, TopicName};
-use protocol::message::encode_request;
 use protocol::messages::metadata_request::MetadataRequestTopic;
 use protocol::messages::{self, MetadataRequest, ProduceRequest};
 use sapwood_tests::process::{Sapwood, run_sapwood, wait};
@@ -33,7 +33,7 @@ async fn clients_cannot_create_write_shorten_or_reconfigure_the_log_by_accident(
     let broker = broker();
     let named = MetadataRequestTopic::default().with_name(Some(messages::TopicName(LOG.into())));
     let request = MetadataRequest::default().with_topics(Some(vec![named]));
-    let response = RawClient::connect(broker.address()).ask(1, &request);
+    let response = RawClient::connect(broker.address()).call(1, &request);
     assert_eq!(response.topics[0].error_code, ErrorCode::UnknownTopicOrPartition.code());
 
     ZkClient::to(&broker).create("/a", "kept", 0).expect("a node");

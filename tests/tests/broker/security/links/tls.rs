@@ -88,7 +88,7 @@ fn a_link_copies_over_tls_only_if_it_trusts_the_authority_of_the_source() {
     };
     let request = DescribeClusterRequest::default()
         .with_unknown_tagged_field(TAG, encoded(&LinkRequest::Create(with_file)));
-    let refused = RawClient::connect(here.address()).ask(0, &request).error_message;
+    let refused = RawClient::connect(here.address()).call(0, &request).error_message;
     assert!(refused.is_some_and(|why| why.as_str().contains("cannot have ssl.keystore.location")));
 }
 

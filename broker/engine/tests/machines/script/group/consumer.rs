@@ -9,7 +9,7 @@ use protocol::consumer::Assignment;
 use protocol::ids::{TopicName, TopicPartition};
 use sapwood_engine::group::consumer::{PartitionSet, TopicIdPartition};
 use sapwood_engine::group::records::{Current, Fact, MemberState, Subscription};
-use sapwood_engine::group::{ConsumerHeartbeat, ConsumerHeartbeatReply, InstanceId, Refused};
+use sapwood_engine::group::{ApiError, ConsumerHeartbeat, ConsumerHeartbeatReply, InstanceId};
 
 use super::super::Command;
 use super::{Scenario, duration, partition_name};
@@ -62,7 +62,7 @@ impl Scenario {
             classic: None,
         };
         self.clients.insert(who.clone(), client);
-        self.ask(&who, heartbeat)
+        self.call(&who, heartbeat)
     }
 
     /// The topics that match a pattern like `lo.*`.
@@ -72,7 +72,11 @@ impl Scenario {
     }
 
     /// Updates the member's epoch. An error resets the epoch to 0, so that the member rejoins.
-    pub(super) fn has_heard(&mut self, who: &str, reply: &Result<ConsumerHeartbeatReply, Refused>) {
+    pub(super) fn has_heard(
+        &mut self,
+        who: &str,
+        reply: &Result<ConsumerHeartbeatReply, ApiError>,
+    ) {
         let client = self.clients.entry(who.to_owned()).or_default();
         client.generation = reply.as_ref().map_or(0, |reply| reply.epoch);
     }
@@ -104,9 +108,9 @@ pub(super) fn shown_share(share: &Bytes) -> Option<String> {
     Some(names.join("+"))
 }
 
-pub(super) fn shown_heartbeat(reply: &Result<ConsumerHeartbeatReply, Refused>) -> String {
+pub(super) fn shown_heartbeat(reply: &Result<ConsumerHeartbeatReply, ApiError>) -> String {
     match reply {
-        Err(refused) => format!("heartbeat {}", refused.error.name()),
+        Err(refused) => format!("heartbeat {}", refused.code.name()),
         Ok(ConsumerHeartbeatReply { epoch, assigned, stale_pattern, .. }) => {
             let told = assigned.as_ref().map(|places| format!(", reads {}", shown(places)));
             let stale = stale_pattern.as_ref().map(|pattern| format!(", {pattern} is stale"));

@@ -20,7 +20,7 @@ use storage::disk::AnyDisk;
 
 use super::{Attempt, FetchContext};
 use crate::node::Broker;
-use crate::node::partitions::hosted::{Hosted, Partition, Topics};
+use crate::node::partitions::hosted::{HostedPartition, Partition, Topics};
 
 /// The first version whose consumers rotate their partitions, so that each one gets to be first in a response (KIP-74).
 const ROTATES_SINCE: i16 = 3;
@@ -58,7 +58,7 @@ impl FetchContext {
     pub(super) fn fetch_to_convert(
         &self,
         topics: &Topics,
-        hosted: &Hosted,
+        hosted: &HostedPartition,
         partition: &Partition,
         fetch: &Fetch,
     ) -> Result<Fetched<AnyDisk>, ErrorCode> {

@@ -40,7 +40,7 @@ use super::leader_hints;
 use crate::api::meter::Meter;
 use crate::api::prelude::*;
 use crate::node::Broker;
-use crate::node::partitions::hosted::{Hosted, Partition, Topics};
+use crate::node::partitions::hosted::{HostedPartition, Partition, Topics};
 use crate::node::partitions::signal::Signal;
 
 /// Fetches with at most this many partitions are not deduplicated: reading a partition twice is cheaper than the check.
@@ -70,9 +70,11 @@ impl Api for FetchRequest {
     fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
         match self.replica_id.0 < 0 && self.replica_state.replica_id.0 < 0 {
             true => Ok(()),
-            false => {
-                gate.rights.require(Operation::ClusterAction, ResourceType::Cluster, CLUSTER_NAME)
-            }
+            false => gate.permissions.require(
+                Operation::ClusterAction,
+                ResourceType::Cluster,
+                CLUSTER_NAME,
+            ),
         }
     }
 
@@ -85,7 +87,7 @@ impl Api for FetchRequest {
         let limits = limits(&request, reader, version, call.broker);
         let rack_peers = rack_peers(&request, reader, version, call.broker);
         let wait = duration(request.max_wait_ms);
-        let mut readable = Readable::new(&call.rights, reader);
+        let mut readable = Readable::new(&call.permissions, reader);
         let mut session = session_request(request, version, reader, call.peer.principal());
         // A session uses memory and a cache slot, so it is kept only if all topics are valid and the client may read them.
         session.may_keep = session
@@ -202,7 +204,7 @@ impl FetchContext {
     fn read(
         &self,
         topics: &Topics,
-        hosted: Result<&Arc<Hosted>, ErrorCode>,
+        hosted: Result<&Arc<HostedPartition>, ErrorCode>,
         wanted: &PartitionRequest,
         pass: &mut FetchPass,
     ) -> Result<Records, ErrorCode> {
@@ -260,7 +262,7 @@ impl FetchContext {
     }
 
     /// Returns the follower's id if the fetch comes from a follower, and this broker's replica is throttled as a leader.
-    fn throttled_follower(&self, topics: &Topics, hosted: &Hosted) -> Option<NodeId> {
+    fn throttled_follower(&self, topics: &Topics, hosted: &HostedPartition) -> Option<NodeId> {
         let Reader::Replica { id: follower, .. } = self.limits.reader else { return None };
         if self.broker.config().replication.leader_replication_throttled_rate == i64::MAX {
             return None;
@@ -354,7 +356,7 @@ impl FetchContext {
 /// The partitions that a fetch is parked on. Dropping this unparks the fetch, either when the wait
 /// ends or when the client disconnects and the fetch is no longer polled.
 #[derive(Default)]
-struct Parked(Vec<(Arc<Hosted>, WaiterId)>);
+struct Parked(Vec<(Arc<HostedPartition>, WaiterId)>);
 
 impl Drop for Parked {
     fn drop(&mut self) {

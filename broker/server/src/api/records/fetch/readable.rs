@@ -7,29 +7,29 @@ use protocol::ErrorCode;
 use protocol::acl::Operation;
 use uuid::Uuid;
 
-use crate::node::access::permissions::{Denial, Rights};
+use crate::node::access::permissions::{Denial, Permissions};
 use crate::node::partitions::fetch_sessions::TopicKey;
 
 /// Authorizes each topic once per request, however many partitions it has and however often a waiting fetch reads them.
 pub(super) struct Readable {
     /// `None` if there is nothing to check.
-    rights: Option<Rights>,
+    permissions: Option<Permissions>,
     checked: HashMap<TopicKey, Result<(), Denial>>,
 }
 
 impl Readable {
     /// Followers need no per-topic permissions. They were authorized when their request arrived.
-    pub(super) fn new(rights: &Rights, reader: Reader) -> Self {
-        let is_checked = matches!(reader, Reader::Consumer(_)) && !rights.are_unchecked();
-        Self { rights: is_checked.then(|| rights.clone()), checked: HashMap::new() }
+    pub(super) fn new(permissions: &Permissions, reader: Reader) -> Self {
+        let is_checked = matches!(reader, Reader::Consumer(_)) && !permissions.are_unchecked();
+        Self { permissions: is_checked.then(|| permissions.clone()), checked: HashMap::new() }
     }
 
     /// Checks a topic before it is looked up, so that the error does not reveal whether it exists.
     pub(super) fn check(&mut self, topic: &TopicKey) -> Result<(), ErrorCode> {
-        let Some(rights) = &self.rights else { return Ok(()) };
+        let Some(permissions) = &self.permissions else { return Ok(()) };
         let checked = self.checked.entry(topic.clone()).or_insert_with(|| match topic {
-            TopicKey::Name(name) => rights.require_topic(Operation::Read, name, Uuid::nil()),
-            TopicKey::Id(id) => rights.require_topic(Operation::Read, "", id.0),
+            TopicKey::Name(name) => permissions.require_topic(Operation::Read, name, Uuid::nil()),
+            TopicKey::Id(id) => permissions.require_topic(Operation::Read, "", id.0),
         });
         checked.map_err(Denial::code)
     }

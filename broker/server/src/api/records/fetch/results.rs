@@ -13,7 +13,7 @@ use storage::log::{AbortedSearch, ReadPlan};
 use storage::segment::txn_index::AbortedTransaction;
 
 use crate::node::partitions::fetch_sessions::Key;
-use crate::node::partitions::hosted::Hosted;
+use crate::node::partitions::hosted::HostedPartition;
 
 /// The result for one partition.
 pub(super) struct PartitionResult {
@@ -24,7 +24,7 @@ pub(super) struct PartitionResult {
 
 /// The records of one partition, in memory or still to be read.
 pub(super) struct Records {
-    pub(super) hosted: Arc<Hosted>,
+    pub(super) hosted: Arc<HostedPartition>,
     pub(super) offsets: Offsets,
     pub(super) diverging: Option<(LeaderEpoch, Offset)>,
     /// True if a follower should flush the records to disk at once.

@@ -38,8 +38,8 @@ use super::writer::Writer;
 use crate::api::meter::Meter;
 use crate::api::prelude::*;
 use crate::node::Broker;
-use crate::node::access::permissions::Rights;
-use crate::node::partitions::hosted::{Hosted, HostedTopic};
+use crate::node::access::permissions::Permissions;
+use crate::node::partitions::hosted::{HostedPartition, HostedTopic};
 use crate::node::partitions::topic::produce_rules;
 
 impl Api for ProduceRequest {
@@ -61,14 +61,14 @@ impl Api for ProduceRequest {
 
     fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
         if let Some(id) = &self.transactional_id {
-            gate.rights.require(Operation::Write, ResourceType::TransactionalId, id)?;
+            gate.permissions.require(Operation::Write, ResourceType::TransactionalId, id)?;
         }
-        let check = |rights: &Rights, topic: &TopicProduceData| {
-            rights.require_topic(Operation::Write, &topic.name, topic.topic_id)
+        let check = |permissions: &Permissions, topic: &TopicProduceData| {
+            permissions.require_topic(Operation::Write, &topic.name, topic.topic_id)
         };
         if self.acks == 0 {
             // There is no response in which to report per-topic errors.
-            return self.topic_data.iter().try_for_each(|topic| check(gate.rights, topic));
+            return self.topic_data.iter().try_for_each(|topic| check(gate.permissions, topic));
         }
         gate.each(self, |request| &mut request.topic_data, check);
         Ok(())
@@ -131,8 +131,8 @@ fn validate_and_append(
     }
     Stage::Running(Box::pin(async move {
         let broker = Arc::clone(&context.broker);
-        if let Some(asked) = unverified {
-            context.verify(asked, &mut topics).await;
+        if let Some(requested) = unverified {
+            context.verify(requested, &mut topics).await;
         }
         if topics.iter().all(AcceptedTopic::is_validated) {
             return context.append(topics);
@@ -173,7 +173,7 @@ struct AcceptedTopic {
 
 /// Valid records for an existing partition.
 struct Accepted {
-    hosted: Arc<Hosted>,
+    hosted: Arc<HostedPartition>,
     records: Records,
     /// The partition's position in its sequence of transaction markers, saved before asking the coordinator to verify the transaction.
     /// The append uses it to detect whether the transaction has ended in the meantime. Holds an error if the verification failed.
@@ -347,7 +347,7 @@ impl ProduceContext {
         }
         match awaited {
             Some(awaited) => {
-                broker.partitions.flush_queue.ask(&hosted);
+                broker.partitions.flush_queue.enqueue(&hosted);
                 pending.push(hosted, awaited, place);
             }
             None if wants_sync => broker.partitions.flush_queue.note(&hosted),

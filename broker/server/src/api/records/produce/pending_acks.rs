@@ -11,7 +11,7 @@ use protocol::messages::ProduceResponse;
 use tokio::time::Instant;
 
 use crate::node::Broker;
-use crate::node::partitions::hosted::Hosted;
+use crate::node::partitions::hosted::HostedPartition;
 use crate::node::partitions::signal::Signal;
 
 /// The interval at which the broker checks whether it is cut off from the cluster. In-sync replicas normally respond in milliseconds.
@@ -26,7 +26,7 @@ pub(in crate::api) struct PendingAcks {
 }
 
 struct PendingAck {
-    hosted: Arc<Hosted>,
+    hosted: Arc<HostedPartition>,
     awaited: Awaited,
     /// The position of its result in the response: topic, partition.
     place: (usize, usize),
@@ -60,7 +60,7 @@ impl PendingAcks {
     /// Adds a partition that has not acknowledged yet. [`Self::waker`] must already be registered with it.
     pub(in crate::api) fn push(
         &mut self,
-        hosted: Arc<Hosted>,
+        hosted: Arc<HostedPartition>,
         awaited: Awaited,
         place: (usize, usize),
     ) {

@@ -8,7 +8,7 @@ use storage::checkpoint::Checkpoint;
 
 use super::{Dir, FoundLog, Logs};
 use crate::node::partitions::checkpoint_offsets::CheckpointOffsets;
-use crate::node::partitions::hosted::Hosted;
+use crate::node::partitions::hosted::HostedPartition;
 
 /// The order in which checkpoints are written. The log start offset comes first: without it, deleted records below the
 /// recovery point would count as lost.
@@ -101,7 +101,7 @@ impl Logs {
     }
 
     /// Locks the checkpoints of the dir that contains a partition. The partition stays in that dir until the guard is dropped.
-    pub(crate) fn lock_checkpoints_of(&self, hosted: &Hosted) -> CheckpointGuard<'_> {
+    pub(crate) fn lock_checkpoints_of(&self, hosted: &HostedPartition) -> CheckpointGuard<'_> {
         loop {
             let guard = self.lock_checkpoints(hosted.log_dir());
             if guard.log_dir == hosted.log_dir() {

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use client::address::Address;
+use protocol::codec::{self, ApiBody};
 use protocol::header::RequestHead;
-use protocol::message::{self, ApiBody};
 use protocol::messages::{
     DescribeClusterResponse, FetchResponse, FindCoordinatorResponse, MetadataResponse,
     ProduceResponse,
@@ -69,9 +69,9 @@ fn change<R: ApiBody>(
 ) -> Option<Vec<Bytes>> {
     let mut body = frame.slice(4..);
     let correlation = header::decode_correlation_id(&mut body).ok()?;
-    let mut response: R = message::decode_response(head.version, &mut body).ok()?;
+    let mut response: R = codec::decode_response(head.version, &mut body).ok()?;
     change(&mut response);
-    let encoded = message::encode_response(R::KEY, head.version, correlation, &response).ok()?;
+    let encoded = codec::encode_response(R::KEY, head.version, correlation, &response).ok()?;
     Some(encoded.into_vec())
 }
 

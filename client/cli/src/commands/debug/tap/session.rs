@@ -10,8 +10,8 @@ use bytes::{Buf, Bytes};
 use client::address::Address;
 use parking_lot::Mutex;
 use protocol::ApiKey;
+use protocol::codec;
 use protocol::header::{self, RequestHead};
-use protocol::message;
 use protocol::messages::ApiVersionsRequest;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -94,7 +94,7 @@ impl Session<'_> {
         let Ok(head) = header::decode_request_head(&mut body) else { return };
         if head.key() == Some(ApiKey::ApiVersions)
             && let Ok(request) =
-                message::decode_request::<ApiVersionsRequest>(head.version, &mut body)
+                codec::decode_request::<ApiVersionsRequest>(head.version, &mut body)
             && !request.client_software_name.is_empty()
         {
             let software =

@@ -15,13 +15,13 @@ use server::node::Broker;
 
 use super::layout::layout;
 use crate::guard::Mode;
-use crate::inquiry::{Inquiry, sentence};
+use crate::query::{ClusterQuery, sentence};
 use crate::state::Console;
 use crate::submissions::Fields;
 
 /// The context of one request for a page, which queries the cluster on behalf of its user.
 #[derive(Debug)]
-pub(super) struct Visit {
+pub(super) struct PageContext {
     pub(super) console: Console,
     pub(super) broker: Arc<Broker>,
     pub(super) user: Impersonation,
@@ -34,24 +34,24 @@ pub(super) struct Visit {
 
 /// A page that says why a request cannot be served.
 #[derive(Debug)]
-pub(super) struct Refusal(pub(super) StatusCode, pub(super) String);
+pub(super) struct PageError(pub(super) StatusCode, pub(super) String);
 
-impl FromRequestParts<Console> for Visit {
-    type Rejection = Refusal;
+impl FromRequestParts<Console> for PageContext {
+    type Rejection = PageError;
 
-    async fn from_request_parts(parts: &mut Parts, console: &Console) -> Result<Self, Refusal> {
+    async fn from_request_parts(parts: &mut Parts, console: &Console) -> Result<Self, PageError> {
         // The guard attaches a user only once the broker has started.
         let Some((broker, user)) =
             console.broker().zip(parts.extensions.get::<Impersonation>().cloned())
         else {
             let why = "The broker is starting. The overview shows what it is waiting for.";
-            return Err(Refusal(StatusCode::SERVICE_UNAVAILABLE, why.into()));
+            return Err(PageError(StatusCode::SERVICE_UNAVAILABLE, why.into()));
         };
         let mode = Mode::of(console, broker);
         if mode == Mode::Closed {
             let why = "This port is open to the network without a login, so this page would bypass the TLS or SASL of the broker's \
                        listeners. Enable access control lists (authorizer.class.name), or set http.listener to a loopback address.";
-            return Err(Refusal(StatusCode::FORBIDDEN, why.into()));
+            return Err(PageError(StatusCode::FORBIDDEN, why.into()));
         }
         let mut fields = Fields::parse(parts.uri.query().unwrap_or_default().as_bytes());
         let sent = parts.extensions.remove::<Fields>();
@@ -62,15 +62,15 @@ impl FromRequestParts<Console> for Visit {
     }
 }
 
-impl Visit {
+impl PageContext {
     /// Begins to ask the cluster.
-    pub(super) async fn inquire(&self) -> Result<Inquiry, Refusal> {
+    pub(super) async fn inquire(&self) -> Result<ClusterQuery, PageError> {
         let cluster = self.console.sessions.for_reading(&self.broker, &self.user);
-        Inquiry::begin(&self.broker, cluster).await.map_err(|error| {
+        ClusterQuery::begin(&self.broker, cluster).await.map_err(|error| {
             // The failure is the broker's own, whatever its error code says.
             let why =
                 format!("The console cannot use the inter-broker listener. {}", sentence(&error));
-            Refusal(StatusCode::SERVICE_UNAVAILABLE, why)
+            PageError(StatusCode::SERVICE_UNAVAILABLE, why)
         })
     }
 
@@ -84,7 +84,12 @@ impl Visit {
 }
 
 /// Renders a page below the reasons why it is incomplete. `here` is the path of the active menu entry.
-pub(super) fn with_notes(inquiry: &Inquiry, title: &str, here: &str, content: &Markup) -> Markup {
+pub(super) fn with_notes(
+    inquiry: &ClusterQuery,
+    title: &str,
+    here: &str,
+    content: &Markup,
+) -> Markup {
     let notes = inquiry.notes();
     let content = html! {
         @if !notes.is_empty() {
@@ -98,7 +103,7 @@ pub(super) fn with_notes(inquiry: &Inquiry, title: &str, here: &str, content: &M
     layout(title, here, &content)
 }
 
-impl From<client::Error> for Refusal {
+impl From<client::Error> for PageError {
     fn from(error: client::Error) -> Self {
         let status = match error.kind() {
             Kind::NotFound => StatusCode::NOT_FOUND,
@@ -112,7 +117,7 @@ impl From<client::Error> for Refusal {
     }
 }
 
-impl IntoResponse for Refusal {
+impl IntoResponse for PageError {
     fn into_response(self) -> Response {
         let Self(status, why) = self;
         let title = match status {

@@ -1,6 +1,6 @@
-//! A survey: the state of the whole cluster at one moment, from the metadata and the reports of the brokers.
+//! A snapshot: the state of the whole cluster at one moment, from the metadata and the reports of the brokers.
 //!
-//! Only an active controller fences brokers and changes leaders. Without one the metadata is out of date, so a survey also counts
+//! Only an active controller fences brokers and changes leaders. Without one the metadata is out of date, so a snapshot also counts
 //! the brokers that do not respond as down.
 
 use std::collections::BTreeMap;
@@ -13,8 +13,8 @@ use protocol::replication::required_in_sync;
 use raft::{QuorumInfo, RaftHost};
 use server::node::Broker;
 
-use super::condition::{Condition, Troubled};
-use super::observer::{Answer, Question, ask_all};
+use super::condition::{Condition, UnhealthyPartition};
+use super::observer::{PeerResponse, Question, ask_all};
 use super::report::Report;
 
 /// The time after which a voter that has not responded to the active controller counts as down.
@@ -25,8 +25,8 @@ const INLINE_PARTITIONS_MAX: usize = 1_000;
 
 /// The state of the whole cluster at one moment.
 #[derive(Debug, Default)]
-pub(crate) struct Survey {
-    /// The node that took the survey.
+pub(crate) struct ClusterSnapshot {
+    /// The node that took the snapshot.
     pub(crate) here: NodeId,
     pub(crate) taken: TimestampMs,
     pub(crate) image: Arc<Image>,
@@ -41,7 +41,7 @@ pub(crate) struct Survey {
     pub(crate) members: Vec<Member>,
     pub(crate) partitions: usize,
     /// The partitions that are not healthy: the worst first, and those of users before internal ones.
-    pub(crate) troubled: Vec<Troubled>,
+    pub(crate) troubled: Vec<UnhealthyPartition>,
 }
 
 /// A registered broker.
@@ -78,7 +78,7 @@ pub(crate) enum Status {
     Down,
 }
 
-impl Survey {
+impl ClusterSnapshot {
     /// Asks all brokers and the active controller.
     pub(crate) async fn take(broker: Arc<Broker>) -> Option<Self> {
         let (answers, quorum) = tokio::join!(
@@ -88,14 +88,18 @@ impl Survey {
         broker.blocking(move |broker| Self::of(broker, answers, quorum)).await.ok()
     }
 
-    fn of(broker: &Broker, answers: Vec<(NodeId, Answer<Report>)>, quorum: QuorumInfo) -> Self {
+    fn of(
+        broker: &Broker,
+        answers: Vec<(NodeId, PeerResponse<Report>)>,
+        quorum: QuorumInfo,
+    ) -> Self {
         let (image, controller) = (broker.image(), confirmed_leader(&quorum));
         let is_broker = broker.config().node.process_roles.broker;
         let members = answers.into_iter().filter_map(|(id, answer)| {
             let registered = image.brokers().get(id)?;
             // A node that is only a controller may lack the settings to connect to brokers.
             let may_connect = is_broker || controller.is_none() || registered.fenced;
-            let is_silent = matches!(answer, Answer::Silence) && may_connect;
+            let is_silent = matches!(answer, PeerResponse::Silence) && may_connect;
             let status = Status::of(registered, is_silent, controller.is_some());
             Some(Member::new(registered, status, answer.given()))
         });
@@ -103,7 +107,7 @@ impl Survey {
             let is_unheard = voter.heard_ago().is_none_or(|ago| ago > VOTER_SILENCE_MAX);
             (voter.id, is_unheard && controller.is_some_and(|active| active != voter.id))
         });
-        let mut survey = Self {
+        let mut snapshot = Self {
             here: broker.node_id(),
             taken: broker.date(),
             controller,
@@ -115,13 +119,13 @@ impl Survey {
             image: Arc::clone(&image),
             quorum,
         };
-        survey.date_outages();
+        snapshot.date_outages();
         for topic in image.topics().iter() {
-            survey.count_replicas(topic);
-            survey.examine(broker, topic);
+            snapshot.count_replicas(topic);
+            snapshot.examine(broker, topic);
         }
-        survey.troubled.sort_by_key(Troubled::rank);
-        survey
+        snapshot.troubled.sort_by_key(UnhealthyPartition::rank);
+        snapshot
     }
 
     /// Runs work whose cost grows with the number of partitions. In a large cluster, other tasks move to another thread meanwhile.
@@ -184,7 +188,7 @@ impl Survey {
                 .or_else(|| Condition::of_replicas(partition, required, |id| self.is_down(id)));
             let Some((condition, blamed)) = found else { continue };
             let id = TopicPartition { topic: topic.name.clone(), partition: index };
-            self.troubled.push(Troubled { id, condition, blamed });
+            self.troubled.push(UnhealthyPartition { id, condition, blamed });
         }
     }
 }

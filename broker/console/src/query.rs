@@ -34,7 +34,7 @@ pub(crate) type Offsets = BTreeMap<TopicPartition, Offset>;
 
 /// Sends the requests of one page to the cluster, within a common deadline.
 #[derive(Debug)]
-pub(crate) struct Inquiry {
+pub(crate) struct ClusterQuery {
     pub(crate) admin: Admin,
     /// The brokers that answer.
     pub(crate) reachable: BTreeSet<NodeId>,
@@ -42,7 +42,7 @@ pub(crate) struct Inquiry {
     notes: Mutex<Vec<String>>,
 }
 
-impl Inquiry {
+impl ClusterQuery {
     /// Starts the clock, and probes all brokers. Fails if not even this broker answers.
     pub(crate) async fn begin(broker: &Broker, cluster: Cluster) -> Result<Self, Error> {
         let mut inquiry = Self {
@@ -51,7 +51,7 @@ impl Inquiry {
             deadline: Instant::now() + PAGE_TIME,
             notes: Mutex::default(),
         };
-        let view = inquiry.ask(cluster.refresh(TopicSelection::Brokers)).await?;
+        let view = inquiry.call(cluster.refresh(TopicSelection::Brokers)).await?;
         let ids: Vec<NodeId> = broker.image().brokers().iter().map(|one| one.id).collect();
         let probes: Vec<_> = ids.iter().map(|id| probe(&cluster, *id)).collect();
         for (id, probed) in ids.iter().zip(join_all(probes).await) {
@@ -78,7 +78,7 @@ impl Inquiry {
     }
 
     /// Runs one step within its time limit.
-    pub(crate) async fn ask<T>(
+    pub(crate) async fn call<T>(
         &self,
         step: impl Future<Output = Result<T, Error>>,
     ) -> Result<T, Error> {
@@ -88,7 +88,7 @@ impl Inquiry {
 
     /// Like [`Self::ask`], but notes a failure.
     pub(crate) async fn get<T>(&self, step: impl Future<Output = Result<T, Error>>) -> Option<T> {
-        self.ask(step).await.inspect_err(|error| self.note(sentence(error))).ok()
+        self.call(step).await.inspect_err(|error| self.note(sentence(error))).ok()
     }
 
     /// Runs requests concurrently, as one step. Returns the results of those that succeed in time, in any order.
@@ -110,7 +110,7 @@ impl Inquiry {
 
     /// Returns a topic with its current leaders.
     pub(crate) async fn topic(&self, name: &str) -> Result<Arc<Topic>, Error> {
-        self.ask(require_topic(self.cluster(), name)).await
+        self.call(require_topic(self.cluster(), name)).await
     }
 
     /// Lists an offset of each partition that has a reachable leader. The partitions' topics must be in the cluster's view.
