@@ -28,6 +28,9 @@ impl Probe {
     /// Runs `sapwood server probe`.
     pub fn run(&self) -> ExitCode {
         super::run_with_output(|_| {
+            if !cfg!(target_os = "linux") {
+                return Err(Failure::failed("this command needs Linux's /proc to find brokers"));
+            }
             let mut brokers = brokers().peekable();
             brokers.peek().ok_or_else(|| Failure::failed("no broker is running as this user"))?;
             brokers.try_for_each(|(_, broker)| probe(&broker))
