@@ -12,6 +12,11 @@ defaults:
     shell: bash
 
 jobs:
+  checks:
+    uses: ./.github/workflows/checks.yml
+    permissions:
+      contents: read
+
   # This job runs the build scripts of dependencies, so it cannot write anything.
   build:
     runs-on: ubuntu-24.04
@@ -36,6 +41,9 @@ jobs:
             exit 1
           fi
       - name: Build
+        env:
+          HOMEPAGE: ${{ vars.HOMEPAGE || format('{0}/{1}', github.server_url, github.repository) }}
+          MAINTAINER: ${{ vars.MAINTAINER || format('{0} <{0}@users.noreply.github.com>', github.repository_owner) }}
         run: IMAGE="ghcr.io/${GITHUB_REPOSITORY,,}" SOURCE_URL="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" packaging/release
       - name: Write and read a record with each binary
         run: |
@@ -57,7 +65,7 @@ jobs:
           if-no-files-found: error
 
   publish:
-    needs: build
+    needs: [checks, build]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:
