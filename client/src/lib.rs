@@ -39,8 +39,8 @@
 //! - [`settings`]: configuration of these clients, with the property names of the Java client and librdkafka.
 //!
 //! This crate depends on tokio. Sockets, wall-clock time and randomness come from its [`platform`], so that a
-//! simulation can run it. Pure logic is kept separate and tested on its own: [`producer::batches`],
-//! [`producer::partitioner`], [`consumer::assignors`].
+//! simulation can run it. Pure logic is kept separate and tested on its own: `producer::batches`,
+//! `producer::partitioner`, [`consumer::assignors`].
 
 pub mod address;
 pub mod admin;

@@ -1,6 +1,6 @@
 //! Open files: a cache of file descriptors and memory maps, with a limit on the number of each.
 //!
-//! A process may have far more segments than it can keep open or mapped. Each segment therefore owns a [`Slot`], which opens the file on
+//! A process may have far more segments than it can keep open or mapped. Each segment therefore owns a `Slot`, which opens the file on
 //! demand, and may be emptied when the file is not in use. Users of a file hold an `Arc` of it, and a file in use is never closed. This
 //! matters for writers: a file with unsynced bytes must stay open until it is synced, because a write-back error is reported only to
 //! descriptors that were open when it happened.

@@ -1,7 +1,7 @@
 //! `sapwood bench …`: load tests for any broker that speaks Kafka's protocol.
 //!
 //! There is one file per command. Commands that produce load turn their arguments into a [`Plan`](crate::engine::Plan) and pass it to a
-//! [`Session`](session::Session), which runs it, shows its progress, and writes the requested files.
+//! `Session`, which runs it, shows its progress, and writes the requested files.
 
 mod args;
 mod compare;

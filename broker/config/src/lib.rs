@@ -5,7 +5,7 @@
 //! says whether it is supported, accepted without effect, or refused with a reason. An unknown key is an error, and the message
 //! suggests similar keys.
 //!
-//! Values come in [`layers`]: default, file, environment, `--override`, cluster-wide dynamic, per-broker dynamic.
+//! Values come in `layers`: default, file, environment, `--override`, cluster-wide dynamic, per-broker dynamic.
 //! [`BrokerConfig::resolve`] reads them; [`TopicConfig::resolve`] applies a topic's overrides to the result.
 
 pub mod alter;

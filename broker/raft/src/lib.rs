@@ -19,13 +19,13 @@
 //! - **A member with a stale disk must not join.** It asks the others for its last [confirmed] state, and stops if its disk is older.
 //! - **Every start triggers an election**, even for a single voter, so that each run of a node has its own term.
 //! - **Nothing here starts a thread, blocks on the disk, reads a clock or draws random numbers directly.** All of that
-//!   comes from [`platform`], and [`runtime`] restricts openraft to the same services, so the whole module can run in a simulation.
+//!   comes from [`platform`], and `runtime` restricts openraft to the same services, so the whole module can run in a simulation.
 //!
 //! Raft has its own thread and small runtime, so neither a busy network nor a hung data disk delays it.
 //! [`engine::controller::ActiveController`] decides when to write an entry and which requests it answers. For the files
-//! see [`journal`] and [`snapshot`].
+//! see `journal` and `snapshot`.
 //!
-//! Members communicate over a [`Transport`], which is [`ControllerConnections`] between processes. [`discovery`] describes how a node
+//! Members communicate over a [`Transport`], which is [`ControllerConnections`] between processes. `discovery` describes how a node
 //! joins or creates a cluster.
 
 mod addresses;

@@ -2,7 +2,6 @@
 //!
 //! - [`commands`]: Sapwood's own commands, with one file each;
 //! - [`kafka_scripts`]: `kafka-topics.sh` and similar tools, with the same output as Kafka's;
-//! - [`warnings`]: the rules behind the warnings of `doctor`, `check-config` and the web console;
 //! - the rest is shared by commands: arguments, output, failures.
 //!
 //! A command must start in about a millisecond. It uses one thread, one connection if possible, and only requests data

@@ -10,7 +10,7 @@
 //! broker has responded. Records of one partition are written in the order in which `send` accepted them, unless the
 //! producer is not idempotent and allows several requests in flight.
 //!
-//! Batching is pure logic: [`batches`] decides what to send, given the time and the available brokers, and the sender task sends it.
+//! Batching is pure logic: `batches` decides what to send, given the time and the available brokers, and the sender task sends it.
 
 mod batch;
 mod batches;

@@ -1,7 +1,7 @@
 //! Client settings from `-X KEY=VALUE` and `--command-config FILE`, which control how to connect, read and write. The
 //! keys are the same as in Kafka's Java client and librdkafka.
 //!
-//! The [`table`] has one row per key. There are three kinds of keys:
+//! The `table` has one row per key. There are three kinds of keys:
 //!
 //! - *in effect*: it changes this client's behaviour;
 //! - *no effect*: it configures internals of another client, and is accepted so that existing files keep working;

@@ -33,7 +33,7 @@ pub enum Malformed {
         /// The expected content of the line.
         expected: &'static str,
     },
-    /// An unknown version. If it is a number above 0, a later release wrote the file ([`is_later`]).
+    /// An unknown version. If it is a number above 0, a later release wrote the file (`is_later`).
     #[error("line 1 has version {found:?}, but only version 0 is supported")]
     Version {
         /// The line found.

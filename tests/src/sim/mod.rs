@@ -11,7 +11,7 @@
 //!
 //! The code under test is the code that ships: the broker from its configuration to its logs, Raft, and our client. Three things are
 //! simulated, each behind an interface in the production code: the disk ([`storage::disk::MemDisk`]), the streams between clients and
-//! brokers ([`network`]), and time, which jumps from event to event. All randomness comes from the seed, so a seed always gives the same
+//! brokers (`network`), and time, which jumps from event to event. All randomness comes from the seed, so a seed always gives the same
 //! run.
 //!
 //! `docs/decisions/simulation.md` says what the simulation cannot see.

@@ -50,9 +50,9 @@ pub enum Scale {
     Alone,
     /// Three to five nodes.
     Cluster,
-    /// The replicas of one partition and a controller, without the rest of their brokers ([`replication`]).
+    /// The replicas of one partition and a controller, without the rest of their brokers (`replication`).
     Replicas,
-    /// Two clusters with a [`link`] between them.
+    /// Two clusters with a `link` between them.
     Link,
 }
 

@@ -7,7 +7,7 @@
 //!
 //! # How a decision is made
 //!
-//! A request is decided on a [`Draft`]: a cheap copy of the image, to which each record is applied as soon as it is
+//! A request is decided on a `Draft`: a cheap copy of the image, to which each record is applied as soon as it is
 //! decided. So the second topic of a request sees the first one, `validate_only` just discards the draft, and each rule
 //! is implemented only once.
 //!

@@ -36,7 +36,7 @@ pub struct AllReplicas<W> {
     pub min_insync_replicas: i32,
     /// The nodes that are currently silent.
     pub silence: Silence,
-    /// Woken when [`Partition::outcome`] may have a result.
+    /// Woken when `Partition::outcome` may have a result.
     pub waiter: W,
 }
 

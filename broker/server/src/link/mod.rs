@@ -4,12 +4,12 @@
 //!
 //! | task | copies | on |
 //! |---|---|---|
-//! | [`router`], with a [`copier`] per broker of the source | records | the leader of each partition |
-//! | [`offsets`] | committed offsets | the coordinator of each group |
-//! | [`settings`] | [`topics`], their configurations, and [`security`] settings | the active broker with the lowest id |
+//! | `router`, with a `copier` per broker of the source | records | the leader of each partition |
+//! | `offsets` | committed offsets | the coordinator of each group |
+//! | `settings` | `topics`, their configurations, and `security` settings | the active broker with the lowest id |
 //!
 //! The tasks keep only soft state, so any of them may be aborted and restarted at any time. Without links, none of them runs.
-//! [`admin`] handles the requests of operators, and [`change`] those that move topics between the clusters. After a switch, [`upkeep`]
+//! `admin` handles the requests of operators, and `change` those that move topics between the clusters. After a switch, `upkeep`
 //! copies records and offsets back. See docs/decisions/links.md and docs/decisions/switch.md.
 
 pub(crate) mod admin;

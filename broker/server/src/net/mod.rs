@@ -1,8 +1,8 @@
 //! The network: listeners and connections, and the limits on their resources.
 //!
-//! [`listener`] accepts connections, [`permit`] counts them, [`connection`] reads requests and writes responses,
-//! [`controllers`] responds to other controllers, [`provider`] reads the keys of token issuers, [`outbox`] holds
-//! unsent responses, [`memory`] limits the memory for partly received requests, [`scheduler`] shares the threads fairly among clients.
+//! `listener` accepts connections, `permit` counts them, `connection` reads requests and writes responses,
+//! `controllers` responds to other controllers, `provider` reads the keys of token issuers, `outbox` holds
+//! unsent responses, `memory` limits the memory for partly received requests, `scheduler` shares the threads fairly among clients.
 
 mod closed;
 pub(crate) mod connection;

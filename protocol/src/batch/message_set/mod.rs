@@ -1,5 +1,5 @@
 //! Message sets: the record formats 0 and 1, which clients before Kafka 0.11 use. Logs only contain batches, so a message set is
-//! converted when it is produced ([`to_batch`]) or copied from another cluster ([`fetched_to_batches`]), and created when it is fetched
+//! converted when it is produced (`to_batch`) or copied from another cluster ([`fetched_to_batches`]), and created when it is fetched
 //! ([`from_batches`]).
 //!
 //! A message set is a sequence of messages:

@@ -7,7 +7,7 @@
 //! ```
 //!
 //! Each machine is a network namespace with a link to the router, and a small ext4 file system in memory. All of it is invisible from
-//! outside, and is removed when the test ends ([`keeper`]). It needs root, loop devices, and the tools `ip` and `unshare`.
+//! outside, and is removed when the test ends (`keeper`). It needs root, loop devices, and the tools `ip` and `unshare`.
 
 mod disk;
 mod keeper;

@@ -26,7 +26,7 @@
 //! # Hard and soft state
 //!
 //! All state is hard (durable), except the timers and each group's `SoftState`. Hard state is stored in Kafka's own record formats, one
-//! [`Fact`](super::records::Fact) per record. One heartbeat may produce several facts, and each one builds on those before it ([`draft`]).
+//! [`Fact`](super::records::Fact) per record. One heartbeat may produce several facts, and each one builds on those before it (`draft`).
 //! The group epoch is written first: if only some of the facts survive a crash, the next heartbeat does the rest.
 
 mod assignors;

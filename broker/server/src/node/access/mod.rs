@@ -1,7 +1,7 @@
 //! Access control: the authorizer, the quotas, and the record of decisions and logins.
 //!
 //! Denials and failed logins go to the audit log, if there is one, and always to the broker's log. Clients retry them many times a
-//! second, so the broker's log reports each distinct failure once a minute. Both logs have a limit per client ([`LogLimit`]).
+//! second, so the broker's log reports each distinct failure once a minute. Both logs have a limit per client (`LogLimit`).
 
 pub mod audit;
 pub(crate) mod client_quotas;

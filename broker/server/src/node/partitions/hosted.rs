@@ -1,4 +1,4 @@
-//! A hosted partition: a [`Partition`] with its lock, and the registry in which requests find it.
+//! A hosted partition: a `Partition` with its lock, and the registry in which requests find it.
 
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, TryLockError};

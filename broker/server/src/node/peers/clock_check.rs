@@ -1,7 +1,7 @@
 //! The clock check: decides whether this node's wall clock can be trusted to tell how old something is.
 //!
 //! Records, committed offsets, transactional ids and producer ids expire by age. If the clock is ahead, they expire too early. So
-//! nothing expires while this node's clock differs by more than [`SKEW_MAX`] from that of the majority of nodes (counting this one).
+//! nothing expires while this node's clock differs by more than `SKEW_MAX` from that of the majority of nodes (counting this one).
 //!
 //! - One wrong clock among three or five is detected, even if it is the active controller's.
 //! - Two nodes that disagree have no majority, and neither trusts its clock.
@@ -11,10 +11,10 @@
 //!
 //! The readings in a comparison are a few seconds apart. Suppose that a wrong clock is corrected on one node, and just afterwards another
 //! node's clock jumps to the same wrong time. The two then seem to agree, although they never did. So a new majority counts only if it is
-//! unanimous or has lasted for [`SETTLING`].
+//! unanimous or has lasted for `SETTLING`.
 //!
 //! While its own clock is wrong, a node also timestamps new records and commits with the majority's time
-//! ([`ClockCheck::correct`]): with a timestamp in the past, they would expire at once on a node whose clock is right.
+//! (`ClockCheck::correct`): with a timestamp in the past, they would expire at once on a node whose clock is right.
 
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::time::Duration;
