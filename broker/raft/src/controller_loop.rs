@@ -1,7 +1,7 @@
 //! The loop that runs the active controller: it commits the proposals of [`ActiveController`], and reports the results to it.
 //! An active controller exists only while this node leads. It starts from the committed image, and ends with the leadership.
 
-use std::future::{Future, pending};
+use std::future::pending;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
@@ -20,16 +20,15 @@ use tokio::time::{sleep, timeout};
 
 use super::clocks::Clocks;
 use super::commit::{Outcome, commit, confirm, hand_over};
-use super::disk_watchdog;
 use super::failure_detector::FailureDetector;
 use super::host::RaftHost;
 use super::inbox::{ControllerInbox, ReplyTo};
-use super::membership;
 use super::options::{Deps, RaftOptions};
 use super::parts::Parts;
 use super::quorum::QuorumInfo;
 use super::receiver::{self, Heard};
 use super::types::Metrics;
+use super::{disk_watchdog, membership};
 
 /// The maximum number of waiting requests. Further submissions block.
 const WAITING_MAX: usize = 4_096;

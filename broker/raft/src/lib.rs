@@ -16,7 +16,7 @@
 //!   quorum has confirmed that this node still leads.
 //! - **A member of the quorum is identified by its directory** (KIP-853): votes, entries and memberships contain the id of the log's
 //!   directory, never `node.id`. A node that returns without its log is a new member.
-//! - **A member with a stale disk must not join.** It asks the others for its last [confirmed] state, and stops if its disk is older.
+//! - **A member with a stale disk must not join.** It asks the others for its last confirmed state, and stops if its disk is older.
 //! - **Every start triggers an election**, even for a single voter, so that each run of a node has its own term.
 //! - **Nothing here starts a thread, blocks on the disk, reads a clock or draws random numbers directly.** All of that
 //!   comes from [`platform`], and `runtime` restricts openraft to the same services, so the whole module can run in a simulation.

@@ -2,7 +2,7 @@
 //!
 //! A [`Subject`] creates the machine and extracts its hard state. The caller supplies inputs, usually from a generator, and [`hold`] feeds
 //! them to the machine as its host in the broker would: it delivers each tick on time, and applies each record as soon as it is emitted.
-//! [`broker::machine`] defines the laws.
+//! [`sapwood_engine::machine`] defines the laws.
 
 use std::fmt::Debug;
 use std::time::Duration;

@@ -96,9 +96,8 @@ fn heartbeat(
     };
     let pattern = request.subscribed_topic_regex.as_ref();
     let pattern = pattern.map(|text| (!text.is_empty()).then(|| Arc::from(text.as_str())));
-    let matched = pattern.as_ref().and_then(Option::as_ref);
-    let matched =
-        matched.map(|pattern| resolve_pattern(pattern, &image, permissions)).transpose()?;
+    let resolve = |pattern| resolve_pattern(pattern, &image, permissions);
+    let matched = pattern.as_ref().and_then(Option::as_ref).map(resolve).transpose()?;
     let group: GroupId = copied(&request.group_id);
     let session_timeout = group_duration(broker, &group, "consumer.session.timeout.ms");
     let member_id = match request.member_id.is_empty() {
