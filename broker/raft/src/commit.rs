@@ -1,6 +1,8 @@
 //! Commits the active controller's proposals as Raft entries, replicated to a quorum.
 
 use std::collections::BTreeSet;
+use std::future::pending;
+use std::pin::Pin;
 use std::time::Duration;
 
 use engine::controller::{LogSpace, Proposal};
@@ -15,6 +17,17 @@ use super::writer::Writer;
 
 /// The maximum time that a stopping leader waits for its successor.
 const HAND_OVER_MAX: Duration = Duration::from_millis(500);
+
+/// A commit in progress.
+pub(crate) type Committing = Pin<Box<dyn Future<Output = Outcome> + Send>>;
+
+/// Waits for the outcome of the current commit, or forever if there is none.
+pub(crate) async fn outcome_of(committing: &mut Option<Committing>) -> Outcome {
+    match committing {
+        Some(committing) => committing.await,
+        None => pending().await,
+    }
+}
 
 /// The result of a commit.
 pub(crate) enum Outcome {

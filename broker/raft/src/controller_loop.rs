@@ -1,8 +1,6 @@
 //! The loop that runs the active controller: it commits the proposals of [`ActiveController`], and reports the results to it.
 //! An active controller exists only while this node leads. It starts from the committed image, and ends with the leadership.
 
-use std::future::pending;
-use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
@@ -19,7 +17,7 @@ use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
 
 use super::clocks::Clocks;
-use super::commit::{Outcome, commit, confirm, hand_over};
+use super::commit::{Committing, Outcome, commit, confirm, hand_over, outcome_of};
 use super::failure_detector::FailureDetector;
 use super::host::RaftHost;
 use super::inbox::{ControllerInbox, ReplyTo};
@@ -82,8 +80,6 @@ enum Role {
     /// This node leads in this term.
     Active(u64, Box<ActiveController<ReplyTo>>),
 }
-
-type Committing = Pin<Box<dyn Future<Output = Outcome> + Send>>;
 
 impl<D: Disk> ControllerLoop<D> {
     /// Creates the loop and its handle.
@@ -390,12 +386,4 @@ impl Role {
 /// Sends the replies. Receivers that have given up are ignored.
 fn send_replies(answers: impl IntoIterator<Item = engine::controller::Answered<ReplyTo>>) {
     answers.into_iter().for_each(|(reply_to, answer)| drop(reply_to.send(answer)));
-}
-
-/// Waits for the outcome of the current commit, or forever if there is none.
-async fn outcome_of(committing: &mut Option<Committing>) -> Outcome {
-    match committing {
-        Some(committing) => committing.await,
-        None => pending().await,
-    }
 }

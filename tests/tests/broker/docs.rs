@@ -67,7 +67,7 @@ fn sources() -> String {
         }
     }
     let mut text = String::new();
-    for name in ["broker/src", "storage/src", "client/src", "protocol/src"] {
+    for name in ["broker", "storage/src", "client/src", "protocol/src"] {
         gather(&workspace().join(name), &mut text);
     }
     normalized(&text.replace("\\\n", ""))

@@ -118,7 +118,7 @@ fn unknown_loggers_and_levels_are_rejected() {
         (["set", "kafka.server=INFO"], "Logger kafka.server does not exist!"),
         (
             ["set", "broker::net=LOUD"],
-            "Cannot set the log level of server::net to LOUD as it is not a supported log level. \
+            "Cannot set the log level of broker::net to LOUD as it is not a supported log level. \
              Valid log levels are DEBUG, ERROR, FATAL, INFO, OFF, TRACE, WARN",
         ),
         (["unset", "root"], "Removing the log level of the root logger is not allowed"),
