@@ -15,19 +15,21 @@ const DEBIAN_PROMETHEUS: &str = r#"{"services": {"prometheus": {
     "entrypoint": ["prometheus", "--config.file=/etc/prometheus/prometheus.yml", "--storage.tsdb.path=/prometheus"]}}}"#;
 
 /// Boots a machine that has the image in `/srv/image.tar`, and a copy of `packaging`.
-fn with_image() -> Machine {
+fn with_image(containerfile: &str) -> Machine {
     let machine = Machine::boot().expect("a machine");
     let packages = Packages::around_the_tested_binary("0.0.1").expect("packaging/build");
     let image = packages.image().expect("the image's root");
     // Unlike the shipped binary, the binary under test needs shared libraries.
-    let script = r#"for library in $(ldd image/usr/bin/sapwood | grep -o '/[^ ]*'); do
+    let script = r#"grep -q image-shell "$1" || rm -r image-shell
+        for library in $(ldd image/usr/bin/sapwood | grep -o '/[^ ]*'); do
             [ -L "image-shell$library" ] || [ -e "image-shell$library" ] || install -D "$library" "image$library"; done
-        "$0" --name localhost/sapwood:0.0.1 --level 1 --output image.tar "$(dpkg --print-architecture)=.""#;
+        "$0" --file "$1" --name localhost/sapwood:0.0.1 --level 1 --output image.tar "$(dpkg --print-architecture)=.""#;
     let mut shell = Command::new("sh");
     shell
         .current_dir(image.join(".."))
         .args(["-ec", script])
-        .arg(workspace().join("packaging/oci-archive"));
+        .arg(workspace().join("packaging/oci-archive"))
+        .arg(containerfile);
     ran("packaging/oci-archive", &mut shell, LIMIT).expect("an archive");
     machine.copy(&image.join("../image.tar"), "srv/image.tar");
     machine.copy(&image.join("usr/bin/sapwood"), "usr/local/bin/sapwood");
@@ -38,7 +40,17 @@ fn with_image() -> Machine {
 #[test]
 #[ignore = "soak tier"]
 fn podman_runs_the_image_and_its_health_check() {
-    let machine = with_image();
+    assert_runs_in_podman("Containerfile", 1000);
+}
+
+#[test]
+#[ignore = "soak tier"]
+fn podman_runs_the_minimal_image_and_its_health_check() {
+    assert_runs_in_podman("Containerfile.minimal", 10001);
+}
+
+fn assert_runs_in_podman(containerfile: &str, user: u32) {
+    let machine = with_image(containerfile);
     assert!(machine.sh("podman load --input /srv/image.tar").contains("localhost/sapwood:0.0.1"));
     machine.sh(
         "skopeo copy --format v2s2 oci-archive:/srv/image.tar containers-storage:localhost/sapwood",
@@ -48,7 +60,7 @@ fn podman_runs_the_image_and_its_health_check() {
     machine.until("podman exec broker sapwood topic create logs");
     assert_eq!(
         machine.sh("stat --format %u /proc/$(podman inspect --format '{{.State.Pid}}' broker)"),
-        "1000\n"
+        format!("{user}\n")
     );
     machine.sh("podman kill --signal STOP broker");
     assert_eq!(machine.sh("podman healthcheck run broker || true"), "unhealthy\n");
@@ -66,7 +78,7 @@ fn testcontainers_starts_the_image_in_java_go_and_python() {
         echo returned | "$BINARY" topic produce logs -b "$address"
         "$BINARY" topic consume logs -g readers -o start -e -b "$address""#;
 
-    let machine = with_image();
+    let machine = with_image("Containerfile");
     machine.sh(&format!("skopeo copy oci-archive:/srv/image.tar containers-storage:{IMAGE}"));
     machine.sh("printf '[containers]\npids_limit=0\ndefault_sysctls=[]\n' > /etc/containers/containers.conf");
     machine.sh("mount -t proc proc /proc");
@@ -107,7 +119,7 @@ fn testcontainers_starts_the_image_in_java_go_and_python() {
 
 /// Boots a machine that has Compose, and the image in Docker.
 fn with_compose() -> Machine {
-    let machine = with_image();
+    let machine = with_image("Containerfile");
     machine.copy(
         &conda::environment("compose", &["docker-compose=5"])
             .expect("Compose")
