@@ -109,12 +109,12 @@ impl MetricsFixture {
             client.create(topic.config("retention.bytes", SEGMENT_BYTES.to_string())).await?;
         let ledger = client.create(NewTopic::new("ledger").partitions(1)).await?;
         let undecided = client.leave_open("undecided", Record::new(ledger, "a coin")).await?;
-        let told = Self { broker, http, client, topic, undecided };
-        told.write_and_read().await?;
-        told.request_unknown_partition().await?;
-        told.exceed_connection_limit()?;
-        told.await_retention().await?;
-        Ok(told)
+        let fixture = Self { broker, http, client, topic, undecided };
+        fixture.write_and_read().await?;
+        fixture.request_unknown_partition().await?;
+        fixture.exceed_connection_limit()?;
+        fixture.await_retention().await?;
+        Ok(fixture)
     }
 
     async fn write_and_read(&self) -> Result<()> {

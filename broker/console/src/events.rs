@@ -104,8 +104,8 @@ impl Events {
         EventsCopy { complete_since: self.complete_since.get(), events: shared.map(copy).collect() }
     }
 
-    /// Replaces the events before `asked` with another broker's copy, if it reaches further back.
-    pub(crate) fn adopt(&mut self, from: NodeId, copy: EventsCopy, asked: TimestampMs) {
+    /// Replaces the events before `requested_at` with another broker's copy, if it reaches further back.
+    pub(crate) fn adopt(&mut self, from: NodeId, copy: EventsCopy, requested_at: TimestampMs) {
         if copy.complete_since >= self.complete_since.get() {
             return;
         }
@@ -117,7 +117,8 @@ impl Events {
             let named = named.into_iter().filter_map(name).collect();
             Event { at: TimestampMs(at), change, named, count }
         });
-        let own = std::mem::take(&mut self.list).into_iter().filter(|event| event.at >= asked);
+        let own =
+            std::mem::take(&mut self.list).into_iter().filter(|event| event.at >= requested_at);
         (self.complete_since, self.copied_from) = (TimestampMs(copy.complete_since), Some(from));
         copied.chain(own).for_each(|event| self.push(event));
     }

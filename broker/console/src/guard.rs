@@ -112,9 +112,9 @@ pub(crate) async fn require_login(
 }
 
 fn ask_for_login() -> Response {
-    let ask = [(header::WWW_AUTHENTICATE, "Basic realm=\"sapwood\", charset=\"UTF-8\"")];
+    let challenge = [(header::WWW_AUTHENTICATE, "Basic realm=\"sapwood\", charset=\"UTF-8\"")];
     let text = "log in as a user with Describe permission on the cluster\n";
-    (StatusCode::UNAUTHORIZED, ask, text).into_response()
+    (StatusCode::UNAUTHORIZED, challenge, text).into_response()
 }
 
 /// Parses the user and password from a `Basic …` header.

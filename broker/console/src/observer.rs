@@ -91,21 +91,21 @@ impl<T> PeerResponse<T> {
 }
 
 /// Asks all registered brokers at once, including this one.
-pub(crate) async fn ask_all<T: DeserializeOwned>(
+pub(crate) async fn query_all<T: DeserializeOwned>(
     broker: &Arc<Broker>,
     question: &Question,
 ) -> Vec<(NodeId, PeerResponse<T>)> {
-    let ask_one = |(id, is_fenced): (NodeId, bool)| async move {
+    let query_one = |(id, is_fenced): (NodeId, bool)| async move {
         let wait = if is_fenced { FENCED_WAIT } else { ANSWER_WAIT };
         let wait = if id == broker.node_id() { Duration::MAX } else { wait };
-        (id, ask(broker, id, question, wait).await)
+        (id, query_broker(broker, id, question, wait).await)
     };
     let all: Vec<_> = broker.image().brokers().iter().map(|one| (one.id, one.fenced)).collect();
-    join_all(all.into_iter().map(ask_one)).await
+    join_all(all.into_iter().map(query_one)).await
 }
 
 /// Asks one broker, which may be this one.
-async fn ask<T: DeserializeOwned>(
+async fn query_broker<T: DeserializeOwned>(
     broker: &Arc<Broker>,
     id: NodeId,
     question: &Question,
@@ -117,7 +117,7 @@ async fn ask<T: DeserializeOwned>(
     let answer = async {
         match id == broker.node_id() {
             true => Ok(Arc::clone(broker).report(question).await),
-            false => Box::pin(broker.ask_for_report(task, id, question)).await,
+            false => Box::pin(broker.fetch_report(task, id, question)).await,
         }
     };
     let Ok(Ok(json)) = timeout(wait, answer).await else { return PeerResponse::Silence };
@@ -131,11 +131,11 @@ async fn ask<T: DeserializeOwned>(
 /// Returns the groups that this broker coordinates, with their lag in each partition whose leader answers within `wait`.
 pub(crate) async fn groups_with_lag(broker: &Arc<Broker>, wait: Duration) -> Vec<Group> {
     let mut groups = groups::snapshot(broker).await;
-    let ask_leader = |(id, wanted): (NodeId, Wanted)| async move {
-        ask::<Extents>(broker, id, &Question::Extents(wanted), wait).await.given()
+    let call_leader = |(id, wanted): (NodeId, Wanted)| async move {
+        query_broker::<Extents>(broker, id, &Question::Extents(wanted), wait).await.given()
     };
     let wanted = lag::by_leader(&broker.image(), &groups);
-    let answers = join_all(wanted.into_iter().map(ask_leader)).await;
+    let answers = join_all(wanted.into_iter().map(call_leader)).await;
     lag::fill(&mut groups, &Vec::from_iter(answers.into_iter().flatten()));
     groups
 }
@@ -145,7 +145,7 @@ pub(crate) async fn answers<T: DeserializeOwned>(
     broker: &Arc<Broker>,
     question: &Question,
 ) -> Vec<T> {
-    ask_all(broker, question).await.into_iter().filter_map(|(_, answer)| answer.given()).collect()
+    query_all(broker, question).await.into_iter().filter_map(|(_, answer)| answer.given()).collect()
 }
 
 fn encode(value: &impl Serialize) -> Option<Bytes> {
@@ -204,11 +204,11 @@ impl Observer {
         }
         // This broker's own start causes events. Let the others record them first.
         tokio::time::sleep(SAMPLE_INTERVAL).await;
-        let asked = broker.date();
-        let answers = ask_all::<EventsCopy>(broker, &Question::Events).await.into_iter();
+        let requested_at = broker.date();
+        let answers = query_all::<EventsCopy>(broker, &Question::Events).await.into_iter();
         let copies = answers.filter_map(|(id, answer)| Some((id, answer.given()?)));
         if let Some((id, copy)) = copies.min_by_key(|(_, copy)| copy.complete_since) {
-            self.events.lock().adopt(id, copy, asked);
+            self.events.lock().adopt(id, copy, requested_at);
         }
     }
 

@@ -86,7 +86,7 @@ impl ClusterQuery {
         answer.unwrap_or_else(|_| Err(timed_out(STEP_TIME)))
     }
 
-    /// Like [`Self::ask`], but notes a failure.
+    /// Like [`Self::call`], but notes a failure.
     pub(crate) async fn get<T>(&self, step: impl Future<Output = Result<T, Error>>) -> Option<T> {
         self.call(step).await.inspect_err(|error| self.note(sentence(error))).ok()
     }

@@ -14,7 +14,7 @@ use raft::{QuorumInfo, RaftHost};
 use server::node::Broker;
 
 use super::condition::{Condition, UnhealthyPartition};
-use super::observer::{PeerResponse, Question, ask_all};
+use super::observer::{PeerResponse, Question, query_all};
 use super::report::Report;
 
 /// The time after which a voter that has not responded to the active controller counts as down.
@@ -82,7 +82,7 @@ impl ClusterSnapshot {
     /// Asks all brokers and the active controller.
     pub(crate) async fn take(broker: Arc<Broker>) -> Option<Self> {
         let (answers, quorum) = tokio::join!(
-            ask_all::<Report>(&broker, &Question::Report),
+            query_all::<Report>(&broker, &Question::Report),
             broker.controller().describe_quorum()
         );
         broker.blocking(move |broker| Self::of(broker, answers, quorum)).await.ok()

@@ -100,9 +100,9 @@ impl RaftHost {
         me: &NodeInfo,
         options: &'a JoinOptions,
     ) -> Answers<'a> {
-        let ask = |named| async move { (named, self.request_introduction(named).await) };
+        let introduce = |named| async move { (named, self.request_introduction(named).await) };
         let others = options.controllers.iter().filter(|named| named.id != Some(me.node_id));
-        join_all(others.map(ask)).await
+        join_all(others.map(introduce)).await
     }
 
     /// Keeps this node's entry in the membership up to date, until the host stops.
@@ -143,7 +143,7 @@ impl RaftHost {
         let endpoints = named.map_or_else(|| me.endpoints.clone(), |me| me.endpoints.to_vec());
         let member = Member { node_id: me.node_id, endpoints, features: me.features.clone() };
         let joining = Joining { directory_id: me.directory_id, member, role: options.role };
-        match self.ask_active(&Message::Join(joining), at).await {
+        match self.call_active(&Message::Join(joining), at).await {
             Ok(Response::JoinedAsObserver(why)) => {
                 format!("this node has joined the quorum as an observer: {why}")
             }
@@ -153,12 +153,12 @@ impl RaftHost {
     }
 
     /// Sends a message to the active controller, starting with the controllers in `at` and following their redirects.
-    pub(crate) async fn ask_active(
+    pub(crate) async fn call_active(
         &self,
         message: &Message,
         at: Vec<Arc<[Endpoint]>>,
     ) -> Result<Response, String> {
-        let (mut next, mut asked, mut refusals) = (VecDeque::from(at), Vec::new(), Vec::new());
+        let (mut next, mut tried, mut refusals) = (VecDeque::from(at), Vec::new(), Vec::new());
         if self.is_leader() {
             let answer = self.local.receive(message.encode(None, self.node)).await;
             match decode_answer(&answer)? {
@@ -167,7 +167,7 @@ impl RaftHost {
             }
         }
         while let Some(at) = next.pop_front() {
-            if asked.contains(&at) {
+            if tried.contains(&at) {
                 continue;
             }
             match self.call_at(&at, Lane::Requests, message, JOIN_WAIT_MAX).await {
@@ -175,7 +175,7 @@ impl RaftHost {
                 Ok(answer) => return Ok(answer),
                 Err(why) => refusals.push(format!("{}: {why}", address(&at))),
             }
-            asked.push(at);
+            tried.push(at);
         }
         Err(refusals.join("; "))
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use engine::controller::{Ask, Reply, Request, SubmitError};
+use engine::controller::{Reply, Request, SubmitError, TypedRequest};
 use engine::metadata::Image;
 use platform::{Clock, watch};
 use protocol::ids::NodeId;
@@ -52,12 +52,12 @@ const RETRY_DELAY: Duration = Duration::from_millis(100);
 impl RaftHost {
     /// Submits a request to the active controller, on whichever node it is. The reply comes after the changes are durable
     /// and applied to this node's image. Times out after 30 seconds. Dropping the future does not cancel the request.
-    pub async fn submit<R: Ask>(&self, request: R) -> Result<R::Reply, SubmitError> {
+    pub async fn submit<R: TypedRequest>(&self, request: R) -> Result<R::Reply, SubmitError> {
         self.submit_within(request, WAIT).await
     }
 
     /// Submits a request with the given timeout.
-    pub async fn submit_within<R: Ask>(
+    pub async fn submit_within<R: TypedRequest>(
         &self,
         request: R,
         wait: Duration,
@@ -225,8 +225,8 @@ impl RaftHost {
                 ClocksCompared::Ahead(ahead)
             };
         }
-        let asked = clock.now();
-        let reading = ClockReading { node: self.node, wall_ms: asked.wall.get() };
+        let sent_at = clock.now();
+        let reading = ClockReading { node: self.node, wall_ms: sent_at.wall.get() };
         let message = Message::CompareClocks(reading).encode(Some(leader.directory_id), self.node);
         let answer = self.transport.call(&leader.endpoints, Lane::Requests, message);
         let answer =
@@ -234,8 +234,9 @@ impl RaftHost {
         match answer.map(|answer| Response::decode(&answer)) {
             Ok(Ok(Response::ClocksHeard(heard))) => {
                 // The controller is assumed to have read its clock halfway between request and response.
-                let half = clock.instant().since(asked.instant).as_millis() / 2;
-                let ours = asked.wall.get().saturating_add(i64::try_from(half).unwrap_or(i64::MAX));
+                let half = clock.instant().since(sent_at.instant).as_millis() / 2;
+                let ours =
+                    sent_at.wall.get().saturating_add(i64::try_from(half).unwrap_or(i64::MAX));
                 let controller = heard.wall_ms.saturating_sub(ours);
                 let others =
                     heard.ahead_ms.into_iter().map(|ahead| ahead.saturating_add(controller));

@@ -112,7 +112,7 @@ pub(crate) struct Peer {
     /// The lane for `Append` messages: [`Lane::Log`], or [`Lane::Urgent`] for heartbeats.
     lane: Lane,
     /// The last state of this node's disk that was reported to the member.
-    told: Option<DurableState>,
+    reported: Option<DurableState>,
     network: Network,
 }
 
@@ -121,7 +121,7 @@ impl RaftNetworkFactory<Types> for Network {
 
     async fn new_client(&mut self, to: DirectoryId, member: &Member) -> Peer {
         self.addresses.learn(to, member);
-        Peer { to, lane: Lane::Log, told: None, network: self.clone() }
+        Peer { to, lane: Lane::Log, reported: None, network: self.clone() }
     }
 
     async fn new_heartbeat_client(&mut self, to: DirectoryId, member: &Member) -> Peer {
@@ -166,9 +166,11 @@ impl Peer {
     /// Reports the state of this node's disk along with a heartbeat. Returns the last state that the member has received.
     async fn confirm(&self, wait: Duration) -> Option<DurableState> {
         let synced = self.network.writer.synced().filter(|_| self.lane == Lane::Urgent);
-        let Some(confirmed) = synced.filter(|_| synced != self.told) else { return self.told };
+        let Some(confirmed) = synced.filter(|_| synced != self.reported) else {
+            return self.reported;
+        };
         let message = Message::Confirm(Confirmation { member: self.network.me, confirmed });
-        self.call(&message, wait).await.map_or(self.told, |_| synced)
+        self.call(&message, wait).await.map_or(self.reported, |_| synced)
     }
 
     /// Stores the state that the member has confirmed to be on its disk.
@@ -176,7 +178,7 @@ impl Peer {
         self.network.confirmations.note(self.to, DurableState::new(vote, last));
     }
 
-    async fn ask_for_vote(
+    async fn request_vote(
         &self,
         message: Message,
         option: RPCOption,
@@ -228,8 +230,8 @@ impl RaftNetworkV2<Types> for Peer {
         let (vote, last) = (request.vote, request.entries.last().map(|entry| entry.log_id));
         let last = last.or(request.prev_log_id);
         let message = Message::Append(request);
-        let (answer, told) = join(self.call(&message, wait), self.confirm(wait)).await;
-        self.told = told;
+        let (answer, reported) = join(self.call(&message, wait), self.confirm(wait)).await;
+        self.reported = reported;
         match answer? {
             Response::Appended(answer) => {
                 match answer {
@@ -249,7 +251,7 @@ impl RaftNetworkV2<Types> for Peer {
         option: RPCOption,
     ) -> Result<VoteResponse<Types>, RPCError<Types>> {
         let vote = request.vote;
-        let answer = self.ask_for_vote(Message::Vote(request), option).await?;
+        let answer = self.request_vote(Message::Vote(request), option).await?;
         if answer.vote_granted {
             self.note(&vote, None);
         }
@@ -261,7 +263,7 @@ impl RaftNetworkV2<Types> for Peer {
         request: VoteRequest<Types>,
         option: RPCOption,
     ) -> Result<VoteResponse<Types>, RPCError<Types>> {
-        self.ask_for_vote(Message::PreVote(request), option).await
+        self.request_vote(Message::PreVote(request), option).await
     }
 
     async fn full_snapshot(

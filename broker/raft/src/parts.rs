@@ -51,7 +51,7 @@ impl<D: Disk> Parts<D> {
         is_participating.send_replace(true);
         begin(&self.raft, &self.founders, self.adopted.as_deref()).await?;
         let stale_disk = Arc::clone(&self.stale_disk);
-        Ok(async move { stale_disk.ask_again(silent).await }.boxed())
+        Ok(async move { stale_disk.retry_silent(silent).await }.boxed())
     }
 }
 

@@ -76,7 +76,7 @@ impl StaleDiskCheck {
     ///
     /// # Errors
     /// As for [`StaleDiskCheck::run`].
-    pub(crate) async fn ask_again(&self, mut silent: Silent) -> Result<(), String> {
+    pub(crate) async fn retry_silent(&self, mut silent: Silent) -> Result<(), String> {
         while !silent.is_empty() {
             sleep(ASK_AGAIN).await;
             silent = self.call_all(silent).await?;

@@ -28,7 +28,7 @@ impl RaftHost {
             return Err(ApiError::new(ErrorCode::DuplicateVoter, message));
         }
         let joining = Joining { directory_id: id, member, role: QuorumRole::VoterNow };
-        self.ask_leader(Message::Join(joining)).await
+        self.call_leader(Message::Join(joining)).await
     }
 
     /// Demotes a voter to an observer. It still receives the log until it stops.
@@ -43,7 +43,7 @@ impl RaftHost {
             );
             return Err(ApiError::new(ErrorCode::VoterNotFound, message));
         }
-        self.ask_leader(Message::Leave(Leaving::Voter(id))).await
+        self.call_leader(Message::Leave(Leaving::Voter(id))).await
     }
 
     /// Removes a node that is permanently gone, unless it is a voter.
@@ -52,7 +52,7 @@ impl RaftHost {
     pub async fn forget(&self, node: NodeId) -> Result<(), ApiError> {
         let until = Instant::now() + 2 * HEARD_WITHIN;
         loop {
-            let outcome = self.ask_leader(Message::Leave(Leaving::Node(node))).await;
+            let outcome = self.call_leader(Message::Leave(Leaving::Node(node))).await;
             if outcome.is_ok() || Instant::now() >= until {
                 return outcome;
             }
@@ -60,8 +60,8 @@ impl RaftHost {
         }
     }
 
-    async fn ask_leader(&self, message: Message) -> Result<(), ApiError> {
-        let outcome = self.ask_active(&message, self.known_controllers(&[])).await;
+    async fn call_leader(&self, message: Message) -> Result<(), ApiError> {
+        let outcome = self.call_active(&message, self.known_controllers(&[])).await;
         outcome.map(drop).map_err(|why| ApiError::new(ErrorCode::InvalidRequest, why))
     }
 }

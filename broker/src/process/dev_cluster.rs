@@ -101,7 +101,7 @@ impl Member {
         Ok(())
     }
 
-    fn ask_to_stop(&self) {
+    fn request_stop(&self) {
         let pid = self.process.as_ref().and_then(|process| Pid::from_raw(process.id() as i32));
         if let Some(pid) = pid {
             // A process that has already ended needs no signal.
@@ -173,7 +173,7 @@ async fn supervise(members: &mut [Member]) -> io::Result<()> {
 }
 
 async fn stop_all(members: &mut [Member]) -> io::Result<()> {
-    members.iter().for_each(Member::ask_to_stop);
+    members.iter().for_each(Member::request_stop);
     let until = Instant::now() + STOP_MAX;
     for process in members.iter_mut().filter_map(|member| member.process.as_mut()) {
         while process.try_wait()?.is_none() {

@@ -49,23 +49,23 @@ pub(crate) async fn transactional_ids(admin: Admin) -> Result<Vec<String>, Error
     Ok(listed.into_iter().map(|transaction| transaction.id).collect())
 }
 
-fn candidates<F>(typed: &OsStr, ask: impl FnOnce(Admin) -> F) -> Vec<CompletionCandidate>
+fn candidates<F>(typed: &OsStr, fetch: impl FnOnce(Admin) -> F) -> Vec<CompletionCandidate>
 where
     F: Future<Output = Result<Vec<String>, Error>>,
 {
     let Some(typed) = typed.to_str() else { return Vec::new() };
-    let names = names(ask).unwrap_or_default();
+    let names = names(fetch).unwrap_or_default();
     let matching = names.into_iter().filter(|name| name.starts_with(typed));
     matching.map(CompletionCandidate::new).collect()
 }
 
-fn names<F>(ask: impl FnOnce(Admin) -> F) -> Option<Vec<String>>
+fn names<F>(fetch: impl FnOnce(Admin) -> F) -> Option<Vec<String>>
 where
     F: Future<Output = Result<Vec<String>, Error>>,
 {
     let admin = brokers(std::env::args_os()).admin().ok()?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;
-    runtime.block_on(async { tokio::time::timeout(TIME_LIMIT, ask(admin)).await.ok()?.ok() })
+    runtime.block_on(async { tokio::time::timeout(TIME_LIMIT, fetch(admin)).await.ok()?.ok() })
 }
 
 /// Parses the broker arguments in the incomplete command line, and ignores the rest.

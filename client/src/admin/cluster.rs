@@ -39,7 +39,7 @@ const WITH_FENCED: i16 = 2;
 impl Admin {
     /// Asks any broker for a description of the cluster.
     pub async fn describe_cluster(&self) -> Result<ClusterDescription, Error> {
-        let ask = || async {
+        let describe = || async {
             let connection = self.cluster.any().await?;
             let version =
                 connection.versions().pick(ApiKey::DescribeCluster, connection.address())?;
@@ -70,7 +70,7 @@ impl Admin {
                 brokers,
             })
         };
-        match self.cluster.retrying(ask).await {
+        match self.cluster.retrying(describe).await {
             Err(Error::Unsupported { .. }) => self.describe_from_metadata().await,
             described => described,
         }

@@ -61,9 +61,9 @@ impl Admin {
         open: Vec<OpenTransaction>,
         ids: &BTreeMap<ProducerId, String>,
     ) -> Result<Vec<OpenTransaction>, Error> {
-        let asked: Vec<&str> = ids.values().map(String::as_str).collect();
+        let transactional_ids: Vec<&str> = ids.values().map(String::as_str).collect();
         let mut awaited: BTreeSet<(ProducerId, TopicPartition)> = BTreeSet::new();
-        let described = self.describe_transactions(&asked).await;
+        let described = self.describe_transactions(&transactional_ids).await;
         for (producer, (_, described)) in ids.keys().zip(described) {
             match described {
                 Ok(known) => {

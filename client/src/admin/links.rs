@@ -76,7 +76,7 @@ impl Admin {
 
     async fn links_of(&self, broker: NodeId, request: &LinkRequest) -> Result<LinkResponse, Error> {
         let connection = self.cluster.node(broker, Lane::Ordinary).await?;
-        ask(&connection, request, "describe links", Duration::ZERO).await
+        call(&connection, request, "describe links", Duration::ZERO).await
     }
 
     /// Sends a change to any broker. It is not retried, because the first attempt may have succeeded.
@@ -85,11 +85,11 @@ impl Admin {
         request: &LinkRequest,
         doing: &str,
     ) -> Result<LinkResponse, Error> {
-        ask(&self.cluster.any().await?, request, doing, CHANGE_WAIT).await
+        call(&self.cluster.any().await?, request, doing, CHANGE_WAIT).await
     }
 }
 
-async fn ask(
+async fn call(
     connection: &Connection,
     request: &LinkRequest,
     doing: &str,

@@ -13,7 +13,7 @@ use protocol::messages::{self, DescribeProducersRequest, WriteTxnMarkersRequest}
 
 use super::{Admin, text};
 use crate::cluster::Lane;
-use crate::cluster::leaders::{Answers, ask_leaders_with_retries};
+use crate::cluster::leaders::{Answers, call_leaders_with_retries};
 use crate::error::Error;
 use crate::wire::by_topic;
 
@@ -69,7 +69,7 @@ impl Admin {
         partitions: impl IntoIterator<Item = TopicPartition>,
     ) -> Result<ProducersByPartition, Error> {
         let wanted = partitions.into_iter().map(|of| (of, ())).collect();
-        ask_leaders_with_retries(&self.cluster, &wanted, |leader, wanted| async move {
+        call_leaders_with_retries(&self.cluster, &wanted, |leader, wanted| async move {
             let partitions: Vec<TopicPartition> = wanted.into_iter().map(|(of, ())| of).collect();
             self.producers_of(leader, &partitions).await
         })
@@ -114,7 +114,7 @@ impl Admin {
         transaction: TransactionInPartition,
     ) -> Result<(), Error> {
         let wanted = BTreeMap::from([(of.clone(), transaction)]);
-        let each = ask_leaders_with_retries(&self.cluster, &wanted, |leader, wanted| async move {
+        let each = call_leaders_with_retries(&self.cluster, &wanted, |leader, wanted| async move {
             let mut answers = Answers::new();
             for (of, transaction) in wanted {
                 let aborted = self.abort_on(leader, &of, transaction).await;

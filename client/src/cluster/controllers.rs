@@ -9,7 +9,7 @@ use crate::connection::Connection;
 use crate::error::Error;
 
 /// Asks a controller to list all controllers. Controllers have no Metadata API, so this builds a Metadata response without topics.
-pub(super) async fn ask(
+pub(super) async fn fetch_metadata(
     connection: &Connection,
     wanted: &TopicSelection,
 ) -> Result<MetadataResponse, Error> {

@@ -12,10 +12,10 @@ use crate::error::Error;
 pub(crate) type Answers<A> = Vec<(TopicPartition, Result<A, Error>)>;
 
 /// Asks each leader about the partitions that it leads. If a leader fails, all of its partitions fail.
-pub(crate) async fn ask_leaders<Q: Clone, A, F>(
+pub(crate) async fn call_leaders<Q: Clone, A, F>(
     cluster: &Cluster,
     questions: &BTreeMap<TopicPartition, Q>,
-    ask: impl Fn(NodeId, Vec<(TopicPartition, Q)>) -> F,
+    send: impl Fn(NodeId, Vec<(TopicPartition, Q)>) -> F,
 ) -> Answers<A>
 where
     F: Future<Output = Result<Answers<A>, Error>>,
@@ -32,7 +32,7 @@ where
     }
     let asking = by_leader.into_iter().map(|(leader, questions)| {
         let partitions: Vec<_> = questions.iter().map(|(of, _)| of.clone()).collect();
-        let answer = ask(leader, questions);
+        let answer = send(leader, questions);
         async move {
             answer.await.unwrap_or_else(|error| {
                 partitions.into_iter().map(|of| (of, Err(error.clone()))).collect()
@@ -43,11 +43,11 @@ where
     answers
 }
 
-/// Like [`ask_leaders`], but retries partitions with a retriable error until the operation timeout.
-pub(crate) async fn ask_leaders_with_retries<Q: Clone, A, F>(
+/// Like [`call_leaders`], but retries partitions with a retriable error until the operation timeout.
+pub(crate) async fn call_leaders_with_retries<Q: Clone, A, F>(
     cluster: &Cluster,
     questions: &BTreeMap<TopicPartition, Q>,
-    ask: impl Fn(NodeId, Vec<(TopicPartition, Q)>) -> F,
+    send: impl Fn(NodeId, Vec<(TopicPartition, Q)>) -> F,
 ) -> Result<BTreeMap<TopicPartition, Result<A, Error>>, Error>
 where
     F: Future<Output = Result<Answers<A>, Error>>,
@@ -56,7 +56,7 @@ where
     let mut answers = BTreeMap::new();
     let mut missing = questions.clone();
     loop {
-        for (partition, result) in ask_leaders(cluster, &missing, &ask).await {
+        for (partition, result) in call_leaders(cluster, &missing, &send).await {
             if !result.as_ref().is_err_and(Error::is_retriable) {
                 missing.remove(&partition);
             }

@@ -48,12 +48,13 @@ impl TopicSelection {
 impl Cluster {
     /// Fetches metadata and updates the view with it.
     pub async fn refresh(&self, wanted: TopicSelection) -> Result<Arc<ClusterView>, Error> {
-        Ok(self.ask(&wanted).await?.0)
+        Ok(self.fetch_metadata(&wanted).await?.0)
     }
 
     /// Fetches metadata of topics that must exist. Fails if one is missing, or if the client is not authorized to describe it.
     pub async fn require(&self, topics: &[TopicName]) -> Result<Arc<ClusterView>, Error> {
-        let (view, response) = self.ask(&TopicSelection::Topics(topics.to_vec())).await?;
+        let (view, response) =
+            self.fetch_metadata(&TopicSelection::Topics(topics.to_vec())).await?;
         for topic in &response.topics {
             let name = topic.name.as_ref().map_or("", |name| name.as_str());
             Error::check(topic.error_code, None, || format!("find topic \"{name}\""))?;
@@ -64,7 +65,8 @@ impl Cluster {
     /// Fetches metadata of a topic that the broker may create, and waits until at least one of its partitions has a leader.
     pub async fn require_or_create(&self, topic: &TopicName) -> Result<Arc<ClusterView>, Error> {
         self.retrying(|| async {
-            let (view, response) = self.ask(&TopicSelection::Create(vec![topic.clone()])).await?;
+            let (view, response) =
+                self.fetch_metadata(&TopicSelection::Create(vec![topic.clone()])).await?;
             for topic in &response.topics {
                 let name = topic.name.as_ref().map_or("", |name| name.as_str());
                 Error::check(topic.error_code, None, || format!("find topic \"{name}\""))?;
@@ -97,13 +99,13 @@ impl Cluster {
         }
     }
 
-    async fn ask(
+    async fn fetch_metadata(
         &self,
         wanted: &TopicSelection,
     ) -> Result<(Arc<ClusterView>, MetadataResponse), Error> {
         let connection = self.any().await?;
         let response = match self.options().endpoint_type {
-            EndpointType::Controllers => controllers::ask(&connection, wanted).await?,
+            EndpointType::Controllers => controllers::fetch_metadata(&connection, wanted).await?,
             EndpointType::Brokers => {
                 let request = MetadataRequest::default()
                     .with_topics(wanted.topics())

@@ -76,14 +76,14 @@ impl Cluster {
         &self,
         of: CoordinatorType,
         id: &str,
-        ask: impl Fn(NodeId, Connection) -> F,
+        send: impl Fn(NodeId, Connection) -> F,
     ) -> Result<T, Error>
     where
         F: Future<Output = Result<T, Error>>,
     {
         self.retrying(|| async {
             let coordinator = self.coordinator_of(of, id).await?;
-            ask(coordinator, self.node(coordinator, Lane::Ordinary).await?).await
+            send(coordinator, self.node(coordinator, Lane::Ordinary).await?).await
         })
         .await
     }

@@ -104,9 +104,9 @@ impl fmt::Display for Range<'_> {
 /// Asks the broker for its API versions.
 pub(super) async fn negotiate(connection: &Connection) -> Result<Versions, Error> {
     let highest = wire::supported(ApiKey::ApiVersions).map_or(0, |range| *range.end());
-    let mut response = ask(connection, highest).await?;
+    let mut response = fetch_api_versions(connection, highest).await?;
     if response.error_code == ErrorCode::UnsupportedVersion.code() {
-        response = ask(connection, fallback_version(&response, highest)).await?;
+        response = fetch_api_versions(connection, fallback_version(&response, highest)).await?;
     }
     Error::check(response.error_code, None, || {
         format!("negotiate API versions with {}", connection.address())
@@ -142,7 +142,10 @@ fn fallback_version(refusal: &ApiVersionsResponse, refused: i16) -> i16 {
     theirs.map_or(0, |api| api.max_version.min(refused - 1).max(0))
 }
 
-async fn ask(connection: &Connection, version: i16) -> Result<ApiVersionsResponse, Error> {
+async fn fetch_api_versions(
+    connection: &Connection,
+    version: i16,
+) -> Result<ApiVersionsResponse, Error> {
     connection.send(&api_versions_request(), version, Duration::ZERO).await?.await
 }
 

@@ -48,7 +48,7 @@ pub(super) struct Fetcher {
 pub(super) struct Response {
     leader: NodeId,
     /// The requested offset of each partition, and the epoch of its leader.
-    asked: BTreeMap<TopicPartition, (Offset, LeaderEpoch)>,
+    requested: BTreeMap<TopicPartition, (Offset, LeaderEpoch)>,
     view: Arc<ClusterView>,
     result: Result<FetchResponse, Error>,
 }
@@ -134,12 +134,12 @@ impl Fetcher {
         let request = self.request(partitions, view);
         let by_id = partitions.keys().all(|of| view.topic_id(&of.topic) != TopicId::ZERO);
         let limit = if by_id { i16::MAX } else { BY_NAME_MAX };
-        let asked = partitions.clone();
+        let requested = partitions.clone();
         let (cluster, view) = (self.cluster.clone(), Arc::clone(view));
         let wait = self.options.fetch_wait;
         self.in_flight.push(Box::pin(async move {
             let result = fetch(&cluster, leader, &request, limit, wait).await;
-            Response { leader, asked, view, result }
+            Response { leader, requested, view, result }
         }));
     }
 
@@ -187,7 +187,7 @@ impl Fetcher {
         positions: &mut Positions,
         now: Instant,
     ) -> Result<bool, Error> {
-        let Response { leader, asked, view, result } = answer;
+        let Response { leader, requested, view, result } = answer;
         self.busy.remove(&leader);
         let rest = now + self.cluster.options().backoff.initial;
         let response = result.and_then(|response| {
@@ -198,7 +198,7 @@ impl Fetcher {
             Ok(response) => response,
             Err(error) if error.is_retriable() => {
                 tracing::debug!(%error, "retrying a fetch");
-                for partition in asked.keys() {
+                for partition in requested.keys() {
                     if let Some(slot) = positions.get_mut(partition) {
                         slot.not_before = Some(rest);
                     }
@@ -211,7 +211,7 @@ impl Fetcher {
         let mut failed = None;
         for (partition, data) in by_partition(response, &view) {
             // After a seek or a rebalance, the response is obsolete.
-            let Some(place) = asked.get(&partition) else { continue };
+            let Some(place) = requested.get(&partition) else { continue };
             if positions.offset(&partition) != Some(place.0) {
                 continue;
             }

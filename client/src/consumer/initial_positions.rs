@@ -17,7 +17,7 @@ impl Consumer {
             return Ok(());
         }
         let committed = match self.options.group.is_some() {
-            true => self.ask_group(&unplaced).await?,
+            true => self.fetch_committed(&unplaced).await?,
             false => Committed::new(),
         };
         for partition in &unplaced {
@@ -35,13 +35,13 @@ impl Consumer {
     }
 
     /// Fetches the group's committed offsets for these partitions.
-    async fn ask_group(&mut self, partitions: &[TopicPartition]) -> Result<Committed, Error> {
+    async fn fetch_committed(&mut self, partitions: &[TopicPartition]) -> Result<Committed, Error> {
         let (cluster, group) = (self.cluster.clone(), self.group()?);
         let isolation = self.options.isolation;
-        let ask =
+        let fetch =
             |(_, of): (_, Vec<_>)| async move { committed(&cluster, &group, &of, isolation).await };
         let question = (self.identity.clone(), partitions.to_vec());
-        self.pending.commits.answer(question, ask).await
+        self.pending.commits.answer(question, fetch).await
     }
 
     /// Asks the leaders for the offsets of pending resets.
@@ -51,8 +51,8 @@ impl Consumer {
             return Ok(());
         }
         let (cluster, isolation) = (self.cluster.clone(), self.options.isolation);
-        let ask = |wanted| async move { offsets::list(&cluster, &wanted, isolation).await };
-        let listed = self.pending.places.answer(wanted, ask).await?;
+        let fetch = |wanted| async move { offsets::list(&cluster, &wanted, isolation).await };
+        let listed = self.pending.places.answer(wanted, fetch).await?;
         for (partition, result) in listed {
             let listed = match result {
                 Ok(listed) => listed,

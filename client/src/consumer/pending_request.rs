@@ -43,15 +43,15 @@ impl<Q: Clone + PartialEq, A: Send + 'static> PendingRequest<Q, A> {
     pub(super) async fn answer<F>(
         &mut self,
         question: Q,
-        ask: impl FnOnce(Q) -> F,
+        send: impl FnOnce(Q) -> F,
     ) -> Result<A, Error>
     where
         F: Future<Output = Result<A, Error>> + Send + 'static,
     {
-        self.0.take_if(|(asked, _)| *asked != question);
+        self.0.take_if(|(pending, _)| *pending != question);
         let begin = || {
             let mut asking = JoinSet::new();
-            asking.spawn(ask(question.clone()));
+            asking.spawn(send(question.clone()));
             (question, asking)
         };
         let (_, asking) = self.0.get_or_insert_with(begin);
@@ -74,10 +74,10 @@ mod tests {
     async fn poll(
         pending: &mut PendingRequest<u8, u8>,
         question: u8,
-        asked: &mut u32,
+        calls: &mut u32,
     ) -> Option<u8> {
         let answer = pending.answer(question, |question| {
-            *asked += 1;
+            *calls += 1;
             async move {
                 sleep(Duration::from_secs(1)).await;
                 Ok(question)
@@ -89,22 +89,22 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_slow_response_is_returned_by_a_later_poll() {
         // Regression test: if brokers took over 0.1 s to respond, each poll dropped the request of the previous one.
-        let (mut pending, mut asked, mut polls) = (PendingRequest::default(), 0, 1);
-        while poll(&mut pending, 7, &mut asked).await.is_none() {
+        let (mut pending, mut calls, mut polls) = (PendingRequest::default(), 0, 1);
+        while poll(&mut pending, 7, &mut calls).await.is_none() {
             polls += 1;
             assert!(polls < 20, "it never comes");
         }
-        assert_eq!(asked, 1, "it was asked once, in {polls} polls");
+        assert_eq!(calls, 1, "it was asked once, in {polls} polls");
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_new_request_does_not_get_the_response_to_the_last_one() {
-        let (mut pending, mut asked) = (PendingRequest::default(), 0);
-        assert_eq!(poll(&mut pending, 1, &mut asked).await, None);
+        let (mut pending, mut calls) = (PendingRequest::default(), 0);
+        assert_eq!(poll(&mut pending, 1, &mut calls).await, None);
         sleep(Duration::from_secs(2)).await;
-        assert_eq!(poll(&mut pending, 2, &mut asked).await, None);
+        assert_eq!(poll(&mut pending, 2, &mut calls).await, None);
         sleep(Duration::from_secs(2)).await;
-        assert_eq!(poll(&mut pending, 2, &mut asked).await, Some(2));
-        assert_eq!(asked, 2);
+        assert_eq!(poll(&mut pending, 2, &mut calls).await, Some(2));
+        assert_eq!(calls, 2);
     }
 }

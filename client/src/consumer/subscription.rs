@@ -128,8 +128,8 @@ impl Consumer {
         }
         let wanted = self.subscribed.wanted().unwrap_or_else(|| self.assigned_topics());
         let cluster = self.cluster.clone();
-        let ask = |wanted| async move { cluster.refresh(wanted).await };
-        let view = match self.pending.view.answer(wanted, ask).await {
+        let fetch = |wanted| async move { cluster.refresh(wanted).await };
+        let view = match self.pending.view.answer(wanted, fetch).await {
             Ok(view) => view,
             Err(error) if error.is_retriable() && !joins => {
                 tracing::debug!(%error, "cannot refresh the metadata; using the cached metadata");

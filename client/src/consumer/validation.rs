@@ -75,10 +75,10 @@ impl Consumer {
             return Ok(());
         }
         let cluster = self.cluster.clone();
-        let ask = |wanted| async move { Ok(offsets::epoch_ends(&cluster, &wanted).await) };
-        let ends = self.pending.epochs.answer(unvalidated.clone(), ask).await?;
+        let fetch = |wanted| async move { Ok(offsets::epoch_ends(&cluster, &wanted).await) };
+        let ends = self.pending.epochs.answer(unvalidated.clone(), fetch).await?;
         for (of, end) in ends {
-            let Some(asked) = unvalidated.get(&of) else { continue };
+            let Some(request) = unvalidated.get(&of) else { continue };
             match end {
                 Ok(end) => self.positions.apply_epoch_end(&of, end, self.options.reset)?,
                 // Brokers before Kafka 2.3 do not support OffsetForLeaderEpoch requests from clients.
@@ -89,7 +89,7 @@ impl Consumer {
                 }
                 Err(error) => return Err(error),
             }
-            self.positions.validated(&of, asked.leader);
+            self.positions.validated(&of, request.leader);
         }
         Ok(())
     }

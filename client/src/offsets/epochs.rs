@@ -8,7 +8,7 @@ use protocol::messages::offset_for_leader_epoch_request::{
 };
 use protocol::messages::{BrokerId, OffsetForLeaderEpochRequest};
 
-use crate::cluster::leaders::{Answers, ask_leaders};
+use crate::cluster::leaders::{Answers, call_leaders};
 use crate::cluster::{Cluster, Lane};
 use crate::error::Error;
 use crate::wire::by_topic;
@@ -46,10 +46,10 @@ pub async fn epoch_ends(
     cluster: &Cluster,
     wanted: &BTreeMap<TopicPartition, ReadEpoch>,
 ) -> EpochEnds {
-    ask_leaders(cluster, wanted, |leader, wanted| ask(cluster, leader, wanted)).await
+    call_leaders(cluster, wanted, |leader, wanted| fetch_epoch_ends(cluster, leader, wanted)).await
 }
 
-async fn ask(
+async fn fetch_epoch_ends(
     cluster: &Cluster,
     leader: NodeId,
     wanted: Vec<(TopicPartition, ReadEpoch)>,

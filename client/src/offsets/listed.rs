@@ -10,7 +10,7 @@ use protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsets
 use protocol::messages::list_offsets_response::ListOffsetsPartitionResponse;
 use protocol::messages::{BrokerId, ListOffsetsRequest};
 
-use crate::cluster::leaders::{Answers, ask_leaders_with_retries};
+use crate::cluster::leaders::{Answers, call_leaders_with_retries};
 use crate::cluster::{Cluster, Lane};
 use crate::error::Error;
 use crate::wire::by_topic;
@@ -59,11 +59,11 @@ pub(crate) async fn list(
     wanted: &BTreeMap<TopicPartition, OffsetAt>,
     isolation: Isolation,
 ) -> Result<ListedOffsets, Error> {
-    let ask = |leader, wanted| ask(cluster, leader, wanted, isolation);
-    ask_leaders_with_retries(cluster, wanted, ask).await
+    let fetch = |leader, wanted| fetch_offsets(cluster, leader, wanted, isolation);
+    call_leaders_with_retries(cluster, wanted, fetch).await
 }
 
-async fn ask(
+async fn fetch_offsets(
     cluster: &Cluster,
     leader: NodeId,
     wanted: Vec<(TopicPartition, OffsetAt)>,

@@ -18,7 +18,7 @@ pub(super) async fn init_producer_id(
     before: Option<Identity>,
 ) -> Result<Identity, Error> {
     let request = request(None, Duration::MAX, before);
-    cluster.retrying(async || ask(&cluster.any().await?, request.clone()).await).await
+    cluster.retrying(async || fetch_identity(&cluster.any().await?, request.clone()).await).await
 }
 
 /// Creates an InitProducerId request. It includes the previous identity, if there is one.
@@ -36,7 +36,7 @@ pub(super) fn request(
 }
 
 /// Sends the request to a broker. For a transactional id, that broker must be the transaction coordinator.
-pub(super) async fn ask(
+pub(super) async fn fetch_identity(
     connection: &Connection,
     mut request: InitProducerIdRequest,
 ) -> Result<Identity, Error> {

@@ -125,23 +125,28 @@ fn dropped_versions_have_the_format_of_kafka_3_9() {
     }
     let text = include_str!("../../tests/golden/dropped_versions_3.9.1.txt");
     for line in text.lines().filter(|line| !line.starts_with('#')) {
-        let [api, version, asked, told] = line.split(' ').collect::<Vec<_>>()[..] else {
+        let [api, version, request, response] = line.split(' ').collect::<Vec<_>>()[..] else {
             panic!("invalid line {line}")
         };
         let version = version.parse().expect("a version");
         match api {
             "Produce" => {
-                assert_eq!(both::<ProduceRequest>(version, asked, told).transactional_id, None);
+                assert_eq!(
+                    both::<ProduceRequest>(version, request, response).transactional_id,
+                    None
+                );
             }
-            "Fetch" => assert_eq!(both::<FetchRequest>(version, asked, told).max_bytes, i32::MAX),
+            "Fetch" => {
+                assert_eq!(both::<FetchRequest>(version, request, response).max_bytes, i32::MAX)
+            }
             "OffsetCommit" => {
-                let request: OffsetCommitRequest = both(version, asked, told);
+                let request: OffsetCommitRequest = both(version, request, response);
                 let generation = request.generation_id_or_member_epoch;
                 assert_eq!((generation, request.retention_time_ms), (-1, -1));
             }
-            "OffsetFetch" => drop(both::<OffsetFetchRequest>(version, asked, told)),
+            "OffsetFetch" => drop(both::<OffsetFetchRequest>(version, request, response)),
             _ => {
-                let request: OffsetForLeaderEpochRequest = both(version, asked, told);
+                let request: OffsetForLeaderEpochRequest = both(version, request, response);
                 assert_eq!(request.topics[0].partitions[0].current_leader_epoch, -1);
             }
         }

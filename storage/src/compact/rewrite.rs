@@ -54,8 +54,8 @@ pub struct Pace<'a>(&'a dyn Fn(u64) -> ControlFlow<()>);
 
 impl<'a> Pace<'a> {
     /// Wraps a callback.
-    pub fn new(ask: &'a dyn Fn(u64) -> ControlFlow<()>) -> Self {
-        Self(ask)
+    pub fn new(callback: &'a dyn Fn(u64) -> ControlFlow<()>) -> Self {
+        Self(callback)
     }
 
     /// Returns a callback that neither throttles the round nor ends it.
@@ -63,7 +63,7 @@ impl<'a> Pace<'a> {
         Self(&|_| ControlFlow::Continue(()))
     }
 
-    fn ask(self, bytes: usize) -> Result<(), CompactError> {
+    fn check(self, bytes: usize) -> Result<(), CompactError> {
         match (self.0)(bytes as u64) {
             ControlFlow::Continue(()) => Ok(()),
             ControlFlow::Break(()) => Err(CompactError::Stopped),
@@ -179,7 +179,7 @@ impl<'a, D: Disk> Round<'a, D> {
         let file = self.disk.open(&live_path(self.dir, segment.base), OpenMode::Read)?;
         let mut batches = Batches::new(Arc::new(file), 0, segment.bytes);
         while let Some(batch) = batches.next_intact()? {
-            self.pace.ask(batch.size_in_bytes())?;
+            self.pace.check(batch.size_in_bytes())?;
             let header = batch.header();
             let is_read = header.next_offset() <= self.dirty_range.from;
             let aborted = !header.is_control()
@@ -260,7 +260,7 @@ impl<D: Disk> Rewriter<'_, D> {
             let file = disk.open(&live_path(dir, segment.base), OpenMode::Read)?;
             let mut batches = Batches::new(Arc::new(file), 0, segment.bytes);
             while let Some(batch) = batches.next_intact()? {
-                self.round.pace.ask(batch.size_in_bytes())?;
+                self.round.pace.check(batch.size_in_bytes())?;
                 stats.batches += 1;
                 match self.retain.batch(&batch, end)? {
                     Kept::Nothing => output.changed = true,

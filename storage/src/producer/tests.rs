@@ -51,7 +51,7 @@ fn after(batches: &[ProducedBatch]) -> Producers {
 }
 
 /// Returns the response that a client would get for a batch: the offsets of a duplicate, or an error code.
-fn ask(
+fn send(
     producers: &Producers,
     origin: Origin,
     batch: ProducedBatch,
@@ -72,7 +72,7 @@ fn seven() -> Producers {
 fn a_retry_of_any_of_the_last_five_batches_gets_the_original_offsets() {
     let producers = seven();
     for n in 2..7 {
-        let again = ask(&producers, CLIENT, data(1, 0, n * 10, 10, 70));
+        let again = send(&producers, CLIENT, data(1, 0, n * 10, 10, 70));
         assert_eq!(again, Ok(Some((i64::from(n) * 10, i64::from(n) * 10 + 9))), "batch {n}");
     }
 }
@@ -80,37 +80,37 @@ fn a_retry_of_any_of_the_last_five_batches_gets_the_original_offsets() {
 #[test]
 fn a_batch_older_than_the_last_five_is_out_of_order() {
     let refused = Err(ErrorCode::OutOfOrderSequenceNumber);
-    assert_eq!(ask(&seven(), CLIENT, data(1, 0, 10, 10, 70)), refused);
+    assert_eq!(send(&seven(), CLIENT, data(1, 0, 10, 10, 70)), refused);
 }
 
 #[test]
 fn overlaps_gaps_and_other_counts_are_out_of_order() {
     let refused = Err(ErrorCode::OutOfOrderSequenceNumber);
     for (sequence, records) in [(60, 9), (60, 11), (65, 10), (59, 10), (71, 1), (0, 70)] {
-        assert_eq!(ask(&seven(), CLIENT, data(1, 0, sequence, records, 70)), refused);
+        assert_eq!(send(&seven(), CLIENT, data(1, 0, sequence, records, 70)), refused);
     }
-    assert_eq!(ask(&seven(), CLIENT, data(1, 0, 70, 3, 70)), Ok(None));
+    assert_eq!(send(&seven(), CLIENT, data(1, 0, 70, 3, 70)), Ok(None));
 }
 
 #[test]
 fn an_older_epoch_is_fenced_and_a_newer_one_begins_with_zero() {
     let producers = after(&[data(1, 3, 0, 1, 0)]);
-    assert_eq!(ask(&producers, CLIENT, data(1, 2, 1, 1, 1)), Err(ErrorCode::InvalidProducerEpoch));
+    assert_eq!(send(&producers, CLIENT, data(1, 2, 1, 1, 1)), Err(ErrorCode::InvalidProducerEpoch));
     let refused = Err(ErrorCode::OutOfOrderSequenceNumber);
-    assert_eq!(ask(&producers, CLIENT, data(1, 4, 1, 1, 1)), refused);
-    assert_eq!(ask(&producers, CLIENT, data(1, 4, 0, 1, 1)), Ok(None));
+    assert_eq!(send(&producers, CLIENT, data(1, 4, 1, 1, 1)), refused);
+    assert_eq!(send(&producers, CLIENT, data(1, 4, 0, 1, 1)), Ok(None));
     let bumped = after(&[data(1, 3, 0, 1, 0), data(1, 4, 0, 1, 1)]);
     let fenced = Err(ErrorCode::InvalidProducerEpoch);
-    assert_eq!(ask(&bumped, CLIENT, data(1, 3, 0, 1, 2)), fenced, "no duplicate across epochs");
+    assert_eq!(send(&bumped, CLIENT, data(1, 3, 0, 1, 2)), fenced, "no duplicate across epochs");
 }
 
 #[test]
 fn an_unknown_producer_may_begin_with_any_sequence() {
     let producers = Producers::new(Offset::ZERO);
-    assert_eq!(ask(&producers, CLIENT, data(1, 5, 777, 3, 0)), Ok(None));
+    assert_eq!(send(&producers, CLIENT, data(1, 5, 777, 3, 0)), Ok(None));
     let producers = after(&[data(1, 5, 777, 3, 0)]);
-    assert_eq!(ask(&producers, CLIENT, data(1, 5, 780, 1, 3)), Ok(None));
-    assert_eq!(ask(&producers, CLIENT, data(1, 5, 777, 3, 3)), Ok(Some((0, 2))));
+    assert_eq!(send(&producers, CLIENT, data(1, 5, 780, 1, 3)), Ok(None));
+    assert_eq!(send(&producers, CLIENT, data(1, 5, 777, 3, 3)), Ok(Some((0, 2))));
 }
 
 #[test]
@@ -118,10 +118,10 @@ fn sequences_wrap_inside_a_batch_and_between_batches() {
     let producers = after(&[data(1, 0, i32::MAX - 1, 4, 0)]);
     let state = producers.get(ProducerId(1)).expect("just wrote");
     assert_eq!(state.last_sequence(), Sequence(1));
-    assert_eq!(ask(&producers, CLIENT, data(1, 0, i32::MAX - 1, 4, 4)), Ok(Some((0, 3))));
-    assert_eq!(ask(&producers, CLIENT, data(1, 0, 2, 1, 4)), Ok(None));
+    assert_eq!(send(&producers, CLIENT, data(1, 0, i32::MAX - 1, 4, 4)), Ok(Some((0, 3))));
+    assert_eq!(send(&producers, CLIENT, data(1, 0, 2, 1, 4)), Ok(None));
     let at_the_edge = after(&[data(1, 0, i32::MAX, 1, 0)]);
-    assert_eq!(ask(&at_the_edge, CLIENT, data(1, 0, 0, 1, 1)), Ok(None));
+    assert_eq!(send(&at_the_edge, CLIENT, data(1, 0, 0, 1, 1)), Ok(None));
 }
 
 #[test]
@@ -138,7 +138,7 @@ fn batches_of_one_append_are_checked_together() {
 fn producers_without_an_id_are_not_tracked() {
     let batch = ProducedBatch { producer_id: ProducerId::NONE, ..data(0, -1, -1, 1, 0) };
     let producers = after(&[batch]);
-    assert_eq!(ask(&producers, CLIENT, batch), Ok(None));
+    assert_eq!(send(&producers, CLIENT, batch), Ok(None));
     assert!(producers.is_empty());
     assert_eq!(producers.end(), Offset(1));
 }
@@ -147,14 +147,14 @@ fn producers_without_an_id_are_not_tracked() {
 fn transactional_data_needs_an_open_transaction_or_verification() {
     let producers = Producers::new(Offset::ZERO);
     let first = transactional(1, 0, 0, 1, 0);
-    assert_eq!(ask(&producers, CLIENT, first), Err(ErrorCode::InvalidTxnState));
-    assert_eq!(ask(&producers, VERIFIED, first), Ok(None));
+    assert_eq!(send(&producers, CLIENT, first), Err(ErrorCode::InvalidTxnState));
+    assert_eq!(send(&producers, VERIFIED, first), Ok(None));
     let open = after(&[first]);
-    assert_eq!(ask(&open, CLIENT, transactional(1, 0, 1, 1, 1)), Ok(None));
-    let mixed = ask(&open, CLIENT, data(1, 0, 1, 1, 1));
+    assert_eq!(send(&open, CLIENT, transactional(1, 0, 1, 1, 1)), Ok(None));
+    let mixed = send(&open, CLIENT, data(1, 0, 1, 1, 1));
     assert_eq!(mixed, Err(ErrorCode::InvalidTxnState), "plain data in a transaction");
     let ended = after(&[first, marker(1, 1, Outcome::Abort, 0, 1)]);
-    let late = ask(&ended, CLIENT, transactional(1, 0, 1, 1, 2));
+    let late = send(&ended, CLIENT, transactional(1, 0, 1, 1, 2));
     assert_eq!(
         late,
         Err(ErrorCode::InvalidProducerEpoch),
@@ -168,11 +168,15 @@ fn a_marker_with_an_equal_epoch_is_late_only_for_the_second_transaction_version(
     let v2 = Origin::Markers { transaction_version: 2 };
     let open = after(&[transactional(1, 4, 0, 1, 0)]);
     let equal = marker(1, 4, Outcome::Commit, 0, 1);
-    assert_eq!(ask(&open, v1, equal), Ok(None));
-    assert_eq!(ask(&open, v2, equal), Err(ErrorCode::InvalidProducerEpoch));
-    assert_eq!(ask(&open, v2, marker(1, 5, Outcome::Commit, 0, 1)), Ok(None));
+    assert_eq!(send(&open, v1, equal), Ok(None));
+    assert_eq!(send(&open, v2, equal), Err(ErrorCode::InvalidProducerEpoch));
+    assert_eq!(send(&open, v2, marker(1, 5, Outcome::Commit, 0, 1)), Ok(None));
     let ended = after(&[transactional(1, 4, 0, 1, 0), marker(1, 5, Outcome::Commit, 0, 1)]);
-    assert_eq!(ask(&ended, v2, marker(1, 5, Outcome::Commit, 0, 2)), Ok(None), "a repeated marker");
+    assert_eq!(
+        send(&ended, v2, marker(1, 5, Outcome::Commit, 0, 2)),
+        Ok(None),
+        "a repeated marker"
+    );
 }
 
 #[test]
@@ -180,8 +184,8 @@ fn a_zombie_coordinator_is_fenced() {
     let markers = Origin::Markers { transaction_version: 1 };
     let ended = after(&[transactional(1, 0, 0, 1, 0), marker(1, 0, Outcome::Commit, 7, 1)]);
     let zombie = marker(1, 0, Outcome::Abort, 6, 2);
-    assert_eq!(ask(&ended, markers, zombie), Err(ErrorCode::TransactionCoordinatorFenced));
-    assert_eq!(ask(&ended, Origin::Replication, zombie), Ok(None), "replicas accept everything");
+    assert_eq!(send(&ended, markers, zombie), Err(ErrorCode::TransactionCoordinatorFenced));
+    assert_eq!(send(&ended, Origin::Replication, zombie), Ok(None), "replicas accept everything");
 }
 
 #[test]
@@ -189,9 +193,9 @@ fn batches_of_coordinators_need_no_sequences() {
     let coordinator = Origin::Coordinator { verified: true };
     let offsets = ProducedBatch { base_sequence: Sequence::NONE, ..transactional(1, 0, 0, 1, 0) };
     let producers = after(&[offsets]);
-    assert_eq!(ask(&producers, coordinator, offsets), Ok(None));
+    assert_eq!(send(&producers, coordinator, offsets), Ok(None));
     assert_eq!(
-        ask(&after(&[data(1, 2, 0, 1, 0)]), coordinator, offsets),
+        send(&after(&[data(1, 2, 0, 1, 0)]), coordinator, offsets),
         Err(ErrorCode::InvalidProducerEpoch)
     );
 }
@@ -234,7 +238,7 @@ fn deleted_records_cannot_hold_the_last_stable_offset_below_the_start() {
 fn retention_keeps_the_state_of_producers() {
     let mut producers = seven();
     producers.advance_start(Offset(70));
-    assert_eq!(ask(&producers, CLIENT, data(1, 0, 60, 10, 70)), Ok(Some((60, 69))));
+    assert_eq!(send(&producers, CLIENT, data(1, 0, 60, 10, 70)), Ok(Some((60, 69))));
 }
 
 #[test]
@@ -248,7 +252,7 @@ fn idle_producers_expire_unless_their_transaction_is_open() {
         "a clock that jumped back"
     );
     assert_eq!(producers.forget(TimestampMs(NOW.get() + 1000), &limits), 1);
-    assert_eq!(ask(&producers, CLIENT, data(1, 0, 42, 1, 2)), Ok(None), "as a new one");
+    assert_eq!(send(&producers, CLIENT, data(1, 0, 42, 1, 2)), Ok(None), "as a new one");
     assert!(producers.get(ProducerId(2)).is_some());
 }
 
@@ -436,19 +440,19 @@ proptest! {
             let appended = match step {
                 Step::Send { id, .. } | Step::Begin { id, .. } if model.is_open(id) => {
                     let next = transactional(id, model.epoch(id), model.next_sequence(id), 1, end);
-                    prop_assert_eq!(ask(&producers, CLIENT, next), Ok(None));
+                    prop_assert_eq!(send(&producers, CLIENT, next), Ok(None));
                     Some(next)
                 }
                 Step::Send { id, records } => {
                     let next = data(id, model.epoch(id), model.next_sequence(id), records, end);
-                    prop_assert_eq!(ask(&producers, CLIENT, next), Ok(None));
+                    prop_assert_eq!(send(&producers, CLIENT, next), Ok(None));
                     Some(next)
                 }
                 Step::Begin { id, records } => {
                     let next = transactional(id, model.epoch(id), model.next_sequence(id), records, end);
-                    let refused = ask(&producers, CLIENT, next);
+                    let refused = send(&producers, CLIENT, next);
                     prop_assert_eq!(refused, Err(ErrorCode::InvalidTxnState));
-                    prop_assert_eq!(ask(&producers, VERIFIED, next), Ok(None));
+                    prop_assert_eq!(send(&producers, VERIFIED, next), Ok(None));
                     Some(next)
                 }
                 Step::Retry { id, back } => {
@@ -461,7 +465,7 @@ proptest! {
                             Err(ErrorCode::OutOfOrderSequenceNumber)
                         };
                         // Duplicates are checked before the transaction, which may have ended.
-                        let got = ask(&producers, VERIFIED, again);
+                        let got = send(&producers, VERIFIED, again);
                         prop_assert_eq!(got, expected);
                     }
                     None

@@ -175,14 +175,14 @@ fn an_interrupted_round_is_completed_by_the_next_one() {
     let mut log = written(open(&disk, config()), 3, 100);
     let before = last_of_each(&log).0;
     for batches in [0, 3, 110, 150] {
-        let asked = Cell::new(0);
-        let ask = |_| {
-            asked.set(asked.get() + 1);
-            if asked.get() > batches { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        let calls = Cell::new(0);
+        let pace = |_| {
+            calls.set(calls.get() + 1);
+            if calls.get() > batches { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         };
         let compaction = log.compaction(log.end_offset());
         let dirty_range = compaction.dirty_range(Offset::ZERO, NOW, &POLICY).expect("no fault");
-        let ended = compaction.run(dirty_range, NOW, RULES, Pace::new(&ask), |swap| {
+        let ended = compaction.run(dirty_range, NOW, RULES, Pace::new(&pace), |swap| {
             let removal = log.swap_in(swap).expect("no fault");
             assert!(removal.is_some(), "no segment has changed");
             ControlFlow::Continue(())

@@ -35,11 +35,11 @@ impl Runner {
 
     /// Runs an example with the arguments of its `run:` comment, and checks its output.
     pub fn run(&self, example: &Example, how: &str) -> Result<()> {
-        let told =
+        let printed =
             self.output(example, how).with_context(|| format!("{} ({how})", example.place))?;
         for text in &example.prints {
             let place = &example.place;
-            ensure!(told.contains(text), "{place} ({how}) does not print {text:?}:\n{told}");
+            ensure!(printed.contains(text), "{place} ({how}) does not print {text:?}:\n{printed}");
         }
         Ok(())
     }

@@ -88,8 +88,8 @@ impl Carbon {
             return Ok(Vec::new());
         }
         let mut fetch = python(&self.root, "usr/bin/whisper-fetch");
-        let told = ran("whisper-fetch", fetch.arg(file).arg("--drop=nulls"), LIMIT)?;
-        let values = told.lines().filter_map(|line| line.split_whitespace().nth(1)?.parse().ok());
+        let output = ran("whisper-fetch", fetch.arg(file).arg("--drop=nulls"), LIMIT)?;
+        let values = output.lines().filter_map(|line| line.split_whitespace().nth(1)?.parse().ok());
         Ok(values.collect())
     }
 }

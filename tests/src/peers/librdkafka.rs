@@ -83,10 +83,10 @@ impl Suite {
         let report = fs::read_to_string(path("report.json")).with_context(|| output.clone())?;
         let report: Value = serde_json::from_str(&report).context("parse the report")?;
         for test in tests {
-            let told = &report["tests"][test];
-            let has_passed = told["state"] == "PASSED";
-            let took = told["duration"].as_f64().unwrap_or_default();
-            ensure!(has_passed && took > 0.0, "{test}: {told}\n{}", failures(&output));
+            let result = &report["tests"][test];
+            let has_passed = result["state"] == "PASSED";
+            let took = result["duration"].as_f64().unwrap_or_default();
+            ensure!(has_passed && took > 0.0, "{test}: {result}\n{}", failures(&output));
         }
         Ok(output)
     }

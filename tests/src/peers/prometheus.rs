@@ -163,8 +163,8 @@ impl Prometheus {
     fn call(&self, path: &str) -> Result<Value> {
         let answer = http::get(self.address, path)?;
         ensure!(answer.status == 200, "{path}: {answer:?}");
-        let mut told: Value = serde_json::from_str(&answer.body)?;
-        Ok(told["data"].take())
+        let mut body: Value = serde_json::from_str(&answer.body)?;
+        Ok(body["data"].take())
     }
 }
 

@@ -133,10 +133,10 @@ impl Durability {
             for id in world.shape.brokers() {
                 watched.logs.read(world, id, log);
             }
-            let first_commit = |told: (&TopicPartition, &Offset)| {
+            let first_commit = |position: (&TopicPartition, &Offset)| {
                 watched.logs.ever().find_map(|(at, fact)| match fact {
                     Fact::Commit { group: by, of, offset }
-                        if (of, offset) == told && by == group =>
+                        if (of, offset) == position && by == group =>
                     {
                         Some(*at)
                     }

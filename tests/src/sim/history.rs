@@ -112,7 +112,7 @@ pub enum Event {
         /// The group.
         group: &'static str,
         /// The time of the request.
-        asked: Duration,
+        requested_at: Duration,
         /// The next offset to read in each partition.
         offsets: BTreeMap<TopicPartition, Offset>,
     },

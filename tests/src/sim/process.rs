@@ -143,7 +143,7 @@ impl Process {
     fn platform(&self) -> Platform {
         let disk = self.disk.this_life();
         let seed = self.seed(0);
-        let (asked, mut rng) = (disk.clone(), SmallRng::seed_from_u64(seed));
+        let (timed_disk, mut rng) = (disk.clone(), SmallRng::seed_from_u64(seed));
         let slowest = u64::try_from(self.world.shape.work_max.as_micros()).expect("fits a u64");
         let jitter = move || Duration::from_micros(rng.random_range(0..slowest));
         let jitter = parking_lot::Mutex::new(jitter);
@@ -151,7 +151,7 @@ impl Process {
             clock: Clock::simulated(self.world.date(), self.clock_error),
             random: Random::seeded(seed),
             workers: Workers::simulated(move || {
-                asked.take_waited().min(WAIT_MAX) + (jitter.lock())()
+                timed_disk.take_waited().min(WAIT_MAX) + (jitter.lock())()
             }),
             disk: disk.into(),
             connector: Arc::new(self.world.network.ways_of(&self.host)),

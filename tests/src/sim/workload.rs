@@ -271,12 +271,12 @@ async fn watch_commits(
 ) {
     while !*done.borrow() {
         for group in &groups {
-            let asked = world.history.now();
-            if let Ok(told) = admin.committed_offsets(group.name).await {
-                let told = told.into_iter().filter_map(|(of, at)| Some((of, at?.offset)));
-                let offsets = told.collect();
+            let requested_at = world.history.now();
+            if let Ok(committed) = admin.committed_offsets(group.name).await {
+                let committed = committed.into_iter().filter_map(|(of, at)| Some((of, at?.offset)));
+                let offsets = committed.collect();
                 world.durability.promise_commits(&world, group.name, &offsets);
-                world.note(Event::Told { group: group.name, asked, offsets });
+                world.note(Event::Told { group: group.name, requested_at, offsets });
             }
         }
         sleep(Duration::from_millis(1_500)).await;

@@ -88,15 +88,15 @@ impl Trial {
     /// Waits until every broker reports that the cluster is healthy. Returns how long it took.
     pub fn await_health(&self) -> Duration {
         let began = wait::now();
-        let ask = || -> Vec<CmdOutput> {
+        let health = || -> Vec<CmdOutput> {
             let hosts = self.lab.machines.iter().map(|machine| machine.host);
             hosts.map(|host| self.lab.run_cli_via(host, &["cluster", "health"])).collect()
         };
-        let is_well = || ask().iter().all(|output| output.code == Some(0)).then_some(());
+        let is_well = || health().iter().all(|output| output.code == Some(0)).then_some(());
         wait::until("every broker to report a healthy cluster", HEALED_MAX, is_well)
             .unwrap_or_else(|late| {
                 let output: BTreeSet<String> =
-                    ask().into_iter().map(|one| one.out + &one.err).collect();
+                    health().into_iter().map(|one| one.out + &one.err).collect();
                 panic!("{late}: {}", output.into_iter().collect::<Vec<_>>().join("\n"))
             });
         began.elapsed()

@@ -42,7 +42,7 @@ fn begin(settings: &[(&str, &str)]) -> (Sapwood, RawClient) {
 fn a_coordinator_is_returned_only_once_it_is_ready() {
     let (broker, _) = begin(&[]);
     let group = || GroupId(text("g"));
-    let ask = |_| {
+    let new_client = |_| {
         let address = broker.address();
         move || {
             let mut client = RawClient::connect(address);
@@ -59,7 +59,7 @@ fn a_coordinator_is_returned_only_once_it_is_ready() {
         }
     };
     #[expect(clippy::disallowed_methods, reason = "clients that ask at the same time")]
-    let clients: Vec<_> = (0..8).map(ask).map(std::thread::spawn).collect();
+    let clients: Vec<_> = (0..8).map(new_client).map(std::thread::spawn).collect();
     let codes: Vec<_> = clients.into_iter().map(|one| one.join().expect("a client")).collect();
     assert_eq!(codes, [0; 8]);
 }
@@ -104,15 +104,15 @@ fn deleting_offsets_of_an_unknown_partition_is_an_error() {
         .with_group_id(GroupId(text("g")))
         .with_topics(vec![of("t", 0), of("t", 5), of("tt", 0)]);
     let answer = client.call(0, &delete);
-    let told = answer.topics.iter().flat_map(|topic| {
+    let errors = answer.topics.iter().flat_map(|topic| {
         let partitions = topic.partitions.iter();
         partitions.map(|one| (topic.name.to_string(), one.partition_index, one.error_code))
     });
-    let mut told: Vec<_> = told.collect();
-    told.sort();
+    let mut errors: Vec<_> = errors.collect();
+    errors.sort();
     let unknown = ErrorCode::UnknownTopicOrPartition.code();
     let expected = [("t", 0, 0), ("t", 5, unknown), ("tt", 0, unknown)];
-    assert_eq!(told, expected.map(|(name, index, code)| (name.to_owned(), index, code)));
+    assert_eq!(errors, expected.map(|(name, index, code)| (name.to_owned(), index, code)));
 }
 
 /// Previously, responses always had the value that means "not requested". Without an authorizer, all operations are allowed.

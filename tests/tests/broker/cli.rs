@@ -151,8 +151,8 @@ fn two_in_a_transaction(
     let mut produce = produce.spawn().expect("sapwood starts");
     let mut input = produce.stdin.take().expect("a pipe");
     input.write_all(b"1\n2\n").expect("sapwood reads its input");
-    let told = BufReader::new(produce.stdout.as_mut().expect("a pipe")).lines();
-    assert_eq!(told.take(2).count(), 2, "two records are written");
+    let printed = BufReader::new(produce.stdout.as_mut().expect("a pipe")).lines();
+    assert_eq!(printed.take(2).count(), 2, "two records are written");
     (produce, input)
 }
 

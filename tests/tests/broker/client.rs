@@ -103,7 +103,7 @@ async fn an_idempotent_producer_writes_once_and_in_order_despite_broker_crashes(
         let numbers: Vec<String> = sent.iter().map(|(number, _)| number.clone()).collect();
         assert!(found == numbers, "{of}: records are lost, duplicated or reordered");
         for (record, (number, offset)) in records.iter().zip(&sent) {
-            assert!(offset.is_none_or(|told| told == record.offset), "{of}: offset of {number}");
+            assert!(offset.is_none_or(|acked| acked == record.offset), "{of}: offset of {number}");
         }
     }
     assert_eq!(stored_codecs(&broker.properties().log_dir(), "lines"), BTreeSet::from([LZ4]));

@@ -17,11 +17,11 @@ fn offered_by_bash(line: &[&str]) -> BTreeSet<String> {
     let script = dir.path().join("sapwood.bash");
     fs::write(&script, sapwood(&["completion", "bash"]).out).expect("write the script");
     symlink(binary().expect("the binary"), dir.path().join("sapwood")).expect("link the binary");
-    let ask = r#"PATH="$1:$PATH"; source "$1/sapwood.bash"; shift; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1))
+    let complete = r#"PATH="$1:$PATH"; source "$1/sapwood.bash"; shift; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1))
         _clap_complete_sapwood sapwood "${COMP_WORDS[COMP_CWORD]}" "${COMP_WORDS[COMP_CWORD - 1]}"
         printf '%s\n' "${COMPREPLY[@]}""#;
     let mut bash = Command::new("bash");
-    bash.args(["--norc", "-c", ask, "bash"]).arg(dir.path()).arg("sapwood").args(line);
+    bash.args(["--norc", "-c", complete, "bash"]).arg(dir.path()).arg("sapwood").args(line);
     // The environment must not select a cluster, profile or home directory.
     bash.env_clear().env("PATH", std::env::var_os("PATH").unwrap_or_default());
     let output = CmdOutput::by(&mut bash).expect("bash runs");

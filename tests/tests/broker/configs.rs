@@ -47,12 +47,12 @@ fn kafkas(whose: &str) -> BTreeSet<&'static str> {
     of.filter_map(|(_, rest)| rest.split('\t').next()).filter(|key| *key != HIDDEN).collect()
 }
 
-struct Asked {
+struct Fixture {
     _broker: Sapwood,
     test_client: TestClient,
 }
 
-impl Asked {
+impl Fixture {
     /// Starts a broker whose file sets a retention time of two hours, and creates a topic that sets one key.
     async fn begin() -> Self {
         let broker = Sapwood::start_with(|properties| {
@@ -110,8 +110,8 @@ fn are_kafkas_and_our_own(all: &BTreeMap<String, Entry>, whose: &str) {
         entry.documentation.as_ref().is_some_and(|text| text.as_str().contains(OURS))
     };
     let ours: Vec<&String> = all.keys().filter(|key| !is_kafkas(key)).collect();
-    let told: Vec<&String> = all.keys().filter(|key| says_so(&all[*key])).collect();
-    assert_eq!(told, ours, "keys unknown to Kafka must be described as our own");
+    let marked: Vec<&String> = all.keys().filter(|key| says_so(&all[*key])).collect();
+    assert_eq!(marked, ours, "keys unknown to Kafka must be described as our own");
 }
 
 /// Checks what must hold for every entry.
@@ -141,8 +141,8 @@ fn story(entry: &Entry) -> Vec<String> {
 
 #[tokio::test]
 async fn describing_a_topic_returns_kafkas_configs_and_their_sources() {
-    let asked = Asked::begin().await;
-    let all = asked.all(TOPIC, "asked").await;
+    let fixture = Fixture::begin().await;
+    let all = fixture.all(TOPIC, "asked").await;
     are_kafkas_and_our_own(&all, "topic");
     for (key, entry) in &all {
         is_sane(entry);
@@ -168,7 +168,7 @@ async fn describing_a_topic_returns_kafkas_configs_and_their_sources() {
 
 #[tokio::test]
 async fn the_most_specific_setting_applies_to_a_topic() {
-    let asked = Asked::begin().await;
+    let fixture = Fixture::begin().await;
     let key = "log.retention.ms";
     let mut expected =
         vec!["log.retention.hours=2 4".to_owned(), "log.retention.hours=168 5".into()];
@@ -178,10 +178,10 @@ async fn the_most_specific_setting_applies_to_a_topic() {
         (Resource::Topic("asked".into()), "retention.ms", "5000000", source::TOPIC),
     ];
     for (resource, key, value, source) in steps {
-        asked.set(resource, key, value).await;
+        fixture.set(resource, key, value).await;
         expected.insert(0, format!("{key}={value} {source}"));
         // A broker applies its new settings shortly after the controller has accepted them.
-        let retention = async || asked.all(TOPIC, "asked").await["retention.ms"].clone();
+        let retention = async || fixture.all(TOPIC, "asked").await["retention.ms"].clone();
         let taken = async || retention().await.value.as_deref() == Some(value);
         wait::until_async("the new value to take effect", LIMIT, taken).await.expect("in time");
         let retention = retention().await;
@@ -192,8 +192,8 @@ async fn the_most_specific_setting_applies_to_a_topic() {
 
 #[tokio::test]
 async fn describing_a_broker_returns_kafkas_configs_without_secrets() {
-    let asked = Asked::begin().await;
-    let all = asked.all(BROKER, "1").await;
+    let fixture = Fixture::begin().await;
+    let all = fixture.all(BROKER, "1").await;
     are_kafkas_and_our_own(&all, "broker");
     all.values().for_each(is_sane);
     for (key, value) in [("log.retention.hours", "2"), ("num.partitions", "3"), ("node.id", "1")] {
@@ -209,31 +209,31 @@ async fn describing_a_broker_returns_kafkas_configs_without_secrets() {
     assert!(!unset.read_only, "it can be changed at run time");
     assert_eq!((&unset.value, story(unset)), (&None, vec![]), "the file sets it in another unit");
     assert!(all.values().any(|entry| entry.is_sensitive), "some keys must be secret");
-    assert_eq!(asked.all(BROKER, "").await.len(), 0, "no cluster-wide default is set");
-    asked.set(Resource::Broker(None), "log.retention.ms", "3000000").await;
-    let default = asked.all(BROKER, "").await;
+    assert_eq!(fixture.all(BROKER, "").await.len(), 0, "no cluster-wide default is set");
+    fixture.set(Resource::Broker(None), "log.retention.ms", "3000000").await;
+    let default = fixture.all(BROKER, "").await;
     assert_eq!(default.keys().collect::<Vec<_>>(), ["log.retention.ms"]);
 }
 
 #[tokio::test]
 async fn describing_a_group_returns_kafkas_configs() {
-    let asked = Asked::begin().await;
-    let all = asked.all(GROUP, "readers").await;
+    let fixture = Fixture::begin().await;
+    let all = fixture.all(GROUP, "readers").await;
     are_kafkas_and_our_own(&all, "group");
     all.values().for_each(is_sane);
-    asked.set(Resource::Group("readers".into()), "consumer.session.timeout.ms", "50000").await;
-    let timeout = &asked.all(GROUP, "readers").await["consumer.session.timeout.ms"];
+    fixture.set(Resource::Group("readers".into()), "consumer.session.timeout.ms", "50000").await;
+    let timeout = &fixture.all(GROUP, "readers").await["consumer.session.timeout.ms"];
     assert_eq!((timeout.value.as_deref(), timeout.config_source), (Some("50000"), source::GROUP));
 }
 
 /// Members of the consumer protocol get their heartbeat interval from the broker.
 #[tokio::test]
 async fn a_group_can_have_its_own_session_timeout() {
-    let asked = Asked::begin().await;
-    let set = async |key, value| asked.set(Resource::Group("brisk".into()), key, value).await;
+    let fixture = Fixture::begin().await;
+    let set = async |key, value| fixture.set(Resource::Group("brisk".into()), key, value).await;
     set("consumer.heartbeat.interval.ms", "100").await;
     set("consumer.session.timeout.ms", "500").await;
-    let mut client = RawClient::connect(asked._broker.address());
+    let mut client = RawClient::connect(fixture._broker.address());
     let intervals = ["brisk", "calm"].map(|group| {
         let joined = client.join(&member(group));
         assert_eq!(joined.error_code, 0, "{joined:?}");
@@ -251,12 +251,12 @@ async fn a_group_can_have_its_own_session_timeout() {
 
 #[tokio::test]
 async fn only_requested_configs_are_returned_and_unknown_resources_are_errors() {
-    let asked = Asked::begin().await;
-    let some = asked.call(TOPIC, "asked", Some(&["retention.ms", "no.such.key"])).await;
+    let fixture = Fixture::begin().await;
+    let some = fixture.call(TOPIC, "asked", Some(&["retention.ms", "no.such.key"])).await;
     let names: Vec<&str> = some.configs.iter().map(|entry| entry.name.as_str()).collect();
     assert_eq!((some.error_code, names), (0, vec!["retention.ms"]));
     let refused = async |kind, name| {
-        let result = asked.call(kind, name, None).await;
+        let result = fixture.call(kind, name, None).await;
         assert!(result.configs.is_empty() && result.error_message.is_some());
         result.error_code
     };

@@ -87,8 +87,9 @@ fn every_message_in_the_error_index_exists_in_the_code() {
     for row in messages.lines().filter_map(|line| line.strip_prefix("| `")) {
         let message = row.split('`').next().unwrap_or_default();
         for part in message.split('…').map(normalized).filter(|part| part.len() > 3) {
-            let told = sources.contains(&part) || sources.contains(&part.replace('"', "\\\""));
-            assert!(told, "docs/errors.md: {part:?} is not in the code");
+            let is_in_code =
+                sources.contains(&part) || sources.contains(&part.replace('"', "\\\""));
+            assert!(is_in_code, "docs/errors.md: {part:?} is not in the code");
         }
         count += 1;
     }

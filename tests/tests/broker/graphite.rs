@@ -52,13 +52,13 @@ fn metrics_are_pushed_again_after_graphite_has_restarted() {
 fn a_broker_serves_while_graphite_is_down() {
     let address: SocketAddr = (Ipv4Addr::LOCALHOST, free_port()).into();
     let mut broker = broker(address);
-    let told = || broker_logged(&mut broker, "cannot send metrics to Graphite");
-    wait::until("the warning", LIMIT, told).expect("in time");
+    let is_logged = || broker_logged(&mut broker, "cannot send metrics to Graphite");
+    wait::until("the warning", LIMIT, is_logged).expect("in time");
     assert!(is_serving(broker.address()));
     let listener = TcpListener::bind(address).expect("Graphite starts");
     assert!(lines(&listener).any(|line| sample(&line, "test.b1.sapwood_broker_state").is_some()));
-    let told = || broker_logged(&mut broker, "resumed sending metrics to Graphite");
-    wait::until("the recovery", LIMIT, told).expect("in time");
+    let is_logged = || broker_logged(&mut broker, "resumed sending metrics to Graphite");
+    wait::until("the recovery", LIMIT, is_logged).expect("in time");
     let warnings = broker.child().output().matches("cannot send metrics to Graphite").count();
     assert!(warnings <= 2, "expected one warning per outage: {warnings}");
 }

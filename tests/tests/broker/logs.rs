@@ -75,10 +75,10 @@ fn run(broker: &Sapwood, arguments: &[&str]) -> CmdOutput {
 fn level_of(broker: &Sapwood, logger: &str) -> String {
     let line = ["cluster", "config", "get", "--broker", "1", "--loggers", logger, "-o", "json"];
     let printed = run(broker, &line);
-    let told: Value =
+    let configs: Value =
         serde_json::from_str(&printed.out).unwrap_or_else(|_| panic!("{}", printed.err));
-    assert_eq!(told[0]["source"], "broker logger");
-    told[0]["value"].as_str().expect("a level").to_owned()
+    assert_eq!(configs[0]["source"], "broker logger");
+    configs[0]["value"].as_str().expect("a level").to_owned()
 }
 
 #[test]
@@ -176,8 +176,8 @@ fn a_request_for_many_resources_logs_one_line() {
     client.call(2, &DeleteRecordsRequest::default().with_topics(topics.collect()));
     let output = broker.child().output();
     let printed: Vec<&str> = output.lines().skip(before).collect();
-    let told = printed.iter().filter(|line| line.contains("cannot create topics on first use"));
-    assert_eq!(told.count(), 1, "{printed:#?}");
+    let warnings = printed.iter().filter(|line| line.contains("cannot create topics on first use"));
+    assert_eq!(warnings.count(), 1, "{printed:#?}");
     assert!(printed.len() <= 6, "more lines than requests: {printed:#?}");
     assert!(printed.iter().all(|line| line.len() < 2_000), "{printed:#?}");
 }

@@ -31,8 +31,8 @@ fn names(row: &MetricRow) -> impl Iterator<Item = &'static str> + use<> {
 
 #[tokio::test]
 async fn every_metric_is_on_the_metrics_page() {
-    let told = MetricsFixture::begin(&[]).await.expect("a broker with metrics");
-    let samples = Samples::of(told.http).expect("the page");
+    let fixture = MetricsFixture::begin(&[]).await.expect("a broker with metrics");
+    let samples = Samples::of(fixture.http).expect("the page");
     let absent: Vec<&str> = rows::all()
         .flat_map(names)
         .filter(|name| *name != AFTER_A_LOSS && !name.starts_with(OF_LINKS))
@@ -62,20 +62,20 @@ async fn every_metric_is_on_the_metrics_page() {
             < 60.0
     );
     assert_eq!(value("sapwood_late_transaction_partitions"), 0.0);
-    let page = get(told.http, "/transactions").expect("the page").body;
+    let page = get(fixture.http, "/transactions").expect("the page").body;
     assert!(page.contains("undecided") && page.contains("ledger-0"), "{page}");
     for (idle, _) in samples.of_metric("kafka_network_socketserver_networkprocessoravgidle_percent")
     {
         assert!((0.0..=1.0).contains(&value(idle)));
     }
-    lag_is_that_of_the_command_line(&told);
+    lag_is_that_of_the_command_line(&fixture);
 }
 
 /// Compares the lag on the metrics page with that of the command line. Repeats this until they agree, as retention may still be active.
-fn lag_is_that_of_the_command_line(told: &MetricsFixture) {
+fn lag_is_that_of_the_command_line(fixture: &MetricsFixture) {
     let mut seen = None;
     let agree = wait::until("both to report the same lag", LIMIT, || {
-        seen = Some((lag_on_the_page(told), lag_by_the_command_line(told)));
+        seen = Some((lag_on_the_page(fixture), lag_by_the_command_line(fixture)));
         seen.as_ref().filter(|(page, line)| page.0 == *line && page.1 == *line).map(|_| ())
     });
     assert!(agree.is_ok(), "{seen:?}");
@@ -83,8 +83,8 @@ fn lag_is_that_of_the_command_line(told: &MetricsFixture) {
 }
 
 /// Returns two values from the metrics page: the sum of the group's per-partition lags, and the total that the page itself reports.
-fn lag_on_the_page(told: &MetricsFixture) -> (f64, f64) {
-    let samples = Samples::of(told.http).expect("the page");
+fn lag_on_the_page(fixture: &MetricsFixture) -> (f64, f64) {
+    let samples = Samples::of(fixture.http).expect("the page");
     let value = |name: &str| samples.get(name).unwrap_or_else(|| panic!("{name}"));
     let group = "consumergroup=\"readers\",topic=\"told\"";
     let of = |index: i32| format!("kafka_consumergroup_lag{{{group},partition=\"{index}\"}}");
@@ -92,32 +92,33 @@ fn lag_on_the_page(told: &MetricsFixture) -> (f64, f64) {
     (all, value(&format!("kafka_consumergroup_lag_sum{{{group}}}")))
 }
 
-fn lag_by_the_command_line(told: &MetricsFixture) -> f64 {
-    let address = told.broker.address().to_string();
+fn lag_by_the_command_line(fixture: &MetricsFixture) -> f64 {
+    let address = fixture.broker.address().to_string();
     let line = ["group", "lag", "readers", "--topics", "-o", "json", "-b", &address];
     let output = CmdOutput::by_sapwood(&line).expect("the command runs");
-    let told: Value = serde_json::from_str(&output.out).expect("JSON");
-    told[0]["lag"].as_f64().unwrap_or_else(|| panic!("{}", output.out))
+    let groups: Value = serde_json::from_str(&output.out).expect("JSON");
+    groups[0]["lag"].as_f64().unwrap_or_else(|| panic!("{}", output.out))
 }
 
 #[tokio::test]
 async fn the_metrics_of_a_deleted_topic_disappear_but_stay_in_the_total() {
-    let told = MetricsFixture::begin(&[]).await.expect("a broker with metrics");
+    let fixture = MetricsFixture::begin(&[]).await.expect("a broker with metrics");
     let sum = |samples: &Samples| samples.get("kafka_server_brokertopicmetrics_messagesin_total");
-    let before = sum(&Samples::of(told.http).expect("the page"));
-    told.client
+    let before = sum(&Samples::of(fixture.http).expect("the page"));
+    fixture
+        .client
         .admin()
-        .delete_topics(std::slice::from_ref(&told.topic))
+        .delete_topics(std::slice::from_ref(&fixture.topic))
         .await
         .expect("the topic is deleted");
     let gone = async || {
-        let samples = Samples::of(told.http).expect("the page");
+        let samples = Samples::of(fixture.http).expect("the page");
         !samples
             .of_metric("sapwood_partition_size_bytes")
             .any(|(name, _)| name.contains("\"told\""))
     };
     wait::until_async("the topic's metrics to disappear", LIMIT, gone).await.expect("in time");
-    assert_eq!(sum(&Samples::of(told.http).expect("the page")), before);
+    assert_eq!(sum(&Samples::of(fixture.http).expect("the page")), before);
 }
 
 fn http_address() -> SocketAddr {
@@ -126,8 +127,8 @@ fn http_address() -> SocketAddr {
 
 /// The names of the failed checks in a verbose response.
 fn wrong(answer: &Response) -> BTreeSet<String> {
-    let told: Value = serde_json::from_str(&answer.body).expect("JSON");
-    let checks = told["checks"].as_array().expect("checks").iter();
+    let body: Value = serde_json::from_str(&answer.body).expect("JSON");
+    let checks = body["checks"].as_array().expect("checks").iter();
     checks
         .filter(|check| check["ok"] == false)
         .map(|check| check["name"].as_str().expect("a name").to_owned())

@@ -62,7 +62,7 @@ fn a_valid_configuration_is_shown_with_its_sources() {
 fn all_errors_are_reported_at_once_with_fixes() {
     let output = File::with(WITH_MISTAKES).check(&[]);
     assert_eq!(output.code, Some(2));
-    for told in [
+    for expected in [
         "error: num.partition (",
         "try: Did you mean num.partitions?",
         "error: log.retention.hours=long (",
@@ -73,7 +73,7 @@ fn all_errors_are_reported_at_once_with_fixes() {
         "note: num.io.threads=16 (",
         "server.properties: 5 errors\n",
     ] {
-        assert!(output.err.contains(told), "{told:?} is missing from\n{}", output.err);
+        assert!(output.err.contains(expected), "{expected:?} is missing from\n{}", output.err);
     }
 }
 
@@ -142,7 +142,7 @@ fn secrets_are_not_shown() {
 fn a_key_is_explained() {
     let output = sapwood(&["server", "config", "explain", "log.retention.ms"]);
     assert_eq!((output.code, output.err.as_str()), (Some(0), ""));
-    for told in [
+    for expected in [
         "The time that records are kept",
         "unit         milliseconds",
         "at run time, for one broker or for all",
@@ -151,7 +151,7 @@ fn a_key_is_explained() {
         "log.retention.minutes, log.retention.hours",
         "SAPWOOD_LOG_RETENTION_MS",
     ] {
-        assert!(output.out.contains(told), "{told:?} is missing from\n{}", output.out);
+        assert!(output.out.contains(expected), "{expected:?} is missing from\n{}", output.out);
     }
     let limited = sapwood(&["server", "config", "explain", "retention.ms"]).out;
     assert!(limited.contains("at least -1"), "{limited}");
@@ -172,8 +172,8 @@ fn unsupported_keys_are_explained() {
         "create.topic.policy.class.name",
     ]);
     assert_eq!(output.code, Some(0));
-    for told in ["Sapwood has no JVM", "ZooKeeper is not used", "cannot load Java classes"] {
-        assert!(output.out.contains(told), "{told:?} is not in\n{}", output.out);
+    for expected in ["Sapwood has no JVM", "ZooKeeper is not used", "cannot load Java classes"] {
+        assert!(output.out.contains(expected), "{expected:?} is not in\n{}", output.out);
     }
     assert_eq!(output.out.matches("refused").count(), 2, "{}", output.out);
 }
@@ -257,7 +257,7 @@ fn with_providers(text: &str) -> File {
 
 #[test]
 fn provided_values_are_checked_but_never_shown() {
-    for (line, code, told) in [
+    for (line, code, expected) in [
         ("num.partitions=${file:@/all.properties:three}", 0, "all.properties:three}"),
         ("broker.rack=a-${dir:@:word}-${file:@/all.properties:loop}", 0, ":word}-${file:"),
         ("broker.rack=${vault:a:b}", 0, "provider is not in config.providers"),
@@ -281,7 +281,7 @@ fn provided_values_are_checked_but_never_shown() {
         let output = with_providers(line).check(&["-o", "json"]);
         let printed = format!("{}{}", output.out, output.err);
         assert_eq!(output.code, Some(code), "{line}: {}", json(&output)["problems"]);
-        assert!(printed.contains(told), "{line}: {}", json(&output)["problems"]);
+        assert!(printed.contains(expected), "{line}: {}", json(&output)["problems"]);
         assert!(!printed.to_lowercase().contains("hunter2"), "{line} reveals its value");
     }
 }

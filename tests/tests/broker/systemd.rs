@@ -29,7 +29,7 @@ impl Supervisor {
     }
 
     /// Waits for the next notification.
-    fn told(&self) -> String {
+    fn next_notification(&self) -> String {
         let mut bytes = [0; 4096];
         let length = self.socket.recv(&mut bytes).expect("a datagram in time");
         String::from_utf8_lossy(&bytes[..length]).into_owned()
@@ -37,8 +37,9 @@ impl Supervisor {
 
     /// Waits for a notification that has this line.
     fn await_notification(&self, line: &str) -> String {
-        let has = |told: String| told.lines().any(|each| each == line).then_some(told);
-        wait::until(line, LIMIT, || has(self.told())).expect("the notification arrives")
+        let has = |text: String| text.lines().any(|each| each == line).then_some(text);
+        wait::until(line, LIMIT, || has(self.next_notification()))
+            .expect("the notification arrives")
     }
 }
 
@@ -46,7 +47,7 @@ impl Supervisor {
 fn systemd_is_notified_when_the_broker_is_ready_and_when_it_stops() {
     let supervisor = Supervisor::listen();
     let mut broker = Sapwood::start_in(supervisor.environment(&[]), |_| ()).expect("a broker");
-    assert_eq!(supervisor.told().trim(), "STATUS=opening the log directories");
+    assert_eq!(supervisor.next_notification().trim(), "STATUS=opening the log directories");
     let ready = supervisor.await_notification("READY=1");
     let status = format!("STATUS=serving on PLAINTEXT://{}", broker.address());
     assert!(ready.lines().any(|line| line == status), "{ready:?}");
@@ -63,7 +64,7 @@ fn watchdog_notifications_are_sent_if_requested() {
     let _broker = Sapwood::start_in(environment, |_| ()).expect("a broker");
     supervisor.await_notification("READY=1");
     for _ in 0..3 {
-        assert_eq!(supervisor.told().trim(), "WATCHDOG=1");
+        assert_eq!(supervisor.next_notification().trim(), "WATCHDOG=1");
     }
 }
 

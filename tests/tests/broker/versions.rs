@@ -13,12 +13,12 @@ use sapwood_tests::raw_client::{Advertised, RawClient, frame, one_record};
 /// The resource type of a topic.
 const TOPIC: i8 = 2;
 
-struct Asked {
+struct Fixture {
     client: RawClient,
     advertised: Advertised,
 }
 
-impl Asked {
+impl Fixture {
     fn new(broker: &Sapwood) -> Self {
         Self::at(broker.address())
     }
@@ -62,24 +62,24 @@ fn group() -> messages::GroupId {
 #[test]
 fn every_advertised_version_is_served() {
     let broker = Sapwood::start().expect("a broker");
-    let mut asked = Asked::new(&broker);
+    let mut fixture = Fixture::new(&broker);
     let named = create_topics_request::CreatableTopic::default()
         .with_name(topic())
         .with_num_partitions(1)
         .with_replication_factor(1);
-    asked.every::<CreateTopicsRequest>(|_| {
+    fixture.every::<CreateTopicsRequest>(|_| {
         CreateTopicsRequest::default().with_topics(vec![named.clone()]).with_timeout_ms(5000)
     });
-    let metadata = asked.call(12, &MetadataRequest::default().with_topics(None));
+    let metadata = fixture.call(12, &MetadataRequest::default().with_topics(None));
     let known = metadata.topics.iter().find(|known| known.name == Some(topic())).expect("created");
     let id = known.topic_id;
-    data(&mut asked, id);
-    groups(&mut asked, id);
-    replicas(&mut asked);
-    tokens(&mut asked);
-    administration(&mut asked);
-    controllers(&mut asked);
-    assert_eq!(asked.advertised.rest(), [0_i16; 0], "these APIs are advertised but not tested");
+    data(&mut fixture, id);
+    groups(&mut fixture, id);
+    replicas(&mut fixture);
+    tokens(&mut fixture);
+    administration(&mut fixture);
+    controllers(&mut fixture);
+    assert_eq!(fixture.advertised.rest(), [0_i16; 0], "these APIs are advertised but not tested");
 }
 
 /// Java clients 3.3 to 3.7 cannot parse a response that has a feature with the minimum level 0 (KAFKA-17011).
@@ -103,9 +103,9 @@ fn a_controller_serves_only_the_apis_that_it_advertises() {
     let broker = Sapwood::start().expect("a broker");
     let at = broker.properties().get("controller.quorum.bootstrap.servers");
     let at: SocketAddr = at.parse().expect("an address");
-    let mut asked = Asked::at(at);
-    controllers(&mut asked);
-    assert_eq!(asked.advertised.rest(), [0_i16; 0], "these APIs are advertised but not tested");
+    let mut fixture = Fixture::at(at);
+    controllers(&mut fixture);
+    assert_eq!(fixture.advertised.rest(), [0_i16; 0], "these APIs are advertised but not tested");
     let mut client = TcpStream::connect(at).expect("the broker accepts");
     client.write_all(&frame(12, &MetadataRequest::default())).expect("the request is sent");
     let mut answer = Vec::new();
@@ -114,20 +114,20 @@ fn a_controller_serves_only_the_apis_that_it_advertises() {
 }
 
 /// Creates the topic, with one partition.
-fn create(asked: &mut Asked, configs: Vec<create_topics_request::CreatableTopicConfig>) {
+fn create(fixture: &mut Fixture, configs: Vec<create_topics_request::CreatableTopicConfig>) {
     let named = create_topics_request::CreatableTopic::default()
         .with_name(topic())
         .with_num_partitions(1)
         .with_replication_factor(1)
         .with_configs(configs);
     let create = CreateTopicsRequest::default().with_topics(vec![named]).with_timeout_ms(5000);
-    assert_eq!(asked.call(7, &create).topics[0].error_code, 0);
+    assert_eq!(fixture.call(7, &create).topics[0].error_code, 0);
 }
 
 /// Sends one record with `acks=all`, and returns the error code and the record's offset.
-fn produce(asked: &mut Asked, timeout_ms: i32) -> (i16, i64) {
+fn produce(fixture: &mut Fixture, timeout_ms: i32) -> (i16, i64) {
     let answer =
-        &asked.call(9, &one_record("asked", timeout_ms)).responses[0].partition_responses[0];
+        &fixture.call(9, &one_record("asked", timeout_ms)).responses[0].partition_responses[0];
     (answer.error_code, answer.base_offset)
 }
 
@@ -136,13 +136,13 @@ fn produce(asked: &mut Asked, timeout_ms: i32) -> (i16, i64) {
 #[test]
 fn a_slow_disk_causes_no_timeout_and_min_insync_replicas_is_capped() {
     let broker = Sapwood::start().expect("a broker");
-    let mut asked = Asked::new(&broker);
+    let mut fixture = Fixture::new(&broker);
     let two = create_topics_request::CreatableTopicConfig::default()
         .with_name(text("min.insync.replicas"))
         .with_value(Some(text("2")));
-    create(&mut asked, vec![two]);
+    create(&mut fixture, vec![two]);
     for number in 0..200 {
-        assert_eq!(produce(&mut asked, i32::from(number % 2 == 0)), (0, number));
+        assert_eq!(produce(&mut fixture, i32::from(number % 2 == 0)), (0, number));
     }
 }
 
@@ -151,9 +151,9 @@ fn a_slow_disk_causes_no_timeout_and_min_insync_replicas_is_capped() {
 fn version_0_of_list_offsets_returns_the_start_of_each_segment() {
     use list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
     let broker = Sapwood::start().expect("a broker");
-    let mut asked = Asked::new(&broker);
-    create(&mut asked, Vec::new());
-    assert_eq!([produce(&mut asked, 1000), produce(&mut asked, 1000)], [(0, 0), (0, 1)]);
+    let mut fixture = Fixture::new(&broker);
+    create(&mut fixture, Vec::new());
+    assert_eq!([produce(&mut fixture, 1000), produce(&mut fixture, 1000)], [(0, 0), (0, 1)]);
     let mut listed = |time, offsets_max| {
         // This struct field belongs to a later version. In version 0 it holds the maximum number of offsets.
         let partition = ListOffsetsPartition::default()
@@ -162,7 +162,7 @@ fn version_0_of_list_offsets_returns_the_start_of_each_segment() {
         let of = ListOffsetsTopic::default().with_name(topic()).with_partitions(vec![partition]);
         let request =
             ListOffsetsRequest::default().with_replica_id(BrokerId(-1)).with_topics(vec![of]);
-        let answer = asked.call(0, &request);
+        let answer = fixture.call(0, &request);
         answer.topics[0].partitions.iter().map(|found| found.offset).collect::<Vec<_>>()
     };
     assert_eq!(listed(-1, 10), [2, 0], "the end offset and the start of each segment");
@@ -175,12 +175,12 @@ fn version_0_of_list_offsets_returns_the_start_of_each_segment() {
 #[test]
 fn a_login_to_a_listener_without_authentication_gets_an_error() {
     let broker = Sapwood::start().expect("a broker");
-    let answer = Asked::new(&broker).call(1, &SaslHandshakeRequest::default());
+    let answer = Fixture::new(&broker).call(1, &SaslHandshakeRequest::default());
     assert_eq!(answer.error_code, protocol::ErrorCode::IllegalSaslState.code());
 }
 
-fn data(asked: &mut Asked, id: uuid::Uuid) {
-    asked.every::<MetadataRequest>(|version| {
+fn data(fixture: &mut Fixture, id: uuid::Uuid) {
+    fixture.every::<MetadataRequest>(|version| {
         let one = metadata_request::MetadataRequestTopic::default().with_name(Some(topic()));
         let gone = metadata_request::MetadataRequestTopic::default()
             .with_name(Some(messages::TopicName(text("not there"))));
@@ -188,7 +188,7 @@ fn data(asked: &mut Asked, id: uuid::Uuid) {
             .with_topics(Some(vec![one, gone]))
             .with_allow_auto_topic_creation(version < 4)
     });
-    asked.every::<ProduceRequest>(|version| {
+    fixture.every::<ProduceRequest>(|version| {
         use produce_request::{PartitionProduceData, TopicProduceData};
         let partitions = [0, 9].map(|index| {
             PartitionProduceData::default()
@@ -199,7 +199,7 @@ fn data(asked: &mut Asked, id: uuid::Uuid) {
         let data = if version >= 13 { data.with_topic_id(id) } else { data.with_name(topic()) };
         ProduceRequest::default().with_acks(-1).with_timeout_ms(1000).with_topic_data(vec![data])
     });
-    asked.every::<FetchRequest>(|version| {
+    fixture.every::<FetchRequest>(|version| {
         use fetch_request::{FetchPartition, FetchTopic};
         let partitions = [0, 9].map(|index| {
             FetchPartition::default().with_partition(index).with_partition_max_bytes(1024)
@@ -211,7 +211,7 @@ fn data(asked: &mut Asked, id: uuid::Uuid) {
             .with_max_bytes(4096)
             .with_topics(vec![one])
     });
-    asked.every::<ListOffsetsRequest>(|version| {
+    fixture.every::<ListOffsetsRequest>(|version| {
         use list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
         let partitions =
             [-1, -2, 0].map(|time| ListOffsetsPartition::default().with_timestamp(time));
@@ -221,25 +221,25 @@ fn data(asked: &mut Asked, id: uuid::Uuid) {
             ListOffsetsRequest::default().with_replica_id(BrokerId(-1)).with_topics(vec![one]);
         if version >= 10 { request.with_timeout_ms(1000) } else { request }
     });
-    asked.every::<OffsetForLeaderEpochRequest>(|_| {
+    fixture.every::<OffsetForLeaderEpochRequest>(|_| {
         use offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic};
         let one = OffsetForLeaderTopic::default()
             .with_topic(topic())
             .with_partitions(vec![OffsetForLeaderPartition::default()]);
         OffsetForLeaderEpochRequest::default().with_topics(vec![one])
     });
-    asked.every::<InitProducerIdRequest>(|_| {
+    fixture.every::<InitProducerIdRequest>(|_| {
         InitProducerIdRequest::default().with_transactional_id(None)
     });
-    asked.every::<DeleteRecordsRequest>(|_| {
+    fixture.every::<DeleteRecordsRequest>(|_| {
         use delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
         let one = DeleteRecordsTopic::default()
             .with_name(topic())
             .with_partitions(vec![DeleteRecordsPartition::default()]);
         DeleteRecordsRequest::default().with_topics(vec![one])
     });
-    transactions(asked);
-    asked.every::<DescribeProducersRequest>(|_| {
+    transactions(fixture);
+    fixture.every::<DescribeProducersRequest>(|_| {
         let one = describe_producers_request::TopicRequest::default()
             .with_name(topic())
             .with_partition_indexes(vec![0, 9]);
@@ -248,9 +248,9 @@ fn data(asked: &mut Asked, id: uuid::Uuid) {
 }
 
 /// Transactions that do not exist.
-fn transactions(asked: &mut Asked) {
+fn transactions(fixture: &mut Fixture) {
     let id = || TransactionalId(text("nobody"));
-    asked.every::<AddPartitionsToTxnRequest>(|version| {
+    fixture.every::<AddPartitionsToTxnRequest>(|version| {
         use add_partitions_to_txn_request::{
             AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction,
         };
@@ -267,12 +267,12 @@ fn transactions(asked: &mut Asked) {
             .with_topics(vec![named]);
         request.with_transactions(vec![transaction])
     });
-    asked.every::<AddOffsetsToTxnRequest>(|_| {
+    fixture.every::<AddOffsetsToTxnRequest>(|_| {
         AddOffsetsToTxnRequest::default()
             .with_transactional_id(id())
             .with_group_id(GroupId(text("g")))
     });
-    asked.every::<TxnOffsetCommitRequest>(|_| {
+    fixture.every::<TxnOffsetCommitRequest>(|_| {
         use txn_offset_commit_request::{
             TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
         };
@@ -284,8 +284,8 @@ fn transactions(asked: &mut Asked) {
             .with_group_id(GroupId(text("g")))
             .with_topics(vec![topic])
     });
-    asked.every::<EndTxnRequest>(|_| EndTxnRequest::default().with_transactional_id(id()));
-    asked.every::<WriteTxnMarkersRequest>(|_| {
+    fixture.every::<EndTxnRequest>(|_| EndTxnRequest::default().with_transactional_id(id()));
+    fixture.every::<WriteTxnMarkersRequest>(|_| {
         use write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
         let name = TopicName(text("not there"));
         let topic =
@@ -293,49 +293,49 @@ fn transactions(asked: &mut Asked) {
         let marker = WritableTxnMarker { topics: vec![topic], ..Default::default() };
         WriteTxnMarkersRequest::default().with_markers(vec![marker])
     });
-    asked.every::<DescribeTransactionsRequest>(|_| {
+    fixture.every::<DescribeTransactionsRequest>(|_| {
         DescribeTransactionsRequest::default().with_transactional_ids(vec![id()])
     });
-    asked.every::<ListTransactionsRequest>(|_| {
+    fixture.every::<ListTransactionsRequest>(|_| {
         ListTransactionsRequest::default().with_state_filters(vec![text("Ongoing"), text("odd")])
     });
 }
 
 /// The APIs that controllers serve too.
-fn controllers(asked: &mut Asked) {
-    asked.every::<SaslHandshakeRequest>(|_| SaslHandshakeRequest::default());
-    asked.every::<SaslAuthenticateRequest>(|_| SaslAuthenticateRequest::default());
-    rights(asked);
-    asked.every::<ApiVersionsRequest>(|version| {
+fn controllers(fixture: &mut Fixture) {
+    fixture.every::<SaslHandshakeRequest>(|_| SaslHandshakeRequest::default());
+    fixture.every::<SaslAuthenticateRequest>(|_| SaslAuthenticateRequest::default());
+    rights(fixture);
+    fixture.every::<ApiVersionsRequest>(|version| {
         if version >= 3 { api_versions() } else { ApiVersionsRequest::default() }
     });
-    asked.every::<DescribeClusterRequest>(|_| DescribeClusterRequest::default());
-    asked.every::<DescribeQuorumRequest>(|_| {
+    fixture.every::<DescribeClusterRequest>(|_| DescribeClusterRequest::default());
+    fixture.every::<DescribeQuorumRequest>(|_| {
         let one = describe_quorum_request::TopicData::default()
             .with_topic_name(messages::TopicName(text("__cluster_metadata")))
             .with_partitions(vec![describe_quorum_request::PartitionData::default()]);
         DescribeQuorumRequest::default().with_topics(vec![one])
     });
-    asked.every::<AddRaftVoterRequest>(|_| AddRaftVoterRequest::default());
-    asked.every::<RemoveRaftVoterRequest>(|_| RemoveRaftVoterRequest::default());
-    asked.every::<UnregisterBrokerRequest>(|_| {
+    fixture.every::<AddRaftVoterRequest>(|_| AddRaftVoterRequest::default());
+    fixture.every::<RemoveRaftVoterRequest>(|_| RemoveRaftVoterRequest::default());
+    fixture.every::<UnregisterBrokerRequest>(|_| {
         UnregisterBrokerRequest::default().with_broker_id(messages::BrokerId(77))
     });
-    asked.every::<UpdateFeaturesRequest>(|_| UpdateFeaturesRequest::default());
-    asked.every::<DescribeConfigsRequest>(|_| {
+    fixture.every::<UpdateFeaturesRequest>(|_| UpdateFeaturesRequest::default());
+    fixture.every::<DescribeConfigsRequest>(|_| {
         let one = describe_configs_request::DescribeConfigsResource::default()
             .with_resource_type(TOPIC)
             .with_resource_name(text("asked"))
             .with_configuration_keys(None);
         DescribeConfigsRequest::default().with_resources(vec![one]).with_include_synonyms(true)
     });
-    asked.every::<IncrementalAlterConfigsRequest>(|_| {
+    fixture.every::<IncrementalAlterConfigsRequest>(|_| {
         let one = incremental_alter_configs_request::AlterConfigsResource::default()
             .with_resource_type(TOPIC)
             .with_resource_name(text("not there"));
         IncrementalAlterConfigsRequest::default().with_resources(vec![one])
     });
-    asked.every::<AlterPartitionReassignmentsRequest>(|_| {
+    fixture.every::<AlterPartitionReassignmentsRequest>(|_| {
         let one = alter_partition_reassignments_request::ReassignablePartition::default()
             .with_replicas(None);
         let topic = alter_partition_reassignments_request::ReassignableTopic::default()
@@ -343,29 +343,29 @@ fn controllers(asked: &mut Asked) {
             .with_partitions(vec![one]);
         AlterPartitionReassignmentsRequest::default().with_topics(vec![topic])
     });
-    asked.every::<ListPartitionReassignmentsRequest>(|_| {
+    fixture.every::<ListPartitionReassignmentsRequest>(|_| {
         ListPartitionReassignmentsRequest::default().with_topics(None)
     });
 }
 
-fn groups(asked: &mut Asked, id: uuid::Uuid) {
-    asked.every::<FindCoordinatorRequest>(|version| match version {
+fn groups(fixture: &mut Fixture, id: uuid::Uuid) {
+    fixture.every::<FindCoordinatorRequest>(|version| match version {
         0..=3 => FindCoordinatorRequest::default().with_key(text("askers")),
         _ => FindCoordinatorRequest::default().with_coordinator_keys(vec![text("askers")]),
     });
-    asked.every::<JoinGroupRequest>(|_| {
+    fixture.every::<JoinGroupRequest>(|_| {
         JoinGroupRequest::default()
             .with_group_id(group())
             .with_member_id(text("nobody"))
             .with_session_timeout_ms(10_000)
     });
-    asked.every::<SyncGroupRequest>(|_| {
+    fixture.every::<SyncGroupRequest>(|_| {
         SyncGroupRequest::default().with_group_id(group()).with_member_id(text("nobody"))
     });
-    asked.every::<HeartbeatRequest>(|_| {
+    fixture.every::<HeartbeatRequest>(|_| {
         HeartbeatRequest::default().with_group_id(group()).with_member_id(text("nobody"))
     });
-    asked.every::<ConsumerGroupHeartbeatRequest>(|_| {
+    fixture.every::<ConsumerGroupHeartbeatRequest>(|_| {
         ConsumerGroupHeartbeatRequest::default()
             .with_group_id(GroupId(text("consumers")))
             .with_member_id(text("one"))
@@ -373,11 +373,11 @@ fn groups(asked: &mut Asked, id: uuid::Uuid) {
             .with_topic_partitions(Some(Vec::new()))
             .with_subscribed_topic_names(Some(vec![topic()]))
     });
-    asked.every::<ConsumerGroupDescribeRequest>(|_| {
+    fixture.every::<ConsumerGroupDescribeRequest>(|_| {
         let consumers = GroupId(text("consumers"));
         ConsumerGroupDescribeRequest::default().with_group_ids(vec![consumers])
     });
-    asked.every::<LeaveGroupRequest>(|version| match version {
+    fixture.every::<LeaveGroupRequest>(|version| match version {
         0..=2 => LeaveGroupRequest::default().with_group_id(group()).with_member_id(text("nobody")),
         _ => {
             let member =
@@ -385,7 +385,7 @@ fn groups(asked: &mut Asked, id: uuid::Uuid) {
             LeaveGroupRequest::default().with_group_id(group()).with_members(vec![member])
         }
     });
-    asked.every::<OffsetCommitRequest>(|version| {
+    fixture.every::<OffsetCommitRequest>(|version| {
         use offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
         let one = OffsetCommitRequestTopic::default().with_partitions(vec![
             OffsetCommitRequestPartition::default().with_committed_offset(1),
@@ -393,7 +393,7 @@ fn groups(asked: &mut Asked, id: uuid::Uuid) {
         let one = if version >= 10 { one.with_topic_id(id) } else { one.with_name(topic()) };
         OffsetCommitRequest::default().with_group_id(group()).with_topics(vec![one])
     });
-    asked.every::<OffsetFetchRequest>(|version| match version {
+    fixture.every::<OffsetFetchRequest>(|version| match version {
         0..=7 => {
             let one = offset_fetch_request::OffsetFetchRequestTopic::default()
                 .with_name(topic())
@@ -407,63 +407,64 @@ fn groups(asked: &mut Asked, id: uuid::Uuid) {
             OffsetFetchRequest::default().with_groups(vec![one])
         }
     });
-    asked.every::<OffsetDeleteRequest>(|_| OffsetDeleteRequest::default().with_group_id(group()));
-    asked.every::<DescribeGroupsRequest>(|_| {
+    fixture.every::<OffsetDeleteRequest>(|_| OffsetDeleteRequest::default().with_group_id(group()));
+    fixture.every::<DescribeGroupsRequest>(|_| {
         DescribeGroupsRequest::default().with_groups(vec![group()])
     });
-    asked.every::<ListGroupsRequest>(|_| ListGroupsRequest::default());
-    asked.every::<DeleteGroupsRequest>(|_| {
+    fixture.every::<ListGroupsRequest>(|_| ListGroupsRequest::default());
+    fixture.every::<DeleteGroupsRequest>(|_| {
         DeleteGroupsRequest::default().with_groups_names(vec![group()])
     });
 }
 
-fn replicas(asked: &mut Asked) {
-    asked.every::<ElectLeadersRequest>(|_| {
+fn replicas(fixture: &mut Fixture) {
+    fixture.every::<ElectLeadersRequest>(|_| {
         ElectLeadersRequest::default().with_topic_partitions(None).with_timeout_ms(5000)
     });
 }
 
 /// Users, ACLs and quotas. Brokers and controllers serve these requests, but only brokers describe quotas.
-fn rights(asked: &mut Asked) {
-    asked.every::<DescribeAclsRequest>(|_| DescribeAclsRequest::default());
-    asked.every::<CreateAclsRequest>(|_| CreateAclsRequest::default());
-    asked.every::<DeleteAclsRequest>(|_| DeleteAclsRequest::default());
-    asked.every::<AlterClientQuotasRequest>(|_| AlterClientQuotasRequest::default());
-    asked.every::<DescribeUserScramCredentialsRequest>(|_| {
+fn rights(fixture: &mut Fixture) {
+    fixture.every::<DescribeAclsRequest>(|_| DescribeAclsRequest::default());
+    fixture.every::<CreateAclsRequest>(|_| CreateAclsRequest::default());
+    fixture.every::<DeleteAclsRequest>(|_| DeleteAclsRequest::default());
+    fixture.every::<AlterClientQuotasRequest>(|_| AlterClientQuotasRequest::default());
+    fixture.every::<DescribeUserScramCredentialsRequest>(|_| {
         DescribeUserScramCredentialsRequest::default()
     });
-    asked
+    fixture
         .every::<AlterUserScramCredentialsRequest>(|_| AlterUserScramCredentialsRequest::default());
 }
 
 /// Delegation tokens, which only brokers serve.
-fn tokens(asked: &mut Asked) {
-    asked.every::<CreateDelegationTokenRequest>(|_| CreateDelegationTokenRequest::default());
-    asked.every::<RenewDelegationTokenRequest>(|_| RenewDelegationTokenRequest::default());
-    asked.every::<ExpireDelegationTokenRequest>(|_| ExpireDelegationTokenRequest::default());
-    asked.every::<DescribeDelegationTokenRequest>(|_| DescribeDelegationTokenRequest::default());
+fn tokens(fixture: &mut Fixture) {
+    fixture.every::<CreateDelegationTokenRequest>(|_| CreateDelegationTokenRequest::default());
+    fixture.every::<RenewDelegationTokenRequest>(|_| RenewDelegationTokenRequest::default());
+    fixture.every::<ExpireDelegationTokenRequest>(|_| ExpireDelegationTokenRequest::default());
+    fixture.every::<DescribeDelegationTokenRequest>(|_| DescribeDelegationTokenRequest::default());
 }
 
-fn administration(asked: &mut Asked) {
-    asked.every::<DescribeTopicPartitionsRequest>(|_| DescribeTopicPartitionsRequest::default());
-    asked.every::<AlterConfigsRequest>(|_| {
+fn administration(fixture: &mut Fixture) {
+    fixture.every::<DescribeTopicPartitionsRequest>(|_| DescribeTopicPartitionsRequest::default());
+    fixture.every::<AlterConfigsRequest>(|_| {
         let one = alter_configs_request::AlterConfigsResource::default()
             .with_resource_type(TOPIC)
             .with_resource_name(text("asked"));
         AlterConfigsRequest::default().with_resources(vec![one])
     });
-    asked.every::<CreatePartitionsRequest>(|_| {
+    fixture.every::<CreatePartitionsRequest>(|_| {
         let one = create_partitions_request::CreatePartitionsTopic::default()
             .with_name(topic())
             .with_count(2)
             .with_assignments(None);
         CreatePartitionsRequest::default().with_topics(vec![one])
     });
-    asked.every::<DescribeClientQuotasRequest>(|_| DescribeClientQuotasRequest::default());
-    asked.every::<ListConfigResourcesRequest>(|_| ListConfigResourcesRequest::default());
-    asked.every::<AlterReplicaLogDirsRequest>(|_| AlterReplicaLogDirsRequest::default());
-    asked.every::<DescribeLogDirsRequest>(|_| DescribeLogDirsRequest::default().with_topics(None));
-    asked.every::<DeleteTopicsRequest>(|version| match version {
+    fixture.every::<DescribeClientQuotasRequest>(|_| DescribeClientQuotasRequest::default());
+    fixture.every::<ListConfigResourcesRequest>(|_| ListConfigResourcesRequest::default());
+    fixture.every::<AlterReplicaLogDirsRequest>(|_| AlterReplicaLogDirsRequest::default());
+    fixture
+        .every::<DescribeLogDirsRequest>(|_| DescribeLogDirsRequest::default().with_topics(None));
+    fixture.every::<DeleteTopicsRequest>(|version| match version {
         0..=5 => DeleteTopicsRequest::default().with_topic_names(vec![topic()]),
         _ => {
             let one = delete_topics_request::DeleteTopicState::default().with_name(Some(topic()));

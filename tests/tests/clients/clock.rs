@@ -289,11 +289,11 @@ impl ThreeBrokers {
 
     async fn until_wrong(&self, is_wrong: bool) {
         let expected = f64::from(u8::from(is_wrong));
-        let told = async || {
+        let has_value = async || {
             let samples = Samples::of(self.console).ok();
             samples.and_then(|samples| samples.get("sapwood_clock_wrong")) == Some(expected)
         };
-        until(&format!("sapwood_clock_wrong to be {expected}"), told).await;
+        until(&format!("sapwood_clock_wrong to be {expected}"), has_value).await;
     }
 
     /// Waits long enough for retention and the coordinators' periodic cleanup to delete everything that they consider too old.

@@ -170,13 +170,13 @@ fn the_console_tools_write_and_read_keys_and_groups_are_described_and_reset() {
 fn offsets_topic(broker: &Broker, formatter: &str) -> Vec<(Value, Value)> {
     let formatter = format!("org.apache.kafka.tools.consumer.{formatter}");
     let all = ["--topic", "__consumer_offsets", "--from-beginning", "--timeout-ms", "10000"];
-    let told = tool(
+    let output = tool(
         "org.apache.kafka.tools.consumer.ConsoleConsumer",
         broker,
         &[&all[..], &["--formatter", &formatter]].concat(),
     );
     // The JSON objects follow each other on the same line.
-    let starts = told.match_indices(r#"{"key":"#).map(|(start, _)| &told[start..]);
+    let starts = output.match_indices(r#"{"key":"#).map(|(start, _)| &output[start..]);
     let records = starts.filter_map(|text| Deserializer::from_str(text).into_iter().next());
     records
         .map(|record: serde_json::Result<Value>| record.expect("a formatter writes JSON"))
@@ -251,10 +251,10 @@ fn kafkas_load_tools_run_and_dump_log_segments_reads_our_files() {
         assert!(log.contains("isvalid: true") && !log.contains("isvalid: false"));
         for index in ["00000000000000000000.index", "00000000000000000000.timeindex"] {
             if partition.join(index).exists() {
-                let told = dump(index);
+                let output = dump(index);
                 assert!(
-                    !told.contains("Mismatches in") && !told.contains("Found out of order"),
-                    "{told}"
+                    !output.contains("Mismatches in") && !output.contains("Found out of order"),
+                    "{output}"
                 );
             }
         }
@@ -306,8 +306,9 @@ fn kafkas_tools_show_api_versions_the_quorum_and_offsets() {
             &broker,
             &["--create", "--if-not-exists", "--topic", "offsets", "--partitions", "2"],
         );
-        let told = tool("org.apache.kafka.tools.GetOffsetShell", &broker, &["--topic", "offsets"]);
-        told.contains("offsets:1:0").then_some(told)
+        let output =
+            tool("org.apache.kafka.tools.GetOffsetShell", &broker, &["--topic", "offsets"]);
+        output.contains("offsets:1:0").then_some(output)
     });
     assert!(offsets.expect("GetOffsetShell answers").contains("offsets:0:0"));
     let dirs = tool(

@@ -204,13 +204,13 @@ min-distance=1
         Child::start("Burrow", &mut command, &dir.path().join("said")).expect("Burrow starts");
     let url = format!("http://127.0.0.1:{http}/v3/kafka/local/consumer/readers/lag");
     let lag = |wanted: u64| {
-        let told = wait::until(&format!("a lag of {wanted}"), LIMIT, || {
+        let reached = wait::until(&format!("a lag of {wanted}"), LIMIT, || {
             let output = Command::new("curl").args(["--silent", &url]).output().ok()?;
             let answer: serde_json::Value = serde_json::from_slice(&output.stdout).ok()?;
             (answer["status"]["totallag"].as_u64() == Some(wanted)).then_some(())
         });
         let log = fs::read_to_string(dir.path().join("burrow.log")).unwrap_or_default();
-        assert!(told.is_ok(), "{}\n{log}", burrow.output_tail());
+        assert!(reached.is_ok(), "{}\n{log}", burrow.output_tail());
     };
     ship();
     read();

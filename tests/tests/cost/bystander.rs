@@ -37,7 +37,7 @@ impl Bystander {
         let mut client = RawClient::connect(address);
         let question = frame(12, &MetadataRequest::default().with_topics(None));
         let mine = Arc::clone(&seen);
-        let ask = move || {
+        let probe = move || {
             while !mine.ended.load(Ordering::Relaxed) {
                 let began = wait::now();
                 mine.waits().since = Some(began);
@@ -50,7 +50,7 @@ impl Bystander {
             }
         };
         #[expect(clippy::disallowed_methods, reason = "a separate client")]
-        let thread = Some(std::thread::spawn(ask));
+        let thread = Some(std::thread::spawn(probe));
         Self { seen, thread }
     }
 

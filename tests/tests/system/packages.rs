@@ -26,9 +26,9 @@ fn unit() -> PathBuf {
 fn licences_are_listed_for_the_given_target() {
     let script = workspace().join("packaging/third-party");
     for target in ["x86_64-unknown-linux-musl", "aarch64-unknown-linux-musl"] {
-        let told = ran("third-party", Command::new(&script).arg(target), LIMIT).expect(target);
-        assert!(told.contains("\nlibmimalloc-sys "), "{target}: {told:.400}");
-        assert!(!told.contains("\nserde_derive "), "{target}: macros are not linked");
+        let output = ran("third-party", Command::new(&script).arg(target), LIMIT).expect(target);
+        assert!(output.contains("\nlibmimalloc-sys "), "{target}: {output:.400}");
+        assert!(!output.contains("\nserde_derive "), "{target}: macros are not linked");
     }
     assert!(ran("third-party", &mut Command::new(&script), LIMIT).is_err(), "a target is required");
     let mut build = Command::new(workspace().join("packaging/build"));

@@ -250,7 +250,7 @@ fn requester<'a>(change: &'a Change, age: Duration, requests: &Requests<'a>) -> 
         _ => return None,
     };
     let matching = requests.get(&(action, name))?.iter();
-    let matching = matching.filter(|(asked, _)| asked.abs_diff(age) <= REQUEST_WINDOW);
+    let matching = matching.filter(|(request_age, _)| request_age.abs_diff(age) <= REQUEST_WINDOW);
     let principals: BTreeSet<&str> = matching.map(|(_, principal)| *principal).collect();
     principals.first().copied().filter(|_| principals.len() == 1)
 }

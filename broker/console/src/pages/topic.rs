@@ -18,7 +18,7 @@ use super::widgets::{tile, title};
 use super::{groups, numbers, records, topic_changes, words};
 use crate::consumers;
 use crate::history::{Rates, Track};
-use crate::observer::{PeerResponse, Question, ask_all};
+use crate::observer::{PeerResponse, Question, query_all};
 use crate::query::ClusterQuery;
 
 /// The number of records to show.
@@ -41,7 +41,7 @@ pub(super) async fn page(
         sizes(&inquiry, &all),
         records::newest(&context, &inquiry, &topic, RECORDS),
         consumers::groups(&inquiry, Some(&topic.name), may_see),
-        ask_all(&context.broker, &question),
+        query_all(&context.broker, &question),
     ))
     .await;
     let content = html! {

@@ -83,7 +83,7 @@ pub use producer_ids::{AllocateProducerIds, PRODUCER_IDS_BLOCK, ProducerIdBlock}
 pub use quotas::{AlterQuotas, QuotaChange};
 pub use reachability::BrokersUnreachable;
 pub use reassignments::{AlterReassignments, BalanceReplicas, Reassign};
-pub use request::{Ask, Reply, Request};
+pub use request::{Reply, Request, TypedRequest};
 pub use submit_error::SubmitError;
 pub use tokens::{ChangeToken, TokenChange};
 pub use topics::{CreateTopics, CreatedTopic, DeleteTopics, DeletedTopic, NewTopic};

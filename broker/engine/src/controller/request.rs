@@ -144,9 +144,9 @@ impl Request {
 
 /// Matches a request, and wraps the result of each arm in the reply of the same name.
 macro_rules! dispatch {
-    ($request:ident; $($name:ident($ask:ident) => $decide:expr,)+) => {
+    ($request:ident; $($name:ident($body:ident) => $decide:expr,)+) => {
         match $request {
-            $(Request::$name($ask) => {
+            $(Request::$name($body) => {
                 let reply = $decide;
                 Reply::$name(reply)
             })+
@@ -158,40 +158,40 @@ impl Controller {
     pub(super) fn decide(&mut self, now: Now, request: Request, draft: &mut Draft) -> Reply {
         dispatch! {
             request;
-            Bootstrap(ask) => self.bootstrap(ask, draft),
-            BootstrapWithUsers(ask) => self.bootstrap_with_users(ask, draft),
-            CreateTopics(ask) => self.create_topics(ask, draft),
-            DeleteTopics(ask) => self.delete_topics(&ask, draft),
-            CreatePartitions(ask) => self.create_partitions(ask, draft),
-            AlterPartition(ask) => self.alter_partition(&ask, draft),
-            ElectLeaders(ask) => self.elect_leaders(ask, draft),
-            AlterConfigs(ask) => reviewed(self.alter_configs(ask, draft), draft),
-            IncrementalAlterConfigs(ask) => reviewed(self.incremental_alter_configs(ask, draft), draft),
-            RegisterBroker(ask) => self.register_broker(now, ask, draft),
-            UnregisterBroker(ask) => self.unregister_broker(ask, draft),
-            Heartbeat(ask) => self.heartbeat(now, ask, draft),
-            AlterReassignments(ask) => self.alter_reassignments(ask, draft),
+            Bootstrap(request) => self.bootstrap(request, draft),
+            BootstrapWithUsers(request) => self.bootstrap_with_users(request, draft),
+            CreateTopics(request) => self.create_topics(request, draft),
+            DeleteTopics(request) => self.delete_topics(&request, draft),
+            CreatePartitions(request) => self.create_partitions(request, draft),
+            AlterPartition(request) => self.alter_partition(&request, draft),
+            ElectLeaders(request) => self.elect_leaders(request, draft),
+            AlterConfigs(request) => reviewed(self.alter_configs(request, draft), draft),
+            IncrementalAlterConfigs(request) => reviewed(self.incremental_alter_configs(request, draft), draft),
+            RegisterBroker(request) => self.register_broker(now, request, draft),
+            UnregisterBroker(request) => self.unregister_broker(request, draft),
+            Heartbeat(request) => self.heartbeat(now, request, draft),
+            AlterReassignments(request) => self.alter_reassignments(request, draft),
             BrokerGone(gone) => self.fence_dead_broker(gone, draft),
             BrokersUnreachable(report) => self.note_unreachable(now, report),
-            BrokerCordoned(ask) => self.note_cordoned(ask),
-            BalanceReplicas(ask) => self.balance(ask, draft),
-            ReplicasFailed(ask) => self.replicas_failed(&ask, draft),
+            BrokerCordoned(request) => self.note_cordoned(request),
+            BalanceReplicas(request) => self.balance(request, draft),
+            ReplicasFailed(request) => self.replicas_failed(&request, draft),
             ReplicasLost(lost) => self.replicas_lost(&lost, draft),
-            UncleanElections(ask) => self.elect_unclean(ask, draft),
-            AllocateProducerIds(ask) => self.allocate_producer_ids(ask, draft),
-            UpdateFeatures(ask) => self.update_features(ask, draft),
-            AlterCredentials(ask) => self.alter_credentials(ask, draft),
-            AlterQuotas(ask) => self.alter_quotas(ask, draft),
-            ChangeToken(ask) => self.change_token(now, ask, draft),
-            CreateAcls(ask) => self.create_acls(ask, draft),
-            DeleteAcls(ask) => self.delete_acls(ask, draft),
-            PutLink(ask) => links::put(ask, draft),
-            ChangeLinkState(ask) => links::change_state(now, &ask, draft),
-            FinishLink(ask) => links::finish(&ask, draft),
-            StopLinkedTopic(ask) => links::stop_topic(ask, draft),
-            RaiseLeaderEpochs(ask) => links::raise_epochs(&ask, draft),
-            CopyTopics(ask) => self.copy_topics(now, &ask, draft),
-            CopyItems(ask) => link_copies::copy_items(ask, draft),
+            UncleanElections(request) => self.elect_unclean(request, draft),
+            AllocateProducerIds(request) => self.allocate_producer_ids(request, draft),
+            UpdateFeatures(request) => self.update_features(request, draft),
+            AlterCredentials(request) => self.alter_credentials(request, draft),
+            AlterQuotas(request) => self.alter_quotas(request, draft),
+            ChangeToken(request) => self.change_token(now, request, draft),
+            CreateAcls(request) => self.create_acls(request, draft),
+            DeleteAcls(request) => self.delete_acls(request, draft),
+            PutLink(request) => links::put(request, draft),
+            ChangeLinkState(request) => links::change_state(now, &request, draft),
+            FinishLink(request) => links::finish(&request, draft),
+            StopLinkedTopic(request) => links::stop_topic(request, draft),
+            RaiseLeaderEpochs(request) => links::raise_epochs(&request, draft),
+            CopyTopics(request) => self.copy_topics(now, &request, draft),
+            CopyItems(request) => link_copies::copy_items(request, draft),
         }
     }
 }

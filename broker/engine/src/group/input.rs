@@ -205,7 +205,7 @@ mod tests {
     use super::*;
     use crate::group::{Generation, MemberId};
 
-    fn refused<A: Ask>(request: A, error: ErrorCode) -> A::Reply {
+    fn refused<A: TypedRequest>(request: A, error: ErrorCode) -> A::Reply {
         A::reply(request.into().refused(error)).expect("the reply matches the request")
     }
 
@@ -226,9 +226,9 @@ mod tests {
         };
         let reply = refused(fetch, ErrorCode::CoordinatorLoadInProgress);
         assert_eq!(reply.error, ErrorCode::CoordinatorLoadInProgress);
-        let told = reply.topics.iter().flat_map(|topic| &topic.partitions);
-        let told: Vec<_> = told.map(|kept| (kept.partition, kept.offset)).collect();
-        assert_eq!(told, [(PartitionIndex(0), Offset(-1)), (PartitionIndex(1), Offset(-1))]);
+        let offsets = reply.topics.iter().flat_map(|topic| &topic.partitions);
+        let offsets: Vec<_> = offsets.map(|kept| (kept.partition, kept.offset)).collect();
+        assert_eq!(offsets, [(PartitionIndex(0), Offset(-1)), (PartitionIndex(1), Offset(-1))]);
 
         let position = |partition| CommitPartition {
             partition,
@@ -287,7 +287,7 @@ mod tests {
             assignments: Vec::new(),
             image: Default::default(),
         };
-        let told = refused(sync, ErrorCode::CoordinatorLoadInProgress).error;
-        assert_eq!(told, ErrorCode::RebalanceInProgress);
+        let error = refused(sync, ErrorCode::CoordinatorLoadInProgress).error;
+        assert_eq!(error, ErrorCode::RebalanceInProgress);
     }
 }

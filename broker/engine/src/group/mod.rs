@@ -94,7 +94,7 @@ mod timers;
 
 pub use config::GroupConfig;
 pub use ids::{Generation, GroupId, InstanceId, MemberId};
-pub use input::{Ask, Input, Output, Reply, Request};
+pub use input::{Input, Output, Reply, Request, TypedRequest};
 pub use machine::Coordinator;
 pub use messages::*;
 pub use records::Record;

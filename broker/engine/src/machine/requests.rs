@@ -1,6 +1,6 @@
 //! Defines the requests to a state machine together with the types of their replies.
 
-/// Generates the enums `Request` and `Reply` from the rows, and the trait `Ask`, which maps each request type to the reply type in its row.
+/// Generates the enums `Request` and `Reply` from the rows, and the trait `TypedRequest`, which maps each request type to the reply type in its row.
 /// The first line lists the derives of both enums.
 macro_rules! requests {
     (($($derived:ident),*) $($(#[$doc:meta])* $request:ident => $reply:ty;)*) => {
@@ -17,7 +17,7 @@ macro_rules! requests {
         }
 
         /// A request with a reply of a known type.
-        pub trait Ask: Into<Request> + 'static {
+        pub trait TypedRequest: Into<Request> + 'static {
             /// The type of its reply.
             type Reply: Send + 'static;
             /// Extracts the reply, or returns `None` if it belongs to another request.
@@ -31,7 +31,7 @@ macro_rules! requests {
                 }
             }
 
-            impl Ask for $request {
+            impl TypedRequest for $request {
                 type Reply = $reply;
                 fn reply(reply: Reply) -> Option<$reply> {
                     match reply {

@@ -35,8 +35,8 @@ mod tests {
     #[test]
     fn a_failed_snapshot_is_retried_after_another_interval() {
         let mut schedule = SnapshotSchedule::new(100);
-        let asked = [50, 99, 100, 150, 199, 200, 250].map(|unsaved| schedule.is_due(unsaved));
-        assert_eq!(asked, [false, false, true, false, false, true, false]);
+        let due = [50, 99, 100, 150, 199, 200, 250].map(|unsaved| schedule.is_due(unsaved));
+        assert_eq!(due, [false, false, true, false, false, true, false]);
         // A snapshot has succeeded, so the count starts over.
         assert_eq!([10, 90, 120].map(|unsaved| schedule.is_due(unsaved)), [false, false, true]);
     }

@@ -56,8 +56,8 @@ pub use ids::TransactionalId;
 
 pub use crate::machine::Producer;
 pub use input::{
-    AddPartitions, Ask, DescribeTransaction, Described, EndTransaction, ImportProducer,
-    InitProducer, Input, ListTransactions, Markers, Output, Reply, Request, TransactionListing,
+    AddPartitions, DescribeTransaction, Described, EndTransaction, ImportProducer, InitProducer,
+    Input, ListTransactions, Markers, Output, Reply, Request, TransactionListing, TypedRequest,
     VerifyPartitions,
 };
 pub use machine::Coordinator;

@@ -1,25 +1,25 @@
 //! Forwards changes to the controller, and converts its decisions for the response.
 
-use engine::controller::{ApiError, Ask};
+use engine::controller::{ApiError, TypedRequest};
 use protocol::StrBytes;
 
 use crate::node::Broker;
 
-/// Submits to the controller the items that have not been refused yet. Returns an outcome for each item, in the order of `asked`.
+/// Submits to the controller the items that have not been refused yet. Returns an outcome for each item, in the order of `requested`.
 pub(super) async fn decide<T, A, R>(
     broker: &Broker,
     requested: Vec<Result<T, ApiError>>,
-    ask: impl FnOnce(Vec<T>) -> A,
+    to_request: impl FnOnce(Vec<T>) -> A,
 ) -> Vec<Result<R, ApiError>>
 where
-    A: Ask<Reply = Vec<Result<R, ApiError>>>,
+    A: TypedRequest<Reply = Vec<Result<R, ApiError>>>,
 {
     let refused: Vec<Option<ApiError>> =
         requested.iter().map(|one| one.as_ref().err().cloned()).collect();
     let left: Vec<T> = requested.into_iter().flatten().collect();
     let decided = match left.is_empty() {
         true => Ok(Vec::new()),
-        false => broker.controller.submit(ask(left)).await,
+        false => broker.controller.submit(to_request(left)).await,
     };
     let mut decided = decided.map(Vec::into_iter).map_err(ApiError::from);
     let outcome = |refused| match (refused, &mut decided) {
@@ -31,11 +31,11 @@ where
 }
 
 /// Submits a single change to the controller.
-pub(super) async fn decide_one<A, R>(broker: &Broker, ask: A) -> Result<R, ApiError>
+pub(super) async fn decide_one<A, R>(broker: &Broker, request: A) -> Result<R, ApiError>
 where
-    A: Ask<Reply = Result<R, ApiError>>,
+    A: TypedRequest<Reply = Result<R, ApiError>>,
 {
-    broker.controller.submit(ask).await?
+    broker.controller.submit(request).await?
 }
 
 /// Returns the error code and the message that report an outcome.

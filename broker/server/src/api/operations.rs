@@ -38,8 +38,8 @@ impl Operations {
     pub(super) const NOT_REQUESTED: Self = Self(i32::MIN);
 
     /// Returns the operations if the client has requested them.
-    pub(super) const fn if_requested(self, asked: bool) -> Self {
-        if asked { self } else { Self::NOT_REQUESTED }
+    pub(super) const fn if_requested(self, is_requested: bool) -> Self {
+        if is_requested { self } else { Self::NOT_REQUESTED }
     }
 
     pub(super) const fn bits(self) -> i32 {

@@ -22,9 +22,9 @@ pub(crate) async fn run(broker: Arc<Broker>) {
     let mut wrong = 0;
     loop {
         // Read the clock before sending the request, because it may jump before the response arrives.
-        let asked = broker.platform.clock.now();
+        let sent_at = broker.platform.clock.now();
         let compared = broker.controller.compare_clocks(broker.platform.clock, PAUSE).await;
-        broker.peers.clock_check.note(asked, &compared);
+        broker.peers.clock_check.note(sent_at, &compared);
         match broker.peers.clock_check.wrong_by(broker.platform.clock.now()) {
             Some(skew) => {
                 wrong += 1;

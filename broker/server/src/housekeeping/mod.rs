@@ -165,7 +165,7 @@ async fn sync_noted(broker: &Broker) {
     let mut lazy_sync = tokio::time::interval(LAZY_SYNC);
     loop {
         lazy_sync.tick().await;
-        broker.partitions.flush_queue.ask_for_noted();
+        broker.partitions.flush_queue.request_lazy_syncs();
     }
 }
 

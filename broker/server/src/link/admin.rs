@@ -33,7 +33,7 @@ pub(crate) async fn handle(
         LinkRequest::Create(spec) => put(broker, spec, true).await?,
         LinkRequest::Update(spec) => put(broker, spec, false).await?,
         LinkRequest::Describe(name) => response.links = describe::here(broker, name.as_deref())?,
-        LinkRequest::Change(asked) => response.checks = change::run(broker, asked).await?,
+        LinkRequest::Change(change) => response.checks = change::run(broker, change).await?,
         LinkRequest::ImportUsers(users) => import_users(broker, &users).await?,
     }
     Ok(response)

@@ -33,9 +33,9 @@ pub(super) async fn high_watermarks(
     name: &str,
 ) -> BTreeMap<TopicPartition, Offset> {
     let brokers: Vec<NodeId> = broker.image().brokers().active().map(|one| one.id).collect();
-    let asked: Vec<_> = brokers.into_iter().map(|id| on_broker(broker, id, name)).collect();
+    let calls: Vec<_> = brokers.into_iter().map(|id| on_broker(broker, id, name)).collect();
     let mut ends = BTreeMap::new();
-    for topic in join_all(asked).await.into_iter().flatten().flat_map(|link| link.topics) {
+    for topic in join_all(calls).await.into_iter().flatten().flat_map(|link| link.topics) {
         let Ok(name) = TopicName::new(&topic.name) else { continue };
         for one in topic.partitions {
             let partition =
@@ -53,7 +53,7 @@ async fn on_broker(broker: &Broker, id: NodeId, name: &str) -> Option<LinkDescri
     }
     let fields = LinkRequest::Describe(Some(name.to_owned())).to_fields();
     let request = DescribeClusterRequest::default().with_unknown_tagged_fields(fields);
-    let mut response = broker.peers.ask_for("link", id, &request, 0).await.ok()?;
+    let mut response = broker.peers.call_for_task("link", id, &request, 0).await.ok()?;
     LinkResponse::from_field(response.unknown_tagged_fields.remove(&TAG)?).ok()?.links.pop()
 }
 

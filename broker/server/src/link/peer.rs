@@ -77,7 +77,7 @@ enums! {
 }
 
 /// Sends a request to a broker, which may be this one.
-pub(super) async fn ask(broker: &Broker, to: NodeId, request: &PeerRequest) -> Reply {
+pub(super) async fn call(broker: &Broker, to: NodeId, request: &PeerRequest) -> Reply {
     let request = DescribeClusterRequest::default().with_unknown_tagged_fields(to_fields(request));
     let response = Box::pin(broker.peers.call(to, &request, 0)).await;
     let response = response.map_err(|_| format!("broker {to} does not respond"))?;
@@ -97,7 +97,7 @@ pub(crate) async fn handle(broker: &Arc<Broker>, field: Bytes) -> DescribeCluste
         }
         let request = PeerRequest::take(&mut Reader::new(&field));
         match request.map_err(|error| error.to_string())? {
-            PeerRequest::Report(asked) => report(broker, asked).await,
+            PeerRequest::Report(request) => report(broker, request).await,
             PeerRequest::Import(producers) => import(broker, &producers).await.map(|()| Vec::new()),
             PeerRequest::AwaitOffsets(link) => {
                 let source = broker.link_source(&link).map_err(|refusal| refusal.message)?;
@@ -127,9 +127,9 @@ fn to_fields(message: &impl Field) -> Tags {
     Tags::from([(TAG, Bytes::from(bytes))])
 }
 
-async fn report(broker: &Arc<Broker>, asked: Report) -> Reply {
+async fn report(broker: &Arc<Broker>, request: Report) -> Reply {
     let has_seen = |image: &Arc<Image>| {
-        let mut topics = asked.topics.iter();
+        let mut topics = request.topics.iter();
         topics.all(|(id, since)| image.links().topic(*id).is_some_and(|it| it.since >= *since))
     };
     let mut images = broker.controller.subscribe();
@@ -137,11 +137,11 @@ async fn report(broker: &Arc<Broker>, asked: Report) -> Reply {
         return Err("it is shutting down".into());
     }
     let gate = Arc::clone(&broker.switching.gate);
-    let drained = if asked.drains { Some(gate.write_owned().await) } else { None };
+    let drained = if request.drains { Some(gate.write_owned().await) } else { None };
     // A hung disk delays the lock of a partition.
     let reported = broker.blocking(move |broker| {
         let (registry, mut reported) = (broker.partitions.registry.topics(), Vec::new());
-        for topic in asked.topics.iter().filter_map(|(id, _)| registry.by_id(*id)) {
+        for topic in request.topics.iter().filter_map(|(id, _)| registry.by_id(*id)) {
             let (replicas_min, hosted) =
                 (topic.config.min_insync_replicas, topic.partitions.iter());
             let of = |hosted: &Arc<HostedPartition>| {
@@ -203,9 +203,10 @@ fn progress(
 async fn import(broker: &Broker, producers: &[ImportedProducer]) -> Result<(), String> {
     let mut left: Vec<&ImportedProducer> = producers.iter().collect();
     while !left.is_empty() {
-        let ask = |one: &&ImportedProducer| broker.coordinators.transactions.call(one.to_request());
-        let asked: Vec<_> = left.iter().map(ask).collect();
-        let replies = in_turn(asked).await;
+        let send =
+            |one: &&ImportedProducer| broker.coordinators.transactions.call(one.to_request());
+        let calls: Vec<_> = left.iter().map(send).collect();
+        let replies = in_turn(calls).await;
         for (one, reply) in std::mem::take(&mut left).into_iter().zip(replies) {
             match reply {
                 Ok(()) => {}

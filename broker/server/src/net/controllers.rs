@@ -167,8 +167,8 @@ mod tests {
         let response = line.exchange(RAFT_API, 0, vec![0xff]).await.expect("a response");
         let why = String::from_utf8_lossy(&response);
         assert!(why.contains("a controller message has version 255"), "{why}");
-        let asked = line.exchange(3, 8, Vec::new()).await;
-        assert!(asked.is_err(), "{asked:?}");
+        let outcome = line.exchange(3, 8, Vec::new()).await;
+        assert!(outcome.is_err(), "{outcome:?}");
         let closed = served.closed.await.expect("it does not panic").to_string();
         assert!(closed.contains("not part of a cluster yet"), "{closed}");
     }

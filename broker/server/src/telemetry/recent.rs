@@ -44,17 +44,17 @@ mod tests {
     #[test]
     fn a_difference_covers_the_time_since_the_start_and_later_some_minutes() {
         let recent = Recent::default();
-        let ask = |second: u64| {
+        let baseline_at = |second: u64| {
             let (ago, was) = recent.since(Duration::from_secs(second), &second);
             (ago.as_secs(), was)
         };
-        assert_eq!(ask(10), (10, 0));
-        assert_eq!(ask(100), (100, 0));
-        assert_eq!(ask(200), (200, 0));
-        assert_eq!(ask(399), (399, 0), "later values are not old enough yet");
-        assert_eq!(ask(400), (300, 100));
-        assert_eq!(ask(10_000), (9_601, 399), "no values were stored in between");
-        assert_eq!(ask(10_001), (9_602, 399));
-        assert_eq!(ask(10_300), (300, 10_000));
+        assert_eq!(baseline_at(10), (10, 0));
+        assert_eq!(baseline_at(100), (100, 0));
+        assert_eq!(baseline_at(200), (200, 0));
+        assert_eq!(baseline_at(399), (399, 0), "later values are not old enough yet");
+        assert_eq!(baseline_at(400), (300, 100));
+        assert_eq!(baseline_at(10_000), (9_601, 399), "no values were stored in between");
+        assert_eq!(baseline_at(10_001), (9_602, 399));
+        assert_eq!(baseline_at(10_300), (300, 10_000));
     }
 }

@@ -115,7 +115,7 @@ mod tests {
         for invalid in ["2024-01-01T12:00[Europe/Berlin]", "2024-01-01[Europe/Berlin]"] {
             assert!(invalid.parse::<TimeArg>().is_err(), "{invalid}");
         }
-        let told = "2024-01-01T01:00+01:00[Europe/Berlin]".parse();
-        assert_eq!(told, Ok(TimeArg::At(TimestampMs(1_704_067_200_000))), "the offset is enough");
+        let parsed = "2024-01-01T01:00+01:00[Europe/Berlin]".parse();
+        assert_eq!(parsed, Ok(TimeArg::At(TimestampMs(1_704_067_200_000))), "the offset is enough");
     }
 }

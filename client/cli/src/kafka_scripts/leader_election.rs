@@ -98,11 +98,11 @@ async fn elect(args: &[String], output: &mut Output) -> Result<(), Stop> {
     let election = election(&parsed)?;
     let partitions = partitions(&parsed)?;
     let client = lazy_admin(&parsed, output)?;
-    let asked = async {
+    let results = async {
         client.reach("electLeaders", output).await?;
         Ok(client.admin.elect_leaders(election, partitions.as_deref()).await?)
     };
-    match asked.await {
+    match results.await {
         Ok(each) => Ok(print_results(election, each, output)?),
         Err(exception) => Err(unanswered(exception, output).into()),
     }

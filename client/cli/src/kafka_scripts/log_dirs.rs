@@ -83,13 +83,13 @@ fn list(parsed: &Parsed, option: Opt) -> Result<Vec<String>, JavaException> {
 /// Returns the brokers to query. Fails if one does not exist.
 async fn existing(
     client: &LazyAdmin,
-    asked: &[NodeId],
+    requested: &[NodeId],
     output: &mut Output,
 ) -> Result<Vec<NodeId>, JavaException> {
     client.reach_wrapped("listNodes", output).await?;
     let view = client.admin.cluster().refresh(TopicSelection::Brokers).await?;
     let all: Vec<NodeId> = view.brokers.keys().copied().collect();
-    let missing: Vec<NodeId> = asked.iter().filter(|id| !all.contains(id)).copied().collect();
+    let missing: Vec<NodeId> = requested.iter().filter(|id| !all.contains(id)).copied().collect();
     if !missing.is_empty() {
         let message = format!(
             "ERROR: The given brokers do not exist from --broker-list: {}. Current existent brokers: {}",
@@ -98,7 +98,7 @@ async fn existing(
         );
         return Err(JavaException::terse(message));
     }
-    Ok(if asked.is_empty() { all } else { asked.to_vec() })
+    Ok(if requested.is_empty() { all } else { requested.to_vec() })
 }
 
 fn ids(ids: &[NodeId]) -> String {

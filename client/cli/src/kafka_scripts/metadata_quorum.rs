@@ -271,14 +271,14 @@ async fn describe(
         (true, true) => Err(JavaException::terse(
             "Only one of --status or --replication should be specified with describe sub-command",
         )),
-        (false, true) => print_replication(&asked(client, output).await?, human, output),
+        (false, true) => print_replication(&fetch_quorum(client, output).await?, human, output),
         (true, false) if human => Err(JavaException::terse(
             "The option --human-readable is only supported along with --replication",
         )),
         (true, false) => {
             client.reach_wrapped("listNodes", output).await?;
             let cluster = client.admin.describe_cluster().await.map_err(JavaException::wrapped)?;
-            print_status(&cluster.id, &asked(client, output).await?, output);
+            print_status(&cluster.id, &fetch_quorum(client, output).await?, output);
             Ok(())
         }
         (false, false) => Err(JavaException::terse(
@@ -287,7 +287,7 @@ async fn describe(
     }
 }
 
-async fn asked(client: &LazyAdmin, output: &mut Output) -> Result<Quorum, JavaException> {
+async fn fetch_quorum(client: &LazyAdmin, output: &mut Output) -> Result<Quorum, JavaException> {
     client.reach_wrapped("describeMetadataQuorum", output).await?;
     client.admin.quorum().await.map_err(JavaException::wrapped)
 }

@@ -193,8 +193,8 @@ mod tests {
     fn the_suggestion_has_no_removed_option_and_is_quoted() {
         let args =
             args("--authorizer-properties zookeeper.connect=zk:2181/kafka --authorizer A --x a|b");
-        let told = ACLS.suggestion(&ACLS.first(&args).expect("a removed option"));
-        assert_eq!(told.trim(), "kafka-acls.sh --bootstrap-server zk:9092 --x 'a|b'");
+        let suggestion = ACLS.suggestion(&ACLS.first(&args).expect("a removed option"));
+        assert_eq!(suggestion.trim(), "kafka-acls.sh --bootstrap-server zk:9092 --x 'a|b'");
     }
 
     #[test]

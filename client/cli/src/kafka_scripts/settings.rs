@@ -23,9 +23,9 @@ pub fn producer_options(config: &Properties) -> Result<ProducerOptions, JavaExce
     let mut options = ProducerOptions::default();
     settings.apply_to_producer(&mut options);
     // Kafka silently disables idempotence if `acks` is not `all`, but fails if idempotence was enabled explicitly.
-    let asked = settings.get("enable.idempotence");
-    let asked = asked.is_some_and(|text| text.eq_ignore_ascii_case("true"));
-    if asked && options.acks != Acks::All {
+    let idempotence = settings.get("enable.idempotence");
+    let idempotence = idempotence.is_some_and(|text| text.eq_ignore_ascii_case("true"));
+    if idempotence && options.acks != Acks::All {
         let message = "Must set acks to all in order to use the idempotent producer. Otherwise we cannot guarantee idempotence.";
         return Err(JavaException::new(CONFIG_EXCEPTION, message));
     }

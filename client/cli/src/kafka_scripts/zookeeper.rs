@@ -33,7 +33,7 @@ pub(super) fn find_brokers(connect: &str) -> io::Result<String> {
     let (servers, chroot) = connect.split_at(connect.find('/').unwrap_or(connect.len()));
     let mut found = Err(io::Error::other("no server is named"));
     for server in servers.split(',').filter(|server| !server.is_empty()) {
-        found = ask(server, chroot.trim_end_matches('/'));
+        found = fetch_brokers(server, chroot.trim_end_matches('/'));
         if found.is_ok() {
             break;
         }
@@ -52,7 +52,7 @@ pub(super) fn find_brokers(connect: &str) -> io::Result<String> {
     }
 }
 
-fn ask(server: &str, chroot: &str) -> io::Result<String> {
+fn fetch_brokers(server: &str, chroot: &str) -> io::Result<String> {
     let mut stream = connect(server)?;
     let session =
         Handshake { timeout_ms: 30_000, session: 0, password: &[0; 16], has_read_only: false };

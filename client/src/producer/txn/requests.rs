@@ -41,8 +41,8 @@ impl Coordinator<'_> {
     /// Requests a producer id and epoch. With `before`, requests the next epoch, which fails if this producer has been fenced.
     pub(super) async fn init(&self, before: Option<Identity>) -> Result<Session, Error> {
         let request = &identity::request(Some(self.id), self.timeout, before);
-        self.ask(|connection| async move {
-            let identity = identity::ask(&connection, request.clone()).await?;
+        self.on_coordinator(|connection| async move {
+            let identity = identity::fetch_identity(&connection, request.clone()).await?;
             Ok(Session { identity, version: version(&connection) })
         })
         .await
@@ -63,7 +63,7 @@ impl Coordinator<'_> {
             .with_v3_and_below_producer_id(wire(identity.id))
             .with_v3_and_below_producer_epoch(identity.epoch.get())
             .with_v3_and_below_topics(topics);
-        self.ask(|connection| async move {
+        self.on_coordinator(|connection| async move {
             let response = call(&connection, request, ADD_PARTITIONS_CLIENT_MAX).await?;
             let topics = response.results_by_topic_v3_and_below.iter();
             for partition in topics.flat_map(|topic| &topic.results_by_partition) {
@@ -89,7 +89,7 @@ impl Coordinator<'_> {
                 .with_producer_id(wire(id))
                 .with_producer_epoch(epoch.get())
                 .with_group_id(group_id.clone().into());
-            self.ask(|connection| async move {
+            self.on_coordinator(|connection| async move {
                 let response = connection.call(request).await?;
                 Error::check(response.error_code, None, || self.doing("commit offsets in"))
             })
@@ -123,7 +123,7 @@ impl Coordinator<'_> {
             .with_producer_epoch(session.identity.epoch.get())
             .with_committed(commits);
         let limit = session.version.limit(END_TXN_V1_MAX);
-        self.ask(|connection| async move {
+        self.on_coordinator(|connection| async move {
             let response = call(&connection, request, limit).await?;
             let verb = if commits { "commit" } else { "abort" };
             Error::check(response.error_code, None, || self.doing(verb))?;
@@ -139,12 +139,12 @@ impl Coordinator<'_> {
         .await
     }
 
-    async fn ask<T, F>(&self, ask: impl Fn(Connection) -> F) -> Result<T, Error>
+    async fn on_coordinator<T, F>(&self, send: impl Fn(Connection) -> F) -> Result<T, Error>
     where
         F: Future<Output = Result<T, Error>>,
     {
-        let ask = |_, connection| ask(connection);
-        self.cluster.on_coordinator(CoordinatorType::Transaction, self.id, ask).await
+        let send = |_, connection| send(connection);
+        self.cluster.on_coordinator(CoordinatorType::Transaction, self.id, send).await
     }
 
     fn wire_id(&self) -> TransactionalId {

@@ -37,7 +37,7 @@ fn check_group(evidence: &Evidence<'_>, group: &Group) -> Vec<Violation> {
 struct Commit<'a> {
     /// The position of the request in the history. Unlike the time, it also orders the events of one instant.
     position: usize,
-    asked: Duration,
+    requested_at: Duration,
     /// The latest time at which it could have taken effect.
     settled: Duration,
     /// The latest time at which a stalled request could arrive after its retry. As in Kafka, the coordinator still accepts the request if
@@ -57,7 +57,7 @@ fn commits<'a>(evidence: &'a Evidence<'_>, group: &Group) -> Vec<Commit<'a>> {
                 if !group.members.contains(member) => {}
             Event::Commits { member, generation, offsets } => commits.push(Commit {
                 position,
-                asked: timed.at,
+                requested_at: timed.at,
                 settled: timed.at + IN_FLIGHT_MAX,
                 repeated: Duration::ZERO,
                 is_accepted: false,
@@ -77,8 +77,9 @@ fn commits<'a>(evidence: &'a Evidence<'_>, group: &Group) -> Vec<Commit<'a>> {
     for timed in evidence.events {
         let Event::Stalled(lasts) = timed.event else { continue };
         let end = timed.at + lasts + Duration::from_secs(1);
-        let overlaps =
-            |one: &&mut Commit<'_>| one.asked < end && timed.at <= one.settled.max(one.repeated);
+        let overlaps = |one: &&mut Commit<'_>| {
+            one.requested_at < end && timed.at <= one.settled.max(one.repeated)
+        };
         commits.iter_mut().filter(overlaps).for_each(|one| one.repeated = one.repeated.max(end));
     }
     commits
@@ -150,12 +151,12 @@ fn late_commits(evidence: &Evidence<'_>, group: &Group, commits: &[Commit<'_>]) 
     // An empty commit is accepted from any member.
     let accepted = commits.iter().filter(|commit| commit.is_accepted && !commit.offsets.is_empty());
     let late = accepted.filter_map(|commit| {
-        let before = generations.iter().take_while(|(at, _)| *at < commit.asked);
+        let before = generations.iter().take_while(|(at, _)| *at < commit.requested_at);
         let newest = before.map(|(_, generation)| *generation).max()?;
         (newest > commit.generation).then(|| {
             let found = format!(
                 "at {:.3} s member {} committed for generation {} after {newest} had started",
-                commit.asked.as_secs_f64(),
+                commit.requested_at.as_secs_f64(),
                 commit.member,
                 commit.generation
             );
@@ -188,7 +189,7 @@ fn commits_for_others(
             if let Some(owner) = owner.filter(|owner| *owner != commit.member) {
                 let found = format!(
                     "at {:.3} s member {} committed for {partition}, which member {owner} owns",
-                    commit.asked.as_secs_f64(),
+                    commit.requested_at.as_secs_f64(),
                     commit.member
                 );
                 violations.push(Violation { promise: ONE_OWNER, found });
@@ -209,13 +210,13 @@ fn interleaved_commits(evidence: &Evidence<'_>, commits: &[Commit<'_>]) -> Vec<V
         let mut between = accepted().filter(|other| {
             other.member != commit.member
                 && other.position > assigned
-                && other.settled < commit.asked
+                && other.settled < commit.requested_at
         });
         between.find_map(|other| {
             let partition = commit.offsets.keys().find(|of| other.offsets.contains_key(*of))?;
             let found = format!(
                 "at {:.3} s member {} committed for {partition}, although member {} had done so since its assignment",
-                commit.asked.as_secs_f64(),
+                commit.requested_at.as_secs_f64(),
                 commit.member,
                 other.member
             );
@@ -234,31 +235,32 @@ fn commits_that_went_back(
 ) -> Vec<Violation> {
     let mut violations = Vec::new();
     for timed in evidence.events {
-        let Event::Told { group: told, asked, offsets } = &timed.event else { continue };
-        if *told != group.name {
+        let Event::Told { group: name, requested_at, offsets } = &timed.event else { continue };
+        if *name != group.name {
             continue;
         }
         for partition in evidence.logs.keys() {
             let of = |commit: &Commit<'_>| commit.offsets.get(partition).copied();
             let before = commits.iter().filter(|commit| of(commit).is_some());
-            let sure = before
-                .clone()
-                .filter(|commit| commit.is_accepted && commit.settled + evidence.takeover < *asked);
-            let newest = sure.max_by_key(|commit| commit.asked);
-            let told = offsets.get(partition).copied();
+            let sure = before.clone().filter(|commit| {
+                commit.is_accepted && commit.settled + evidence.takeover < *requested_at
+            });
+            let newest = sure.max_by_key(|commit| commit.requested_at);
+            let fetched = offsets.get(partition).copied();
             let stands = |commit: &Commit<'_>| {
-                of(commit) == told
-                    && commit.asked <= timed.at
-                    && newest
-                        .is_none_or(|newest| commit.settled.max(commit.repeated) >= newest.asked)
+                of(commit) == fetched
+                    && commit.requested_at <= timed.at
+                    && newest.is_none_or(|newest| {
+                        commit.settled.max(commit.repeated) >= newest.requested_at
+                    })
             };
-            let is_right = match told {
+            let is_right = match fetched {
                 None => newest.is_none(),
                 Some(_) => before.clone().any(stands),
             };
             if !is_right {
                 let found = format!(
-                    "at {:.3} s the committed offset of {partition} was {told:?} after {:?} had been committed",
+                    "at {:.3} s the committed offset of {partition} was {fetched:?} after {:?} had been committed",
                     timed.at.as_secs_f64(),
                     newest.and_then(of)
                 );

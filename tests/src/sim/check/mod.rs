@@ -84,14 +84,14 @@ pub(super) struct Evidence<'a> {
 impl Evidence<'_> {
     /// Returns all broken promises.
     pub(super) fn violations(&self) -> Vec<Violation> {
-        let told = self.events.iter().filter_map(|timed| match &timed.event {
+        let reported = self.events.iter().filter_map(|timed| match &timed.event {
             Event::Broken(what) => {
                 let found = format!("at {:.3} s: {what}", timed.at.as_secs_f64());
                 Some(Violation { promise: "all checks during the run pass", found })
             }
             _ => None,
         });
-        let mut violations: Vec<Violation> = told.collect();
+        let mut violations: Vec<Violation> = reported.collect();
         violations.extend(records::check(self));
         violations.extend(reading::check(self));
         violations.extend(groups::check(self));

@@ -86,11 +86,11 @@ impl Case {
         self.then(Event::Committed { member, refused })
     }
 
-    fn told(self, offset: Option<i64>) -> Self {
-        let asked = Duration::from_secs(self.events.len() as u64);
+    fn fetched(self, offset: Option<i64>) -> Self {
+        let requested_at = Duration::from_secs(self.events.len() as u64);
         let offsets = offset.map(|offset| (partition("events"), Offset(offset)));
         let offsets = offsets.into_iter().collect();
-        self.then(Event::Told { group: GROUP, asked, offsets })
+        self.then(Event::Told { group: GROUP, requested_at, offsets })
     }
 
     /// Returns the promises that are broken according to the check.
@@ -274,12 +274,12 @@ fn a_committed_offset_may_go_back_only_if_the_last_commit_is_in_doubt() {
     let promise = "committed offsets never go back";
     let twice = good().all_read().owns(one, 1).commits(one, 1, 1).committed(one, false);
     let twice = twice.commits(one, 1, 2);
-    assert_eq!(twice.clone().committed(one, false).told(Some(2)).broken(), [""; 0]);
-    assert_eq!(twice.clone().committed(one, false).told(Some(1)).broken(), [promise]);
-    assert_eq!(twice.clone().committed(one, false).told(None).broken(), [promise]);
-    assert_eq!(twice.clone().committed(one, false).told(Some(3)).broken(), [promise]);
-    for told in [1, 2] {
-        let doubtful = twice.clone().committed(one, true).told(Some(told));
+    assert_eq!(twice.clone().committed(one, false).fetched(Some(2)).broken(), [""; 0]);
+    assert_eq!(twice.clone().committed(one, false).fetched(Some(1)).broken(), [promise]);
+    assert_eq!(twice.clone().committed(one, false).fetched(None).broken(), [promise]);
+    assert_eq!(twice.clone().committed(one, false).fetched(Some(3)).broken(), [promise]);
+    for fetched in [1, 2] {
+        let doubtful = twice.clone().committed(one, true).fetched(Some(fetched));
         assert_eq!(doubtful.broken(), [""; 0], "the second commit may have taken effect");
     }
 }

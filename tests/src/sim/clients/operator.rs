@@ -216,14 +216,14 @@ impl Operator {
     }
 
     async fn change(&self, targets: Vec<(TopicPartition, Target)>) {
-        let told = targets.iter().map(|(of, replicas)| match replicas {
+        let moves = targets.iter().map(|(of, replicas)| match replicas {
             Some(replicas) => {
                 let ids: Vec<String> = replicas.iter().map(ToString::to_string).collect();
                 format!("{of} to {}", ids.join(","))
             }
             None => format!("{of} back to where it was"),
         });
-        self.note(&format!("reassigns {}", told.collect::<Vec<_>>().join(", ")));
+        self.note(&format!("reassigns {}", moves.collect::<Vec<_>>().join(", ")));
         let is_single =
             |(_, target): &(_, Target)| target.as_ref().is_some_and(|ids| ids.len() == 1);
         self.world.durability.set_narrowing(targets.iter().any(is_single));

@@ -3,7 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use engine::controller::{AnyConfig, Ask, Controller, CreateTopics, Input, NewTopic, Options};
+use engine::controller::{
+    AnyConfig, Controller, CreateTopics, Input, NewTopic, Options, TypedRequest,
+};
 use engine::machine::{Effects, Instant, Machine, Now, Ticket};
 use engine::metadata::{Image, Partition};
 use protocol::ids::{NodeId, PartitionIndex, TimestampMs, TopicId};
@@ -52,7 +54,7 @@ impl Control {
     }
 
     /// Lets the controller decide on a request, and returns the reply.
-    pub(super) fn call<R: Ask>(&mut self, request: R) -> R::Reply {
+    pub(super) fn call<R: TypedRequest>(&mut self, request: R) -> R::Reply {
         let (now, mut out) = (Now { instant: self.now, wall: TimestampMs(0) }, Effects::new());
         self.controller.handle(now, Input::Request(Ticket(1), request.into()), &mut out);
         let (records, mut answers) = out.into_parts();

@@ -63,9 +63,9 @@ async fn await_stop(client: &TestClient) {
     wait::until_async("the copy to stop", LIMIT, has_stopped).await.expect("the copy stops");
 }
 
-/// Returns the id of the broker that leads partition 0, according to `asked`.
-async fn leader(asked: &Sapwood, topic: &TopicName) -> Option<usize> {
-    let cluster = TestClient::to(asked.address()).cluster();
+/// Returns the id of the broker that leads partition 0, according to `broker`.
+async fn leader(broker: &Sapwood, topic: &TopicName) -> Option<usize> {
+    let cluster = TestClient::to(broker.address()).cluster();
     let view = cluster.refresh(TopicSelection::one(topic)).await.expect("metadata");
     usize::try_from(view.partition(&partition(topic, 0))?.leader?.get()).ok()
 }

@@ -46,10 +46,10 @@ fn an_isolated_broker_reports_that_it_is_isolated() {
     let health =
         || CmdOutput::by_sapwood(&["cluster", "health", "--brokers", &alone]).expect("output");
     let is_told = || health().out.contains("no majority of the controllers responds").then_some(());
-    let told = wait::until("the isolation to be noticed", Duration::from_secs(30), is_told);
+    let noticed = wait::until("the isolation to be noticed", Duration::from_secs(30), is_told);
     let last = health();
     others.iter().copied().for_each(signal::thaw);
-    told.unwrap_or_else(|late| panic!("{late:?}, {last:?}"));
+    noticed.unwrap_or_else(|late| panic!("{late:?}, {last:?}"));
     assert_eq!(last.code, Some(10), "{last:?}");
     assert!(last.out.contains("broker 2 does not respond"), "{last:?}");
     succeeds_in_time(&cluster, &["cluster", "health"]);

@@ -86,8 +86,8 @@ fn records_that_could_not_be_printed_are_not_committed() {
     );
     let line = "kafka-console-consumer --bootstrap-server $AT --topic t --from-beginning";
     let (code, output) = shell.run(&format!("{line} --group kafkas > /dev/full"));
-    let told = output.contains("Unable to write to standard out, closing consumer.");
-    assert_eq!((code, told), (Some(0), true), "{output}");
+    let is_reported = output.contains("Unable to write to standard out, closing consumer.");
+    assert_eq!((code, is_reported), (Some(0), true), "{output}");
     assert_eq!((shell.lag("ours"), shell.lag("kafkas")), ("5".into(), "5".into()));
 }
 
@@ -157,7 +157,7 @@ fn a_failed_write_is_reported_without_waiting_for_more_input() {
     // Previously, the console producer checked a record's result only after 50,000 more records, and `topic produce` after one more.
     let shell = Shell::new();
     shell.ran("sapwood topic create t -p 1 -c max.message.bytes=1000");
-    for (line, told) in [
+    for (line, expected) in [
         ("sapwood topic produce t", "error: "),
         (
             "kafka-console-producer --bootstrap-server $AT --topic t",
@@ -166,7 +166,7 @@ fn a_failed_write_is_reported_without_waiting_for_more_input() {
     ] {
         let (producer, mut input) = shell.start_with_input(line);
         writeln!(input, "{}", "x".repeat(5_000)).expect("write to the pipe");
-        wait::until("the error", LIMIT, || producer.output().contains(told).then_some(()))
+        wait::until("the error", LIMIT, || producer.output().contains(expected).then_some(()))
             .unwrap_or_else(|late| panic!("{late}\n{}", producer.output_tail()));
     }
 }

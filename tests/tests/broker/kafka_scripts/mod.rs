@@ -26,12 +26,12 @@ fn sapwood(arguments: &[&str]) -> Command {
 fn install_shims_links_every_script_and_replaces_files_only_if_forced() {
     let dir = TempDir::new().expect("a directory");
     let path = dir.path().join("bin").display().to_string();
-    let (told, _, code) = output_of(sapwood(&["install-shims", &path]));
+    let (stdout, _, code) = output_of(sapwood(&["install-shims", &path]));
     assert_eq!(code, Some(0));
     for name in
         broker::commands::kafka_scripts::all().map(|script| script.name).chain(["kafka-run-class"])
     {
-        assert!(told.contains(&format!("created {path}/{name}.sh\n")), "{told}");
+        assert!(stdout.contains(&format!("created {path}/{name}.sh\n")), "{stdout}");
     }
     let again = output_of(sapwood(&["install-shims", &path])).0;
     assert!(again.lines().all(|line| line.starts_with("already exists: ")), "{again}");
@@ -43,9 +43,9 @@ fn install_shims_links_every_script_and_replaces_files_only_if_forced() {
     assert_eq!(code, Some(1), "{complaint}");
     assert!(complaint.contains("kafka-topics.sh") && complaint.contains("--force"), "{complaint}");
     assert_eq!(fs::read_to_string(&theirs).expect("read it"), "theirs");
-    let (told, _, code) = output_of(sapwood(&["install-shims", "--force", &path]));
+    let (stdout, _, code) = output_of(sapwood(&["install-shims", "--force", &path]));
     assert_eq!(code, Some(0));
-    assert!(told.contains("replaced ") && told.contains("kafka-topics.sh"), "{told}");
+    assert!(stdout.contains("replaced ") && stdout.contains("kafka-topics.sh"), "{stdout}");
 }
 
 #[test]
@@ -64,12 +64,12 @@ fn a_class_runs_by_name_and_replacements_for_outdated_options_are_suggested() {
     assert_eq!(code, Some(1));
     assert!(complaint.contains("org.apache.kafka.tools.TopicCommand"), "{complaint}");
 
-    let (told, answer, code) = script(
+    let (stdout, answer, code) = script(
         "kafka-topics.sh",
         "--create --zookeeper 127.0.0.1:1,127.0.0.2:1/kafka --topic logs --partitions 3",
     );
     let line = "kafka-topics.sh --create --bootstrap-server 127.0.0.1:9092,127.0.0.2:9092 --topic logs --partitions 3";
-    assert_eq!((told.as_str(), code), ("", Some(1)));
+    assert_eq!((stdout.as_str(), code), ("", Some(1)));
     assert!(answer.lines().any(|printed| printed.trim() == line), "{answer}");
     let (_, answer, _) =
         script("kafka-consumer-groups.sh", "--zookeeper 127.0.0.1:1 --list --new-consumer");

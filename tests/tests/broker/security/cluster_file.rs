@@ -105,9 +105,9 @@ impl Operator {
     }
 
     #[track_caller]
-    fn refused(&self, words: &str, text: &str, code: i32, told: &str) {
+    fn refused(&self, words: &str, text: &str, code: i32, expected: &str) {
         let err = self.run(words, text, code).err;
-        assert!(err.contains(told), "{told:?} is missing from\n{err}");
+        assert!(err.contains(expected), "{expected:?} is missing from\n{err}");
     }
 
     #[track_caller]
@@ -226,7 +226,7 @@ fn nothing_changes_if_any_change_is_impossible() {
     let operator = Operator::at(broker.address());
     operator.run("topic create old -p 3", "", 0);
     let before = operator.export();
-    for (more, code, told) in [
+    for (more, code, expected) in [
         ("- {name: old, partitions: 2}", 2, "cannot reduce topic \"old\" from 3 to 2 partitions"),
         ("- {name: old, replicas: 2}", 2, "each needs its own broker"),
         ("- {name: old, config: {retention.sm: 1}}", 2, "Did you mean retention.ms?"),
@@ -242,7 +242,7 @@ fn nothing_changes_if_any_change_is_impossible() {
             "cluster apply f --yes",
             &format!("topics:\n- name: new\n{more}"),
             code,
-            told,
+            expected,
         );
     }
     assert_eq!(operator.export(), before);
@@ -253,7 +253,7 @@ fn mistakes_in_a_file_are_located_and_never_look_like_a_difference() {
     let operator = Operator::at("127.0.0.1:1");
     let acl = |more: &str| format!("acls: [{{principal: a, resource: topic, name: t, {more}}}]");
     let laughs = (0..20).map(|at| format!("- &a{} [*a{at}, *a{at}, *a{at}, *a{at}]\n", at + 1));
-    for (text, told) in [
+    for (text, expected) in [
         ("", "the file is empty"),
         ("[]", "expected a map"),
         ("topics: [\n}", "line 2"),
@@ -278,7 +278,7 @@ fn mistakes_in_a_file_are_located_and_never_look_like_a_difference() {
         (&"- ".repeat(100_000), "levels deep"),
         (&format!("- &a0 x\n{}", laughs.collect::<String>()), "aliases expand"),
     ] {
-        operator.refused("cluster diff f", text, 1, told);
+        operator.refused("cluster diff f", text, 1, expected);
     }
     operator.run("cluster diff f --no-such-flag", "{}", 1);
     operator.run("cluster diff none", "", 1);

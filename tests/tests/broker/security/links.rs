@@ -39,7 +39,7 @@ fn await_text(broker: &Sapwood, words: &str, text: &str) {
     await_output(broker, words, |output| output.contains(text));
 }
 
-fn ask(client: &mut RawClient, tag: i32, field: Bytes) -> i16 {
+fn call(client: &mut RawClient, tag: i32, field: Bytes) -> i16 {
     let request = DescribeClusterRequest::default().with_unknown_tagged_field(tag, field);
     client.call(0, &request).error_code
 }
@@ -102,11 +102,11 @@ fn describing_links_takes_one_permission_and_changing_them_takes_two() {
         ("alter,alter-configs", true, true),
     ] {
         run(&broker, &format!("acl create --allow ada --cluster --operation {operations}"));
-        let mut may = |request: &LinkRequest| ask(&mut ada, TAG, encoded(request)) != denied;
+        let mut may = |request: &LinkRequest| call(&mut ada, TAG, encoded(request)) != denied;
         assert_eq!(may(&LinkRequest::Describe(None)), may_describe, "{operations}");
         assert_eq!(changes.each_ref().map(may), [may_change; 4], "{operations}");
         assert_eq!(
-            ask(&mut ada, TAG + 1, Bytes::new()),
+            call(&mut ada, TAG + 1, Bytes::new()),
             denied,
             "only brokers coordinate a switch"
         );
@@ -177,7 +177,7 @@ fn an_imported_user_has_the_password_the_acls_and_the_quotas_of_the_source() {
         stored_key: bytes("WG5d8oPm3OtcPnkdi4Uo7BkeZkBFzpcXkuLmtbsT4qY="),
         server_key: bytes("wfPLwcE6nTWhTAmQ7tl2KeoiWGPlZqQxSrmfPwDl2dU="),
     }]);
-    assert_eq!(ask(&mut RawClient::connect(here.address()), TAG, encoded(&import)), 0);
+    assert_eq!(call(&mut RawClient::connect(here.address()), TAG, encoded(&import)), 0);
     await_text(&here, "topic list", "orders");
     let ada = login(here.properties().scram_address(), "SCRAM-SHA-256", "ada", "pencil");
     let describe = || with(&ada, &["topic", "describe", "orders"]).code;

@@ -53,13 +53,13 @@ fn a_mix_up_of_tls_and_plaintext_is_named_in_the_log() {
     let secured = list(&broker.address().to_string(), &[("ssl.ca.location", &ca)]);
     assert_ne!(secured.code, Some(0), "{secured:?}");
     // The broker may log the error slightly later than the client.
-    let told = [
+    let expected = [
         "TLS handshake failed: it does not speak TLS",
         "the peer speaks TLS; this listener does not",
     ];
     let output = wait::until("the broker's log", LIMIT, || {
         let output = broker.child().output();
-        told.iter().all(|line| output.contains(line)).then_some(())
+        expected.iter().all(|line| output.contains(line)).then_some(())
     });
     output.expect("both errors are logged");
 }
@@ -84,10 +84,10 @@ fn a_replaced_certificate_is_used_for_new_connections() {
     });
     taken.expect("the new certificate is used");
     authority.sign_for_the_past("broker", &["127.0.0.1"]).expect("an expired certificate");
-    let told = wait::until("the expired certificate", LIMIT, || {
+    let noticed = wait::until("the expired certificate", LIMIT, || {
         let output = list(&address, &[("ssl.ca.location", &ca)]);
         (output.err.contains("its certificate has expired")).then_some(())
     });
-    told.expect("clients see the expiry");
+    noticed.expect("clients see the expiry");
     assert!(broker.child().output_tail().contains("2020-01-01T00:00:00Z"), "no date in the log");
 }

@@ -27,7 +27,7 @@ struct Bank {
     /// The transfers that every consumer must find complete from now on.
     settled: Mutex<Vec<String>>,
     /// The transfers that a consumer may see, because their commit has been requested.
-    asked: Mutex<BTreeSet<String>>,
+    commit_requested: Mutex<BTreeSet<String>>,
 }
 
 impl Bank {
@@ -81,7 +81,7 @@ async fn transfer(
         let record = Record::new(of.topic, change.to_string()).key(name.to_owned());
         drop(producer.send(record.partition(of.partition)).await?);
     }
-    bank.asked.lock().expect("no teller has panicked").insert(name.to_owned());
+    bank.commit_requested.lock().expect("no teller has panicked").insert(name.to_owned());
     loop {
         match producer.commit_transaction().await {
             // The outcome is not known yet.
@@ -115,8 +115,9 @@ async fn watch(client: TestClient, ledger: TopicName, bank: Arc<Bank>) -> usize 
     let mut seen = 0;
     while bank.is_open() {
         let records = consumer.poll(Duration::from_millis(100)).await.unwrap_or_default();
-        let asked = bank.asked.lock().expect("no teller has panicked");
-        let is_early = |record: &&consumer::Record| !asked.contains(&text(record.key.as_deref()));
+        let commit_requested = bank.commit_requested.lock().expect("no teller has panicked");
+        let is_early =
+            |record: &&consumer::Record| !commit_requested.contains(&text(record.key.as_deref()));
         assert!(records.iter().find(is_early).is_none(), "visible before its commit: {records:?}");
         seen += records.len();
     }

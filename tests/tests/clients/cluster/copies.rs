@@ -31,10 +31,10 @@ fn retries_are_not_appended_while_most_replicas_are_down() {
     });
     endurance.await_more(1_000, &mut shipping).expect("all brokers serve");
     endurance.finish(&mut shipping).expect("the client saw no faults");
-    let told = endurance.run("copies").expect("no acknowledged record is lost");
-    println!("{told}{}", survivor.child().output_tail());
-    let again = told.split_whitespace().skip_while(|word| *word != "again").nth(1);
+    let report = endurance.run("copies").expect("no acknowledged record is lost");
+    println!("{report}{}", survivor.child().output_tail());
+    let again = report.split_whitespace().skip_while(|word| *word != "again").nth(1);
     let again: usize = again.and_then(|count| count.parse().ok()).expect("a count");
     // Records in flight when the brokers died may have been appended, with the response lost.
-    assert!(again <= IN_FLIGHT_MAX, "{told}");
+    assert!(again <= IN_FLIGHT_MAX, "{report}");
 }

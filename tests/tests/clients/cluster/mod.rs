@@ -109,11 +109,11 @@ fn a_cluster_with_dedicated_controllers_survives_the_loss_of_one() {
     let mut cluster = Cluster::with_controllers(3).expect("six nodes");
     assert_eq!(quorum(&cluster), (3, 3));
     let controller = &cluster.controllers_at()[1];
-    let asked = |words: &[&str]| CmdOutput::by_sapwood(&[words, &[controller]].concat());
-    let told = asked(&["cluster", "quorum", "--bootstrap-controller"]).expect("sapwood runs");
-    assert!(told.out.contains("102  ") && told.out.contains("observer"), "{told:?}");
-    let told = asked(&["topic", "create", "apart", "--brokers"]).expect("sapwood runs");
-    assert!(told.err.contains("is a controller, not a broker"), "{told:?}");
+    let run = |words: &[&str]| CmdOutput::by_sapwood(&[words, &[controller]].concat());
+    let output = run(&["cluster", "quorum", "--bootstrap-controller"]).expect("sapwood runs");
+    assert!(output.out.contains("102  ") && output.out.contains("observer"), "{output:?}");
+    let output = run(&["topic", "create", "apart", "--brokers"]).expect("sapwood runs");
+    assert!(output.err.contains("is a controller, not a broker"), "{output:?}");
     let endurance = Endurance::on(cluster.bootstrap(), "apart").expect("the client");
     let created = run_cli(&cluster, &["topic", "create", "apart", "-p", "3", "-r", "3"]);
     assert_eq!(created.code, Some(0), "{created:?}");

@@ -9,8 +9,8 @@ const COPIED: u32 = 10_000;
 
 /// Returns whether the cluster has enabled transaction version 2 and the consumer protocol.
 fn has_features(cluster: &Cluster) -> bool {
-    let told = run_cli(cluster, &["cluster", "features", "-o", "json"]);
-    let features: serde_json::Value = serde_json::from_str(&told.out).expect("JSON");
+    let output = run_cli(cluster, &["cluster", "features", "-o", "json"]);
+    let features: serde_json::Value = serde_json::from_str(&output.out).expect("JSON");
     let is_at = |name: &str, level: i64| {
         let all = features.as_array().into_iter().flatten();
         all.into_iter().any(|one| one["feature"] == name && one["level"] == level)

@@ -77,7 +77,7 @@ impl Bench {
         ensure!(kafka.len() == ours.len(), "both tools must run the same commands");
         let differs = |((line, kafka), (_, ours)): ((String, ToolOutput), (String, ToolOutput))| {
             let (kafka, ours) = (normal::of(&kafka), normal::of(&ours));
-            (kafka != ours).then(|| format!("$ {line}\n{}", normal::told(&kafka, &ours)))
+            (kafka != ours).then(|| format!("$ {line}\n{}", normal::diff(&kafka, &ours)))
         };
         Ok(kafka.into_iter().zip(ours).filter_map(differs).collect())
     }

@@ -8,8 +8,8 @@ const LIMIT: Duration = Duration::from_secs(60);
 const QUORUM: &str = "kafka-metadata-quorum";
 
 /// The line of `describe --status` that lists the voters.
-fn voters(stage: &Stage, asked: &str) -> String {
-    let status = stage.ours(QUORUM, &format!("{asked} describe --status"));
+fn voters(stage: &Stage, bootstrap: &str) -> String {
+    let status = stage.ours(QUORUM, &format!("{bootstrap} describe --status"));
     let line = status.lines().find(|line| line.starts_with("CurrentVoters:"));
     line.unwrap_or_else(|| panic!("{status}")).to_owned()
 }
@@ -20,28 +20,28 @@ fn each_controller_describes_the_cluster_and_forwards_changes_to_the_active_one(
     let controllers = cluster.controllers_at();
     let mut stage = Stage::of(cluster);
     for at in &controllers {
-        let asked = format!("--bootstrap-controller {at}");
-        stage.both("kafka-cluster", &format!("cluster-id {asked}"));
-        let all = stage.both("kafka-cluster", &format!("list-endpoints {asked}"));
+        let bootstrap = format!("--bootstrap-controller {at}");
+        stage.both("kafka-cluster", &format!("cluster-id {bootstrap}"));
+        let all = stage.both("kafka-cluster", &format!("list-endpoints {bootstrap}"));
         let ids: Vec<&str> =
             all.lines().skip(1).filter_map(|line| line.split(' ').next()).collect();
         assert_eq!(ids, ["101", "102", "103"], "only controllers are listed");
-        stage.both("kafka-features", &format!("{asked} describe"));
+        stage.both("kafka-features", &format!("{bootstrap} describe"));
         stage.both(
             "kafka-features",
-            &format!("{asked} upgrade --feature metadata.version=33 --dry-run"),
+            &format!("{bootstrap} upgrade --feature metadata.version=33 --dry-run"),
         );
-        assert!(voters(&stage, &asked).contains("\"id\": 103"));
+        assert!(voters(&stage, &bootstrap).contains("\"id\": 103"));
     }
-    let asked = format!("--bootstrap-controller {}", controllers[1]);
-    let replicas = stage.ours(QUORUM, &format!("{asked} describe --replication"));
+    let bootstrap = format!("--bootstrap-controller {}", controllers[1]);
+    let replicas = stage.ours(QUORUM, &format!("{bootstrap} describe --replication"));
     let last = replicas.lines().find(|line| line.starts_with("103")).expect("controller 103");
     let directory = last.split_whitespace().nth(1).expect("its directory id");
     let line = format!(
-        "{asked} remove-controller --controller-id 103 --controller-directory-id {directory}"
+        "{bootstrap} remove-controller --controller-id 103 --controller-directory-id {directory}"
     );
     stage.kafkas(QUORUM, &line);
-    assert!(!voters(&stage, &asked).contains("\"id\": 103"));
+    assert!(!voters(&stage, &bootstrap).contains("\"id\": 103"));
 }
 
 /// Kafka's controllers announce a new address with UpdateRaftVoter (KIP-853). Our controllers lack that API, and use a different mechanism.
@@ -70,8 +70,8 @@ fn a_controller_can_restart_with_another_address() {
     wait::until("the new address to be known", LIMIT, is_known).expect("in time");
     stage.ours("kafka-topics", "--create --topic after");
     let reached = || {
-        let asked = format!("--bootstrap-controller 127.0.0.1:{port}");
-        let replicas = stage.ours(QUORUM, &format!("{asked} describe --replication"));
+        let bootstrap = format!("--bootstrap-controller 127.0.0.1:{port}");
+        let replicas = stage.ours(QUORUM, &format!("{bootstrap} describe --replication"));
         let row = replicas.lines().find(|line| line.starts_with('3'))?.split_whitespace();
         (row.map(str::to_owned).nth(3)? == "0").then_some(())
     };

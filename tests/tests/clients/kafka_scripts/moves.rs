@@ -10,8 +10,8 @@ impl Stage {
     fn await_move(&self, file: &str) {
         let line = format!("--verify --preserve-throttles --reassignment-json-file {{dir}}/{file}");
         let is_over = || {
-            let told = self.ours("kafka-reassign-partitions", &line);
-            told.contains("is completed.").then_some(())
+            let output = self.ours("kafka-reassign-partitions", &line);
+            output.contains("is completed.").then_some(())
         };
         wait::until("the partition to move", LIMIT, is_over).expect("in time");
     }
@@ -24,10 +24,10 @@ fn partitions_are_reassigned_and_their_preferred_leaders_elected() {
     stage.ours("kafka-topics", "--create --topic a --replica-assignment 1:2");
     stage.write("there.json", r#"{"partitions":[{"topic":"a","partition":0,"replicas":[3,2]}]}"#);
     let execute = "--execute --disallow-replication-factor-change --reassignment-json-file {dir}";
-    let told = stage.ours(REASSIGN, &format!("{execute}/there.json --throttle 1000000"));
-    assert!(told.ends_with("Successfully started partition reassignment for a-0\n"), "{told}");
+    let output = stage.ours(REASSIGN, &format!("{execute}/there.json --throttle 1000000"));
+    assert!(output.ends_with("Successfully started partition reassignment for a-0\n"), "{output}");
     // Use the assignment with log directories, as the script prints it.
-    stage.write("back.json", told.lines().nth(2).expect("the assignment before"));
+    stage.write("back.json", output.lines().nth(2).expect("the assignment before"));
     stage.await_move("there.json");
     let verified = stage.both(REASSIGN, "--verify --reassignment-json-file {dir}/there.json");
     assert!(verified.contains("Clearing broker-level throttles on brokers 1,2,3\n"), "{verified}");
@@ -39,8 +39,8 @@ fn partitions_are_reassigned_and_their_preferred_leaders_elected() {
 
     // Changing the order of replicas copies nothing, and the leader stays the same until there is an election.
     let led_by = |stage: &Stage, id: i32| {
-        let told = stage.ours("kafka-topics", "--describe --topic a");
-        told.contains(&format!("Leader: {id}\t"))
+        let output = stage.ours("kafka-topics", "--describe --topic a");
+        output.contains(&format!("Leader: {id}\t"))
     };
     let other = if led_by(&stage, 1) { "[2,1]" } else { "[1,2]" };
     let swapped = format!(r#"{{"partitions":[{{"topic":"a","partition":0,"replicas":{other}}}]}}"#);
@@ -76,8 +76,8 @@ fn both_tools_move_replicas_between_log_dirs_and_cancel_the_moves() {
         |action: &str, file: &str| format!("{action} --reassignment-json-file {{dir}}/{file}");
     let finish = |stage: &mut Stage, file| {
         let is_over = || {
-            let told = stage.ours(REASSIGN, &with("--verify", file));
-            (told.contains("is completed.") && told.contains("successfully.")).then_some(())
+            let output = stage.ours(REASSIGN, &with("--verify", file));
+            (output.contains("is completed.") && output.contains("successfully.")).then_some(())
         };
         wait::until("the replica to move", LIMIT, is_over).expect("in time");
         stage.both(REASSIGN, &with("--verify", file));

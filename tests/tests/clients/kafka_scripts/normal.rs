@@ -69,9 +69,9 @@ fn event(line: &str) -> String {
 }
 
 /// Shows the differences between two results, line by line.
-pub(super) fn told(kafka: &ToolOutput, ours: &ToolOutput) -> String {
+pub(super) fn diff(kafka: &ToolOutput, ours: &ToolOutput) -> String {
     let code = |ran: &ToolOutput| format!("exit code {}", ran.code);
-    let mut told = Vec::new();
+    let mut differences = Vec::new();
     for (kafka, ours) in [
         (code(kafka), code(ours)),
         (kafka.out.clone(), ours.out.clone()),
@@ -83,12 +83,12 @@ pub(super) fn told(kafka: &ToolOutput, ours: &ToolOutput) -> String {
                 (None, None) => break,
                 (kafka, ours) if kafka == ours => {}
                 (kafka, ours) => {
-                    told.extend(kafka.map(|line| format!("  kafka: {line}")));
-                    told.extend(ours.map(|line| format!("  ours:  {line}")));
+                    differences.extend(kafka.map(|line| format!("  kafka: {line}")));
+                    differences.extend(ours.map(|line| format!("  ours:  {line}")));
                 }
             }
         }
     }
-    told.truncate(20);
-    told.join("\n")
+    differences.truncate(20);
+    differences.join("\n")
 }

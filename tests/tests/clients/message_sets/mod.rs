@@ -136,9 +136,9 @@ fn an_old_consumer_advances_past_transaction_markers() {
     };
     for version in 0..=3 {
         assert_eq!(read(version, 1)[..8], 2_i64.to_be_bytes(), "version {version}");
-        let asked = Instant::now();
+        let sent_at = Instant::now();
         assert!(read(version, 3).is_empty());
-        assert!(asked.elapsed() >= Duration::from_millis(200), "the consumer would spin");
+        assert!(sent_at.elapsed() >= Duration::from_millis(200), "the consumer would spin");
     }
 }
 

@@ -148,8 +148,8 @@ fn committed(path: &str) -> String {
 
 #[tokio::test]
 async fn every_expression_of_dashboards_and_alerts_has_data() {
-    let told = MetricsFixture::begin(&[]).await.expect("a broker with metrics");
-    let prometheus = Prometheus::watching(&[told.http]).expect("a Prometheus");
+    let fixture = MetricsFixture::begin(&[]).await.expect("a broker with metrics");
+    let prometheus = Prometheus::watching(&[fixture.http]).expect("a Prometheus");
     let dashboard = dashboard();
     let rules = prometheus.rules().expect("the rules");
     assert!(rules.len() > 15, "{rules:?}");
@@ -194,8 +194,8 @@ fn names(row: &MetricRow) -> Vec<&'static str> {
 
 #[tokio::test]
 async fn promtool_accepts_the_names_of_our_own_metrics() {
-    let told = MetricsFixture::begin(&[]).await.expect("a broker with metrics");
-    let page = get(told.http, "/metrics").expect("the page").body;
+    let fixture = MetricsFixture::begin(&[]).await.expect("a broker with metrics");
+    let page = get(fixture.http, "/metrics").expect("the page").body;
     let output = lint(&page).expect("promtool");
     let output: BTreeSet<&str> = output.iter().map(String::as_str).collect();
     assert_eq!(output, NOT_OURS.iter().copied().collect(), "unexpected output of promtool");

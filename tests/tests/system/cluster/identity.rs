@@ -164,13 +164,13 @@ fn a_single_broker_can_be_joined_only_by_empty_ones() {
     }
     let servers = brokers[0].address().to_string();
     let votes = || {
-        let told = sapwood_tests::process::CmdOutput::by_sapwood(&[
+        let quorum = sapwood_tests::process::CmdOutput::by_sapwood(&[
             "cluster",
             "quorum",
             "--brokers",
             &servers,
         ]);
-        (told.expect("sapwood runs").out.matches("voter").count() >= 2).then_some(())
+        (quorum.expect("sapwood runs").out.matches("voter").count() >= 2).then_some(())
     };
     wait::until("three controllers to vote", LIMIT, votes).expect("in time");
 }

@@ -180,11 +180,11 @@ fn refuses_recovery(broker: &Sapwood, why: &str) {
 
 fn new_producer_id(broker: &Sapwood) -> i64 {
     let request = InitProducerIdRequest::default().with_transactional_id(None);
-    let ask = || {
+    let init_producer_id = || {
         let answer = RawClient::connect(broker.address()).call(4, &request);
         (answer.error_code == 0).then_some(answer.producer_id.0)
     };
-    wait::until("a producer id", LIMIT, ask).expect("the broker has a block of ids")
+    wait::until("a producer id", LIMIT, init_producer_id).expect("the broker has a block of ids")
 }
 
 /// The survivor misses the last changes, among them the allocation of producer ids.

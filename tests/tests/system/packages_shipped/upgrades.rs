@@ -130,10 +130,10 @@ fn a_node_that_is_only_a_controller_can_stop_while_a_majority_remains() {
     let mut nodes = [0, 1, 2]
         .map(|id| Child::start("a controller", &mut server("start", id), &log).expect("it starts"));
     let answers = |id: usize, code: i32| {
-        let ask = || CmdOutput::by(&mut server("can-stop", id)).expect("sapwood runs");
+        let can_stop = || CmdOutput::by(&mut server("can-stop", id)).expect("sapwood runs");
         let answered =
-            wait::until("the answer", LIMIT, || (ask().code == Some(code)).then_some(()));
-        assert!(answered.is_ok(), "node {id}: {}", ask().err);
+            wait::until("the answer", LIMIT, || (can_stop().code == Some(code)).then_some(()));
+        assert!(answered.is_ok(), "node {id}: {}", can_stop().err);
     };
     (0..3).for_each(|id| answers(id, 0));
     nodes[2].kill();

@@ -88,7 +88,7 @@ pub struct Proposal {
 struct Decided<T> {
     entries: Entries,
     /// The clients that are still waiting, with their deadlines.
-    asked: BTreeMap<Ticket, (Instant, T)>,
+    pending: BTreeMap<Ticket, (Instant, T)>,
     answers: Vec<Response>,
     may_use_headroom: bool,
 }
@@ -167,11 +167,11 @@ impl<T> ActiveController<T> {
         self.committed = self.controller.image().clone();
         for Response { ticket, reply } in decided.answers {
             // Clients that have timed out already have a reply.
-            if let Some((_, reply_to)) = decided.asked.remove(&ticket) {
+            if let Some((_, reply_to)) = decided.pending.remove(&ticket) {
                 self.answers.push((reply_to, Ok(reply)));
             }
         }
-        assert!(decided.asked.is_empty(), "the controller replies to every request immediately");
+        assert!(decided.pending.is_empty(), "the controller replies to every request immediately");
     }
 
     /// Rolls back the decisions of a proposal that has failed permanently.
@@ -183,8 +183,8 @@ impl<T> ActiveController<T> {
         let decided = self.proposed.take().expect("a proposal is in flight");
         self.controller = self.controller.restart_from(self.committed.clone());
         self.has_begun = false;
-        let asked = decided.asked.into_values();
-        self.answers.extend(asked.map(|(_, reply_to)| (reply_to, Err(why.clone()))));
+        let pending = decided.pending.into_values();
+        self.answers.extend(pending.map(|(_, reply_to)| (reply_to, Err(why.clone()))));
     }
 
     /// Fails the requests whose deadline has passed. Those in the current proposal may still take effect.
@@ -193,7 +193,7 @@ impl<T> ActiveController<T> {
         let late = late.map(|(_, each)| each.reply_to);
         self.answers.extend(late.map(|reply_to| (reply_to, Err(SubmitError::TimedOut))));
         if let Some(decided) = &mut self.proposed {
-            let late = decided.asked.extract_if(.., |_, (deadline, _)| *deadline <= now);
+            let late = decided.pending.extract_if(.., |_, (deadline, _)| *deadline <= now);
             let late = late.map(|(_, (_, reply_to))| reply_to);
             self.answers.extend(late.map(|reply_to| (reply_to, Err(SubmitError::TimedOut))));
         }
@@ -206,8 +206,8 @@ impl<T> ActiveController<T> {
 
     /// Returns the time of the next deadline or timer.
     pub fn wake_at(&self) -> Option<Instant> {
-        let asked = self.proposed.iter().flat_map(|decided| decided.asked.values());
-        let deadlines = asked.map(|(deadline, _)| *deadline);
+        let pending = self.proposed.iter().flat_map(|decided| decided.pending.values());
+        let deadlines = pending.map(|(deadline, _)| *deadline);
         let deadlines = deadlines.chain(self.waiting.values().map(|each| each.deadline));
         // The controller's own timer has to wait until no proposal is in flight.
         let own = self.controller.wake_at().filter(|_| self.proposed.is_none());
@@ -217,15 +217,15 @@ impl<T> ActiveController<T> {
     /// Fails all open requests, because this node has lost leadership or is stopping. Requests in the current
     /// proposal may still take effect.
     pub fn resign(self, why: &SubmitError) -> Vec<Answered<T>> {
-        let asked = self.proposed.into_iter().flat_map(|decided| decided.asked.into_values());
+        let pending = self.proposed.into_iter().flat_map(|decided| decided.pending.into_values());
         let open = match why {
             SubmitError::NotController(_) => &SubmitError::Interrupted,
             why => why,
         };
-        let asked = asked.map(|(_, reply_to)| (reply_to, Err(open.clone())));
+        let pending = pending.map(|(_, reply_to)| (reply_to, Err(open.clone())));
         let waiting = self.waiting.into_values().map(|submission| submission.reply_to);
         let waiting = waiting.map(|reply_to| (reply_to, Err(why.clone())));
-        self.answers.into_iter().chain(asked).chain(waiting).collect()
+        self.answers.into_iter().chain(pending).chain(waiting).collect()
     }
 }
 
@@ -247,21 +247,21 @@ impl<T> Decided<T> {
     fn new() -> Self {
         Self {
             entries: Entries::default(),
-            asked: BTreeMap::new(),
+            pending: BTreeMap::new(),
             answers: Vec::new(),
             may_use_headroom: true,
         }
     }
 
     fn is_empty(&self) -> bool {
-        self.asked.is_empty() && self.entries.is_empty()
+        self.pending.is_empty() && self.entries.is_empty()
     }
 
     /// Returns whether further requests have to wait for the next proposal.
     fn is_full(&self, space_is_short: bool) -> bool {
         match space_is_short {
             true => !self.is_empty(),
-            false => self.asked.len() >= REQUESTS_MAX || self.entries.is_full(),
+            false => self.pending.len() >= REQUESTS_MAX || self.entries.is_full(),
         }
     }
 
@@ -274,7 +274,7 @@ impl<T> Decided<T> {
     ) {
         let Submission { request, deadline, reply_to } = submission;
         self.may_use_headroom &= request.may_use_headroom();
-        self.asked.insert(ticket, (deadline, reply_to));
+        self.pending.insert(ticket, (deadline, reply_to));
         self.decide(controller, now, Input::Request(ticket, request));
     }
 

@@ -32,7 +32,7 @@ fn begun(options: Options) -> Active {
 fn with_brokers() -> Active {
     let mut active = begun(Options::default());
     for id in [1, 2] {
-        ask(&mut active, at(0), 0, registration(id));
+        submit(&mut active, at(0), 0, registration(id));
         commit(&mut active, at(0));
     }
     active
@@ -75,7 +75,7 @@ fn heartbeat(id: i32) -> Heartbeat {
 }
 
 /// Submits a request that times out after 30 seconds.
-fn ask(active: &mut Active, now: Now, reply_to: u32, request: impl Into<Request>) {
+fn submit(active: &mut Active, now: Now, reply_to: u32, request: impl Into<Request>) {
     let deadline = now.instant.after(Duration::from_secs(30));
     active.submit(now, Submission { request: request.into(), deadline, reply_to });
 }
@@ -103,12 +103,12 @@ fn refused(active: &mut Active) -> Vec<(u32, SubmitError)> {
 #[test]
 fn pending_requests_share_an_entry_and_are_answered_once_it_is_committed() {
     let mut active = with_brokers();
-    ask(&mut active, at(1), 1, creation("a", 1));
-    ask(&mut active, at(1), 2, creation("bb", 1));
+    submit(&mut active, at(1), 1, creation("a", 1));
+    submit(&mut active, at(1), 2, creation("bb", 1));
     let proposal = active.propose(at(1), ROOMY).expect("two requests are pending");
     assert_eq!(proposal.entries.len(), 1);
     assert_eq!(framing::decode(&proposal.entries[0]).map(|records| records.len()), Ok(4));
-    ask(&mut active, at(1), 3, creation("ccc", 1));
+    submit(&mut active, at(1), 3, creation("ccc", 1));
     assert!(active.propose(at(1), ROOMY).is_none(), "one proposal at a time");
     assert_eq!(answered(&mut active), NO_CLIENTS);
     active.committed();
@@ -120,9 +120,9 @@ fn pending_requests_share_an_entry_and_are_answered_once_it_is_committed() {
 #[test]
 fn a_refusal_writes_nothing_and_waits_until_leadership_is_confirmed() {
     let mut active = with_brokers();
-    ask(&mut active, at(1), 1, creation("a", 1));
+    submit(&mut active, at(1), 1, creation("a", 1));
     commit(&mut active, at(1));
-    ask(&mut active, at(1), 2, creation("a", 1));
+    submit(&mut active, at(1), 2, creation("a", 1));
     let proposal = active.propose(at(1), ROOMY).expect("a request is pending");
     assert!(proposal.entries.is_empty());
     assert_eq!(answered(&mut active), NO_CLIENTS);
@@ -133,11 +133,11 @@ fn a_refusal_writes_nothing_and_waits_until_leadership_is_confirmed() {
 #[test]
 fn a_slow_log_neither_delays_heartbeats_nor_fences_live_brokers() {
     let mut active = with_brokers();
-    ask(&mut active, at(0), 7, creation("a", 1));
+    submit(&mut active, at(0), 7, creation("a", 1));
     active.propose(at(0), ROOMY).expect("a request is pending");
     // The commit takes a minute. Broker 1 keeps sending heartbeats, broker 2 is silent.
     for second in (0..60).step_by(2) {
-        ask(&mut active, at(second), 1, heartbeat(1));
+        submit(&mut active, at(second), 1, heartbeat(1));
         assert_eq!(answered(&mut active), [1], "after {second} seconds");
         if second == 28 {
             assert_eq!(active.wake_at(), Some(at(30).instant), "the first request times out then");
@@ -155,10 +155,10 @@ fn a_slow_log_neither_delays_heartbeats_nor_fences_live_brokers() {
 #[test]
 fn a_heartbeat_that_changes_or_depends_on_uncommitted_state_waits_for_the_log() {
     let mut active = with_brokers();
-    ask(&mut active, at(1), 1, Heartbeat { want_fence: true, ..heartbeat(1) });
+    submit(&mut active, at(1), 1, Heartbeat { want_fence: true, ..heartbeat(1) });
     assert_eq!(answered(&mut active), NO_CLIENTS);
     active.propose(at(1), ROOMY).expect("broker 1 must be fenced");
-    ask(&mut active, at(1), 2, Heartbeat { want_fence: true, ..heartbeat(1) });
+    submit(&mut active, at(1), 2, Heartbeat { want_fence: true, ..heartbeat(1) });
     assert_eq!(answered(&mut active), NO_CLIENTS, "its fencing is not committed yet");
     active.committed();
     assert_eq!(answered(&mut active), [1]);
@@ -168,9 +168,9 @@ fn a_heartbeat_that_changes_or_depends_on_uncommitted_state_waits_for_the_log() 
 #[test]
 fn a_queued_request_that_times_out_has_no_effect() {
     let mut active = with_brokers();
-    ask(&mut active, at(0), 1, creation("a", 1));
+    submit(&mut active, at(0), 1, creation("a", 1));
     active.propose(at(0), ROOMY).expect("a request is pending");
-    ask(&mut active, at(0), 2, creation("bb", 1));
+    submit(&mut active, at(0), 2, creation("bb", 1));
     active.expire(at(30).instant);
     let timed_out = |client| (client, SubmitError::TimedOut);
     assert_eq!(refused(&mut active), [timed_out(2), timed_out(1)]);
@@ -184,13 +184,13 @@ fn a_queued_request_that_times_out_has_no_effect() {
 #[test]
 fn a_proposal_without_space_in_the_log_is_discarded() {
     let mut active = with_brokers();
-    ask(&mut active, at(1), 1, creation("a", 1));
+    submit(&mut active, at(1), 1, creation("a", 1));
     let proposal = active.propose(at(1), ROOMY).expect("a request is pending");
     assert!(proposal.fits(ROOMY));
     assert!(!proposal.fits(LogSpace { room: 2 << 20, ..ROOMY }), "half of it is reserved");
     active.refused(&SubmitError::NoSpace);
     assert_eq!(refused(&mut active), [(1, SubmitError::NoSpace)]);
-    ask(&mut active, at(1), 2, creation("a", 1));
+    submit(&mut active, at(1), 2, creation("a", 1));
     commit(&mut active, at(1));
     assert!(active.controller.image().topic("a").is_some());
 }
@@ -198,11 +198,11 @@ fn a_proposal_without_space_in_the_log_is_discarded() {
 #[test]
 fn when_space_is_short_a_creation_does_not_block_a_deletion() {
     let mut active = with_brokers();
-    ask(&mut active, at(1), 1, creation("a", 1));
+    submit(&mut active, at(1), 1, creation("a", 1));
     commit(&mut active, at(1));
     let short = LogSpace { room: 1 << 20, ..ROOMY };
-    ask(&mut active, at(1), 2, DeleteTopics { topics: vec![TopicRef::Name("a".into())] });
-    ask(&mut active, at(1), 3, creation("bb", 1));
+    submit(&mut active, at(1), 2, DeleteTopics { topics: vec![TopicRef::Name("a".into())] });
+    submit(&mut active, at(1), 3, creation("bb", 1));
     let deletion = active.propose(at(1), short).expect("two requests are pending");
     assert!(deletion.fits(short));
     active.committed();
@@ -215,10 +215,10 @@ fn when_space_is_short_a_creation_does_not_block_a_deletion() {
 fn unregistering_a_broker_with_many_partitions_writes_entries_of_bounded_size() {
     let options = Options { partitions_per_request_max: usize::MAX, ..Options::default() };
     let mut active = begun(options);
-    ask(&mut active, at(0), 0, registration(1));
-    ask(&mut active, at(0), 0, creation("a", 60_000));
+    submit(&mut active, at(0), 0, registration(1));
+    submit(&mut active, at(0), 0, creation("a", 60_000));
     commit(&mut active, at(0));
-    ask(&mut active, at(0), 1, UnregisterBroker { id: NodeId(1) });
+    submit(&mut active, at(0), 1, UnregisterBroker { id: NodeId(1) });
     let before = active.committed.clone();
     let proposal = active.propose(at(0), ROOMY).expect("a request is pending");
     let sizes: Vec<usize> = proposal.entries.iter().map(Vec::len).collect();
@@ -231,10 +231,10 @@ fn unregistering_a_broker_with_many_partitions_writes_entries_of_bounded_size() 
 #[test]
 fn all_pending_requests_are_answered_when_leadership_is_lost() {
     let mut active = with_brokers();
-    ask(&mut active, at(1), 1, creation("a", 1));
+    submit(&mut active, at(1), 1, creation("a", 1));
     active.propose(at(1), ROOMY).expect("a request is pending");
-    ask(&mut active, at(1), 2, creation("bb", 1));
+    submit(&mut active, at(1), 2, creation("bb", 1));
     let lost = SubmitError::NotController(Some(NodeId(2)));
-    let told = active.resign(&lost);
-    assert_eq!(told, [(1, Err(SubmitError::Interrupted)), (2, Err(lost))]);
+    let replies = active.resign(&lost);
+    assert_eq!(replies, [(1, Err(SubmitError::Interrupted)), (2, Err(lost))]);
 }

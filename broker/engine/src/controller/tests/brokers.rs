@@ -143,11 +143,11 @@ fn a_broker_may_shut_down_after_its_leaderships_have_moved() {
 #[test]
 fn producer_ids_are_allocated_in_blocks_and_never_twice() {
     let mut harness = Harness::with_brokers(&[1]);
-    let ask = AllocateProducerIds { broker: NodeId(1), broker_epoch: 1 };
+    let request = AllocateProducerIds { broker: NodeId(1), broker_epoch: 1 };
     let blocks: Vec<i64> =
-        (0..3).map(|_| harness.call(ask).expect("a current epoch").first.get()).collect();
+        (0..3).map(|_| harness.call(request).expect("a current epoch").first.get()).collect();
     assert_eq!(blocks, [0, 1_000, 2_000]);
-    let stale = AllocateProducerIds { broker_epoch: 7, ..ask };
+    let stale = AllocateProducerIds { broker_epoch: 7, ..request };
     assert_eq!(code(harness.call(stale)), ErrorCode::StaleBrokerEpoch);
 }
 

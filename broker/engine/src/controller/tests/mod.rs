@@ -47,7 +47,7 @@ impl Harness {
     }
 
     /// Submits a request, applies its records and returns the reply.
-    pub(super) fn call<R: Ask>(&mut self, request: R) -> R::Reply {
+    pub(super) fn call<R: TypedRequest>(&mut self, request: R) -> R::Reply {
         let mut answers = self.handle(Input::Request(Ticket(1), request.into()));
         let answer = answers.pop().expect("every request gets a reply");
         R::reply(answer.reply).expect("the reply matches the request")

@@ -69,12 +69,12 @@ mod tests {
     fn a_member_revokes_partitions_before_it_gets_others() {
         let (target, free) = (set(&[1, 2]), |_: &TopicIdPartition| false);
         let goal = Goal { epoch: 5, target: &target };
-        let asked = next(&at(3, &[0, 1]), goal, Some(&set(&[0, 1])), free).expect("a step");
-        assert_eq!((asked.state, asked.epoch), (MemberState::Revoking, 3));
-        assert_eq!((asked.assigned.len(), &asked.revoking), (1, &set(&[0])));
-        assert_eq!(next(&asked, goal, None, free), None, "it has not confirmed the revocation");
-        assert_eq!(next(&asked, goal, Some(&set(&[0, 1])), free), None);
-        let done = next(&asked, goal, Some(&set(&[1])), free).expect("a step");
+        let revoking = next(&at(3, &[0, 1]), goal, Some(&set(&[0, 1])), free).expect("a step");
+        assert_eq!((revoking.state, revoking.epoch), (MemberState::Revoking, 3));
+        assert_eq!((revoking.assigned.len(), &revoking.revoking), (1, &set(&[0])));
+        assert_eq!(next(&revoking, goal, None, free), None, "it has not confirmed the revocation");
+        assert_eq!(next(&revoking, goal, Some(&set(&[0, 1])), free), None);
+        let done = next(&revoking, goal, Some(&set(&[1])), free).expect("a step");
         assert_eq!((done.state, done.epoch), (MemberState::Stable, 5));
         assert_eq!(done.assigned.keys().copied().collect::<PartitionSet>(), target);
         assert_eq!(next(&done, goal, None, free), None);

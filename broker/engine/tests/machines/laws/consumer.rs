@@ -74,7 +74,7 @@ fn moves() -> impl Strategy<Value = Vec<Move>> {
 struct Client {
     epoch: i32,
     /// The current assignment.
-    told: PartitionSet,
+    assigned: PartitionSet,
     /// The partitions that it reads, including revoked ones that it has not released yet.
     reads: PartitionSet,
     /// The owned partitions in its last heartbeat, received or not. The next heartbeat lists them again only if they have changed.
@@ -201,8 +201,8 @@ impl Run {
         let known = self.clients.get_mut(&client).expect("the client exists");
         let is_slow = variant.is_multiple_of(5);
         known.reads = match is_slow {
-            true => known.reads.union(&known.told).copied().collect(),
-            false => known.told.clone(),
+            true => known.reads.union(&known.assigned).copied().collect(),
+            false => known.assigned.clone(),
         };
         let joins = known.epoch == 0;
         let says_all = joins || variant.is_multiple_of(3);
@@ -239,12 +239,12 @@ impl Run {
             classic: None,
         };
         let mut reply = self.call(request.clone(), wait)?;
-        if let Ok(told) = &reply
-            && told.stale_pattern.is_some()
+        if let Ok(response) = &reply
+            && response.stale_pattern.is_some()
         {
             let found = Some(Self::found(&request.image));
-            let again = ConsumerHeartbeat { epoch: told.epoch, matched: found, ..request };
-            let assigned = told.assigned.clone();
+            let again = ConsumerHeartbeat { epoch: response.epoch, matched: found, ..request };
+            let assigned = response.assigned.clone();
             reply = self.call(again, Duration::ZERO)?;
             reply = reply.map(|reply| ConsumerHeartbeatReply {
                 assigned: reply.assigned.or(assigned),
@@ -258,7 +258,7 @@ impl Run {
         match reply {
             Ok(reply) => {
                 known.epoch = reply.epoch;
-                known.told = reply.assigned.unwrap_or(known.told.clone());
+                known.assigned = reply.assigned.unwrap_or(known.assigned.clone());
             }
             // The client drops its partitions and rejoins.
             Err(_) => *known = Client { starts: known.starts, ..Client::default() },
@@ -362,7 +362,7 @@ impl Run {
         let known = self.clients.get_mut(&client).expect("the client exists");
         // A cooperative member that has revoked partitions must rejoin.
         known.joins_again = !known.reads.is_subset(&share);
-        (known.reads, known.told) = (share.clone(), share);
+        (known.reads, known.assigned) = (share.clone(), share);
         self.check()
     }
 

@@ -162,11 +162,11 @@ fn run(subject: &Transactions, plan: &[Move]) -> Result<Vec<Step<Input>>, Violat
 
 /// The last decision sent to the partitions, by transactional id.
 fn last_decisions(said: &[(Release, Output)]) -> BTreeMap<TransactionalId, u64> {
-    let told = said.iter().filter_map(|(_, output)| match output {
+    let decisions = said.iter().filter_map(|(_, output)| match output {
         Output::Markers(markers) => Some((markers.id.clone(), markers.decision)),
         Output::Reply(..) => None,
     });
-    told.collect()
+    decisions.collect()
 }
 
 proptest! {
@@ -185,11 +185,11 @@ proptest! {
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
         let mut world = played(&subject, &steps).map_err(TestCaseError::fail)?;
         world.wait(Duration::from_secs(20)).map_err(TestCaseError::fail)?;
-        let asked = steps.iter().filter_map(|step| match &step.input {
+        let requests = steps.iter().filter_map(|step| match &step.input {
             Input::Request(ticket, _) => Some(*ticket),
             Input::Written(..) | Input::Tick | Input::UndatedTick => None,
         });
-        let mut open: BTreeSet<_> = asked.collect();
+        let mut open: BTreeSet<_> = requests.collect();
         for (release, output) in &world.said {
             let Output::Reply(ticket, reply) = output else { continue };
             prop_assert!(open.remove(ticket), "{ticket:?} was answered twice");
@@ -282,20 +282,20 @@ proptest! {
         let subject = Transactions::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
         let world = played(&subject, &steps).map_err(TestCaseError::fail)?;
-        let asked = steps.iter().filter_map(|step| match &step.input {
-            Input::Request(ticket, Request::EndTransaction(asked)) => Some((*ticket, asked)),
+        let requests = steps.iter().filter_map(|step| match &step.input {
+            Input::Request(ticket, Request::EndTransaction(request)) => Some((*ticket, request)),
             _ => None,
         });
-        let asked: BTreeMap<Ticket, &EndTransaction> = asked.collect();
+        let requests: BTreeMap<Ticket, &EndTransaction> = requests.collect();
         for (_, output) in &world.said {
             let Output::Reply(ticket, Reply::EndTransaction(Ok(_))) = output else { continue };
-            let EndTransaction { id, producer, outcome, next: Some(_) } = asked[ticket] else { continue };
+            let EndTransaction { id, producer, outcome, next: Some(_) } = requests[ticket] else { continue };
             let of_his = |record: &&Record| {
                 record.id == *id && record.value.as_ref().is_some_and(|value| value.ended_by == Some(*producer))
             };
             let ends: BTreeSet<_> = world.log.iter().filter(of_his).filter_map(|record| record.value.as_ref()).map(|value| value.state.name()).collect();
-            let told = [State::Preparing(*outcome).name(), State::Complete(*outcome).name()];
-            prop_assert!(!ends.is_empty() && ends.iter().all(|state| told.contains(state)), "{producer:?} was told {outcome:?}: {ends:?}");
+            let expected = [State::Preparing(*outcome).name(), State::Complete(*outcome).name()];
+            prop_assert!(!ends.is_empty() && ends.iter().all(|state| expected.contains(state)), "{producer:?} was told {outcome:?}: {ends:?}");
         }
     }
 

@@ -51,7 +51,7 @@ struct Scenario {
     log: Vec<Record>,
     clients: BTreeMap<String, Client>,
     /// The client that sent each unanswered request, by the ticket that identifies the request.
-    asked: BTreeMap<Ticket, String>,
+    pending: BTreeMap<Ticket, String>,
     tickets: u64,
     seen: Vec<String>,
 }
@@ -80,7 +80,7 @@ impl Scenario {
             image: Arc::default(),
             log: Vec::new(),
             clients: BTreeMap::new(),
-            asked: BTreeMap::new(),
+            pending: BTreeMap::new(),
             tickets: 0,
             seen: Vec::new(),
         }
@@ -89,9 +89,9 @@ impl Scenario {
     fn call(&mut self, who: &str, request: impl Into<Request>) -> Result<(), String> {
         self.tickets += 1;
         let ticket = Ticket(self.tickets);
-        self.asked.insert(ticket, who.to_owned());
+        self.pending.insert(ticket, who.to_owned());
         self.submit(Input::Request(ticket, request.into()))?;
-        if self.asked.contains_key(&ticket) {
+        if self.pending.contains_key(&ticket) {
             self.tell(&format!("{who} is parked"));
         }
         Ok(())
@@ -113,7 +113,7 @@ impl Scenario {
     }
 
     fn on_output(&mut self, release: Release, output: &Output) -> Result<(), String> {
-        let who = self.asked.remove(&output.ticket).ok_or("a ticket was answered twice")?;
+        let who = self.pending.remove(&output.ticket).ok_or("a ticket was answered twice")?;
         if let Reply::JoinGroup(reply) = &output.reply {
             self.learn(&who, reply);
         }
@@ -164,7 +164,7 @@ impl Scenario {
         let fresh = Coordinator::new(self.config.clone());
         let old = std::mem::replace(&mut self.coordinator, fresh);
         for output in old.abandon(ErrorCode::NotCoordinator) {
-            let who = self.asked.remove(&output.ticket).unwrap_or_default();
+            let who = self.pending.remove(&output.ticket).unwrap_or_default();
             self.tell(&format!("{who}: {}", shown_reply(&output.reply)));
         }
         for record in &self.log {
@@ -475,12 +475,12 @@ macro_rules! stories {
 
         #[test]
         fn every_script_has_a_test() {
-            let told = [$(stringify!($name)),*];
+            let tested = [$(stringify!($name)),*];
             let folder = std::fs::read_dir(folder()).expect("list the scripts");
             for script in folder {
                 let path = script.expect("an entry").path();
                 let name = path.file_stem().and_then(|name| name.to_str()).expect("a name");
-                assert!(told.contains(&name), "no test runs {name}");
+                assert!(tested.contains(&name), "no test runs {name}");
             }
         }
     };

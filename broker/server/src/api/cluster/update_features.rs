@@ -27,7 +27,7 @@ impl Api for UpdateFeaturesRequest {
         Stage::running(async move {
             let names: Vec<StrBytes> =
                 request.feature_updates.iter().map(|update| update.feature.clone()).collect();
-            let ask = controller::UpdateFeatures {
+            let updates = controller::UpdateFeatures {
                 updates: request
                     .feature_updates
                     .iter()
@@ -36,7 +36,7 @@ impl Api for UpdateFeaturesRequest {
                 validate_only: request.validate_only,
                 known: Vec::new(),
             };
-            let outcome = decide_one(&broker, ask).await;
+            let outcome = decide_one(&broker, updates).await;
             // Since version 2 the response has no per-feature results.
             let results =
                 names.into_iter().filter(|_| outcome.is_ok() && version < 2).map(done).collect();

@@ -35,8 +35,8 @@ impl Api for AlterClientQuotasRequest {
         Stage::running(async move {
             let requested = request.entries.iter().map(change).collect();
             let validate_only = request.validate_only;
-            let ask = |entities| AlterQuotas { entities, validate_only };
-            let outcomes = decide(&broker, requested, ask).await;
+            let to_request = |entities| AlterQuotas { entities, validate_only };
+            let outcomes = decide(&broker, requested, to_request).await;
             let entries = request.entries.into_iter().zip(outcomes);
             let entries = entries
                 .map(|(entry, outcome)| with_outcome!(result(entry.entity.into_iter()), outcome));

@@ -13,7 +13,7 @@ use protocol::messages::{
     ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, GroupId, TopicName,
 };
 
-use super::{ask_each, copied, wire_instance};
+use super::{call_coordinators, copied, wire_instance};
 use crate::api::call::DESCRIPTIONS_MAX;
 use crate::api::operations::{self, Operations};
 use crate::api::prelude::*;
@@ -45,7 +45,7 @@ impl Api for ConsumerGroupDescribeRequest {
         let allowed = operations::GROUP.if_requested(request.include_authorized_operations);
         let groups =
             request.group_ids.iter().map(|group| DescribeConsumers { group: copied(group) });
-        ask_each(&call, groups, move |replies| {
+        call_coordinators(&call, groups, move |replies| {
             let groups =
                 replies.into_iter().map(|group| described(version, group, allowed, &image));
             ConsumerGroupDescribeResponse::default().with_groups(groups.collect())

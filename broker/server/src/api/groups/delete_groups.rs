@@ -4,7 +4,7 @@ use engine::group::{DeleteGroup, DeleteGroupReply};
 use protocol::messages::delete_groups_response::DeletableGroupResult;
 use protocol::messages::{DeleteGroupsRequest, DeleteGroupsResponse, GroupId};
 
-use super::{ask_each, copied};
+use super::{call_coordinators, copied};
 use crate::api::prelude::*;
 
 impl Api for DeleteGroupsRequest {
@@ -15,7 +15,7 @@ impl Api for DeleteGroupsRequest {
 
     fn handle(call: Call<'_>, request: Self) -> Stage<DeleteGroupsResponse> {
         let groups = request.groups_names.iter().map(|group| DeleteGroup { group: copied(group) });
-        ask_each(&call, groups, |replies| response(&replies))
+        call_coordinators(&call, groups, |replies| response(&replies))
     }
 }
 

@@ -6,7 +6,7 @@ use protocol::messages::describe_groups_response::{
 };
 use protocol::messages::{DescribeGroupsRequest, DescribeGroupsResponse, GroupId};
 
-use super::{ask_each, copied, wire_instance};
+use super::{call_coordinators, copied, wire_instance};
 use crate::api::call::DESCRIPTIONS_MAX;
 use crate::api::operations::{self, Operations};
 use crate::api::prelude::*;
@@ -42,7 +42,7 @@ impl Api for DescribeGroupsRequest {
         let version = call.version();
         let allowed = operations::GROUP.if_requested(request.include_authorized_operations);
         let groups = request.groups.iter().map(|group| DescribeGroup { group: copied(group) });
-        ask_each(&call, groups, move |replies| response(version, replies, allowed))
+        call_coordinators(&call, groups, move |replies| response(version, replies, allowed))
     }
 }
 

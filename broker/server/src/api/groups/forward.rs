@@ -52,7 +52,7 @@ pub(super) fn to_coordinator<A: Api + client::connection::Call>(
             let other = place.and_then(|(_, leader)| leader).filter(|id| *id != broker.node_id);
             if let Some(other) = other
                 && let Ok(response) =
-                    broker.peers.ask_for("offsets", other, &request, head.version).await
+                    broker.peers.call_for_task("offsets", other, &request, head.version).await
                 && !lacks_coordinator::<A>(&response)
             {
                 return Stage::Ready(response);

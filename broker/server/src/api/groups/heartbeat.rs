@@ -3,7 +3,7 @@
 use engine::group::{self, Generation};
 use protocol::messages::{HeartbeatRequest, HeartbeatResponse};
 
-use super::{ask, copied};
+use super::{call_coordinator, copied};
 use crate::api::prelude::*;
 
 impl Api for HeartbeatRequest {
@@ -19,6 +19,8 @@ impl Api for HeartbeatRequest {
             member_id: copied(&request.member_id),
             instance_id: request.group_instance_id.as_ref().map(copied),
         };
-        ask(&call, heartbeat, |error| HeartbeatResponse::default().with_error_code(error.code()))
+        call_coordinator(&call, heartbeat, |error| {
+            HeartbeatResponse::default().with_error_code(error.code())
+        })
     }
 }

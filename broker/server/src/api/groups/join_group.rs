@@ -10,7 +10,7 @@ use protocol::messages::join_group_response::JoinGroupResponseMember;
 use protocol::messages::{JoinGroupRequest, JoinGroupResponse};
 use uuid::Uuid;
 
-use super::{ask, copied, wire_instance};
+use super::{call_coordinator, copied, wire_instance};
 use crate::api::call::FILTERS_MAX;
 use crate::api::prelude::*;
 
@@ -30,7 +30,7 @@ impl Api for JoinGroupRequest {
         };
         let join =
             group::JoinGroup { image: call.broker.image(), ..join(version, &client, &request) };
-        ask(&call, join, move |reply| response(version, reply))
+        call_coordinator(&call, join, move |reply| response(version, reply))
     }
 }
 

@@ -8,7 +8,7 @@ use protocol::messages::leave_group_request::MemberIdentity;
 use protocol::messages::leave_group_response::MemberResponse;
 use protocol::messages::{LeaveGroupRequest, LeaveGroupResponse};
 
-use super::{ask, copied, wire_instance};
+use super::{call_coordinator, copied, wire_instance};
 use crate::api::prelude::*;
 
 impl Api for LeaveGroupRequest {
@@ -19,7 +19,7 @@ impl Api for LeaveGroupRequest {
 
     fn handle(call: Call<'_>, request: Self) -> Stage<LeaveGroupResponse> {
         let version = call.version();
-        ask(&call, leave(version, &request), move |reply| response(version, &reply))
+        call_coordinator(&call, leave(version, &request), move |reply| response(version, &reply))
     }
 }
 

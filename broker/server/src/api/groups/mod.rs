@@ -23,7 +23,7 @@ mod versions;
 
 use std::sync::Arc;
 
-use engine::group::{Ask, InstanceId};
+use engine::group::{InstanceId, TypedRequest};
 use engine::metadata::{Image, Topic, TopicRef};
 use protocol::{ErrorCode, StrBytes, messages};
 
@@ -49,7 +49,7 @@ pub(super) const APIS: &[Row] = &[
 ];
 
 /// Sends the request to its group's coordinator. `respond` converts its reply to the client's version.
-fn ask<A: Ask, R: Send + 'static>(
+fn call_coordinator<A: TypedRequest, R: Send + 'static>(
     call: &Call<'_>,
     request: A,
     respond: impl FnOnce(A::Reply) -> R + Send + 'static,
@@ -63,7 +63,7 @@ const IN_FLIGHT_MAX: usize = 1_000;
 
 /// Sends the requests for many groups to their coordinators at once, so that their writes share one disk sync. `respond` gets the replies
 /// in request order.
-fn ask_each<A: Ask + Send + 'static, R: Send + 'static>(
+fn call_coordinators<A: TypedRequest + Send + 'static, R: Send + 'static>(
     call: &Call<'_>,
     requests: impl Iterator<Item = A>,
     respond: impl FnOnce(Vec<A::Reply>) -> R + Send + 'static,
@@ -73,16 +73,16 @@ where
 {
     let groups = Arc::clone(&call.broker.coordinators.groups);
     let mut requests = requests.collect::<Vec<_>>().into_iter();
-    let mut ask_some = move || -> Vec<_> {
+    let mut send_some = move || -> Vec<_> {
         requests.by_ref().take(IN_FLIGHT_MAX).map(|request| groups.call(request)).collect()
     };
-    let mut in_flight = ask_some();
+    let mut in_flight = send_some();
     let are_all_asked = in_flight.len() < IN_FLIGHT_MAX;
     let work = async move {
         let mut replies = Vec::new();
         while !in_flight.is_empty() {
             replies.extend(in_turn(in_flight).await);
-            in_flight = ask_some();
+            in_flight = send_some();
         }
         respond(replies)
     };

@@ -15,7 +15,7 @@ use protocol::messages::offset_commit_response::{
 };
 use protocol::messages::{OffsetCommitRequest, OffsetCommitResponse, TopicName};
 
-use super::{ask, copied, find, forward};
+use super::{call_coordinator, copied, find, forward};
 use crate::api::prelude::*;
 
 impl Api for OffsetCommitRequest {
@@ -42,7 +42,7 @@ impl Api for OffsetCommitRequest {
             return forward::to_coordinator(&call, copied(&request.group_id), request);
         }
         let (commit, refused) = commit(version, &request, &call.broker.image());
-        ask(&call, commit, move |reply| response(version, reply, refused))
+        call_coordinator(&call, commit, move |reply| response(version, reply, refused))
     }
 }
 

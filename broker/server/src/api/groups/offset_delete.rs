@@ -8,7 +8,7 @@ use protocol::messages::offset_delete_response::{
 };
 use protocol::messages::{OffsetDeleteRequest, OffsetDeleteResponse, TopicName};
 
-use super::{ask, copied, find};
+use super::{call_coordinator, copied, find};
 use crate::api::prelude::*;
 
 impl Api for OffsetDeleteRequest {
@@ -23,7 +23,7 @@ impl Api for OffsetDeleteRequest {
 
     fn handle(call: Call<'_>, request: Self) -> Stage<OffsetDeleteResponse> {
         let (delete, refused) = delete(&request, &call.broker.image());
-        ask(&call, delete, move |reply| response(reply, refused))
+        call_coordinator(&call, delete, move |reply| response(reply, refused))
     }
 }
 

@@ -13,7 +13,7 @@ use protocol::messages::offset_fetch_response::{
 use protocol::messages::{self, GroupId, OffsetFetchRequest, OffsetFetchResponse};
 use uuid::Uuid;
 
-use super::{ask_each, copied, find, forward};
+use super::{call_coordinators, copied, find, forward};
 use crate::api::prelude::*;
 use crate::api::shape::{keep_first, push};
 use crate::node::access::permissions::Permissions;
@@ -99,11 +99,11 @@ impl Api for OffsetFetchRequest {
         // The field exists since version 7.
         let require_stable = request.require_stable && version >= 7;
         let fetches = fetches(version, &request, &image);
-        let fetches = fetches
-            .map(|(asked, refused)| (group::OffsetFetch { require_stable, ..asked }, refused));
-        let (asked, refused): (Vec<_>, Vec<_>) = fetches.unzip();
+        let fetches =
+            fetches.map(|(one, refused)| (group::OffsetFetch { require_stable, ..one }, refused));
+        let (requests, refused): (Vec<_>, Vec<_>) = fetches.unzip();
         let wants_times = commit_time::is_asked(&request.unknown_tagged_fields);
-        ask_each(&call, asked.into_iter(), move |replies| {
+        call_coordinators(&call, requests.into_iter(), move |replies| {
             let replies = replies
                 .into_iter()
                 .map(|reply| if wants_times { reply } else { without_times(reply) });
@@ -208,7 +208,7 @@ fn fetches<'a>(
 
 fn fetch(
     group: &GroupId,
-    asked: Option<Vec<(TopicRef<&str>, &[i32])>>,
+    requested: Option<Vec<(TopicRef<&str>, &[i32])>>,
     image: &Image,
 ) -> (group::OffsetFetch, Vec<TopicResult>) {
     let mut refused = Vec::new();
@@ -227,7 +227,7 @@ fn fetch(
             }
         }
     };
-    let topics = asked.map(|asked| asked.into_iter().filter_map(&mut wanted).collect());
+    let topics = requested.map(|requested| requested.into_iter().filter_map(&mut wanted).collect());
     let fetch =
         group::OffsetFetch { group: copied(group), member: None, topics, require_stable: false };
     (fetch, refused)
@@ -336,7 +336,7 @@ fn single_group_response(
 
 #[cfg(test)]
 mod tests {
-    use engine::group::Ask;
+    use engine::group::TypedRequest;
     use protocol::ApiKey;
     use protocol::ids::{LeaderEpoch, Offset};
     use protocol::messages::offset_fetch_request::{
@@ -421,8 +421,8 @@ mod tests {
         let all = OffsetFetchRequestGroup::default().with_topics(None);
         let request = OffsetFetchRequest::default().with_groups(vec![some, all]);
         let image = image();
-        let (asked, mut refused): (Vec<_>, Vec<_>) = fetches(10, &request, &image).unzip();
-        let topics: Vec<_> = asked.iter().map(|fetch| fetch.topics.is_some()).collect();
+        let (requests, mut refused): (Vec<_>, Vec<_>) = fetches(10, &request, &image).unzip();
+        let topics: Vec<_> = requests.iter().map(|fetch| fetch.topics.is_some()).collect();
         assert_eq!(topics, [true, false]);
         let reply = (fetched(ErrorCode::None), refused.remove(0));
         let answer = response(10, [reply].into_iter(), &image);

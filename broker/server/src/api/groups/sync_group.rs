@@ -6,7 +6,7 @@ use bytes::Bytes;
 use engine::group::{self, Generation, SyncGroupReply};
 use protocol::messages::{SyncGroupRequest, SyncGroupResponse};
 
-use super::{ask, copied};
+use super::{call_coordinator, copied};
 use crate::api::prelude::*;
 
 impl Api for SyncGroupRequest {
@@ -22,7 +22,7 @@ impl Api for SyncGroupRequest {
             return Stage::Ready(response(version, refused));
         }
         let sync = group::SyncGroup { image: call.broker.image(), ..sync(&request) };
-        ask(&call, sync, move |reply| response(version, reply))
+        call_coordinator(&call, sync, move |reply| response(version, reply))
     }
 }
 

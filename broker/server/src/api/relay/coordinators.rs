@@ -124,12 +124,12 @@ impl Relay {
         image: &Image,
     ) -> Stage<A::Response> {
         match link {
-            Some(link) => self.ask_source(link, request, image).await,
+            Some(link) => self.call_source(link, request, image).await,
             None => response_of(self.here(request)).await.map_or_else(|stage| stage, Stage::Ready),
         }
     }
 
-    async fn ask_source<A: Coordinated>(
+    async fn call_source<A: Coordinated>(
         &self,
         link: &str,
         mut request: A,

@@ -27,14 +27,14 @@ impl Api for CreateAclsRequest {
     fn handle(call: Call<'_>, request: Self) -> Stage<CreateAclsResponse> {
         let broker = Arc::clone(call.broker);
         Stage::running(async move {
-            let asked = request.creations.iter().map(|asked| match broker.access.authorizer {
-                None => Err(ApiError::new(ErrorCode::SecurityDisabled, NO_AUTHORIZER)),
-                Some(_) => {
-                    entry(asked).ok_or_else(|| ApiError::new(ErrorCode::InvalidRequest, UNKNOWN))
-                }
-            });
+            let requested =
+                request.creations.iter().map(|creation| match broker.access.authorizer {
+                    None => Err(ApiError::new(ErrorCode::SecurityDisabled, NO_AUTHORIZER)),
+                    Some(_) => entry(creation)
+                        .ok_or_else(|| ApiError::new(ErrorCode::InvalidRequest, UNKNOWN)),
+                });
             let outcomes =
-                decide(&broker, asked.collect(), |entries| controller::CreateAcls { entries })
+                decide(&broker, requested.collect(), |entries| controller::CreateAcls { entries })
                     .await;
             let results = outcomes
                 .into_iter()

@@ -22,7 +22,7 @@ impl Api for DescribeAclsRequest {
     shape!(error_code, error_message);
     needs!(Describe on Cluster);
 
-    fn handle(call: Call<'_>, asked: Self) -> Stage<DescribeAclsResponse> {
+    fn handle(call: Call<'_>, request: Self) -> Stage<DescribeAclsResponse> {
         let response = DescribeAclsResponse::default().with_error_message(None);
         let refuse = |code: ErrorCode, message| {
             let message = Some(StrBytes::from_static_str(message));
@@ -31,15 +31,15 @@ impl Api for DescribeAclsRequest {
         if call.broker.access.authorizer.is_none() {
             return refuse(ErrorCode::SecurityDisabled, NO_AUTHORIZER);
         }
-        let asked = DeleteAclsFilter::default()
-            .with_resource_type_filter(asked.resource_type_filter)
-            .with_resource_name_filter(asked.resource_name_filter)
-            .with_pattern_type_filter(asked.pattern_type_filter)
-            .with_principal_filter(asked.principal_filter)
-            .with_host_filter(asked.host_filter)
-            .with_operation(asked.operation)
-            .with_permission_type(asked.permission_type);
-        let Some(filter) = filter(&asked) else {
+        let wire_filter = DeleteAclsFilter::default()
+            .with_resource_type_filter(request.resource_type_filter)
+            .with_resource_name_filter(request.resource_name_filter)
+            .with_pattern_type_filter(request.pattern_type_filter)
+            .with_principal_filter(request.principal_filter)
+            .with_host_filter(request.host_filter)
+            .with_operation(request.operation)
+            .with_permission_type(request.permission_type);
+        let Some(filter) = filter(&wire_filter) else {
             return refuse(ErrorCode::InvalidRequest, UNKNOWN);
         };
         let mut resources: Vec<DescribeAclsResource> = Vec::new();

@@ -142,12 +142,13 @@ fn result(
 }
 
 /// Describes the configuration of a new topic. A topic that was only validated is not in the metadata, so the request supplies its values.
-fn configs(broker: &Broker, asked: &CreatableTopic) -> Vec<CreatableTopicConfigs> {
-    let set = asked.configs.iter().filter_map(|config| {
+fn configs(broker: &Broker, creation: &CreatableTopic) -> Vec<CreatableTopicConfigs> {
+    let set = creation.configs.iter().filter_map(|config| {
         Some((config.name.as_str().into(), config.value.as_ref()?.trim().into()))
     });
     let (image, requested): (_, ConfigValues) = (broker.image(), set.collect());
-    let stored = image.topic(&asked.name).and_then(|topic| image.configs().of_topic(&topic.name));
+    let stored =
+        image.topic(&creation.name).and_then(|topic| image.configs().of_topic(&topic.name));
     let set = stored.map_or(&requested, |values| values);
     let configs = describe::topic(broker.settings().layers(), set).into_iter().map(|entry| {
         CreatableTopicConfigs::default()

@@ -22,21 +22,21 @@ impl Api for EndTxnRequest {
     fn handle(call: Call<'_>, request: Self) -> Stage<EndTxnResponse> {
         let (version, broker) = (call.version(), Arc::clone(call.broker));
         let producer = producer(request.producer_id, request.producer_epoch);
-        let asked = EndTransaction {
+        let end = EndTransaction {
             id: TransactionalId::new(&request.transactional_id),
             producer,
             outcome: if request.committed { Outcome::Commit } else { Outcome::Abort },
             next: producer.next().filter(|_| version >= TXN_V2_SINCE),
         };
-        if version < TXN_V2_SINCE || asked.next.is_some() {
-            let ended = broker.coordinators.transactions.call(asked);
+        if version < TXN_V2_SINCE || end.next.is_some() {
+            let ended = broker.coordinators.transactions.call(end);
             return Stage::waiting(async move { to_response(version, ended.await) });
         }
         Stage::running(async move {
             match broker.coordinators.producer_ids.next(broker.epoch()).await {
                 Ok(fresh) => {
                     let next = Some(Producer::first(fresh));
-                    let request = EndTransaction { next, ..asked };
+                    let request = EndTransaction { next, ..end };
                     to_response(version, broker.coordinators.transactions.call(request).await)
                 }
                 Err(error) => to_response(version, Err(error)),

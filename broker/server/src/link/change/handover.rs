@@ -86,7 +86,7 @@ impl Scope {
         }
         for (coordinator, producers) in by_coordinator {
             for some in producers.chunks(IMPORTS_MAX) {
-                peer::ask(&self.broker, coordinator, &PeerRequest::Import(some.to_vec())).await?;
+                peer::call(&self.broker, coordinator, &PeerRequest::Import(some.to_vec())).await?;
             }
         }
         Ok(())

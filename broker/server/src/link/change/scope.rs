@@ -92,7 +92,7 @@ impl Scope {
         let mut brokers = self.brokers.clone();
         brokers.extend(self.broker.image().brokers().active().map(|it| it.id));
         let asking: Vec<_> =
-            brokers.iter().map(|id| peer::ask(&self.broker, *id, request)).collect();
+            brokers.iter().map(|id| peer::call(&self.broker, *id, request)).collect();
         let replies = join_all(asking).await;
         brokers.into_iter().zip(replies).map(|(id, reply)| Ok((id, reply?))).collect()
     }

@@ -16,7 +16,7 @@ use crate::link::stop_topic;
 impl Copier {
     /// Asks the source where the epoch of each partition's last record ends (KIP-320).
     pub(super) async fn align(&mut self, partitions: &[Work]) {
-        let (mut questions, mut asked) = (BTreeMap::new(), BTreeMap::new());
+        let (mut questions, mut pending) = (BTreeMap::new(), BTreeMap::new());
         for work in partitions {
             let (assigned, at) = work;
             let read = LeaderEpoch(at.last_epoch.get().saturating_sub(assigned.epoch_shift));
@@ -32,12 +32,12 @@ impl Copier {
                 self.fail(assigned.hosted.key(), problem);
             } else {
                 questions.insert(assigned.hosted.id.clone(), ReadEpoch { read, leader });
-                asked.insert(assigned.hosted.id.clone(), work);
+                pending.insert(assigned.hosted.id.clone(), work);
             }
         }
         let answers = epoch_ends(&self.cluster, &questions).await;
         for (partition, answer) in answers {
-            let Some(work) = asked.remove(&partition) else { continue };
+            let Some(work) = pending.remove(&partition) else { continue };
             match answer {
                 Ok(Some(end)) => self.compare(work, end).await,
                 // The source keeps no epochs, or is older than Kafka 2.3. A fetch still detects a log that is shorter than the copy.

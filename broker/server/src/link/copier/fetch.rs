@@ -134,7 +134,7 @@ impl Copier {
         partitions: Vec<Work>,
         response: FetchResponse,
     ) -> (usize, Vec<Work>) {
-        let mut asked: BTreeMap<Key, Work> =
+        let mut pending: BTreeMap<Key, Work> =
             partitions.into_iter().map(|work| (work.0.hosted.key(), work)).collect();
         let (mut bytes, mut out_of_range) = (0, Vec::new());
         let image = self.broker.image();
@@ -143,7 +143,7 @@ impl Copier {
             let id = image.topic(&topic.topic).map_or(TopicId(topic.topic_id), |known| known.id);
             for data in topic.partitions {
                 let key = (id, PartitionIndex(data.partition_index));
-                let Some(work) = asked.remove(&key) else { continue };
+                let Some(work) = pending.remove(&key) else { continue };
                 bytes += data.records.as_ref().map_or(0, |records| records.len());
                 let doing = || format!("fetch {} from the source", work.0.hosted.id);
                 match client::Error::check(data.error_code, None, doing) {

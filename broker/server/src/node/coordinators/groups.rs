@@ -2,7 +2,9 @@
 
 use std::future::Future;
 
-use engine::group::{self, Ask, EndStaged, Input, ListGroups, ListGroupsReply, Output, Request};
+use engine::group::{
+    self, EndStaged, Input, ListGroups, ListGroupsReply, Output, Request, TypedRequest,
+};
 use protocol::ErrorCode;
 use protocol::ids::PartitionIndex;
 use tokio::sync::oneshot;
@@ -15,7 +17,10 @@ pub(crate) type Groups = CoordinatorMap<group::Coordinator>;
 impl Groups {
     /// Sends a request to its group's coordinator. The reply comes once it is safe to send. There
     /// is always a reply: if there is no coordinator, it is an error.
-    pub fn call<A: Ask>(&self, request: A) -> impl Future<Output = A::Reply> + Send + use<A> {
+    pub fn call<A: TypedRequest>(
+        &self,
+        request: A,
+    ) -> impl Future<Output = A::Reply> + Send + use<A> {
         let request: Request = request.into();
         let group = request.group().expect("the request is about one group");
         let coordinator = self.of(group);
@@ -27,12 +32,12 @@ impl Groups {
         &self,
         list: &ListGroups,
     ) -> Vec<impl Future<Output = ListGroupsReply> + Send + use<>> {
-        let ask = |coordinator| {
+        let send = |coordinator| {
             let request = list.clone().into();
-            let asked = self.call_at(Some(coordinator), |ticket| Input::Request(ticket, request));
-            answer::<ListGroups>(asked)
+            let reply = self.call_at(Some(coordinator), |ticket| Input::Request(ticket, request));
+            answer::<ListGroups>(reply)
         };
-        self.all().into_iter().map(ask).collect()
+        self.all().into_iter().map(send).collect()
     }
 
     /// Asks the group coordinator in this partition to commit or abort the offsets that a transaction has staged there.
@@ -58,7 +63,7 @@ pub async fn in_turn<T>(replies: impl IntoIterator<Item = impl Future<Output = T
     answers
 }
 
-async fn answer<A: Ask>(reply: oneshot::Receiver<Output>) -> A::Reply {
+async fn answer<A: TypedRequest>(reply: oneshot::Receiver<Output>) -> A::Reply {
     let reply = reply.await.expect("a coordinator answers every ticket").reply;
     A::reply(reply).expect("the reply has the type of the request")
 }

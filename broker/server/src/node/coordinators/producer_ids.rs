@@ -40,8 +40,8 @@ impl ProducerIds {
     }
 
     async fn allocate(&self, broker_epoch: i64) -> Result<ProducerIdBlock, ErrorCode> {
-        let ask = AllocateProducerIds { broker: self.node_id, broker_epoch };
-        match self.controller.submit(ask).await {
+        let request = AllocateProducerIds { broker: self.node_id, broker_epoch };
+        match self.controller.submit(request).await {
             Ok(Ok(block)) => Ok(block),
             // The client retries. If an operator has removed this broker, the controller rejects its requests until it registers again.
             Ok(Err(_)) | Err(_) => Err(ErrorCode::CoordinatorLoadInProgress),

@@ -79,17 +79,17 @@ impl Broker {
     }
 }
 
-fn to_request(asked: &VerifyPartitions, adds: bool) -> AddPartitionsToTxnRequest {
+fn to_request(request: &VerifyPartitions, adds: bool) -> AddPartitionsToTxnRequest {
     let wire = |text: &str| StrBytes::from_string(text.to_owned());
-    let topics = by_topic(&asked.partitions).into_iter().map(|(topic, partitions)| {
+    let topics = by_topic(&request.partitions).into_iter().map(|(topic, partitions)| {
         AddPartitionsToTxnTopic::default()
             .with_name(WireTopicName(wire(topic)))
             .with_partitions(partitions)
     });
     let transaction = AddPartitionsToTxnTransaction::default()
-        .with_transactional_id(WireTransactionalId(wire(&asked.id)))
-        .with_producer_id(WireProducerId(asked.producer.id.get()))
-        .with_producer_epoch(asked.producer.epoch.get())
+        .with_transactional_id(WireTransactionalId(wire(&request.id)))
+        .with_producer_id(WireProducerId(request.producer.id.get()))
+        .with_producer_epoch(request.producer.epoch.get())
         .with_verify_only(!adds)
         .with_topics(topics.collect());
     AddPartitionsToTxnRequest::default().with_transactions(vec![transaction])

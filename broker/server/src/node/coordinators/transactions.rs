@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::future::Future;
 
 use engine::txn::{
-    self, Ask, Input, ListTransactions, Markers, Output, Request, TransactionListing,
+    self, Input, ListTransactions, Markers, Output, Request, TransactionListing, TypedRequest,
 };
 use protocol::ids::{PartitionIndex, TopicName, TopicPartition};
 use tokio::sync::oneshot;
@@ -17,7 +17,7 @@ pub(crate) type Transactions = CoordinatorMap<txn::Coordinator>;
 impl Transactions {
     /// Sends a request to the coordinator of its transactional id. The future resolves once the reply is safe to send.
     /// It always resolves: if there is no coordinator, the reply is an error.
-    pub(crate) fn call<A: Ask>(
+    pub(crate) fn call<A: TypedRequest>(
         &self,
         request: A,
     ) -> impl Future<Output = A::Reply> + Send + use<A> {
@@ -32,12 +32,12 @@ impl Transactions {
         &self,
         list: &ListTransactions,
     ) -> Vec<impl Future<Output = TransactionListing> + Send + use<>> {
-        let ask = |coordinator| {
+        let send = |coordinator| {
             let request = list.clone().into();
-            let asked = self.call_at(Some(coordinator), |ticket| Input::Request(ticket, request));
-            answer::<ListTransactions>(asked)
+            let reply = self.call_at(Some(coordinator), |ticket| Input::Request(ticket, request));
+            answer::<ListTransactions>(reply)
         };
-        self.all().into_iter().map(ask).collect()
+        self.all().into_iter().map(send).collect()
     }
 
     /// Returns whether the coordinator in `partition` still waits for these markers.
@@ -55,7 +55,7 @@ impl Transactions {
     }
 }
 
-async fn answer<A: Ask>(reply: oneshot::Receiver<Output>) -> A::Reply {
+async fn answer<A: TypedRequest>(reply: oneshot::Receiver<Output>) -> A::Reply {
     match reply.await.expect("a coordinator answers every ticket") {
         Output::Reply(_, reply) => A::reply(reply).expect("the reply has the type of the request"),
         Output::Markers(_) => unreachable!("markers are not a reply"),

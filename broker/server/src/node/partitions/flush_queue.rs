@@ -38,7 +38,7 @@ impl FlushQueue {
 
     /// Requests a sync of everything that the partition contains now.
     pub(crate) fn enqueue(&self, hosted: &Arc<HostedPartition>) {
-        if hosted.ask_for_sync() {
+        if hosted.mark_for_sync() {
             self.push(Arc::clone(hosted));
         }
     }
@@ -51,7 +51,7 @@ impl FlushQueue {
     }
 
     /// Requests a sync of all partitions that are scheduled for a lazy sync.
-    pub(crate) fn ask_for_noted(&self) {
+    pub(crate) fn request_lazy_syncs(&self) {
         let noted = std::mem::take(&mut *self.noted.lock());
         for hosted in noted {
             hosted.clear_lazy_sync();

@@ -145,7 +145,7 @@ impl HostedPartition {
     }
 
     /// Marks the partition for a sync. Returns whether the caller must add it to the flush queue.
-    pub(crate) fn ask_for_sync(&self) -> bool {
+    pub(crate) fn mark_for_sync(&self) -> bool {
         let step = |state| match state {
             flush_state::IDLE => Some(flush_state::QUEUED),
             flush_state::SYNCING => Some(flush_state::SYNCING_AND_DIRTY),

@@ -156,11 +156,11 @@ impl Peers {
         request: &R,
         version: i16,
     ) -> Result<R::Response, ErrorCode> {
-        self.ask_for("colleague", peer, request, version).await
+        self.call_for_task("colleague", peer, request, version).await
     }
 
-    /// Like [`Self::ask`], but the connection belongs to one task, so the requests of other tasks cannot delay this one.
-    pub(crate) async fn ask_for<R: client::connection::Call>(
+    /// Like [`Self::call`], but the connection belongs to one task, so the requests of other tasks cannot delay this one.
+    pub(crate) async fn call_for_task<R: client::connection::Call>(
         &self,
         task: &'static str,
         peer: NodeId,

@@ -43,7 +43,7 @@ impl Broker {
     }
 
     /// Asks another broker a question. Returns `None` if it responds without an answer. It answers the questions of a task in order.
-    pub async fn ask_for_report(
+    pub async fn fetch_report(
         &self,
         task: &'static str,
         peer: NodeId,
@@ -53,7 +53,7 @@ impl Broker {
             .with_topics(Some(Vec::new()))
             .with_unknown_tagged_fields(BTreeMap::from([(REPORT_TAG, question)]));
         let response = if self.image().brokers().is_active(peer) {
-            self.peers.ask_for(task, peer, &request, VERSION).await.ok()
+            self.peers.call_for_task(task, peer, &request, VERSION).await.ok()
         } else {
             // The shared connections do not wait for a fenced broker, although it may be running.
             let connection = self.peers.connect(peer, task).await;

@@ -48,9 +48,9 @@ pub(crate) async fn candidates(
             by_broker.entry(id).or_default().push(of);
         }
     }
-    let asked = by_broker.iter().map(async |(id, kept)| (*id, log_ends(broker, *id, kept).await));
+    let calls = by_broker.iter().map(async |(id, kept)| (*id, log_ends(broker, *id, kept).await));
     let mut ends: BTreeMap<TopicPartition, Vec<(LogEnd, NodeId)>> = BTreeMap::new();
-    for (id, response) in join_all(asked).await {
+    for (id, response) in join_all(calls).await {
         for (of, end) in response {
             ends.entry(of).or_default().push((end, id));
         }

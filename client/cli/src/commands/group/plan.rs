@@ -57,7 +57,7 @@ pub(super) async fn plan(
                 .because("it does not exist, or has no leader at the moment"));
         };
         let from = prior.get(of).and_then(Option::as_ref).map(|committed| committed.offset);
-        let asked = match target {
+        let requested = match target {
             // No record has this timestamp or a later one, so move to the end.
             Target::To(OffsetArg::Time(_)) => match times.get(of) {
                 Some(listed) => Some(listed.clone()?.offset.unwrap_or(end)),
@@ -67,15 +67,15 @@ pub(super) async fn plan(
             Target::Shift(by) => Some(Offset(from.unwrap_or(start).get().saturating_add(*by))),
             Target::Offsets(offsets) => offsets.get(of).copied(),
         };
-        let Some(asked) = asked else { continue };
-        let (to, note) = within(asked, start, end);
+        let Some(requested) = requested else { continue };
+        let (to, note) = within(requested, start, end);
         moves.push(Move { partition: of.clone(), from, to, note });
     }
     Ok(moves)
 }
 
-fn within(asked: Offset, start: Offset, end: Offset) -> (Offset, Option<&'static str>) {
-    match asked {
+fn within(requested: Offset, start: Offset, end: Offset) -> (Offset, Option<&'static str>) {
+    match requested {
         early if early < start => (start, Some("limited to the start offset")),
         late if late > end => (end, Some("limited to the end offset")),
         fine => (fine, None),

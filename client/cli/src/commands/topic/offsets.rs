@@ -94,7 +94,7 @@ impl Offsets {
         outcome.done()
     }
 
-    async fn ask(
+    async fn list_offsets(
         &self,
         admin: &Admin,
         partitions: &[TopicPartition],
@@ -116,7 +116,7 @@ impl Offsets {
         outcome: &mut Outcome,
     ) -> Result<Listing, Failure> {
         let mut listing = Listing::new(ONE);
-        for (of, listed) in self.ask(admin, partitions, at).await? {
+        for (of, listed) in self.list_offsets(admin, partitions, at).await? {
             let Some(found) = outcome.note(listed) else { continue };
             listing.row([
                 (&of.topic).into(),
@@ -135,8 +135,8 @@ impl Offsets {
         partitions: &[TopicPartition],
         outcome: &mut Outcome,
     ) -> Result<Listing, Failure> {
-        let starts = self.ask(admin, partitions, OffsetAt::Start).await?;
-        let mut ends = self.ask(admin, partitions, OffsetAt::End).await?;
+        let starts = self.list_offsets(admin, partitions, OffsetAt::Start).await?;
+        let mut ends = self.list_offsets(admin, partitions, OffsetAt::End).await?;
         let mut listing = Listing::new(EXTENTS);
         for (of, start) in starts {
             let end = ends.remove(&of);

@@ -53,8 +53,8 @@ async fn features(parsed: &Parsed, output: &mut Output) -> Result<u8, JavaExcept
             return Ok(0);
         }
         FEATURE_DEPENDENCIES => {
-            for asked in parsed.texts(&FEATURE) {
-                let (name, level) = name_and_level(&asked)?;
+            for feature in parsed.texts(&FEATURE) {
+                let (name, level) = name_and_level(&feature)?;
                 releases::print_dependencies(name, level, output)?;
             }
             return Ok(0);
@@ -94,8 +94,8 @@ async fn describe(
         return Err(JavaException::illegal_argument(message));
     }
     client.reach_wrapped("describeFeatures", output).await?;
-    let asked = || client.admin.features(node.map(NodeId));
-    let features = client.admin.cluster().retrying(asked).await.map_err(|error| match error {
+    let fetch = || client.admin.features(node.map(NodeId));
+    let features = client.admin.cluster().retrying(fetch).await.map_err(|error| match error {
         // The node was not reachable, even after several attempts.
         Error::Unreachable { .. } => unassigned("describeFeatures").in_execution(),
         error => JavaException::wrapped(error),

@@ -37,8 +37,8 @@ pub(super) fn wanted(
         let level = releases::metadata_level(&release).map_err(JavaException::terse)?;
         wanted.push((METADATA_VERSION.to_owned(), level));
     }
-    for asked in &named {
-        let (name, level) = name_and_level(asked)?;
+    for feature in &named {
+        let (name, level) = name_and_level(feature)?;
         wanted.push((name.to_owned(), level));
     }
     Ok(wanted)
@@ -91,12 +91,12 @@ pub(super) async fn update(
     };
     let dry_run = parsed.has(&DRY_RUN);
     let mut changes = hash_map_order(changes, |(name, _)| name.clone());
-    let asked =
+    let updates =
         changes.iter().map(|(name, level)| FeatureChange { name: name.clone(), level: *level });
-    let asked: Vec<FeatureChange> = asked.collect();
+    let updates: Vec<FeatureChange> = updates.collect();
     let outcome = match client.reach("updateFeatures", output).await {
         Ok(()) => {
-            client.admin.update_features(&asked, kind, dry_run).await.map_err(JavaException::from)
+            client.admin.update_features(&updates, kind, dry_run).await.map_err(JavaException::from)
         }
         Err(exception) => Err(exception),
     };

@@ -142,8 +142,8 @@ mod tests {
     fn the_brokers_message_replaces_kafkas_default() {
         let code = ErrorCode::UnknownTopicOrPartition;
         let name = "org.apache.kafka.common.errors.UnknownTopicOrPartitionException";
-        let told = JavaException::of_code(code, None).to_string();
-        assert_eq!(told, format!("{name}: This server does not host this topic-partition."));
+        let message = JavaException::of_code(code, None).to_string();
+        assert_eq!(message, format!("{name}: This server does not host this topic-partition."));
         assert_eq!(JavaException::of_code(code, Some("gone")).message(), "gone");
     }
 }

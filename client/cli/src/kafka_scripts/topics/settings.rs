@@ -152,11 +152,11 @@ mod tests {
             ("cleanup.policy", "compact,delete", "good"),
             ("cleanup.policy", "", "good"),
         ] {
-            let told = verdict(name, value);
-            assert!(told.ends_with(expected), "{name}={value}: {told}");
+            let message = verdict(name, value);
+            assert!(message.ends_with(expected), "{name}={value}: {message}");
         }
-        let told = verdict("min.cleanable.dirty.ratio", "2");
-        assert!(told.starts_with("Invalid value 2.0 for"), "{told}");
+        let message = verdict("min.cleanable.dirty.ratio", "2");
+        assert!(message.starts_with("Invalid value 2.0 for"), "{message}");
         assert_eq!(verdict("nope", "1"), "Unknown topic config name: nope");
     }
 

@@ -113,12 +113,12 @@ async fn a_member_of_the_consumer_protocol_commits_before_any_other_joins() {
 
         let waits = ErrorCode::CoordinatorLoadInProgress.code();
         assert_eq!(client.call(1, &newcomer).error_code, waits, "{action}");
-        let told = wait::until_slowly("an assignment", LIMIT, || {
+        let assignment = wait::until_slowly("an assignment", LIMIT, || {
             let response = client.call(1, &heartbeat);
             assert_eq!(response.error_code, 0, "{action}");
             response.assignment
         });
-        assert_eq!(told.expect("in time").topic_partitions.len(), 0, "{action}");
+        assert_eq!(assignment.expect("in time").topic_partitions.len(), 0, "{action}");
         assert_eq!(commit(&mut client, joined.member_epoch, offset), 0, "{action}");
         let released = heartbeat.clone().with_topic_partitions(Some(Vec::new()));
         assert_eq!(client.call(1, &released).error_code, 0, "{action}");

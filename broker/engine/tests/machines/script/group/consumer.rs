@@ -112,11 +112,11 @@ pub(super) fn shown_heartbeat(reply: &Result<ConsumerHeartbeatReply, ApiError>) 
     match reply {
         Err(refused) => format!("heartbeat {}", refused.code.name()),
         Ok(ConsumerHeartbeatReply { epoch, assigned, stale_pattern, .. }) => {
-            let told = assigned.as_ref().map(|places| format!(", reads {}", shown(places)));
+            let reads = assigned.as_ref().map(|places| format!(", reads {}", shown(places)));
             let stale = stale_pattern.as_ref().map(|pattern| format!(", {pattern} is stale"));
             let ok = ErrorCode::None.name();
-            let (told, stale) = (told.unwrap_or_default(), stale.unwrap_or_default());
-            format!("heartbeat {ok} epoch={epoch}{told}{stale}")
+            let (reads, stale) = (reads.unwrap_or_default(), stale.unwrap_or_default());
+            format!("heartbeat {ok} epoch={epoch}{reads}{stale}")
         }
     }
 }
