@@ -133,6 +133,9 @@ fn grow(topic: &str, factor: i16, cordoned: &BTreeSet<NodeId>, draft: &mut Draft
         if held.len() >= wanted || !partition.reassignment.removing.is_empty() {
             continue;
         }
+        // A reassignment cannot name an unregistered broker, so a live one replaces it.
+        let is_registered = |id: &NodeId| image.brokers().get(*id).is_some();
+        let held: Vec<NodeId> = held.iter().copied().filter(is_registered).collect();
         // Each partition starts with a different broker, which spreads the replicas evenly.
         let first = usize::try_from(index.get()).unwrap_or(0) % alive.len();
         let mut in_turn = [&alive[first..], &alive[..first]].concat();

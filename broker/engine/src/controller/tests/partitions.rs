@@ -508,3 +508,22 @@ fn a_surplus_replica_is_removed_unless_it_alone_is_in_sync() {
     let partition = harness.partition("logs", 0);
     assert_eq!((&*partition.replicas, partition.leader), (&nodes(&[2])[..], Some(NodeId(2))));
 }
+
+/// Previously, the topic did not grow, because a reassignment cannot name an unregistered broker.
+#[test]
+fn a_growing_internal_topic_replaces_an_unregistered_broker() {
+    const TOPIC: &str = "__consumer_offsets";
+    let mut harness = Harness::new(Options { offsets_replication_factor: 3, ..Options::default() });
+    for id in [1, 2] {
+        harness.call(registration(id, false)).expect("registered");
+    }
+    harness.create(TOPIC, 1, 2);
+    assert_eq!(harness.call(UnregisterBroker { id: NodeId(2) }), Ok(()));
+    for id in [3, 4] {
+        harness.call(registration(id, true)).expect("registered");
+        harness.call(heartbeat(&harness, id)).expect("unfenced");
+    }
+    let reassignment = harness.partition(TOPIC, 0).reassignment;
+    assert_eq!(*reassignment.adding, *nodes(&[3, 4]));
+    assert_eq!(*reassignment.removing, *nodes(&[2]));
+}
