@@ -22,7 +22,8 @@ public class Start {
 
     static <T extends GenericContainer<?>> void run(T container, Function<T, String> address, String script) throws Exception {
         try (container) {
-            container.start();
+            // On a busy machine, the module can run its start script before it has finished copying it (testcontainers-java#11682).
+            container.withStartupAttempts(2).start();
             if (new ProcessBuilder("sh", "-ec", script, address.apply(container)).inheritIO().start().waitFor() != 0) {
                 throw new AssertionError(container.getLogs());
             }
