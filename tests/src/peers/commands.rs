@@ -6,7 +6,7 @@ use anyhow::{Context, Result};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
-use std::{fs, io};
+use std::{env, fs, io};
 
 /// A logger to standard error, for Java programs that do not include one.
 pub(super) const JAVA_LOGGER: &str = "org.slf4j:slf4j-simple:1.7.36";
@@ -70,6 +70,9 @@ fn run_maven(dir: &Path, project: &str, goal: &str) -> Result<()> {
     );
     fs::write(&pom, text).context("write the pom")?;
     let mut mvn = Command::new("mvn");
+    // A short run does not profit from the optimizing compiler.
+    let options = env::var("MAVEN_OPTS").unwrap_or_default();
+    mvn.env("MAVEN_OPTS", format!("-XX:TieredStopAtLevel=1 {options}"));
     mvn.args(["--batch-mode", "--quiet", "--file"]).arg(&pom).arg(format!("dependency:{goal}"));
     ran("mvn", mvn.arg(format!("-DoutputDirectory={}", dir.display())), LIMIT).map(drop)
 }
@@ -119,7 +122,7 @@ pub fn java_classes(name: &str, source: &str, class: &str, jars: &Path) -> Resul
     let classes = install::once(&format!("{name}-{class}"), &recipe, |dir| {
         let mut javac = Command::new("javac");
         javac
-            .args(["-Xlint:-options", "--release", "17", "-cp"])
+            .args(["-J-XX:TieredStopAtLevel=1", "-Xlint:-options", "--release", "17", "-cp"])
             .arg(format!("{}/*", jars.display()));
         javac.arg("-sourcepath").arg(&source).arg("-d").arg(dir);
         ran("javac", javac.arg(source.join(format!("{class}.java"))), LIMIT).map(drop)
