@@ -225,10 +225,11 @@ groups:
           description: This is a forecast from the last six hours. {{ $value | humanizePercentage }} of the disk is free.
           runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwooddiskfullsoon{{ end }}'
 
+      # Refusals count for five minutes, so the disk that explains them may have been freed since.
       - alert: SapwoodDiskFullRefusals
         expr: |
           increase(sapwood_disk_full_refusals_total[5m]) > 0
-          unless ignoring (directory) sapwood_log_dir_free_bytes / sapwood_log_dir_total_bytes < 0.05
+          unless ignoring (directory) min_over_time(sapwood_log_dir_free_bytes[6m]) / sapwood_log_dir_total_bytes < 0.05
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} refuses records because its disk is full"
