@@ -122,6 +122,16 @@ impl Broker {
         Arc::new(self.settings().topic(values))
     }
 
+    /// Returns the partitions of a topic that this broker leads, but whose coordinators are not
+    /// loaded. The caller must not hold the lock of a partition.
+    pub fn unloaded_coordinators(&self, topic: &str) -> Vec<PartitionIndex> {
+        let image = self.image();
+        let Some(known) = image.topic(topic) else { return Vec::new() };
+        let led = known.numbered().filter(|(_, one)| one.leader == Some(self.node_id));
+        let led = led.map(|(index, _)| index);
+        led.filter(|index| self.coordinators.is_unloaded(topic, *index)).collect()
+    }
+
     /// Applies dynamic configuration on top of this broker's own settings. Returns the values that were rejected.
     pub(crate) fn set_dynamic_config(
         &self,

@@ -2,6 +2,7 @@
 
 use engine::group::{self, ListGroupsReply, ListedGroup};
 use protocol::acl::CLUSTER_NAME;
+use protocol::ids::TopicName;
 use protocol::messages::list_groups_response::ListedGroup as WireGroup;
 use protocol::messages::{GroupId, ListGroupsRequest, ListGroupsResponse};
 
@@ -28,6 +29,10 @@ impl Api for ListGroupsRequest {
     }
 
     fn handle(call: Call<'_>, request: Self) -> Stage<ListGroupsResponse> {
+        if !call.broker.unloaded_coordinators(TopicName::CONSUMER_OFFSETS).is_empty() {
+            let error = ErrorCode::CoordinatorLoadInProgress.code();
+            return Stage::Ready(ListGroupsResponse::default().with_error_code(error));
+        }
         let version = call.version();
         let list = group::ListGroups {
             states: request.states_filter.iter().map(|state| state.to_string()).collect(),
@@ -38,12 +43,16 @@ impl Api for ListGroupsRequest {
     }
 }
 
-/// Merges the replies of all coordinators. A coordinator that has moved away contributes no groups. If a coordinator is still
-/// loading, the whole request fails, because the groups missing from a partial list would appear to have been deleted.
+/// Merges the replies of all coordinators. If one fails, the whole request fails, because the
+/// groups missing from a partial list would appear to have been deleted.
 fn response(version: i16, replies: &[ListGroupsReply]) -> ListGroupsResponse {
-    let loading = ErrorCode::CoordinatorLoadInProgress;
-    if replies.iter().any(|reply| reply.error == loading) {
-        return ListGroupsResponse::default().with_error_code(loading.code());
+    if let Some(failed) = replies.iter().find(|reply| reply.error != ErrorCode::None) {
+        // Java's client retries only these two errors.
+        let error = match failed.error {
+            ErrorCode::CoordinatorLoadInProgress => ErrorCode::CoordinatorLoadInProgress,
+            _ => ErrorCode::CoordinatorNotAvailable,
+        };
+        return ListGroupsResponse::default().with_error_code(error.code());
     }
     let groups = replies.iter().flat_map(|reply| &reply.groups);
     ListGroupsResponse::default().with_groups(groups.map(|group| listed(version, group)).collect())
@@ -87,12 +96,12 @@ mod tests {
     }
 
     #[test]
-    fn a_loading_coordinator_fails_the_list_and_a_moved_one_is_skipped() {
+    fn a_coordinator_that_cannot_answer_fails_the_list() {
         let with = |error| [one_group(), ListGroupsReply { error, groups: Vec::new() }];
         let loading = response(5, &with(ErrorCode::CoordinatorLoadInProgress));
         assert_eq!(loading.error_code, ErrorCode::CoordinatorLoadInProgress.code());
         assert!(loading.groups.is_empty());
         let gone = response(5, &with(ErrorCode::NotCoordinator));
-        assert_eq!((gone.error_code, gone.groups.len()), (0, 1));
+        assert_eq!(gone.error_code, ErrorCode::CoordinatorNotAvailable.code());
     }
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use engine::txn::{ListTransactions as List, State, TransactionListing};
-use protocol::ids::ProducerId;
+use protocol::ids::{ProducerId, TopicName};
 use protocol::messages::list_transactions_response::TransactionState;
 use protocol::messages::{
     ListTransactionsRequest, ListTransactionsResponse, ProducerId as WireProducerId,
@@ -39,6 +39,10 @@ impl Api for ListTransactionsRequest {
         let response = ListTransactionsResponse::default().with_unknown_state_filters(unknown);
         if known.is_empty() && !request.state_filters.is_empty() {
             return Stage::Ready(response);
+        }
+        if !call.broker.unloaded_coordinators(TopicName::TRANSACTION_STATE).is_empty() {
+            let error = ErrorCode::CoordinatorLoadInProgress.code();
+            return Stage::Ready(response.with_error_code(error));
         }
         let list = List {
             states: known.iter().map(|name| name.to_string()).collect(),

@@ -13,6 +13,7 @@ use engine::group::GroupConfig;
 use engine::group::consumer::known_assignor;
 use engine::txn::{self, TransactionConfig};
 use parking_lot::Mutex;
+use protocol::ids::{PartitionIndex, TopicName};
 
 use self::coordinator_map::{Outbox, Services};
 use self::groups::Groups;
@@ -40,6 +41,19 @@ impl Coordinators {
             transactions: Arc::new(transactions),
             markers: Mutex::new(Some(markers)),
             producer_ids: ProducerIds::new(controller, config.cluster.node_id),
+        }
+    }
+
+    /// Returns whether a partition stores the state of a coordinator that is not loaded here.
+    pub(crate) fn is_unloaded(&self, topic: &str, index: PartitionIndex) -> bool {
+        match topic {
+            TopicName::CONSUMER_OFFSETS => {
+                self.groups.at(index).and_then(|one| one.inspect(|_| ())).is_none()
+            }
+            TopicName::TRANSACTION_STATE => {
+                self.transactions.at(index).and_then(|one| one.inspect(|_| ())).is_none()
+            }
+            _ => false,
         }
     }
 }
