@@ -66,6 +66,7 @@ pub(crate) async fn groups(
     topic: Option<&TopicName>,
     is_wanted: impl Fn(&str) -> bool,
 ) -> Vec<GroupLag> {
+    inquiry.check_coordinators(TopicName::CONSUMER_OFFSETS);
     let lists = inquiry.reachable.iter().map(|id| inquiry.admin.list_groups_of(*id)).collect();
     let mut listed: Vec<ListedGroup> = inquiry.get_all(lists).await.into_iter().flatten().collect();
     listed.retain(|one| is_wanted(&one.group));

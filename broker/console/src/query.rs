@@ -10,6 +10,7 @@ use std::time::Duration;
 use client::admin::{Admin, Isolation, OffsetAt};
 use client::cluster::{Lane, Topic, TopicSelection};
 use client::{Cluster, Error};
+use engine::metadata::Image;
 use futures::future::{join, join_all};
 use futures::stream::{self, StreamExt};
 use parking_lot::Mutex;
@@ -38,6 +39,7 @@ pub(crate) struct ClusterQuery {
     pub(crate) admin: Admin,
     /// The brokers that answer.
     pub(crate) reachable: BTreeSet<NodeId>,
+    image: Arc<Image>,
     deadline: Instant,
     notes: Mutex<Vec<String>>,
 }
@@ -48,6 +50,7 @@ impl ClusterQuery {
         let mut inquiry = Self {
             admin: Admin::new(cluster.clone()),
             reachable: BTreeSet::new(),
+            image: broker.image(),
             deadline: Instant::now() + PAGE_TIME,
             notes: Mutex::default(),
         };
@@ -167,6 +170,19 @@ impl ClusterQuery {
             }
         }
         led
+    }
+
+    /// Leaves a note if some of the coordinators that store their state in `topic` have no broker.
+    pub(crate) fn check_coordinators(&self, topic: &str) {
+        let Some(known) = self.image.topic(topic) else { return };
+        if known.partitions.iter().any(|one| one.leader.is_none()) {
+            self.note(format!("Some coordinators are missing: {topic} has offline partitions."));
+        }
+    }
+
+    /// Returns whether all requests so far were answered. Otherwise an empty list proves nothing.
+    pub(crate) fn is_complete(&self) -> bool {
+        self.notes.lock().is_empty()
     }
 
     pub(crate) fn note(&self, note: String) {

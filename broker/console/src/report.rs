@@ -118,7 +118,7 @@ pub(crate) struct TopicUsage {
     pub(crate) bytes: u64,
     /// The number of readable records in the partitions that it leads.
     pub(crate) records: i64,
-    /// The partitions that it should lead, but whose logs are not open.
+    /// The partitions that it should lead, but whose logs or coordinators are not loaded.
     pub(crate) unserved: Vec<i32>,
     /// The partitions that it leads in a full log dir.
     pub(crate) full: Vec<i32>,
@@ -135,6 +135,7 @@ impl Usage {
         let mut disks: Vec<Disk> = broker.logs().dirs().map(|dir| disk(dir.path())).collect();
         let (hosted, mut topics) = (broker.registry().topics(), BTreeMap::new());
         for topic in image.topics().iter() {
+            let unloaded = broker.unloaded_coordinators(&topic.name);
             let here = topic.numbered().filter(|(_, one)| one.replicas.contains(&broker.node_id()));
             for (index, partition) in here {
                 let usage: &mut TopicUsage = topics.entry(topic.name.to_string()).or_default();
@@ -148,6 +149,7 @@ impl Usage {
                 if partition.leader != Some(broker.node_id()) {
                     continue;
                 }
+                let open = open.filter(|_| !unloaded.contains(&index));
                 let Some((dir, held)) = open.filter(|(_, held)| held.leader().is_ok()) else {
                     usage.unserved.push(index.get());
                     continue;

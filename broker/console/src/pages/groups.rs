@@ -7,6 +7,7 @@ use super::context::{PageContext, PageError, with_notes};
 use super::controls::badge;
 use super::layout::{in_path, scrolling_table};
 use super::numbers;
+use super::words::NONE_FOUND;
 use crate::consumers::{self, GroupLag};
 
 /// The maximum number of topics that a row names.
@@ -27,6 +28,8 @@ pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
         }
         @if !groups.is_empty() {
             (table(&groups))
+        } @else if !inquiry.is_complete() {
+            p.quiet { (NONE_FOUND) }
         } @else if part.is_empty() {
             p { "There are no consumer groups to show. A group is created by its first consumer:" }
             pre.command { "sapwood topic consume TOPIC -g GROUP" }

@@ -15,6 +15,7 @@ use super::context::{PageContext, PageError, with_notes};
 use super::controls::tabs;
 use super::layout::scrolling_table;
 use super::widgets::{tile, title};
+use super::words::NONE_FOUND;
 use super::{groups, numbers, records, topic_changes, words};
 use crate::consumers;
 use crate::history::{Rates, Track};
@@ -52,7 +53,9 @@ pub(super) async fn page(
         (partitions(&topic, &extents, &sizes))
         div.actions { (topic_changes::partition_forms(&context, &topic)) }
         h2 { "Consumer groups" }
-        @if readers.is_empty() {
+        @if readers.is_empty() && !inquiry.is_complete() {
+            p.quiet { (NONE_FOUND) }
+        } @else if readers.is_empty() {
             p.quiet { "No group has committed offsets for this topic." }
         } @else {
             (groups::table(&readers))

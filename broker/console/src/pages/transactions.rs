@@ -7,12 +7,13 @@ use client::cluster::TopicSelection;
 use futures::future::join;
 use maud::{Markup, html};
 use protocol::acl::{Operation, ResourceType};
-use protocol::ids::{Offset, TimestampMs, TopicPartition};
+use protocol::ids::{Offset, TimestampMs, TopicName, TopicPartition};
 
 use super::context::{PageContext, PageError, with_notes};
 use super::controls::badge;
 use super::layout::scrolling_table;
 use super::numbers;
+use super::words::NONE_FOUND;
 use crate::query::ClusterQuery;
 use crate::transactions::BlockingTransaction;
 
@@ -26,12 +27,13 @@ type Blocked = (TopicPartition, Offset, Option<BlockingTransaction>);
 pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
     let inquiry = context.inquire().await?;
     let (open, blocked) = Box::pin(join(open(&inquiry), blocked(&context, &inquiry))).await;
+    let none = |text: &'static str| if inquiry.is_complete() { text } else { NONE_FOUND };
     let content = html! {
         h1 { "Transactions" }
         h2 { "Open transactions" }
-        @if open.is_empty() { p.quiet { "No transaction is open." } } @else { (open_table(&context, &open)) }
+        @if open.is_empty() { p.quiet { (none("No transaction is open.")) } } @else { (open_table(&context, &open)) }
         h2 { "Partitions blocking read_committed consumers" }
-        @if blocked.is_empty() { p.quiet { "None." } } @else { (blocked_table(&context, &blocked, &open)) }
+        @if blocked.is_empty() { p.quiet { (none("None.")) } } @else { (blocked_table(&context, &blocked, &open)) }
         h2 { "On the command line" }
         pre.command { "sapwood txn list --states ongoing\nsapwood txn find-hanging" }
     };
@@ -40,6 +42,7 @@ pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
 
 /// Returns the open transactions, oldest first.
 async fn open(inquiry: &ClusterQuery) -> Open {
+    inquiry.check_coordinators(TopicName::TRANSACTION_STATE);
     let states = ["Ongoing", "PrepareCommit", "PrepareAbort"].map(String::from).into();
     let (admin, filter) =
         (&inquiry.admin, TransactionFilter { states, ..TransactionFilter::default() });

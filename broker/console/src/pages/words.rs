@@ -7,6 +7,9 @@ use protocol::ids::{TimestampMs, TopicPartition};
 
 use super::numbers;
 
+/// The text for an empty list on a page that did not get all its answers.
+pub(super) const NONE_FOUND: &str = "None were found, but this page is incomplete.";
+
 /// The maximum number of topics, and of partitions in each, that a sentence names.
 const TOPICS_MAX: usize = 4;
 const PARTITIONS_MAX: usize = 6;
