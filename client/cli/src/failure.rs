@@ -5,6 +5,7 @@ use std::io;
 use std::process::ExitCode;
 
 use client::address::InvalidAddress;
+use client::admin::PartialList;
 use client::error::{Error, Kind};
 use client::nearest;
 use client::settings::InvalidSetting;
@@ -72,6 +73,13 @@ impl Failure {
     /// Creates a failure for an unhealthy cluster.
     pub(super) fn unhealthy(what: impl Into<String>) -> Self {
         Self::new(what, Exit::Unhealthy)
+    }
+
+    /// Creates a failure for output that lacks a part because of `cause`.
+    pub(super) fn incomplete(cause: impl Into<Self>) -> Self {
+        let mut failure: Self = cause.into();
+        failure.advice.get_or_insert_with(|| "`sapwood cluster health` shows the problems".into());
+        failure.so("the output is incomplete")
     }
 
     /// Creates a failure without a separate cause.
@@ -220,6 +228,14 @@ impl Outcome {
     /// Returns the value if `result` is `Ok`. Otherwise, adds the failure and returns `None`.
     pub(super) fn note<T>(&mut self, result: Result<T, impl Into<Failure>>) -> Option<T> {
         result.map_err(|failure| self.failed(failure.into())).ok()
+    }
+
+    /// Returns the known items of a list, and adds a failure if there may be more.
+    pub(super) fn known<T>(&mut self, list: PartialList<T>) -> Vec<T> {
+        if let Some(error) = list.error {
+            self.failed(Failure::incomplete(error));
+        }
+        list.items
     }
 
     /// Returns the result of the command.

@@ -51,7 +51,7 @@ impl Admin {
         }
         let producers = producers.into_iter().collect();
         let filter = TransactionFilter { producers, ..TransactionFilter::default() };
-        let listed = self.list_transactions(&filter).await?;
+        let listed = self.known_transactions(&filter).await?.complete()?;
         Ok(listed.into_iter().map(|listed| (listed.producer, listed.id)).collect())
     }
 

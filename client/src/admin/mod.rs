@@ -15,6 +15,7 @@ mod hanging;
 mod links;
 mod log_dirs;
 mod offsets;
+mod partial;
 mod producers;
 mod quorum;
 mod quotas;
@@ -53,6 +54,7 @@ pub use groups::{GroupDescription, GroupMember, ListedGroup};
 pub use hanging::{OpenTransaction, open_transactions};
 pub use log_dirs::{LogDir, LogDirPartition};
 pub use offsets::Extent;
+pub use partial::PartialList;
 pub use producers::{ActiveProducer, ProducersByPartition, TransactionInPartition};
 pub use protocol::link::{
     LinkAction, LinkChange, LinkCheck, LinkDescription, LinkSetting, LinkSpec, LinkState, LinkUser,

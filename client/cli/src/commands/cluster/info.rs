@@ -7,7 +7,7 @@ use client::cluster::{Topic, TopicSelection};
 
 use super::brokers::{described, listing};
 use crate::brokers::BrokerArgs;
-use crate::failure::Failure;
+use crate::failure::{Failure, Outcome};
 use crate::output::{OutputArgs, Page};
 
 /// The arguments.
@@ -28,12 +28,15 @@ impl Info {
             view.topics.values().map(AsRef::as_ref).filter(|topic| !topic.internal).collect();
         let partitions: usize = topics.iter().map(|topic| topic.partitions.len()).sum();
         let brokers = listing(&admin, &cluster, &view).await;
+        let mut outcome = Outcome::default();
+        let groups = outcome.known(admin.known_groups().await?);
         let page = Page::new("cluster_id", cluster.id.as_str())
             .fact("controller", cluster.controller)
             .fact("topic_count", topics.len())
             .fact("partition_count", partitions)
-            .fact("group_count", admin.list_groups().await?.len())
+            .fact("group_count", groups.len())
             .part("brokers", brokers);
-        Ok(self.output.print_page(out, &page)?)
+        self.output.print_page(out, &page)?;
+        outcome.done()
     }
 }

@@ -111,12 +111,13 @@ impl Lag {
 
     /// Checks the lag once, and prints it.
     async fn check(&self, admin: &Admin, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
-        let names = match self.groups.is_empty() {
-            true => complete::group_names(admin.clone()).await?,
-            false => self.groups.clone(),
-        };
-        let names: Vec<&str> = names.iter().map(String::as_str).collect();
         let mut outcome = Outcome::default();
+        let mut names = self.groups.clone();
+        if names.is_empty() {
+            let known = outcome.known(admin.known_groups().await?);
+            names.extend(known.into_iter().map(|one| one.group));
+        }
+        let names: Vec<&str> = names.iter().map(String::as_str).collect();
         let mut listing = Listing::new(if self.topics { TOPICS } else { GROUPS });
         for (name, described) in admin.describe_groups(&names).await? {
             let group = match described {
@@ -128,9 +129,10 @@ impl Lag {
             };
             let mut all = Sum::default();
             let mut topics: BTreeMap<TopicName, Sum> = BTreeMap::new();
-            for line in Progress::of(admin, &group).await? {
-                all.add(&line);
-                topics.entry(line.partition.topic.clone()).or_default().add(&line);
+            let Some(lines) = outcome.note(Progress::of(admin, &group).await) else { continue };
+            for line in &lines {
+                all.add(line);
+                topics.entry(line.partition.topic.clone()).or_default().add(line);
             }
             if self.topics {
                 for (topic, sum) in topics {
@@ -152,13 +154,22 @@ impl Lag {
                     all.of_all(all.worst).into(),
                 ]);
             }
-            if let Some(failure) = self.max.and_then(|max| all.excess(&name, max)) {
+            let excess = self.max.and_then(|max| all.excess(&name, max));
+            if let Some(failure) = excess.or_else(|| unanswered(admin, &lines)) {
                 outcome.failed(failure);
             }
         }
         self.output.print(out, &listing)?;
         outcome.done()
     }
+}
+
+/// Returns a failure if the end of a partition is unknown, unless it is deleted or hidden by ACLs.
+fn unanswered(admin: &Admin, lines: &[Progress<'_>]) -> Option<Failure> {
+    let view = admin.cluster().view();
+    let unknown = lines.iter().filter(|line| line.extent.end.is_none());
+    let of = unknown.map(|line| &line.partition).find(|of| view.partition(of).is_some())?;
+    Some(Failure::incomplete(Failure::unhealthy(format!("no leader has reported the end of {of}"))))
 }
 
 #[cfg(test)]

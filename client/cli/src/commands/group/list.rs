@@ -6,7 +6,7 @@ use clap::Args;
 use regex::Regex;
 
 use crate::brokers::BrokerArgs;
-use crate::failure::Failure;
+use crate::failure::{Failure, Outcome};
 use crate::output::{Column, Listing, OutputArgs};
 
 /// The arguments.
@@ -35,7 +35,8 @@ const COLUMNS: &[Column] = &[
 impl List {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let mut listing = Listing::new(COLUMNS);
-        for group in self.brokers.admin()?.list_groups().await? {
+        let mut outcome = Outcome::default();
+        for group in outcome.known(self.brokers.admin()?.known_groups().await?) {
             let state = group.state.as_deref();
             let in_state =
                 |wanted: &String| state.is_some_and(|state| state.eq_ignore_ascii_case(wanted));
@@ -50,6 +51,7 @@ impl List {
                 ]);
             }
         }
-        Ok(self.output.print(out, &listing)?)
+        self.output.print(out, &listing)?;
+        outcome.done()
     }
 }

@@ -6,6 +6,7 @@ use std::io::Write;
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use client::admin::{Admin, ListedTransaction, TransactionDescription, TransactionFilter};
+use client::error::Kind;
 use protocol::ids::ProducerId;
 use regex::Regex;
 
@@ -13,7 +14,7 @@ use super::{is_open, open_for};
 use crate::args::DurationArg;
 use crate::brokers::BrokerArgs;
 use crate::clock;
-use crate::failure::Failure;
+use crate::failure::{Failure, Outcome};
 use crate::output::{Cell, Column, Listing, OutputArgs};
 
 /// The arguments.
@@ -72,12 +73,13 @@ impl List {
             open_for: self.open_for.map(|open_for| open_for.0),
             pattern: None,
         };
-        let mut listed = admin.list_transactions(&filter).await?;
+        let mut outcome = Outcome::default();
+        let mut listed = outcome.known(admin.known_transactions(&filter).await?);
         listed.retain(|one| self.pattern.as_ref().is_none_or(|pattern| pattern.is_match(&one.id)));
         listed.sort_by(|a, b| a.id.cmp(&b.id));
         let described = match self.output.is_names() {
             true => BTreeMap::new(),
-            false => describe_open(&admin, &listed).await,
+            false => describe_open(&admin, &listed, &mut outcome).await,
         };
         let (mut listing, now) = (Listing::new(COLUMNS), clock::now());
         for one in &listed {
@@ -90,7 +92,8 @@ impl List {
                 Cell::span(open_for),
             ]);
         }
-        Ok(self.output.print(out, &listing)?)
+        self.output.print(out, &listing)?;
+        outcome.done()
     }
 }
 
@@ -104,9 +107,11 @@ fn canonical(typed: &str) -> String {
 async fn describe_open(
     admin: &Admin,
     listed: &[ListedTransaction],
+    outcome: &mut Outcome,
 ) -> BTreeMap<String, TransactionDescription> {
     let open = listed.iter().filter(|one| is_open(&one.state));
     let open: Vec<&str> = open.map(|one| one.id.as_str()).collect();
-    let described = admin.describe_transactions(&open).await.into_iter();
-    described.filter_map(|(id, described)| Some((id, described.ok()?))).collect()
+    let mut described = admin.describe_transactions(&open).await;
+    described.retain(|(_, one)| !one.as_ref().is_err_and(|error| error.kind() == Kind::NotFound));
+    described.into_iter().filter_map(|(id, one)| Some((id, outcome.note(one)?))).collect()
 }
