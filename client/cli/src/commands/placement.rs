@@ -26,9 +26,7 @@ pub(crate) async fn survey(admin: &Admin) -> Result<Survey, Error> {
                 "warning: broker {id} gets no replicas, because it has not reported a working log directory"
             ));
         } else {
-            let settings = settings(admin, id).await.unwrap_or_default();
-            broker.reserve =
-                settings.get(RESERVE).and_then(|value| value.parse().ok()).unwrap_or(0);
+            broker.reserve = reserve(admin, id).await;
         }
         brokers.insert(id, broker);
     }
@@ -57,6 +55,12 @@ pub(crate) async fn settings(admin: &Admin, id: NodeId) -> Result<BTreeMap<Strin
     let mut described = admin.describe_configs(&[Resource::Broker(Some(id))]).await?;
     let entries = described.pop().map_or(Ok(Vec::new()), |(_, entries)| entries)?;
     Ok(entries.into_iter().filter_map(|entry| Some((entry.name, entry.value?))).collect())
+}
+
+/// Returns the free space below which a broker refuses records, or 0 if it does not say.
+pub(crate) async fn reserve(admin: &Admin, id: NodeId) -> u64 {
+    let settings = settings(admin, id).await.unwrap_or_default();
+    settings.get(RESERVE).and_then(|value| value.parse().ok()).unwrap_or(0)
 }
 
 /// Returns the live brokers of a view, without their free space.

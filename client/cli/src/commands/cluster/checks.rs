@@ -3,12 +3,14 @@
 use client::admin::{Admin, LogDir, Quorum};
 use client::cluster::{Partition, Topic, TopicSelection};
 use client::error::Error;
-use futures::future::join_all;
+use futures::future::{join, join_all};
 use protocol::ids::NodeId;
 
+use super::probes;
 use super::survey::{self, Survey};
+use crate::commands::placement;
 use crate::commands::topic::facts::TopicConfigs;
-use crate::output::shortened;
+use crate::output::{shortened, size};
 
 /// A file system is nearly full if its free space is below both 1/20 of its size and `FREE_ENOUGH` bytes.
 const FREE_FRACTION_MIN: i64 = 20;
@@ -35,7 +37,20 @@ pub(crate) async fn all(admin: &Admin, survey: &Survey) -> Result<Vec<Check>, Er
     let mut checks = of_nodes(survey);
     checks.push(disks(admin, survey).await);
     checks.extend(of_partitions(admin, survey).await?);
+    checks.extend(of_requests(admin, survey).await);
     Ok(checks)
+}
+
+/// Checks that leaders and coordinators serve requests, which the metadata does not show.
+pub(crate) async fn of_requests(admin: &Admin, survey: &Survey) -> Vec<Check> {
+    let both = join(probes::leaders(admin, survey), probes::coordinators(admin, survey));
+    let (leaders, mut coordinators) = Box::pin(both).await;
+    let leaders = leaders.unwrap_or_else(|error| vec![error.to_string()]);
+    coordinators.extend(partitions(survey, |topic, one| topic.internal && !survey.has_leader(one)));
+    vec![
+        Check { name: "leaders serve requests", problems: leaders },
+        Check { name: "coordinators serve requests", problems: coordinators },
+    ]
 }
 
 /// Checks the controller and the brokers.
@@ -170,23 +185,35 @@ pub(super) fn controllers_left(quorum: &Quorum, id: NodeId) -> Check {
 
 /// Checks that every log directory of the responding brokers works and has free space.
 async fn disks(admin: &Admin, survey: &Survey) -> Check {
-    let requests = survey.responding().map(|broker| admin.log_dirs_with(broker.id, &[]));
-    let answers = join_all(requests).await;
-    let problems = survey.responding().zip(answers).flat_map(|(broker, dirs)| {
-        let dirs = dirs.unwrap_or_else(|error| vec![(String::new(), Err(error))]);
-        let problems = dirs.into_iter().filter_map(|(_, dir)| match dir {
-            Ok(dir) => nearly_full(&dir),
-            Err(error) => Some(error.to_string()),
-        });
-        problems.map(move |problem| format!("broker {}: {problem}", broker.id))
+    let admin = probes::prober(admin);
+    let requests: Vec<_> = survey.responding().map(|one| disks_of(&admin, one.id)).collect();
+    let problems = join_all(requests).await.concat();
+    Check { name: "log directories work and have room", problems }
+}
+
+async fn disks_of(admin: &Admin, id: NodeId) -> Vec<String> {
+    let (reserve, dirs) = join(placement::reserve(admin, id), admin.log_dirs_with(id, &[])).await;
+    let dirs = dirs.unwrap_or_else(|error| vec![(String::new(), Err(error))]);
+    let problems = dirs.into_iter().filter_map(|(_, dir)| match dir {
+        Ok(dir) => full(&dir, reserve).or_else(|| nearly_full(&dir)),
+        Err(error) => Some(error.to_string()),
     });
-    Check { name: "log directories work and have room", problems: problems.collect() }
+    problems.map(|problem| format!("broker {id}: {problem}")).collect()
+}
+
+/// Reports a directory that may refuse records. Once full, it does so up to 25% above its reserve.
+pub(crate) fn full(dir: &LogDir, reserve: u64) -> Option<String> {
+    let usable = u64::try_from(dir.usable_bytes?).ok()?;
+    (usable < reserve.saturating_add(reserve / 4)).then(|| {
+        let (free, reserve) = (size(usable), size(reserve));
+        format!("{} is full: {free} is free, and storage.min.free.bytes is {reserve}", dir.path)
+    })
 }
 
 fn nearly_full(dir: &LogDir) -> Option<String> {
     let (usable, total) = (dir.usable_bytes?, dir.total_bytes?);
     (usable < FREE_ENOUGH && usable < total / FREE_FRACTION_MIN).then(|| {
-        let free = u64::try_from(usable).map(crate::output::size).unwrap_or_default();
+        let free = u64::try_from(usable).map(size).unwrap_or_default();
         format!("{} has only {free} left", dir.path)
     })
 }

@@ -18,6 +18,7 @@ mod move_settings;
 mod moves;
 mod own_node;
 mod plan;
+mod probes;
 mod quorum;
 pub(crate) mod survey;
 

@@ -48,9 +48,12 @@ pub(super) async fn all(cluster: &Cluster) -> (Option<Finding>, Vec<Finding>) {
         Ok(checks) => findings.extend(checks.into_iter().map(finding)),
         Err(error) => findings.push(Finding::failed("health", &error)),
     }
+    let probed = checks::of_requests(&admin, &survey).await;
+    let is_served = probed.iter().all(Check::is_ok);
+    findings.extend(probed.into_iter().map(finding));
     findings.extend(risks::of_topics(&admin, &survey).await);
     findings.extend(risks::of_brokers(&admin, &survey).await);
-    findings.push(transactions::hanging(&admin, &survey).await);
+    findings.push(transactions::hanging(&admin, &survey, is_served).await);
     (cause, findings)
 }
 

@@ -7,16 +7,19 @@ use protocol::ids::NodeId;
 use protocol::lost_records::LostRecords;
 
 use super::finding::Finding;
+use crate::commands::cluster::checks;
 use crate::commands::cluster::survey::Survey;
+use crate::commands::placement;
 
 /// Checks each log directory of each broker that responds.
 pub(super) async fn all(admin: &Admin, survey: &Survey) -> Vec<Finding> {
     let requests = survey.responding().map(async |one| (one.id, admin.log_dirs_on(one.id).await));
     let mut findings = Vec::new();
     for (broker, dirs) in join_all(requests).await {
+        let reserve = if dirs.is_ok() { placement::reserve(admin, broker).await } else { 0 };
         match dirs {
             Ok(dirs) => findings.extend(dirs.into_iter().flat_map(|(path, dir)| match dir {
-                Ok(dir) => [vec![free_space(broker, &dir)], lost(broker, &dir)].concat(),
+                Ok(dir) => [vec![free_space(broker, &dir, reserve)], lost(broker, &dir)].concat(),
                 Err(error) => {
                     vec![Finding::error(Disk::subject(broker, &path), error.to_string(), None)]
                 }
@@ -30,8 +33,12 @@ pub(super) async fn all(admin: &Admin, survey: &Survey) -> Vec<Finding> {
 }
 
 /// Checks the free space of a log directory that is online.
-fn free_space(broker: NodeId, dir: &LogDir) -> Finding {
+fn free_space(broker: NodeId, dir: &LogDir, reserve: u64) -> Finding {
     let check = Disk::subject(broker, &dir.path);
+    if let Some(detail) = checks::full(dir, reserve) {
+        let advice = "free some space with `sapwood topic trim`, or shorten the retention";
+        return Finding::error(check, detail, Some(advice.into()));
+    }
     let (Some(usable), Some(total)) = (dir.usable_bytes, dir.total_bytes.filter(|all| *all > 0))
     else {
         return Finding::ok(check, "works (brokers before Kafka 3.3 do not report free space)");

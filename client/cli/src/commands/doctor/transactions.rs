@@ -13,11 +13,11 @@ const CHECK: &str = "hanging transactions";
 /// The idle time after which an open transaction may be hanging. It exceeds the brokers' default maximum transaction timeout.
 const IDLE_MS: i64 = 20 * 60 * 1000;
 
-/// Checks every partition.
-pub(super) async fn hanging(admin: &Admin, survey: &Survey) -> Finding {
+/// Checks every partition. `is_served` is false if a leader or coordinator has failed its probe.
+pub(super) async fn hanging(admin: &Admin, survey: &Survey, is_served: bool) -> Finding {
     // The requests would be retried until they time out.
     let mut partitions = survey.view.topics.values().flat_map(|topic| &topic.partitions);
-    if !survey.unreachable.is_empty() || partitions.any(|partition| partition.leader.is_none()) {
+    if !is_served || !survey.unreachable.is_empty() || partitions.any(|one| one.leader.is_none()) {
         let detail = "not checked: some brokers or leaders are unavailable";
         return Finding::warning(CHECK, detail, "run `sapwood doctor` again when they are back");
     }
