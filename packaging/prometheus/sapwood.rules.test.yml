@@ -304,6 +304,16 @@ tests:
       - *silent_at_first
       - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodDiskFullRefusals", instance="a"}', value: 1}]}
 
+  - name: freeing a full disk raises no second alert
+    interval: 1m
+    input_series:
+      - {series: 'sapwood_log_dir_free_bytes{job="sapwood", instance="a", directory="/d"}', values: 900x19 10x9 900x29}
+      - {series: 'sapwood_log_dir_total_bytes{job="sapwood", instance="a", directory="/d"}', values: 1000x59}
+      - {series: 'sapwood_disk_full_refusals_total{job="sapwood", instance="a"}', values: 0x19 5+5x9 55x29}
+    promql_expr_test:
+      - *silent_at_first
+      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodDiskNearlyFull", instance="a", directory="/d"}', value: 1}]}
+
   - name: records are lost
     interval: 1m
     input_series:

@@ -15,6 +15,7 @@ mod crash;
 mod docs;
 mod graphite;
 mod group_protocols;
+mod health;
 mod hostile;
 mod images;
 mod kafka_scripts;
