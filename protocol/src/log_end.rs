@@ -21,6 +21,7 @@ pub struct LogEnd {
 impl LogEnd {
     /// The field's tag in a partition of the response. Kafka numbers its own tags from 0.
     const TAG: i32 = 10_002;
+    const LEN: usize = 20;
 
     /// Reads the log end from a partition's tagged fields.
     pub fn of(fields: &BTreeMap<i32, Bytes>) -> Option<Self> {
@@ -30,13 +31,40 @@ impl LogEnd {
         Some(Self { epoch, offset, high_watermark: Offset(field.try_get_i64().ok()?) })
     }
 
-    /// Adds the log end to a partition's tagged fields.
-    pub fn put(self, fields: &mut BTreeMap<i32, Bytes>) {
-        let mut field = BytesMut::with_capacity(20);
+    /// Adds the log end and the intact range to a partition's tagged fields.
+    pub fn put(self, intact: IntactRange, fields: &mut BTreeMap<i32, Bytes>) {
+        let mut field = BytesMut::new();
         field.put_i32(self.epoch.get());
         field.put_i64(self.offset.get());
         field.put_i64(self.high_watermark.get());
+        field.put_i64(intact.start.get());
+        field.put_i64(intact.end.get());
+        field.put_u8(intact.is_trusted.into());
         fields.insert(Self::TAG, field.freeze());
+    }
+}
+
+/// The offsets for which a replica vouches. After a crash or damage, a replica compares them with its peers' before it leads.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct IntactRange {
+    /// The log start offset.
+    pub start: Offset,
+    /// The log end offset, or the offset from which the log may be damaged.
+    pub end: Offset,
+    /// False while the replica waits for such a comparison itself.
+    pub is_trusted: bool,
+}
+
+impl IntactRange {
+    /// Reads the range from a partition's tagged fields, where it follows the [`LogEnd`]. Earlier releases send only that.
+    pub fn of(fields: &BTreeMap<i32, Bytes>) -> Option<Self> {
+        let end = LogEnd::of(fields)?.offset;
+        let mut field = fields.get(&LogEnd::TAG)?.slice(LogEnd::LEN..);
+        if field.is_empty() {
+            return Some(Self { start: Offset::ZERO, end, is_trusted: true });
+        }
+        let (start, end) = (Offset(field.try_get_i64().ok()?), Offset(field.try_get_i64().ok()?));
+        Some(Self { start, end, is_trusted: field.try_get_u8().ok()? != 0 })
     }
 }
 
@@ -55,7 +83,9 @@ mod tests {
         assert!(end(3, 11) > end(3, 10));
         assert!(end(0, 0) > end(-1, 0));
         let mut fields = BTreeMap::new();
-        end(3, 10).put(&mut fields);
+        let intact = IntactRange { start: Offset(1), end: Offset(7), is_trusted: false };
+        end(3, 10).put(intact, &mut fields);
+        assert_eq!(IntactRange::of(&fields), Some(intact));
         assert_eq!(LogEnd::of(&fields), Some(end(3, 10)));
         assert_eq!(LogEnd::of(&BTreeMap::new()), None);
     }

@@ -178,6 +178,7 @@ fn compact(log: &mut Log<MemDisk>, to_end: bool) -> Files {
     let policy = Policy { dirty_ratio_min: 0.0, lag_ms_min: 0, lag_ms_max: i64::MAX };
     let rules = Rules {
         delete_retention_ms: 1000,
+        keeps_expired: false,
         segment_bytes: 400,
         map_bytes_max: 1 << 16,
         unpacked_bytes_max: 1 << 20,
@@ -191,7 +192,7 @@ fn compact(log: &mut Log<MemDisk>, to_end: bool) -> Files {
             drop(log.swap_in(swap).expect("no fault").expect("no segment has changed"));
             return ControlFlow::Continue(());
         }
-        swap.commit(&disk).expect("no fault");
+        swap.commit(&disk, &disk.open_dir(&path).expect("no fault")).expect("no fault");
         then = files(&disk, &path);
         ControlFlow::Break(())
     });

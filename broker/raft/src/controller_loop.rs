@@ -113,6 +113,7 @@ impl<D: Disk> ControllerLoop<D> {
             failure_detector: failure_detector.clone(),
             is_participating: participating,
             clocks,
+            awaited: Default::default(),
             has_joined: AtomicBool::new(false),
             close,
             closed: has_closed,
@@ -147,6 +148,9 @@ impl<D: Disk> ControllerLoop<D> {
             _ = self.close.changed() => None,
             begun = self.parts.begin(&self.is_participating) => Some(begun),
         };
+        let (raft, session) = (self.parts.raft.clone(), self.deps.controller.session_timeout);
+        let watch = self.parts.contact.clone().watch(raft, self.failure_detector.clone(), session);
+        let watch = tokio::spawn(watch);
         let outcome = match begun {
             Some(Ok(late_answers)) => tokio::select! {
                 biased;
@@ -155,6 +159,7 @@ impl<D: Disk> ControllerLoop<D> {
             },
             begun => begun.map_or(Ok(()), |begun| begun.map(drop)),
         };
+        watch.abort();
         if let Err(error) = &outcome {
             tracing::error!(%error, "the controller has failed");
         }

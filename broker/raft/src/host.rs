@@ -7,9 +7,10 @@ use std::time::Duration;
 
 use engine::controller::{Reply, Request, SubmitError, TypedRequest};
 use engine::metadata::Image;
+use parking_lot::Mutex;
 use platform::{Clock, watch};
 use protocol::ids::NodeId;
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep, timeout};
 
 use super::clocks::{ClockReading, Clocks, ClocksCompared};
 use super::failure_detector::FailureDetector;
@@ -34,6 +35,8 @@ pub struct RaftHost {
     pub(crate) clocks: Clocks,
     /// True once this node has joined the cluster in this run: the active controller has replied, and the changes are applied here.
     pub(crate) has_joined: AtomicBool,
+    /// The oldest count of applied entries that the active controller has reported and this node has not reached, with the time.
+    pub(crate) awaited: Mutex<Option<(u64, Instant)>>,
     /// Stops the controller when set or dropped.
     pub(crate) close: watch::Sender<bool>,
     /// The controller's exit result, set once it has released its directory.
@@ -48,6 +51,8 @@ const DESCRIBE_WAIT: Duration = Duration::from_secs(2);
 
 /// The delay before retrying a request that no controller has accepted, in case this node has missed a change of leader.
 const RETRY_DELAY: Duration = Duration::from_millis(100);
+/// The time that a replaced controller has left to respond.
+const LAST_RESPONSE_WAIT: Duration = Duration::from_secs(2);
 
 impl RaftHost {
     /// Submits a request to the active controller, on whichever node it is. The reply comes after the changes are durable
@@ -98,7 +103,12 @@ impl RaftHost {
         let wait_ms = u64::try_from(wait.as_millis()).unwrap_or(u64::MAX);
         let message = Message::Submit(Submit { request, wait_ms })
             .encode(Some(leader.directory_id), self.node);
-        let answer = match self.transport.call(&leader.endpoints, lane, message).await {
+        let answer = tokio::select! {
+            biased;
+            answer = self.transport.call(&leader.endpoints, lane, message) => answer,
+            () = self.replaced(leader.id) => return Err(SubmitError::Interrupted),
+        };
+        let answer = match answer {
             Ok(answer) => Response::decode(&answer),
             Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => {
                 return Err(SubmitError::NotController(None));
@@ -107,6 +117,9 @@ impl RaftHost {
         };
         match answer {
             Ok(Response::Submitted(Submitted { reply, applied })) => {
+                if self.stale_for().is_none() {
+                    *self.awaited.lock() = Some((applied, Instant::now()));
+                }
                 let mut images = self.images.clone();
                 match images.wait_for(|_| self.inbox.applied() >= applied).await {
                     Ok(_) => reply,
@@ -116,6 +129,18 @@ impl RaftHost {
             Ok(Response::Refused(_)) => Err(SubmitError::NotController(None)),
             Ok(_) | Err(_) => Err(SubmitError::Interrupted),
         }
+    }
+
+    async fn replaced(&self, leader: NodeId) {
+        let mut quorum = self.quorum.clone();
+        drop(quorum.wait_for(|now| now.leader.is_some_and(|id| id != leader)).await);
+        sleep(LAST_RESPONSE_WAIT).await;
+    }
+
+    /// Returns how long this node has known that its image is outdated: its metadata disk may hang, or its controller port be blocked.
+    pub fn stale_for(&self) -> Option<Duration> {
+        let (awaited, since) = (*self.awaited.lock())?;
+        (self.applied() < awaited).then(|| since.elapsed())
     }
 
     /// Returns this node's current copy of the committed image.

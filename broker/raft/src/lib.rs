@@ -36,6 +36,7 @@ mod commit;
 mod configured;
 mod confirmed;
 mod connections;
+mod contact;
 mod controller_loop;
 mod discovery;
 mod disk_watchdog;

@@ -13,6 +13,7 @@ use storage::disk::Disk;
 use super::addresses::Addresses;
 use super::adopted::Adopted;
 use super::confirmed::Confirmations;
+use super::contact::Contact;
 use super::log_store::LogStore;
 use super::mailboxes::Mailboxes;
 use super::membership::Members;
@@ -29,6 +30,7 @@ pub(crate) struct Parts<D: Disk> {
     pub(crate) writer: Writer,
     pub(crate) addresses: Addresses,
     pub(crate) members: Arc<Members<D>>,
+    pub(crate) contact: Contact,
     pub(crate) mailboxes: Mailboxes,
     pub(crate) confirmations: Confirmations,
     pub(crate) stale_disk: Arc<StaleDiskCheck>,

@@ -18,6 +18,7 @@ use storage::disk::Disk;
 use super::adopted::{Adopted, AdoptedEnd};
 use super::clocks::Clocks;
 use super::confirmed::Confirmations;
+use super::contact::Contact;
 use super::inbox::ControllerInbox;
 use super::mailboxes::Mailboxes;
 use super::membership::{HEARD_WITHIN, Members};
@@ -81,6 +82,7 @@ struct Receiver<D: Disk> {
     clock: Clock,
     clocks: Clocks,
     heard: Heard,
+    contact: Contact,
     confirmations: Confirmations,
     /// The cluster id in this node's log dirs, if they already belong to a cluster.
     cluster_id: Option<Arc<str>>,
@@ -117,6 +119,7 @@ pub(crate) fn new<D: Disk>(
         clock: deps.platform.clock,
         clocks: clocks.clone(),
         heard: Arc::clone(heard),
+        contact: parts.contact.clone(),
         incoming: Mutex::default(),
         endpoints: options.endpoints.clone(),
         features: deps.controller.features.clone(),
@@ -221,6 +224,7 @@ impl<D: Disk> Receiver<D> {
                 "this controller is still starting and does not take part in the quorum yet".into(),
             );
         }
+        self.contact.note(&message);
         let raft = &self.raft;
         Ok(match message {
             Message::Vote(request) => {

@@ -14,6 +14,7 @@ use tokio::time::timeout;
 
 use super::addresses::Addresses;
 use super::confirmed::Confirmations;
+use super::contact::Contact;
 use super::controller_loop::{CLOSE_WAIT_MAX, ControllerLoop};
 use super::host::RaftHost;
 use super::journal::{self, JournalOptions};
@@ -183,6 +184,7 @@ pub(crate) async fn open<D: Disk>(
         log,
         writer,
         addresses,
+        contact: Contact::default(),
         mailboxes,
         confirmations,
         stale_disk: Arc::new(stale_disk),

@@ -13,6 +13,7 @@
 pub mod lines;
 pub mod offsets;
 pub mod partition_metadata;
+pub mod start_checksum;
 
 use std::io;
 use std::path::{Path, PathBuf};

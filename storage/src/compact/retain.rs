@@ -33,6 +33,7 @@ pub(super) struct Retain<'a> {
     pub(super) transactions: Transactions,
     pub(super) now: TimestampMs,
     pub(super) delete_retention_ms: i64,
+    pub(super) keeps_expired: bool,
     pub(super) unpacked_bytes_max: usize,
     /// The aborted transactions whose markers are kept in the segment that is being written.
     pub(super) aborted: Vec<AbortedTransaction>,
@@ -153,7 +154,7 @@ impl Retain<'_> {
     }
 
     fn is_past(&self, horizon: Option<TimestampMs>) -> bool {
-        horizon.is_some_and(|horizon| horizon <= self.now)
+        !self.keeps_expired && horizon.is_some_and(|horizon| horizon <= self.now)
     }
 }
 

@@ -39,6 +39,8 @@ const BUFFER_LEN: usize = 1 << 20;
 pub struct Rules {
     /// `delete.retention.ms`: the time that a tombstone is kept after the first round that saw it.
     pub delete_retention_ms: i64,
+    /// True if tombstones and transaction markers stay even after that time, because a replica may not have copied them yet.
+    pub keeps_expired: bool,
     /// `segment.bytes`: the maximum size of a rewritten segment.
     pub segment_bytes: u64,
     /// `log.cleaner.dedupe.buffer.size`: the memory for the map.
@@ -217,6 +219,7 @@ impl<'a, D: Disk> Round<'a, D> {
                 transactions: Transactions::new(self.aborted.iter().copied()),
                 now: self.now,
                 delete_retention_ms: self.rules.delete_retention_ms,
+                keeps_expired: self.rules.keeps_expired,
                 unpacked_bytes_max: self.rules.unpacked_bytes_max,
                 aborted: Vec::new(),
             },

@@ -22,7 +22,7 @@ use std::sync::Arc;
 use protocol::ids::Offset;
 
 use super::rewrite::{CompactError, Stats};
-use crate::disk::{Disk, DiskFile, OpenMode, if_exists};
+use crate::disk::{DirSync, Disk, DiskFile, OpenMode, if_exists};
 use crate::producer::snapshot;
 use crate::segment::Batches;
 use crate::segment::name::FileKind::{self, Log, OffsetIndex, TimeIndex, TransactionIndex};
@@ -72,28 +72,28 @@ impl Swap {
     }
 
     /// Commits the swap durably.
-    pub fn commit<D: Disk>(&self, disk: &D) -> io::Result<()> {
+    pub fn commit<D: Disk>(&self, disk: &D, sync_dir: &DirSync) -> io::Result<()> {
         for kind in [TransactionIndex, Log] {
             disk.rename(&self.path(kind, Cleaned), &self.path(kind, FileState::Swap))?;
-            disk.sync_dir(&self.dir)?;
+            sync_dir()?;
         }
         Ok(())
     }
 
     /// Puts the rewritten segment in place. Call this under the log's lock, and replace the segments in memory before you release it. This
     /// takes only a few file operations, but each waits for the device.
-    pub fn install<D: Disk>(&self, disk: &D, old: Old) -> io::Result<()> {
+    pub fn install<D: Disk>(&self, disk: &D, sync_dir: &DirSync, old: Old) -> io::Result<()> {
         if exists(disk, &self.path(TransactionIndex, FileState::Swap))? {
             self.clear(disk, old)?;
-            disk.sync_dir(&self.dir)?;
+            sync_dir()?;
             disk.rename(
                 &self.path(TransactionIndex, FileState::Swap),
                 &self.path(TransactionIndex, Live),
             )?;
-            disk.sync_dir(&self.dir)?;
+            sync_dir()?;
         }
         disk.rename(&self.path(Log, FileState::Swap), &self.path(Log, Live))?;
-        disk.sync_dir(&self.dir)
+        sync_dir()
     }
 
     /// Removes the rewritten segment. Call this only before [`Swap::commit`].
@@ -165,7 +165,7 @@ pub fn finish<D: Disk>(disk: &D, dir: &Path) -> Result<(), CompactError> {
         let between = live.iter().filter(|old| (base.next()..end).contains(*old));
         let replaced = std::iter::once(base).chain(between.copied()).collect();
         let swap = Swap { dir: dir.into(), replaced, end, stats: Stats::default() };
-        swap.install(disk, Old::Remove)?;
+        swap.install(disk, &disk.open_dir(dir)?, Old::Remove)?;
     }
     let mut has_leftovers = false;
     for entry in disk.list(dir)? {

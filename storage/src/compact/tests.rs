@@ -180,6 +180,7 @@ impl World {
         let producers = self.last_records();
         let rules = Rules {
             delete_retention_ms: RETENTION_MS,
+            keeps_expired: false,
             segment_bytes: 2000,
             map_bytes_max: map_bytes,
             unpacked_bytes_max: 1 << 20,
@@ -201,8 +202,9 @@ impl World {
         let mut rewriter = round.rewriter(&map);
         while let Some(step) = rewriter.next_group()? {
             let Step::Swap(swap) = step else { continue };
-            swap.commit(&disk)?;
-            swap.install(&disk, Old::Retire)?;
+            let sync_dir = disk.open_dir(dir())?;
+            swap.commit(&disk, &sync_dir)?;
+            swap.install(&disk, &sync_dir, Old::Retire)?;
             self.segments.retain(|segment| !swap.replaced().contains(&segment.base));
             self.segments.push(segment(swap.base(), swap.end(), swap.stats().bytes_after));
             self.segments.sort_unstable_by_key(|segment| segment.base);

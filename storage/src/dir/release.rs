@@ -21,6 +21,7 @@ use super::apache_kafka::{
 use super::last_process::LAST_PROCESS_FILE_NAME;
 use super::{SIBLINGS_FILE_NAME, generations};
 use crate::checkpoint::replace;
+use crate::checkpoint::start_checksum;
 use crate::disk::{Disk, OpenMode, if_exists};
 use crate::segment::name::FileKind;
 
@@ -111,7 +112,12 @@ pub fn undo_adoption<D: Disk>(disk: &D, home: &Path, dirs: &[PathBuf]) -> io::Re
 /// Removes the files that mark the dirs as Sapwood's, and syncs each dir.
 fn remove_own_files<D: Disk>(disk: &D, dirs: &[PathBuf]) -> io::Result<()> {
     for dir in dirs {
-        for name in [SIBLINGS_FILE_NAME, LAST_PROCESS_FILE_NAME, generations::FILE_NAME] {
+        for name in [
+            SIBLINGS_FILE_NAME,
+            LAST_PROCESS_FILE_NAME,
+            generations::FILE_NAME,
+            start_checksum::FILE_NAME,
+        ] {
             if_exists(disk.remove_file(&dir.join(name)))?;
         }
         disk.sync_dir(dir)?;

@@ -11,8 +11,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::{
-    DirEntry, Disk, DiskFile, DiskMap, FileInfo, Map, MemDisk, MemFile, MemMap, OpenMode, OsDisk,
-    OsFile,
+    DirEntry, DirSync, Disk, DiskFile, DiskMap, FileInfo, Map, MemDisk, MemFile, MemMap, OpenMode,
+    OsDisk, OsFile,
 };
 use crate::map::{HoldsMap, slice_of};
 
@@ -105,8 +105,8 @@ impl Disk for AnyDisk {
         either!(self, disk => disk.remove_dir(path))
     }
 
-    fn sync_dir(&self, dir: &Path) -> io::Result<()> {
-        either!(self, disk => disk.sync_dir(dir))
+    fn open_dir(&self, dir: &Path) -> io::Result<DirSync> {
+        either!(self, disk => disk.open_dir(dir))
     }
 
     fn free_bytes(&self, dir: &Path) -> io::Result<u64> {

@@ -72,6 +72,9 @@ pub struct FileInfo {
     pub modified: TimestampMs,
 }
 
+/// Syncs an open directory, like [`Disk::sync_dir`].
+pub type DirSync = Box<dyn Fn() -> io::Result<()>>;
+
 /// A file system, or the part of one that holds a log dir. Clones refer to the same disk.
 pub trait Disk: Clone + fmt::Debug + Send + Sync + 'static {
     /// An open file of this disk.
@@ -92,7 +95,11 @@ pub trait Disk: Clone + fmt::Debug + Send + Sync + 'static {
     /// Removes an empty directory.
     fn remove_dir(&self, path: &Path) -> io::Result<()>;
     /// Makes the names in a directory durable. An error is fatal, unless [no descriptor was free](is_out_of_descriptors) for the directory.
-    fn sync_dir(&self, dir: &Path) -> io::Result<()>;
+    fn sync_dir(&self, dir: &Path) -> io::Result<()> {
+        self.open_dir(dir)?()
+    }
+    /// Opens a directory ahead of its syncs, for steps that must not run out of file descriptors halfway.
+    fn open_dir(&self, dir: &Path) -> io::Result<DirSync>;
     /// Returns the number of bytes that can still be allocated.
     fn free_bytes(&self, dir: &Path) -> io::Result<u64>;
     /// Returns whether data that is read from the device displaces other data in the page cache.

@@ -20,7 +20,7 @@ use rustix::fs::{FallocateFlags, fallocate, statvfs};
 use rustix::io::{pwritev, retry_on_intr};
 
 use self::portable::Portable;
-use super::{DirEntry, Disk, DiskFile, FileInfo, OpenMode};
+use super::{DirEntry, DirSync, Disk, DiskFile, FileInfo, OpenMode};
 use crate::map::Map;
 
 /// The file system that the process sees.
@@ -96,8 +96,9 @@ impl Disk for OsDisk {
         fs::remove_dir(path)
     }
 
-    fn sync_dir(&self, dir: &Path) -> io::Result<()> {
-        File::open(dir)?.sync_all()
+    fn open_dir(&self, dir: &Path) -> io::Result<DirSync> {
+        let dir = File::open(dir)?;
+        Ok(Box::new(move || dir.sync_all()))
     }
 
     fn free_bytes(&self, dir: &Path) -> io::Result<u64> {

@@ -173,14 +173,14 @@ impl<D: Disk> Log<D> {
     /// Begins a new segment if the active one is older than `segment.ms`. Returns whether it did.
     pub fn roll_if_due(&mut self, now: TimestampMs) -> Result<bool, AppendError> {
         let old = self.active_since.is_some_and(|since| self.config.is_old(since, now));
-        if !old || self.active.size() == 0 || self.is_failed() {
-            return Ok(false);
-        }
-        self.roll_if_there_is_room()
+        Ok(old && self.roll_if_there_is_room()?)
     }
 
     /// Rolls if the disk has room for a new segment. Otherwise the active one stays, and the next check tries again.
-    pub(super) fn roll_if_there_is_room(&mut self) -> Result<bool, AppendError> {
+    pub fn roll_if_there_is_room(&mut self) -> Result<bool, AppendError> {
+        if self.active.size() == 0 || self.is_failed() {
+            return Ok(false);
+        }
         match self.roll(self.offsets.end) {
             Err(AppendError::NoSpace(_)) => Ok(false),
             rolled => rolled.map(|()| true),

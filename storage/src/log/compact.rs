@@ -21,7 +21,7 @@ use crate::compact::rewrite::Step;
 use crate::compact::schedule::{DirtyRange, Policy};
 use crate::compact::swap::Old;
 use crate::compact::{CompactError, LastRecord, Pace, Round, Rules, Segment as Facts, Swap};
-use crate::disk::Disk;
+use crate::disk::{Disk, has_run_out};
 use crate::segment::txn_index::AbortedTransaction;
 use crate::segment::{Access, Segment, View, Walk};
 
@@ -59,7 +59,7 @@ impl<D: Disk> Log<D> {
     }
 
     /// Replaces segments with the rewritten one. Returns `None` without any change if retention or a truncation has changed the old
-    /// segments: the caller must then end the round. Blocks for a few directory syncs.
+    /// segments, or no file descriptor is free: the caller must then end the round. Blocks for a few directory syncs.
     ///
     /// # Errors
     /// The disk failed in the middle of the swap. The log is fenced, and the swap is completed when it is next opened.
@@ -67,12 +67,18 @@ impl<D: Disk> Log<D> {
         let Some(first) = self.position(swap).filter(|_| !self.is_failed()) else {
             return Ok(None);
         };
+        let sync_dir = match self.disk().open_dir(&self.dir) {
+            Err(error) if has_run_out(&error) => return Ok(None),
+            opened => opened.map_err(|error| self.disk_error(error))?,
+        };
         let range = first..first + swap.replaced().len();
         for old in self.sealed.range(range.clone()) {
             old.segment.retire();
         }
         let disk = self.disk().clone();
-        let swapped = swap.commit(&disk).and_then(|()| swap.install(&disk, Old::Retire));
+        let swapped = swap
+            .commit(&disk, &sync_dir)
+            .and_then(|()| swap.install(&disk, &sync_dir, Old::Retire));
         swapped.map_err(|error| self.disk_error(error))?;
         let size = swap.stats().bytes_after;
         let segment = Segment::existing(&self.files, &self.dir, swap.base(), size, 0, 0);

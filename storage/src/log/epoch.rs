@@ -15,6 +15,7 @@
 
 use std::fmt;
 
+use protocol::batch::BatchHeader;
 use protocol::ids::{LeaderEpoch, Offset};
 
 use crate::checkpoint::lines::{self, Malformed};
@@ -130,6 +131,13 @@ impl EpochCache {
     pub fn epoch_at(&self, offset: Offset) -> Option<LeaderEpoch> {
         let begun = self.starts.partition_point(|s| s.start_offset <= offset);
         begun.checked_sub(1).and_then(|at| self.starts.get(at)).map(|s| s.epoch)
+    }
+
+    /// Returns whether a batch names another epoch than the one that is known for its offsets.
+    pub(crate) fn contradicts(&self, batch: &BatchHeader) -> bool {
+        let epoch = batch.partition_leader_epoch;
+        epoch != LeaderEpoch::NONE
+            && self.epoch_at(batch.last_offset()).is_some_and(|it| it != epoch)
     }
 
     /// Returns the latest epoch in the log, and its start.

@@ -9,7 +9,7 @@ use protocol::ids::Offset;
 
 use super::open::Opening;
 use super::open_error::OpenError;
-use super::{Sealed, epoch};
+use super::{Sealed, epoch, suspect};
 use crate::checkpoint::partition_metadata;
 use crate::compact;
 use crate::disk::{Disk, OpenMode};
@@ -34,6 +34,7 @@ pub(super) struct Listing {
     pub(super) leftovers: Vec<String>,
     pub(super) identity: bool,
     pub(super) epochs: bool,
+    pub(super) suspects: Vec<Offset>,
     /// True if there was no segment, and thus nothing to recover.
     pub(super) fresh: bool,
 }
@@ -51,6 +52,7 @@ impl Listing {
         for entry in disk.list(dir)?.into_iter().filter(|entry| !entry.is_dir) {
             let Some(name) = FileName::parse(&entry.name) else {
                 listing.identity |= entry.name == partition_metadata::FILE_NAME;
+                listing.suspects.extend(suspect::parse(&entry.name));
                 listing.epochs |= entry.name == epoch::FILE_NAME;
                 listing.leftovers.extend(entry.name.ends_with(".tmp").then_some(entry.name));
                 continue;

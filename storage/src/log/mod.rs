@@ -11,7 +11,7 @@
 //!   log.offset_for_timestamp(..) ─► TimestampSearch   run()            ListOffsets
 //!   log.retention(..)   ─► Removal          run()                      removes files
 //!   log.compaction(..)  ─► Compaction       run() ─► log.swap_in(..)   keeps the last record of every key
-//!   log.sealed_segments() ─► SealedSegment  repair() ─► log.swap_in(..) rewrites damaged segments
+//!   log.segment_snapshots() ─► SegmentSnapshot  repair() ─► log.swap_in(..) rewrites damaged segments
 //!   log.copy_source()   ─► LogCopy          advance() ─► log.relocate(..) moves the log to another disk
 //! ```
 //!
@@ -45,7 +45,9 @@ mod recover;
 mod relocate;
 mod repair;
 mod retention;
+mod salvage;
 mod scan;
+mod suspect;
 mod timestamps;
 mod truncate;
 
@@ -76,7 +78,7 @@ pub use open_error::OpenError;
 pub use read::{ReadError, ReadLimits, ReadPlan};
 pub use recover::{Cut, Lost, Recovery};
 pub use relocate::{CopySource, CopyStep, LogCopy, RelocateError};
-pub use repair::{Damage, Inspection, SealedSegment, SegmentRepair, SegmentRepairError};
+pub use repair::{Damage, Inspection, SegmentRepair, SegmentRepairError, SegmentSnapshot};
 pub use retention::{Removal, Retained};
 pub use timestamps::{FoundTimestamp, TimestampSearch};
 pub use truncate::TruncateError;
@@ -97,6 +99,8 @@ pub struct Log<D: Disk> {
     active_since: Option<TimestampMs>,
     /// The records that were missing when the log was opened.
     lost: Option<Lost>,
+    /// The offset from which records may be missing or wrong.
+    suspect: Option<Offset>,
     /// The index of the sealed segment that [`Log::cool`] visited last.
     cooled: usize,
     /// Set when a sync or a write fails; never cleared.

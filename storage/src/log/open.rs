@@ -9,6 +9,7 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
+use protocol::batch::BatchHeader;
 use protocol::ids::{Offset, TimestampMs, TopicId};
 
 use super::epoch::{self, EpochCache};
@@ -88,7 +89,13 @@ impl<D: Disk> Loader<'_, D> {
             return self.recover(segments, None);
         };
         match find_end(last) {
-            Ok((found, end)) => {
+            // No checksum covers the epochs, in their file or in the batches.
+            Ok((_, Some(last))) if epochs.contradicts(&last) => self.recover(segments, None),
+            Ok((found, batch)) => {
+                let end = batch.map_or(last.segment.base(), |batch| batch.next_offset());
+                if ![Offset::ZERO, end].contains(&self.opening.recovery_point) {
+                    return self.recover(segments, Some(epochs));
+                }
                 let active = segments.pop().expect("there is a last one");
                 let sealed = segments.into_iter().map(FoundSegment::sealed).collect();
                 let active = Writer::new(active.segment, self.config.limits(), found);
@@ -122,6 +129,7 @@ impl<D: Disk> Loader<'_, D> {
             unsynced: Unsynced::default(),
             active_since: None,
             lost: None,
+            suspect: listing.suspects.iter().copied().chain(report.suspect).min(),
             cooled: 0,
             failed: Arc::default(),
         };
@@ -140,7 +148,10 @@ impl<D: Disk> Loader<'_, D> {
             // exceed this offset, and that case is reported as lost records.
             log.truncate_fully_and_start_at(start, |_| Ok(())).map_err(io::Error::other)?;
         }
-        log.lost = self.lost(first, end);
+        if let Some(lost) = self.lost(first, end) {
+            log.mark_suspect(lost.from)?;
+        }
+        log.lost = report.lost.or(self.lost(first, end));
         (report.end_offset, report.lost) = (log.offsets.end, log.lost);
         Ok((log, report))
     }
@@ -278,10 +289,10 @@ fn load_epochs<D: Disk>(
     }
 }
 
-/// Finds the end of a segment's data, starting at its last index entry.
+/// Finds the end of a segment's data and its last batch, starting at its last index entry.
 pub(super) fn find_end<D: Disk>(
     found: &FoundSegment<D>,
-) -> Result<(WriterState, Offset), WalkError> {
+) -> Result<(WriterState, Option<BatchHeader>), WalkError> {
     let FoundSegment { segment, len } = found;
     let entry: Option<OffsetEntry> =
         last_entry(segment, FileKind::OffsetIndex, segment.offsets().saved_len())?;
@@ -291,14 +302,14 @@ pub(super) fn find_end<D: Disk>(
     let mut indexer = Indexer::new(u64::MAX);
     indexer.largest = last_time;
     let mut walk = Walk::new(segment, from, *len, Access::Blocking);
-    let (mut size, mut end) = (from, segment.base());
+    let (mut size, mut last) = (from, None);
     while let Some(batch) = walk.next()? {
         if let Some(entry) = entry.filter(|entry| entry.position == batch.position) {
             let same = entry.last_offset == batch.header.last_offset();
             same.then_some(()).ok_or(WalkError::WrongIndex)?;
         }
         indexer.add(&batch);
-        (size, end) = (batch.end(), batch.header.next_offset());
+        (size, last) = (batch.end(), Some(batch.header));
     }
     if size == from && entry.is_some() {
         return Err(WalkError::WrongIndex);
@@ -317,7 +328,7 @@ pub(super) fn find_end<D: Disk>(
         last_time_entry: last_time,
         first_timestamp,
     };
-    Ok((found, end))
+    Ok((found, last))
 }
 
 /// Reads the last entry of an index file that should have this number of entries.

@@ -2,7 +2,8 @@
 //!
 //! Everything below the recovery point was durable, so the scan begins at the last indexed batch before that point, in the segment that
 //! holds the last record below it. From there on, every batch is checked ([`scan`](super::scan)), and the log is truncated at the first
-//! *hole* (a missing or invalid batch). No later record was acknowledged, because an acknowledgement also waits for all earlier records.
+//! *hole* (a missing or torn batch). No later record was acknowledged, because an acknowledgement also waits for all earlier records.
+//! Damage is different: recovery [removes only the damaged bytes](super::salvage), and [keeps the evidence](super::suspect).
 //!
 //! A gap in the offsets between two segments may be a hole or the result of compaction. The earlier segment's file shows which it is:
 //! its unused space is trimmed in the same step that makes the whole segment durable, so if the data fills the file, nothing was
@@ -20,6 +21,7 @@ use super::listing::FoundSegment;
 use super::open::{Loader, SealedSegments};
 use super::open_error::OpenError;
 use super::scan::{End, Rules, Scan};
+use super::{salvage, suspect};
 use crate::disk::{Disk, DiskFile};
 use crate::segment::index::OffsetEntry;
 use crate::segment::name::FileKind;
@@ -40,6 +42,8 @@ pub struct Recovery {
     /// Records that had been durable and are missing. Before the next append, checkpoints that cover them must be lowered to the log's end,
     /// as for [`Log::truncate_to`](super::Log::truncate_to).
     pub lost: Option<Lost>,
+    /// The first offset at which the scan found damage, or a gap that compaction does not explain.
+    pub suspect: Option<Offset>,
 }
 
 /// A range of lost records: the end of a file, or whole files, are missing from the disk.
@@ -87,6 +91,12 @@ struct Scanned {
     /// The rules for the next batch.
     next: Rules,
     end: End,
+    /// The position and the rules of the invalid batch, if the end is broken.
+    culprit: (u64, Rules),
+    /// The start of the first unexplained gap.
+    gap: Option<Offset>,
+    /// The position and the rules of the last batch, if it follows any gap.
+    last_gap: Option<(u64, Rules)>,
     first_timestamp: Option<TimestampMs>,
     indexer: Indexer,
 }
@@ -135,6 +145,26 @@ impl<D: Disk> Loader<'_, D> {
             report.scanned_bytes += scanned.size - scanned.from;
             let is_newest = next.is_none();
             let continues = next.is_some_and(|next| scanned.is_followed_by(next, segment.len));
+            let next_base = next.filter(|_| continues).map(|next| next.segment.base());
+            let gap = scanned.gap.or_else(|| self.gap(scanned.next.expected, next_base?));
+            // Even in a compacted log, only a later batch or the checkpoint confirms the offset of a batch after a gap.
+            let is_confirmed = continues || scanned.next.expected == self.opening.recovery_point;
+            let unconfirmed = scanned.last_gap.filter(|_| !is_confirmed);
+            if let Some(gap) = gap.or(unconfirmed.map(|(_, rules)| rules.expected)) {
+                self.mark_suspect(gap, report)?;
+            }
+            let overlaps = |next: &FoundSegment<D>| {
+                next.len > 0 && next.segment.base() < scanned.next.expected
+            };
+            let culprit = match scanned.end {
+                End::Broken => Some(scanned.culprit),
+                End::Clean => unconfirmed.filter(|_| next.is_some_and(overlaps)),
+            };
+            if let Some(culprit) = culprit
+                && self.salvage(segments, at, culprit, report)?
+            {
+                continue;
+            }
             if !is_newest && !continues {
                 removed_bytes += remove_segments_after(segments, at)?;
                 self.files.disk().sync_dir(self.dir)?;
@@ -151,6 +181,42 @@ impl<D: Disk> Loader<'_, D> {
             }
             (at, epoch) = (at + 1, latest);
         }
+    }
+
+    /// Sets the invalid bytes of a segment aside, unless they are a torn tail. Returns whether the segment must be scanned again.
+    fn salvage(
+        &self,
+        segments: &mut Vec<FoundSegment<D>>,
+        at: usize,
+        (position, rules): (u64, Rules),
+        report: &mut Recovery,
+    ) -> Result<bool, OpenError> {
+        let next_base = segments.get(at + 1).map(|next| next.segment.base());
+        let (found, from) = (segments.get_mut(at).expect("it was scanned"), rules.expected);
+        let (file, was_durable) = (found.segment.log().file()?, from < self.opening.recovery_point);
+        let Some(damaged) = salvage::find_damage(&file, position, rules, was_durable)? else {
+            return Ok(false);
+        };
+        self.mark_suspect(from, report)?;
+        damaged.set_aside(&found.segment, from)?;
+        let Some(up_to) = damaged.resumes_at.or(next_base) else { return Ok(false) };
+        damaged.remove(found, self.files, self.dir)?;
+        if found.len == 0 {
+            segments.remove(at).segment.remove()?;
+        }
+        let from = from.max(self.opening.log_start_offset);
+        report.lost = report.lost.or((from < up_to).then_some(Lost { from, up_to }));
+        Ok(true)
+    }
+
+    fn mark_suspect(&self, from: Offset, report: &mut Recovery) -> std::io::Result<()> {
+        let from = from.max(self.opening.log_start_offset);
+        suspect::mark(self.files.disk(), self.dir, &mut report.suspect, from)
+    }
+
+    /// Returns the start of the gap between two offsets, unless compaction or a deletion explains it.
+    fn gap(&self, from: Offset, to: Offset) -> Option<Offset> {
+        (!self.config.compact && from.max(self.opening.log_start_offset) < to).then_some(from)
     }
 
     /// Returns the epochs that are known before the scan. Without the checkpoint file, they are read from the batch headers.
@@ -190,9 +256,12 @@ impl<D: Disk> Loader<'_, D> {
         epochs.found.truncate_from_end(from.expected);
         let mut behind = from.expected;
         let mut scan = Scan::new(file, position, from)?;
-        let mut first = None;
+        let (mut first, mut gap, mut last_gap) = (None, None, None);
         while let Some(batch) = scan.next()? {
             first.get_or_insert(batch);
+            gap = gap.or_else(|| self.gap(behind, batch.header.base_offset));
+            let before = (batch.position, Rules { expected: behind, ..from });
+            last_gap = (behind < batch.header.base_offset).then_some(before);
             indexer.add(&batch);
             epochs.note(&batch, behind);
             behind = batch.header.next_offset();
@@ -203,7 +272,17 @@ impl<D: Disk> Loader<'_, D> {
         }
         indexer.finish();
         let first_timestamp = first.map(|first| first.header.max_timestamp);
-        Ok(Scanned { from: position, size, next, end, first_timestamp, indexer })
+        Ok(Scanned {
+            from: position,
+            size,
+            next,
+            end,
+            culprit: scan.culprit(),
+            gap,
+            last_gap,
+            first_timestamp,
+            indexer,
+        })
     }
 }
 

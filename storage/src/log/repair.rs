@@ -1,32 +1,40 @@
-//! Repairs a damaged sealed segment by rewriting it from another replica's batches.
+//! Finds damage in a segment, and repairs a sealed one by rewriting it from another replica's batches.
 //!
 //! ```text
-//! under the lock      let segments = log.sealed_segments();
+//! under the lock      let segments = log.segment_snapshots();
 //! without it          let mut inspection = segment.inspect()?;   while inspection.advance(bytes)? {}   is it intact?
 //!                     let mut repair = segment.repair()?;        while !repair.is_complete() { repair.add(batches)? }
 //! under the lock      log.swap_in(&repair.finish()?)
 //! ```
 
 use std::io;
+use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use protocol::batch::{BatchError, batches};
+use protocol::batch::{BatchError, BatchHeader, batches};
 use protocol::ids::Offset;
 
 use super::Log;
+use super::epoch::EpochCache;
 use crate::compact::rewrite::{Output, Stats};
 use crate::compact::swap::{self, Swap, cleaned_path};
 use crate::disk::{Disk, DiskFile};
-use crate::segment::{Batches, View, WalkError};
+use crate::segment::name::FileKind;
+use crate::segment::{Access, Batches, View, WalkError};
 
-/// A sealed segment, as it was when [`Log::sealed_segments`] returned it.
+/// A segment, as it was when [`Log::segment_snapshots`] returned it.
 #[derive(Clone, Debug)]
-pub struct SealedSegment<D: Disk> {
+pub struct SegmentSnapshot<D: Disk> {
     disk: D,
     dir: Arc<Path>,
     view: View<D>,
+    /// The log start offset.
+    start: Offset,
+    epochs: Arc<EpochCache>,
+    is_compacted: bool,
+    is_sealed: bool,
 }
 
 /// The damage found in a segment.
@@ -40,16 +48,15 @@ pub enum Damage {
         /// The problem with the batch.
         cause: BatchError,
     },
+    /// The offset or the leader epoch of a batch, which its checksum does not cover, contradicts the rest of the log.
+    #[error("the batch at byte {0} has a wrong offset or leader epoch")]
+    Misplaced(u64),
+    /// Another replica has records that this segment lacks.
+    #[error("the records from offset {0} on are missing")]
+    Missing(Offset),
     /// The disk cannot read the file.
     #[error("it cannot be read: {0}")]
     Unreadable(#[from] io::Error),
-}
-
-impl Damage {
-    /// Returns whether the segment was deleted or replaced in the meantime, in which case nothing is damaged.
-    pub fn is_gone(&self) -> bool {
-        matches!(self, Self::Unreadable(error) if error.kind() == io::ErrorKind::NotFound)
-    }
 }
 
 impl From<WalkError> for Damage {
@@ -62,68 +69,154 @@ impl From<WalkError> for Damage {
 }
 
 impl<D: Disk> Log<D> {
-    /// Returns all sealed segments, oldest first.
-    pub fn sealed_segments(&self) -> Vec<SealedSegment<D>> {
-        let segment =
-            |view| SealedSegment { disk: self.disk().clone(), dir: self.dir.clone(), view };
-        self.sealed_views(0).map(segment).collect()
+    /// Returns all segments, oldest first. The last one is the active segment.
+    pub fn segment_snapshots(&self) -> impl Iterator<Item = SegmentSnapshot<D>> {
+        let epochs = Arc::new(self.epochs.clone());
+        self.views_from(Offset(-1)).map(move |view| SegmentSnapshot {
+            disk: self.disk().clone(),
+            dir: self.dir.clone(),
+            start: self.offsets.start,
+            epochs: Arc::clone(&epochs),
+            is_compacted: self.config.compact,
+            is_sealed: view.segment.base() < self.active.base(),
+            view: View { recent: None, ..view },
+        })
     }
 }
 
-impl<D: Disk> SealedSegment<D> {
+impl<D: Disk> SegmentSnapshot<D> {
     /// Returns the base offset.
     pub fn base(&self) -> Offset {
         self.view.segment.base()
     }
 
-    /// Returns the base offset of the next segment.
+    /// Returns the base offset of the next segment, or the log end offset.
     pub fn end(&self) -> Offset {
         self.view.end
     }
 
+    /// Returns whether the segment was no longer written to.
+    pub fn is_sealed(&self) -> bool {
+        self.is_sealed
+    }
+
+    /// Returns whether the segment was deleted, replaced or moved in the meantime.
+    pub fn is_retired(&self) -> bool {
+        self.view.segment.is_retired()
+    }
+
     /// Starts to read the segment. This blocks. Pages that are cached for other readers are neither evicted nor reread from disk.
-    pub fn inspect(&self) -> Result<Inspection<D::File>, Damage> {
+    pub fn inspect(&self) -> Result<Inspection<D>, Damage> {
+        // An open file stays readable after it was removed.
+        self.disk.info(&self.view.segment.path(FileKind::Log))?;
         let file = self.view.segment.log().file()?;
-        let is_in_use = file.read_resident_at(&mut [0], 0)?.is_some();
+        let is_in_use = !self.is_sealed || file.read_resident_at(&mut [0], 0)?.is_some();
         let batches = Batches::new(Arc::clone(&file), 0, self.view.size);
-        Ok(Inspection { file, batches, is_in_use })
+        let (segment, next) = (self.clone(), self.base());
+        Ok(Inspection { segment, file, batches, is_in_use, next, gap: None, indexed: Some(0) })
+    }
+
+    /// Returns the bytes of the file that hold the records from the log start offset on. This blocks.
+    pub fn live_bytes(&self) -> io::Result<Range<u64>> {
+        let first = self.view.locate(self.start, Access::Blocking)?;
+        Ok(first.map_or(self.view.size, |batch| batch.position)..self.view.size)
+    }
+
+    /// Rewrites a sealed segment without the batches before the log start offset, to free their space. This blocks.
+    pub fn without_deleted(&self) -> io::Result<Swap> {
+        let live = self.live_bytes()?;
+        let mut batches = Batches::new(self.view.segment.log().file()?, live.start, live.end);
+        let mut rewrite = || {
+            let mut repair = self.repair()?;
+            while let Some(batch) = batches.next_intact()? {
+                repair.output.write(batch.bytes())?;
+            }
+            repair.finish()
+        };
+        rewrite().inspect_err(|_| drop(swap::remove_cleaned(&self.disk, &self.dir, self.base())))
     }
 
     /// Starts to rewrite the segment. This blocks.
     pub fn repair(&self) -> io::Result<SegmentRepair<D>> {
         let output = Output::create(&self.disk, &cleaned_path(&self.dir, self.base()))?;
-        Ok(SegmentRepair { segment: self.clone(), output, next: self.base() })
+        Ok(SegmentRepair { segment: self.clone(), output, next: self.base().max(self.start) })
     }
 }
 
 /// A segment that is being checked.
 #[derive(Debug)]
-pub struct Inspection<F: DiskFile> {
-    file: Arc<F>,
-    batches: Batches<F>,
+pub struct Inspection<D: Disk> {
+    segment: SegmentSnapshot<D>,
+    file: Arc<D::File>,
+    batches: Batches<D::File>,
     is_in_use: bool,
+    /// The offset after the last batch.
+    next: Offset,
+    gap: Option<Range<Offset>>,
+    /// The position in the last index entry, or `None` once an entry was wrong.
+    indexed: Option<u64>,
 }
 
-impl<F: DiskFile> Inspection<F> {
-    /// Reads at least `bytes` more bytes. Returns `false` when the whole segment was read and is intact. This blocks.
+impl<D: Disk> Inspection<D> {
+    /// Reads at least `bytes` more bytes. Returns `false` when the whole segment was read and is intact. A wrong offset index is
+    /// rebuilt. This blocks.
     pub fn advance(&mut self, bytes: u64) -> Result<bool, Damage> {
         let until = self.batches.position().saturating_add(bytes);
         while self.batches.position() < until {
-            if self.batches.next_intact()?.is_none() {
-                if !self.is_in_use {
-                    self.file.forget_cached(0..u64::MAX)?;
-                }
-                return Ok(false);
-            }
+            let position = self.batches.position();
+            let Some(batch) = self.batches.next_intact()? else {
+                return self.finish().map(|()| false);
+            };
+            self.check(position, batch.header())?;
         }
         Ok(true)
+    }
+
+    /// Returns the first offsets that the segment lacks. Only another replica can tell whether they are lost, because the topic may
+    /// have been compacted earlier, or in another cluster.
+    pub fn gap(&self) -> Option<Range<Offset>> {
+        self.gap.clone()
+    }
+
+    fn check(&mut self, position: u64, batch: &BatchHeader) -> Result<(), Damage> {
+        let SegmentSnapshot { view, epochs, .. } = &self.segment;
+        let is_inside = self.next <= batch.base_offset && batch.last_offset() < view.end;
+        if !is_inside || epochs.contradicts(batch) {
+            return Err(Damage::Misplaced(position));
+        }
+        self.indexed = self.indexed.and_then(|last| {
+            let found = view.indexed_position(batch.last_offset(), Access::Blocking).ok();
+            found.filter(|found| [last, position].contains(found))
+        });
+        self.note_gap(batch.base_offset);
+        self.next = batch.next_offset();
+        Ok(())
+    }
+
+    fn finish(&mut self) -> Result<(), Damage> {
+        self.note_gap(self.segment.end());
+        if self.indexed.is_none() {
+            let view = &self.segment.view;
+            view.segment.rebuild(view.size, view.interval)?;
+        }
+        if !self.is_in_use {
+            self.file.forget_cached(0..u64::MAX)?;
+        }
+        Ok(())
+    }
+
+    fn note_gap(&mut self, up_to: Offset) {
+        let gap = self.next.max(self.segment.start)..up_to;
+        if self.gap.is_none() && !gap.is_empty() && !self.segment.is_compacted {
+            self.gap = Some(gap);
+        }
     }
 }
 
 /// A segment that is being rewritten.
 #[derive(Debug)]
 pub struct SegmentRepair<D: Disk> {
-    segment: SealedSegment<D>,
+    segment: SegmentSnapshot<D>,
     output: Output<D::File>,
     next: Offset,
 }
@@ -175,7 +268,10 @@ impl<D: Disk> SegmentRepair<D> {
                 self.next = end;
                 break;
             }
-            if header.base_offset < self.next || header.next_offset() > end {
+            // The log may start inside a batch.
+            let first =
+                if self.next == self.segment.start { self.segment.base() } else { self.next };
+            if header.base_offset < first || header.next_offset() > end {
                 let (from, to) = (header.base_offset, header.last_offset());
                 return Err(SegmentRepairError::OtherBatches { from, to, wanted: self.next });
             }
@@ -187,7 +283,7 @@ impl<D: Disk> SegmentRepair<D> {
 
     /// Completes the segment, which can then be [swapped in](Log::swap_in). This blocks.
     pub fn finish(self) -> io::Result<Swap> {
-        let SealedSegment { disk, dir, view } = &self.segment;
+        let SegmentSnapshot { disk, dir, view, .. } = &self.segment;
         let aborted = view.segment.read_aborted()?;
         let bytes_after = self.output.finish()?;
         let stats = Stats { batches: 0, bytes_before: view.size, bytes_after };
@@ -197,7 +293,7 @@ impl<D: Disk> SegmentRepair<D> {
 
     /// Removes the unfinished files. Any that cannot be removed now are removed at the next start.
     pub fn discard(self) {
-        let SealedSegment { disk, dir, view } = &self.segment;
+        let SegmentSnapshot { disk, dir, view, .. } = &self.segment;
         let _ = swap::remove_cleaned(disk, dir, view.segment.base());
     }
 }
@@ -246,7 +342,7 @@ mod tests {
         log.read(from, limits).expect("within").load().expect("read").concat().into()
     }
 
-    fn inspect(segment: &SealedSegment<MemDisk>) -> Result<(), Damage> {
+    fn inspect(segment: &SegmentSnapshot<MemDisk>) -> Result<(), Damage> {
         let mut inspection = segment.inspect()?;
         while inspection.advance(300)? {}
         Ok(())
@@ -255,7 +351,7 @@ mod tests {
     #[test]
     fn a_damaged_segment_is_repaired_from_another_replica() {
         let ((disk, mut log), (_, other)) = (written(), written());
-        let segments = log.sealed_segments();
+        let segments: Vec<_> = log.segment_snapshots().filter(SegmentSnapshot::is_sealed).collect();
         assert!(segments.len() > 2 && segments.iter().all(|segment| inspect(segment).is_ok()));
         let damaged = segments[1].clone();
         disk.corrupt(&Path::new(DIR).join(format!("{:020}.log", damaged.base().get())), 300)
@@ -268,7 +364,7 @@ mod tests {
         }
         let swap = repair.finish().expect("the disk works");
         assert!(log.swap_in(&swap).expect("the disk works").is_some());
-        assert!(log.sealed_segments().iter().all(|segment| inspect(segment).is_ok()));
+        assert!(log.segment_snapshots().all(|segment| inspect(&segment).is_ok()));
         for offset in 0..20 {
             assert_eq!(read(&log, Offset(offset)), read(&other, Offset(offset)));
         }
@@ -277,7 +373,7 @@ mod tests {
     #[test]
     fn batches_with_the_wrong_offsets_are_rejected() {
         let (_, log) = written();
-        let segment = log.sealed_segments().remove(1);
+        let segment = log.segment_snapshots().nth(1).expect("a second segment");
         let mut repair = segment.repair().expect("there is room");
         let refused = repair.add(read(&log, Offset::ZERO));
         assert!(matches!(refused, Err(SegmentRepairError::OtherBatches { .. })), "{refused:?}");

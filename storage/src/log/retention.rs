@@ -86,6 +86,20 @@ impl<D: Disk> Log<D> {
         self.delete(Reasons::SizeAndStart, high_watermark)
     }
 
+    /// Advances the start offset to a stalled high watermark, if the whole log has expired. Retention would otherwise wait for full
+    /// replicas to copy the last records, while those replicas wait for retention.
+    pub fn expire_up_to(
+        &mut self,
+        now: TimestampMs,
+        high_watermark: Offset,
+    ) -> Result<(), AppendError> {
+        let is_left = self.sealed.is_empty() && self.offsets.start < high_watermark;
+        if is_left && self.is_active_deletable(Reasons::All(now))? {
+            self.start_at(high_watermark);
+        }
+        Ok(())
+    }
+
     /// Deletes the segments that lie before the start offset. This is all that a follower deletes.
     pub fn delete_before_start(
         &mut self,
@@ -135,7 +149,8 @@ impl<D: Disk> Log<D> {
 
     fn is_active_deletable(&self, reasons: Reasons) -> Result<bool, AppendError> {
         let now = match reasons {
-            Reasons::Start => return Ok(self.offsets.start == self.offsets.end),
+            _ if self.offsets.start == self.offsets.end => return Ok(true),
+            Reasons::Start => return Ok(false),
             _ if !self.config.delete => return Ok(false),
             _ if self.config.retention_bytes == 0 => return Ok(true),
             Reasons::All(now) if self.config.retention_ms >= 0 => now,

@@ -39,12 +39,17 @@ pub(super) struct Scan<F: DiskFile> {
     position: u64,
     rules: Rules,
     end: End,
+    /// The position and the rules of the last batch, if it skipped offsets or raised the epoch.
+    leap: Option<(u64, Rules)>,
+    /// The same, once the next batch has contradicted that leap.
+    false_leap: Option<(u64, Rules)>,
 }
 
 impl<F: DiskFile> Scan<F> {
     pub(super) fn new(file: Arc<F>, position: u64, rules: Rules) -> std::io::Result<Self> {
         let len = file.size()?;
-        Ok(Self { batches: Batches::new(file, position, len), position, rules, end: End::Clean })
+        let batches = Batches::new(file, position, len);
+        Ok(Self { batches, position, rules, end: End::Clean, leap: None, false_leap: None })
     }
 
     /// Returns the position of the next batch, or the end of the data.
@@ -54,6 +59,12 @@ impl<F: DiskFile> Scan<F> {
 
     pub(super) fn rules(&self) -> Rules {
         self.rules
+    }
+
+    /// Returns the position and the rules of the batch that has broken the scan. No checksum covers the offset and the epoch of a
+    /// batch, so one that is too high shows only in the next batch.
+    pub(super) fn culprit(&self) -> (u64, Rules) {
+        self.false_leap.unwrap_or((self.position, self.rules))
     }
 
     /// Returns the reason why there is no next batch.
@@ -85,11 +96,14 @@ impl<F: DiskFile> Scan<F> {
             None | Some(Piece::Zeros { .. }) => return Ok(None),
             Some(_) => None,
         };
-        let Some(batch) = batch.filter(|batch| self.rules.allow(batch.header())) else {
+        let header = batch.map(|batch| *batch.header());
+        let Some(header) = header.filter(|header| self.rules.allow(header)) else {
+            self.false_leap =
+                self.leap.filter(|(_, rules)| header.is_some_and(|it| rules.allow(&it)));
             self.end = End::Broken;
             return Ok(None);
         };
-        let header = *batch.header();
+        self.leap = self.rules.is_leap(&header).then_some((self.position, self.rules));
         let placed = PositionedHeader { position: self.position, header };
         self.position = placed.end();
         self.rules.expected = header.next_offset();
@@ -99,7 +113,11 @@ impl<F: DiskFile> Scan<F> {
 }
 
 impl Rules {
-    fn allow(&self, header: &BatchHeader) -> bool {
+    fn is_leap(&self, header: &BatchHeader) -> bool {
+        header.base_offset > self.expected || header.partition_leader_epoch > self.epoch
+    }
+
+    pub(super) fn allow(&self, header: &BatchHeader) -> bool {
         header.base_offset >= self.expected && header.partition_leader_epoch >= self.epoch
     }
 }

@@ -183,7 +183,7 @@ impl<D: Disk> Log<D> {
     }
 
     /// Updates all derived state to match a log that ends at `end`.
-    fn forget_from(&mut self, end: Offset) -> Result<(), TruncateError> {
+    pub(super) fn forget_from(&mut self, end: Offset) -> Result<(), TruncateError> {
         self.offsets.end = end;
         self.offsets.start = self.offsets.start.min(end);
         self.offsets.flushed = self.offsets.flushed.min(end);
@@ -260,7 +260,10 @@ impl<D: Disk> Log<D> {
 
 impl<D: Disk> Unsynced<D> {
     /// Removes a segment from the sealed ones. Returns its file if it is unsynced.
-    fn forget(&mut self, segment: &std::sync::Arc<Segment<D>>) -> Option<std::sync::Arc<D::File>> {
+    pub(super) fn forget(
+        &mut self,
+        segment: &std::sync::Arc<Segment<D>>,
+    ) -> Option<std::sync::Arc<D::File>> {
         let at =
             self.sealed.iter().position(|(sealed, _)| std::sync::Arc::ptr_eq(sealed, segment))?;
         self.sealed.remove(at).1

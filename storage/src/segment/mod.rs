@@ -278,7 +278,7 @@ impl<D: Disk> Segment<D> {
     }
 
     /// Rebuilds both indexes from the batch headers. This blocks, and reads the whole segment.
-    fn rebuild(self: &Arc<Self>, size: u64, interval: u64) -> Result<(), WalkError> {
+    pub(crate) fn rebuild(self: &Arc<Self>, size: u64, interval: u64) -> Result<(), WalkError> {
         // The segment may have grown and been sealed since the reader determined the size.
         let size = self.sealed_size().unwrap_or(size);
         let mut built = Indexer::new(interval);

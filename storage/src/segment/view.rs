@@ -40,11 +40,18 @@ impl<D: Disk> View<D> {
     ) -> Result<Option<PositionedHeader>, WalkError> {
         let from = match self.recent {
             Some(position) => position,
-            None => self.floor(access, |segment| {
-                segment.offsets().floor(|entry| entry.last_offset <= offset)
-            })?,
+            None => self.indexed_position(offset, access)?,
         };
         self.first_from(from, access, |batch| batch.header.last_offset() >= offset)
+    }
+
+    /// Returns the position at which the index lets a search for `offset` begin.
+    pub(crate) fn indexed_position(
+        &self,
+        offset: Offset,
+        access: Access,
+    ) -> Result<u64, WalkError> {
+        self.floor(access, |segment| segment.offsets().floor(|entry| entry.last_offset <= offset))
     }
 
     /// Returns the first batch at or after `position` for which `wanted` is true.

@@ -8,7 +8,7 @@ use protocol::batch::{BatchBuilder, BatchOptions, RecordBatch};
 use protocol::ids::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence, TimestampMs};
 use storage::compact::schedule::Policy;
 use storage::compact::{CompactError, Pace, Rules};
-use storage::disk::{Disk, MemDisk};
+use storage::disk::{Disk, Fault, MemDisk};
 use storage::files::{Budget, OpenFiles};
 use storage::log::{Log, LogConfig};
 
@@ -17,6 +17,7 @@ use crate::support::{DIR, all, append, by, flush, open, open_with, opening, read
 const POLICY: Policy = Policy { dirty_ratio_min: 0.0, lag_ms_min: 0, lag_ms_max: i64::MAX };
 const RULES: Rules = Rules {
     delete_retention_ms: 1000,
+    keeps_expired: false,
     segment_bytes: 1000,
     map_bytes_max: 1 << 16,
     unpacked_bytes_max: 1 << 20,
@@ -99,6 +100,39 @@ fn a_compacted_log_reads_and_appends_and_opens_as_before() {
         let (log, report) = open_with(&disk, DIR.as_ref(), config(), opening(clean, Offset::ZERO));
         assert_eq!((log.end_offset(), report.cut), (end, None));
         assert_eq!(last_of_each(&log), after);
+    }
+}
+
+#[test]
+fn a_lack_of_file_descriptors_only_postpones_a_compaction() {
+    for nth in 1..60 {
+        let disk = MemDisk::new();
+        let mut log = written(open(&disk, config()), 3, 30);
+        let before = last_of_each(&log).0;
+        disk.inject(Fault::Open, nth);
+        drop(compact(&mut log));
+        disk.clear_faults();
+        assert!(!log.is_failed(), "open number {nth}");
+        compact(&mut log).expect("no fault").expect("no segment has changed");
+        assert_eq!(last_of_each(&log).0, before);
+    }
+}
+
+#[test]
+fn recovery_removes_only_a_damaged_batch_and_keeps_the_evidence() {
+    let (size, config) =
+        (put(1, 0).size_in_bytes() as u64, LogConfig { compact: false, ..config() });
+    for at in 3 * size..4 * size {
+        let disk = MemDisk::new();
+        drop(written(open(&disk, config), 3, 30));
+        disk.corrupt(format!("{DIR}/{:020}.log", 0).as_ref(), at).expect("the segment exists");
+        for _again in 0..2 {
+            let (log, _) = open_with(&disk, DIR.as_ref(), config, opening(false, Offset::ZERO));
+            let found = (last_of_each(&log).1, log.end_offset(), log.suspect_from());
+            assert_eq!(found, (32, Offset(33), Some(Offset(3))), "byte {at}");
+        }
+        let kept = disk.info(format!("{DIR}/{:020}.damaged", 3).as_ref()).expect("set aside");
+        assert_eq!(kept.len, size);
     }
 }
 

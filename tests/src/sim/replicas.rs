@@ -125,7 +125,7 @@ fn end(log: Log) -> Offset {
     last.map_or(Offset::ZERO, |batch| batch.header().next_offset())
 }
 
-fn read(world: &World, id: NodeId, of: &TopicPartition) -> Log {
+pub(super) fn read(world: &World, id: NodeId, of: &TopicPartition) -> Log {
     let (disk, name) = (world.disk(id), format!("{}-{}", of.topic, of.partition.get()));
     let folders = world.shape.dirs().map(|dir| dir.join(&name));
     let segments = folders.flat_map(|folder| {

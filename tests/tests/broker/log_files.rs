@@ -94,6 +94,18 @@ async fn every_kind_of_file_is_dumped_as_text_and_json() {
 }
 
 #[tokio::test]
+async fn a_missing_segment_is_reported() {
+    let kept = StoppedLog::stopped().await;
+    let files = std::fs::read_dir(&kept.folder).expect("the directory").flatten();
+    let mut segments: Vec<_> = files.map(|file| file.path()).collect();
+    segments.retain(|path| path.extension().is_some_and(|extension| extension == "log"));
+    segments.sort();
+    std::fs::remove_file(&segments[1]).expect("the middle segment");
+    let (code, printed) = log(&["verify"], &kept.folder);
+    assert!(code != Some(0) && printed.contains("up to this segment are missing"), "{printed}");
+}
+
+#[tokio::test]
 async fn files_are_printed_in_every_suitable_format() {
     let kept = StoppedLog::stopped().await;
     let printed = |arguments: &[&str], path: &Path| {

@@ -27,6 +27,8 @@ mod retention;
 mod security;
 mod server_config;
 mod signals;
+#[cfg(target_os = "linux")]
+mod stalled_consumers;
 mod systemd;
 mod tidy;
 mod transactions;

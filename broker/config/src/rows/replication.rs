@@ -2,7 +2,7 @@
 
 use super::reasons::{
     IMMEDIATE_ELECTION, KERNEL_BUFFERS, NO_FETCH_MINIMUM, NO_PURGATORY, NO_TIERS, ONE_FETCHER,
-    QUORUM_TIMES, WITH_RECOVERY_POINTS,
+    QUORUM_TIMES,
 };
 use crate::balance::BalanceMode;
 use crate::check::{Check, at_least};
@@ -63,10 +63,10 @@ section! {
     auto_leader_rebalance_enable: bool = "auto.leader.rebalance.enable", "true", Check::Any, READ_ONLY;
     /// The interval between checks for partitions that are not led by their preferred replica, in seconds.
     leader_imbalance_check_interval: Seconds<i64> = "leader.imbalance.check.interval.seconds", "300", at_least(1), READ_ONLY;
+    /// The interval at which the high watermarks of replicated partitions are saved if they have changed, in milliseconds.
+    high_watermark_checkpoint_interval_ms: i64 = "replica.high.watermark.checkpoint.interval.ms", "5000", Check::Any, READ_ONLY;
 
     no_effect {
-        /// The interval at which high watermarks are saved, in milliseconds.
-        "replica.high.watermark.checkpoint.interval.ms": Long = "5000", Check::Any, READ_ONLY, WITH_RECOVERY_POINTS;
         /// The number of connections for fetching from each leader.
         "num.replica.fetchers": Int = "1", at_least(1), CLUSTER_WIDE, ONE_FETCHER;
         /// The minimum size of a fetch response to a follower, in bytes, unless `replica.fetch.wait.max.ms` has passed.

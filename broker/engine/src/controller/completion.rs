@@ -29,7 +29,7 @@ pub(super) fn finish(topic: TopicId, index: PartitionIndex, draft: &mut Draft) {
     let replicas = without(&partition.replicas, removing);
     // Count only live replicas: a dead one stays in the ISR until the leader removes it, and the old replicas may hold
     // the only other copies of the data.
-    let alive = |id: &&NodeId| image.brokers().may_lead(**id);
+    let alive = |id: &&NodeId| draft.can_lead(**id, (topic.id, index));
     let confirmed: Vec<&NodeId> = isr.iter().filter(alive).collect();
     let required = draft.topic_rules(&topic.name).min_insync_replicas;
     let are_enough = confirmed.len() >= required_in_sync(required, replicas.len());

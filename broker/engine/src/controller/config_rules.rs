@@ -51,8 +51,6 @@ pub struct TopicRules {
     pub allows_unclean: bool,
     /// `min.insync.replicas`.
     pub min_insync_replicas: i32,
-    /// `write.caching`: true if records are acknowledged before they are on disk.
-    pub write_caching: bool,
 }
 
 /// Rules that accept everything, for tests and simulations that are not about configuration.
@@ -77,7 +75,6 @@ impl ConfigRules for AnyConfig {
         TopicRules {
             allows_unclean: is_set("unclean.leader.election.enable"),
             min_insync_replicas: least.unwrap_or(1),
-            write_caching: is_set("write.caching"),
         }
     }
 }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use protocol::ids::{NodeId, PartitionIndex, TopicId, TopicName};
 
 use super::completion::is_complete;
+use super::failures::{Condition, Conditions, Key};
 use super::{ConfigRules, TopicRules};
 use crate::metadata::{ConfigValues, Image, Partition, Record};
 
@@ -17,13 +18,33 @@ pub(super) struct Draft {
     rules: Arc<dyn ConfigRules>,
     live: BTreeSet<NodeId>,
     unproven: BTreeSet<(TopicId, PartitionIndex)>,
+    pub(super) conditions: Conditions,
 }
 
 impl Draft {
     /// `local` is the broker in the controller's own process.
     pub(super) fn new(image: &Image, rules: Arc<dyn ConfigRules>, local: Option<NodeId>) -> Self {
         let (live, unproven) = (local.into_iter().collect(), BTreeSet::new());
-        Self { image: image.clone(), records: Vec::new(), rules, live, unproven }
+        let conditions = Conditions::default();
+        Self { image: image.clone(), records: Vec::new(), rules, live, unproven, conditions }
+    }
+
+    /// Returns the condition of a replica, or `None` if its broker is gone, fenced or shutting down.
+    pub(super) fn condition(&self, id: NodeId, key: Key) -> Option<Condition> {
+        let broker = self.image.brokers().get(id).filter(|broker| broker.may_lead())?;
+        Some(self.conditions.of(broker, key))
+    }
+
+    /// Returns whether this leader's disks are full, but its followers may still lack some of its records.
+    pub(super) fn is_draining(&self, id: NodeId, key: Key) -> bool {
+        let reported =
+            self.image.brokers().get(id).and_then(|it| self.conditions.reported(it, key));
+        self.condition(id, key) == Some(Condition::Full) && reported.is_none()
+    }
+
+    /// Returns whether a replica is able to lead.
+    pub(super) fn can_lead(&self, id: NodeId, key: Key) -> bool {
+        self.condition(id, key).is_some_and(|condition| condition < Condition::InDoubt)
     }
 
     /// Notes that this broker is alive, because a message from it has just arrived.

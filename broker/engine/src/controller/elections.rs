@@ -6,6 +6,7 @@ use protocol::ErrorCode;
 use protocol::ids::{NodeId, PartitionIndex};
 
 use super::draft::Draft;
+use super::failures::{Condition, Key};
 use super::leaders::Settled;
 use super::{ApiError, Controller};
 use crate::machine::Instant;
@@ -65,12 +66,9 @@ impl Controller {
         let ElectLeaders { unclean, partitions } = request;
         let partitions = partitions.unwrap_or_else(|| all_partitions(draft));
         let elect = |(topic, partition): (String, PartitionIndex)| {
-            let outcome = elect(&topic, partition, draft, |found, draft| {
-                let brokers = draft.image().brokers();
-                match unclean {
-                    true => elect_unclean(found, &found.replicas, |id| brokers.may_lead(id)),
-                    false => elect_preferred(found, |id| takes_records(draft, id)),
-                }
+            let outcome = elect(&topic, partition, draft, |found, key, draft| match unclean {
+                true => elect_unclean(found, &found.replicas, key, draft),
+                false => elect_preferred(found, key, draft),
             });
             Election { topic, partition, outcome }
         };
@@ -84,13 +82,12 @@ impl Controller {
     ) -> Vec<Election> {
         let UncleanElections { partitions, only_if_enabled } = request;
         let elect = |UncleanElection { topic, partition, replicas }| {
-            let outcome = elect(&topic, partition, draft, |found, draft| {
+            let outcome = elect(&topic, partition, draft, |found, key, draft| {
                 if only_if_enabled && !allows_unclean(&topic, draft) {
                     let message = "unclean.leader.election.enable is false for this topic";
                     return Err(ApiError::new(ErrorCode::EligibleLeadersNotAvailable, message));
                 }
-                let brokers = draft.image().brokers();
-                elect_unclean(found, &replicas, |id| brokers.may_lead(id))
+                elect_unclean(found, &replicas, key, draft)
             });
             Election { topic, partition, outcome }
         };
@@ -112,17 +109,13 @@ impl Controller {
             for (index, partition) in topic.numbered() {
                 let is_led_by_another = partition.leader != partition.replicas.first().copied();
                 if is_led_by_another
-                    && let Ok(settled) = elect_preferred(partition, |id| takes_records(draft, id))
+                    && let Ok(settled) = elect_preferred(partition, (topic.id, index), draft)
                 {
                     draft.add(settled.record(topic.id, index, partition));
                 }
             }
         }
     }
-}
-
-fn takes_records(draft: &Draft, id: NodeId) -> bool {
-    draft.image().brokers().get(id).is_some_and(|broker| broker.takes_records())
 }
 
 fn allows_unclean(topic: &str, draft: &Draft) -> bool {
@@ -144,7 +137,7 @@ fn elect(
     name: &str,
     index: PartitionIndex,
     draft: &mut Draft,
-    choose: impl FnOnce(&Partition, &Draft) -> Result<Settled, ApiError>,
+    choose: impl FnOnce(&Partition, Key, &Draft) -> Result<Settled, ApiError>,
 ) -> Result<(), ApiError> {
     let image = draft.image().clone();
     let found = image.topic(name).and_then(|topic| Some((topic, topic.partition(index)?)));
@@ -152,20 +145,19 @@ fn elect(
         let message = format!("partition {name}-{index} does not exist");
         return Err(ApiError::new(ErrorCode::UnknownTopicOrPartition, message));
     };
-    let settled = choose(partition, draft)?;
+    let settled = choose(partition, (topic.id, index), draft)?;
     draft.add(settled.record(topic.id, index, partition));
     Ok(())
 }
 
-fn elect_preferred(
-    partition: &Partition,
-    able: impl Fn(NodeId) -> bool,
-) -> Result<Settled, ApiError> {
+fn elect_preferred(partition: &Partition, key: Key, draft: &Draft) -> Result<Settled, ApiError> {
     let preferred = partition.replicas.first().copied();
     if partition.leader == preferred {
         let message = "the preferred replica is already the leader";
         return Err(ApiError::new(ErrorCode::ElectionNotNeeded, message));
     }
+    let is_draining = partition.leader.is_some_and(|leader| draft.is_draining(leader, key));
+    let able = |id| !is_draining && draft.condition(id, key) == Some(Condition::Healthy);
     let may = preferred.filter(|id| partition.isr.contains(id) && able(*id));
     match may {
         Some(_) => Ok(Settled {
@@ -185,7 +177,8 @@ fn elect_preferred(
 fn elect_unclean(
     partition: &Partition,
     ranked: &[NodeId],
-    alive: impl Fn(NodeId) -> bool,
+    key: Key,
+    draft: &Draft,
 ) -> Result<Settled, ApiError> {
     if partition.leader.is_some() {
         return Err(ApiError::new(
@@ -193,8 +186,7 @@ fn elect_unclean(
             "the partition already has a leader",
         ));
     }
-    let candidates = |of: &[NodeId]| of.iter().copied().find(|id| alive(*id));
-    if let Some(clean) = candidates(&partition.isr) {
+    if let Some(clean) = partition.isr.iter().copied().find(|id| draft.can_lead(*id, key)) {
         return Ok(Settled {
             isr: partition.isr.clone(),
             leader: Some(clean),
@@ -203,8 +195,8 @@ fn elect_unclean(
         });
     }
     let is_replica = |id: &NodeId| partition.replicas.contains(id);
-    let ranked: Vec<NodeId> = ranked.iter().copied().filter(is_replica).collect();
-    let Some(leader) = candidates(&ranked) else {
+    let works = |id: &NodeId| draft.condition(*id, key).is_some_and(|it| it < Condition::Failed);
+    let Some(leader) = ranked.iter().copied().filter(is_replica).find(works) else {
         let message = "no live replica has reported its log end offset";
         return Err(ApiError::new(ErrorCode::EligibleLeadersNotAvailable, message));
     };

@@ -1,26 +1,52 @@
-//! Failures: replicas that are unusable although their broker is alive, because a disk has failed (KIP-112) or records are missing.
+//! Failures: replicas that cannot do their job although their broker is alive.
+//!
+//! Whatever the cause, a broker reports the [`Condition`] of such replicas, and repeats the report while it holds. Reports are soft
+//! state. A new controller may therefore elect such a replica, which then refuses to lead until its next report has arrived.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use protocol::ids::{NodeId, PartitionIndex, TopicId};
 
 use super::draft::Draft;
-use super::leaders::{ClusterEvent, settled};
+use super::leaders::{ClusterEvent, settle_each};
 use super::{ApiError, Controller, brokers};
-use crate::metadata::codec::structs;
+use crate::machine::{Instant, Now};
+use crate::metadata::Broker;
+use crate::metadata::codec::{enums, structs};
 
-/// A report that a broker cannot serve some of its replicas until it restarts.
+/// A partition, by the id of its topic.
+pub(super) type Key = (TopicId, PartitionIndex);
+
+/// The condition of a replica, from best to worst.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Condition {
+    /// It can lead and follow.
+    Healthy,
+    /// Its disk has room only for the internal topics. It serves readers, and deletes records. A leader reports this only once its
+    /// followers have all of its records, because its successor would discard the rest.
+    Full,
+    /// Most other brokers cannot connect to its broker. Clients perhaps can.
+    Unreachable,
+    /// It is in [doubt](crate::partition::Doubt), and must not lead.
+    InDoubt,
+    /// It can do nothing: its disk hangs or has failed (KIP-112), its log cannot be opened, or a thread has panicked under its lock.
+    Failed,
+}
+
+/// A broker's list of its unhealthy replicas. It replaces the previous list, and expires unless it is repeated.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ReplicasFailed {
+pub struct ReplicaConditions {
     /// The broker.
     pub id: NodeId,
     /// Its epoch.
     pub epoch: i64,
     /// The partitions. Deleted ones are ignored.
-    pub partitions: Vec<(TopicId, PartitionIndex)>,
+    pub partitions: Vec<((TopicId, PartitionIndex), Condition)>,
 }
 
-/// A report from a starting broker that some of its replicas lack records: a disk was replaced or restored from a backup, or
-/// directories are missing. It is sent before the broker is unfenced, so that the controller never assumes that these replicas
-/// have every acknowledged record.
+/// A report that some of a broker's replicas lack records: a disk was replaced or restored from a backup, or files are missing or
+/// damaged. The controller then no longer assumes that these replicas have every acknowledged record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReplicasLost {
     /// The broker.
@@ -32,19 +58,67 @@ pub struct ReplicasLost {
 }
 
 structs! {
-    ReplicasFailed { id, epoch, partitions }
+    ReplicaConditions { id, epoch, partitions }
     ReplicasLost { id, epoch, partitions }
 }
 
+enums! {
+    Condition: "unknown condition of a replica" {
+        0 => Healthy,
+        1 => Full,
+        2 => Unreachable,
+        3 => InDoubt,
+        4 => Failed,
+    }
+}
+
+/// The controller's knowledge of unhealthy replicas. Clones are cheap.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Conditions {
+    reports: BTreeMap<NodeId, Arc<Report>>,
+    pub(super) unreachable: BTreeSet<NodeId>,
+}
+
+#[derive(Debug)]
+struct Report {
+    epoch: i64,
+    expiry: Instant,
+    partitions: BTreeMap<Key, Condition>,
+}
+
+impl Conditions {
+    pub(super) fn of(&self, broker: &Broker, key: Key) -> Condition {
+        let of_broker = match broker.read_only {
+            false => Condition::Healthy,
+            true if self.unreachable.contains(&broker.id) => Condition::Unreachable,
+            true => Condition::Full,
+        };
+        self.reported(broker, key).map_or(of_broker, |reported| of_broker.max(reported))
+    }
+
+    pub(super) fn reported(&self, broker: &Broker, key: Key) -> Option<Condition> {
+        let report = self.reports.get(&broker.id).filter(|report| report.epoch == broker.epoch)?;
+        report.partitions.get(&key).copied()
+    }
+
+    pub(super) fn first_expiry(&self) -> Option<Instant> {
+        self.reports.values().map(|report| report.expiry).min()
+    }
+}
+
 impl Controller {
-    /// Moves the leadership to other in-sync replicas, if there are any.
-    pub(super) fn replicas_failed(
+    /// Stores a report, and moves leaderships to the best replicas.
+    pub(super) fn note_conditions(
         &self,
-        request: &ReplicasFailed,
+        now: Now,
+        request: ReplicaConditions,
         draft: &mut Draft,
     ) -> Result<(), ApiError> {
-        brokers::check_epoch(request.id, request.epoch, draft)?;
-        settle_each(&request.partitions, ClusterEvent::Failed(request.id), draft);
+        let ReplicaConditions { id, epoch, partitions } = request;
+        brokers::check_epoch(id, epoch, draft)?;
+        let expiry = now.instant.after(2 * self.options.session_timeout);
+        let report = Report { epoch, expiry, partitions: partitions.into_iter().collect() };
+        replace_report(id, Some(report).filter(|it| !it.partitions.is_empty()), draft);
         Ok(())
     }
 
@@ -55,19 +129,23 @@ impl Controller {
         draft: &mut Draft,
     ) -> Result<(), ApiError> {
         brokers::check_epoch(request.id, request.epoch, draft)?;
-        settle_each(&request.partitions, ClusterEvent::Emptied(request.id), draft);
+        settle_each(request.partitions.iter().copied(), ClusterEvent::Emptied(request.id), draft);
         Ok(())
     }
 }
 
-/// Applies an event to these partitions only. Deleted ones are skipped.
-fn settle_each(partitions: &[(TopicId, PartitionIndex)], event: ClusterEvent, draft: &mut Draft) {
-    let image = draft.image().clone();
-    for (topic, index) in partitions {
-        let Some(topic) = image.topics().by_id(*topic) else { continue };
-        let Some(partition) = topic.partition(*index) else { continue };
-        if let Some(change) = settled(&topic.name, partition, event, draft) {
-            draft.add(change.record(topic.id, *index, partition));
+/// Drops the reports that were not repeated. A delayed report may have overtaken the one that ended it.
+pub(super) fn expire_reports(now: Now, draft: &mut Draft) {
+    for (id, report) in draft.conditions.reports.clone() {
+        if report.expiry <= now.instant {
+            replace_report(id, None, draft);
         }
     }
+}
+
+fn replace_report(id: NodeId, report: Option<Report>, draft: &mut Draft) {
+    let (before, report) = (draft.conditions.reports.remove(&id), report.map(Arc::new));
+    draft.conditions.reports.extend(report.clone().map(|report| (id, report)));
+    let keys = before.iter().chain(&report).flat_map(|one| one.partitions.keys().copied());
+    settle_each(keys.collect::<BTreeSet<_>>(), ClusterEvent::Reported(id), draft);
 }

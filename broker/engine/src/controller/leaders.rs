@@ -6,22 +6,22 @@
 //!
 //! After any change to the brokers, a partition
 //!
-//! 1. drops a replica from its ISR if that replica has lost records ([`ClusterEvent`]), or has failed while another ISR member is alive;
-//! 2. keeps its leader if it is alive and in sync. Otherwise the first live replica of the ISR leads, and failing that the first live
-//!    [eligible](super::eligible) one. Brokers whose disks are not writable
-//!    ([`Broker::takes_records`](crate::metadata::Broker::takes_records)) come last;
+//! 1. is led by the ISR member in the best [`Condition`], preferably by its current leader. An [eligible](super::eligible) replica leads
+//!    if no member can, or if followers cannot reach any. It does not replace a full leader, whose `acks=1` records it would discard;
+//! 2. drops a replica from its ISR if that replica has lost records ([`ClusterEvent`]), or would hold up the leader;
 //! 3. bumps its leader epoch if the leader has changed, or is the same broker in a new process. A killed process may have
 //!    lost records that had already been fetched but were not on disk yet. The new epoch lets consumers and followers detect
 //!    the loss (KIP-101, KIP-320).
 
 use std::sync::Arc;
 
-use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicId, TopicName};
+use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicId};
 
-use super::completion;
+use super::completion::{self, without};
 use super::draft::Draft;
 use super::eligible::{Next, eligible};
-use crate::metadata::{Brokers, LeaderChange, Partition, PartitionChangeRecord};
+use super::failures::{Condition, Key};
+use crate::metadata::{Brokers, LeaderChange, Partition, PartitionChangeRecord, Topic};
 
 /// Returns the brokers whose disks are writable, or all of them if none is.
 pub(super) fn writable_first(ids: Vec<NodeId>, brokers: &Brokers) -> Vec<NodeId> {
@@ -37,12 +37,12 @@ pub(super) fn writable_first(ids: Vec<NodeId>, brokers: &Brokers) -> Vec<NodeId>
 pub(super) enum ClusterEvent {
     /// The broker registered, was fenced or unfenced, or is shutting down.
     StatusChanged(NodeId),
-    /// The broker runs in a new process. Records that were not synced may be gone, which matters to topics with `write.caching`.
+    /// The broker runs in a new process. Records that were not synced may be gone.
     Restarted(NodeId),
     /// The broker has lost its replica: its disks are new, or the log is missing or incomplete.
     Emptied(NodeId),
-    /// The broker is alive but cannot serve its replica.
-    Failed(NodeId),
+    /// The broker has reported the condition of its replica.
+    Reported(NodeId),
     /// A new controller has taken over. Its predecessor may have written only some of the records that follow from a change.
     TakenOver,
 }
@@ -53,7 +53,7 @@ impl ClusterEvent {
             Self::StatusChanged(id)
             | Self::Restarted(id)
             | Self::Emptied(id)
-            | Self::Failed(id) => Some(id),
+            | Self::Reported(id) => Some(id),
             Self::TakenOver => None,
         }
     }
@@ -63,16 +63,32 @@ impl ClusterEvent {
 pub(super) fn settle(event: ClusterEvent, draft: &mut Draft) {
     let image = draft.image().clone();
     for topic in image.topics().iter() {
-        for (index, partition) in topic.numbered() {
-            let change = settled(&topic.name, partition, event, draft);
-            if let Some(change) = change {
-                draft.add(change.record(topic.id, index, partition));
-            }
-            // A reassignment may have been waiting for this replica to come back.
-            if !partition.reassignment.is_none() {
-                completion::finish(topic.id, index, draft);
-            }
+        topic.numbered().for_each(|(index, _)| settle_one(topic, index, event, draft));
+    }
+}
+
+/// Applies an event to these partitions only. Deleted ones are skipped.
+pub(super) fn settle_each(
+    keys: impl IntoIterator<Item = Key>,
+    event: ClusterEvent,
+    draft: &mut Draft,
+) {
+    let image = draft.image().clone();
+    for (topic, index) in keys {
+        if let Some(topic) = image.topics().by_id(topic) {
+            settle_one(topic, index, event, draft);
         }
+    }
+}
+
+fn settle_one(topic: &Topic, index: PartitionIndex, event: ClusterEvent, draft: &mut Draft) {
+    let Some(partition) = topic.partition(index) else { return };
+    if let Some(change) = settled(topic, index, event, draft) {
+        draft.add(change.record(topic.id, index, partition));
+    }
+    // A reassignment may have been waiting for this replica to come back.
+    if !partition.reassignment.is_none() {
+        completion::finish(topic.id, index, draft);
     }
 }
 
@@ -105,38 +121,44 @@ impl Settled {
     }
 }
 
-pub(super) fn settled(
-    topic: &TopicName,
-    partition: &Partition,
+fn settled(
+    topic: &Topic,
+    index: PartitionIndex,
     event: ClusterEvent,
     draft: &Draft,
 ) -> Option<Settled> {
-    let concerned = event.broker();
+    let (partition, key, concerned) = (topic.partition(index)?, (topic.id, index), event.broker());
     if concerned.is_some_and(|id| !partition.replicas.contains(&id)) {
         return None;
     }
-    let brokers = draft.image().brokers();
-    let alive = |id: &NodeId| brokers.may_lead(*id);
-    let first = |those: &[NodeId]| {
-        partition.replicas.iter().copied().find(|id| those.contains(id) && alive(id))
+    let lost = concerned.filter(|_| matches!(event, ClusterEvent::Emptied(_)));
+    let condition = |id| draft.condition(id, key);
+    let best = |those: &[NodeId]| {
+        let able =
+            |id: &NodeId| those.contains(id) && Some(*id) != lost && draft.can_lead(*id, key);
+        let able = partition.replicas.iter().copied().filter(able);
+        able.min_by_key(|id| (condition(*id), Some(*id) != partition.leader))
     };
-    let mut isr = remaining_isr(topic, partition, event, draft);
-    let able = writable_first(isr.iter().copied().filter(alive).collect(), brokers);
-    let kept = partition.leader.filter(|leader| able.contains(leader));
-    let mut leader = kept.or_else(|| first(&able));
-    let has_lost = |id: &NodeId| has_lost_acknowledged(*id, event, topic, draft);
-    if leader.is_none() {
-        let eligible: Vec<NodeId> =
-            partition.eligible.iter().copied().filter(|id| !has_lost(id)).collect();
-        leader = first(&eligible);
-        isr = leader.map_or(isr, |leader| vec![leader]);
+    let is_unreachable = |id| condition(id) == Some(Condition::Unreachable);
+    let mut isr = without(&partition.isr, lost.as_slice());
+    let draining = partition.leader.filter(|id| isr.contains(id) && draft.is_draining(*id, key));
+    let mut leader = draining.or_else(|| best(&isr));
+    if let Some(other) = best(&partition.eligible)
+        && leader.is_none_or(|leader| is_unreachable(leader) && !is_unreachable(other))
+    {
+        (leader, isr) = (Some(other), vec![other]);
+    }
+    if let Some(id) = concerned.filter(|id| leader.is_some_and(|leader| leader != *id))
+        && holds_up_leader(topic, event, condition(id))
+    {
+        isr.retain(|other| *other != id);
     }
     let concerns_eligible = concerned.is_some_and(|id| partition.eligible.contains(&id));
     let eligible = match *isr == *partition.isr && !concerns_eligible {
         true => partition.eligible.clone(),
         false => {
-            let then = eligible(topic, partition, Next::with_isr(partition, &isr), draft);
-            then.iter().copied().filter(|id| !has_lost(id)).collect()
+            let then = eligible(&topic.name, partition, Next::with_isr(partition, &isr), draft);
+            without(&then, lost.as_slice()).into()
         }
     };
     let has_restarted = matches!(event, ClusterEvent::Restarted(id) if leader == Some(id));
@@ -145,40 +167,13 @@ pub(super) fn settled(
     changed.then(|| Settled { isr: isr.into(), leader, eligible, new_leadership })
 }
 
-/// Returns the ISR without the affected replica, if that replica has lost records, or has failed while another ISR member is alive.
-fn remaining_isr(
-    topic: &TopicName,
-    partition: &Partition,
-    event: ClusterEvent,
-    draft: &Draft,
-) -> Vec<NodeId> {
-    let is_other = |id: &NodeId| Some(*id) != event.broker();
-    let others: Vec<NodeId> = partition.isr.iter().copied().filter(is_other).collect();
-    let alive = |id: &NodeId| draft.image().brokers().may_lead(*id);
-    let leaves = match event {
-        ClusterEvent::Emptied(_) => true,
-        ClusterEvent::Failed(_) => others.iter().any(alive),
-        ClusterEvent::Restarted(id) => {
-            !others.is_empty() && has_lost_acknowledged(id, event, topic, draft)
-        }
-        ClusterEvent::StatusChanged(_) | ClusterEvent::TakenOver => false,
-    };
-    if leaves { others } else { partition.isr.to_vec() }
-}
-
-/// Returns whether a replica may lack acknowledged records after this event.
-fn has_lost_acknowledged(
-    id: NodeId,
-    event: ClusterEvent,
-    topic: &TopicName,
-    draft: &Draft,
-) -> bool {
-    match event {
-        ClusterEvent::Emptied(emptied) => emptied == id,
-        // The whole machine may have lost power, and its page cache with it.
-        ClusterEvent::Restarted(restarted) => {
-            restarted == id && draft.topic_rules(topic).write_caching
-        }
-        ClusterEvent::StatusChanged(_) | ClusterEvent::Failed(_) | ClusterEvent::TakenOver => false,
+/// Returns whether a follower must leave the ISR now, instead of after `replica.lag.time.max.ms`.
+fn holds_up_leader(topic: &Topic, event: ClusterEvent, condition: Option<Condition>) -> bool {
+    match (event, condition) {
+        (ClusterEvent::Reported(_), Some(Condition::Full)) => !topic.name.is_internal(),
+        // An unreachable broker may not even learn of the new leader.
+        (ClusterEvent::StatusChanged(_), Some(Condition::Unreachable))
+        | (_, Some(Condition::Failed)) => true,
+        _ => false,
     }
 }

@@ -71,7 +71,7 @@ pub use configs::{AlterConfigs, IncrementalAlterConfigs, KeyValue};
 pub use cordons::BrokerCordoned;
 pub use credentials::{AlterCredentials, UserChange};
 pub use elections::{ElectLeaders, Election, UncleanElection, UncleanElections};
-pub use failures::{ReplicasFailed, ReplicasLost};
+pub use failures::{Condition, ReplicaConditions, ReplicasLost};
 pub use features::{Bootstrap, BootstrapWithUsers, FeatureUpdate, UpdateFeatures};
 pub use link_copies::{CopiedTopics, CopyItems, CopyTopics, ItemChange, SourceTopic};
 pub use links::{
@@ -153,6 +153,7 @@ pub struct Controller {
     sessions: Sessions,
     unreachable: reachability::Reports,
     cordons: cordons::Reports,
+    conditions: failures::Conditions,
     /// Reassignments that complete as soon as one of their new replicas sends a heartbeat.
     unproven: BTreeSet<(TopicId, PartitionIndex)>,
     /// When to balance leaders next.
@@ -182,8 +183,18 @@ impl Controller {
     /// Creates a controller that continues from `image`, without soft state.
     pub fn new(image: Image, options: Arc<Options>, rules: Arc<dyn ConfigRules>) -> Self {
         let sessions = Sessions::new(options.session_timeout, options.local);
-        let (unreachable, cordons, unproven) = Default::default();
-        Self { options, rules, image, sessions, unreachable, cordons, unproven, balance_at: None }
+        let (unreachable, cordons, conditions, unproven, balance_at) = Default::default();
+        Self {
+            options,
+            rules,
+            image,
+            sessions,
+            unreachable,
+            cordons,
+            conditions,
+            unproven,
+            balance_at,
+        }
     }
 
     /// Notes that the previous active controller was on `node`, which was last heard from at `heard`.
@@ -212,6 +223,8 @@ impl Machine for Controller {
 
     fn handle(&mut self, now: Now, input: Input, out: &mut Out<Self>) {
         let mut draft = Draft::new(&self.image, Arc::clone(&self.rules), self.options.local);
+        draft.conditions = std::mem::take(&mut self.conditions);
+        draft.conditions.unreachable = self.unreachable_brokers(now);
         if self.sessions.begin(now.instant, self.image.brokers()) {
             settle(ClusterEvent::TakenOver, &mut draft);
         }
@@ -221,11 +234,13 @@ impl Machine for Controller {
             }
             Input::Tick => {
                 self.fence_expired_brokers(now, &mut draft);
+                failures::expire_reports(now, &mut draft);
                 self.balance_leaders(now.instant, &mut draft);
                 self.forget_expired_tokens(now, &mut draft);
                 None
             }
         };
+        self.conditions = std::mem::take(&mut draft.conditions);
         let (records, unproven) = draft.into_parts();
         self.unproven.extend(unproven);
         records.into_iter().for_each(|record| out.record(record));
@@ -238,7 +253,8 @@ impl Machine for Controller {
     }
 
     fn wake_at(&self) -> Option<Instant> {
-        self.sessions.first_expiry().into_iter().chain(self.balance_at).min()
+        let times = [self.sessions.first_expiry(), self.conditions.first_expiry(), self.balance_at];
+        times.into_iter().flatten().min()
     }
 }
 

@@ -275,10 +275,12 @@ fn check_proposed(
     for id in change.isr.iter().filter(|id| !partition.isr.contains(id)) {
         let heard = change.joining.iter().find(|(joining, _)| joining == id);
         let epoch = heard.map_or(-1, |(_, epoch)| *epoch);
-        draft.image().brokers().check_in_sync(*id, Some(epoch)).map_err(|why| {
-            let message = format!("broker {id} cannot join the ISR: it {why}");
-            ApiError::new(ErrorCode::IneligibleReplica, message)
-        })?;
+        draft.image().brokers().check_in_sync(*id, Some(epoch), topic.is_internal()).map_err(
+            |why| {
+                let message = format!("broker {id} cannot join the ISR: it {why}");
+                ApiError::new(ErrorCode::IneligibleReplica, message)
+            },
+        )?;
     }
     Ok(())
 }

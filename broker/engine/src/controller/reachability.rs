@@ -1,12 +1,12 @@
 //! Reachability: the brokers that other brokers cannot connect to. Soft state, lost when the active controller changes.
 //!
 //! A broker with a wrong advertised address still sends heartbeats, but no follower can fetch from it. If a majority of the other
-//! brokers report it, it is treated like a broker that cannot write: it leads a partition only if no other replica can.
+//! brokers report it, it leads a partition only if no other in-sync or eligible replica can.
 //!
 //! A broker that cannot reach most of the others is probably at fault itself, or all brokers have the same problem, such as an expired
 //! certificate. Its report is ignored, because removing all brokers from the ISRs would stop the writes that still succeed.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use protocol::ids::NodeId;
@@ -40,6 +40,14 @@ impl Controller {
         let expiry = now.instant.after(self.options.session_timeout + GRACE);
         self.unreachable.insert(report.id, (report, expiry));
         self.unreachable.retain(|id, _| self.image.brokers().get(*id).is_some());
+    }
+
+    pub(super) fn unreachable_brokers(&self, now: Now) -> BTreeSet<NodeId> {
+        let named = self.unreachable.values().flat_map(|(report, _)| &report.brokers);
+        let named: BTreeSet<_> = named.copied().collect();
+        let confirmed =
+            named.into_iter().filter(|(id, epoch)| self.is_unreachable(now, *id, *epoch));
+        confirmed.map(|(id, _)| id).collect()
     }
 
     /// Returns whether a majority of the other active brokers cannot connect to this broker.

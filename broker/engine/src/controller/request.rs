@@ -8,7 +8,7 @@ use super::{
     BrokerGone, BrokersUnreachable, ChangeToken, CreateAcls, CreatePartitions, CreateTopics,
     CreatedTopic, DeleteAcls, DeleteTopics, DeletedTopic, ElectLeaders, Election, Heartbeat,
     HeartbeatReply, IncrementalAlterConfigs, PartitionState, ProducerIdBlock, RegisterBroker,
-    ReplicasFailed, ReplicasLost, UncleanElections, UnregisterBroker, UpdateFeatures,
+    ReplicaConditions, ReplicasLost, UncleanElections, UnregisterBroker, UpdateFeatures,
 };
 use super::{ChangeLinkState, FinishLink, PutLink, RaiseLeaderEpochs, StopLinkedTopic};
 use super::{Controller, Draft, completion, eligible, link_copies, links};
@@ -64,9 +64,9 @@ numbered! {
     25: BrokerCordoned => Result<(), ApiError>;
     /// Automatic balancing starts some reassignments.
     26: BalanceReplicas => Result<(), ApiError>;
-    /// Replicas are offline although their broker is alive (KIP-112).
-    15: ReplicasFailed => Result<(), ApiError>;
-    /// A starting broker reports that some of its replicas lack records.
+    /// Replicas are unhealthy although their broker is alive. Replaces request 15.
+    34: ReplicaConditions => Result<(), ApiError>;
+    /// A broker reports that some of its replicas lack records.
     22: ReplicasLost => Result<(), ApiError>;
     /// Elects leaders that may lack records, for partitions without a leader. Each item is a partition with its outcome.
     23: UncleanElections => Vec<Election>;
@@ -113,7 +113,7 @@ impl Request {
             | Self::BrokerGone(_)
             | Self::BrokersUnreachable(_)
             | Self::BrokerCordoned(_)
-            | Self::ReplicasFailed(_)
+            | Self::ReplicaConditions(_)
             | Self::ReplicasLost(_)
             | Self::UncleanElections(_)
             | Self::AlterPartition(_)
@@ -175,7 +175,7 @@ impl Controller {
             BrokersUnreachable(report) => self.note_unreachable(now, report),
             BrokerCordoned(request) => self.note_cordoned(request),
             BalanceReplicas(request) => self.balance(request, draft),
-            ReplicasFailed(request) => self.replicas_failed(&request, draft),
+            ReplicaConditions(request) => self.note_conditions(now, request, draft),
             ReplicasLost(lost) => self.replicas_lost(&lost, draft),
             UncleanElections(request) => self.elect_unclean(request, draft),
             AllocateProducerIds(request) => self.allocate_producer_ids(request, draft),

@@ -17,7 +17,7 @@ use crate::txn;
 
 /// The interface that is needed to run a state machine on a partition, in addition to [`Machine`].
 pub trait PartitionMachine:
-    Machine<Input: Clone + Send, Output: Debug + Send> + Debug + Send + Sized
+    Machine<Input: Clone + Debug + Send, Output: Debug + Send> + Debug + Send + Sized
 {
     /// The configuration of the machine.
     type Config: Clone + Debug + Send + Sync;

@@ -25,7 +25,7 @@ use super::{Isolation, Offsets, Partition, Waiter, WaiterId, Watch};
 pub struct PartitionRequest {
     /// The first offset. The batch that contains it is returned whole.
     pub from: Offset,
-    /// The maximum number of bytes.
+    /// The maximum number of bytes. A follower on a full disk asks for 0, and learns only the offsets.
     pub bytes_max: usize,
     /// The reader's leader epoch (KIP-320).
     pub leader_epoch: LeaderEpoch,
@@ -68,8 +68,8 @@ pub struct FetchLimits {
 
 impl FetchLimits {
     /// Returns `false` for a follower that asks for no records and fetches only to report its progress.
-    fn takes_records(&self) -> bool {
-        self.bytes_max > 0 || matches!(self.reader, Reader::Consumer(_))
+    fn takes_records(&self, wanted: &PartitionRequest) -> bool {
+        self.bytes_max.min(wanted.bytes_max) > 0 || matches!(self.reader, Reader::Consumer(_))
     }
 }
 
@@ -130,7 +130,7 @@ impl FetchPass {
         let left = self.limits.bytes_max.saturating_sub(self.bytes);
         let fetched = fetch(&Fetch {
             wanted: PartitionRequest { bytes_max: wanted.bytes_max.min(left), ..*wanted },
-            at_least_one: self.bytes == 0 && self.limits.takes_records(),
+            at_least_one: self.bytes == 0 && self.limits.takes_records(wanted),
             reader: self.limits.reader,
             followers_serve: self.limits.followers_serve,
         });
@@ -169,8 +169,12 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
             let (plan, preferred_replica, aborted) = (None, None, None);
             Fetched { plan, offsets, diverging, is_sync_awaited, preferred_replica, aborted }
         };
-        if let Some(diverging) = self.divergence(wanted) {
-            return Ok(nothing(Some(diverging)));
+        let diverging = match reader {
+            Reader::Replica { id, .. } => self.follower_divergence(*id, wanted),
+            Reader::Consumer(_) => self.divergence(wanted),
+        };
+        if diverging.is_some() {
+            return Ok(nothing(diverging));
         }
         let up_to = match reader {
             Reader::Consumer(isolation) => offsets.visible(*isolation),
@@ -228,6 +232,20 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         }
         let (epoch, end) = self.end_of_epoch(wanted.last_fetched_epoch)?;
         (epoch < wanted.last_fetched_epoch || end < wanted.from).then_some((epoch, end))
+    }
+
+    /// Like [`Self::divergence`]. An empty log has no epoch to compare, but it lacks records if it starts after the leader's. Unless the
+    /// follower is complete, and so has only heard of a deletion first, it must start again where the leader does.
+    pub(super) fn follower_divergence(
+        &self,
+        id: NodeId,
+        wanted: &PartitionRequest,
+    ) -> Option<(LeaderEpoch, Offset)> {
+        let start = self.log.start_offset();
+        let skips_records = wanted.start == Some(wanted.from)
+            && wanted.from > start
+            && self.leader().is_ok_and(|leader| !leader.is_complete(id));
+        if skips_records { Some((LeaderEpoch(0), start)) } else { self.divergence(wanted) }
     }
 
     /// Parks a reader until the partition advances beyond `seen`. Returns `None`, and wakes the waiter at once, if it

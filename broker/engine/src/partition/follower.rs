@@ -12,6 +12,7 @@ use std::io;
 
 use bytes::Bytes;
 use protocol::ErrorCode;
+use protocol::batch::BatchHeader;
 use protocol::ids::{LeaderEpoch, NodeId, Offset, TimestampMs};
 use storage::disk::Disk;
 use storage::log::TruncateError;
@@ -69,8 +70,11 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         }
     }
 
-    /// Returns the next fetch to send to the leader, or `None` if this broker is not a follower.
+    /// Returns the next fetch to send to the leader, or `None` if this broker is not a follower, or its log is suspect.
     pub fn wants(&self, bytes_max: usize) -> Option<PartitionRequest> {
+        if self.log.suspect_from().is_some() {
+            return None;
+        }
         Some(PartitionRequest {
             from: self.log.end_offset(),
             bytes_max,
@@ -84,6 +88,14 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
             start: Some(self.log.start_offset()),
             start_on_disk: Some(self.start_on_disk()),
         })
+    }
+
+    /// Returns whether this log cannot continue with the leader's, which starts at `start` with these records: it ends before that start,
+    /// or has deleted batches that overlap the leader's first one.
+    pub fn must_start_over(&self, start: Offset, records: &[u8]) -> bool {
+        let end = self.log.end_offset();
+        let overlaps = || BatchHeader::read(records).is_ok_and(|first| first.base_offset < end);
+        start > end || (start == end && overlaps() && self.log.size_bytes() > 0)
     }
 
     /// Appends records fetched from the leader of this epoch. Returns the new log end offset.
@@ -140,6 +152,14 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
                 Ok(start)
             }
         }
+    }
+
+    /// Lowers the offsets that a truncation has invalidated. A failed one may have done that too.
+    pub(super) fn settle_truncation(&mut self) {
+        self.high_watermark = self.high_watermark.min(self.log.end_offset());
+        self.synced_by_all = self.synced_by_all.min(self.log.end_offset());
+        self.start_on_disk = self.start_on_disk();
+        self.settle();
     }
 
     /// Returns the offset up to which this log matches another one, in which the epoch `theirs` ends at `end`.

@@ -61,7 +61,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
     ) -> Result<bool, ErrorCode> {
         self.leader()?.check_epoch(wanted.leader_epoch)?;
         // Records after the point of divergence do not count as progress.
-        if self.divergence(wanted).is_some() {
+        if self.follower_divergence(follower, wanted).is_some() {
             return Ok(false);
         }
         let position = self.position();
@@ -76,6 +76,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         if !leader.replicas.update_progress(follower, broker_epoch, progress, position.end, now) {
             return Err(ErrorCode::UnknownTopicOrPartition);
         }
+        leader.replicas.set_paused(follower, wanted.bytes_max == 0);
         let may_join = leader.replicas.may_join(follower, &position);
         self.settle();
         Ok(may_join)

@@ -5,7 +5,7 @@ use protocol::ids::{LeaderEpoch, NodeId, Offset};
 use protocol::replication::required_in_sync;
 
 use super::Offsets;
-use super::replicas::{Replicas, Silence};
+use super::replicas::{Progress, Replicas, Silence};
 use crate::machine::Instant;
 
 /// A leadership as assigned by the controller.
@@ -23,9 +23,9 @@ pub struct Leadership {
     pub settled: usize,
     /// The in-sync replicas, including this broker.
     pub in_sync: Vec<NodeId>,
-    /// True if replicas outside the ISR are eligible leaders (KIP-966). Until they have rejoined the ISR, the high
+    /// The replicas outside the ISR that are eligible leaders (KIP-966). Until they have rejoined the ISR, the high
     /// watermark is stalled and `acks=all` is not acknowledged, because they lack the new records.
-    pub has_eligible: bool,
+    pub eligible: Vec<NodeId>,
 }
 
 impl Leadership {
@@ -38,7 +38,7 @@ impl Leadership {
             assigned: vec![me],
             settled: 1,
             in_sync: vec![me],
-            has_eligible: false,
+            eligible: Vec::new(),
         }
     }
 }
@@ -53,7 +53,7 @@ pub struct Leader {
     /// The log end offset at the start of the epoch. Records before it may come from earlier leaders.
     epoch_start: Offset,
     settled: usize,
-    has_eligible: bool,
+    eligible: Vec<NodeId>,
     /// The offset up to which the eligible replicas, if any, are known to have synced their logs.
     eligible_synced: Offset,
     /// The log start that the eligible replicas are known to have on disk.
@@ -66,7 +66,7 @@ pub struct Leader {
 impl Leader {
     /// Creates a leadership that starts now, with a log that ends at `epoch_start`.
     pub fn new(leadership: Leadership, epoch_start: Offset, now: Instant) -> Self {
-        let Leadership { me, epoch, partition_epoch, assigned, settled, in_sync, has_eligible } =
+        let Leadership { me, epoch, partition_epoch, assigned, settled, in_sync, eligible } =
             leadership;
         let replicas = Replicas::new(me, assigned, in_sync, partition_epoch, now);
         let first_epoch = epoch;
@@ -76,7 +76,7 @@ impl Leader {
             first_epoch,
             epoch_start,
             settled,
-            has_eligible,
+            eligible,
             eligible_synced,
             eligible_start,
             acknowledged: Offset::ZERO,
@@ -92,13 +92,12 @@ impl Leader {
 
     /// Updates the replicas. An older partition epoch is ignored.
     pub(super) fn change_replicas(&mut self, leadership: Leadership, now: Instant) {
-        let Leadership { partition_epoch, assigned, settled, in_sync, has_eligible, .. } =
-            leadership;
+        let Leadership { partition_epoch, assigned, settled, in_sync, eligible, .. } = leadership;
         if partition_epoch > self.replicas.partition_epoch() {
             // Replicas become eligible by leaving the ISR, so the current minimums still include them.
             self.eligible_synced = self.lowest_synced(Offset(i64::MAX));
             self.eligible_start = self.lowest_start(Offset(i64::MAX));
-            (self.settled, self.has_eligible) = (settled, has_eligible);
+            (self.settled, self.eligible) = (settled, eligible);
             self.replicas.decided(assigned, in_sync, partition_epoch, now);
         }
     }
@@ -126,7 +125,7 @@ impl Leader {
     /// Returns whether enough replicas are in sync for this `min.insync.replicas`.
     pub fn has_enough_in_sync(&self, min_insync_replicas: i32) -> bool {
         let required = required_in_sync(min_insync_replicas, self.settled);
-        self.replicas.in_sync().len() >= required && !self.has_eligible
+        self.replicas.in_sync().len() >= required && self.eligible.is_empty()
     }
 
     /// Returns whether records appended now with `acks=all` can be acknowledged without the silent replicas.
@@ -140,34 +139,55 @@ impl Leader {
             && can_shrink
     }
 
+    /// Returns whether a replica is in sync or eligible.
+    pub(super) fn is_complete(&self, id: NodeId) -> bool {
+        self.replicas.counts(id) || self.eligible.contains(&id)
+    }
+
     /// Returns whether another replica could be elected if the controller fenced this broker.
     pub fn can_be_replaced(&self) -> bool {
-        self.has_eligible || self.replicas.in_sync().len() > 1
+        !self.eligible.is_empty() || self.replicas.in_sync().len() > 1
     }
 
     /// Returns whether the high watermark is stalled until other replicas are in sync.
     pub fn is_high_watermark_stalled(&self) -> bool {
-        self.has_eligible
+        !self.eligible.is_empty()
     }
 
     /// Returns the high watermark, given the leader's log end offset. It never decreases during a leadership.
     pub fn high_watermark(&self, current: Offset, own_end: Offset) -> Offset {
-        match self.has_eligible {
-            true => current,
-            false => self.replicas.lowest_end(own_end).max(current),
+        let mut copied = self.replicas.lowest_end(own_end);
+        if self.is_high_watermark_stalled() {
+            // Earlier leaders may have acknowledged more than this one knows. Eligible replicas on full disks can still confirm that.
+            copied = self.eligible_progress().map(|it| it.end).fold(copied, Offset::min);
+            if !self.waits_for_space() {
+                // Producers that wait for later records succeed if those replicas rejoin first.
+                copied = copied.min(self.epoch_start);
+            }
         }
+        copied.max(current)
+    }
+
+    /// Returns whether the high watermark is stalled because of a follower's full disk.
+    pub(super) fn waits_for_space(&self) -> bool {
+        self.eligible.iter().any(|id| self.replicas.is_paused(*id))
+    }
+
+    fn eligible_progress(&self) -> impl Iterator<Item = Progress> {
+        self.eligible.iter().map(|id| self.replicas.progress(*id))
     }
 
     /// Returns the offset up to which every replica that may be elected has synced its log. `own` is the leader's.
     pub fn lowest_synced(&self, own: Offset) -> Offset {
         let in_sync = self.replicas.lowest_synced(own);
-        if self.has_eligible { in_sync.min(self.eligible_synced) } else { in_sync }
+        if self.eligible.is_empty() { in_sync } else { in_sync.min(self.eligible_synced) }
     }
 
     /// Returns the lowest log start on the disk of any replica that may be elected. `own` is the leader's.
     pub fn lowest_start(&self, own: Offset) -> Offset {
         let in_sync = self.replicas.lowest_start(own);
-        if self.has_eligible { in_sync.min(self.eligible_start) } else { in_sync }
+        let eligible = self.eligible_progress().map(|it| it.start.max(self.eligible_start));
+        eligible.fold(in_sync, Offset::min)
     }
 
     /// Checks the leader epoch of a request.
@@ -207,7 +227,7 @@ mod tests {
             assigned: nodes(assigned),
             settled: assigned as usize,
             in_sync: nodes(in_sync),
-            has_eligible: false,
+            eligible: Vec::new(),
         };
         Leader::new(leadership, Offset(0), Instant::default())
     }
@@ -233,7 +253,7 @@ mod tests {
     fn the_high_watermark_excludes_records_that_the_next_leader_may_lack() {
         let mut leader = leader(0, 3, 1);
         assert_eq!(leader.high_watermark(Offset(5), Offset(9)), Offset(9));
-        leader.has_eligible = true;
+        leader.eligible = vec![NodeId(2)];
         assert_eq!(leader.high_watermark(Offset(5), Offset(9)), Offset(5));
         assert!(!leader.has_enough_in_sync(1));
     }
@@ -252,7 +272,12 @@ mod tests {
             let assigned = vec![NodeId(1), NodeId(2)];
             let alone = Leadership::alone(NodeId(1), LeaderEpoch(0));
             leader.change_replicas(
-                Leadership { partition_epoch, has_eligible, assigned, ..alone },
+                Leadership {
+                    partition_epoch,
+                    eligible: vec![NodeId(2); has_eligible.into()],
+                    assigned,
+                    ..alone
+                },
                 now,
             );
             assert_eq!(leader.lowest_synced(Offset(9)), Offset(synced));

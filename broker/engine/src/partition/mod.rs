@@ -12,6 +12,7 @@
 
 mod deferred;
 mod deletion;
+mod doubt;
 mod fetch;
 mod follower;
 mod in_sync;
@@ -40,6 +41,7 @@ use self::recent_markers::RecentMarkers;
 use crate::machine::{Instant, MarkerCursor, Producer};
 
 pub use deletion::Deletion;
+pub use doubt::{Comparison, Doubt, Verdict};
 pub use fetch::{Fetch, FetchLimits, FetchPass, Fetched, PartitionRequest, Reader};
 pub use follower::{Following, LeaderOffsets, Truncation, TruncationError};
 pub use in_sync::{IsrProposal, ProposalStatus};
@@ -324,10 +326,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
     ) -> Result<Offset, TruncateError> {
         assert!(self.leader().is_err(), "a leader never truncates its log");
         let truncated = self.log.truncate_to(offset, lower_checkpoints);
-        // Needed after a partial failure too: the high watermark must not exceed the log end.
-        self.high_watermark = self.high_watermark.min(self.log.end_offset());
-        self.synced_by_all = self.synced_by_all.min(self.log.end_offset());
-        self.settle();
+        self.settle_truncation();
         truncated
     }
 

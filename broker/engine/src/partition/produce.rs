@@ -146,6 +146,8 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
             Some(all) if !leader.can_acknowledge(all.min_insync_replicas, &all.silence) => {
                 Err(ProduceError::NotEnoughReplicas)
             }
+            // Consumers could not drain these records, and no trim could delete them.
+            None if leader.waits_for_space() => Err(ProduceError::NotEnoughReplicas),
             _ => Ok(leader.epoch()),
         }
     }
@@ -267,8 +269,11 @@ mod tests {
     #[test]
     fn appended_records_wait_for_replicas_that_may_return() {
         let alone = Leadership::alone(NodeId(1), LeaderEpoch(4));
-        let leader =
-            Leader::new(Leadership { has_eligible: true, ..alone }, Offset(0), Instant::default());
+        let leader = Leader::new(
+            Leadership { eligible: vec![NodeId(2)], ..alone },
+            Offset(0),
+            Instant::default(),
+        );
         assert_eq!(AWAITED.outcome(&leader, offsets(8, 9), false), None);
     }
 

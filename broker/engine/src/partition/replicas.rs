@@ -63,6 +63,8 @@ struct Follower {
     /// The broker epoch of the last fetch. Reset with each leadership, and when the follower leaves the ISR.
     broker_epoch: Option<i64>,
     progress: Progress,
+    /// True if it asks for no records, because its disk is full.
+    is_paused: bool,
     /// The last time at which the follower had all of the leader's records.
     caught_up: Instant,
     /// A sample of the leader's log end offset, with its time. A follower that reaches it counts as caught up as of that time.
@@ -102,6 +104,7 @@ impl Replicas {
             let unknown = Follower {
                 broker_epoch: None,
                 progress: Progress::default(),
+                is_paused: false,
                 caught_up: now,
                 mark: None,
             };
@@ -161,6 +164,20 @@ impl Replicas {
         true
     }
 
+    /// Notes whether a follower asks for no records.
+    pub(super) fn set_paused(&mut self, id: NodeId, is_paused: bool) {
+        self.followers.entry(id).and_modify(|follower| follower.is_paused = is_paused);
+    }
+
+    pub(super) fn is_paused(&self, id: NodeId) -> bool {
+        self.followers.get(&id).is_some_and(|follower| follower.is_paused)
+    }
+
+    /// Returns the last reported progress of a follower, or zeros.
+    pub(super) fn progress(&self, id: NodeId) -> Progress {
+        self.followers.get(&id).map(|follower| follower.progress).unwrap_or_default()
+    }
+
     /// Returns whether a follower outside the ISR may join it.
     pub fn may_join(&self, id: NodeId, position: &LeaderPosition) -> bool {
         !self.counts(id) && self.followers.get(&id).is_some_and(|one| one.may_join(position))
@@ -201,7 +218,7 @@ impl Replicas {
         followers.map(|(_, follower)| of(&follower.progress)).fold(own, Offset::min)
     }
 
-    fn counts(&self, id: NodeId) -> bool {
+    pub(super) fn counts(&self, id: NodeId) -> bool {
         self.in_sync.contains(&id)
             || self.proposed.as_ref().is_some_and(|proposed| proposed.contains(&id))
     }
@@ -286,6 +303,7 @@ impl Follower {
         let Progress { end, synced, start } = self.progress;
         let has_fetched = self.broker_epoch.is_some();
         has_fetched
+            && !self.is_paused
             && start >= position.start
             && end >= position.high_watermark.max(position.epoch_start)
             && synced >= position.acknowledged.max(position.epoch_start)

@@ -117,6 +117,24 @@ impl CoordinatorKind {
 }
 
 impl Action {
+    /// Returns the partition whose log the action needs, if there is one.
+    pub fn partition(&self) -> Option<TopicPartition> {
+        match self {
+            Self::Delete { partition, .. }
+            | Self::SetAside { partition, .. }
+            | Self::Create { partition, .. }
+            | Self::Suspend { partition, .. }
+            | Self::Follow { partition, .. }
+            | Self::Lead { partition, .. } => Some(partition.clone()),
+            Self::LoadCoordinator { kind, partition, .. } => {
+                Some(TopicPartition { topic: kind.topic(), partition: *partition })
+            }
+            Self::UnloadCoordinator { .. }
+            | Self::ConfigureBroker { .. }
+            | Self::Configure { .. } => None,
+        }
+    }
+
     /// Returns the key by which the actions of a plan are sorted; see the documentation of the parent module.
     pub(super) fn rank(&self) -> u8 {
         match self {

@@ -162,7 +162,7 @@ impl Planner<'_> {
                     assigned: wanted.replicas.to_vec(),
                     settled: wanted.settled_replicas(),
                     in_sync: wanted.isr.to_vec(),
-                    has_eligible: !wanted.eligible.is_empty(),
+                    eligible: wanted.eligible.to_vec(),
                 };
                 Action::Lead { partition, leadership }
             }

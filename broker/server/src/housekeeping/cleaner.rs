@@ -174,7 +174,8 @@ impl Cleaner {
             return None;
         }
         let (compaction, truncations) = {
-            let partition = hosted.lock().ok().filter(|partition| partition.is_in_service())?;
+            let partition =
+                hosted.lock_briefly().ok().filter(|partition| partition.is_in_service())?;
             let log = partition.log();
             (log.compaction(partition.compactable()), log.truncations())
         };
@@ -207,12 +208,16 @@ impl Cleaner {
             throttle.pass(bytes)?;
             is_served(&job.hosted).map_or(ControlFlow::Break(()), ControlFlow::Continue)
         };
+        let rules = self.rules(job);
         let swap_in = |swap: &Swap| {
+            if !rules.keeps_expired && self.is_under_replicated(&job.hosted) {
+                return ControlFlow::Break(());
+            }
             read.set(read.get() + swap.stats().bytes_before);
             left.set(left.get() + swap.stats().bytes_after);
             self.put_in_place(job, swap)
         };
-        let (now, rules) = (self.broker.platform.clock.wall(), self.rules(&job.config));
+        let now = self.broker.platform.clock.wall();
         let result = job.compaction.run(job.dirty_range, now, rules, Pace::new(&pace), swap_in);
         let ended = self.settle(job, result);
         if matches!(ended, Outcome::Compacted) {
@@ -295,10 +300,18 @@ impl Cleaner {
         Outcome::Compacted
     }
 
-    fn rules(&self, config: &TopicConfig) -> Rules {
+    /// A replica that missed a tombstone or an abort marker would bring the records back once it leads.
+    fn is_under_replicated(&self, hosted: &HostedPartition) -> bool {
+        let image = self.broker.image();
+        let known = image.partition(&hosted.id.topic, hosted.id.partition);
+        known.is_none_or(|known| known.isr.len() < known.replicas.len())
+    }
+
+    fn rules(&self, Job { hosted, config, .. }: &Job) -> Rules {
         let log = &self.broker.config().log;
         Rules {
             delete_retention_ms: config.delete_retention_ms,
+            keeps_expired: self.is_under_replicated(hosted),
             segment_bytes: config.segment_bytes as u64,
             map_bytes_max: (log.cleaner_dedupe_buffer_size / log.cleaner_threads.max(1)).max(4096),
             unpacked_bytes_max: COMPACTED_BATCH_MAX,
@@ -403,7 +416,8 @@ mod tests {
         }
         let flushed = partition.unflushed().expect("there is something to sync").run();
         drop(partition.flushed(flushed.expect("it is synced")));
-        HostedPartition::new(partition, 0, Metrics::default().topics.of(&id.topic))
+        let monitor = crate::node::partitions::disk_monitor::DiskMonitor::new(1, Duration::MAX, 8);
+        HostedPartition::new(partition, 0, Metrics::default().topics.of(&id.topic), monitor.into())
     }
 
     /// Regression test: the log dir went offline when a compacted topic was deleted and recreated during a round. The new log's file
@@ -420,12 +434,13 @@ mod tests {
         let dirty_range =
             compaction.dirty_range(Offset::ZERO, TimestampMs(0), &policy).expect("it is there");
 
-        futures::executor::block_on(hosted.retire());
+        hosted.retire();
         std::fs::rename(&folder, dir.path().join("gone")).expect("it is deleted");
         std::fs::create_dir(&folder).expect("it is created again");
         std::fs::File::create(folder.join("00000000000000000000.log")).expect("a new log");
         let rules = Rules {
             delete_retention_ms: 0,
+            keeps_expired: false,
             segment_bytes: 1000,
             map_bytes_max: 4096,
             unpacked_bytes_max: COMPACTED_BATCH_MAX,

@@ -54,7 +54,8 @@ impl Flusher {
 
     async fn sync(&self, hosted: &Arc<HostedPartition>) {
         let _guard = hosted.begin_sync().await;
-        let Some(task) = hosted.lock().ok().and_then(|partition| partition.unflushed()) else {
+        let Some(task) = hosted.lock_blocking().ok().and_then(|partition| partition.unflushed())
+        else {
             return;
         };
         let Broker { platform, partitions, metrics, .. } = &*self.broker;
@@ -65,7 +66,7 @@ impl Flusher {
         metrics.totals.flush_seconds.record(clock.instant().since(began));
         match ran {
             Ok(flushed) => {
-                let Ok(mut partition) = hosted.lock() else { return };
+                let Ok(mut partition) = hosted.lock_blocking() else { return };
                 let (released, following) = (partition.flushed(flushed), partition.following());
                 drop(partition);
                 flush_queue.wakes().hand_over(released);

@@ -14,20 +14,18 @@ pub(crate) mod clock;
 pub(crate) mod disk_probe;
 pub(crate) mod flush;
 pub(crate) mod mover;
+mod retention;
 pub(crate) mod scrubber;
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use engine::machine::Now;
 use futures::future::join_all;
-use storage::disk::AnyDisk;
-use storage::log::Removal;
 use storage::producer::Limits as ProducerLimits;
-use tracing::{info, warn};
+use tracing::warn;
 
+use self::cleaner::Cleaner;
 use crate::node::Broker;
-use crate::node::partitions::hosted::HostedPartition;
 
 /// The maximum time that an append stays unsynced if no producer waits for it.
 const LAZY_SYNC: Duration = Duration::from_millis(500);
@@ -92,59 +90,11 @@ impl Broker {
         }
     }
 
-    /// Deletes the old segments of a log dir, and removes the files of segments that were deleted earlier.
-    fn remove_old_segments(&self, log_dir: usize) {
-        let now = self.platform.clock.now();
-        for hosted in self.partitions.registry.partitions_in(log_dir) {
-            match self.retain(&hosted, now) {
-                Ok(Some(removal)) => {
-                    self.partitions.removals.note(log_dir, self.platform.clock.instant(), removal)
-                }
-                Ok(None) => {}
-                Err(error) => warn!(partition = %hosted.id, %error, "cannot delete old segments"),
-            }
-        }
-        for removal in self.partitions.removals.due(log_dir, self.platform.clock.instant()) {
-            if let Err(error) = removal.run() {
-                warn!(%error, "cannot remove the files of an old segment");
-            }
-        }
-    }
-
     /// Records the size of the logs in a log dir, from which their growth is estimated.
     fn measure_logs(&self, log_dir: usize) {
         let hosted = self.partitions.registry.partitions_in(log_dir);
         let sizes = hosted.into_iter().filter_map(|one| Some(one.lock().ok()?.log().size_bytes()));
         self.partitions.disk_space.record_size(log_dir, self.platform.clock.wall(), sizes.sum());
-    }
-
-    /// Deletes the old segments of one partition: a leader applies the topic's retention, a follower or a linked leader
-    /// deletes up to the start of the log that it copies. While the clock cannot be trusted, nothing is deleted by age.
-    fn retain(
-        &self,
-        hosted: &HostedPartition,
-        now: Now,
-    ) -> Result<Option<Removal<AnyDisk>>, storage::log::AppendError> {
-        let Ok(mut partition) = hosted.lock() else { return Ok(None) };
-        partition.log_mut().roll_if_due(now.wall)?;
-        let high_watermark = partition.offsets().high_watermark;
-        let leads = partition.leader().is_ok() && !partition.is_linked();
-        let log = partition.log_mut();
-        let retained = match leads {
-            true if self.peers.clock_check.is_trusted(now) => {
-                log.retention(now.wall, high_watermark)?
-            }
-            true => log.retention_by_size(high_watermark)?,
-            false => log.delete_before_start(high_watermark)?,
-        };
-        partition.settle();
-        self.metrics.totals.segments_deleted.add(retained.segments as u64);
-        if retained.segments > 0 {
-            let (segments, bytes, start) =
-                (retained.segments, retained.bytes, retained.start_offset.get());
-            info!(partition = %hosted.id, segments, bytes, start, "deleted old segments");
-        }
-        Ok(retained.removal)
     }
 }
 
@@ -155,9 +105,9 @@ async fn blocking(broker: &Arc<Broker>, work: impl FnOnce(&Broker) + Send + 'sta
 }
 
 /// Runs until the broker is dropped or the task is aborted.
-pub(crate) async fn run(broker: Arc<Broker>) {
+pub(crate) async fn run(broker: Arc<Broker>, cleaner: Arc<Cleaner>) {
     let log_dirs =
-        (0..broker.partitions.disk_space.len()).map(|log_dir| maintain(&broker, log_dir));
+        (0..broker.partitions.disk_space.len()).map(|log_dir| maintain(&broker, &cleaner, log_dir));
     tokio::join!(sync_noted(&broker), join_all(log_dirs));
 }
 
@@ -169,7 +119,50 @@ async fn sync_noted(broker: &Broker) {
     }
 }
 
-async fn maintain(broker: &Arc<Broker>, log_dir: usize) {
+/// Checks the free space, and frees as much as possible if a disk is full. `is_wanted` requests retention in any case.
+async fn manage_space(
+    broker: &Arc<Broker>,
+    cleaner: &Arc<Cleaner>,
+    log_dir: usize,
+    is_wanted: bool,
+) {
+    let Broker { partitions, platform, .. } = &**broker;
+    let check = || {
+        partitions.disk_space.check_free_space(log_dir, &platform.disk, partitions.free_bytes_min())
+    };
+    let mut has_changed = partitions.monitor.write(log_dir, check);
+    let is_full = !partitions.disk_space.has_space(log_dir);
+    if has_changed && is_full {
+        blocking(broker, move |broker| broker.give_back_space(log_dir)).await;
+    }
+    let is_scarce = is_full || broker.image().brokers().active().any(|other| other.read_only);
+    if is_scarce || is_wanted {
+        let cleaner = Arc::clone(cleaner);
+        let free = move |broker: &Broker| {
+            broker.delete_old_segments(log_dir);
+            for hosted in
+                broker.partitions.registry.partitions_in(log_dir).iter().filter(|_| is_full)
+            {
+                broker.reclaim(hosted, &cleaner);
+            }
+        };
+        blocking(broker, free).await;
+    }
+    let due = partitions.removals.due(log_dir, platform.clock.instant(), is_scarce);
+    if !due.is_empty() {
+        blocking(broker, |_| Broker::remove_files(due)).await;
+    }
+    has_changed |= is_full && partitions.monitor.write(log_dir, check);
+    if has_changed {
+        partitions.conditions_changed.notify_one();
+    }
+}
+
+async fn maintain(broker: &Arc<Broker>, cleaner: &Arc<Cleaner>, log_dir: usize) {
+    let (wanted, mut seen) = (broker.partitions.retention_wanted.subscribe(), 0);
+    let high_watermarks = broker.config().replication.high_watermark_checkpoint_interval_ms;
+    let high_watermarks = Duration::from_millis(high_watermarks.max(1).unsigned_abs());
+    let mut high_watermarks = tokio::time::interval(high_watermarks);
     let retention = broker.config().log.retention_check_interval;
     let mut space = tokio::time::interval(SPACE_CHECK);
     let mut retention =
@@ -182,13 +175,15 @@ async fn maintain(broker: &Arc<Broker>, log_dir: usize) {
     loop {
         tokio::select! {
             biased;
-            _ = space.tick() => if broker.partitions.disk_space.check_free_space(log_dir, &broker.platform.disk, broker.partitions.free_bytes_min()) {
-                blocking(broker, move |broker| broker.give_back_space(log_dir)).await;
-            },
+            _ = space.tick() => {
+                let count = *wanted.borrow();
+                manage_space(broker, cleaner, log_dir, std::mem::replace(&mut seen, count) != count).await;
+                space.reset();
+            }
             // Everything that waits for the disk runs on threads that may block.
             _ = retention.tick() => {
                 blocking(broker, move |broker| {
-                    broker.remove_old_segments(log_dir);
+                    broker.delete_old_segments(log_dir);
                     broker.measure_logs(log_dir);
                 }).await;
             }
@@ -200,6 +195,12 @@ async fn maintain(broker: &Arc<Broker>, log_dir: usize) {
                 broker.sync_remaining(log_dir);
                 broker.write_checkpoints_in(log_dir);
             }).await,
+            _ = high_watermarks.tick(), if broker.image().brokers().len() > 1 => {
+                blocking(broker, move |broker| {
+                    broker.checkpoint(log_dir, true);
+                }).await;
+                high_watermarks.reset();
+            }
             _ = generation.tick(), if broker.partitions.disk_space.len() > 1 => {
                 blocking(broker, move |broker| broker.partitions.logs.next_generation(log_dir)).await;
             }

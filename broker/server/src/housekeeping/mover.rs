@@ -4,11 +4,10 @@
 //! explains the design.
 
 use std::io;
-use std::sync::{Arc, MutexGuard};
+use std::sync::Arc;
 use std::task::Waker;
 use std::time::Duration;
 
-use engine::partition::Following;
 use protocol::ErrorCode;
 use storage::dir::Folder;
 use storage::disk::AnyDisk;
@@ -18,7 +17,7 @@ use tracing::{error, info, warn};
 
 use super::cleaner::Cleaner;
 use crate::node::Broker;
-use crate::node::partitions::hosted::Partition;
+use crate::node::partitions::hosted::{Partition, PartitionGuard};
 use crate::node::partitions::moves::{PendingMove, Progress};
 use crate::node::throttle::Backlog;
 
@@ -100,7 +99,8 @@ fn rate(broker: &Broker) -> Option<u64> {
 /// Cancels a move after an error.
 fn give_up(broker: &Broker, pending: &PendingMove, error: &io::Error) {
     let (partitions, hosted) = (&broker.partitions, &pending.hosted);
-    let has_failed = hosted.lock().map(|held| held.is_in_service() && held.log().is_failed());
+    let has_failed =
+        hosted.lock_blocking().map(|held| held.is_in_service() && held.log().is_failed());
     if has_failed == Ok(true) {
         partitions.fail_log_dir(hosted.log_dir(), "sync", error);
     }
@@ -234,13 +234,9 @@ impl Job {
         relocated.map(|()| original)
     }
 
-    /// Tells the leader about the records that the switch has synced, as a flusher would.
+    /// Passes a follower to the fetcher of its new dir, which tells the leader about the records that the switch has synced.
     fn report_sync(&self) {
-        let hosted = &self.pending.hosted;
-        let following = hosted.lock().ok().and_then(|partition| partition.following());
-        if let Some(Following { leader, .. }) = following {
-            self.broker.replication.following.has_synced(leader, hosted);
-        }
+        self.broker.replication.following.refresh(&self.pending.hosted);
     }
 
     /// Removes the original after a switch.
@@ -259,9 +255,9 @@ impl Job {
 }
 
 /// Locks the partition, or returns the reason why its move cannot continue.
-fn lock<'a>(broker: &Broker, pending: &'a PendingMove) -> io::Result<MutexGuard<'a, Partition>> {
+fn lock<'a>(broker: &Broker, pending: &'a PendingMove) -> io::Result<PartitionGuard<'a>> {
     let (partitions, hosted) = (&broker.partitions, &pending.hosted);
-    let partition = hosted.lock().map_err(io::Error::other)?;
+    let partition = hosted.lock_blocking().map_err(io::Error::other)?;
     if partition.log().is_failed() {
         return Err(io::Error::other("the log has failed or is closed"));
     }

@@ -1,20 +1,28 @@
-//! The scrubber: reads every full segment from time to time, and replaces damaged ones with copies from another replica.
+//! The scrubber: reads every segment from time to time, and at once if a fetch has found it suspicious.
 //!
 //! An old segment may not be read for months. Without the scrubber, its replicas could become corrupt one by one, and nobody
 //! would notice until the last one is needed.
+//!
+//! A sealed segment with a bad batch is replaced with a copy from another replica. After any other damage, the replica is in
+//! [doubt](Doubt): it gives up its role, and copies its log again from that segment on.
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use storage::disk::AnyDisk;
-use storage::log::{Damage, SealedSegment};
+use engine::controller::Condition;
+use engine::partition::Doubt;
+use protocol::ids::Offset;
+use storage::disk::{AnyDisk, has_run_out};
+use storage::log::{Damage, SegmentSnapshot};
 use tokio::time::{Instant, sleep};
 use tracing::{error, info, warn};
 
 use super::cleaner::Cleaner;
 use crate::node::Broker;
 use crate::node::partitions::hosted::HostedPartition;
-use crate::replication;
+use crate::node::partitions::read_checks::Scrutiny;
+use crate::replication::{self, RepairError};
 
 /// The delay of the first round after a start, unless the configured interval is shorter.
 const FIRST: Duration = Duration::from_secs(600);
@@ -24,6 +32,8 @@ const CONFIG_CHECK: Duration = Duration::from_secs(60);
 
 /// The number of bytes that are read at once.
 const CHUNK_BYTES: u64 = 1 << 20;
+/// The pause after suspicious reads were examined.
+const PAUSE: Duration = Duration::from_secs(1);
 
 /// The task that finds damaged segments, and replaces them with another replica's copies.
 #[derive(Debug)]
@@ -35,6 +45,21 @@ struct Scrubber {
 /// Runs until it is aborted.
 pub(crate) async fn run(broker: Arc<Broker>, cleaner: Arc<Cleaner>) {
     let scrubber = Scrubber { broker, cleaner };
+    tokio::join!(scrub_regularly(&scrubber), scrub_suspects(&scrubber));
+}
+
+async fn scrub_suspects(scrubber: &Scrubber) {
+    loop {
+        for (hosted, offset) in scrubber.broker.partitions.read_checks.next().await {
+            let is_beyond_repair = scrubber.scrub(&hosted, Some(offset)).await;
+            *hosted.scrutiny.lock() =
+                if is_beyond_repair { Scrutiny::Off } else { Scrutiny::Sample };
+        }
+        sleep(PAUSE).await;
+    }
+}
+
+async fn scrub_regularly(scrubber: &Scrubber) {
     let mut next = Instant::now() + FIRST.min(scrubber.interval());
     loop {
         let interval = scrubber.interval();
@@ -46,7 +71,9 @@ pub(crate) async fn run(broker: Arc<Broker>, cleaner: Arc<Cleaner>) {
             continue;
         }
         next = Instant::now() + interval;
-        scrubber.round().await;
+        for hosted in scrubber.broker.partitions.registry.partitions() {
+            scrubber.scrub(&hosted, None).await;
+        }
     }
 }
 
@@ -55,22 +82,53 @@ impl Scrubber {
         self.broker.config().log.verify_interval
     }
 
-    async fn round(&self) {
-        for hosted in self.broker.partitions.registry.partitions() {
-            let Some((segments, truncations)) = segments(&hosted) else { continue };
-            for segment in segments {
-                match self.inspect(&segment).await {
-                    Err(damage) if !damage.is_gone() => {
-                        self.repair(&hosted, &segment, truncations, &damage).await;
+    /// Checks all segments of a partition, or the one with a suspicious offset. Returns whether a flaw remains for good.
+    async fn scrub(&self, hosted: &Arc<HostedPartition>, suspect: Option<Offset>) -> bool {
+        let Some((mut segments, truncations)) = self.segments(hosted) else { return false };
+        segments.retain(|one| suspect.is_none_or(|at| (one.base()..one.end()).contains(&at)));
+        let mut is_flawed = false;
+        for segment in segments {
+            let damage = match self.inspect(&segment, suspect.is_none()).await {
+                Ok(None) => continue,
+                Ok(Some(gap)) => match replication::has_records(&self.broker, hosted, &gap).await {
+                    Ok(true) => Damage::Missing(gap.start),
+                    Ok(false) | Err(RepairError::NoOtherReplica) => {
+                        let (partition, from, to) = (&hosted.id, gap.start.get(), gap.end.get());
+                        warn!(%partition, from, to, "no in-sync replica has these offsets; unless the topic was compacted once, their records are lost");
+                        is_flawed = true;
+                        continue;
                     }
-                    Ok(()) | Err(_) => {}
-                }
+                    Err(_) => continue,
+                },
+                Err(Damage::Unreadable(error)) if has_run_out(&error) => continue,
+                Err(damage) => damage,
+            };
+            if self.segments(hosted).is_none_or(|(_, now)| now != truncations) {
+                return false;
+            }
+            if !segment.is_retired() {
+                is_flawed |= !self.repair(hosted, &segment, truncations, &damage).await;
             }
         }
+        is_flawed
     }
 
-    /// Reads a segment, no faster than `log.verify.io.max.bytes.per.second`.
-    async fn inspect(&self, segment: &SealedSegment<AnyDisk>) -> Result<(), Damage> {
+    /// Returns the segments of a replica that serves, and the number of truncations of its log.
+    fn segments(&self, hosted: &HostedPartition) -> Option<(Vec<SegmentSnapshot<AnyDisk>>, u64)> {
+        let works = self.broker.partitions.dir_condition(hosted.log_dir()) != Condition::Failed;
+        let partition = hosted.lock_briefly().ok().filter(|it| works && it.is_in_service())?;
+        let log = Some(partition.log()).filter(|log| log.suspect_from().is_none())?;
+        let used =
+            log.segment_snapshots().filter(|one| one.end() > one.base().max(log.start_offset()));
+        Some((used.collect(), log.truncations()))
+    }
+
+    /// Reads a segment, and returns its first gap. A throttled read keeps to `log.verify.io.max.bytes.per.second`.
+    async fn inspect(
+        &self,
+        segment: &SegmentSnapshot<AnyDisk>,
+        is_throttled: bool,
+    ) -> Result<Option<Range<Offset>>, Damage> {
         let begun = segment.clone();
         let failed = |error| Damage::Unreadable(std::io::Error::other(error));
         let work = self.broker.blocking(move |_| begun.inspect());
@@ -82,48 +140,73 @@ impl Scrubber {
             };
             let (read, outcome) = self.broker.blocking(read).await.map_err(failed)?;
             if !outcome? {
-                return Ok(());
+                return Ok(read.gap());
             }
             inspection = read;
-            let rate = self.broker.config().log.verify_io_max_bytes_per_second.max(1);
-            sleep(Duration::from_secs_f64(CHUNK_BYTES as f64 / rate as f64)).await;
+            if is_throttled {
+                let rate = self.broker.config().log.verify_io_max_bytes_per_second.max(1);
+                sleep(Duration::from_secs_f64(CHUNK_BYTES as f64 / rate as f64)).await;
+            }
         }
     }
 
+    /// Returns `false` if no other replica can help.
     async fn repair(
         &self,
         hosted: &Arc<HostedPartition>,
-        segment: &SealedSegment<AnyDisk>,
+        segment: &SegmentSnapshot<AnyDisk>,
         truncations: u64,
         damage: &Damage,
-    ) {
-        let (partition, base) = (&hosted.id, segment.base().get());
-        self.broker.metrics.totals.damaged_segments.increment();
+    ) -> bool {
+        let (broker, partition, base) = (&self.broker, &hosted.id, segment.base().get());
+        broker.metrics.totals.damaged_segments.increment();
         warn!(%partition, base, %damage, "found a damaged segment");
         let Some(_reserved) = self.cleaner.reserve(hosted) else {
-            return info!(%partition, base, "the log is being compacted or moved; the next round repairs it");
+            info!(%partition, base, "the log is being compacted or moved; the next round repairs it");
+            return true;
         };
-        match replication::repair(&self.broker, hosted, segment, truncations).await {
+        // Otherwise the segment's other files or the leader epochs may be affected too.
+        let is_confined = segment.is_sealed() && matches!(damage, Damage::Batch { .. });
+        if !is_confined && replication::has_source(broker, hosted) {
+            self.give_up(hosted, segment.base()).await;
+            return true;
+        }
+        match replication::repair(broker, hosted, segment, truncations).await {
             Ok(source) => {
-                self.broker.metrics.totals.repaired_segments.increment();
+                broker.metrics.totals.repaired_segments.increment();
                 info!(%partition, base, %source, "repaired a damaged segment from another replica");
+                true
             }
             Err(why) => {
-                self.broker.metrics.totals.failed_repairs.increment();
+                broker.metrics.totals.failed_repairs.increment();
                 error!(
                     %partition, base, %why,
                     "cannot repair a damaged segment: its records are lost here. `sapwood log verify` shows which; the next round tries again"
                 );
+                use protocol::ErrorCode::KafkaStorageError;
+                !matches!(
+                    why,
+                    RepairError::NoOtherReplica
+                        | RepairError::Mending(_)
+                        | RepairError::Refused(KafkaStorageError)
+                )
             }
         }
     }
-}
 
-/// Returns the full segments that every in-sync replica has, and the number of truncations of the log.
-fn segments(hosted: &HostedPartition) -> Option<(Vec<SealedSegment<AnyDisk>>, u64)> {
-    let partition = hosted.lock().ok().filter(|partition| partition.is_in_service())?;
-    let (log, visible) = (partition.log(), partition.offsets().high_watermark);
-    let mut segments = log.sealed_segments();
-    segments.retain(|segment| segment.end() <= visible.min(log.flushed_offset()));
-    Some((segments, log.truncations()))
+    /// Puts the replica in doubt from this offset on.
+    async fn give_up(&self, hosted: &Arc<HostedPartition>, from: Offset) {
+        let hosted = Arc::clone(hosted);
+        let mark = move |broker: &Arc<Broker>| {
+            let Ok(mut partition) = hosted.lock() else { return };
+            let from = from.max(partition.log().start_offset());
+            if let Err(error) = partition.log_mut().mark_suspect(from) {
+                warn!(partition = %hosted.id, %error, "cannot store the evidence of damage");
+            }
+            broker.partitions.set_doubt(&hosted, Some(Doubt::Damage));
+            drop(partition);
+            broker.replication.following.refresh(&hosted);
+        };
+        drop(self.broker.blocking(mark).await);
+    }
 }

@@ -52,7 +52,6 @@ impl ConfigRules for Rows {
         TopicRules {
             allows_unclean: config.unclean_leader_election_enable,
             min_insync_replicas: config.min_insync_replicas,
-            write_caching: config.write_caching,
         }
     }
 }

@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use engine::controller::{
-    ApiError, Heartbeat, HeartbeatReply, RegisterBroker, ReplicasFailed, SubmitError,
+    ApiError, Heartbeat, HeartbeatReply, RegisterBroker, ReplicaConditions, SubmitError,
 };
 use platform::watch;
 use protocol::ErrorCode;
@@ -41,7 +41,13 @@ pub(super) async fn run(
 ) {
     let probes = super::reachability::run(Arc::clone(&broker));
     let heartbeats = send_heartbeats(Arc::clone(&broker), registration, serves);
-    futures::future::join3(super::cordon::run(&broker), heartbeats, probes).await;
+    futures::future::join4(
+        report_conditions(&broker),
+        super::cordon::run(&broker),
+        heartbeats,
+        probes,
+    )
+    .await;
 }
 
 async fn send_heartbeats(
@@ -75,7 +81,6 @@ async fn send_heartbeats(
             broker.peers.isolation.note_alone(broker.platform.clock.instant());
         }
         logged.silence(broker.peers.is_unanswered());
-        give_up_unserved(&broker, interval).await;
         let pause = match answer {
             Ok(Ok(HeartbeatReply { fenced, .. })) if !fenced || !caught_up => interval,
             Ok(Err(refusal)) if refusal.code == ErrorCode::StaleBrokerEpoch => {
@@ -126,21 +131,28 @@ async fn beat(
 ) -> Result<Result<HeartbeatReply, ApiError>, SubmitError> {
     let (id, epoch, read_only) =
         (broker.node_id, broker.epoch(), !broker.partitions.takes_records());
-    let heartbeat =
-        Heartbeat { id, epoch, caught_up, want_fence: false, want_shut_down, read_only };
+    // A broker that no longer receives the metadata would ignore new leaders, topics and ISRs.
+    let want_fence =
+        broker.controller.stale_for() >= Some(broker.config().node.broker_session_timeout);
+    let heartbeat = Heartbeat { id, epoch, caught_up, want_fence, want_shut_down, read_only };
     broker.controller.submit_within(heartbeat, wait).await
 }
 
-/// Gives up the replicas on disks that have failed or are full, so that other brokers serve these partitions if they can.
-async fn give_up_unserved(broker: &Broker, wait: Duration) {
-    let partitions = broker.unserved_replicas();
-    if partitions.is_empty() {
-        return;
-    }
-    let request = ReplicasFailed { id: broker.node_id, epoch: broker.epoch(), partitions };
-    // If there is no response, the request is repeated after the next heartbeat.
-    if let Ok(Err(refusal)) = broker.controller.submit_within(request, wait).await {
-        warn!(%refusal, "the controller refused to replace the replicas on a failed or full disk");
+/// Reports the replicas that cannot serve, so that other brokers take over their partitions if they can.
+async fn report_conditions(broker: &Broker) {
+    let mut images = broker.controller.subscribe();
+    // True if the controller may still hold a report that names replicas.
+    let mut is_reported = false;
+    while is_reported || images.wait_for(|image| image.brokers().len() > 1).await.is_ok() {
+        let interval = broker.config().node.broker_heartbeat_interval;
+        let (id, epoch, partitions) = (broker.node_id, broker.epoch(), broker.replica_conditions());
+        let has_any = !partitions.is_empty();
+        if has_any || is_reported {
+            let report = ReplicaConditions { id, epoch, partitions };
+            let reply = broker.controller.submit_within(report, interval).await;
+            is_reported = has_any || !matches!(reply, Ok(Ok(())));
+        }
+        let _ = timeout(interval, broker.partitions.conditions_changed.notified()).await;
     }
 }
 

@@ -20,7 +20,6 @@ use super::heartbeats::register_again;
 use super::reconciler::Reconciler;
 use super::registration::AGAIN;
 use crate::node::Broker;
-use crate::node::partitions::hosted::HostedPartition;
 
 /// The maximum number of partitions that a log message names.
 const NAMED_MAX: usize = 5;
@@ -44,21 +43,6 @@ impl Reconciler {
             }
         }
         lost
-    }
-
-    /// Makes sure that a checkpoint lists a log before records are appended to it. Otherwise, a restart could
-    /// not tell a deleted directory from one that was never created. A single write lists all new logs of the log dir.
-    pub(super) fn list(&mut self, hosted: &HostedPartition) -> Result<(), String> {
-        let unlisted = self.unlisted.entry(hosted.log_dir()).or_default();
-        if unlisted.contains(&hosted.id) {
-            self.broker
-                .partitions
-                .logs
-                .list(hosted.log_dir(), &*unlisted)
-                .map_err(|error| error.to_string())?;
-            unlisted.clear();
-        }
-        Ok(())
     }
 
     fn has_lost(&self, id: &TopicPartition, topic: TopicId, index: PartitionIndex) -> bool {

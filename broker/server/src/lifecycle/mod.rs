@@ -7,8 +7,9 @@ mod bootstrap;
 mod certificates;
 pub mod config_rules;
 mod cordon;
-mod created;
+mod disk_tasks;
 mod error;
+mod folders;
 mod heartbeats;
 mod leaderships;
 pub mod listeners;
@@ -22,7 +23,6 @@ mod reachability;
 mod reconciler;
 mod reconfigure;
 pub mod registration;
-mod removed;
 
 pub use bootstrap::BootstrapMetadata;
 pub use certificates::{certificate_validity, load_checked};

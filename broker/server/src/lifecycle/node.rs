@@ -176,6 +176,8 @@ impl Node {
         if let Some(registration) = &registration {
             lost_replicas::report(broker, registration, reconciler.lost_replicas()).await?;
         }
+        replication::Comparer::new(broker).resolve_alone().await;
+        housekeeping::disk_probe::start_watchdog(broker)?;
         let reconciler = reconciler.catch_up().await.map_err(failed)?;
         let cleaner = Arc::new(Cleaner::new(Arc::clone(broker)));
         let serves = watch::Sender::new(false);
@@ -186,7 +188,7 @@ impl Node {
             tokio::spawn(crate::link::run(Arc::clone(broker))),
             vital.run("the upkeep of links", crate::link::upkeep::run(Arc::clone(broker))),
             tokio::spawn(cleaner::run(Arc::clone(&cleaner))),
-            tokio::spawn(housekeeping::run(Arc::clone(broker))),
+            tokio::spawn(housekeeping::run(Arc::clone(broker), Arc::clone(&cleaner))),
             tokio::spawn(housekeeping::clock::run(Arc::clone(broker))),
             tokio::spawn(housekeeping::audit::run(Arc::clone(broker))),
             tokio::spawn(housekeeping::disk_probe::run(Arc::clone(broker))),
@@ -256,7 +258,7 @@ impl Node {
         }
         let broker = self.broker;
         // A reconciler pass in progress outlives its aborted task. Wait for it, because it may load another coordinator.
-        let _ = broker.blocking(|broker| *broker.partitions.may_change.lock() = false).await;
+        let _ = broker.blocking(|broker| *broker.partitions.may_change.write() = false).await;
         broker.coordinators.groups.unload_all();
         broker.coordinators.transactions.unload_all();
         broker.partitions.flush_queue.close();

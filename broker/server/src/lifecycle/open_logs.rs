@@ -4,15 +4,17 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use engine::metadata::Image;
+use engine::partition::Doubt;
 use engine::reconcile::{LocalPartition, Origin, Role};
 use protocol::ids::{LeaderEpoch, TopicId};
+use storage::dir::Retire;
 use storage::disk::AnyDisk;
 use storage::log::Log;
 use tracing::error;
 
 use super::reconciler::Reconciler;
 use crate::node::Broker;
-use crate::node::partitions::hosted::{HostedPartition, Partition};
+use crate::node::partitions::hosted::Partition;
 use crate::node::partitions::logs::FoundLog;
 use crate::node::partitions::topic::log_config;
 
@@ -40,7 +42,15 @@ fn open_one(broker: &Broker, image: &Image, found: &FoundLog) -> Opened {
     let config = log_config(&broker.resolve_topic(image, &partition.topic), partition);
     let is_logged = broker.partitions.logs.is_unopened(partition);
     let log = match broker.partitions.logs.open_found(found, config, broker.platform.clock.wall()) {
-        Ok(log) => Some(log),
+        Ok(mut log) => {
+            // No checksum covers a batch's epoch. The batch is its own evidence, so this need not be durable.
+            let known = image.partition(&partition.topic, partition.partition);
+            let is_future = |epoch| known.is_some_and(|known| epoch > known.leader_epoch);
+            if let Some(last) = log.epochs().latest().filter(|last| is_future(last.epoch)) {
+                drop(log.mark_suspect(last.start_offset));
+            }
+            Some(log)
+        }
         Err(error) => {
             if !is_logged {
                 let log_dir = broker.partitions.logs.dir(found.log_dir).path().display();
@@ -70,29 +80,59 @@ impl Reconciler {
             topic.partitions.entry(partition.partition).or_insert(local);
             let Some(log) = log else { continue };
             if !self.broker.partitions.logs.lists(log_dir, &partition) {
-                self.unlisted.entry(log_dir).or_default().insert(partition.clone());
+                self.folders.unlisted.insert(partition.clone());
             }
             let config = self.broker.resolve_topic(image, &partition.topic);
-            let metrics = self.broker.metrics.topics.of(&partition.topic);
+            let was_closed = self.broker.partitions.logs.dir(log_dir).last_shutdown().is_clean();
+            let doubt = match log.suspect_from() {
+                Some(_) => Some(Doubt::Damage),
+                None if was_closed => None,
+                None if log.config().write_caching => Some(Doubt::Unsynced),
+                None => Some(Doubt::Crash),
+            };
             let opened = Partition::new(partition, topic_id, log);
             let opened = opened.with_high_watermark(high_watermark);
-            hosted.push((HostedPartition::new(opened, log_dir, metrics), config));
+            let opened = self.broker.partitions.host(opened, log_dir);
+            self.broker.partitions.set_doubt(&opened, doubt);
+            hosted.push((opened, config));
         }
         // A checkpoint must always see a log as either hosted or unopened. For an unopened log, it keeps the previous offsets.
         let dirs: BTreeSet<usize> = hosted.iter().map(|(hosted, _)| hosted.log_dir()).collect();
         let _guards: Vec<_> =
             dirs.into_iter().map(|dir| self.broker.partitions.logs.lock_checkpoints(dir)).collect();
         self.broker.partitions.registry.add(&hosted);
+        self.broker.partitions.doubt_began.notify_one();
         hosted
             .iter()
             .for_each(|(hosted, _)| self.broker.partitions.logs.forget_unopened(&hosted.id));
     }
 
+    /// Sets aside the damaged logs on which their partitions no longer depend. The next plan creates them anew.
+    fn replace_damaged(&mut self, image: &Image) {
+        let me = self.broker.node_id;
+        for id in self.broker.partitions.logs.unopened() {
+            let is_spare = image.partition(&id.topic, id.partition).is_some_and(|known| {
+                known.leader.is_some() && !known.isr.contains(&me) && !known.eligible.contains(&me)
+            });
+            if is_spare
+                && self.broker.partitions.logs.is_damaged(&id)
+                && !self.folders.busy.contains(&id)
+            {
+                self.remove(&id, TopicId::ZERO, Retire::Stray);
+            }
+        }
+    }
+
     /// Retries the logs that could not be opened. A retry delays the creation of new topics, so the pause before the
     /// next retry is proportional to the duration of this one.
     pub(super) fn open_again(&mut self, image: &Image) {
-        let (began, found) =
-            (self.broker.platform.clock.instant(), self.broker.partitions.logs.to_open_again());
+        self.replace_damaged(image);
+        let partitions = &self.broker.partitions;
+        let (began, mut found) =
+            (self.broker.platform.clock.instant(), partitions.logs.to_open_again());
+        found.retain(|it| {
+            partitions.is_responsive(it.log_dir) && !self.folders.busy.contains(&it.partition)
+        });
         if found.is_empty() || began < self.open_again_at {
             return;
         }

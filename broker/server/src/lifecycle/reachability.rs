@@ -1,6 +1,6 @@
 //! Checks that this broker can connect to the other brokers, and reports the unreachable ones to the controller.
 //!
-//! Each broker is probed once per broker epoch, and again after any connection attempt has failed. A healthy cluster sends nothing.
+//! Each broker is probed once per heartbeat interval, and reported after half a session timeout without a response.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,7 +19,7 @@ pub(super) async fn run(broker: Arc<Broker>) {
     while images.wait_for(|image| image.brokers().len() > 1).await.is_ok() {
         let interval = broker.config().node.broker_heartbeat_interval;
         sleep(interval).await;
-        let image = broker.image();
+        let (image, began) = (broker.image(), broker.platform.clock.instant());
         let others = image.brokers().active().filter(|other| other.id != id);
         let others: Vec<_> = others.map(|other| (other.id, other.epoch)).collect();
         let errors =
@@ -28,9 +28,9 @@ pub(super) async fn run(broker: Arc<Broker>) {
         let mut brokers = Vec::new();
         for (other, error) in others.into_iter().zip(errors) {
             let Some(error) = error else { continue };
-            let since = before.get(&other).copied().unwrap_or(now);
+            let since = before.get(&other).copied().unwrap_or(began);
             failing_since.insert(other, since);
-            if now >= since.after(broker.config().node.broker_session_timeout) {
+            if now >= since.after(broker.config().node.broker_session_timeout / 2) {
                 brokers.push(other);
                 if !reported.contains(&other) {
                     warn!(broker = %other.0, %error, "cannot connect to a running broker; check its advertised.listeners");

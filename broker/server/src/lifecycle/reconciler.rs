@@ -1,19 +1,17 @@
 //! The reconciler: brings this broker into the state that the metadata requires.
 //!
-//! It waits for a new image, asks `reconcile` for the necessary actions, and performs them one after the other, on a thread
-//! that may wait for the disk. A failure is logged and retried by the next pass. Partitions on a hung disk are left
+//! It waits for a new image, asks `reconcile` for the necessary actions, and performs them one after the other. Actions that need a
+//! disk [run in the background](super::folders). A failure is logged and retried by a later pass. Partitions on a hung disk are left
 //! for later too, and do not delay the others. Only the reconciler adds partitions to the registry and removes them.
 
-use std::collections::{BTreeMap, BTreeSet, HashSet};
-use std::sync::{Arc, MutexGuard};
+use std::collections::HashSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 use engine::machine::Instant;
-use engine::metadata::{Diff, Image};
+use engine::metadata::{Diff, Image, TopicDiff};
 use engine::partition::Leadership;
-use engine::reconcile::{
-    self, Action, CoordinatorKind, Local, LocalPartition, LocalTopic, Origin, Role,
-};
+use engine::reconcile::{self, Action, CoordinatorKind, Local, Origin, Role};
 use platform::pass_on;
 use protocol::ErrorCode;
 use protocol::ids::{PartitionIndex, TopicId, TopicPartition};
@@ -21,16 +19,11 @@ use storage::dir::Retire;
 use tokio::task::JoinError;
 use tracing::error;
 
-use super::created::Created;
+use super::disk_tasks::{DiskTask, Finished};
+use super::folders::Folders;
 use super::leaderships;
 use crate::node::Broker;
-use crate::node::partitions::disk_space::WriteMode;
-use crate::node::partitions::hosted::{HostedPartition, Partition};
-use crate::node::partitions::topic::log_config;
-
-/// The maximum wait for a partition's lock, which is normally held only for a memory copy. A longer wait means that the
-/// lock is held by an append to a hung disk.
-const LOCK_TIMEOUT: Duration = Duration::from_secs(1);
+use crate::node::partitions::hosted::{HostedPartition, PartitionGuard};
 
 /// The delay after a failure before everything is checked again.
 const RETRY: Duration = Duration::from_secs(5);
@@ -39,16 +32,21 @@ const RETRY: Duration = Duration::from_secs(5);
 pub(super) struct Reconciler {
     pub(super) broker: Arc<Broker>,
     pub(super) local: Local,
-    /// The image that `local` reflects, apart from actions that have failed.
+    /// The image that `local` reflects, apart from actions that have failed or wait.
     image: Arc<Image>,
     /// The failures of the last pass. Each is logged once, however often it is retried.
     failures: HashSet<String>,
-    /// The log dirs in which locking a partition has timed out during this pass.
-    pub(super) hanging: HashSet<usize>,
-    /// The logs in each log dir that its checkpoints may not [list](Self::list) yet.
-    pub(super) unlisted: BTreeMap<usize, BTreeSet<TopicPartition>>,
+    pub(super) folders: Folders,
     /// The earliest time at which to retry the logs that could not be opened.
     pub(super) open_again_at: Instant,
+}
+
+/// The reason for a pass.
+enum Cause {
+    /// The metadata has changed, or these tasks have ended.
+    Progress(Vec<Finished>),
+    /// Everything must be checked.
+    Review,
 }
 
 impl Reconciler {
@@ -60,8 +58,7 @@ impl Reconciler {
             local: Local::default(),
             image: Arc::default(),
             failures: HashSet::new(),
-            hanging: HashSet::new(),
-            unlisted: BTreeMap::new(),
+            folders: Folders::default(),
             open_again_at: Instant::default(),
         };
         reconciler.open_logs(&reconciler.broker.image(), &found.logs);
@@ -72,101 +69,100 @@ impl Reconciler {
     }
 
     /// Performs all actions needed to match the current image.
-    pub(super) async fn catch_up(self) -> Result<Self, JoinError> {
-        let image = self.broker.image();
-        let actions = reconcile::plan(self.broker.node_id, &self.local, &image);
-        self.carry_out(image, actions).await
+    pub(super) async fn catch_up(mut self) -> Result<Self, JoinError> {
+        self.image = self.broker.image();
+        self = self.pass(Cause::Review).await?;
+        while let Some(finished) = self.folders.running.join_next().await {
+            self = self.pass(Cause::Progress(finished?)).await?;
+        }
+        Ok(self)
     }
 
     /// Applies each new metadata image until the broker stops.
-    pub(super) async fn run(mut self) {
-        let mut images = self.broker.controller.subscribe();
-        loop {
-            match tokio::time::timeout(RETRY, images.changed()).await {
-                Ok(Err(_)) => return,
-                Err(_) if self.failures.is_empty() => continue,
-                Ok(Ok(())) | Err(_) => {}
-            }
-            let image = Arc::clone(&images.borrow_and_update());
-            match self.follow(image).await {
-                Ok(this) => self = this,
-                Err(failure) => return pass_on(failure),
-            }
+    pub(super) async fn run(self) {
+        if let Err(failure) = self.follow_images().await {
+            pass_on(failure);
         }
     }
 
-    /// Brings the broker in line with the image.
-    async fn follow(mut self, image: Arc<Image>) -> Result<Self, JoinError> {
-        if !self.broker.partitions.logs.to_open_again().is_empty() {
-            let (broker, image) = (Arc::clone(&self.broker), Arc::clone(&image));
-            let open_again = move |_: &Arc<Broker>| {
-                self.open_again(&image);
-                self
-            };
-            self = broker.blocking(open_again).await?;
-        }
-        let me = self.broker.node_id;
-        let diff = Diff::between(&self.image, &image);
-        leaderships::count(me, &self.image, &image, &diff, &self.broker.metrics);
-        let now = self.broker.platform.clock.instant();
-        self.broker.peers.recently_failed.follow(&diff.brokers, &self.image, &image, now);
-        self.broker.coordinators.groups.forget_topics(diff.removed().cloned().collect());
-        let actions = if self.failures.is_empty() {
-            reconcile::plan_changed(me, &self.local, &image, &diff)
-        } else {
-            reconcile::plan(me, &self.local, &image)
-        };
-        let this = self.carry_out(image, actions).await?;
-        if !diff.brokers.is_empty() {
-            this.broker
-                .replication
-                .candidates
-                .note_all(this.broker.partitions.registry.partitions());
-        }
-        Ok(this)
-    }
-
-    /// Performs the planned actions, on a thread that may wait for the disk. Does nothing once the broker stops.
-    async fn carry_out(
-        mut self,
-        image: Arc<Image>,
-        actions: Vec<Action>,
-    ) -> Result<Self, JoinError> {
-        self.retire_all(&actions).await;
+    async fn follow_images(mut self) -> Result<(), JoinError> {
         let broker = Arc::clone(&self.broker);
+        let (mut images, mut retry) = (broker.controller.subscribe(), tokio::time::interval(RETRY));
+        loop {
+            let had_failures = !self.failures.is_empty() || !self.folders.failed.is_empty();
+            let cause = tokio::select! {
+                biased;
+                _ = retry.tick(), if had_failures => Cause::Review,
+                Some(finished) = self.folders.running.join_next() => Cause::Progress(finished?),
+                () = broker.partitions.doubt_ended.notified() => Cause::Review,
+                changed = images.changed() => match changed {
+                    Ok(()) => Cause::Progress(Vec::new()),
+                    Err(_) => return Ok(()),
+                },
+            };
+            let restarts_timer = !had_failures || matches!(cause, Cause::Review);
+            self = self.pass(cause).await?;
+            if restarts_timer {
+                retry.reset();
+            }
+        }
+    }
+
+    /// Brings the broker in line with the current image, on a thread that may block. Does nothing once the broker stops.
+    async fn pass(mut self, cause: Cause) -> Result<Self, JoinError> {
+        let (broker, image) = (Arc::clone(&self.broker), self.broker.image());
+        let diff = Diff::between(&self.image, &image);
+        leaderships::count(broker.node_id, &self.image, &image, &diff, &broker.metrics);
+        let now = broker.platform.clock.instant();
+        broker.peers.recently_failed.follow(&diff.brokers, &self.image, &image, now);
+        broker.coordinators.groups.forget_topics(diff.removed().cloned().collect());
+        let have_brokers_changed = !diff.brokers.is_empty();
         let work = move |broker: &Arc<Broker>| {
-            let may_change = broker.partitions.may_change.lock();
+            let may_change = broker.partitions.may_change.read();
             if *may_change {
+                let actions = self.plan(&image, diff, cause);
                 self.perform(&image, actions);
                 self.image = image;
             }
             self
         };
-        broker.blocking(work).await
+        let mut this = broker.blocking(work).await?;
+        this.start_tasks();
+        if have_brokers_changed {
+            broker.replication.candidates.note_all(broker.partitions.registry.partitions());
+        }
+        Ok(this)
     }
 
-    /// Takes the partitions that are to be removed out of service, and waits until no flusher is using their directories.
-    async fn retire_all(&self, actions: &[Action]) {
-        for action in actions {
-            if let Action::Delete { partition, topic_id } | Action::SetAside { partition, topic_id } =
-                action
-                && let Some(hosted) = self.hosted_of(partition, *topic_id)
-            {
-                hosted.retire().await;
+    fn plan(&mut self, image: &Image, mut diff: Diff, cause: Cause) -> Vec<Action> {
+        let is_review = matches!(cause, Cause::Review) || !self.failures.is_empty();
+        match cause {
+            Cause::Review => self.retry_tasks(),
+            Cause::Progress(finished) => {
+                diff.topics.extend(finished.iter().map(|Finished { id, .. }| TopicDiff::Changed {
+                    name: id.topic.clone(),
+                    id: TopicId::ZERO,
+                    partitions: vec![id.partition],
+                }));
+                self.finish_tasks(image, finished);
             }
+        }
+        if !self.failures.is_empty() {
+            self.open_again(image);
+        }
+        match is_review {
+            true => reconcile::plan(self.broker.node_id, &self.local, image),
+            false => reconcile::plan_changed(self.broker.node_id, &self.local, image, &diff),
         }
     }
 
     fn perform(&mut self, image: &Image, actions: Vec<Action>) {
         let logged = std::mem::take(&mut self.failures);
-        self.hanging.clear();
-        let mut created = Created::beside(&self.broker);
         for action in actions {
-            // Add all new partitions to the registry at once, before any other action uses them.
-            if !matches!(action, Action::Create { .. }) {
-                created.publish(&self.broker.partitions.registry);
+            if action.partition().is_some_and(|id| self.folders.busy.contains(&id)) {
+                continue;
             }
-            if let Err(why) = self.perform_one(image, &action, &mut created) {
+            if let Err(why) = self.perform_one(image, &action) {
                 let failure = format!("{action:?}: {why}");
                 if !logged.contains(&failure) {
                     error!(?action, %why, "cannot apply a metadata change; retrying every few seconds");
@@ -174,41 +170,33 @@ impl Reconciler {
                 self.failures.insert(failure);
             }
         }
-        created.publish(&self.broker.partitions.registry);
+        self.broker.partitions.registry.remove(&std::mem::take(&mut self.folders.retired));
         self.broker.partitions.registry_changed.send_modify(|count| *count += 1);
     }
 
-    fn perform_one(
-        &mut self,
-        image: &Image,
-        action: &Action,
-        created: &mut Created,
-    ) -> Result<(), String> {
+    fn perform_one(&mut self, image: &Image, action: &Action) -> Result<(), String> {
         match action {
             Action::UnloadCoordinator { kind, partition } => {
                 self.unload_coordinator(*kind, *partition)
             }
             Action::Delete { partition, topic_id } => {
-                self.remove(partition, *topic_id, Retire::Delete)?
+                self.remove(partition, *topic_id, Retire::Delete)
             }
             Action::SetAside { partition, topic_id } => {
-                self.remove(partition, *topic_id, Retire::Stray)?
+                self.remove(partition, *topic_id, Retire::Stray)
             }
             Action::ConfigureBroker { all, own } => self.configure_broker(all, own)?,
             Action::Configure { topic, values } => self.configure_topic(topic, values)?,
-            Action::Create { partition, topic_id } => {
-                self.create(image, partition, *topic_id, created)?
-            }
+            Action::Create { partition, topic_id } => self.create(image, partition, *topic_id),
             Action::Suspend { partition, epoch } => {
                 let hosted = self.hosted(partition)?;
                 self.broker.replication.following.forget(&hosted);
-                self.lock(&hosted)?.go_offline(ErrorCode::LeaderNotAvailable);
+                lock(&hosted)?.go_offline(ErrorCode::LeaderNotAvailable);
                 self.note_role(partition, Role::Idle { epoch: *epoch });
             }
             Action::Follow { partition, leader, epoch } => {
-                let hosted = self.hosted(partition)?;
-                self.list(&hosted)?;
-                self.lock(&hosted)?.follow(*leader, *epoch);
+                let Some(hosted) = self.ready(partition)? else { return Ok(()) };
+                lock(&hosted)?.follow(*leader, *epoch);
                 self.broker.replication.following.follow(*leader, &hosted);
                 self.note_role(partition, Role::Follower { leader: *leader, epoch: *epoch });
             }
@@ -220,39 +208,18 @@ impl Reconciler {
         Ok(())
     }
 
-    fn create(
-        &mut self,
-        image: &Image,
-        id: &TopicPartition,
-        topic_id: TopicId,
-        created: &mut Created,
-    ) -> Result<(), String> {
-        let config = self.broker.resolve_topic(image, &id.topic);
-        let now = self.broker.platform.clock.wall();
-        let logs = &self.broker.partitions.logs;
-        // Prefer the dirs that accept records, and then those that are not cordoned. Among these, choose the requested dir, or else
-        // the one with the fewest partitions. A cordon is no reason to fail, because the replica is already assigned to this broker.
-        let requested = self.broker.partitions.moves.take_preference(id);
-        let load = |dir| if requested == Some(dir) { 0 } else { 1 + created.in_dir(dir) };
-        let write_modes = self.broker.partitions.write_modes();
-        let own = self.broker.config();
-        let rank =
-            |dir: usize| (write_modes[dir] != WriteMode::All, own.is_cordoned(dir), load(dir));
-        let made = logs.create(id, topic_id, log_config(&config, id), now, rank);
-        let (log_dir, log) = made.map_err(|error| error.to_string())?;
-        self.unlisted.entry(log_dir).or_default().insert(id.clone());
-        let topic = self.local.topics.entry(id.topic.clone()).or_insert_with(|| LocalTopic {
-            config: image.configs().of_topic(&id.topic).cloned().unwrap_or_default(),
-            ..LocalTopic::default()
-        });
-        let role = Role::Idle { epoch: protocol::ids::LeaderEpoch::NONE };
-        topic
-            .partitions
-            .insert(id.partition, LocalPartition { topic_id, role, origin: Origin::Assigned });
-        let metrics = self.broker.metrics.topics.of(&id.topic);
-        let partition = Partition::new(id.clone(), topic_id, log);
-        created.push(HostedPartition::new(partition, log_dir, metrics), config);
-        Ok(())
+    /// Returns a partition if it may get records: its log dir has not failed, and a checkpoint lists it.
+    fn ready(&mut self, id: &TopicPartition) -> Result<Option<Arc<HostedPartition>>, String> {
+        let hosted = self.hosted(id)?;
+        if self.broker.partitions.has_failed(hosted.log_dir()) || hosted.is_poisoned() {
+            self.broker.replication.following.forget(&hosted);
+            return Ok(None);
+        }
+        if self.folders.unlisted.contains(&hosted.id) {
+            self.queue(id, hosted.log_dir(), DiskTask::List);
+            return Ok(None);
+        }
+        Ok(Some(hosted))
     }
 
     fn lead(
@@ -262,21 +229,26 @@ impl Reconciler {
         leadership: &Leadership,
     ) -> Result<(), String> {
         let Leadership { epoch, partition_epoch, .. } = leadership;
-        let hosted = self.hosted(partition)?;
-        // Do not lead a partition whose log dir has failed, even if its log has had no error: nothing is written there any more.
-        if self.broker.partitions.has_failed(hosted.log_dir()) {
-            return Ok(());
-        }
-        self.list(&hosted)?;
+        let Some(hosted) = self.ready(partition)? else { return Ok(()) };
         self.broker.replication.following.forget(&hosted);
-        let mut held = self.lock(&hosted)?;
+        let mut held = lock(&hosted)?;
         let now = self.broker.platform.clock.instant();
         if held.leader().is_err() {
+            if hosted.doubt().is_some() {
+                // The controller had no report of the doubt.
+                held.go_offline(ErrorCode::LeaderNotAvailable);
+                self.broker.partitions.conditions_changed.notify_one();
+                return Ok(());
+            }
             hosted.traffic.restart(now, held.offsets().end == protocol::ids::Offset::ZERO);
         }
         held.set_linked(image.links().is_copy(hosted.topic_id));
         held.become_leader(leadership.clone(), now);
         drop(held);
+        if !leadership.eligible.is_empty() {
+            // After a crash, no follower would be there to restore the high watermark.
+            self.broker.partitions.logs.want_checkpoints(hosted.log_dir());
+        }
         self.broker.replication.candidates.note(&hosted);
         self.note_role(
             partition,
@@ -292,6 +264,9 @@ impl Reconciler {
         epoch: protocol::ids::LeaderEpoch,
     ) -> Result<(), String> {
         let hosted = self.hosted(&TopicPartition { topic: kind.topic(), partition })?;
+        if !lock(&hosted)?.leader().is_ok_and(|leader| leader.epoch() == epoch) {
+            return Ok(());
+        }
         match kind {
             CoordinatorKind::Group => self.broker.coordinators.groups.load(&hosted, epoch),
             CoordinatorKind::Transaction => {
@@ -318,23 +293,6 @@ impl Reconciler {
         }
     }
 
-    /// Locks a partition, unless its disk hangs. In that case the pass stops waiting for other partitions in the same log dir.
-    pub(super) fn lock<'a>(
-        &mut self,
-        hosted: &'a HostedPartition,
-    ) -> Result<MutexGuard<'a, Partition>, String> {
-        let is_hanging = self.hanging.contains(&hosted.log_dir());
-        let timeout = if is_hanging { Duration::ZERO } else { LOCK_TIMEOUT };
-        match hosted.lock_within(timeout) {
-            Some(held) => held.map_err(|code| code.to_string()),
-            None => {
-                self.hanging.insert(hosted.log_dir());
-                let dir = self.broker.partitions.logs.dir(hosted.log_dir()).path().display();
-                Err(format!("the disk of log dir {dir} is not responding"))
-            }
-        }
-    }
-
     /// Returns the partition only if its topic has this id. Another topic with the same name does not match.
     pub(super) fn hosted_of(
         &self,
@@ -351,4 +309,11 @@ impl Reconciler {
             topics.by_name(&id.topic).and_then(|topic| topic.partition(id.partition)).cloned();
         hosted.ok_or_else(|| format!("the log of {id} is not open"))
     }
+}
+
+/// Locks a partition, unless its disk hangs.
+pub(super) fn lock(hosted: &HostedPartition) -> Result<PartitionGuard<'_>, String> {
+    hosted
+        .lock_briefly()
+        .map_err(|_| format!("the log of {} has failed, or its disk is not responding", hosted.id))
 }

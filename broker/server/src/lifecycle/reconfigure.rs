@@ -6,7 +6,7 @@ use engine::metadata::ConfigValues;
 use protocol::ids::TopicName;
 use tracing::warn;
 
-use super::reconciler::Reconciler;
+use super::reconciler::{Reconciler, lock};
 use crate::node::partitions::topic::log_config;
 
 impl Reconciler {
@@ -42,11 +42,20 @@ impl Reconciler {
             self.broker.partitions.registry.configure(topic.id, &config);
             let mut configured = Ok(());
             for hosted in topic.partitions.iter().flatten() {
-                match self.lock(hosted) {
+                match lock(hosted) {
                     Ok(mut partition) => {
-                        partition.log_mut().set_config(log_config(&config, &hosted.id));
+                        let (old, new) =
+                            (partition.log().config(), log_config(&config, &hosted.id));
+                        if (old.retention_ms, old.retention_bytes)
+                            != (new.retention_ms, new.retention_bytes)
+                        {
+                            self.broker.partitions.want_retention();
+                        }
+                        partition.log_mut().set_config(new);
                     }
-                    Err(why) if self.hanging.contains(&hosted.log_dir()) => configured = Err(why),
+                    Err(why) if !hosted.is_poisoned() && !hosted.is_retired() => {
+                        configured = Err(why)
+                    }
                     // The partition is out of service.
                     Err(_) => {}
                 }

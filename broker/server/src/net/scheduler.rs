@@ -24,6 +24,7 @@ use futures::task::AtomicWaker;
 use parking_lot::Mutex;
 
 use crate::api::Origin;
+use crate::node::blocking::{Slot, in_slot};
 
 /// The owner of a connection.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -130,6 +131,12 @@ impl fmt::Debug for Member {
     }
 }
 
+impl Slot for Member {
+    fn release(&self) {
+        self.scheduler.leave(None);
+    }
+}
+
 impl Wake for Member {
     fn wake(self: Arc<Self>) {
         if self.status.notify() {
@@ -219,9 +226,14 @@ impl SchedulerHandle {
         if !self.member.status.is_running() {
             return Poll::Pending;
         }
-        let done = turn(&mut Context::from_waker(&self.waker));
+        let slot = Arc::clone(&self.member);
+        let (done, has_slot) = in_slot(slot, || turn(&mut Context::from_waker(&self.waker)));
         let more = self.member.status.end_turn().then(|| Arc::clone(&self.member));
-        self.member.scheduler.leave(more);
+        match more {
+            _ if has_slot => self.member.scheduler.leave(more),
+            Some(member) => self.member.scheduler.enter(member),
+            None => {}
+        }
         done
     }
 }

@@ -43,14 +43,15 @@ impl Broker {
         }
     }
 
-    /// Returns whether every partition of the topic that this broker should lead is open. True for a deleted topic.
+    /// Returns whether every partition of the topic that this broker should lead is served. True for a deleted topic.
     fn hosts(&self, name: &TopicName) -> bool {
         let image = self.image();
         let Some(topic) = image.topic(name) else { return true };
         let topics = self.partitions.registry.topics();
         let mine = topic.numbered().filter(|(_, partition)| partition.leader == Some(self.node_id));
         mine.map(|(index, _)| index).all(|index| {
-            topics.by_id(topic.id).and_then(|hosted| hosted.partition(index)).is_some()
+            let hosted = topics.by_id(topic.id).and_then(|hosted| hosted.partition(index));
+            hosted.is_some_and(|hosted| hosted.lock_briefly().is_ok_and(|it| it.leader().is_ok()))
         })
     }
 

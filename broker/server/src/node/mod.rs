@@ -4,6 +4,7 @@
 //! and eight parts that do not depend on each other. Its own methods are those that need several parts.
 
 pub mod access;
+pub(crate) mod blocking;
 mod client_options;
 pub mod coordinators;
 mod creation;
@@ -23,7 +24,7 @@ use arc_swap::ArcSwap;
 use config::{BrokerConfig, Problem, Settings, TopicConfig};
 use engine::metadata::{ConfigValues, Image};
 use platform::Platform;
-use protocol::ids::{NodeId, PartitionIndex, TimestampMs, TopicId, TopicName};
+use protocol::ids::{NodeId, PartitionIndex, TimestampMs, TopicName};
 use raft::RaftHost;
 use tokio::task::JoinError;
 
@@ -32,8 +33,6 @@ use self::coordinators::Coordinators;
 use self::links::LinkSources;
 use self::links::switching::Switching;
 use self::partitions::Partitions;
-use self::partitions::disk_space::WriteMode;
-use self::partitions::hosted::HostedPartition;
 use self::peers::Peers;
 use self::replication::Replication;
 use crate::telemetry::Metrics;
@@ -94,25 +93,6 @@ impl Broker {
     /// Returns the broker epoch of this process, or −1 until it has registered.
     pub(crate) fn epoch(&self) -> i64 {
         self.epoch.load(Ordering::Acquire)
-    }
-
-    /// Returns this broker's in-sync replicas that cannot append to their log dir. A replica that is alone in its ISR is left out.
-    pub(crate) fn unserved_replicas(&self) -> Vec<(TopicId, PartitionIndex)> {
-        let write_modes = self.partitions.write_modes();
-        if write_modes.iter().all(|mode| *mode == WriteMode::All) {
-            return Vec::new();
-        }
-        let is_unserved =
-            |hosted: &HostedPartition| !write_modes[hosted.log_dir()].accepts(&hosted.id.topic);
-        let image = self.image();
-        let is_counted_on = |hosted: &Arc<HostedPartition>| {
-            let topic = image.topics().by_id(hosted.topic_id);
-            let partition = topic.and_then(|topic| topic.partition(hosted.id.partition));
-            partition.is_some_and(|one| one.isr.len() > 1 && one.isr.contains(&self.node_id))
-        };
-        let unserved = self.partitions.registry.partitions().into_iter();
-        let unserved = unserved.filter(|hosted| is_unserved(hosted) && is_counted_on(hosted));
-        unserved.map(|hosted| (hosted.topic_id, hosted.id.partition)).collect()
     }
 
     /// Returns a topic's configuration, according to the image and this broker's settings.

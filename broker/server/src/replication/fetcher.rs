@@ -1,4 +1,4 @@
-//! A fetcher: copies all partitions that this broker follows from one leader, over one connection.
+//! A fetcher: copies all partitions that this broker follows from one leader to one log dir, over one connection.
 //!
 //! A long fetch is always in flight; the leader answers it when there are new records. A short fetch, which requests no
 //! records and does not wait, tells the leader about a completed sync or a newly followed partition. Both share a session
@@ -8,6 +8,7 @@ use std::num::NonZero;
 use std::sync::Arc;
 use std::time::Duration;
 
+use engine::controller::Condition;
 use engine::partition::{LeaderOffsets, Truncation};
 use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId};
 use protocol::messages::FetchResponse;
@@ -24,6 +25,8 @@ use crate::node::replication::following::Source;
 
 /// The time for which a partition is paused after an error on the leader or on this broker.
 const PAUSE: Duration = Duration::from_millis(200);
+/// The number of consecutive errors after which a warning is logged. A few are normal while a leader changes.
+const ERRORS_TOLERATED: u32 = 25;
 
 /// The interval for checking whether a throttled or paused partition may resume: the configuration may have changed.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -63,7 +66,7 @@ impl Fetcher {
                 self.source.urgent_change().await;
                 continue;
             }
-            if !self.has_room_for_any() {
+            if !self.does_disk_work() {
                 sleep(RECHECK_INTERVAL).await;
                 continue;
             }
@@ -87,11 +90,9 @@ impl Fetcher {
         }
     }
 
-    /// Returns whether any partition followed from this leader is writable. A leader does not create a session for a
-    /// fetch without partitions.
-    fn has_room_for_any(&self) -> bool {
-        let write_modes = self.broker.partitions.write_modes();
-        self.source.any(|hosted| write_modes[hosted.log_dir()].accepts(&hosted.id.topic))
+    /// A follower whose disk does not work must not fetch, because it would rejoin the ISR of an idle partition.
+    fn does_disk_work(&self) -> bool {
+        self.broker.partitions.dir_condition(self.source.log_dir) != Condition::Failed
     }
 
     /// Copies until no partition is left to follow, or until an error.
@@ -104,12 +105,16 @@ impl Fetcher {
         self.source.begin_again();
         let mut session = Session::new(connection);
         let first = session.send(&self.broker, &self.source, FetchKind::First).await?.await?;
+        if session.fetched.is_empty() {
+            // A leader creates no session for a fetch without partitions.
+            return Ok(());
+        }
         session.id = first.session_id;
         self.handle_response(&mut session, 0, first).await?;
         (*is_logged, *backoff) = (false, BACKOFF_MIN);
         self.broker.peers.recently_failed.found(self.source.leader);
         session.enqueue(&self.broker, &self.source, FetchKind::Long).await?;
-        while !self.source.is_empty() && !session.is_spent() {
+        while !self.source.is_empty() && !session.is_spent() && self.does_disk_work() {
             let resume_at = session.next_resumes_at();
             tokio::select! {
                 biased;
@@ -161,11 +166,19 @@ impl Fetcher {
                 if data.diverging_epoch.epoch >= 0 {
                     session.ignore_pending(key);
                 }
+                let errors = session.errors.remove(&key).unwrap_or(0).saturating_add(1);
                 match self.copy(&hosted, fetched.epoch, data).await {
                     Ok(None) => {}
                     Ok(Some(until)) => session.pause(key, until),
                     Err(why) => {
-                        debug!(partition = %hosted.id, leader = %self.source.leader, why, "cannot replicate");
+                        let (partition, leader) = (&hosted.id, self.source.leader);
+                        match errors == ERRORS_TOLERATED {
+                            true => {
+                                warn!(%partition, %leader, why, "cannot replicate a partition; retrying")
+                            }
+                            false => debug!(%partition, %leader, why, "cannot replicate"),
+                        }
+                        session.errors.insert(key, errors);
                         session.pause(key, Instant::now() + PAUSE);
                     }
                 }
@@ -174,12 +187,9 @@ impl Fetcher {
         Ok(())
     }
 
-    /// Counts records against the throttle. If the partition is throttled or out of disk space, returns the time at which to resume it.
+    /// Counts records against the throttle. If the partition is throttled, returns the time at which to resume it.
     fn held_back(&self, hosted: &HostedPartition, copied: Option<Copied>) -> Option<Instant> {
-        let wait = match self.broker.partitions.may_copy(hosted) {
-            true => self.throttled_for(hosted, copied)?.min(RECHECK_INTERVAL),
-            false => RECHECK_INTERVAL,
-        };
+        let wait = self.throttled_for(hosted, copied)?.min(RECHECK_INTERVAL);
         let clock = self.broker.platform.clock;
         (!wait.is_zero()).then(|| clock.deadline(clock.instant().after(wait)))
     }
@@ -235,22 +245,22 @@ impl Fetcher {
             high_watermark: Offset(data.high_watermark),
             synced: replication::all_synced(&data),
         };
-        let end = hosted.lock().map_err(|code| code.to_string())?.offsets().end;
+        let (is_awaited, records) =
+            (replication::is_sync_awaited(&data), data.records.unwrap_or_default());
+        let lock = || hosted.lock_blocking().map_err(|code| code.to_string());
+        let (end, starts_over) =
+            lock().map(|it| (it.offsets().end, it.must_start_over(leader.start, &records)))?;
         let truncation = match (data.diverging_epoch.epoch, data.diverging_epoch.end_offset) {
             (epoch @ 0.., end) => Some(Truncation::Diverging(LeaderEpoch(epoch), Offset(end))),
-            _ => (leader.start > end).then_some(Truncation::StartAt(leader.start)),
+            _ => starts_over.then_some(Truncation::StartAt(leader.start)),
         };
         if let Some(truncation) = truncation {
             return self.truncate(hosted, epoch, truncation).await.map(|()| None);
         }
-        let is_awaited = replication::is_sync_awaited(&data);
-        let records = data.records.unwrap_or_default();
-        let bytes = records.len();
-        let mut resume_at = None;
-        let now = self.broker.platform.clock.wall();
-        let mut partition = hosted.lock().map_err(|code| code.to_string())?;
+        let (bytes, now, mut resume_at) = (records.len(), self.broker.platform.clock.wall(), None);
+        let mut partition = lock()?;
         let start = partition.log().start_offset();
-        let copied = partition.append_copied(epoch, records, leader, now);
+        let copied = hosted.write(|| partition.append_copied(epoch, records, leader, now));
         let has_new_start = partition.log().start_offset() > start;
         let wants_sync = partition.log().config().wants_flushes();
         drop(partition);

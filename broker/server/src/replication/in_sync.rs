@@ -58,16 +58,29 @@ pub(super) async fn run(broker: Arc<Broker>) {
         let Retries { mut open, refused } = std::mem::take(&mut retries);
         candidates.extend(refused);
         let (now, image) = (broker.platform.clock.instant(), broker.image());
-        let serves = |id, epoch| image.brokers().check_in_sync(id, epoch).is_ok();
-        let propose = |hosted: Arc<HostedPartition>| {
-            let proposal = hosted.lock().ok()?.propose(now, lag_max, serves)?;
-            Some(Proposed { hosted, proposal })
-        };
-        open.extend(candidates.into_iter().filter_map(propose));
+        let mut blocked = Vec::new();
+        for hosted in candidates {
+            let is_internal = hosted.id.topic.is_internal();
+            let serves = |id, epoch| image.brokers().check_in_sync(id, epoch, is_internal).is_ok();
+            let proposal = hosted.lock_briefly().map(|mut it| it.propose(now, lag_max, serves));
+            match proposal {
+                Ok(Some(proposal)) => open.push(Proposed { hosted, proposal }),
+                Err(_) if is_blocked(&hosted) => blocked.push(hosted),
+                Ok(None) | Err(_) => {}
+            }
+        }
         if !open.is_empty() {
             retries = submit(&broker, open).await;
         }
+        blocked.sort_unstable_by_key(|hosted| hosted.key());
+        blocked.dedup_by_key(|hosted| hosted.key());
+        retries.refused.extend(blocked);
     }
+}
+
+/// Returns whether a partition could not be locked only because its disk is stuck.
+fn is_blocked(hosted: &HostedPartition) -> bool {
+    !hosted.is_retired() && !hosted.is_poisoned()
 }
 
 fn is_out_of_sync(hosted: &HostedPartition, me: NodeId, image: &Image) -> bool {
@@ -90,11 +103,14 @@ impl Retries {
     }
 
     fn rejected(&mut self, mut one: Proposed, code: ErrorCode) {
-        let status =
-            one.hosted.lock().map(|mut held| held.proposal_rejected(&mut one.proposal, code));
+        let status = one
+            .hosted
+            .lock_briefly()
+            .map(|mut held| held.proposal_rejected(&mut one.proposal, code));
         match status {
             Ok(ProposalStatus::Void) => self.refused.push(one.hosted),
             Ok(ProposalStatus::Open) => self.open.push(one),
+            Err(_) if is_blocked(&one.hosted) => self.open.push(one),
             Ok(ProposalStatus::Overtaken) | Err(_) => {}
         }
     }

@@ -9,12 +9,13 @@
 //! ```
 //!
 //! [`partition`](engine::partition) decides what a leader concludes from its followers' fetches, and what a follower
-//! does with a response. This module has the tasks that act on these decisions: one [`fetcher`] per leader that this broker
-//! follows, [`in_sync`], and [`markers`], which tells partitions how transactions have ended. [`unclean`] elects the
+//! does with a response. This module has the tasks that act on these decisions: one [`fetcher`] per leader and log
+//! dir, [`in_sync`], and [`markers`], which tells partitions how transactions have ended. [`unclean`] elects the
 //! best available leader when no in-sync or eligible replica is alive. [`repair()`] restores a segment that is corrupt on disk.
-//! [`balancer`] moves replicas if `cluster.balance=auto`.
+//! [`balancer`] moves replicas if `cluster.balance=auto`. [`comparison`] checks replicas after a crash or damage.
 
 mod balancer;
+mod comparison;
 mod fetcher;
 mod in_sync;
 mod markers;
@@ -32,8 +33,9 @@ use futures::FutureExt;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
+pub(crate) use self::comparison::Comparer;
 use self::fetcher::Fetcher;
-pub(crate) use self::repair::repair;
+pub(crate) use self::repair::{RepairError, has_records, has_source, repair, swap_in};
 use platform::pass_on;
 
 use crate::node::Broker;
@@ -46,6 +48,7 @@ const PANIC_BACKOFF: Duration = Duration::from_secs(5);
 pub(crate) async fn run(broker: Arc<Broker>) {
     let mut tasks = JoinSet::new();
     tasks.spawn(in_sync::run(Arc::clone(&broker)));
+    tasks.spawn(Comparer::new(&broker).run());
     tasks.spawn(unclean::run(Arc::clone(&broker)));
     tasks.spawn(balancer::run(Arc::clone(&broker)));
     let outbox = broker.coordinators.markers.lock().take();
@@ -54,7 +57,7 @@ pub(crate) async fn run(broker: Arc<Broker>) {
     let mut fetched = BTreeSet::new();
     loop {
         let sources = broker.replication.following.sources().into_iter();
-        for source in sources.filter(|source| fetched.insert(source.leader)) {
+        for source in sources.filter(|source| fetched.insert((source.leader, source.log_dir))) {
             tasks.spawn(supervise_fetcher(Arc::clone(&broker), source));
         }
         tokio::select! {

@@ -1,18 +1,22 @@
 //! Segment repair: rewrites a sealed segment that is corrupt on disk, using the records of another replica.
 //!
-//! A follower fetches from its leader as a consumer, so that its reported progress does not change. A leader fetches
-//! from an in-sync follower, which serves such fetches only to other replicas.
+//! A follower fetches from its leader as a consumer, so that its reported progress does not change. In-sync
+//! followers are sources too, and serve such fetches only to other replicas.
 
+use std::ops::Range;
 use std::sync::Arc;
 
+use bytes::Bytes;
 use client::Error;
 use client::connection::Connection;
 use protocol::ErrorCode;
+use protocol::batch::BatchHeader;
 use protocol::ids::{LeaderEpoch, NodeId, Offset};
 use protocol::messages::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
 use protocol::messages::{BrokerId, FetchRequest};
+use storage::compact::swap::Swap;
 use storage::disk::AnyDisk;
-use storage::log::{AppendError, SealedSegment, SegmentRepair, SegmentRepairError};
+use storage::log::{AppendError, SegmentRepair, SegmentRepairError, SegmentSnapshot};
 use tokio::task::JoinError;
 
 use super::peer::{PeerError, connect};
@@ -58,10 +62,26 @@ struct Source {
 pub(crate) async fn repair(
     broker: &Arc<Broker>,
     hosted: &Arc<HostedPartition>,
-    segment: &SealedSegment<AnyDisk>,
+    segment: &SegmentSnapshot<AnyDisk>,
     truncations: u64,
 ) -> Result<NodeId, RepairError> {
-    let source = source(broker, hosted).ok_or(RepairError::NoOtherReplica)?;
+    let mut outcome = Err(RepairError::NoOtherReplica);
+    for source in sources(broker, hosted) {
+        outcome = repair_from(source, broker, hosted, segment, truncations).await;
+        if outcome.is_ok() {
+            break;
+        }
+    }
+    outcome
+}
+
+async fn repair_from(
+    source: Source,
+    broker: &Arc<Broker>,
+    hosted: &Arc<HostedPartition>,
+    segment: &SegmentSnapshot<AnyDisk>,
+    truncations: u64,
+) -> Result<NodeId, RepairError> {
     let connection = connect(broker, source.id, "repair").await;
     let connection = connection.map_err(|error| RepairError::Unreachable(source.id, error))?;
     let damaged = segment.clone();
@@ -77,21 +97,45 @@ pub(crate) async fn repair(
         }
     }
     let held = Arc::clone(hosted);
-    broker.blocking(move |broker| swap_in(broker, &held, mending, truncations)).await??;
+    let finish = move |broker: &Arc<Broker>| {
+        let swap = mending.finish().map_err(SegmentRepairError::from)?;
+        swap_in(broker, &held, &swap, truncations)
+    };
+    broker.blocking(finish).await??;
     Ok(source.id)
 }
 
-/// Returns the leader, or an in-sync follower if this broker is the leader.
-fn source(broker: &Broker, hosted: &HostedPartition) -> Option<Source> {
+/// Returns whether another replica has records in a gap of this one. One that cannot read there has none either.
+pub(crate) async fn has_records(
+    broker: &Broker,
+    hosted: &HostedPartition,
+    gap: &Range<Offset>,
+) -> Result<bool, RepairError> {
+    let source = *sources(broker, hosted).first().ok_or(RepairError::NoOtherReplica)?;
+    let connection = connect(broker, source.id, "repair").await;
+    let connection = connection.map_err(|error| RepairError::Unreachable(source.id, error))?;
+    match fetch(&connection, &request(broker, hosted, source, gap.start)).await {
+        Err(RepairError::Refused(ErrorCode::KafkaStorageError)) => Ok(false),
+        records => Ok(BatchHeader::read(&records?).is_ok_and(|first| first.base_offset < gap.end)),
+    }
+}
+
+/// Returns whether another replica is in sync and alive.
+pub(crate) fn has_source(broker: &Broker, hosted: &HostedPartition) -> bool {
+    !sources(broker, hosted).is_empty()
+}
+
+/// Returns the other live in-sync replicas, the leader first.
+fn sources(broker: &Broker, hosted: &HostedPartition) -> Vec<Source> {
     let image = broker.image();
-    let partition = image.partition(&hosted.id.topic, hosted.id.partition)?;
-    let (leader, epoch, me) = (partition.leader?, partition.leader_epoch, broker.node_id);
-    let others = || partition.isr.iter().copied().filter(|id| *id != me);
-    let id = match leader == me {
-        true => others().find(|id| image.brokers().is_active(*id))?,
-        false => leader,
-    };
-    Some(Source { id, leads: id == leader, epoch })
+    let partition = image.partition(&hosted.id.topic, hosted.id.partition);
+    let Some(partition) = partition.filter(|it| it.leader.is_some()) else { return Vec::new() };
+    let is_other = |id: &NodeId| *id != broker.node_id && image.brokers().is_active(*id);
+    let source =
+        |id| Source { id, leads: partition.leader == Some(id), epoch: partition.leader_epoch };
+    let mut all: Vec<_> = partition.isr.iter().copied().filter(is_other).map(source).collect();
+    all.sort_by_key(|source| !source.leads);
+    all
 }
 
 /// Copies the next chunk.
@@ -103,24 +147,27 @@ async fn copy(
     mut mending: SegmentRepair<AnyDisk>,
 ) -> Result<(SegmentRepair<AnyDisk>, Result<(), RepairError>), RepairError> {
     let from = mending.next();
-    let request = request(broker, hosted, source, from);
-    let response = match connection.call(&request).await {
-        Ok(response) => response,
-        Err(error) => return Ok((mending, Err(error.into()))),
+    let records = match fetch(connection, &request(broker, hosted, source, from)).await {
+        Ok(records) => records,
+        Err(error) => return Ok((mending, Err(error))),
     };
-    let topics = response.responses.into_iter();
-    let data = topics.flat_map(|topic| topic.partitions).next().unwrap_or_default();
-    let codes = [response.error_code, data.error_code].map(ErrorCode::from_code);
-    if let Some(code) = codes.into_iter().flatten().find(|code| !code.is_none()) {
-        return Ok((mending, Err(RepairError::Refused(code))));
-    }
-    let records = data.records.unwrap_or_default();
     let add = move |_: &Arc<Broker>| {
         let added = mending.add(records).map_err(RepairError::from);
         let is_stuck = added.is_ok() && mending.next() == from;
         (mending, if is_stuck { Err(RepairError::NoRecords(from)) } else { added })
     };
     Ok(broker.blocking(add).await?)
+}
+
+async fn fetch(connection: &Connection, request: &FetchRequest) -> Result<Bytes, RepairError> {
+    let response = connection.call(request).await?;
+    let topics = response.responses.into_iter();
+    let data = topics.flat_map(|topic| topic.partitions).next().unwrap_or_default();
+    let codes = [response.error_code, data.error_code].map(ErrorCode::from_code);
+    match codes.into_iter().flatten().find(|code| !code.is_none()) {
+        Some(code) => Err(RepairError::Refused(code)),
+        None => Ok(data.records.unwrap_or_default()),
+    }
 }
 
 fn request(
@@ -150,16 +197,16 @@ fn request(
         .with_topics(vec![topic])
 }
 
-fn swap_in(
+/// Replaces a segment with its rewritten copy, unless the log has changed. Blocks.
+pub(crate) fn swap_in(
     broker: &Broker,
     hosted: &HostedPartition,
-    mending: SegmentRepair<AnyDisk>,
+    swap: &Swap,
     truncations: u64,
 ) -> Result<(), RepairError> {
-    let swap = mending.finish().map_err(SegmentRepairError::from)?;
     let mut partition = hosted.lock().map_err(RepairError::Refused)?;
     let is_same = partition.log().truncations() == truncations && partition.is_in_service();
-    let removal = if is_same { partition.log_mut().swap_in(&swap)? } else { None };
+    let removal = if is_same { partition.log_mut().swap_in(swap)? } else { None };
     let Some(removal) = removal else {
         swap.discard(partition.log().disk()).map_err(SegmentRepairError::from)?;
         return Err(RepairError::Changed);

@@ -16,8 +16,6 @@ use tokio::time::Instant;
 
 use super::peer::PeerError;
 use crate::node::Broker;
-use crate::node::partitions::disk_space::WriteMode;
-use crate::node::partitions::hosted::HostedPartition;
 use crate::node::replication::following::{FetchChanges, Key, Source};
 
 /// The version of Fetch that followers send. It includes their broker epoch (KIP-903).
@@ -64,8 +62,10 @@ pub(super) struct Session {
     /// The keys of the paused partitions. Their progress is not reported either.
     paused_keys: HashSet<Key>,
     forgotten: Vec<Key>,
-    /// The write mode of each log dir at the last fetch.
-    write_modes: Vec<WriteMode>,
+    /// True if the log dir had free space at the last fetch.
+    had_space: bool,
+    /// The number of consecutive errors of each partition.
+    pub(super) errors: HashMap<Key, u32>,
 }
 
 impl Session {
@@ -84,7 +84,8 @@ impl Session {
             paused: BTreeSet::new(),
             paused_keys: HashSet::new(),
             forgotten: Vec::new(),
-            write_modes: Vec::new(),
+            had_space: true,
+            errors: HashMap::new(),
         }
     }
 
@@ -141,26 +142,36 @@ impl Session {
         Ok(())
     }
 
-    /// Marks partitions to be reported to the leader if the write mode of their log dir has changed since the last fetch.
-    fn check_log_dirs(&mut self, broker: &Broker, source: &Source) {
-        let now = broker.partitions.write_modes();
-        let before = std::mem::replace(&mut self.write_modes, now);
-        let changed = self.write_modes.iter().enumerate();
-        let changed = changed.filter(|(number, mode)| before.get(*number) != Some(*mode));
-        let changed: Vec<usize> = changed.map(|(number, _)| number).collect();
-        if !changed.is_empty() && !before.is_empty() {
-            source.note_dirs(&changed);
+    /// Returns the partitions that have changed, with their requests, and those that leave the session.
+    fn take_changes(
+        &mut self,
+        broker: &Broker,
+        source: &Source,
+    ) -> (IndexMap<Key, PartitionRequest>, Vec<Key>) {
+        let has_space = broker.partitions.disk_space.has_space(source.log_dir);
+        if std::mem::replace(&mut self.had_space, has_space) != has_space {
+            source.note_all();
         }
-    }
-
-    /// Returns whether the log dir of a partition accepts records. If not, the partition is removed from the session: a
-    /// caught-up follower that cannot write would rejoin the ISR, and be removed again at its next heartbeat.
-    fn is_writable(&mut self, hosted: &HostedPartition) -> bool {
-        let is_writable = self.write_modes[hosted.log_dir()].accepts(&hosted.id.topic);
-        if !is_writable && self.fetched.remove(&hosted.key()).is_some() {
-            self.forgotten.push(hosted.key());
+        let bytes_max = broker.config().replication.replica_fetch_max_bytes.max(1);
+        let FetchChanges { changed, mut gone } = source.take_changes();
+        let mut wanted = IndexMap::new();
+        for hosted in changed.iter().filter(|hosted| !self.paused_keys.contains(&hosted.key())) {
+            // A follower on a full disk still needs the log start offset, which lets it free space.
+            let bytes_max = if broker.partitions.may_copy(hosted) { bytes_max } else { 0 };
+            match hosted.lock_blocking().ok().and_then(|held| held.wants(bytes_max)) {
+                Some(wants) => wanted.extend([(hosted.key(), wants)]),
+                None => {
+                    gone.extend(Some(hosted.key()).filter(|key| self.fetched.contains_key(key)))
+                }
+            }
         }
-        is_writable
+        gone.append(&mut self.forgotten);
+        // A partition that was removed and then added again must stay in the session.
+        gone.retain(|key| !wanted.contains_key(key));
+        for key in &gone {
+            self.fetched.remove(key);
+        }
+        (wanted, gone)
     }
 
     /// Sends a fetch with all changes, and returns a future for its response.
@@ -172,21 +183,10 @@ impl Session {
     ) -> Result<impl Future<Output = Result<FetchResponse, Error>> + Send + use<>, PeerError> {
         let config = broker.config();
         let limits = &config.replication;
-        self.check_log_dirs(broker, source);
-        let FetchChanges { mut changed, mut gone } = source.take_changes();
-        changed
-            .retain(|hosted| !self.paused_keys.contains(&hosted.key()) && self.is_writable(hosted));
-        gone.append(&mut self.forgotten);
-        // A partition that was removed and then added again must stay in the session.
-        gone.retain(|key| changed.iter().all(|hosted| hosted.key() != *key));
-        self.fetched.retain(|key, _| !gone.contains(key));
+        let (changed, gone) = self.take_changes(broker, source);
         let mut wanted: IndexMap<TopicId, Vec<FetchPartition>> = IndexMap::new();
-        for hosted in changed {
-            // The reconciler handles partitions that this broker no longer follows.
-            let held = hosted.lock().ok();
-            let wants = held.and_then(|held| held.wants(limits.replica_fetch_max_bytes));
-            let Some(wants) = wants else { continue };
-            let (key, epoch) = (hosted.key(), wants.leader_epoch);
+        for (key, wants) in changed {
+            let epoch = wants.leader_epoch;
             if self.fetched.get(&key).is_none_or(|fetched| fetched.epoch != epoch) {
                 self.fetched.insert(key, FetchedEpoch { epoch, since: self.next });
             }

@@ -98,6 +98,8 @@ counted! {
     queued_request_bytes: Gauge = "sapwood_queued_request_bytes";
     /// The total size of the fetch responses for clients before Kafka 0.11 that have not been sent yet.
     converted_bytes: Gauge = "sapwood_converted_response_bytes";
+    /// The total size of the records that were read for consumers and have not been sent yet.
+    fetched_bytes: Gauge = "sapwood_queued_response_bytes";
     /// The number of times that reading from a connection was paused because `queued.max.request.bytes` was reached.
     reads_paused: Counter = "sapwood_network_reads_paused_total";
     /// Produce requests that are waiting for replicas or for the disk.

@@ -61,7 +61,9 @@ impl MemFile {
 
     fn read(&self, into: &mut [u8], at: u64) -> io::Result<usize> {
         self.with(|world, inode| {
-            if world.fails(Fault::Read) {
+            let is_unreadable =
+                world.unreadable.is_some() && world.unreadable == lock(inode).volume;
+            if world.fails(Fault::Read) || is_unreadable {
                 return Err(eio());
             }
             Ok(lock(inode).content.read(into, at))
@@ -141,6 +143,7 @@ impl DiskFile for MemFile {
             world.change();
             world.wait_for(Work::Sync);
             let volume = lock(inode).volume;
+            world.has_hung |= world.hung == Some(volume);
             if world.fails(Fault::Sync) || world.is_broken(volume) {
                 lock(inode).content.fail_sync();
                 return Err(eio());

@@ -21,6 +21,7 @@
 //! restore the file.
 
 mod content;
+mod fault;
 mod file;
 mod random;
 #[cfg(test)]
@@ -39,44 +40,13 @@ use random::SplitMix64;
 use tree::Tree;
 use volume::Volume;
 
-use super::{DirEntry, Disk, FileInfo, OpenMode};
+use super::{DirEntry, DirSync, Disk, FileInfo, OpenMode};
 use crate::lock;
 
 pub use content::Saved;
+pub use fault::{Fault, Work};
 pub use file::{MemFile, MemMap};
 pub use volume::FolderCopy;
-
-/// A kind of operation that can be made to fail.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Fault {
-    /// A write fails with EIO after half of the data was written.
-    Write,
-    /// A read fails with EIO.
-    Read,
-    /// A file's sync fails with EIO. The unsynced data is lost in the next power cut, even if later syncs succeed.
-    Sync,
-    /// A directory's sync fails with EIO.
-    SyncDir,
-    /// An allocation of space fails with ENOSPC.
-    Allocate,
-    /// Creating or renaming a file fails with ENOSPC, because the directory has no room for another name.
-    Name,
-    /// Opening a file or syncing a directory fails with EMFILE, because no descriptor is free.
-    Open,
-    /// Mapping a file fails with ENOMEM, because there are too many maps.
-    Map,
-    /// Renaming or removing a file fails with EIO.
-    Rename,
-}
-
-/// The operations that can be slow.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Work {
-    /// Reading data that is not in memory.
-    Read,
-    /// Making content or names durable.
-    Sync,
-}
 
 /// A simulated disk. Clones share the same disk, and stay valid for as long as the original handle does.
 #[derive(Clone, Debug, Default)]
@@ -105,6 +75,11 @@ struct World {
     /// The maximum total size of all files.
     capacity: Option<u64>,
     volumes: Vec<Volume>,
+    /// The device whose syncs hang.
+    hung: Option<Option<usize>>,
+    has_hung: bool,
+    /// The device that fails all reads.
+    unreadable: Option<usize>,
     /// The modification time for written files.
     now: TimestampMs,
 }
@@ -372,15 +347,20 @@ impl Disk for MemDisk {
         }
     }
 
-    fn sync_dir(&self, dir: &Path) -> io::Result<()> {
-        let mut world = self.powered()?;
-        world.check_descriptors()?;
-        world.change();
-        world.wait_for(Work::Sync);
-        match world.fails(Fault::SyncDir) || world.is_broken(world.volume_of(dir)) {
-            true => Err(eio()),
-            false => world.tree.sync_dir(dir),
-        }
+    fn open_dir(&self, dir: &Path) -> io::Result<DirSync> {
+        self.powered()?.check_descriptors()?;
+        let (disk, dir) = (self.clone(), dir.to_owned());
+        Ok(Box::new(move || {
+            let mut world = disk.powered()?;
+            let volume = world.volume_of(&dir);
+            world.change();
+            world.wait_for(Work::Sync);
+            world.has_hung |= world.hung == Some(volume);
+            match world.fails(Fault::SyncDir) || world.is_broken(volume) {
+                true => Err(eio()),
+                false => world.tree.sync_dir(&dir),
+            }
+        }))
     }
 
     fn free_bytes(&self, dir: &Path) -> io::Result<u64> {

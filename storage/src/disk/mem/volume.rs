@@ -1,6 +1,7 @@
 //! Volumes: devices of a simulated machine that fill up, break or are restored independently.
 
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use super::tree::Copied;
 use super::{MemDisk, World};
@@ -36,6 +37,32 @@ impl MemDisk {
     /// that they should have saved is lost.
     pub fn set_broken(&self, at: &Path, is_broken: bool) {
         self.world().mounted(at).is_broken = is_broken;
+    }
+
+    /// Makes every sync hang on the device mounted at `at`, or on the root device. See [`MemDisk::take_hang`].
+    pub fn hang(&self, at: Option<&Path>) {
+        let mut world = self.world();
+        world.hung = Some(at.and_then(|at| world.volume_of(at)));
+    }
+
+    /// Returns several minutes if a sync has hung since the last call, and zero otherwise.
+    pub fn take_hang(&self) -> Duration {
+        let has_hung = self.powered().is_ok_and(|mut world| std::mem::take(&mut world.has_hung));
+        Duration::from_secs(if has_hung { 300 } else { 0 })
+    }
+
+    /// Makes every read from the device mounted at `at` fail with EIO, and empties the page cache.
+    pub fn fail_reads(&self, at: &Path) {
+        let mut world = self.world();
+        world.unreadable = world.volume_of(at);
+        world.evictions += 1;
+    }
+
+    /// Repairs all devices that are broken, hang or fail reads.
+    pub fn repair_devices(&self) {
+        let mut world = self.world();
+        (world.hung, world.has_hung, world.unreadable) = (None, false, None);
+        world.volumes.iter_mut().for_each(|volume| volume.is_broken = false);
     }
 
     /// Copies a directory as it is visible now.

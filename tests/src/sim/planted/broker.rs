@@ -62,8 +62,8 @@ pub(super) const FAULTS: &[Planted] = &[
     Planted {
         fault: "a deleted topic keeps its files",
         by: By::Broker,
-        file: "broker/server/src/lifecycle/removed.rs",
-        place: "«dir.remove(&folder).map_err(|error| error.to_string())?;»",
+        file: "broker/server/src/lifecycle/disk_tasks.rs",
+        place: "«dir.remove(&folder)?;»",
         wrong: "",
     },
     Planted {

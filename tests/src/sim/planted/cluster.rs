@@ -7,7 +7,7 @@ pub(super) const FAULTS: &[Planted] = &[
         fault: "a replica outside the ISR may become the leader",
         by: By::Cluster,
         file: "broker/engine/src/controller/leaders.rs",
-        place: "let mut leader = kept.or_else(|| first(«&able»));",
+        place: "draining.or_else(|| best(«&isr»));",
         wrong: "&partition.replicas",
     },
     Planted {
@@ -21,14 +21,14 @@ pub(super) const FAULTS: &[Planted] = &[
         fault: "a leader commits records alone although other replicas are eligible (KIP-966)",
         by: By::Cluster,
         file: "broker/engine/src/partition/leader.rs",
-        place: "(self.settled, self.has_eligible) = (settled, «has_eligible»);",
-        wrong: "false",
+        place: "(self.settled, self.eligible) = (settled, «eligible»);",
+        wrong: "Vec::new()",
     },
     Planted {
         fault: "a leader trusts the position of a follower that has to truncate its log",
         by: By::Cluster,
         file: "broker/engine/src/partition/in_sync.rs",
-        place: "if «self.divergence(wanted).is_some()» {",
+        place: "if «self.follower_divergence(follower, wanted).is_some()» {",
         wrong: "false",
     },
     Planted {
@@ -146,8 +146,8 @@ pub(super) const FAULTS: &[Planted] = &[
     Planted {
         fault: "the loss of a partition directory before the first checkpoint goes unnoticed (was a real bug)",
         by: By::Cluster,
-        file: "broker/server/src/lifecycle/lost_replicas.rs",
-        place: "if «unlisted.contains(&hosted.id)» {",
+        file: "broker/server/src/lifecycle/reconciler.rs",
+        place: "if «self.folders.unlisted.contains(&hosted.id)» {",
         wrong: "false",
     },
     Planted {
@@ -167,7 +167,7 @@ pub(super) const FAULTS: &[Planted] = &[
     Planted {
         fault: "a leader with a wrong clock applies retention (was a real bug)",
         by: By::Cluster,
-        file: "broker/server/src/housekeeping/mod.rs",
+        file: "broker/server/src/housekeeping/retention.rs",
         place: "true if «self.peers.clock_check.is_trusted(now)» =>",
         wrong: "true",
     },
@@ -189,8 +189,8 @@ pub(super) const FAULTS: &[Planted] = &[
         fault: "a replica that has lost its disk stays eligible (was a real bug)",
         by: By::Cluster,
         file: "broker/engine/src/controller/leaders.rs",
-        place: "ClusterEvent::Emptied(emptied) => «emptied == id»,",
-        wrong: "false",
+        place: "without(&then, «lost.as_slice()»)",
+        wrong: "&[]",
     },
     Planted {
         fault: "an unclean election chooses the shortest log (was a real bug)",
@@ -203,8 +203,8 @@ pub(super) const FAULTS: &[Planted] = &[
         fault: "a restarted broker leaves the ISR although no leader is alive (was a real bug)",
         by: By::Cluster,
         file: "broker/engine/src/controller/leaders.rs",
-        place: "!others.is_empty() && «has_lost_acknowledged(id, event, topic, draft)»",
-        wrong: "true",
+        place: "«matches!(event, ClusterEvent::Emptied(_))»",
+        wrong: "matches!(event, ClusterEvent::Emptied(_)) || (partition.isr.len() > 1 && matches!(event, ClusterEvent::Restarted(_)))",
     },
     Planted {
         fault: "recovery does not sync the name of a new segment (found by a seed)",
@@ -251,7 +251,7 @@ pub(super) const FAULTS: &[Planted] = &[
     Planted {
         fault: "a follower applies retention by its own clock (was a real bug)",
         by: By::Cluster,
-        file: "broker/server/src/housekeeping/mod.rs",
+        file: "broker/server/src/housekeeping/retention.rs",
         place: "false => «log.delete_before_start(high_watermark)?»,",
         wrong: "log.retention(now.wall, high_watermark)?",
     },

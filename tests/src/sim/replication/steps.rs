@@ -190,7 +190,7 @@ impl World {
         let number = self.next_serial();
         let (process, replica) = self.nodes.get_mut(&id)?.serving()?;
         let brokers = self.control.images[process.image].brokers();
-        let serves = |id, epoch| brokers.check_in_sync(id, epoch).is_ok();
+        let serves = |id, epoch| brokers.check_in_sync(id, epoch, false).is_ok();
         let new = replica.propose(self.control.now(), LAG_MAX, serves);
         let proposal = new.or_else(|| process.open.pop())?;
         let IsrProposal { epoch, partition_epoch, in_sync, joining, .. } = proposal.clone();

@@ -272,6 +272,10 @@ fn a_broker_that_cannot_write_leads_only_partitions_without_other_in_sync_replic
         read_only,
     };
     assert!(!harness.call(beat(true)).expect("a current epoch").fenced);
+    assert_eq!(harness.partition("logs", 0).leader, Some(NodeId(1)), "it is not drained yet");
+    let topics = harness.controller.image().topics().iter();
+    let partitions = topics.map(|it| ((it.id, PartitionIndex(0)), Condition::Full)).collect();
+    assert_eq!(harness.call(ReplicaConditions { id: NodeId(1), epoch: 1, partitions }), Ok(()));
     harness.leaders_react();
     let stands = |topic| {
         let partition = harness.partition(topic, 0);
@@ -306,8 +310,9 @@ fn partitions_of_a_failed_disk_are_led_by_another_in_sync_replica() {
     let mut harness = Harness::with_brokers(&[1, 2]);
     harness.create("both", 2, 2);
     let topic = harness.controller.image().topic("both").expect("it exists").id;
-    let partitions = (0..3).map(|index| (topic, PartitionIndex(index))).collect();
-    let failed = ReplicasFailed { id: NodeId(1), epoch: 1, partitions };
+    let partitions =
+        (0..3).map(|index| ((topic, PartitionIndex(index)), Condition::Failed)).collect();
+    let failed = ReplicaConditions { id: NodeId(1), epoch: 1, partitions };
     for _again in 0..2 {
         assert_eq!(harness.call(failed.clone()), Ok(()));
         for index in 0..2 {
@@ -315,11 +320,9 @@ fn partitions_of_a_failed_disk_are_led_by_another_in_sync_replica() {
             assert_eq!((partition.leader, &*partition.isr), (Some(NodeId(2)), &nodes(&[2])[..]));
         }
     }
-    let other = ReplicasFailed { id: NodeId(2), epoch: 2, ..failed };
-    assert_eq!(harness.call(other), Ok(()));
-    assert_eq!(
-        harness.partition("both", 0).leader,
-        Some(NodeId(2)),
-        "no other replica is complete"
-    );
+    let other = ReplicaConditions { id: NodeId(2), epoch: 2, ..failed };
+    assert_eq!(harness.call(other.clone()), Ok(()));
+    assert_eq!(harness.partition("both", 0).leader, None, "no other replica is complete");
+    assert_eq!(harness.call(ReplicaConditions { partitions: Vec::new(), ..other }), Ok(()));
+    assert_eq!(harness.partition("both", 0).leader, Some(NodeId(2)), "its disk works again");
 }

@@ -62,14 +62,18 @@ fn an_eligible_replica_may_lead_when_the_last_in_sync_replica_is_gone() {
 }
 
 #[test]
-fn a_replica_that_may_lack_acknowledged_records_is_not_eligible() {
-    let mut harness = wants_two();
-    set(&mut harness, "write.caching", "true");
-    (1..=3).rev().for_each(|id| dies(&mut harness, id));
-    returns(&mut harness, 2);
-    assert_eq!(state(&harness), (None, nodes(&[1]), nodes(&[])));
-    returns(&mut harness, 1);
-    assert_eq!(state(&harness).0, Some(1));
+fn an_eligible_replica_replaces_a_leader_that_cannot_serve_but_not_a_full_one() {
+    for (condition, leader) in
+        [(Condition::Full, 1), (Condition::InDoubt, 3), (Condition::Failed, 3)]
+    {
+        let mut harness = wants_two();
+        (2..=3).for_each(|id| dies(&mut harness, id));
+        returns(&mut harness, 3);
+        let topic = harness.controller.image().topic("logs").expect("it exists").id;
+        let partitions = vec![((topic, PartitionIndex(0)), condition)];
+        assert_eq!(harness.call(ReplicaConditions { id: NodeId(1), epoch: 1, partitions }), Ok(()));
+        assert_eq!(state(&harness), (Some(leader), nodes(&[leader]), nodes(&[4 - leader])));
+    }
 }
 
 #[test]

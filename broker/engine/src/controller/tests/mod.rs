@@ -95,7 +95,7 @@ impl Harness {
     /// Plays the role of the live leaders after brokers have failed: each leader proposes an ISR without the failed brokers.
     pub(super) fn leaders_react(&mut self) {
         let image = self.controller.image().clone();
-        let serves = |id: &NodeId| image.brokers().check_in_sync(*id, None).is_ok();
+        let serves = |id: &NodeId| image.brokers().check_in_sync(*id, None, false).is_ok();
         for topic in image.topics().iter() {
             for (index, partition) in topic.numbered() {
                 let Some(leader) = partition.leader else { continue };

@@ -26,11 +26,20 @@ impl Brokers {
     /// Checks whether a replica on this broker may be in the ISR; the error says why not. `epoch` is the broker epoch
     /// of its last fetch, if there was one: offsets that the broker reported before a restart are no longer valid
     /// (KIP-903). The leader checks the ISR changes that it proposes, and the controller checks the replicas that join the ISR (KIP-497).
-    pub fn check_in_sync(&self, id: NodeId, epoch: Option<i64>) -> Result<(), &'static str> {
+    ///
+    /// A full broker keeps copying the internal topics, so that groups can drain the backlog.
+    pub fn check_in_sync(
+        &self,
+        id: NodeId,
+        epoch: Option<i64>,
+        is_internal: bool,
+    ) -> Result<(), &'static str> {
         match self.get(id) {
             None => Err("is not registered"),
             Some(broker) if !broker.may_lead() => Err("is fenced or shutting down"),
-            Some(broker) if !broker.takes_records() => Err("is unreachable, or cannot write"),
+            Some(broker) if broker.read_only && !is_internal => {
+                Err("is unreachable, or cannot write")
+            }
             Some(broker) if epoch.is_some_and(|epoch| broker.epoch != epoch) => {
                 Err("has restarted since it caught up")
             }

@@ -92,8 +92,8 @@ fn request() -> impl Strategy<Value = Request> {
         }),
         1 => (1i32..4, 1i64..8, 0u8..6, 0u8..8).prop_map(|(id, epoch, number, topic)| {
             let topic = id_of(number, topic);
-            let partitions = (0..3).map(|index| (topic, PartitionIndex(index))).collect();
-            ReplicasFailed { id: NodeId(id), epoch, partitions }.into()
+            let partitions = (0..3).map(|index| ((topic, PartitionIndex(index)), Condition::Failed)).collect();
+            ReplicaConditions { id: NodeId(id), epoch, partitions }.into()
         }),
         1 => (1i32..4).prop_map(|id| UnregisterBroker { id: NodeId(id) }.into()),
         1 => (1i32..4, 1i64..8).prop_map(|(id, broker_epoch)| {

@@ -85,7 +85,8 @@ fn describe(broker: &Broker, wanted: Option<&[DescribableLogDirTopic]>) -> Descr
     let dirs = broker.partitions.logs.dirs().enumerate().map(|(number, dir)| {
         let path = StrBytes::from_string(dir.path().display().to_string());
         let result = DescribeLogDirsResult::default().with_log_dir(path);
-        let space = space(dir.path()).ok();
+        let is_responsive = broker.partitions.is_responsive(number);
+        let space = is_responsive.then(|| space(dir.path()).ok()).flatten();
         let growth = broker.partitions.disk_space.growth_bytes_per_day(number);
         let growth = growth.map(|bytes_per_day| LogGrowth { bytes_per_day }.to_fields());
         let result = result
@@ -93,9 +94,9 @@ fn describe(broker: &Broker, wanted: Option<&[DescribableLogDirTopic]>) -> Descr
             .with_total_bytes(space.map_or(-1, |space| to_i64(space.total)))
             .with_usable_bytes(space.map_or(-1, |space| to_i64(space.usable)));
         let result = with_cordon(result, broker.partitions.is_cordoned(number));
-        match dir.health().failure() {
-            Some(_) => result.with_error_code(ErrorCode::KafkaStorageError.code()),
-            None => {
+        match is_responsive && !broker.partitions.has_failed(number) {
+            false => result.with_error_code(ErrorCode::KafkaStorageError.code()),
+            true => {
                 let here = hosted.iter().filter_map(|hosted| {
                     let described = match broker.partitions.moves.of(hosted) {
                         _ if hosted.log_dir() == number => current(broker, hosted),
@@ -126,12 +127,13 @@ fn named(topics: &[DescribableLogDirTopic]) -> BTreeMap<&str, BTreeSet<i32>> {
 
 /// Describes a replica.
 fn current(broker: &Broker, hosted: &HostedPartition) -> Option<DescribeLogDirsPartition> {
-    let partition = hosted.lock().ok()?;
+    let partition = hosted.lock_briefly().ok()?;
     let log = partition.log();
     let lost = log.lost().map(|Lost { from, up_to }| LostRecords { from, up_to }.to_fields());
     let mut fields = lost.unwrap_or_default();
     let high_watermark = partition.offsets().high_watermark;
-    LogEnd { epoch: log.latest_epoch(), offset: log.end_offset(), high_watermark }.put(&mut fields);
+    LogEnd { epoch: log.latest_epoch(), offset: log.end_offset(), high_watermark }
+        .put(partition.intact_range(hosted.doubt().is_none()), &mut fields);
     let traffic = match partition.leader().is_ok() {
         true => hosted.traffic.rates(broker.platform.clock.instant()),
         false => Some(Traffic::default()),
@@ -145,7 +147,7 @@ fn current(broker: &Broker, hosted: &HostedPartition) -> Option<DescribeLogDirsP
 
 /// Describes the copy of a replica that is moving to another log dir.
 fn future(pending: &PendingMove) -> Option<DescribeLogDirsPartition> {
-    let offsets = pending.hosted.lock().ok()?.offsets();
+    let offsets = pending.hosted.lock_briefly().ok()?.offsets();
     let progress = *pending.progress.lock();
     let copied = progress.offset.clamp(offsets.start, offsets.end);
     let described = DescribeLogDirsPartition::default()

@@ -4,6 +4,7 @@
 //! records do not come back after a crash or a leader change. If a partition's replicas take longer than the
 //! request's timeout, the partition reports REQUEST_TIMED_OUT, but its records are still deleted on this broker.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use engine::metadata::TopicRef;
@@ -102,7 +103,12 @@ async fn settle(
     mut pending: Vec<Pending>,
     deadline: Instant,
 ) -> DeleteRecordsResponse {
-    let written = broker.blocking(|broker| broker.write_checkpoints()).await;
+    let dirs: BTreeSet<_> = pending.iter().map(|one| one.hosted.log_dir()).collect();
+    let write = move |broker: &Arc<Broker>| {
+        dirs.into_iter()
+            .all(|dir| broker.partitions.is_responsive(dir) && broker.write_checkpoints_in(dir))
+    };
+    let written = broker.blocking(write).await;
     let mut late = (!written.unwrap_or(false)).then_some(ErrorCode::KafkaStorageError);
     loop {
         let signal = Signal::after(pending.len());

@@ -137,7 +137,7 @@ fn append(
         // The transaction cannot have written here, and its coordinator would retry an error forever.
         return Ok(());
     }
-    let produced = partition.produce(vec![batch], now, origin, Some(all));
+    let produced = hosted.write(|| partition.produce(vec![batch], now, origin, Some(all)));
     drop(partition);
     let produced = produced.map_err(|error| match error {
         ProduceError::NotEnoughReplicas => ErrorCode::NotEnoughReplicas,

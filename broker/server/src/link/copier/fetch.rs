@@ -185,8 +185,9 @@ impl Copier {
         let copied = records.records.clone();
         let Ok(mut partition) = hosted.lock() else { return };
         let start = partition.log().start_offset();
-        let appended =
-            partition.append_from_source(*at, records, self.broker.platform.clock.wall());
+        let appended = hosted.write(|| {
+            partition.append_from_source(*at, records, self.broker.platform.clock.wall())
+        });
         let has_new_start = partition.log().start_offset() > start;
         let wants_sync = partition.log().config().wants_flushes();
         drop(partition);

@@ -5,15 +5,15 @@
 //! for the replies. A request locks the coordinator first, then its partition; never the other way round.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::task::{Wake, Waker};
 
 use engine::coordinator::{CoordinatorTerm, LoadError, Loader, Next, PartitionMachine};
-use engine::machine::Ticket;
+use engine::machine::{Now, Ticket};
 use engine::partition::{WaiterId, Watch};
 use futures::future;
-use parking_lot::RwLock;
+use parking_lot::{Mutex, MutexGuard, RwLock};
 use platform::watch;
 use platform::{Clock, Workers};
 use protocol::ErrorCode;
@@ -22,6 +22,7 @@ use raft::RaftHost;
 use tokio::sync::{Notify, mpsc, oneshot};
 use tracing::error;
 
+use crate::node::partitions::disk_monitor::Patience;
 use crate::node::partitions::flush_queue::FlushQueue;
 use crate::node::partitions::hosted::{HostedPartition, Partition};
 use crate::node::peers::clock_check::ClockCheck;
@@ -68,6 +69,9 @@ pub(super) struct RunningCoordinator<M: PartitionMachine> {
     flush_queue: Arc<FlushQueue>,
     metrics: Arc<Metrics>,
     state: Mutex<State<M>>,
+    /// The notifications for its next step. Their senders must not wait for its disk.
+    inbox: Mutex<Vec<M::Input>>,
+    is_unloaded: AtomicBool,
     outbox: mpsc::UnboundedSender<Outgoing<M::Output>>,
     /// Notified when the partition has acknowledged more records, or the coordinator's next step may have changed.
     notify: Notify,
@@ -189,6 +193,8 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
             metrics: Arc::clone(&self.metrics),
             state: Mutex::new(state),
             outbox: self.outbox.clone(),
+            inbox: Mutex::default(),
+            is_unloaded: AtomicBool::new(false),
             notify: Notify::new(),
         });
         let known = self.coordinators.write().insert(hosted.id.partition, Arc::clone(&coordinator));
@@ -201,7 +207,8 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
 
     /// Stops the coordinator of a partition that this broker no longer leads.
     pub(crate) fn unload(&self, partition: PartitionIndex) {
-        if let Some(known) = self.coordinators.write().remove(&partition) {
+        let known = self.coordinators.write().remove(&partition);
+        if let Some(known) = known {
             known.give_up();
         }
     }
@@ -263,7 +270,7 @@ fn read<M: PartitionMachine>(
     mut loader: Loader<M>,
 ) -> Result<Loader<M>, LoadError> {
     loop {
-        let plan = loader.plan(&*hosted.lock().map_err(LoadError::Partition)?)?;
+        let plan = loader.plan(&*hosted.lock_blocking().map_err(LoadError::Partition)?)?;
         match plan {
             Some(plan) => loader.replay(plan.load())?,
             None => return Ok(loader),
@@ -275,7 +282,11 @@ impl<M: PartitionMachine + 'static> RunningCoordinator<M> {
     fn lock(&self) -> MutexGuard<'_, State<M>> {
         // A panic under this lock may leave the state machine half updated. But then the
         // partition's lock is poisoned too, and the coordinator ends.
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.lock_with(Patience::Endless).expect("the wait has no limit")
+    }
+
+    fn lock_with(&self, patience: Patience) -> Option<MutexGuard<'_, State<M>>> {
+        self.hosted.monitor.lock(self.hosted.log_dir(), &self.state, patience)
     }
 
     /// Passes the coordinator either a request, with its reply channel, or a notification.
@@ -285,10 +296,17 @@ impl<M: PartitionMachine + 'static> RunningCoordinator<M> {
         input: M::Input,
         reply_sender: Option<(Ticket, oneshot::Sender<M::Output>)>,
     ) {
-        let mut state = self.lock();
-        state.reply_senders.extend(reply_sender);
-        self.with_partition(&mut state, |term, partition, outputs| {
-            let now = self.clock_check.correct(clock.now());
+        let Some((ticket, sender)) = reply_sender else {
+            self.inbox.lock().push(input);
+            return self.notify.notify_one();
+        };
+        let is_hung = self.hosted.monitor.is_hung(self.hosted.log_dir());
+        let Some(mut state) = self.lock_with(Patience::UntilHung).filter(|_| !is_hung) else {
+            let refusal = M::refusal(input, ErrorCode::CoordinatorNotAvailable);
+            return drop(sender.send(refusal.expect("every request has a response")));
+        };
+        state.reply_senders.insert(ticket, sender);
+        self.with_partition(clock, &mut state, |now, term, partition, outputs| {
             term.handle(now, input, partition, outputs);
         });
         drop(state);
@@ -297,27 +315,28 @@ impl<M: PartitionMachine + 'static> RunningCoordinator<M> {
 
     /// Reads from the coordinator's state machine, if it is loaded.
     pub(super) fn inspect<R>(&self, inspect: impl FnOnce(&M) -> R) -> Option<R> {
-        self.lock().term.machine().map(inspect)
+        self.lock_with(Patience::Brief)?.term.machine().map(inspect)
     }
 
     fn next(self: &Arc<Self>, clock: Clock) -> Next<M> {
         let is_clock_trusted = self.clock_check.is_trusted(clock.now());
-        self.with_partition(&mut self.lock(), |term, partition, outputs| {
-            let now = self.clock_check.correct(clock.now());
+        self.with_partition(clock, &mut self.lock(), |now, term, partition, outputs| {
             term.next(now, is_clock_trusted, partition, outputs)
         })
     }
 
     fn is_available(&self) -> bool {
-        let state = self.lock();
-        self.hosted.lock().is_ok_and(|partition| state.term.is_available(&partition))
+        let Some(state) = self.lock_with(Patience::Brief) else { return false };
+        self.hosted.lock_briefly().is_ok_and(|partition| state.term.is_available(&partition))
     }
 
     fn give_up(&self) {
-        let mut state = self.lock();
-        let mut outputs = Vec::new();
-        state.term.resign(&mut outputs);
-        self.send(&mut state, outputs);
+        self.is_unloaded.store(true, Ordering::Release);
+        if let Some(mut state) = self.lock_with(Patience::Brief) {
+            let mut outputs = Vec::new();
+            state.term.resign(&mut outputs);
+            self.send(&mut state, outputs);
+        }
         self.notify.notify_one();
     }
 
@@ -325,13 +344,24 @@ impl<M: PartitionMachine + 'static> RunningCoordinator<M> {
     /// is notified when the records that it waits for are acknowledged.
     fn with_partition<R>(
         self: &Arc<Self>,
+        clock: Clock,
         state: &mut State<M>,
-        act: impl FnOnce(&mut CoordinatorTerm<M>, Option<&mut Partition>, &mut Vec<M::Output>) -> R,
+        act: impl FnOnce(Now, &mut CoordinatorTerm<M>, Option<&mut Partition>, &mut Vec<M::Output>) -> R,
     ) -> R {
         let mut outputs = Vec::new();
         let generations = state.term.generations();
-        let mut partition = self.hosted.lock().ok();
-        let result = act(&mut state.term, partition.as_deref_mut(), &mut outputs);
+        let mut partition = self.hosted.lock_blocking().ok();
+        let now = self.clock_check.correct(clock.now());
+        if self.is_unloaded.load(Ordering::Acquire) {
+            state.term.resign(&mut outputs);
+        }
+        let notifications = std::mem::take(&mut *self.inbox.lock());
+        let result = self.hosted.write(|| {
+            for input in notifications {
+                state.term.handle(now, input, partition.as_deref_mut(), &mut outputs);
+            }
+            act(now, &mut state.term, partition.as_deref_mut(), &mut outputs)
+        });
         if let (Some(end), Some(partition)) = (state.term.waits_for(), &mut partition) {
             // Register the waker again if it fired early, for example because too few replicas were in sync. More may join later.
             let is_watched =
@@ -396,6 +426,8 @@ mod tests {
             metrics: Arc::default(),
             state: Mutex::new(State { term, reply_senders: BTreeMap::new(), watched: None }),
             outbox: mpsc::unbounded_channel().0,
+            inbox: Mutex::default(),
+            is_unloaded: AtomicBool::new(false),
             notify: Notify::new(),
         });
         let Next::Load(loader) = coordinator.next(clock) else { panic!("the log must be loaded") };
@@ -411,9 +443,13 @@ mod tests {
         let (dir, clock) = (TempDir::new().expect("a directory"), Clock::system());
         let hosted = hosted(&dir);
         let partition = || hosted.lock().expect("the lock is not poisoned");
-        let lead = |partition_epoch, has_eligible| {
+        let lead = |partition_epoch, has_eligible: bool| {
             let alone = Leadership::alone(NodeId(1), LeaderEpoch(0));
-            let given = Leadership { partition_epoch, has_eligible, ..alone };
+            let given = Leadership {
+                partition_epoch,
+                eligible: vec![NodeId(2); has_eligible.into()],
+                ..alone
+            };
             partition().become_leader(given, Instant::default());
         };
         let coordinator = coordinator(&hosted, clock);

@@ -1,24 +1,23 @@
-//! A hosted partition: a `Partition` with its lock, and the registry in which requests find it.
+//! A hosted partition: a `Partition` with its lock.
 
+use std::ops::{Deref, DerefMut};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, TryLockError};
 use std::task::Waker;
-use std::time::Duration;
+use std::thread::panicking;
 
-use arc_swap::ArcSwap;
-use config::TopicConfig;
-use engine::partition;
-use indexmap::IndexMap;
+use engine::partition::{self, Doubt};
+use parking_lot::{Mutex, MutexGuard};
 use protocol::ErrorCode;
-use protocol::ids::{PartitionIndex, TopicId, TopicName, TopicPartition};
+use protocol::ids::{TopicId, TopicPartition};
 use storage::disk::AnyDisk;
 
+use super::disk_monitor::{DiskMonitor, Patience};
+use super::read_checks::Scrutiny;
+pub use super::registry::{HostedTopic, Registry, Topics};
 use super::traffic::TrafficMeter;
 use crate::node::throttle::Backlog;
 use crate::telemetry::TopicMetrics;
-
-/// The pause between two attempts to take a lock.
-const LOCK_RETRY_INTERVAL: Duration = Duration::from_millis(1);
 
 /// A partition that is stored on the platform's disk. A request waits on it by registering the waker of its task.
 pub(crate) type Partition = partition::Partition<AnyDisk, Waker>;
@@ -42,8 +41,43 @@ pub struct HostedPartition {
     lazy_sync: AtomicBool,
     /// Held by the task that syncs it.
     syncing: Arc<tokio::sync::Mutex<()>>,
-    /// True if its topic was deleted. Changes under the partition's lock.
+    /// True if its topic was deleted.
     retired: AtomicBool,
+    /// True if a thread has panicked under its lock, and may have left it half changed.
+    poisoned: AtomicBool,
+    pub(super) doubt: Mutex<Option<Doubt>>,
+    pub(crate) scrutiny: Mutex<Scrutiny>,
+    pub(crate) monitor: Arc<DiskMonitor>,
+}
+
+/// A locked partition.
+#[derive(Debug)]
+pub struct PartitionGuard<'a> {
+    partition: MutexGuard<'a, Partition>,
+    /// The flag that a panic sets. `None` if the thread was already unwinding.
+    poisoned: Option<&'a AtomicBool>,
+}
+
+impl Deref for PartitionGuard<'_> {
+    type Target = Partition;
+
+    fn deref(&self) -> &Partition {
+        &self.partition
+    }
+}
+
+impl DerefMut for PartitionGuard<'_> {
+    fn deref_mut(&mut self) -> &mut Partition {
+        &mut self.partition
+    }
+}
+
+impl Drop for PartitionGuard<'_> {
+    fn drop(&mut self) {
+        if let Some(poisoned) = self.poisoned.filter(|_| panicking()) {
+            poisoned.store(true, Ordering::Relaxed);
+        }
+    }
 }
 
 /// The state of a partition in the flush queue.
@@ -63,6 +97,7 @@ impl HostedPartition {
         partition: Partition,
         log_dir: usize,
         metrics: Arc<TopicMetrics>,
+        monitor: Arc<DiskMonitor>,
     ) -> Arc<Self> {
         let (id, topic_id) = (partition.id().clone(), partition.topic_id());
         let flush = AtomicU8::new(flush_state::IDLE);
@@ -78,6 +113,10 @@ impl HostedPartition {
             lazy_sync: AtomicBool::new(false),
             syncing: Arc::default(),
             retired: AtomicBool::new(false),
+            poisoned: AtomicBool::new(false),
+            doubt: Mutex::default(),
+            scrutiny: Mutex::default(),
+            monitor,
         })
     }
 
@@ -98,50 +137,65 @@ impl HostedPartition {
 
     /// Locks the partition. The lock is normally held only for a memory copy or an index lookup, and never across an await.
     ///
-    /// Fails if the partition is retired, or if a thread has panicked under the lock and may have left it half changed.
-    pub fn lock(&self) -> Result<MutexGuard<'_, Partition>, ErrorCode> {
-        self.in_service(self.partition.lock().map_err(|_| ErrorCode::KafkaStorageError)?)
+    /// Fails if the partition is retired, if a thread has panicked under the lock, or if a write to a hung disk holds it.
+    pub fn lock(&self) -> Result<PartitionGuard<'_>, ErrorCode> {
+        self.lock_with(Patience::UntilHung)
     }
 
-    /// Like [`Self::lock`], but waits at most `timeout`, since an append to a hung disk holds the lock. Returns `None` on a timeout.
-    #[expect(clippy::disallowed_methods, reason = "the caller's thread may block")]
-    pub(crate) fn lock_within(
-        &self,
-        timeout: Duration,
-    ) -> Option<Result<MutexGuard<'_, Partition>, ErrorCode>> {
-        let mut left = timeout;
-        loop {
-            match self.partition.try_lock() {
-                Ok(partition) => return Some(self.in_service(partition)),
-                Err(TryLockError::Poisoned(_)) => return Some(Err(ErrorCode::KafkaStorageError)),
-                Err(TryLockError::WouldBlock) if left.is_zero() => return None,
-                Err(TryLockError::WouldBlock) => {
-                    std::thread::sleep(LOCK_RETRY_INTERVAL);
-                    left = left.saturating_sub(LOCK_RETRY_INTERVAL);
-                }
+    /// Like [`Self::lock`], but waits for a stuck disk for at most a second. For work that concerns other log dirs too.
+    pub fn lock_briefly(&self) -> Result<PartitionGuard<'_>, ErrorCode> {
+        self.lock_with(Patience::Brief)
+    }
+
+    /// Like [`Self::lock`], but waits even for a hung disk. For work that concerns only this log dir, and must not be skipped.
+    pub(crate) fn lock_blocking(&self) -> Result<PartitionGuard<'_>, ErrorCode> {
+        self.lock_with(Patience::Endless)
+    }
+
+    fn lock_with(&self, patience: Patience) -> Result<PartitionGuard<'_>, ErrorCode> {
+        match self.monitor.lock(self.log_dir(), &self.partition, patience) {
+            _ if self.is_retired() => Err(ErrorCode::UnknownTopicOrPartition),
+            Some(partition) if !self.is_poisoned() => {
+                Ok(PartitionGuard { partition, poisoned: (!panicking()).then_some(&self.poisoned) })
             }
+            _ => Err(ErrorCode::KafkaStorageError),
         }
     }
 
-    fn in_service<'a>(
-        &self,
-        partition: MutexGuard<'a, Partition>,
-    ) -> Result<MutexGuard<'a, Partition>, ErrorCode> {
-        match self.retired.load(Ordering::Relaxed) {
-            false => Ok(partition),
-            true => Err(ErrorCode::UnknownTopicOrPartition),
-        }
+    /// Runs an append on a network thread, so that a hung disk is noticed and cannot block all of these threads.
+    pub(crate) fn write<T>(&self, write: impl FnOnce() -> T) -> T {
+        self.monitor.write(self.log_dir(), write)
     }
 
-    /// Takes the partition out of service for good, because its directory is about to be renamed.
-    /// Waits for a sync in progress: when this returns, no flusher works in the directory any more. A
-    /// later sync would fail there, or write into the directory of a new topic with the same name.
-    pub(crate) async fn retire(&self) {
-        if let Ok(mut partition) = self.lock() {
+    /// Returns the reason why this replica must not begin to lead yet.
+    pub(crate) fn doubt(&self) -> Option<Doubt> {
+        *self.doubt.lock()
+    }
+
+    pub(crate) fn is_poisoned(&self) -> bool {
+        self.poisoned.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn is_retired(&self) -> bool {
+        self.retired.load(Ordering::Relaxed)
+    }
+
+    /// Takes the partition out of service for good, because its directory is about to be renamed. Never waits for the disk.
+    pub(crate) fn retire(&self) {
+        self.retired.store(true, Ordering::Relaxed);
+        self.release_waiters(Patience::Brief);
+    }
+
+    /// Waits until no thread holds the lock of the retired partition.
+    pub(crate) fn finish_retirement(&self) {
+        self.release_waiters(Patience::Endless);
+    }
+
+    fn release_waiters(&self, patience: Patience) {
+        let partition = self.monitor.lock(self.log_dir(), &self.partition, patience);
+        if let Some(mut partition) = partition.filter(|_| !self.is_poisoned()) {
             partition.go_offline(ErrorCode::UnknownTopicOrPartition);
-            self.retired.store(true, Ordering::Relaxed);
         }
-        drop(self.pause_syncs().await);
     }
 
     /// Marks the partition for a sync. Returns whether the caller must add it to the flush queue.
@@ -181,164 +235,12 @@ impl HostedPartition {
     }
 }
 
-/// The partitions of one topic that are on this broker.
-#[derive(Clone, Debug)]
-pub struct HostedTopic {
-    pub(crate) name: TopicName,
-    pub(crate) id: TopicId,
-    /// Its current configuration.
-    pub config: Arc<TopicConfig>,
-    pub(crate) metrics: Arc<TopicMetrics>,
-    /// By partition index; `None` if it is on another broker, or not open yet.
-    pub(crate) partitions: Vec<Option<Arc<HostedPartition>>>,
-}
-
-impl HostedTopic {
-    /// Returns the topic of a partition, without any partitions yet.
-    fn of(hosted: &HostedPartition, config: &Arc<TopicConfig>) -> Self {
-        Self {
-            name: hosted.id.topic.clone(),
-            id: hosted.topic_id,
-            config: Arc::clone(config),
-            metrics: Arc::clone(&hosted.metrics),
-            partitions: Vec::new(),
-        }
-    }
-
-    fn put(&mut self, hosted: &Arc<HostedPartition>) {
-        let index =
-            usize::try_from(hosted.id.partition.get()).expect("partitions are numbered from 0");
-        if self.partitions.len() <= index {
-            self.partitions.resize(index + 1, None);
-        }
-        self.partitions[index] = Some(Arc::clone(hosted));
-    }
-
-    /// Returns the partition, if this broker hosts it.
-    pub fn partition(&self, index: PartitionIndex) -> Option<&Arc<HostedPartition>> {
-        self.partitions.get(usize::try_from(index.get()).ok()?)?.as_ref()
-    }
-}
-
-/// All partitions on this broker, which can be read without a lock.
-#[derive(Debug, Default)]
-pub struct Registry {
-    topics: ArcSwap<Topics>,
-}
-
-/// A snapshot of the registry. The order of its maps depends only on the events that led to it, as simulations require.
-#[derive(Clone, Debug, Default)]
-pub struct Topics {
-    by_name: IndexMap<TopicName, Arc<HostedTopic>>,
-    by_id: IndexMap<TopicId, Arc<HostedTopic>>,
-}
-
-impl Topics {
-    /// Returns the topic with this name.
-    pub fn by_name(&self, name: &str) -> Option<&Arc<HostedTopic>> {
-        self.by_name.get(name)
-    }
-
-    /// Returns the topic with this id.
-    pub fn by_id(&self, id: TopicId) -> Option<&Arc<HostedTopic>> {
-        self.by_id.get(&id)
-    }
-
-    /// Returns all topics, in no particular order.
-    pub(crate) fn all(&self) -> impl Iterator<Item = &Arc<HostedTopic>> {
-        self.by_name.values()
-    }
-}
-
-impl Registry {
-    /// Returns the current snapshot. A request takes it once and keeps it.
-    pub fn topics(&self) -> arc_swap::Guard<Arc<Topics>> {
-        self.topics.load()
-    }
-
-    /// Returns every partition, in no particular order.
-    pub fn partitions(&self) -> Vec<Arc<HostedPartition>> {
-        self.topics().all().flat_map(|topic| topic.partitions.iter().flatten().cloned()).collect()
-    }
-
-    /// Returns every partition in a log dir, in no particular order.
-    pub(crate) fn partitions_in(&self, log_dir: usize) -> Vec<Arc<HostedPartition>> {
-        let mut partitions = self.partitions();
-        partitions.retain(|hosted| hosted.log_dir() == log_dir);
-        partitions
-    }
-
-    /// Adds partitions that are now open, all at once, each with its topic's configuration.
-    pub(crate) fn add(&self, opened: &[(Arc<HostedPartition>, Arc<TopicConfig>)]) {
-        self.change(|topics| topics.add(opened));
-    }
-
-    /// Changes a topic's configuration.
-    pub(crate) fn configure(&self, id: TopicId, config: &Arc<TopicConfig>) {
-        self.change(|topics| {
-            if let Some(known) = topics.by_id.get(&id) {
-                let config = Arc::clone(config);
-                topics.put(Arc::new(HostedTopic { config, ..HostedTopic::clone(known) }));
-            }
-        });
-    }
-
-    /// Removes a partition. Tasks that still hold it see it offline.
-    pub(crate) fn remove(&self, id: &TopicPartition, topic_id: TopicId) {
-        self.change(|topics| topics.remove(id, topic_id));
-    }
-
-    fn change(&self, mut change: impl FnMut(&mut Topics)) {
-        self.topics.rcu(|topics| {
-            let mut next = Topics::clone(topics);
-            change(&mut next);
-            next
-        });
-    }
-}
-
-impl Topics {
-    fn add(&mut self, opened: &[(Arc<HostedPartition>, Arc<TopicConfig>)]) {
-        // Each topic is copied once, however many partitions are added to it.
-        let mut changed: IndexMap<TopicId, HostedTopic> = IndexMap::new();
-        for (hosted, config) in opened {
-            let topic = changed.entry(hosted.topic_id).or_insert_with(|| {
-                let known = self.by_id.get(&hosted.topic_id);
-                known.map_or_else(|| HostedTopic::of(hosted, config), |known| (**known).clone())
-            });
-            topic.config = Arc::clone(config);
-            topic.put(hosted);
-        }
-        changed.into_values().for_each(|topic| self.put(Arc::new(topic)));
-    }
-
-    fn remove(&mut self, id: &TopicPartition, topic_id: TopicId) {
-        let Some(known) = self.by_id.swap_remove(&topic_id) else { return };
-        // A new topic with the same name has another id, and stays.
-        if self.by_name.get(&id.topic).is_some_and(|topic| topic.id == topic_id) {
-            self.by_name.swap_remove(&id.topic);
-        }
-        let keep = |hosted: &Option<Arc<HostedPartition>>| {
-            hosted.clone().filter(|hosted| hosted.id.partition != id.partition)
-        };
-        let partitions: Vec<_> = known.partitions.iter().map(keep).collect();
-        if partitions.iter().any(Option::is_some) {
-            self.put(Arc::new(HostedTopic { partitions, ..HostedTopic::clone(&known) }));
-        }
-    }
-
-    fn put(&mut self, topic: Arc<HostedTopic>) {
-        self.by_name.insert(topic.name.clone(), Arc::clone(&topic));
-        self.by_id.insert(topic.id, topic);
-    }
-}
-
 #[cfg(test)]
 pub(crate) mod tests {
     use std::pin::pin;
 
     use protocol::batch::{BatchBuilder, BatchOptions};
-    use protocol::ids::{LeaderEpoch, NodeId, Offset, TimestampMs};
+    use protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionIndex, TimestampMs, TopicName};
     use storage::files::{Budget, OpenFiles};
     use storage::log::{Log, LogConfig, Opening};
     use storage::producer::Origin;
@@ -368,7 +270,8 @@ pub(crate) mod tests {
             engine::partition::Leadership::alone(NodeId(1), LeaderEpoch(0)),
             engine::machine::Instant::default(),
         );
-        HostedPartition::new(partition, 0, Metrics::default().topics.of(&id.topic))
+        let monitor = Arc::new(DiskMonitor::new(1, std::time::Duration::MAX, 8));
+        HostedPartition::new(partition, 0, Metrics::default().topics.of(&id.topic), monitor)
     }
 
     /// A log dir went offline when a topic was deleted during the first sync of one of its logs:
@@ -389,12 +292,13 @@ pub(crate) mod tests {
 
         let guard = hosted.begin_sync().await;
         let task = hosted.lock().ok().and_then(|partition| partition.unflushed());
-        let mut retired = pin!(hosted.retire());
+        hosted.retire();
+        let mut retired = pin!(hosted.pause_syncs());
         assert!(futures::poll!(&mut retired).is_pending(), "the sync is still running");
         let flushed = task.expect("there is something to sync").run();
         drop(flushed.expect("the directory still exists"));
         drop(guard);
-        retired.await;
+        drop(retired.await);
         assert_eq!(hosted.lock().err(), Some(ErrorCode::UnknownTopicOrPartition));
     }
 }

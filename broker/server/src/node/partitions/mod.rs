@@ -2,7 +2,8 @@
 
 pub(crate) mod checkpoint_offsets;
 mod checkpoints;
-pub(crate) mod converted;
+pub(crate) mod conditions;
+pub(crate) mod disk_monitor;
 pub mod disk_space;
 pub(crate) mod fetch_sessions;
 pub(crate) mod flush_queue;
@@ -12,40 +13,45 @@ pub(crate) mod logs;
 pub(crate) mod lookup;
 mod move_requests;
 pub(crate) mod moves;
+pub(crate) mod read_checks;
+mod registry;
 pub(crate) mod removals;
+pub(crate) mod response_memory;
 pub(crate) mod signal;
 pub(crate) mod topic;
 mod traffic;
 mod truncation;
 pub(crate) mod wake_queue;
 
+use std::collections::BTreeMap;
 use std::io;
-use std::sync::{Arc, MutexGuard};
-use std::time::Duration;
+use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use config::Settings;
+use engine::controller::Condition;
 use engine::partition::AppendError;
-use parking_lot::Mutex;
-use platform::{Clock, Platform, watch};
+use parking_lot::{Mutex, RwLock};
+use platform::{Platform, watch};
 use protocol::ErrorCode;
 use protocol::ids::TopicPartition;
 use storage::log::Lost;
+use tokio::sync::Notify;
 
-use self::converted::ConvertedMemory;
-use self::disk_space::{DiskSpace, WriteMode};
+use self::conditions::PendingFolder;
+use self::disk_monitor::DiskMonitor;
+use self::disk_space::DiskSpace;
 use self::fetch_sessions::Sessions;
 use self::flush_queue::FlushQueue;
-use self::hosted::{HostedPartition, Partition, Registry};
+use self::hosted::{HostedPartition, Partition, PartitionGuard, Registry};
 use self::logs::Logs;
 use self::moves::Moves;
+use self::read_checks::ReadChecks;
 use self::removals::Removals;
+use self::response_memory::ResponseMemory;
 use self::wake_queue::WakeQueue;
 use super::work_queue::WorkQueue;
 use crate::telemetry::Metrics;
-
-/// The maximum time that monitoring waits for a partition's lock, while the disk is not known to hang.
-const OBSERVE_WAIT: Duration = Duration::from_secs(1);
 
 /// The part of a broker that holds its partitions and log dirs.
 #[derive(Debug)]
@@ -55,7 +61,16 @@ pub struct Partitions {
     pub(crate) registry_changed: watch::Sender<u64>,
     /// True while partitions may still be opened, created and removed. Locked during such a change, so that a shutdown
     /// cannot run at the same time.
-    pub(crate) may_change: Mutex<bool>,
+    pub(crate) may_change: RwLock<bool>,
+    pub(crate) pending_folders: Mutex<BTreeMap<TopicPartition, PendingFolder>>,
+    /// Notified when the controller should hear of a replica's condition before the next regular report.
+    pub(crate) conditions_changed: Notify,
+    pub(crate) doubt_began: Notify,
+    pub(crate) doubt_ended: Notify,
+    /// Incremented when retention should run before its next interval.
+    pub(crate) retention_wanted: watch::Sender<u64>,
+    pub(crate) monitor: Arc<DiskMonitor>,
+    pub(crate) read_checks: ReadChecks,
     pub(crate) logs: Logs,
     pub(crate) disk_space: DiskSpace,
     pub(crate) flush_queue: Arc<FlushQueue>,
@@ -70,8 +85,9 @@ pub struct Partitions {
     /// The conversions that would delay those in `conversions`.
     pub(crate) large_conversions: WorkQueue,
     /// The unsent responses to those clients. Their budget is as large as that for requests.
-    pub(crate) converted: Arc<ConvertedMemory>,
-    clock: Clock,
+    pub(crate) converted: Arc<ResponseMemory>,
+    /// The unsent records of other consumers, with another such budget.
+    pub(crate) fetched: Arc<ResponseMemory>,
     settings: Arc<ArcSwap<Settings>>,
     metrics: Arc<Metrics>,
 }
@@ -88,10 +104,20 @@ impl Partitions {
         let config = Arc::clone(settings.load().broker());
         let (log_dirs, slots) =
             (&config.cluster.log_dirs, config.network.max_incremental_fetch_session_cache_slots);
+        let threads = tokio::runtime::Handle::current().metrics().num_workers();
+        let (session, budget) =
+            (config.node.broker_session_timeout, config.network.queued_max_request_bytes);
         Self {
             registry: Registry::default(),
             registry_changed: watch::Sender::new(0),
-            may_change: Mutex::new(true),
+            may_change: RwLock::new(true),
+            pending_folders: Mutex::default(),
+            conditions_changed: Notify::new(),
+            doubt_began: Notify::new(),
+            doubt_ended: Notify::new(),
+            retention_wanted: watch::Sender::new(0),
+            monitor: Arc::new(DiskMonitor::new(log_dirs.len(), session, threads)),
+            read_checks: ReadChecks::default(),
             logs,
             disk_space: DiskSpace::new(log_dirs),
             flush_queue: Arc::new(FlushQueue::new(log_dirs.len(), wakes)),
@@ -101,8 +127,12 @@ impl Partitions {
             decompressions: WorkQueue::new(&platform.workers),
             conversions: WorkQueue::new(&platform.workers),
             large_conversions: WorkQueue::new(&platform.workers),
-            converted: ConvertedMemory::new(config.network.queued_max_request_bytes, metrics),
-            clock: platform.clock,
+            converted: ResponseMemory::new(budget, metrics, |all, by| {
+                all.totals.converted_bytes.add(by)
+            }),
+            fetched: ResponseMemory::new(budget, metrics, |all, by| {
+                all.totals.fetched_bytes.add(by)
+            }),
             settings: Arc::clone(settings),
             metrics: Arc::clone(metrics),
         }
@@ -115,8 +145,7 @@ impl Partitions {
 
     /// Returns whether any log dir accepts records: it has free space, and its disk responds.
     pub(crate) fn takes_records(&self) -> bool {
-        (0..self.disk_space.len())
-            .any(|dir| self.disk_space.has_space(dir) && self.is_responsive(dir))
+        (0..self.disk_space.len()).any(|dir| self.dir_condition(dir) == Condition::Healthy)
     }
 
     /// Returns whether a log dir is closed to new replicas.
@@ -131,22 +160,32 @@ impl Partitions {
 
     /// Returns whether the disk of a log dir responds within the broker session timeout.
     pub fn is_responsive(&self, log_dir: usize) -> bool {
-        let timeout = self.settings.load().broker().node.broker_session_timeout;
-        self.disk_space.is_responsive(log_dir, self.clock.instant(), timeout)
+        !self.monitor.is_hung(log_dir)
     }
 
     /// Locks a partition for monitoring. Returns `None` if it is out of service, or if an append to a hung disk holds the lock.
-    pub fn observe<'a>(&self, hosted: &'a HostedPartition) -> Option<MutexGuard<'a, Partition>> {
-        let wait = if self.is_responsive(hosted.log_dir()) { OBSERVE_WAIT } else { Duration::ZERO };
-        hosted.lock_within(wait)?.ok()
+    pub fn observe<'a>(&self, hosted: &'a HostedPartition) -> Option<PartitionGuard<'a>> {
+        hosted.lock_briefly().ok()
     }
 
-    /// Refuses an append to a log dir with little free space: the rest is reserved for offsets, metadata and deletions.
+    /// Prepares an open partition for the registry.
+    pub(crate) fn host(&self, partition: Partition, log_dir: usize) -> Arc<HostedPartition> {
+        let metrics = self.metrics.topics.of(&partition.id().topic);
+        HostedPartition::new(partition, log_dir, metrics, Arc::clone(&self.monitor))
+    }
+
+    /// Lets retention run within a second, because records or settings have changed what it may delete.
+    pub(crate) fn want_retention(&self) {
+        self.retention_wanted.send_modify(|count| *count += 1);
+    }
+
+    /// Refuses an append to a log dir that does not work, or has little free space: the rest is reserved for offsets, metadata and deletions.
     pub(crate) fn check_space(&self, log_dir: usize) -> Result<(), ErrorCode> {
-        if self.disk_space.has_space(log_dir) {
-            return Ok(());
+        match self.dir_condition(log_dir) {
+            Condition::Healthy => return Ok(()),
+            Condition::Full => self.metrics.totals.disk_full_refusals.increment(),
+            _ => {}
         }
-        self.metrics.totals.disk_full_refusals.increment();
         Err(ErrorCode::KafkaStorageError)
     }
 
@@ -169,9 +208,10 @@ impl Partitions {
             "the log dir has failed and is offline until the broker is restarted; a failed sync is not retried, since a \
              second one may report success for lost data. Check the disk, then restart"
         );
+        self.conditions_changed.notify_one();
         for hosted in self.registry.partitions() {
             if hosted.log_dir() == log_dir
-                && let Ok(mut partition) = hosted.lock()
+                && let Ok(mut partition) = hosted.lock_briefly()
                 // It may have moved while this thread waited for the lock.
                 && hosted.log_dir() == log_dir
             {
@@ -186,24 +226,10 @@ impl Partitions {
         self.disk_space.has_space(hosted.log_dir()) || hosted.id.topic.is_internal()
     }
 
-    /// Returns which records each log dir accepts, in configuration order. A full or hung dir is closed to writes only if another
-    /// dir still accepts records. A broker with no writable dir reports that to the controller instead, and stays in the ISR.
-    pub(crate) fn write_modes(&self) -> Vec<WriteMode> {
-        let takes_records = self.takes_records();
-        let mode = |number| match number {
-            _ if self.has_failed(number) => WriteMode::Nothing,
-            _ if !takes_records => WriteMode::All,
-            _ if !self.is_responsive(number) => WriteMode::Nothing,
-            _ if !self.disk_space.has_space(number) => WriteMode::Internal,
-            _ => WriteMode::All,
-        };
-        (0..self.disk_space.len()).map(mode).collect()
-    }
-
     /// Returns the ranges of records that were missing on disk when their partition was opened, sorted by partition.
     pub fn lost_records(&self) -> Vec<(TopicPartition, Lost)> {
         let lost = |hosted: Arc<HostedPartition>| {
-            let lost = hosted.lock().ok()?.log().lost()?;
+            let lost = hosted.lock_briefly().ok()?.log().lost()?;
             Some((hosted.id.clone(), lost))
         };
         let mut all: Vec<_> = self.registry.partitions().into_iter().filter_map(lost).collect();

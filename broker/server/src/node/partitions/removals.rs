@@ -24,10 +24,16 @@ impl Removals {
         self.0.lock().push(Due { log_dir, at: now.after(removal.delay), removal });
     }
 
-    /// Takes the removals that are due in a log dir.
-    pub(crate) fn due(&self, log_dir: usize, now: Instant) -> Vec<Removal<AnyDisk>> {
+    /// Takes the removals that are due in a log dir. If space `is_scarce`, all are: a reader whose file is gone tries again.
+    pub(crate) fn due(
+        &self,
+        log_dir: usize,
+        now: Instant,
+        is_scarce: bool,
+    ) -> Vec<Removal<AnyDisk>> {
         let mut noted = self.0.lock();
-        let due = noted.extract_if(.., |due| due.log_dir == log_dir && due.at <= now);
+        let due =
+            noted.extract_if(.., |due| due.log_dir == log_dir && (is_scarce || due.at <= now));
         due.map(|due| due.removal).collect()
     }
 }

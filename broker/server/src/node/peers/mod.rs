@@ -19,7 +19,8 @@ use engine::partition::Silence;
 use parking_lot::Mutex;
 use platform::{Clock, Platform};
 use protocol::ids::NodeId;
-use protocol::{ErrorCode, StrBytes};
+use protocol::messages::ApiVersionsRequest;
+use protocol::{ApiKey, ErrorCode, StrBytes};
 use raft::RaftHost;
 use tokio::time::timeout;
 
@@ -141,10 +142,15 @@ impl Peers {
         Some(connection)
     }
 
-    /// Tries to connect to a broker, unless the latest attempt in this broker epoch succeeded. Returns the error, if any.
+    /// Checks that a broker responds. Opens a new connection only if the last one has failed, or belongs to another broker epoch. Returns the error, if any.
     pub(crate) async fn probe(&self, to: NodeId, epoch: i64) -> Option<client::Error> {
         if self.reached.lock().get(&to) == Some(&epoch) {
-            return None;
+            let request = ApiVersionsRequest::default();
+            let ping = self.call_for_task("probe", to, &request, 0);
+            if let Ok(Ok(_)) = timeout(CONNECT_WAIT_MAX, ping).await {
+                return None;
+            }
+            self.connections.lock().remove(&(to, ApiKey::ApiVersions as i16, "probe"));
         }
         self.connect(to, "probe").await?.err()
     }
@@ -192,6 +198,21 @@ impl Peers {
             self.connections.lock().remove(&key);
             ErrorCode::BrokerNotAvailable
         })
+    }
+
+    /// Like [`Self::call_for_task`], but also waits for a fenced broker, which may be running.
+    pub(crate) async fn call_even_if_fenced<R: client::connection::Call>(
+        &self,
+        task: &'static str,
+        peer: NodeId,
+        request: &R,
+        version: i16,
+    ) -> Option<R::Response> {
+        if self.controller.image().brokers().is_active(peer) {
+            return self.call_for_task(task, peer, request, version).await.ok();
+        }
+        let connection = self.connect(peer, task).await?.ok()?;
+        connection.send(request, version, Duration::ZERO).await.ok()?.await.ok()
     }
 
     /// Returns whether all other brokers have exited, so that their ports refuse connections. A silent broker may only be unreachable.

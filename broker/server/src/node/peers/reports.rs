@@ -6,7 +6,6 @@
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::sync::Arc;
-use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
@@ -52,14 +51,7 @@ impl Broker {
         let request = DescribeLogDirsRequest::default()
             .with_topics(Some(Vec::new()))
             .with_unknown_tagged_fields(BTreeMap::from([(REPORT_TAG, question)]));
-        let response = if self.image().brokers().is_active(peer) {
-            self.peers.call_for_task(task, peer, &request, VERSION).await.ok()
-        } else {
-            // The shared connections do not wait for a fenced broker, although it may be running.
-            let connection = self.peers.connect(peer, task).await;
-            let connection = connection.and_then(Result::ok).ok_or(Unreachable)?;
-            async { connection.send(&request, VERSION, Duration::ZERO).await?.await }.await.ok()
-        };
+        let response = self.peers.call_even_if_fenced(task, peer, &request, VERSION).await;
         Ok(response.ok_or(Unreachable)?.unknown_tagged_fields.remove(&REPORT_TAG))
     }
 }

@@ -1,6 +1,6 @@
-//! The partitions that this broker follows, by leader.
+//! The partitions that this broker follows, by leader and log dir, so that a hung disk stops only its own fetchers.
 //!
-//! A fetcher for each leader ([`replication`](crate::replication)) replicates them. This module tells it what has changed
+//! A fetcher for each pair ([`replication`](crate::replication)) replicates them. This module tells it what has changed
 //! since it last asked: which partitions were added or removed, and which have synced more records than they have reported.
 
 use std::collections::BTreeMap;
@@ -23,17 +23,20 @@ impl HostedPartition {
     }
 }
 
+type Sources = BTreeMap<(NodeId, usize), Arc<Source>>;
+
 #[derive(Debug, Default)]
 pub(crate) struct Following {
-    sources: Mutex<BTreeMap<NodeId, Arc<Source>>>,
-    /// The number of leaders in `sources`. It never decreases.
+    sources: Mutex<Sources>,
+    /// The number of entries in `sources`. It never decreases.
     count: watch::Sender<usize>,
 }
 
-/// A leader, and the partitions that are copied from it.
+/// A leader, and the partitions that are copied from it to one log dir.
 #[derive(Debug)]
 pub(crate) struct Source {
     pub(crate) leader: NodeId,
+    pub(crate) log_dir: usize,
     state: Mutex<State>,
     notify: Notify,
 }
@@ -57,13 +60,24 @@ pub(crate) struct FetchChanges {
 impl Following {
     /// Starts to replicate a partition from this leader.
     pub(crate) fn follow(&self, leader: NodeId, hosted: &Arc<HostedPartition>) {
+        self.place(&mut self.sources.lock(), leader, hosted);
+    }
+
+    /// Reports a followed partition again, after it has moved to another log dir, or has become or ceased to be suspect.
+    pub(crate) fn refresh(&self, hosted: &Arc<HostedPartition>) {
         let mut sources = self.sources.lock();
-        let others = sources.values().filter(|source| source.leader != leader);
-        others.for_each(|source| source.forget(hosted));
-        let source = sources.entry(leader).or_insert_with(|| Arc::new(Source::new(leader)));
-        source.follow(hosted);
+        let source = sources.values().find(|source| source.partition(hosted.key()).is_some());
+        if let Some(leader) = source.map(|source| source.leader) {
+            self.place(&mut sources, leader, hosted);
+        }
+    }
+
+    fn place(&self, sources: &mut Sources, leader: NodeId, hosted: &Arc<HostedPartition>) {
+        let pair = (leader, hosted.log_dir());
+        let others = sources.iter().filter(|(other, _)| **other != pair);
+        others.for_each(|(_, source)| source.forget(hosted));
+        sources.entry(pair).or_insert_with(|| Arc::new(Source::new(pair))).follow(hosted);
         let count = sources.len();
-        drop(sources);
         self.count.send_if_modified(|known| std::mem::replace(known, count) != count);
     }
 
@@ -74,7 +88,7 @@ impl Following {
 
     /// Records that a partition has synced more records than it has reported to its leader.
     pub(crate) fn has_synced(&self, leader: NodeId, hosted: &HostedPartition) {
-        if let Some(source) = self.sources.lock().get(&leader) {
+        if let Some(source) = self.sources.lock().get(&(leader, hosted.log_dir())) {
             source.note(hosted.key());
             source.notify.notify_one();
         }
@@ -105,8 +119,8 @@ impl Following {
 }
 
 impl Source {
-    fn new(leader: NodeId) -> Self {
-        Self { leader, state: Mutex::default(), notify: Notify::new() }
+    fn new((leader, log_dir): (NodeId, usize)) -> Self {
+        Self { leader, log_dir, state: Mutex::default(), notify: Notify::new() }
     }
 
     fn follow(&self, hosted: &Arc<HostedPartition>) {
@@ -135,12 +149,11 @@ impl Source {
         }
     }
 
-    /// Reports the partitions in these log dirs to the leader with the next fetch.
-    pub(crate) fn note_dirs(&self, log_dirs: &[usize]) {
+    /// Reports all partitions to the leader with the next fetch.
+    pub(crate) fn note_all(&self) {
         let mut state = self.state.lock();
         let State { followed, changed, .. } = &mut *state;
-        let in_dirs = followed.iter().filter(|(_, hosted)| log_dirs.contains(&hosted.log_dir()));
-        changed.extend(in_dirs.map(|(key, _)| *key));
+        changed.extend(followed.keys().copied());
     }
 
     /// Returns a partition that is copied from this leader.
@@ -158,15 +171,8 @@ impl Source {
 
     /// Reports all partitions again, because the leader has lost the fetch session or has not received anything yet.
     pub(crate) fn begin_again(&self) {
-        let mut state = self.state.lock();
-        let State { followed, changed, gone } = &mut *state;
-        changed.extend(followed.keys().copied());
-        gone.clear();
-    }
-
-    /// Returns whether `predicate` holds for any partition that is copied from this leader.
-    pub(crate) fn any(&self, predicate: impl Fn(&HostedPartition) -> bool) -> bool {
-        self.state.lock().followed.values().any(|hosted| predicate(hosted))
+        self.note_all();
+        self.state.lock().gone.clear();
     }
 
     /// Returns whether no partition is copied from this leader.

@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use bytes::Bytes;
 use engine::controller::UncleanElection;
 use engine::metadata::Image;
 use futures::future::join_all;
@@ -48,7 +49,9 @@ pub(crate) async fn candidates(
             by_broker.entry(id).or_default().push(of);
         }
     }
-    let calls = by_broker.iter().map(async |(id, kept)| (*id, log_ends(broker, *id, kept).await));
+    let calls = by_broker
+        .iter()
+        .map(async |(id, kept)| (*id, describe_replicas(broker, *id, kept, LogEnd::of).await));
     let mut ends: BTreeMap<TopicPartition, Vec<(LogEnd, NodeId)>> = BTreeMap::new();
     for (id, response) in join_all(calls).await {
         for (of, end) in response {
@@ -67,24 +70,27 @@ pub(crate) async fn candidates(
     partitions.iter().map(election).collect()
 }
 
-/// Asks a broker for the log ends of its replicas of these partitions.
-async fn log_ends(
+/// Asks a broker for its replicas of these partitions, and reads a tagged field of each.
+pub(crate) async fn describe_replicas<T>(
     broker: &Broker,
     peer: NodeId,
     partitions: &[&TopicPartition],
-) -> Vec<(TopicPartition, LogEnd)> {
+    read: fn(&BTreeMap<i32, Bytes>) -> Option<T>,
+) -> BTreeMap<TopicPartition, T> {
     let topics = by_topic(partitions.iter().copied()).into_iter().map(|(name, partitions)| {
         let name = TopicName(StrBytes::from_string(name.to_string()));
         DescribableLogDirTopic::default().with_topic(name).with_partitions(partitions)
     });
     let request = DescribeLogDirsRequest::default().with_topics(Some(topics.collect()));
-    let response = timeout(RESPONSE_WAIT_MAX, broker.peers.call(peer, &request, VERSION)).await;
-    let Ok(Ok(response)) = response else { return Vec::new() };
+    let response = broker.peers.call_even_if_fenced("colleague", peer, &request, VERSION);
+    let Ok(Some(response)) = timeout(RESPONSE_WAIT_MAX, response).await else {
+        return BTreeMap::new();
+    };
     let topics = response.results.into_iter().flat_map(|dir| dir.topics);
     let each = topics.flat_map(|topic| {
         let name = protocol::ids::TopicName::new(&topic.name).ok();
         topic.partitions.into_iter().filter_map(move |partition| {
-            let end = LogEnd::of(&partition.unknown_tagged_fields)?;
+            let end = read(&partition.unknown_tagged_fields)?;
             let index = PartitionIndex(partition.partition_index);
             Some((TopicPartition { topic: name.clone()?, partition: index }, end))
         })

@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use protocol::ids::Offset;
-use storage::checkpoint::partition_metadata;
+use storage::checkpoint::{Checkpoint, partition_metadata};
+use storage::disk::AnyDisk;
 use storage::segment::name::{FileKind, FileName, FileState};
 
 use super::epochs::{self, FirstOffset};
@@ -26,10 +27,18 @@ pub(super) fn verify(dir: &Path, progress: &mut Progress) -> io::Result<Option<P
     let mut report = PartitionReport { dir: dir.to_owned(), ..PartitionReport::default() };
     let bases: Vec<Offset> = of_kind(&files, FileKind::Log).map(|(base, _)| base).collect();
     let (mut state, mut first_offsets) = (ScanState::default(), Vec::new());
+    let mut previous_end = None;
     for base in &bases {
+        // Kafka's compaction may remove the end of a segment. Sapwood's keeps it.
+        if let Some(end) = previous_end.take().filter(|end| end < base && !was_compacted(dir)) {
+            let what = format!("the offsets from {end} up to this segment are missing");
+            report.problems.push(Problem::of(&FileKind::Log.path(dir, *base), what).offset(end));
+        }
         let newest = bases.last() == Some(base);
         if let Some(scan) = segment::verify(dir, *base, state, newest, progress)? {
             state = scan.state;
+            let end = state.last_offset.map_or(*base, |last| last.next().max(*base));
+            previous_end = scan.problems.is_empty().then_some(end);
             first_offsets.extend_from_slice(&scan.epochs);
             report.add(scan);
         }
@@ -44,6 +53,13 @@ pub(super) fn verify(dir: &Path, progress: &mut Progress) -> io::Result<Option<P
     let metadata = dir.join(partition_metadata::FILE_NAME);
     report.problems.extend(segment::check_file(&metadata, partition_metadata::parse)?);
     Ok(Some(report))
+}
+
+/// Returns whether the cleaner's checkpoint of the log dir lists the partition.
+fn was_compacted(dir: &Path) -> bool {
+    let (Ok(dir), disk) = (dir.canonicalize(), AnyDisk::default()) else { return false };
+    let points = Checkpoint::Cleaner.read(&disk, &dir.join("..")).unwrap_or_default();
+    points.keys().any(|partition| dir.ends_with(partition.to_string()))
 }
 
 impl PartitionReport {

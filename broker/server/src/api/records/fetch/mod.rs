@@ -9,12 +9,14 @@
 //! need a [`conversion`].
 
 mod conversion;
+mod loading;
 mod readable;
 mod reader;
 mod request;
 mod response;
 mod results;
 
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -23,7 +25,6 @@ use engine::metadata::QuotaKey;
 use engine::partition::{
     self, FetchLimits, FetchPass, Fetched, PartitionRequest, Reader, WaiterId,
 };
-use platform::Workers;
 use protocol::acl::CLUSTER_NAME;
 use protocol::batch::message_set::Format;
 use protocol::ids::NodeId;
@@ -35,7 +36,7 @@ use self::readable::Readable;
 use self::reader::{rack_peers, reader};
 use self::request::{is_valid, limits, session_request};
 use self::response::Responder;
-use self::results::{PartitionResult, Records, joined};
+use self::results::{PartitionResult, Records};
 use super::leader_hints;
 use crate::api::meter::Meter;
 use crate::api::prelude::*;
@@ -115,6 +116,7 @@ impl Api for FetchRequest {
             broker,
             readable,
             listener,
+            address: call.peer.address.ip(),
             version,
             limits,
             rack_peers,
@@ -140,6 +142,7 @@ struct FetchContext {
     readable: Readable,
     /// The listener that the client is connected to.
     listener: Arc<str>,
+    address: IpAddr,
     version: i16,
     limits: FetchLimits,
     /// The other brokers in the client's rack.
@@ -180,14 +183,14 @@ impl FetchContext {
         while !attempt.is_enough && self.wait_for_more(&attempt, deadline).await {
             attempt = self.attempt();
         }
-        attempt.load_cold(&self.broker.platform.workers).await;
+        self.load_cold(&mut attempt).await;
         attempt
     }
 
     /// Plans a read of every requested partition, in the session's order.
     fn attempt(&mut self) -> Attempt {
         let topics = self.broker.partitions.registry.topics();
-        let mut pass = FetchPass::new(self.limits);
+        let mut pass = FetchPass::new(self.affordable_limits());
         let (wanted, additions) = self.responder.wanted();
         let results = wanted.into_iter().map(|(key, wanted)| {
             let hosted = self
@@ -212,7 +215,7 @@ impl FetchContext {
             hosted.ok().and_then(|hosted| self.throttled_follower(topics, hosted));
         let now = || self.broker.platform.clock.instant();
         let fetched = pass.visit(wanted, |fetch| {
-            let mut partition = hosted?.lock()?;
+            let mut partition = hosted?.lock_briefly()?;
             if let Reader::Replica { id, broker_epoch } = fetch.reader
                 && partition.following().is_none()
                 && partition.update_follower(id, broker_epoch, wanted, now())?
@@ -237,28 +240,20 @@ impl FetchContext {
         });
         let Fetched { plan, offsets, diverging, is_sync_awaited, preferred_replica, aborted } =
             fetched?;
-        let (bytes, cold) = match plan.map(|plan| (plan.try_resident(), plan)) {
-            None => (Bytes::new(), None),
-            Some((Some(pieces), _)) => {
-                self.broker.metrics.totals.resident_reads.increment();
-                (joined(pieces), None)
-            }
-            Some((None, plan)) => {
-                self.broker.metrics.totals.cold_reads.increment();
-                (Bytes::new(), Some(Box::new(plan)))
-            }
-        };
-        let hosted = Arc::clone(hosted?);
-        Ok(Records {
-            hosted,
+        let mut records = Records {
+            hosted: Arc::clone(hosted?),
+            from: wanted.from,
             offsets,
             diverging,
             is_sync_awaited,
             preferred_replica,
-            bytes,
+            bytes: Bytes::new(),
             aborted,
-            cold,
-        })
+            cold: None,
+            memory: None,
+        };
+        plan.map_or(Ok(()), |plan| self.load_resident(&mut records, plan))?;
+        Ok(records)
     }
 
     /// Returns the follower's id if the fetch comes from a follower, and this broker's replica is throttled as a leader.
@@ -300,8 +295,9 @@ impl FetchContext {
             attempt.results.iter().filter_map(|result| result.outcome.as_deref().ok())
         {
             let (reader, waker) = (self.limits.reader, signal.waker());
-            let place =
-                hosted.lock().map(|mut partition| partition.park_reader(reader, offsets, waker));
+            let place = hosted
+                .lock_briefly()
+                .map(|mut partition| partition.park_reader(reader, offsets, waker));
             match place {
                 Ok(Some(id)) => parked.0.push((Arc::clone(hosted), id)),
                 Ok(None) => break,
@@ -361,35 +357,9 @@ struct Parked(Vec<(Arc<HostedPartition>, WaiterId)>);
 impl Drop for Parked {
     fn drop(&mut self) {
         for (hosted, id) in self.0.drain(..) {
-            if let Ok(mut partition) = hosted.lock() {
+            if let Ok(mut partition) = hosted.lock_briefly() {
                 partition.leave(id);
             }
-        }
-    }
-}
-
-impl Attempt {
-    /// Uses the blocking pool to read the records that are not in the page cache. A failed read affects only its
-    /// partition. All failures share one log line, since consumers retry at once.
-    async fn load_cold(&mut self, workers: &Workers) {
-        let mut failed = Vec::new();
-        for result in &mut self.results {
-            let Ok(records) = &mut result.outcome else { continue };
-            let Some(plan) = records.cold.take() else { continue };
-            match workers.run(move || plan.load()).await {
-                Ok(Ok(pieces)) => records.bytes = joined(pieces),
-                // The segment was deleted or moved before it was read. The next fetch finds its successor.
-                Ok(Err(error)) if error.kind() == std::io::ErrorKind::NotFound => {}
-                Ok(Err(error)) => {
-                    failed.push((records.hosted.id.clone(), error));
-                    result.outcome = Err(ErrorCode::KafkaStorageError);
-                }
-                Err(_) => result.outcome = Err(ErrorCode::KafkaStorageError),
-            }
-        }
-        if let Some((partition, error)) = failed.first() {
-            let partitions = failed.len();
-            tracing::error!(%partition, partitions, %error, "cannot read segments");
         }
     }
 }

@@ -14,6 +14,7 @@ use storage::segment::txn_index::AbortedTransaction;
 
 use crate::node::partitions::fetch_sessions::Key;
 use crate::node::partitions::hosted::HostedPartition;
+use crate::node::partitions::response_memory::Reservation;
 
 /// The result for one partition.
 pub(super) struct PartitionResult {
@@ -25,6 +26,8 @@ pub(super) struct PartitionResult {
 /// The records of one partition, in memory or still to be read.
 pub(super) struct Records {
     pub(super) hosted: Arc<HostedPartition>,
+    /// The requested offset.
+    pub(super) from: Offset,
     pub(super) offsets: Offsets,
     pub(super) diverging: Option<(LeaderEpoch, Offset)>,
     /// True if a follower should flush the records to disk at once.
@@ -34,6 +37,8 @@ pub(super) struct Records {
     pub(super) bytes: Bytes,
     pub(super) aborted: Option<AbortedSearch<AnyDisk>>,
     pub(super) cold: Option<Box<ReadPlan<AnyDisk>>>,
+    /// The memory for records that are still to be read.
+    pub(super) memory: Option<Reservation>,
 }
 
 /// Joins the pieces of a read. There is usually one; a read that spans two segments is copied into one buffer.

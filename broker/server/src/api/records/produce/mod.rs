@@ -326,7 +326,7 @@ impl ProduceContext {
             }
             return Err(code.into());
         }
-        let produced = partition.produce(vec![batch], now, origin, all);
+        let produced = hosted.write(|| partition.produce(vec![batch], now, origin, all));
         drop(partition);
         // A disk that fails takes all partitions of its log dir offline, including this one.
         let Produced { appended, awaited, wants_sync } = produced.map_err(|error| match error {

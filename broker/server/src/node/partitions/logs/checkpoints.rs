@@ -4,7 +4,7 @@ use std::io;
 
 use parking_lot::MutexGuard;
 use protocol::ids::{Offset, TopicPartition};
-use storage::checkpoint::Checkpoint;
+use storage::checkpoint::{Checkpoint, start_checksum};
 
 use super::{Dir, FoundLog, Logs};
 use crate::node::partitions::checkpoint_offsets::CheckpointOffsets;
@@ -78,6 +78,9 @@ impl Logs {
         for checkpoint in ORDER {
             if unsaved.contains(&checkpoint) {
                 let offsets = points.lock().of(checkpoint).clone();
+                if checkpoint == Checkpoint::LogStart {
+                    start_checksum::write(dir.disk(), dir.path(), &offsets)?;
+                }
                 dir.write(checkpoint, &offsets)?;
                 unsaved.remove(&checkpoint);
             }
@@ -117,21 +120,25 @@ impl Logs {
         if one < other { [low, high] } else { [high, low] }
     }
 
-    /// Writes the checkpoints of a dir, except for the cleaner's.
+    /// Writes the checkpoints of a dir, except for the cleaner's. The `kept` partitions keep their previous offsets.
     pub(crate) fn write_checkpoints(
         &self,
         guard: &CheckpointGuard<'_>,
-        points: &CheckpointOffsets,
+        mut points: CheckpointOffsets,
+        kept: &[TopicPartition],
+        only_changes: bool,
     ) -> io::Result<()> {
         let mut known = self.dirs[guard.log_dir].points.lock();
-        let mut points = points.clone();
-        for id in self.unopened.lock().keys() {
+        for id in kept {
             points.take_over(id, &mut known);
         }
         points.cleaner = std::mem::take(&mut known.cleaner);
+        let due = ORDER.into_iter().filter(|kind| *kind != Checkpoint::Cleaner);
+        let due = due.filter(|kind| !only_changes || points.of(*kind) != known.of(*kind));
+        let due: Vec<_> = due.collect();
         *known = points;
         drop(known);
-        self.save(guard, ORDER.into_iter().filter(|checkpoint| *checkpoint != Checkpoint::Cleaner))
+        self.save(guard, due)
     }
 
     /// Returns the high watermark of a partition, as of the last checkpoint.

@@ -2,6 +2,7 @@
 
 mod checkpoints;
 mod losses;
+mod unopened;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::io;
@@ -11,7 +12,7 @@ use config::BrokerConfig;
 use parking_lot::Mutex;
 use platform::{Platform, Random};
 use protocol::ids::{Offset, TimestampMs, TopicId, TopicPartition};
-use storage::checkpoint::{Checkpoint, Offsets};
+use storage::checkpoint::{Checkpoint, Offsets, start_checksum};
 use storage::dir::{
     self, ClusterId, DirectoryId, Folder, Freshness, Generations, LogDir, Move, Owner, Retire,
 };
@@ -20,6 +21,7 @@ use storage::files::OpenFiles;
 use storage::log::{Log, LogConfig, Lost, OpenError, Opening};
 use tokio::sync::Notify;
 
+use self::unopened::Unopened;
 use super::checkpoint_offsets::CheckpointOffsets;
 use crate::node::descriptors::budget;
 
@@ -37,14 +39,6 @@ pub struct Logs {
     unopened: Mutex<BTreeMap<TopicPartition, Unopened>>,
 }
 
-/// The reason why a log that was found is not open.
-#[derive(Clone, Copy, Debug)]
-struct Unopened {
-    log_dir: usize,
-    /// True if the error came from the disk or the system, so that a retry may succeed. A damaged log stays damaged.
-    is_transient: bool,
-}
-
 #[derive(Debug)]
 struct Dir {
     dir: LogDir<AnyDisk>,
@@ -57,6 +51,8 @@ struct Dir {
     unsaved: Mutex<BTreeSet<Checkpoint>>,
     /// Notified when its checkpoints should be written early.
     checkpoints_wanted: Notify,
+    /// True if the log start offsets matched their checksum at startup. `None` if Kafka or an earlier release has written them.
+    are_starts_intact: Option<bool>,
 }
 
 /// A partition that was on disk when the broker started.
@@ -198,7 +194,14 @@ impl Logs {
         };
         drop(points);
         let path = dir.dir.partition_path(&found.partition);
-        let opened = self.open_log(&path, config, opening, &found.partition).and_then(|log| {
+        let opened = self.open_log(&path, config, opening, &found.partition).and_then(|mut log| {
+            // Either the oldest segments are missing, or the checkpoint is damaged, or a crash has interrupted a deletion.
+            let explained = dir
+                .are_starts_intact
+                .map(|is| if is { opening.log_start_offset } else { Offset::ZERO });
+            if let Some(start) = explained.filter(|start| *start < log.start_offset()) {
+                log.mark_suspect(start)?;
+            }
             if log.lost().is_some() {
                 self.lower(
                     &self.lock_checkpoints(found.log_dir),
@@ -208,46 +211,7 @@ impl Logs {
             }
             Ok(log)
         });
-        if let Err(error) = &opened {
-            let is_transient = matches!(error, OpenError::Io(_) | OpenError::Gone { .. });
-            let why = Unopened { log_dir: found.log_dir, is_transient };
-            self.unopened.lock().insert(found.partition.clone(), why);
-        }
-        opened
-    }
-
-    /// Returns whether a log was found but could not be opened.
-    pub(crate) fn is_unopened(&self, partition: &TopicPartition) -> bool {
-        self.unopened.lock().contains_key(partition)
-    }
-
-    /// Returns the logs that could not be opened, but are worth retrying.
-    pub(crate) fn to_open_again(&self) -> Vec<FoundLog> {
-        let unopened = self.unopened.lock();
-        let transient = unopened.iter().filter(|(_, why)| why.is_transient);
-        transient
-            .map(|(id, why)| FoundLog { partition: id.clone(), log_dir: why.log_dir })
-            .collect()
-    }
-
-    /// Returns the dirs of the logs that could not be opened, once for each log.
-    pub(crate) fn unopened_dirs(&self) -> Vec<usize> {
-        self.unopened.lock().values().map(|why| why.log_dir).collect()
-    }
-
-    /// Returns the dir of a log that could not be opened.
-    pub(crate) fn dir_of_unopened(&self, partition: &TopicPartition) -> Option<usize> {
-        self.unopened.lock().get(partition).map(|why| why.log_dir)
-    }
-
-    /// Treats a log in a dir as unopened until the next start, so that the dir's checkpoints keep its offsets.
-    pub(crate) fn mark_unopened(&self, partition: &TopicPartition, log_dir: usize) {
-        self.unopened.lock().insert(partition.clone(), Unopened { log_dir, is_transient: false });
-    }
-
-    /// Forgets an unopened log, because it is hosted now or its directory is gone.
-    pub(crate) fn forget_unopened(&self, partition: &TopicPartition) {
-        self.unopened.lock().remove(partition);
+        opened.inspect_err(|error| self.note_unopened(found, error))
     }
 
     /// Returns the id of the topic that a log belongs to, if its directory names it.
@@ -261,14 +225,14 @@ impl Logs {
         .flatten()
     }
 
-    /// Creates a log in the healthy log dir with the lowest `rank`, or in the dir of an earlier, unfinished attempt.
+    /// Creates a log in this log dir, or in the dir of an earlier, unfinished attempt.
     pub(crate) fn create(
         &self,
         partition: &TopicPartition,
         topic_id: TopicId,
         config: LogConfig,
         now: TimestampMs,
-        rank: impl Fn(usize) -> (bool, bool, usize),
+        log_dir: usize,
     ) -> Result<(usize, Log<AnyDisk>), OpenError> {
         let works = |number: &usize| self.dir(*number).health().failure().is_none();
         let number = match self.begun(partition) {
@@ -279,10 +243,8 @@ impl Logs {
                 let why = format!("its directory is in the failed log dir {dir}");
                 return Err(io::Error::other(why).into());
             }
-            None => (0..self.dirs.len())
-                .filter(works)
-                .min_by_key(|number| rank(*number))
-                .ok_or_else(|| io::Error::other("every log dir has failed"))?,
+            None if works(&log_dir) => log_dir,
+            None => return Err(io::Error::other("every log dir has failed").into()),
         };
         // Taking the lock ensures that no checkpoint write in progress can later store the offsets of an earlier log with this name.
         self.forget(&self.lock_checkpoints(number), partition)?;
@@ -318,7 +280,7 @@ impl Logs {
         if let Some(Lost { from, up_to }) = recovery.lost {
             tracing::error!(
                 %partition, folder = %path.display(), from = from.get(), up_to = up_to.get(), end = log.end_offset().get(),
-                "records that were on disk are missing: files were truncated or removed. The partition serves the remaining records. To recover the others, stop the broker and restore the directory before more is written"
+                "records that were on disk are missing: files were truncated, removed or damaged. Unless another replica has them, the partition serves the remaining records. To recover the others, stop the broker and restore the directory before more is written"
             );
         }
         Ok(log)
@@ -354,12 +316,15 @@ impl Dir {
             high_watermark: read(Checkpoint::HighWatermark),
             cleaner: read(Checkpoint::Cleaner),
         };
+        let are_starts_intact = start_checksum::matches(dir.disk(), dir.path(), &points.start);
+        let unsaved = (are_starts_intact != Some(true)).then_some(Checkpoint::LogStart);
         let (write_lock, points) = (Mutex::new(()), Mutex::new(points));
         Self {
             dir,
             write_lock,
             points,
-            unsaved: Mutex::default(),
+            unsaved: Mutex::new(unsaved.into_iter().collect()),
+            are_starts_intact,
             checkpoints_wanted: Notify::new(),
         }
     }

@@ -1,4 +1,4 @@
-//! The memory of converted responses. Unlike other fetch responses, they are copies, and a client that does not read keeps them alive.
+//! The memory of fetch responses, which a client that does not read keeps alive.
 //!
 //! The memory is counted by client address. An address that holds a full share of the budget gets small responses once the budget is
 //! used up. For any other address, only one share of each address counts, so a single client cannot affect it.
@@ -15,25 +15,36 @@ use crate::telemetry::Metrics;
 /// The number of shares in the budget.
 const SHARES: usize = 4;
 
-/// Limits the memory held by fetch responses that were converted to an old format.
+/// Limits the memory held by fetch responses.
 #[derive(Debug)]
-pub(crate) struct ConvertedMemory {
+pub(crate) struct ResponseMemory {
     budget: usize,
     /// The bytes that each address holds.
     held: Mutex<BTreeMap<IpAddr, usize>>,
     metrics: Arc<Metrics>,
+    /// Changes the gauge of this memory.
+    gauge: fn(&Metrics, i64),
 }
 
-impl ConvertedMemory {
-    pub(super) fn new(budget: usize, metrics: &Arc<Metrics>) -> Arc<Self> {
-        Arc::new(Self { budget, held: Mutex::default(), metrics: Arc::clone(metrics) })
+impl ResponseMemory {
+    pub(super) fn new(
+        budget: usize,
+        metrics: &Arc<Metrics>,
+        gauge: fn(&Metrics, i64),
+    ) -> Arc<Self> {
+        Arc::new(Self { budget, held: Mutex::default(), metrics: Arc::clone(metrics), gauge })
     }
 
     /// Returns the same bytes, which the address holds until they are sent or dropped.
     pub(crate) fn counted(self: &Arc<Self>, address: IpAddr, bytes: Bytes) -> Bytes {
-        *self.held.lock().entry(address).or_default() += bytes.len();
-        self.metrics.totals.converted_bytes.add(bytes.len() as i64);
-        Bytes::from_owner(Counted { bytes, address, memory: Arc::clone(self) })
+        self.reserve(address, bytes.len()).attach(bytes)
+    }
+
+    /// Counts bytes that are still to be read.
+    pub(crate) fn reserve(self: &Arc<Self>, address: IpAddr, size: usize) -> Reservation {
+        *self.held.lock().entry(address).or_default() += size;
+        (self.gauge)(&self.metrics, size as i64);
+        Reservation { bytes: Bytes::new(), size, address, memory: Arc::clone(self) }
     }
 
     /// Returns whether the responses to this address must be small.
@@ -45,23 +56,33 @@ impl ConvertedMemory {
     }
 }
 
-struct Counted {
+/// Memory that an address holds until this is dropped.
+pub(crate) struct Reservation {
     bytes: Bytes,
+    size: usize,
     address: IpAddr,
-    memory: Arc<ConvertedMemory>,
+    memory: Arc<ResponseMemory>,
 }
 
-impl AsRef<[u8]> for Counted {
+impl Reservation {
+    /// Returns the same bytes, which keep this reservation alive.
+    pub(crate) fn attach(mut self, bytes: Bytes) -> Bytes {
+        self.bytes = bytes;
+        Bytes::from_owner(self)
+    }
+}
+
+impl AsRef<[u8]> for Reservation {
     fn as_ref(&self) -> &[u8] {
         &self.bytes
     }
 }
 
-impl Drop for Counted {
+impl Drop for Reservation {
     fn drop(&mut self) {
-        self.memory.metrics.totals.converted_bytes.add(-(self.bytes.len() as i64));
+        (self.memory.gauge)(&self.memory.metrics, -(self.size as i64));
         let mut held = self.memory.held.lock();
-        let left = held.remove(&self.address).unwrap_or(0) - self.bytes.len();
+        let left = held.remove(&self.address).unwrap_or(0) - self.size;
         if left > 0 {
             held.insert(self.address, left);
         }

@@ -1,0 +1,148 @@
+//! Doubt: a replica that may lack acknowledged records compares its log with the other complete replicas before it leads.
+//!
+//! The controller assumes that every in-sync or eligible replica has all acknowledged records. After a crash, a replica cannot check that
+//! alone: a file that was damaged or shortened looks like a write that never finished. If it led, the intact replicas would truncate
+//! their logs to match it (Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018).
+//!
+//! The acknowledged records are a common prefix of all complete replicas. A log that is intact up to the end of an undamaged peer's log
+//! therefore has all of them, and no epochs need to be compared.
+
+use std::io;
+
+use protocol::ids::Offset;
+use protocol::log_end::IntactRange;
+use storage::disk::Disk;
+
+use super::{Partition, TruncationError, Waiter};
+
+/// The reason why a replica may lack acknowledged records.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Doubt {
+    /// The broker has crashed, but nothing indicates a loss. The replica waits for one peer, and only for a while.
+    Crash,
+    /// The log was damaged. The replica waits for one peer.
+    Damage,
+    /// The broker has crashed, and the topic acknowledges unsynced records. Its peers may have lost some too, so the replica waits for
+    /// a trusted one, or for all of them (KIP-966).
+    Unsynced,
+}
+
+/// The knowledge of a replica in doubt.
+#[derive(Clone, Copy, Debug)]
+pub struct Comparison<'a> {
+    /// The reason for the comparison.
+    pub doubt: Doubt,
+    /// The replica's own range.
+    pub own: IntactRange,
+    /// True if its log still has the evidence of damage.
+    pub is_suspect: bool,
+    /// True if it is in sync or eligible.
+    pub is_complete: bool,
+    /// The response of each other complete replica, or `None` if it is silent.
+    pub peers: &'a [Option<IntactRange>],
+    /// The log end offset in the first response of a trusted peer. Under load, a follower never reaches the latest one.
+    pub target: Option<Offset>,
+    /// True if the doubt has lasted for a session timeout.
+    pub has_waited: bool,
+}
+
+/// The next step of a replica in doubt.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Verdict {
+    /// Compare again later.
+    Wait,
+    /// End the doubt: the replica is as good as any other.
+    Trust,
+    /// Drop the evidence of damage, because the peers have deleted those records too.
+    Dismiss,
+    /// Leave the ISR, and copy the suspect part of the log again.
+    Recopy,
+}
+
+impl Comparison<'_> {
+    /// Decides on the next step.
+    pub fn verdict(&self) -> Verdict {
+        let Self { doubt, own, is_suspect, is_complete, peers, target, has_waited } = *self;
+        let answers = || peers.iter().flatten();
+        let is_start_suspect = own.end < own.start;
+        if is_start_suspect && answers().map(|peer| peer.start).min() >= Some(own.start) {
+            return Verdict::Dismiss;
+        }
+        if is_suspect && answers().any(|peer| peer.is_trusted) {
+            return Verdict::Recopy;
+        }
+        let has_caught_up = !is_suspect && target.is_some_and(|target| own.end >= target);
+        let is_longest = answers().all(|peer| own.end >= peer.end && !is_start_suspect);
+        let are_enough = match (doubt, answers().count()) {
+            (_, count) if count == peers.len() => true,
+            (Doubt::Crash, 0) => has_waited,
+            (Doubt::Damage, 0) | (Doubt::Unsynced, _) => false,
+            _ => true,
+        };
+        let is_trusted = match is_complete {
+            true => has_caught_up || (is_longest && are_enough),
+            // It must prove its progress to the leader anyway (KIP-903), unless that progress predates the damage.
+            false => has_caught_up || doubt != Doubt::Damage,
+        };
+        if is_trusted { Verdict::Trust } else { Verdict::Wait }
+    }
+}
+
+impl<D: Disk, W: Waiter> Partition<D, W> {
+    /// Returns the offsets for which this replica vouches.
+    pub fn intact_range(&self, is_trusted: bool) -> IntactRange {
+        let end = self.log.end_offset();
+        let end = self.log.suspect_from().map_or(end, |from| from.min(end));
+        IntactRange { start: self.log.start_offset(), end, is_trusted }
+    }
+
+    /// Removes the suspect part of a follower's log. Blocks. For `lower_checkpoints` see [`Partition::truncate`].
+    pub fn discard_suspect(
+        &mut self,
+        lower_checkpoints: impl FnOnce(Offset) -> io::Result<()>,
+    ) -> Result<Offset, TruncationError> {
+        if self.following().is_none() {
+            return Err(TruncationError::NotFollowing(protocol::ErrorCode::NotLeaderOrFollower));
+        }
+        let discarded = self.log.discard_suspect(lower_checkpoints);
+        self.settle_truncation();
+        Ok(discarded?)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Doubt::{Crash, Damage, Unsynced};
+    use super::Verdict::{Dismiss, Recopy, Trust, Wait};
+    use super::*;
+
+    fn range(start: i64, end: i64, is_trusted: bool) -> IntactRange {
+        IntactRange { start: Offset(start), end: Offset(end), is_trusted }
+    }
+
+    #[test]
+    fn a_replica_is_trusted_once_enough_peers_have_no_more_than_it() {
+        let (own, without_head) = (range(0, 10, false), range(5, 0, false));
+        let [same, longer, trusted, trimmed] =
+            [own, range(0, 20, false), range(0, 20, true), range(5, 20, true)].map(Some);
+        for (doubt, own, peers, has_waited, verdict) in [
+            (Crash, own, [None, None], false, Wait),
+            (Crash, own, [None, None], true, Trust),
+            (Crash, own, [same, None], false, Trust),
+            (Crash, own, [same, longer], true, Wait),
+            (Unsynced, own, [same, None], true, Wait),
+            (Unsynced, own, [same, same], false, Trust),
+            (Damage, own, [None, None], true, Wait),
+            (Damage, own, [longer, None], true, Wait),
+            (Damage, own, [same, None], false, Trust),
+            (Damage, own, [trusted, None], false, Recopy),
+            (Damage, without_head, [trusted, trimmed], false, Recopy),
+            (Damage, without_head, [trimmed, None], false, Dismiss),
+        ] {
+            let (is_suspect, is_complete, peers, target) = (doubt == Damage, true, &peers, None);
+            let known =
+                Comparison { doubt, own, is_suspect, is_complete, peers, target, has_waited };
+            assert_eq!(known.verdict(), verdict, "{known:?}");
+        }
+    }
+}

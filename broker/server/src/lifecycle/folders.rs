@@ -1,0 +1,189 @@
+//! The part of the reconciler that creates and removes partitions. A partition has at most one [disk task](super::disk_tasks) at a time,
+//! and its other actions are planned again when that task has ended.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use engine::metadata::Image;
+use engine::partition::Doubt;
+use engine::reconcile::{LocalPartition, LocalTopic, Origin, Role};
+use protocol::ids::{LeaderEpoch, TopicId, TopicPartition};
+use storage::dir::Retire;
+use storage::disk::AnyDisk;
+use storage::log::Log;
+use tokio::sync::Semaphore;
+use tokio::task::JoinSet;
+use tracing::error;
+
+use super::disk_tasks::{self, DiskTask, Finished};
+use super::reconciler::Reconciler;
+use crate::node::partitions::conditions::PendingFolder;
+use crate::node::partitions::hosted::{HostedPartition, Partition};
+use crate::node::partitions::topic::log_config;
+
+/// The number of threads that may create directories in one log dir. One more removes them.
+const CREATORS: usize = 4;
+
+/// A log dir, and whether the tasks are removals. Creations do not wait for those.
+type Lane = (usize, bool);
+
+/// The disk tasks in all their stages.
+#[derive(Debug, Default)]
+pub(super) struct Folders {
+    /// The partitions whose task is queued, running, or waiting for a retry.
+    pub(super) busy: BTreeSet<TopicPartition>,
+    queued: BTreeMap<Lane, Vec<(TopicPartition, DiskTask)>>,
+    pub(super) running: JoinSet<Vec<Finished>>,
+    pub(super) failed: Vec<(TopicPartition, DiskTask)>,
+    threads: BTreeMap<Lane, Arc<Semaphore>>,
+    /// The open logs that no checkpoint may list yet.
+    pub(super) unlisted: BTreeSet<TopicPartition>,
+    /// The partitions that this pass has retired.
+    pub(super) retired: Vec<Arc<HostedPartition>>,
+    /// The number of partitions in each log dir, if this pass has needed it.
+    loads: Vec<usize>,
+}
+
+impl Reconciler {
+    pub(super) fn queue(&mut self, id: &TopicPartition, log_dir: usize, task: DiskTask) {
+        let mut pending = self.broker.partitions.pending_folders.lock();
+        let has_failed = pending.get(id).is_some_and(|folder| folder.has_failed);
+        pending.insert(id.clone(), PendingFolder { log_dir, has_failed });
+        self.folders.busy.insert(id.clone());
+        let lane = (log_dir, matches!(task, DiskTask::Remove(..)));
+        self.folders.queued.entry(lane).or_default().push((id.clone(), task));
+    }
+
+    /// Starts the tasks of a pass.
+    pub(super) fn start_tasks(&mut self) {
+        let Folders { busy, queued, running, threads, loads, .. } = &mut self.folders;
+        for (lane @ (log_dir, removes), tasks) in std::mem::take(queued) {
+            let count = if removes { 1 } else { CREATORS };
+            let threads = threads.entry(lane).or_insert_with(|| Arc::new(Semaphore::new(count)));
+            let place = (log_dir, Arc::clone(threads));
+            running.spawn(disk_tasks::run(Arc::clone(&self.broker), place, tasks));
+        }
+        loads.clear();
+        self.broker.partitions.pending_folders.lock().retain(|id, _| busy.contains(id));
+    }
+
+    /// Repeats the failed removals. The next plan contains the other failed tasks, if they are still needed.
+    pub(super) fn retry_tasks(&mut self) {
+        for (id, task) in std::mem::take(&mut self.folders.failed) {
+            self.folders.busy.remove(&id);
+            let folder = self.broker.partitions.pending_folders.lock().get(&id).copied();
+            if let (DiskTask::Remove(..), Some(folder)) = (&task, folder) {
+                self.queue(&id, folder.log_dir, task);
+            }
+        }
+    }
+
+    /// Prefers the dirs that accept records, and then those that are not cordoned. Among these, chooses the requested dir, or else the
+    /// one with the fewest partitions. A cordon is no reason to fail, because the replica is already assigned to this broker.
+    pub(super) fn create(&mut self, image: &Image, id: &TopicPartition, topic_id: TopicId) {
+        let (partitions, loads) = (&self.broker.partitions, &mut self.folders.loads);
+        if loads.is_empty() {
+            loads.resize(partitions.disk_space.len(), 0);
+            let mut dirs = partitions.logs.unopened_dirs();
+            dirs.extend(partitions.registry.partitions().iter().map(|hosted| hosted.log_dir()));
+            let pending = partitions.pending_folders.lock();
+            let new = pending.iter().filter(|(id, _)| {
+                let local = self.local.topics.get(&id.topic);
+                let is_open = local.is_some_and(|it| it.partitions.contains_key(&id.partition));
+                !is_open && image.topic(&id.topic).is_some()
+            });
+            dirs.into_iter().chain(new.map(|(_, it)| it.log_dir)).for_each(|dir| loads[dir] += 1);
+        }
+        let requested = partitions.moves.take_preference(id);
+        let rank = |&dir: &usize| {
+            let is_other = requested != Some(dir);
+            (partitions.dir_condition(dir), partitions.is_cordoned(dir), is_other, loads[dir])
+        };
+        let log_dir = (0..loads.len()).min_by_key(rank).expect("a broker has a log dir");
+        loads[log_dir] += 1;
+        let config = log_config(&self.broker.resolve_topic(image, &id.topic), id);
+        self.queue(id, log_dir, DiskTask::Create(topic_id, config));
+    }
+
+    /// Takes a partition out of service, and queues the removal of its directory.
+    pub(super) fn remove(&mut self, id: &TopicPartition, topic_id: TopicId, how: Retire) {
+        if let Some(hosted) = self.hosted_of(id, topic_id) {
+            hosted.retire();
+            self.broker.replication.following.forget(&hosted);
+            self.folders.retired.push(Arc::clone(&hosted));
+            self.queue(id, hosted.log_dir(), DiskTask::Remove(Some(hosted), how));
+        } else if let Some(log_dir) = self.broker.partitions.logs.dir_of_unopened(id) {
+            self.queue(id, log_dir, DiskTask::Remove(None, how));
+        }
+        self.folders.unlisted.remove(id);
+        if let Some(topic) = self.local.topics.get_mut(&id.topic) {
+            topic.partitions.remove(&id.partition);
+            if topic.partitions.is_empty() {
+                self.local.topics.remove(&id.topic);
+                self.broker.metrics.forget_topic(&id.topic);
+            }
+        }
+    }
+
+    /// Records the results of tasks, and adds all new partitions to the registry at once.
+    pub(super) fn finish_tasks(&mut self, image: &Image, finished: Vec<Finished>) {
+        let mut created = Vec::new();
+        for Finished { id, task, outcome } in finished {
+            let Ok(log) = outcome.inspect_err(|error| self.note_failure(&id, error)) else {
+                self.folders.failed.push((id, task));
+                continue;
+            };
+            self.folders.busy.remove(&id);
+            self.folders.unlisted.remove(&id);
+            let (DiskTask::Create(topic_id, _), Some((log_dir, mut log))) = (task, log) else {
+                continue;
+            };
+            if image.topics().by_id(topic_id).is_none() {
+                self.queue(&id, log_dir, DiskTask::Remove(None, Retire::Delete));
+                continue;
+            }
+            let config = self.broker.resolve_topic(image, &id.topic);
+            log.set_config(log_config(&config, &id));
+            created.push((self.host(image, &id, topic_id, (log_dir, log)), config));
+        }
+        if !created.is_empty() {
+            self.broker.partitions.registry.add(&created);
+        }
+        if created.iter().any(|(hosted, _)| hosted.doubt().is_some()) {
+            self.broker.partitions.doubt_began.notify_one();
+        }
+    }
+
+    fn note_failure(&self, id: &TopicPartition, why: &std::io::Error) {
+        let partitions = &self.broker.partitions;
+        if let Some(folder) = partitions.pending_folders.lock().get_mut(id)
+            && !std::mem::replace(&mut folder.has_failed, true)
+        {
+            error!(partition = %id, %why, "cannot apply a metadata change; retrying every few seconds");
+            partitions.conditions_changed.notify_one();
+        }
+    }
+
+    fn host(
+        &mut self,
+        image: &Image,
+        id: &TopicPartition,
+        topic_id: TopicId,
+        (log_dir, log): (usize, Log<AnyDisk>),
+    ) -> Arc<HostedPartition> {
+        self.folders.unlisted.insert(id.clone());
+        let topic = self.local.topics.entry(id.topic.clone()).or_insert_with(|| LocalTopic {
+            config: image.configs().of_topic(&id.topic).cloned().unwrap_or_default(),
+            ..LocalTopic::default()
+        });
+        let (role, origin) = (Role::Idle { epoch: LeaderEpoch::NONE }, Origin::Assigned);
+        topic.partitions.insert(id.partition, LocalPartition { topic_id, role, origin });
+        let partitions = &self.broker.partitions;
+        let hosted = partitions.host(Partition::new(id.clone(), topic_id, log), log_dir);
+        // A log that is missing at a start may have been mistaken for a deleted topic's, because its topic id was damaged.
+        if !image.brokers().is_active(self.broker.node_id) {
+            partitions.set_doubt(&hosted, Some(Doubt::Crash));
+        }
+        hosted
+    }
+}

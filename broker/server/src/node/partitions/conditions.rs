@@ -1,0 +1,80 @@
+//! The conditions of this broker's replicas: the one place that decides which of them cannot serve, whatever the cause.
+
+use engine::controller::Condition;
+use engine::partition::Doubt;
+use protocol::ids::TopicPartition;
+
+use super::Partitions;
+use super::hosted::HostedPartition;
+use crate::node::Broker;
+use crate::node::replication::following::Key;
+
+/// A directory of a partition that is being created or removed.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct PendingFolder {
+    pub(crate) log_dir: usize,
+    /// True if an attempt has failed.
+    pub(crate) has_failed: bool,
+}
+
+impl Partitions {
+    /// Returns the condition of a log dir.
+    pub(crate) fn dir_condition(&self, log_dir: usize) -> Condition {
+        if self.has_failed(log_dir) || !self.is_responsive(log_dir) {
+            Condition::Failed
+        } else if self.disk_space.has_space(log_dir) {
+            Condition::Healthy
+        } else {
+            Condition::Full
+        }
+    }
+
+    /// Begins or ends the doubt about a replica.
+    pub(crate) fn set_doubt(&self, hosted: &HostedPartition, doubt: Option<Doubt>) {
+        *hosted.doubt.lock() = doubt;
+        self.conditions_changed.notify_one();
+        match doubt {
+            Some(_) => self.doubt_began.notify_one(),
+            None => self.doubt_ended.notify_one(),
+        }
+    }
+}
+
+impl Broker {
+    /// Returns the unhealthy replicas, including those without an open log.
+    pub(crate) fn replica_conditions(&self) -> Vec<(Key, Condition)> {
+        let (partitions, image) = (&self.partitions, self.image());
+        let dirs: Vec<_> =
+            (0..partitions.disk_space.len()).map(|dir| partitions.dir_condition(dir)).collect();
+        let condition = |hosted: &HostedPartition| match hosted.doubt() {
+            _ if hosted.is_poisoned() => Condition::Failed,
+            Some(_) => dirs[hosted.log_dir()].max(Condition::InDoubt),
+            None if dirs[hosted.log_dir()] == Condition::Full && is_draining(hosted) => {
+                Condition::Healthy
+            }
+            None => dirs[hosted.log_dir()],
+        };
+        let topics = partitions.registry.topics();
+        let hosted = topics.all().flat_map(|topic| topic.partitions.iter().flatten());
+        let open = hosted.map(|hosted| (hosted.key(), condition(hosted)));
+
+        let mut closed = partitions.logs.unopened();
+        for (id, folder) in &*partitions.pending_folders.lock() {
+            if folder.has_failed || dirs[folder.log_dir] == Condition::Failed {
+                closed.push(id.clone());
+            }
+        }
+        let failed = |id: TopicPartition| {
+            Some(((image.topic(&id.topic)?.id, id.partition), Condition::Failed))
+        };
+        let unhealthy = open.filter(|(_, condition)| *condition != Condition::Healthy);
+        unhealthy.chain(closed.into_iter().filter_map(failed)).collect()
+    }
+}
+
+/// Returns whether a leader has records that its followers lack, and that it may have acknowledged with `acks=1`.
+fn is_draining(hosted: &HostedPartition) -> bool {
+    let leading = hosted.lock_briefly().ok().filter(|partition| partition.leader().is_ok());
+    let offsets = leading.map(|partition| partition.offsets());
+    !hosted.id.topic.is_internal() && offsets.is_some_and(|it| it.high_watermark < it.end)
+}

@@ -1,0 +1,113 @@
+//! The disk monitor: notices a hung disk, and limits the threads that it can take with it (docs/decisions/partial-failures.md).
+//!
+//! A hung disk reports no error. Appends, probes, cold reads and long waits for a lock therefore register here, and a log dir hangs
+//! while one of them is older than the broker session timeout.
+
+use std::time::Duration;
+
+use parking_lot::{Mutex, MutexGuard};
+use tokio::time::Instant;
+
+use crate::node::blocking::step_aside;
+
+/// The time for which a thread waits for a lock before it steps aside.
+const INLINE_WAIT: Duration = Duration::from_millis(10);
+/// The interval at which a waiting thread checks the disk.
+const CHECK_INTERVAL: Duration = Duration::from_millis(100);
+/// The number of network threads that appends cannot block.
+const SPARE_THREADS: usize = 2;
+
+/// The time for which a thread waits for a lock whose holder may be stuck on a disk.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Patience {
+    /// One second, for work that concerns other log dirs too.
+    Brief,
+    /// Until the log dir counts as hung, for requests.
+    UntilHung,
+    /// Forever, for work that concerns only this log dir, and must not be skipped.
+    Endless,
+}
+
+/// The operations in progress on each log dir.
+#[derive(Debug)]
+pub(crate) struct DiskMonitor {
+    /// Their start times, oldest first.
+    dirs: Vec<Mutex<Vec<Instant>>>,
+    timeout: Duration,
+    /// The number of concurrent appends that may run without stepping aside.
+    inline_max: usize,
+}
+
+/// An operation in progress. It ends when this is dropped.
+pub(crate) struct Operation<'a> {
+    all: &'a Mutex<Vec<Instant>>,
+    began: Instant,
+    /// The number of older operations at that time.
+    older: usize,
+}
+
+impl DiskMonitor {
+    pub(crate) fn new(log_dirs: usize, timeout: Duration, threads: usize) -> Self {
+        // A blocked thread also holds the last task that it has woken, which may serve another log dir.
+        let inline_max = if log_dirs == 1 { threads.saturating_sub(SPARE_THREADS) } else { 0 };
+        Self { dirs: (0..log_dirs).map(|_| Mutex::default()).collect(), timeout, inline_max }
+    }
+
+    pub(crate) fn begin(&self, log_dir: usize) -> Operation<'_> {
+        let (all, began) = (&self.dirs[log_dir], Instant::now());
+        let mut times = all.lock();
+        times.push(began);
+        Operation { all, began, older: times.len() - 1 }
+    }
+
+    /// Returns whether an operation is in progress on any log dir.
+    pub(crate) fn is_busy(&self) -> bool {
+        self.dirs.iter().any(|all| !all.lock().is_empty())
+    }
+
+    pub(crate) fn is_hung(&self, log_dir: usize) -> bool {
+        self.is_stuck_for(log_dir, self.timeout)
+    }
+
+    fn is_stuck_for(&self, log_dir: usize, time: Duration) -> bool {
+        self.dirs[log_dir].lock().first().is_some_and(|began| began.elapsed() >= time)
+    }
+
+    /// Runs a write to the page cache, which blocks only if the disk is stuck.
+    pub(crate) fn write<T>(&self, log_dir: usize, write: impl FnOnce() -> T) -> T {
+        let operation = self.begin(log_dir);
+        if operation.older < self.inline_max { write() } else { step_aside(write) }
+    }
+
+    /// Takes a lock that is held during such writes. Returns `None` once the disk has been stuck for too long.
+    pub(crate) fn lock<'a, T>(
+        &self,
+        log_dir: usize,
+        mutex: &'a Mutex<T>,
+        patience: Patience,
+    ) -> Option<MutexGuard<'a, T>> {
+        let limit = match patience {
+            Patience::Brief => Duration::from_secs(1),
+            Patience::UntilHung => self.timeout,
+            Patience::Endless => Duration::MAX,
+        };
+        let guard = mutex.try_lock();
+        if guard.is_some() || self.is_stuck_for(log_dir, limit) {
+            return guard;
+        }
+        mutex.try_lock_for(INLINE_WAIT).or_else(|| {
+            let _waiting = self.begin(log_dir);
+            let attempts = (0_u64..).take_while(|_| !self.is_stuck_for(log_dir, limit));
+            step_aside(|| attempts.into_iter().find_map(|_| mutex.try_lock_for(CHECK_INTERVAL)))
+        })
+    }
+}
+
+impl Drop for Operation<'_> {
+    fn drop(&mut self) {
+        let mut times = self.all.lock();
+        if let Some(at) = times.iter().position(|began| *began == self.began) {
+            times.remove(at);
+        }
+    }
+}

@@ -1,0 +1,187 @@
+//! Compares the replicas in [doubt](Doubt) with their peers, and carries out the verdicts.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use engine::controller::{Condition, ReplicasLost};
+use engine::metadata::Image;
+use engine::partition::{Comparison, Doubt, Verdict};
+use futures::future::join_all;
+use protocol::ids::{NodeId, Offset, TopicPartition};
+use protocol::log_end::IntactRange;
+use tokio::time::{Instant, sleep};
+use tracing::{error, info, warn};
+
+use crate::node::Broker;
+use crate::node::partitions::hosted::HostedPartition;
+use crate::node::replication::following::Key;
+use crate::node::replication::leaderless::describe_replicas;
+
+/// The shortest and the longest pause between two rounds.
+const PAUSES: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(1));
+/// The timeout of a request to the controller.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The response of each peer for each partition.
+type Answers = BTreeMap<NodeId, BTreeMap<TopicPartition, IntactRange>>;
+
+/// The task that resolves doubts.
+pub(crate) struct Comparer {
+    broker: Arc<Broker>,
+    open: BTreeMap<Key, OpenDoubt>,
+}
+
+struct OpenDoubt {
+    since: Instant,
+    target: Option<Offset>,
+    is_logged: bool,
+}
+
+impl Comparer {
+    pub(crate) fn new(broker: &Arc<Broker>) -> Self {
+        Self { broker: Arc::clone(broker), open: BTreeMap::new() }
+    }
+
+    /// Ends the doubts that need no peer, such as all those of a single broker.
+    pub(crate) async fn resolve_alone(mut self) {
+        self.resolve(&self.in_doubt(), &Answers::new()).await;
+    }
+
+    /// Runs until it is aborted.
+    pub(super) async fn run(mut self) {
+        let mut pause = PAUSES.0;
+        loop {
+            let replicas = self.in_doubt();
+            if replicas.is_empty() {
+                self.open.clear();
+                self.broker.partitions.doubt_began.notified().await;
+                pause = PAUSES.0;
+                continue;
+            }
+            let answers = self.call_peers(&replicas).await;
+            self.resolve(&replicas, &answers).await;
+            sleep(pause).await;
+            pause = PAUSES.1.min(pause * 5 / 4);
+        }
+    }
+
+    fn in_doubt(&self) -> Vec<Arc<HostedPartition>> {
+        let mut all = self.broker.partitions.registry.partitions();
+        all.retain(|hosted| hosted.doubt().is_some());
+        all
+    }
+
+    async fn call_peers(&self, replicas: &[Arc<HostedPartition>]) -> Answers {
+        let (broker, image) = (&*self.broker, self.broker.image());
+        let mut wanted: BTreeMap<NodeId, Vec<&TopicPartition>> = BTreeMap::new();
+        for hosted in replicas {
+            for id in complete_replicas(&image, hosted) {
+                wanted.entry(id).or_default().push(&hosted.id);
+            }
+        }
+        wanted.remove(&broker.node_id);
+        let calls =
+            wanted.iter().map(|(id, all)| describe_replicas(broker, *id, all, IntactRange::of));
+        let answers = join_all(calls).await;
+        wanted.into_keys().zip(answers).collect()
+    }
+
+    async fn resolve(&mut self, replicas: &[Arc<HostedPartition>], answers: &Answers) {
+        let (broker, image) = (Arc::clone(&self.broker), self.broker.image());
+        let mut partitions = Vec::new();
+        for hosted in replicas {
+            let complete = complete_replicas(&image, hosted);
+            match self.judge(hosted, &complete, answers) {
+                None | Some((Verdict::Wait, _)) => {}
+                Some((Verdict::Trust, false)) => self.set_doubt(hosted, None),
+                Some((Verdict::Trust, true)) => {
+                    error!(partition = %hosted.id, "no other replica is known to have the records that this one may lack; serving the rest");
+                    self.clear_suspect(hosted, None).await;
+                }
+                Some((Verdict::Dismiss, _)) => {
+                    let config = broker.resolve_topic(&image, &hosted.id.topic);
+                    let doubt = if config.write_caching { Doubt::Unsynced } else { Doubt::Crash };
+                    self.clear_suspect(hosted, Some(doubt)).await;
+                }
+                Some((Verdict::Recopy, _)) if complete.contains(&broker.node_id) => {
+                    partitions.push(hosted.key());
+                }
+                Some((Verdict::Recopy, _)) => recopy(&broker, hosted).await,
+            }
+        }
+        if !partitions.is_empty() {
+            let lost = ReplicasLost { id: broker.node_id, epoch: broker.epoch(), partitions };
+            // The next round repeats a report that had no effect.
+            drop(broker.controller.submit_within(lost, REQUEST_TIMEOUT).await);
+        }
+    }
+
+    /// Returns the verdict and whether the log is suspect, or `None` if its disk does not work.
+    fn judge(
+        &mut self,
+        hosted: &HostedPartition,
+        complete: &[NodeId],
+        answers: &Answers,
+    ) -> Option<(Verdict, bool)> {
+        let (doubt, me) = (hosted.doubt()?, self.broker.node_id);
+        let works = self.broker.partitions.dir_condition(hosted.log_dir()) != Condition::Failed;
+        let partition = hosted.lock_briefly().ok().filter(|_| works)?;
+        let others = complete.iter().filter(|id| **id != me);
+        let peers: Vec<_> = others.map(|id| answers.get(id)?.get(&hosted.id).copied()).collect();
+        let new = OpenDoubt { since: Instant::now(), target: None, is_logged: false };
+        let open = self.open.entry(hosted.key()).or_insert(new);
+        let trusted = peers.iter().flatten().filter(|peer| peer.is_trusted);
+        open.target = trusted.map(|peer| peer.end).chain(open.target).min();
+        let comparison = Comparison {
+            doubt,
+            own: partition.intact_range(false),
+            is_suspect: partition.log().suspect_from().is_some(),
+            is_complete: complete.contains(&me),
+            peers: &peers,
+            target: open.target,
+            has_waited: open.since.elapsed() >= self.broker.config().node.broker_session_timeout,
+        };
+        let verdict = comparison.verdict();
+        let is_late = verdict == Verdict::Wait && comparison.has_waited && open.target.is_none();
+        if is_late && !std::mem::replace(&mut open.is_logged, true) {
+            warn!(
+                partition = %hosted.id, ?doubt, ?complete,
+                "this replica may lack records, and does not lead before it was compared with the others. Start their brokers, or \
+                 accept the loss with an unclean election"
+            );
+        }
+        Some((verdict, comparison.is_suspect))
+    }
+
+    fn set_doubt(&mut self, hosted: &HostedPartition, doubt: Option<Doubt>) {
+        self.open.remove(&hosted.key());
+        self.broker.partitions.set_doubt(hosted, doubt);
+    }
+
+    async fn clear_suspect(&mut self, hosted: &Arc<HostedPartition>, doubt: Option<Doubt>) {
+        let held = Arc::clone(hosted);
+        let clear = move |_: &Arc<Broker>| held.lock().ok()?.log_mut().clear_suspect().ok();
+        if let Ok(Some(())) = self.broker.blocking(clear).await {
+            self.set_doubt(hosted, doubt);
+            self.broker.replication.following.refresh(hosted);
+        }
+    }
+}
+
+/// Returns the in-sync and eligible replicas.
+fn complete_replicas(image: &Image, hosted: &HostedPartition) -> Vec<NodeId> {
+    let topic = image.topics().by_id(hosted.topic_id);
+    let partition = topic.and_then(|topic| topic.partition(hosted.id.partition));
+    partition.map(|known| [&*known.isr, &*known.eligible].concat()).unwrap_or_default()
+}
+
+async fn recopy(broker: &Arc<Broker>, hosted: &Arc<HostedPartition>) {
+    let discarding =
+        broker.truncate_log(hosted, |partition, lower| partition.discard_suspect(lower));
+    // This fails until the replica follows a leader.
+    if let Ok(from) = discarding.await {
+        info!(partition = %hosted.id, %from, "copying a damaged replica again from its leader");
+        broker.replication.following.refresh(hosted);
+    }
+}

@@ -1,0 +1,150 @@
+//! Salvage: tells a torn tail from damage, and removes damaged bytes without losing the batches after them.
+//!
+//! Appends go to space that holds zeros. A write that did not complete therefore leaves a *hole*: zeros up to the end of a sector or of
+//! the batch, or the end of the file. An invalid batch without a hole was complete once, so it may have been acknowledged. Damage that
+//! looks like a hole is found only by the comparison with other replicas, which follows every crash.
+
+use std::io::{self, IoSlice};
+use std::ops::Range;
+use std::path::Path;
+use std::sync::Arc;
+
+use protocol::batch::{BatchHeader, HEADER_LEN};
+use protocol::ids::Offset;
+
+use super::listing::FoundSegment;
+use super::scan::Rules;
+use crate::disk::{Disk, DiskFile, OpenMode, read_exact_at};
+use crate::files::OpenFiles;
+use crate::segment::name::FileKind;
+use crate::segment::{Batches, Segment};
+
+const SECTOR: u64 = 512;
+/// The number of bytes that are read at once.
+const CHUNK: u64 = 64 << 10;
+/// The number of zeros at the end of a batch that indicate an interrupted copy.
+const TRAILING_ZEROS: u64 = 8;
+
+/// Damaged bytes in a segment.
+#[derive(Debug)]
+pub(super) struct Damaged {
+    pub(super) bytes: Range<u64>,
+    /// The base offset of the intact batch that follows them, if there is one.
+    pub(super) resumes_at: Option<Offset>,
+}
+
+/// Examines the invalid batch at position `at`. Returns `None` if it is torn. A batch that `was_durable` cannot be torn.
+pub(super) fn find_damage<F: DiskFile>(
+    file: &Arc<F>,
+    at: u64,
+    rules: Rules,
+    was_durable: bool,
+) -> io::Result<Option<Damaged>> {
+    let len = file.size()?;
+    let hole = first_hole(&**file, at..len, rules.expected)?;
+    let searched = at + 1..if was_durable { len } else { hole };
+    if let Some((position, offset)) = next_batch(file, searched, len, rules)? {
+        return Ok(Some(Damaged { bytes: at..position, resumes_at: Some(offset) }));
+    }
+    let header = BatchHeader::read(&read(&**file, at..len.min(at + HEADER_LEN as u64))?);
+    let end = at + header.map_or(HEADER_LEN, |header| header.size_in_bytes()) as u64;
+    let is_torn = end > hole || is_zeros(&read(&**file, end - TRAILING_ZEROS..end)?);
+    let is_damage = !is_torn || (was_durable && hole > at);
+    Ok(is_damage.then_some(Damaged { bytes: at..hole, resumes_at: None }))
+}
+
+/// Returns the start of the first sector whose part of the range has only zeros, or else the end of the range.
+fn first_hole<F: DiskFile>(file: &F, range: Range<u64>, expected: Offset) -> io::Result<u64> {
+    // A batch begins with its base offset, whose first bytes are zeros anyway.
+    let mut at = range.start + u64::from(expected.get().leading_zeros() / 8);
+    while at < range.end {
+        let end = range.end.min((at + 1).next_multiple_of(SECTOR));
+        if is_zeros(&read(file, at..end)?) {
+            return Ok(at);
+        }
+        at = end;
+    }
+    Ok(range.end)
+}
+
+/// Returns the position and the base offset of the first intact batch that begins in a range.
+fn next_batch<F: DiskFile>(
+    file: &Arc<F>,
+    range: Range<u64>,
+    len: u64,
+    rules: Rules,
+) -> io::Result<Option<(u64, Offset)>> {
+    let is_plausible = |header: &BatchHeader| {
+        rules.allow(header) && header.base_offset.get() - rules.expected.get() <= i32::MAX.into()
+    };
+    for start in range.clone().step_by(CHUNK as usize) {
+        let end = range.end.min(start + CHUNK);
+        let chunk = read(&**file, start..len.min(end + HEADER_LEN as u64))?;
+        for (position, header) in (start..end).zip(chunk.windows(HEADER_LEN)) {
+            if let Some(header) = BatchHeader::read(header).ok().filter(is_plausible)
+                && Batches::new(Arc::clone(file), position, len).next_intact().is_ok()
+            {
+                return Ok(Some((position, header.base_offset)));
+            }
+        }
+    }
+    Ok(None)
+}
+
+impl Damaged {
+    /// Keeps the bytes for the operator, in `<offset>.damaged`.
+    pub(super) fn set_aside<D: Disk>(
+        &self,
+        segment: &Segment<D>,
+        offset: Offset,
+    ) -> io::Result<()> {
+        let name = format!("{:020}.damaged", offset.get());
+        let path = segment.path(FileKind::Log).with_file_name(name);
+        copy(segment, std::slice::from_ref(&self.bytes), &path)
+    }
+
+    /// Replaces the segment with one that lacks these bytes, and has no indexes yet.
+    pub(super) fn remove<D: Disk>(
+        &self,
+        found: &mut FoundSegment<D>,
+        files: &OpenFiles<D>,
+        dir: &Arc<Path>,
+    ) -> io::Result<()> {
+        let FoundSegment { segment, len } = found;
+        let rest = self.bytes.end..self.resumes_at.map_or(self.bytes.end, |_| *len);
+        let path = segment.path(FileKind::Log);
+        let temporary = path.with_extension("tmp");
+        copy(segment, &[0..self.bytes.start, rest.clone()], &temporary)?;
+        segment.remove_file(FileKind::OffsetIndex)?;
+        segment.remove_file(FileKind::TimeIndex)?;
+        files.disk().sync_dir(dir)?;
+        files.disk().rename(&temporary, &path)?;
+        *len = self.bytes.start + (rest.end - rest.start);
+        *segment = Segment::existing(files, dir, segment.base(), *len, 0, 0);
+        files.disk().sync_dir(dir)
+    }
+}
+
+/// Writes ranges of a segment to another file, and syncs it.
+fn copy<D: Disk>(segment: &Segment<D>, ranges: &[Range<u64>], to: &Path) -> io::Result<()> {
+    let (source, target) = (segment.log().file()?, segment.disk().open(to, OpenMode::Create)?);
+    let mut written = 0;
+    for range in ranges {
+        for start in range.clone().step_by(CHUNK as usize) {
+            let chunk = read(&*source, start..range.end.min(start + CHUNK))?;
+            target.write_at(&[IoSlice::new(&chunk)], written)?;
+            written += chunk.len() as u64;
+        }
+    }
+    target.sync()
+}
+
+fn read<F: DiskFile>(file: &F, range: Range<u64>) -> io::Result<Vec<u8>> {
+    let mut bytes = vec![0; usize::try_from(range.end - range.start).map_err(io::Error::other)?];
+    read_exact_at(file, &mut bytes, range.start)?;
+    Ok(bytes)
+}
+
+fn is_zeros(bytes: &[u8]) -> bool {
+    bytes.iter().all(|byte| *byte == 0)
+}
