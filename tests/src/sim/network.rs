@@ -57,6 +57,8 @@ struct Route {
     to: String,
     /// The port of the listener.
     port: u16,
+    /// True for the direction to the listener.
+    is_inbound: bool,
     /// The time until which nothing is delivered.
     stalled: Arc<Mutex<Instant>>,
 }
@@ -68,6 +70,7 @@ impl Route {
             from: sender.into(),
             to: receiver.into(),
             port: to.port,
+            is_inbound: receiver == &*to.host,
             stalled: Arc::new(Mutex::new(Instant::now())),
         })
     }
@@ -109,6 +112,8 @@ impl Way {
 pub(super) enum Trouble {
     /// Packets are lost without an error. Retransmissions arrive once the fault is over.
     Silence,
+    /// Like `Silence`, but only for packets to a listener. Responses on outgoing connections still arrive.
+    Firewall,
     /// Packets arrive this much later.
     Delay(Duration),
 }
@@ -224,14 +229,16 @@ impl Network {
         let troubles = state.troubles.iter().filter(|(way, _)| way.covers(route));
         let delays = troubles.filter_map(|(_, trouble)| match trouble {
             Trouble::Delay(by) => Some(*by),
-            Trouble::Silence => None,
+            Trouble::Silence | Trouble::Firewall => None,
         });
         delays.max()
     }
 
     fn is_silent(&self, route: &Route) -> bool {
         let state = self.0.lock();
-        let silences = state.troubles.iter().filter(|(_, trouble)| *trouble == Trouble::Silence);
+        let silences = state.troubles.iter().filter(|(_, trouble)| {
+            *trouble == Trouble::Silence || (*trouble == Trouble::Firewall && route.is_inbound)
+        });
         silences.into_iter().any(|(way, _)| way.covers(route))
     }
 

@@ -151,7 +151,7 @@ impl Process {
             clock: Clock::simulated(self.world.date(), self.clock_error),
             random: Random::seeded(seed),
             workers: Workers::simulated(move || {
-                timed_disk.take_waited().min(WAIT_MAX) + (jitter.lock())()
+                timed_disk.take_hang() + timed_disk.take_waited().min(WAIT_MAX) + (jitter.lock())()
             }),
             disk: disk.into(),
             connector: Arc::new(self.world.network.ways_of(&self.host)),
@@ -224,6 +224,11 @@ impl Process {
     /// Sets its clock's offset from the true time, in milliseconds. Returns whether the offset changed.
     pub(super) fn set_clock(&self, error: i64) -> bool {
         self.clock_error.swap(error, Ordering::Relaxed) != error
+    }
+
+    /// Returns the broker, which must be running.
+    pub(super) fn broker(&self) -> Arc<Broker> {
+        Arc::clone(self.running.as_ref().expect("the node runs").broker())
     }
 
     pub(super) fn runs(&self) -> bool {

@@ -8,6 +8,7 @@ use super::check::{Evidence, Violation};
 use super::fleet::Fleet;
 use super::history::{Event, Timed, trace};
 use super::nemesis::{FaultCounts, inject_faults};
+use super::partial::{self, PartialFailure};
 use super::plan::Plan;
 use super::workload::{Found, READER, READER_OF_COPIES, TIMEOUT, Workload, groups};
 use super::world::World;
@@ -54,6 +55,8 @@ pub enum Scale {
     Replicas,
     /// Two clusters with a `link` between them.
     Link,
+    /// A cluster with one fault that lasts.
+    Partial(PartialFailure),
 }
 
 /// Runs the simulation for a seed to completion. Blocks, and needs a thread of its own.
@@ -69,6 +72,7 @@ pub fn run(seed: u64, scale: Scale) -> Outcome {
             .expect("the runtime starts");
         match scale {
             Scale::Link => runtime.block_on(link::simulate(seed)),
+            Scale::Partial(failure) => runtime.block_on(partial::simulate(seed, failure)),
             _ => runtime.block_on(simulate(seed, scale)),
         }
     });

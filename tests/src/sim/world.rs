@@ -118,7 +118,17 @@ impl World {
 
     /// Like `cluster`, with a custom operation timeout. A broker with a slow disk takes a long time to stop.
     pub(super) fn cluster_for(&self, client: u32, patience: Duration) -> Cluster {
-        let brokers = self.shape.brokers().into_iter().map(|id| Address::new(self.host(id), PORT));
+        self.cluster_at(self.shape.brokers(), client, patience)
+    }
+
+    /// Returns the cluster for a client that does not bootstrap from this node.
+    pub(super) fn cluster_without(&self, node: Option<NodeId>) -> Cluster {
+        let others = self.shape.brokers().into_iter().filter(|id| Some(*id) != node);
+        self.cluster_at(others.collect(), 0, Duration::from_secs(60))
+    }
+
+    fn cluster_at(&self, brokers: Vec<NodeId>, client: u32, patience: Duration) -> Cluster {
+        let brokers = brokers.into_iter().map(|id| Address::new(self.host(id), PORT));
         let mut options = ClusterOptions::new(brokers.collect());
         options.operation_timeout = patience;
         options.connection.request_timeout = Duration::from_secs(10);

@@ -1,5 +1,6 @@
 //! Runs brokers under simulation (docs/testing.md): whatever goes wrong, they keep all promises to clients.
 
+mod partial;
 mod planted;
 
 use std::collections::BTreeMap;

@@ -1,0 +1,242 @@
+//! The damage matrix: each kind of file × each kind of damage × leader or follower × the moment. No cell may lose an acknowledged
+//! record, and each must end with three equal replicas (Alagappan et al., FAST 2018).
+
+use std::collections::BTreeMap;
+use std::io::IoSlice;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use client::admin::NewTopic;
+use protocol::batch::batches;
+use protocol::ids::{NodeId, Offset, TopicPartition};
+use rand::RngExt;
+use rand::rngs::SmallRng;
+use rand::seq::IndexedRandom;
+use storage::disk::{Disk, DiskFile, MemDisk, OpenMode, read_file};
+use tokio::time::sleep;
+
+use super::stage::{PATIENCE, Stage};
+use crate::sim::process::Crash;
+use crate::sim::shape::Role::{Broker, Controller};
+
+#[derive(Clone, Copy, Debug)]
+enum File {
+    OldestSegment,
+    MiddleSegment,
+    NewestSegment,
+    /// One of the files of the partition or its log dir whose name ends like this.
+    Other(&'static str),
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Harm {
+    /// Flips a bit in a range of a batch's bytes.
+    FlipField(usize, usize),
+    Flip,
+    Truncate,
+    Empty,
+    Remove,
+    RestoreOlder,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Moment {
+    Running,
+    CleanRestart,
+    CrashOfAll,
+    CrashInRecovery,
+}
+
+const MOMENTS: [Moment; 4] =
+    [Moment::Running, Moment::CleanRestart, Moment::CrashOfAll, Moment::CrashInRecovery];
+/// The boundaries of the fields in a batch's header, and of some of its records' bytes.
+const FIELDS: [usize; 15] = [0, 8, 12, 16, 17, 21, 23, 27, 35, 43, 51, 53, 57, 61, 200];
+const OTHER_FILES: [&str; 8] = [
+    ".index",
+    ".timeindex",
+    ".snapshot",
+    "leader-epoch-checkpoint",
+    "partition.metadata",
+    "log-start-offset-checkpoint",
+    "recovery-point-offset-checkpoint",
+    "replication-offset-checkpoint",
+];
+const SETTINGS: [&str; 3] =
+    ["log.roll.ms=900", "log.index.interval.bytes=256", "log.verify.interval.ms=15000"];
+const VICTIM: NodeId = NodeId(1);
+/// A prime that spreads consecutive seeds over the matrix.
+const STRIDE: usize = 101;
+
+/// The contents of files, by path.
+type Files = BTreeMap<PathBuf, Vec<u8>>;
+
+fn damages() -> Vec<(File, Harm)> {
+    let whole = [Harm::Truncate, Harm::Empty, Harm::Remove, Harm::RestoreOlder];
+    let mut all = Vec::new();
+    for file in [File::OldestSegment, File::MiddleSegment, File::NewestSegment] {
+        let flips = FIELDS.windows(2).map(|field| Harm::FlipField(field[0], field[1]));
+        all.extend(flips.chain(whole).map(|harm| (file, harm)));
+    }
+    for file in OTHER_FILES.map(File::Other) {
+        all.extend(whole.into_iter().chain([Harm::Flip]).map(|harm| (file, harm)));
+    }
+    all
+}
+
+pub(super) fn cases() -> usize {
+    damages().len() * MOMENTS.len() * 2
+}
+
+pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
+    let case = case * STRIDE % cases();
+    let (leads, moment) = (case.is_multiple_of(2), MOMENTS[case / 2 % MOMENTS.len()]);
+    let (file, harm) = damages()[case / 2 / MOMENTS.len()];
+    // With a separate controller, the victim can be the only broker that has returned.
+    let roles = [Broker, Broker, Broker, Controller];
+    // Gaps are normal in a compacted log, so a missing segment of such a log is not detected.
+    let may_compact = matches!((file, harm), (File::NewestSegment, _) | (_, Harm::FlipField(..)));
+    let policy = if may_compact && stage.rng.random() { "compact,delete" } else { "delete" };
+    stage.start((file, harm, moment, leads, policy), (&roles, 1), &SETTINGS).await?;
+    let topic = NewTopic::new("logs").config("cleanup.policy", policy);
+    let of = stage.create(topic, &stage.world.shape.brokers()).await?;
+    let older = fill(stage, &of, leads).await?;
+
+    match moment {
+        Moment::Running => {}
+        Moment::CleanRestart if leads => {
+            for id in [3, 2, 1] {
+                stage.node(NodeId(id)).stop().await;
+            }
+        }
+        Moment::CleanRestart => stage.node(VICTIM).stop().await,
+        Moment::CrashOfAll | Moment::CrashInRecovery => stage.crash_all(Crash::Killed),
+    }
+    let (disk, files) = (stage.world.disk(VICTIM).clone(), files(stage, &of)?);
+    let path = choose(&files, file, &mut stage.rng).context("there is no such file")?;
+    let content = harmed(files[path].clone(), older.get(path), harm, &mut stage.rng);
+    stage.note(format!("{} is damaged", path.display()));
+    let shrinks = content.as_ref().is_some_and(|content| content.len() < files[path].len());
+    replace(&disk, path, content)?;
+
+    if moment == Moment::Running {
+        if shrinks && !matches!(file, File::Other(_)) {
+            // A mapped file that shrinks ends the process with SIGBUS.
+            stage.node(VICTIM).die(Crash::Killed);
+            stage.start_stopped().await?;
+        }
+        stage.read(&of).await?;
+    } else {
+        restart_victim_first(stage, moment).await?;
+    }
+    stage.write(&of, (2, 300), PATIENCE).await?;
+    stage.elect_preferred(&of).await?;
+    stage.read(&of).await?;
+    stage.write(&of, (2, 300), PATIENCE).await?;
+    stage.converge(&of).await
+}
+
+/// Writes several segments in several epochs. Returns the first version of each of the victim's files.
+async fn fill(stage: &mut Stage, of: &TopicPartition, leads: bool) -> Result<Files> {
+    let mut older = Files::new();
+    for round in 0..3 {
+        stage.write(of, (3, 300), PATIENCE).await?;
+        older = files(stage, of)?.into_iter().chain(older).collect();
+        stage.write(of, (3, 300), PATIENCE).await?;
+        if round == 0 {
+            stage.acknowledged.entry(of.clone()).or_default().pop_first();
+            stage.admin().delete_records(&[(of.clone(), Some(Offset(1)))].into()).await?;
+            stage.node(VICTIM).stop().await;
+            stage.start_stopped().await?;
+            stage.until(of, "a full ISR", |now| now.isr.len() == 3).await?;
+        }
+        if leads {
+            stage.elect_preferred(of).await?;
+        }
+        // The last records come after the last checkpoint.
+        sleep(Duration::from_secs(u64::from(round < 2))).await;
+    }
+    Ok(older)
+}
+
+async fn restart_victim_first(stage: &mut Stage, moment: Moment) -> Result<()> {
+    let controller = stage.node(NodeId(4));
+    if !controller.runs() {
+        controller.start().await;
+    }
+    let changes = stage.rng.random_range(10..80);
+    let victim = stage.node(VICTIM);
+    if moment == Moment::CrashInRecovery {
+        victim.disk.cut_power_after(changes);
+        victim.start().await;
+        victim.die(Crash::PowerCut);
+    }
+    victim.start().await;
+    sleep(Duration::from_secs(3)).await;
+    stage.start_stopped().await
+}
+
+/// Reads the files of the victim's replica and of its log dir.
+fn files(stage: &Stage, of: &TopicPartition) -> Result<Files> {
+    let (disk, folder) = (stage.world.disk(VICTIM), stage.folder(VICTIM, of)?);
+    let mut files = Files::new();
+    for dir in folder.ancestors().take(2) {
+        for entry in disk.list(dir)?.into_iter().filter(|entry| !entry.is_dir) {
+            let path = dir.join(entry.name);
+            files.insert(path.clone(), read_file(disk, &path)?);
+        }
+    }
+    Ok(files)
+}
+
+fn choose<'a>(files: &'a Files, file: File, rng: &mut SmallRng) -> Option<&'a PathBuf> {
+    let ending = if let File::Other(ending) = file { ending } else { ".log" };
+    let used = files.iter().filter(|(_, content)| content.iter().any(|byte| *byte != 0));
+    let paths = used.map(|(path, _)| path).filter(|path| path.to_string_lossy().ends_with(ending));
+    let paths: Vec<_> = paths.collect();
+    match file {
+        File::OldestSegment => paths.first().copied(),
+        File::MiddleSegment => paths.get(1).copied(),
+        File::NewestSegment => paths.last().copied(),
+        File::Other(_) => paths.choose(rng).copied(),
+    }
+}
+
+/// Returns the damaged content of a file, or `None` if the file disappears.
+fn harmed(
+    mut content: Vec<u8>,
+    older: Option<&Vec<u8>>,
+    harm: Harm,
+    rng: &mut SmallRng,
+) -> Option<Vec<u8>> {
+    let used = content.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1);
+    let bit = 1 << rng.random_range(0..8);
+    match harm {
+        Harm::FlipField(from, to) => {
+            let all = batches(content.clone().into()).map_while(Result::ok);
+            let sizes: Vec<_> = all.map(|batch| batch.size_in_bytes()).collect();
+            let position: usize = sizes[..rng.random_range(0..sizes.len())].iter().sum();
+            content[position + rng.random_range(from..to)] ^= bit;
+        }
+        Harm::Flip => content[rng.random_range(0..used)] ^= bit,
+        Harm::Truncate => content.truncate(rng.random_range(0..used)),
+        Harm::Empty => content.clear(),
+        Harm::Remove => return None,
+        Harm::RestoreOlder => return older.cloned(),
+    }
+    Some(content)
+}
+
+/// Changes a file in place, so that a running broker sees the change.
+fn replace(disk: &MemDisk, path: &Path, content: Option<Vec<u8>>) -> Result<()> {
+    let Some(content) = content else {
+        disk.remove_file(path)?;
+        return Ok(disk.sync_dir(path.parent().context("no directory")?)?);
+    };
+    let file = disk.open(path, OpenMode::Write)?;
+    file.set_len(content.len() as u64)?;
+    file.write_at(&[IoSlice::new(&content)], 0)?;
+    file.sync()?;
+    disk.evict();
+    Ok(())
+}

@@ -1,0 +1,88 @@
+//! Full disks: consumers drain the backlog, and the documented commands free space on every replica within ten seconds.
+
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use client::admin::{ConfigChange, NewTopic, Resource};
+use client::producer::Acks;
+use protocol::ids::{NodeId, TopicPartition};
+use rand::RngExt;
+use tokio::time::{Instant, sleep, sleep_until};
+
+use super::stage::{PROMPTLY, Stage};
+use crate::sim::shape::Role::Both;
+
+#[derive(Clone, Copy, Debug)]
+enum Remedy {
+    TrimAll,
+    /// Keeps the last record, so no whole segment can be deleted.
+    TrimMost,
+    LowerRetention,
+}
+
+const REMEDIES: [Remedy; 3] = [Remedy::TrimAll, Remedy::TrimMost, Remedy::LowerRetention];
+/// The nodes whose disks fill up: all, the leader, or a follower.
+const VICTIMS: [&[i32]; 3] = [&[1, 2, 3], &[1], &[3]];
+/// In the last case, an `acks=1` shipper fills unequal disks.
+pub(super) const CASES: usize = REMEDIES.len() * VICTIMS.len() + 1;
+
+const RESERVE: u64 = 4 << 20;
+const RECORD_BYTES: usize = 200 << 10;
+/// More records than any small disk has room for.
+const RECORDS: usize = 30;
+
+pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
+    let (remedy, victims) =
+        (REMEDIES[case % REMEDIES.len()], VICTIMS[case / REMEDIES.len() % VICTIMS.len()]);
+    stage.acks = if case == CASES - 1 { Acks::Leader } else { Acks::All };
+    let reserve = format!("storage.min.free.bytes={RESERVE}");
+    stage.start((remedy, victims, stage.acks), (&[Both; 3], 1), &[&reserve]).await?;
+    let of = stage.create(NewTopic::new("logs"), &stage.world.shape.brokers()).await?;
+    for id in victims {
+        let disk = stage.world.disk(NodeId(*id));
+        let extra = if stage.acks == Acks::Leader && *id == 1 { 5 << 20 } else { 0 };
+        disk.set_capacity(Some(
+            disk.bytes() + extra + RESERVE + stage.rng.random_range(3 << 20..5 << 20),
+        ));
+    }
+    for _ in 0..RECORDS * victims.len() {
+        if let Err(error) = stage.write(&of, (1, RECORD_BYTES), 2 * PROMPTLY).await {
+            ensure!(victims.len() > 1, "one full disk stops the writes: {error:#}");
+            break;
+        }
+        sleep(Duration::from_millis(300)).await;
+    }
+    sleep(PROMPTLY).await;
+    ensure!(stage.partition(&of).isr.len() < 3, "no disk is full");
+    stage.commit(&of, 2 * PROMPTLY).await?;
+    if stage.acks == Acks::All {
+        stage.read(&of).await?;
+    }
+
+    let limit = Instant::now() + Duration::from_secs(10);
+    apply(stage, &of, remedy).await.context("the remedy fails")?;
+    sleep_until(limit).await;
+    ensure!(stage.partition(&of).isr.len() == 3, "a disk stays full: {:?}", stage.partition(&of));
+    stage.write(&of, (2, 100), PROMPTLY).await?;
+    stage.read(&of).await?;
+    stage.converge(&of).await
+}
+
+async fn apply(stage: &mut Stage, of: &TopicPartition, remedy: Remedy) -> Result<()> {
+    stage.note("the operator frees space");
+    let admin = stage.admin();
+    let values = stage.acknowledged.entry(of.clone()).or_default();
+    let kept = values.keys().next_back().copied().filter(|_| matches!(remedy, Remedy::TrimMost));
+    if let Remedy::LowerRetention = remedy {
+        values.clear();
+        let change = [("retention.ms".to_owned(), ConfigChange::Set("3000".into()))];
+        return Ok(admin
+            .alter_configs(&Resource::Topic(of.topic.to_string()), &change, false)
+            .await?);
+    }
+    let before = [(of.clone(), kept)].into();
+    for (_, deleted) in admin.delete_records(&before).await? {
+        *values = values.split_off(&deleted?);
+    }
+    Ok(())
+}

@@ -1,0 +1,140 @@
+//! Histories after which an undamaged replica once cost the others records, or never rejoined them.
+
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+use client::admin::{Election, NewTopic};
+use client::producer::{Acks, ProducerOptions, Record};
+use protocol::ids::{NodeId, Offset, TopicPartition};
+use rand::RngExt;
+use tokio::time::sleep;
+
+use super::stage::{PATIENCE, PROMPTLY, SESSION, Stage};
+use crate::sim::network::{Trouble, Way};
+use crate::sim::process::Crash;
+use crate::sim::shape::Role::{Broker, Controller};
+use crate::sim::world::PORT;
+
+const NAMES: [&str; 5] = [
+    "an empty log beyond the leader's",
+    "a lost page cache",
+    "a missed tombstone",
+    "a log start inside a batch",
+    "a restart below the minimum ISR",
+];
+pub(super) const CASES: usize = NAMES.len();
+
+const FIRST: NodeId = NodeId(1);
+const SECOND: NodeId = NodeId(2);
+const BOTH: &[NodeId] = &[FIRST, SECOND];
+
+pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
+    let settings = ["log.cleaner.backoff.ms=500"];
+    stage.start(NAMES[case], (&[Broker, Broker, Controller], 1), &settings).await?;
+    let logs = NewTopic::new("logs");
+    let lenient = logs.clone().config("min.insync.replicas", "1");
+    match case {
+        0 => empty_log(stage, lenient).await,
+        1 => lost_page_cache(stage, logs).await,
+        2 => missed_tombstone(stage, lenient).await,
+        3 => start_inside_batch(stage, lenient).await,
+        _ => restart_below_minimum(stage, logs).await,
+    }
+}
+
+async fn empty_log(stage: &mut Stage, topic: NewTopic) -> Result<()> {
+    let of = stage.create(topic, BOTH).await?;
+    stage.write(&of, (2, 100), PATIENCE).await?;
+    let kept = stage.acknowledged.clone();
+    stage.node(SECOND).stop().await;
+    stage.write(&of, (10, 100), PATIENCE).await?;
+    stage.admin().delete_records(&[(of.clone(), None)].into()).await?;
+    stage.node(FIRST).stop().await;
+    stage.node(SECOND).start().await;
+    stage.admin().elect_leaders(Election::Unclean, Some(std::slice::from_ref(&of))).await?;
+    stage.acknowledged = kept;
+    let count = stage.rng.random_range(1..20);
+    stage.write(&of, (count, 100), PATIENCE).await?;
+    return_and_lead(stage, &of).await
+}
+
+async fn lost_page_cache(stage: &mut Stage, topic: NewTopic) -> Result<()> {
+    let of = stage.create(topic.config("write.caching", "true"), BOTH).await?;
+    stage.write(&of, (20, 1_000), PATIENCE).await?;
+    stage.node(SECOND).stop().await;
+    stage.node(FIRST).die(Crash::PowerCut);
+    stage.node(FIRST).start().await;
+    // A clean restart must not end the doubt.
+    stage.node(FIRST).stop().await;
+    stage.node(FIRST).start().await;
+    sleep(3 * SESSION).await;
+    return_and_lead(stage, &of).await
+}
+
+async fn missed_tombstone(stage: &mut Stage, topic: NewTopic) -> Result<()> {
+    let topic = topic.config("cleanup.policy", "compact").config("delete.retention.ms", "1000");
+    let topic = topic.config("segment.ms", "500").config("min.cleanable.dirty.ratio", "0");
+    let of = stage.create(topic, BOTH).await?;
+    let producer = stage.producer(ProducerOptions::default())?;
+    let record = Record::new(of.topic.clone(), "value").key("deleted");
+    producer.send(record.clone()).await?.await?;
+    stage.node(FIRST).stop().await;
+    producer.send(Record { value: None, ..record }).await?.await?;
+    write_slowly(stage, &of).await?;
+    return_and_lead(stage, &of).await?;
+    write_slowly(stage, &of).await?;
+    let first = stage.read(&of).await?.pop_first();
+    ensure!(first >= Some((Offset(2), None)), "the deleted key is still there: {first:?}");
+    Ok(())
+}
+
+/// Writes for long enough that a tombstone expires.
+async fn write_slowly(stage: &mut Stage, of: &TopicPartition) -> Result<()> {
+    for _ in 0..10 {
+        stage.write(of, (1, 100), PATIENCE).await?;
+        sleep(Duration::from_secs(1)).await;
+    }
+    Ok(())
+}
+
+async fn start_inside_batch(stage: &mut Stage, topic: NewTopic) -> Result<()> {
+    let of = stage.create(topic, BOTH).await?;
+    stage.write(&of, (2, 100), PATIENCE).await?;
+    let way = Way::to_port(&stage.world.host(FIRST), &stage.world.host(SECOND), PORT);
+    stage.world.network.trouble(&[way], Trouble::Silence);
+    let options = ProducerOptions { acks: Acks::Leader, idempotent: false, ..Default::default() };
+    let (producer, record) = (stage.producer(options)?, Record::new(of.topic.clone(), "tail"));
+    for _ in 0..5 {
+        producer.send(record.clone()).await?.await?;
+    }
+    stage.node(FIRST).die(Crash::Killed);
+    stage.world.network.heal_all();
+    stage.until(&of, "another leader", |now| *now.isr == [SECOND]).await?;
+    let options = ProducerOptions { linger: PROMPTLY, ..ProducerOptions::default() };
+    let producer = stage.producer(options)?;
+    for _ in 0..10 {
+        drop(producer.send(record.clone()).await?);
+    }
+    producer.flush().await;
+    stage.admin().delete_records(&[(of.clone(), Some(Offset(5)))].into()).await?;
+    stage.acknowledged.clear();
+    return_and_lead(stage, &of).await
+}
+
+async fn restart_below_minimum(stage: &mut Stage, topic: NewTopic) -> Result<()> {
+    let of = stage.create(topic, BOTH).await?;
+    stage.write(&of, (5, 100), PATIENCE).await?;
+    stage.node(SECOND).stop().await;
+    sleep(Duration::from_millis(500)).await;
+    stage.node(FIRST).die(Crash::Killed);
+    stage.node(FIRST).start().await;
+    stage.read(&of).await.map(drop)
+}
+
+/// Starts the stopped broker, and checks that the first one has all records when it leads.
+async fn return_and_lead(stage: &mut Stage, of: &TopicPartition) -> Result<()> {
+    stage.start_stopped().await?;
+    stage.write(of, (2, 100), PATIENCE).await?;
+    stage.elect_preferred(of).await?;
+    stage.read(of).await.map(drop)
+}

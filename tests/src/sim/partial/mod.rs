@@ -1,0 +1,83 @@
+//! Partial failures: faults that do not end, and damage that no error announces (docs/decisions/partial-failures.md).
+//!
+//! The other simulations heal every fault before they require progress. These require it while the fault lasts, like the liveness mode
+//! of TigerBeetle's simulator. Their brokers use the default timeouts and intervals.
+
+mod damage;
+mod full;
+mod histories;
+mod sickness;
+mod stage;
+
+use std::time::Duration;
+
+use tokio::time::timeout;
+
+use self::stage::Stage;
+use super::check::Violation;
+use super::history::{Event, trace};
+use super::run::Outcome;
+
+/// The time limit of a run.
+const TIMEOUT: Duration = Duration::from_secs(1_200);
+
+/// A family of partial failures. A seed selects one of its cases in turn, and draws the details.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PartialFailure {
+    /// One node is half alive.
+    SickNode,
+    /// One file of one replica is damaged.
+    Damage,
+    /// Disks stay full.
+    FullDisks,
+    /// A replica returns with a log that has misled the cluster before.
+    History,
+}
+
+impl PartialFailure {
+    /// Returns the number of consecutive seeds that cover all cases.
+    pub fn cases(self) -> u64 {
+        let cases = match self {
+            Self::SickNode => sickness::CASES,
+            Self::Damage => damage::cases(),
+            Self::FullDisks => full::CASES,
+            Self::History => histories::CASES,
+        };
+        cases as u64
+    }
+
+    fn promise(self) -> &'static str {
+        match self {
+            Self::SickNode => "healthy replicas serve while a fault lasts",
+            Self::Damage | Self::History => "one replica never costs the others a record",
+            Self::FullDisks => "full disks drain and recover",
+        }
+    }
+}
+
+pub(super) async fn simulate(seed: u64, failure: PartialFailure) -> Outcome {
+    let mut stage = Stage::new(seed);
+    let case = usize::try_from(seed % failure.cases()).expect("there are few cases");
+    let run = async {
+        match failure {
+            PartialFailure::SickNode => sickness::run(&mut stage, case).await,
+            PartialFailure::Damage => damage::run(&mut stage, case).await,
+            PartialFailure::FullDisks => full::run(&mut stage, case).await,
+            PartialFailure::History => histories::run(&mut stage, case).await,
+        }
+    };
+    match timeout(TIMEOUT, run).await {
+        Ok(Ok(())) => {}
+        Ok(Err(error)) => stage.world.broken(format!("{error:#}")),
+        Err(_) => stage.world.broken("the run does not end"),
+    }
+    let events = stage.world.history.events();
+    let broken = events.iter().filter_map(|timed| {
+        let Event::Broken(what) = &timed.event else { return None };
+        let found = format!("{}, at {:.1?}: {what}", stage.case, timed.at);
+        Some(Violation { promise: failure.promise(), found })
+    });
+    let violations = broken.collect();
+    stage.end().await;
+    Outcome { seed, trace: trace(&events), events, fault_counts: Default::default(), violations }
+}

@@ -1,0 +1,237 @@
+//! The stage of a partial failure: a cluster, its clients, and the records that it has acknowledged.
+
+use std::collections::BTreeMap;
+use std::fmt::Debug;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use bytes::Bytes;
+use client::admin::{Admin, Election, NewTopic};
+use client::consumer::{Consumer, ConsumerOptions};
+use client::offsets::{CommittedOffset, OffsetAt};
+use client::producer::{Acks, Producer, ProducerOptions, Record};
+use engine::metadata::Partition;
+use futures::future::try_join_all;
+use protocol::batch::Compression;
+use protocol::ids::{NodeId, Offset, PartitionIndex, TopicPartition};
+use rand::rngs::SmallRng;
+use rand::{RngExt, SeedableRng};
+use storage::disk::Disk;
+use tokio::time::{Instant, sleep, timeout};
+
+use crate::sim::fleet::Fleet;
+use crate::sim::history::Event;
+use crate::sim::process::{Crash, Process};
+use crate::sim::replicas;
+use crate::sim::shape::{Role, Shape};
+use crate::sim::topics::topic;
+use crate::sim::world::World;
+
+/// The default of `broker.session.timeout.ms`.
+pub(super) const SESSION: Duration = Duration::from_secs(9);
+/// The time limit for a step whose duration is not promised.
+pub(super) const PATIENCE: Duration = Duration::from_secs(60);
+/// The time limit for a request to a cluster that serves.
+pub(super) const PROMPTLY: Duration = Duration::from_secs(4);
+/// One group for each coordinator.
+const GROUPS: [&str; 3] = ["a", "b", "c"];
+
+/// The values in a log, by offset.
+pub(super) type Values = BTreeMap<Offset, Option<Bytes>>;
+
+pub(super) struct Stage {
+    pub(super) world: World,
+    pub(super) fleet: Fleet,
+    pub(super) rng: SmallRng,
+    /// The description of the case.
+    pub(super) case: String,
+    /// The node that clients do not bootstrap from.
+    pub(super) avoided: Option<NodeId>,
+    pub(super) acks: Acks,
+    pub(super) acknowledged: BTreeMap<TopicPartition, Values>,
+}
+
+impl Stage {
+    pub(super) fn new(seed: u64) -> Self {
+        let world = World::new(seed, Shape::alone());
+        let (fleet, rng) = (Fleet::new(&world, &[]), SmallRng::seed_from_u64(seed));
+        Self {
+            world,
+            fleet,
+            rng,
+            case: String::new(),
+            avoided: None,
+            acks: Acks::All,
+            acknowledged: BTreeMap::new(),
+        }
+    }
+
+    /// Starts a cluster with `min.insync.replicas=2`.
+    pub(super) async fn start(
+        &mut self,
+        case: impl Debug,
+        (roles, log_dirs): (&[Role], usize),
+        settings: &[&str],
+    ) -> Result<()> {
+        self.case = format!("{case:?} on {roles:?} with {log_dirs} log dirs");
+        let latency_max = Duration::from_millis(self.rng.random_range(1..10));
+        let roles = roles.to_vec();
+        let shape = Shape { roles, log_dirs, in_sync_min: 2, latency_max, ..Shape::alone() };
+        self.world = World::new(self.world.seed, shape);
+        let settings: Vec<_> = settings.iter().map(ToString::to_string).collect();
+        self.fleet = Fleet::new(&self.world, &settings);
+        self.start_stopped().await
+    }
+
+    pub(super) async fn start_stopped(&mut self) -> Result<()> {
+        ensure!(self.fleet.start().await, "the nodes do not start");
+        Ok(())
+    }
+
+    pub(super) async fn end(mut self) {
+        self.crash_all(Crash::Killed);
+        self.fleet.reap().await;
+    }
+
+    pub(super) fn crash_all(&mut self, crash: Crash) {
+        self.fleet.processes.iter_mut().for_each(|process| process.die(crash));
+    }
+
+    pub(super) fn node(&mut self, id: NodeId) -> &mut Process {
+        self.fleet.processes.iter_mut().find(|process| process.id == id).expect("the node exists")
+    }
+
+    pub(super) fn note(&self, what: impl Into<String>) {
+        self.world.note(Event::Struck(what.into()));
+    }
+
+    pub(super) fn admin(&self) -> Admin {
+        Admin::new(self.world.cluster_without(self.avoided))
+    }
+
+    pub(super) fn producer(&self, options: ProducerOptions) -> Result<Producer> {
+        let options = ProducerOptions { compression: Compression::None, ..options };
+        Ok(Producer::new(self.world.cluster_without(self.avoided), options)?)
+    }
+
+    /// Creates a topic with one partition.
+    pub(super) async fn create(
+        &self,
+        new: NewTopic,
+        replicas: &[NodeId],
+    ) -> Result<TopicPartition> {
+        let of = TopicPartition { topic: topic(&new.name), partition: PartitionIndex(0) };
+        let new = NewTopic { assignment: vec![replicas.to_vec()], ..new };
+        for (_, created) in self.admin().create_topics(&[new], false).await? {
+            created?;
+        }
+        Ok(of)
+    }
+
+    pub(super) fn partition(&self, of: &TopicPartition) -> Arc<Partition> {
+        let image = self.world.metadata.image();
+        Arc::clone(image.partition(&of.topic, of.partition).expect("the partition exists"))
+    }
+
+    /// Returns the directory of a replica.
+    pub(super) fn folder(&self, id: NodeId, of: &TopicPartition) -> Result<PathBuf> {
+        let mut folders = self.world.shape.dirs().map(|dir| dir.join(of.to_string()));
+        folders.find(|folder| self.world.disk(id).list(folder).is_ok()).context("no directory")
+    }
+
+    /// Waits until the state of a partition meets a condition.
+    pub(super) async fn until(
+        &self,
+        of: &TopicPartition,
+        what: &str,
+        is_met: impl Fn(&Partition) -> bool,
+    ) -> Result<()> {
+        let limit = Instant::now() + PATIENCE;
+        while !is_met(&self.partition(of)) {
+            ensure!(Instant::now() < limit, "{of} never gets {what}: {:?}", self.partition(of));
+            sleep(Duration::from_millis(100)).await;
+        }
+        Ok(())
+    }
+
+    /// Writes `count` batches of one record. Each must be acknowledged within the limit.
+    pub(super) async fn write(
+        &mut self,
+        of: &TopicPartition,
+        (count, bytes): (usize, usize),
+        limit: Duration,
+    ) -> Result<()> {
+        let (acks, idempotent) = (self.acks, self.acks == Acks::All);
+        let options = ProducerOptions {
+            acks,
+            idempotent,
+            delivery_timeout: limit,
+            ..ProducerOptions::default()
+        };
+        let producer = self.producer(options)?;
+        for _ in 0..count {
+            let key = self.rng.random::<u64>().to_string();
+            let value = Bytes::from(key.repeat(bytes / key.len() + 1));
+            let record = Record::new(of.topic.clone(), value.clone()).key(key);
+            let sent = timeout(limit, async { producer.send(record).await?.await }).await;
+            let refused = || format!("{of} takes no records: {:?}", self.partition(of));
+            let offset = sent.with_context(refused)?.with_context(refused)?.offset;
+            let values = self.acknowledged.entry(of.clone()).or_default();
+            let earlier = values.insert(offset.context("no offset")?, Some(value));
+            ensure!(earlier.is_none(), "{of} has lost the record at {offset:?}");
+        }
+        Ok(())
+    }
+
+    /// Commits an offset with every coordinator.
+    pub(super) async fn commit(&self, of: &TopicPartition, limit: Duration) -> Result<()> {
+        let admin = self.admin();
+        let offsets = [(of.clone(), CommittedOffset::at(Offset::ZERO))].into();
+        let commits = try_join_all(GROUPS.map(|group| admin.commit_offsets(group, &offsets)));
+        timeout(limit, commits).await.context("a group cannot commit")??;
+        Ok(())
+    }
+
+    /// Reads a partition up to its last acknowledged record, and checks that none is missing.
+    pub(super) async fn read(&self, of: &TopicPartition) -> Result<Values> {
+        let (expected, mut found) = (&self.acknowledged[of], Values::new());
+        let options =
+            ConsumerOptions { reset: Some(OffsetAt::Start), ..ConsumerOptions::default() };
+        let mut consumer = Consumer::new(self.world.cluster_without(self.avoided), options);
+        consumer.assign([of.clone()]);
+        let limit = Instant::now() + PATIENCE;
+        while found.keys().next_back() < expected.keys().next_back() && Instant::now() < limit {
+            let records = consumer.poll(Duration::from_secs(1)).await.context("read")?;
+            found.extend(records.into_iter().map(|record| (record.offset, record.value)));
+        }
+        let lost = expected.iter().filter(|(at, value)| found.get(at) != Some(value)).count();
+        ensure!(lost == 0, "{of} lacks {lost} of {}: {:?}", expected.len(), self.partition(of));
+        Ok(found)
+    }
+
+    /// Makes the first replica the leader, once all replicas are in sync.
+    pub(super) async fn elect_preferred(&self, of: &TopicPartition) -> Result<()> {
+        self.until(of, "a full ISR", |now| now.isr.len() == now.replicas.len()).await?;
+        let limit = Instant::now() + PATIENCE;
+        while self.partition(of).leader != Some(self.partition(of).replicas[0]) {
+            ensure!(Instant::now() < limit, "no preferred leader: {:?}", self.partition(of));
+            let only = std::slice::from_ref(of);
+            self.admin().elect_leaders(Election::Preferred, Some(only)).await?;
+            sleep(Duration::from_millis(300)).await;
+        }
+        Ok(())
+    }
+
+    /// Waits until all replicas are in sync, and have the same batches from the first acknowledged record on.
+    pub(super) async fn converge(&self, of: &TopicPartition) -> Result<()> {
+        let first = self.acknowledged[of].keys().next().copied().unwrap_or_default();
+        let log = |id: &NodeId| replicas::read(&self.world, *id, of).split_off(&first);
+        let are_equal = |now: &Partition| {
+            now.isr.len() == now.replicas.len()
+                && now.replicas.windows(2).all(|pair| log(&pair[0]) == log(&pair[1]))
+        };
+        self.until(of, "equal replicas", are_equal).await
+    }
+}

@@ -1,0 +1,35 @@
+//! Partial failures: faults that last, and damaged files.
+
+use sapwood_tests::sim::PartialFailure::{Damage, FullDisks, History, SickNode};
+use sapwood_tests::sim::Scale::Partial;
+
+use super::judge;
+
+#[test]
+fn a_sick_node_does_not_stop_the_healthy_ones() {
+    judge("sick_node", &(0..SickNode.cases() / 2), Partial(SickNode));
+}
+
+#[test]
+fn a_damaged_file_costs_no_record() {
+    judge("damaged_file", &(0..24), Partial(Damage));
+}
+
+#[test]
+fn full_disks_drain_and_recover() {
+    judge("full_disks", &(0..FullDisks.cases()), Partial(FullDisks));
+}
+
+#[test]
+fn a_returning_broker_costs_no_record() {
+    judge("returning_broker", &(0..History.cases()), Partial(History));
+}
+
+#[test]
+#[ignore = "soak tier"]
+fn every_case_passes_with_many_seeds() {
+    judge("sick_node", &(0..1_000), Partial(SickNode));
+    judge("damaged_file", &(0..8_000), Partial(Damage));
+    judge("full_disks", &(0..500), Partial(FullDisks));
+    judge("returning_broker", &(0..500), Partial(History));
+}
