@@ -9,3 +9,4 @@ mod packages;
 mod packages_shipped;
 mod partitions;
 mod secure;
+mod sick;

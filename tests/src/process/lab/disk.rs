@@ -42,17 +42,18 @@ impl Disk {
         &self.path
     }
 
-    /// Fills the disk, except for this many megabytes.
+    /// The free space, in megabytes.
+    pub fn free(&self) -> Result<u64> {
+        let stats = self.place.run(|| rustix::fs::statvfs(&self.path)).context("statvfs")?;
+        Ok((stats.f_bavail * stats.f_frsize).div_ceil(1 << 20))
+    }
+
+    /// Fills the disk, except for this many megabytes. A disk with less room stays as it is.
     pub fn fill(&self, left: u64) -> Result<()> {
+        let more = self.free()?.saturating_sub(left);
         self.place.run(|| {
-            let free = ran(
-                "df",
-                Command::new("df").args(["-m", "--output=avail"]).arg(&self.path),
-                LIMIT,
-            )?;
-            let free = free.split_whitespace().last().and_then(|number| number.parse::<u64>().ok());
-            let taken = free.context("df printed no number")?.saturating_sub(left);
-            ballast(&self.ballast(), taken)
+            let taken = fs::metadata(self.ballast()).map_or(0, |file| file.len() >> 20);
+            ballast(&self.ballast(), taken + more)
         })
     }
 

@@ -9,7 +9,8 @@ use super::network::{Host, Network};
 use super::place::Place;
 use crate::process::{Properties, Sapwood, signal};
 
-const CLIENTS: u16 = 9092;
+/// The clients' port.
+pub(super) const CLIENTS: u16 = 9092;
 /// The controllers' port.
 pub(super) const CONTROLLERS: u16 = 9093;
 /// Enough for ten minutes of writing. Unused space takes no memory.

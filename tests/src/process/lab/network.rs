@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 
+use super::machine::{CLIENTS, CONTROLLERS};
 use super::place::Place;
 use crate::process::ran;
 
@@ -86,6 +87,14 @@ impl Network {
     /// Restores all directions.
     pub fn heal(&mut self) -> Result<()> {
         self.cut(BTreeSet::new())
+    }
+
+    /// Drops all packets to a node's two ports, for good. Its outgoing connections still work.
+    pub fn block_ports(&self, host: Host) -> Result<()> {
+        let rule = |port: u16| {
+            format!("ip rule add to {} ipproto tcp dport {port} blackhole\n", host.ip())
+        };
+        self.shell(&[CLIENTS, CONTROLLERS].map(rule).concat())
     }
 
     /// Disconnects a host that has lost its power, or connects it again.

@@ -4,6 +4,7 @@ mod console;
 mod deletions;
 mod guard_rails;
 mod links;
+mod mass_deletion;
 mod reassignments;
 mod switches;
 mod zookeeper;

@@ -1,0 +1,27 @@
+//! A node that nobody can connect to, while its own connections work.
+
+use sapwood_tests::process::lab::Lab;
+use sapwood_tests::process::wait;
+use sapwood_tests::trial::{SESSION, short_timeouts};
+
+use super::{Probe, controller_first, soon};
+
+/// Previously, the controller missed the heartbeats of all healthy brokers, and fenced them.
+#[test]
+fn an_unreachable_controller_loses_its_partitions_and_fences_nobody() {
+    let lab = Lab::start(3, short_timeouts).expect("a lab");
+    let [sick, second, third] = controller_first(&lab);
+    let probe = Probe::via(&lab, second);
+    probe.create("there", 3, &[sick, second, third]);
+    probe.create("elsewhere", 1, &[second, third]);
+    let leader = || soon("a leader on a healthy broker", || probe.leader("elsewhere", 0));
+    let before = leader();
+
+    lab.network.block_ports(sick).expect("the ports are blocked");
+    probe.await_writes("there", 3);
+    // Give the node time to take a role back.
+    wait::pause(SESSION * 2);
+    probe.await_writes("there", 3);
+    probe.await_writes("elsewhere", 1);
+    assert_eq!(leader(), before, "a partition on healthy brokers has had an election");
+}
