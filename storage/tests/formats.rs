@@ -385,7 +385,17 @@ fn this_release_writes_the_same_files_as_the_first_one() {
         files.retain(|name, _| !name.starts_with("codecs-0") && name != Path::new("content.txt"));
         files
     };
-    let (found, expected) = (compare(written()), compare(kept(&fixture())));
+    let (mut found, expected) = (compare(written()), compare(kept(&fixture())));
+    for added_later in [
+        "compacted-0/00000000000000000024.snapshot",
+        "compacted-0/segment-manifest",
+        "compacting-0/00000000000000000024.snapshot",
+        "compacting-0/segment-manifest",
+        "transactions-0/00000000000000000000.txnsum",
+        "transactions-0/00000000000000000005.txnsum",
+    ] {
+        assert!(found.remove(Path::new(added_later)).is_some(), "{added_later} is missing");
+    }
     assert_eq!(found.keys().collect::<Vec<_>>(), expected.keys().collect::<Vec<_>>());
     for (name, bytes) in &found {
         assert!(expected.get(name) == Some(bytes), "{} differs", name.display());

@@ -82,6 +82,11 @@ impl Failure {
         failure.so("the output is incomplete")
     }
 
+    /// Creates a failure for output that lacks the end offset of a partition.
+    pub(super) fn unknown_end(of: &protocol::ids::TopicPartition) -> Self {
+        Self::incomplete(Self::unhealthy(format!("no leader has reported the end of {of}")))
+    }
+
     /// Creates a failure without a separate cause.
     pub fn failed(what: impl Into<String>) -> Self {
         Self::new(what, Exit::Failed)

@@ -1,6 +1,5 @@
 //! Groups: listing, describing and deleting them.
 
-use futures::future::join_all;
 use protocol::consumer as group_protocol;
 use protocol::ids::{NodeId, PartitionIndex, TopicName, TopicPartition};
 use protocol::messages::describe_groups_response::{DescribedGroup, DescribedGroupMember};
@@ -11,7 +10,7 @@ use protocol::messages::{
 use protocol::{ErrorCode, StrBytes};
 
 use super::{Admin, Each, text};
-use crate::cluster::{CoordinatorType, Lane, TopicSelection};
+use crate::cluster::{CoordinatorType, Lane};
 use crate::connection::Connection;
 use crate::error::Error;
 
@@ -67,16 +66,9 @@ pub struct GroupMember {
 }
 
 impl Admin {
-    /// Lists the groups of all brokers.
+    /// Lists the groups of all coordinators. Fails if one has no broker, and the user may describe their topic.
     pub async fn list_groups(&self) -> Result<Vec<ListedGroup>, Error> {
-        let view = self.cluster.refresh(TopicSelection::Brokers).await?;
-        let asking = view.brokers.keys().map(|id| self.list_groups_of(*id));
-        let mut groups = Vec::new();
-        for listed in join_all(asking).await {
-            groups.extend(listed?);
-        }
-        groups.sort_by(|a: &ListedGroup, b| a.group.cmp(&b.group));
-        Ok(groups)
+        self.known_groups().await?.complete()
     }
 
     /// Lists the groups that one broker coordinates.

@@ -36,8 +36,7 @@ impl<T> PartialList<T> {
 }
 
 impl Admin {
-    /// Like [`Admin::list_groups`], but keeps the known groups after a failure, and notices
-    /// coordinators without a broker if the user may describe their topic.
+    /// Like [`Admin::list_groups`], but keeps the known groups after a failure.
     pub async fn known_groups(&self) -> Result<PartialList<ListedGroup>, Error> {
         // A request that names the internal topic would be logged as a denial for most users.
         let view = self.cluster.refresh(TopicSelection::All).await?;

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use futures::future::join_all;
 use futures::stream::{self, StreamExt};
 use protocol::ids::{
     NodeId, PartitionIndex, ProducerEpoch, ProducerId, TimestampMs, TopicName, TopicPartition,
@@ -14,7 +13,7 @@ use protocol::messages::{
 use protocol::{ErrorCode, messages};
 
 use super::{Admin, Each, text};
-use crate::cluster::{CoordinatorType, Lane, TopicSelection};
+use crate::cluster::{CoordinatorType, Lane};
 use crate::error::Error;
 
 /// The first version that can filter by a pattern (KIP-1152).
@@ -73,13 +72,7 @@ impl Admin {
         &self,
         filter: &TransactionFilter,
     ) -> Result<Vec<ListedTransaction>, Error> {
-        let view = self.cluster.refresh(TopicSelection::Brokers).await?;
-        let asking = view.brokers.keys().map(|id| self.list_transactions_of(*id, filter));
-        let mut transactions = Vec::new();
-        for listed in join_all(asking).await {
-            transactions.extend(listed?);
-        }
-        Ok(transactions)
+        self.known_transactions(filter).await?.complete()
     }
 
     /// Lists the transactional ids that one broker coordinates.

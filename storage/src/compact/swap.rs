@@ -31,7 +31,8 @@ use crate::segment::name::FileState::{self, Cleaned, Deleted, Live};
 use crate::segment::txn_index::AbortedTransaction;
 
 /// The kinds of files that make up a segment, except for its producer snapshot.
-const KINDS: [FileKind; 4] = [Log, OffsetIndex, TimeIndex, TransactionIndex];
+const KINDS: [FileKind; 5] =
+    [Log, OffsetIndex, TimeIndex, TransactionIndex, FileKind::TransactionChecksum];
 
 /// A rewritten segment that is about to replace a group of segments.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -36,11 +36,12 @@ impl<D: Disk> Log<D> {
         if self.active.finish()? {
             self.active.segment().save_indexes(true)?;
         }
-        if let Some(snapshot) = self.producers.closing_snapshot() {
+        if let Some(snapshot) = self.producers.snapshot() {
             let path = self.dir.join(file_name(snapshot.end));
             write_file(self.disk(), &path, &snapshot.bytes).map_err(io::Error::from)?;
             self.disk().sync_dir(&self.dir)?;
         }
+        self.save_manifest();
         self.fence();
         Ok(self.offsets.end)
     }

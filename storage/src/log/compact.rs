@@ -83,8 +83,11 @@ impl<D: Disk> Log<D> {
         let size = swap.stats().bytes_after;
         let segment = Segment::existing(&self.files, &self.dir, swap.base(), size, 0, 0);
         segment.sealed(size);
+        segment.save_aborted_checksum();
         self.sealed.drain(range);
         self.sealed.insert(first, Sealed { segment, size });
+        self.beyond_repair.retain(|range| !swap.replaced().contains(&range.start));
+        self.save_manifest();
         Ok(Some(Removal::new(disk, swap.retired_paths(), self.config.file_delete_delay())))
     }
 

@@ -28,6 +28,8 @@ pub(super) struct Listing {
     pub(super) offset_indexes: BTreeMap<Offset, u64>,
     pub(super) time_indexes: BTreeMap<Offset, u64>,
     pub(super) snapshots: Vec<Offset>,
+    /// The transaction indexes and their checksums whose segment does not exist.
+    pub(super) orphaned_txn_files: Vec<FileName>,
     /// The kinds of files that an interrupted compaction was about to swap in.
     swaps: Vec<FileKind>,
     /// Files that are no longer needed.
@@ -67,11 +69,14 @@ impl Listing {
                     listing.time_indexes.insert(name.base, len()?);
                 }
                 (FileState::Live, FileKind::ProducerSnapshot) => listing.snapshots.push(name.base),
-                (FileState::Live, FileKind::TransactionIndex) => {}
+                (FileState::Live, FileKind::TransactionIndex | FileKind::TransactionChecksum) => {
+                    listing.orphaned_txn_files.push(name);
+                }
                 (FileState::Deleted | FileState::Cleaned, _) => listing.leftovers.push(entry.name),
                 (FileState::Swap, kind) => listing.swaps.push(kind),
             }
         }
+        listing.orphaned_txn_files.retain(|name| !listing.logs.contains_key(&name.base));
         let indexes = listing.offset_indexes.keys().map(|base| (FileKind::OffsetIndex, *base));
         let times = listing.time_indexes.keys().map(|base| (FileKind::TimeIndex, *base));
         let orphans = indexes.chain(times).filter(|(_, base)| !listing.logs.contains_key(base));

@@ -36,6 +36,7 @@ mod config;
 pub mod epoch;
 mod flush;
 mod listing;
+mod manifest;
 mod offsets;
 mod open;
 mod open_error;
@@ -44,6 +45,7 @@ mod read;
 mod recover;
 mod relocate;
 mod repair;
+mod replay;
 mod retention;
 mod salvage;
 mod scan;
@@ -53,6 +55,7 @@ mod truncate;
 
 use std::collections::VecDeque;
 use std::fmt;
+use std::ops::Range;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
@@ -99,6 +102,8 @@ pub struct Log<D: Disk> {
     active_since: Option<TimestampMs>,
     /// The records that were missing when the log was opened.
     lost: Option<Lost>,
+    /// The damaged segments that no other replica has repaired.
+    beyond_repair: Vec<Range<Offset>>,
     /// The offset from which records may be missing or wrong.
     suspect: Option<Offset>,
     /// The index of the sealed segment that [`Log::cool`] visited last.

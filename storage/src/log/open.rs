@@ -16,19 +16,17 @@ use super::epoch::{self, EpochCache};
 use super::listing::{FoundSegment, Listing, prepare};
 use super::open_error::OpenError;
 use super::recover::{Lost, Recovered, Recovery};
-use super::{Log, LogConfig, LogOffsets, Sealed, Unsynced, produced};
+use super::{Log, LogConfig, LogOffsets, Sealed, Unsynced};
 use crate::checkpoint::{Malformed, lines};
 use crate::disk::{Disk, OpenMode, read_exact_at, read_file, write_file};
 use crate::files::OpenFiles;
 use crate::producer::Producers;
-use crate::producer::snapshot::{CorruptSnapshot, Snapshot, candidates, file_name, strays};
 use crate::segment::index::OffsetEntry;
 use crate::segment::name::FileKind;
 use crate::segment::sparse::Entry;
 use crate::segment::time_index::TimeEntry;
-use crate::segment::txn_index::AbortedTransaction;
 use crate::segment::writer::{Writer, WriterState};
-use crate::segment::{Access, Indexer, Segment, View, Walk, WalkError};
+use crate::segment::{Access, Indexer, Segment, Walk, WalkError};
 
 /// Information about a log from outside its directory.
 #[derive(Clone, Copy, Debug)]
@@ -54,18 +52,13 @@ impl<D: Disk> Log<D> {
         config: LogConfig,
         opening: Opening,
     ) -> Result<(Self, Recovery), OpenError> {
-        let disk = files.disk();
-        let dir: Arc<Path> = dir.into();
-        let listing = prepare(disk, &dir, &opening)?;
-        let epochs = load_epochs(disk, &dir, listing.epochs)?;
-        let stored = epochs.clone();
-        let segments = listing.segments(files, &dir);
-        let loader = Loader { files, dir: &dir, config: &config, opening: &opening };
-        let loaded = match opening.clean_shutdown || listing.fresh {
-            true => loader.load_clean(segments, epochs)?,
-            false => loader.recover(segments, epochs)?,
-        };
-        loader.finish(loaded, &listing, stored.as_ref())
+        let (dir, config, opening) = (&dir.into(), &config, &opening);
+        let loader = Loader { files, dir, config, opening, scans_all: false };
+        match loader.load() {
+            // The damage lies before the part that was scanned.
+            Err(OpenError::Damaged(_)) => Loader { scans_all: true, ..loader }.load(),
+            loaded => loaded,
+        }
     }
 }
 
@@ -75,9 +68,23 @@ pub(super) struct Loader<'a, D: Disk> {
     pub(super) dir: &'a Arc<Path>,
     pub(super) config: &'a LogConfig,
     pub(super) opening: &'a Opening,
+    /// True if recovery begins with the oldest segment.
+    pub(super) scans_all: bool,
 }
 
 impl<D: Disk> Loader<'_, D> {
+    fn load(&self) -> Result<(Log<D>, Recovery), OpenError> {
+        let listing = prepare(self.files.disk(), self.dir, self.opening)?;
+        let epochs = load_epochs(self.files.disk(), self.dir, listing.epochs)?;
+        let stored = epochs.clone();
+        let segments = listing.segments(self.files, self.dir);
+        let loaded = match (self.opening.clean_shutdown || listing.fresh) && !self.scans_all {
+            true => self.load_clean(segments, epochs)?,
+            false => self.recover(segments, epochs)?,
+        };
+        self.finish(loaded, &listing, stored.as_ref())
+    }
+
     /// Trusts the files, except for the data after the last index entry.
     fn load_clean(
         &self,
@@ -129,6 +136,7 @@ impl<D: Disk> Loader<'_, D> {
             unsynced: Unsynced::default(),
             active_since: None,
             lost: None,
+            beyond_repair: Vec::new(),
             suspect: listing.suspects.iter().copied().chain(report.suspect).min(),
             cooled: 0,
             failed: Arc::default(),
@@ -142,7 +150,8 @@ impl<D: Disk> Loader<'_, D> {
                 .map_err(io::Error::from)?;
             log.disk().sync_dir(self.dir)?;
         }
-        log.load_producers(&listing.snapshots, self.opening)?;
+        log.load_producers(&listing.snapshots, self.opening.clean_shutdown, self.opening.now)?;
+        log.check_segments(&listing.orphaned_txn_files)?;
         if start > end {
             // The log start offset lies beyond the end, so no record is left. No checkpoint has to be lowered: only the recovery point can
             // exceed this offset, and that case is reported as lost records.
@@ -165,106 +174,6 @@ impl<D: Disk> Loader<'_, D> {
         let is_start_known = clean_shutdown && start > Offset::ZERO;
         let before = Lost { from: start, up_to: if is_start_known { first } else { start } };
         [behind, before].into_iter().find(|lost| lost.from < lost.up_to)
-    }
-}
-
-impl<D: Disk> Log<D> {
-    /// Loads the latest valid snapshot, and applies the batches after it.
-    pub(super) fn load_producers(
-        &mut self,
-        snapshots: &[Offset],
-        opening: &Opening,
-    ) -> Result<(), OpenError> {
-        let LogOffsets { start, end, .. } = self.offsets;
-        let usable = candidates(snapshots, start, end);
-        let beyond: Vec<_> = snapshots.iter().filter(|snapshot| **snapshot > end).collect();
-        for snapshot in &beyond {
-            self.disk().remove_file(&self.dir.join(file_name(**snapshot)))?;
-        }
-        if !beyond.is_empty() {
-            // Without this sync, a removed snapshot could reappear after the log has grown past it with different records.
-            self.disk().sync_dir(&self.dir)?;
-        }
-        let mut behind = !opening.clean_shutdown;
-        for snapshot in usable {
-            let bytes = read_file(self.disk(), &self.dir.join(file_name(snapshot)))?;
-            match Snapshot::load(snapshot, &bytes, opening.now) {
-                Ok(producers) => {
-                    self.producers = producers;
-                    self.remove_strays(snapshots, snapshot)?;
-                    break;
-                }
-                Err(CorruptSnapshot::Version(version)) => {
-                    let version = version.to_string();
-                    return Err(OpenError::Newer { what: file_name(snapshot), version });
-                }
-                Err(error) => {
-                    // Even after a clean shutdown, only the latest snapshot covers the whole log. An older one requires a replay.
-                    behind = true;
-                    tracing::warn!(dir = ?self.dir, %snapshot, %error, "ignoring a producer snapshot");
-                }
-            }
-        }
-        if behind {
-            self.replay_producers(opening.now)?;
-        }
-        self.producers.advance_end(end);
-        if behind {
-            // Compaction must not remove the batches that were just replayed until this snapshot is written.
-            self.unsynced.snapshot = self.producers.closing_snapshot();
-        }
-        Ok(())
-    }
-
-    /// Removes the snapshots of earlier shutdowns, which are no longer needed.
-    fn remove_strays(&self, snapshots: &[Offset], loaded: Offset) -> io::Result<()> {
-        let bases: Vec<_> = self.segments().map(|segment| segment.base_offset).collect();
-        let strays = strays(snapshots, &bases).into_iter();
-        let mut old = strays.filter(|stray| *stray < loaded);
-        old.try_for_each(|stray| self.disk().remove_file(&self.dir.join(file_name(stray))))
-    }
-
-    /// Applies the batches after the last known producer state, and corrects the indexes of aborted transactions. Index entries before that
-    /// point are already correct, since the snapshot was written after them.
-    fn replay_producers(&mut self, now: TimestampMs) -> Result<(), OpenError> {
-        let from = self.producers.end();
-        let views: Vec<_> = self.views_from(from).collect();
-        let mut has_changed = false;
-        for view in views {
-            let aborted = self.replay_segment(&view, from, now)?;
-            has_changed |= view.segment.replace_aborted(from, &aborted)?;
-        }
-        if has_changed {
-            self.disk().sync_dir(&self.dir)?;
-        }
-        Ok(())
-    }
-
-    /// Returns the aborted transactions whose markers are in this segment.
-    fn replay_segment(
-        &mut self,
-        view: &View<D>,
-        from: Offset,
-        now: TimestampMs,
-    ) -> Result<Vec<AbortedTransaction>, OpenError> {
-        let mut aborted = Vec::new();
-        let Some(first) = view.locate(from, Access::Blocking)? else { return Ok(aborted) };
-        let mut walk = Walk::new(&view.segment, first.position, view.size, Access::Blocking);
-        while let Some(batch) = walk.next()? {
-            if !batch.header.has_producer_id() {
-                continue;
-            }
-            let facts = match batch.header.is_control() {
-                true => produced::of_batch(&batch.header, &view.segment.batch(&batch)?)
-                    .map_err(|error| OpenError::Damaged(error.to_string()))?,
-                false => Some(produced::of_data(&batch.header)),
-            };
-            if let Some(facts) = facts {
-                let completed = self.producers.apply(now, &facts);
-                aborted.extend(completed.as_ref().and_then(AbortedTransaction::of));
-            }
-        }
-        Ok(aborted)
     }
 }
 

@@ -81,6 +81,11 @@ const KEPT_BEHIND: u64 = 16 << 20;
 const DROPPED_BEHIND: u64 = 64 << 20;
 
 impl<D: Disk> Log<D> {
+    /// Returns the end offset of the segment that holds an offset. No read goes beyond the segment of its first batch.
+    pub fn segment_end(&self, offset: Offset) -> Offset {
+        self.views_from(offset).next().map_or(self.offsets.end, |view| view.end)
+    }
+
     /// Plans a read that begins with the batch that holds `from`. Never blocks.
     pub fn read(&self, from: Offset, limits: ReadLimits) -> Result<ReadPlan<D>, ReadError> {
         let super::LogOffsets { start, end, .. } = self.offsets;
@@ -276,7 +281,7 @@ impl From<WalkError> for io::Error {
         match error {
             WalkError::Io(error) => error,
             WalkError::NotResident => io::ErrorKind::WouldBlock.into(),
-            WalkError::Damaged { .. } | WalkError::WrongIndex => {
+            WalkError::Damaged { .. } | WalkError::WrongIndex | WalkError::Misplaced(_) => {
                 Self::new(io::ErrorKind::InvalidData, error)
             }
         }

@@ -108,6 +108,7 @@ impl<D: Disk> Loader<'_, D> {
         epochs: Option<EpochCache>,
     ) -> Result<Recovered<D>, OpenError> {
         let point = match self.opening.clean_shutdown {
+            _ if self.scans_all => Offset::ZERO,
             // The shutdown was clean, but the last segment turned out to be suspect.
             true => segments.last().map_or(Offset::ZERO, |last| last.segment.base()),
             false => self.opening.recovery_point,

@@ -105,6 +105,11 @@ impl<D: Disk> SegmentSnapshot<D> {
         self.view.segment.is_retired()
     }
 
+    /// Returns whether the transaction index must be [rebuilt](Log::rebuild_aborted). This blocks.
+    pub fn has_damaged_txn_index(&self) -> bool {
+        self.view.segment.read_aborted().is_err_and(|it| it.kind() == io::ErrorKind::InvalidData)
+    }
+
     /// Starts to read the segment. This blocks. Pages that are cached for other readers are neither evicted nor reread from disk.
     pub fn inspect(&self) -> Result<Inspection<D>, Damage> {
         // An open file stays readable after it was removed.

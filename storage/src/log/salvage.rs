@@ -9,7 +9,8 @@ use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 
-use protocol::batch::{BatchHeader, HEADER_LEN};
+use protocol::batch::{BatchHeader, HEADER_LEN, LOG_OVERHEAD, header};
+use protocol::crc32c::crc32c;
 use protocol::ids::Offset;
 
 use super::listing::FoundSegment;
@@ -49,8 +50,24 @@ pub(super) fn find_damage<F: DiskFile>(
     let header = BatchHeader::read(&read(&**file, at..len.min(at + HEADER_LEN as u64))?);
     let end = at + header.map_or(HEADER_LEN, |header| header.size_in_bytes()) as u64;
     let is_torn = end > hole || is_zeros(&read(&**file, end - TRAILING_ZEROS..end)?);
-    let is_damage = !is_torn || (was_durable && hole > at);
+    let is_damage = !is_torn
+        || (was_durable && hole > at)
+        || has_flipped_length(&**file, at..len.min(hole + SECTOR))?;
     Ok(is_damage.then_some(Damaged { bytes: at..hole, resumes_at: None }))
+}
+
+/// Returns whether the range begins with an intact batch that only looks torn, because a bit of its length has flipped.
+fn has_flipped_length<F: DiskFile>(file: &F, range: Range<u64>) -> io::Result<bool> {
+    let head = read(file, range.start..range.end.min(range.start + HEADER_LEN as u64))?;
+    let Ok(header) = BatchHeader::read(&head) else { return Ok(false) };
+    for length in (0..31).map(|bit| header.batch_length.unsigned_abs() ^ (1 << bit)) {
+        let end = range.start + LOG_OVERHEAD as u64 + u64::from(length);
+        let covered = range.start + header::at::ATTRIBUTES as u64..end;
+        if !covered.is_empty() && end <= range.end && crc32c(&read(file, covered)?) == header.crc {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// Returns the start of the first sector whose part of the range has only zeros, or else the end of the range.

@@ -3,14 +3,15 @@
 //! The evidence is an empty file, `<offset>.suspect`, so it needs no free block and cannot be torn. It is durable before anything is cut
 //! and before a checkpoint is lowered, because a second crash would otherwise leave a short log that looks complete.
 
-use std::io;
+use std::io::{self, IoSlice};
 use std::path::Path;
 
-use protocol::ids::Offset;
+use protocol::batch::header::at;
+use protocol::ids::{LeaderEpoch, Offset};
 
-use super::{Log, TruncateError};
-use crate::disk::{Disk, OpenMode};
-use crate::segment::Segment;
+use super::{Log, Lost, SegmentSnapshot, TruncateError};
+use crate::disk::{Disk, DiskFile, OpenMode};
+use crate::segment::{Access, Segment};
 
 const SUFFIX: &str = ".suspect";
 
@@ -43,6 +44,36 @@ impl<D: Disk> Log<D> {
     /// Notes durably that records may be missing or wrong from this offset on. This blocks.
     pub fn mark_suspect(&mut self, from: Offset) -> io::Result<()> {
         mark(self.files.disk(), &self.dir, &mut self.suspect, from)
+    }
+
+    /// Notes that a segment is damaged, and that no other replica can help.
+    pub fn mark_beyond_repair(&mut self, segment: &SegmentSnapshot<D>) {
+        self.beyond_repair.retain(|range| range.start != segment.base());
+        self.beyond_repair.push(segment.base()..segment.end());
+    }
+
+    /// Returns a range in which readers miss records: the [lost](Log::lost) one, or a segment beyond repair.
+    pub fn unavailable(&self) -> Option<Lost> {
+        let damaged = self.beyond_repair.iter().find(|range| range.end > self.offsets.start);
+        self.lost.or(damaged.map(|range| Lost { from: range.start, up_to: range.end }))
+    }
+
+    /// Gives the last batch the epoch of the previous one, if it is alone in its epoch. Returns whether it was. This blocks.
+    pub fn revert_last_epoch(&mut self) -> io::Result<bool> {
+        let last = self.offsets.end.plus(-1);
+        let view = self.views_from(last).next().expect("a log has a segment");
+        let found = view.locate(last, Access::Blocking)?.zip(self.epochs.latest());
+        let alone = found.filter(|(batch, epoch)| batch.header.base_offset <= epoch.start_offset);
+        let Some((batch, wrong)) = alone else { return Ok(false) };
+        let previous =
+            self.epochs.starts().iter().nth_back(1).map_or(LeaderEpoch(0), |it| it.epoch);
+        let (file, bytes) = (view.segment.log().file()?, previous.get().to_be_bytes());
+        file.write_at(&[IoSlice::new(&bytes)], batch.position + at::LEADER_EPOCH as u64)?;
+        file.sync()?;
+        self.epochs.truncate_from_end(wrong.start_offset);
+        self.epochs.assign(previous, wrong.start_offset);
+        self.unsynced.epochs();
+        Ok(true)
     }
 
     /// Accepts the log as it is. This blocks.

@@ -16,11 +16,10 @@ use std::io;
 use protocol::ids::Offset;
 
 use super::listing::FoundSegment;
-use super::open::{Opening, find_end};
+use super::open::find_end;
 use super::open_error::OpenError;
 use super::{Log, Sealed, Unsynced};
 use crate::disk::Disk;
-use crate::producer::Producers;
 use crate::producer::snapshot::file_name;
 use crate::segment::name::{FileKind, FileName, FileState};
 use crate::segment::writer::{Writer, WriterState};
@@ -188,6 +187,7 @@ impl<D: Disk> Log<D> {
         self.offsets.start = self.offsets.start.min(end);
         self.offsets.flushed = self.offsets.flushed.min(end);
         self.offsets.check();
+        self.beyond_repair.retain(|range| range.start < end);
         self.epochs.truncate_from_end(end);
         self.unsynced.epochs();
         self.unsynced.snapshot.take_if(|snapshot| snapshot.end > end);
@@ -203,18 +203,10 @@ impl<D: Disk> Log<D> {
     /// Reloads the state of the producers, since it cannot be rolled back.
     fn reload_producers(&mut self, snapshots: &[Offset]) -> Result<(), TruncateError> {
         let now = self.producers.iter().map(|(_, state)| state.touched).max().unwrap_or_default();
-        let opening = Opening {
-            topic_id: None,
-            clean_shutdown: false,
-            recovery_point: self.offsets.flushed,
-            log_start_offset: self.offsets.start,
-            now,
-        };
-        self.producers = Producers::new(self.offsets.start);
-        Ok(self.load_producers(snapshots, &opening)?)
+        Ok(self.load_producers(snapshots, false, now)?)
     }
 
-    fn snapshots(&self) -> io::Result<Vec<Offset>> {
+    pub(super) fn snapshots(&self) -> io::Result<Vec<Offset>> {
         let entries = self.disk().list(&self.dir)?;
         let names = entries.iter().filter_map(|entry| FileName::parse(&entry.name));
         // The snapshots of deleted segments stay for a while, under other names.
@@ -229,6 +221,7 @@ impl<D: Disk> Log<D> {
         while !self.sealed.is_empty() {
             self.drop_newest()?;
         }
+        self.disk().sync_dir(&self.dir)?;
         self.empty_last_segment(offset)?;
         self.active_since = None;
         let truncations = self.unsynced.truncations.clone();

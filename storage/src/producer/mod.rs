@@ -41,7 +41,7 @@ pub use self::batch::{Kind, ProducedBatch};
 pub use self::check::{Origin, Rejected, Verdict};
 pub use self::open::CompletedTransaction;
 use self::open::Transactions;
-use self::snapshot::{Saved, Snapshot};
+use self::snapshot::Snapshot;
 pub use self::state::{KnownBatch, ProducerState, WINDOW};
 
 /// The state of all producers that a partition tracks.
@@ -54,8 +54,8 @@ pub struct Producers {
     transactions: Transactions,
     /// The offset below which every batch has been applied.
     end: Offset,
-    /// The last snapshot on disk.
-    saved: Saved,
+    /// The end of the last snapshot on disk.
+    saved: Offset,
 }
 
 /// Limits on how many producers are tracked, and for how long.
@@ -76,7 +76,7 @@ impl Producers {
             producers: BTreeMap::new(),
             transactions: Transactions::default(),
             end: start,
-            saved: Saved { end: start, has_producers: false },
+            saved: start,
         }
     }
 
@@ -171,32 +171,22 @@ impl Producers {
         self.producers.get(&id).map(AsRef::as_ref)
     }
 
-    /// Returns the snapshot to write when the log rolls, or `None` if nothing was applied since the last one. Call [`Producers::saved`]
-    /// once it is on disk.
+    /// Returns the snapshot to write when the log rolls or closes, or `None` if nothing was applied since the last one. Call
+    /// [`Producers::saved`] once it is on disk.
     pub fn snapshot(&self) -> Option<Snapshot> {
-        (self.end > self.saved.end).then(|| Snapshot::of(self))
-    }
-
-    /// Returns the snapshot to write when the log is closed. This is like [`Producers::snapshot`], but also returns `None` if no producer
-    /// is tracked and the latest snapshot, if there is one, has no producers either. Such a partition then needs no new file, and a
-    /// clean start can use the latest snapshot as the state at the log's end.
-    pub fn closing_snapshot(&self) -> Option<Snapshot> {
-        if self.is_empty() && !self.saved.has_producers {
-            return None;
-        }
-        self.snapshot()
+        (self.end > self.saved).then(|| Snapshot::of(self))
     }
 
     /// Notes that the snapshot is on disk.
     pub fn saved(&mut self, snapshot: &Snapshot) {
-        self.saved = snapshot.saved();
+        self.saved = snapshot.end;
     }
 
     /// Returns the first offset that no snapshot covers, or `None` if no producer is tracked. A restart replays the batches from there on.
     /// Such a batch must not be removed before a snapshot covers it: otherwise, after a restart, the log would not recognize a retry of the
     /// batch as a duplicate, and would append it again.
     pub fn replay_start(&self) -> Option<Offset> {
-        (!self.is_empty()).then_some(self.saved.end)
+        (!self.is_empty()).then_some(self.saved)
     }
 
     /// Returns all producers by ascending ID: the response to DescribeProducers.

@@ -50,15 +50,6 @@ pub struct Snapshot {
     pub bytes: Vec<u8>,
 }
 
-/// A summary of the latest snapshot on disk.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Saved {
-    /// The offset up to which it covers the log.
-    pub(super) end: Offset,
-    /// True if it has any producers.
-    pub(super) has_producers: bool,
-}
-
 /// The reason why a snapshot is invalid. The caller takes the next older one, or replays the whole log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CorruptSnapshot {
@@ -133,10 +124,6 @@ impl Snapshot {
         Self { end: producers.end(), bytes }
     }
 
-    pub(super) fn saved(&self) -> Saved {
-        Saved { end: self.end, has_producers: self.bytes.len() > ROWS_AT }
-    }
-
     /// Parses the file for `end`. Its producers count as last seen at `now`, so that a restart expires none of them; see
     /// [`Producers::forget`].
     ///
@@ -151,7 +138,6 @@ impl Snapshot {
                 .ok_or(CorruptSnapshot::Row { row, producer_id: fields.producer_id })?;
             fields.restore(&mut producers, now);
         }
-        producers.saved = Saved { end, has_producers: !rows.is_empty() };
         let open = producers.producers.iter().filter_map(|(id, s)| Some((*id, s.open_since?)));
         for (id, first_offset) in open {
             if !producers.transactions.begin(id, first_offset) {

@@ -325,20 +325,12 @@ fn damaged_and_truncated_snapshots_are_detected() {
 }
 
 #[test]
-fn a_partition_without_producers_closes_without_a_file() {
+fn a_snapshot_is_due_whenever_the_log_has_grown() {
     let mut quiet = Producers::new(Offset::ZERO);
+    assert_eq!(quiet.snapshot(), None);
     quiet.advance_end(Offset(10));
-    assert_eq!(quiet.closing_snapshot(), None);
-    let rolled = quiet.snapshot().expect("a roll keeps recovery short");
-    quiet.saved(&rolled);
+    quiet.saved(&quiet.snapshot().expect("even without producers"));
     assert_eq!(quiet.snapshot(), None, "nothing new");
-    quiet.advance_end(Offset(20));
-    assert_eq!(quiet.closing_snapshot(), None, "the newest one is the same");
-    let mut remembered = seven();
-    remembered.saved(&remembered.snapshot().expect("something was applied"));
-    remembered.forget(TimestampMs(i64::MAX), &Limits { expiration_ms: 1, producers_max: 10 });
-    remembered.advance_end(Offset(71));
-    assert!(remembered.closing_snapshot().is_some(), "the newest one still has a producer");
 }
 
 /// A step of the simulation: a client sends or retries a batch, a transaction begins or ends, or the broker restarts.

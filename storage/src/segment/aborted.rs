@@ -2,6 +2,7 @@
 //!
 //! Readers can rebuild the other indexes if they are damaged, but this one is trusted: a missing entry would show aborted records to
 //! consumers. A flush therefore syncs the index before it reports the markers as durable, and a replay of the log corrects the file.
+//! Readers refuse a file that contradicts its [checksum](super::txn_checksum).
 
 use std::io::{self, IoSlice};
 use std::sync::Arc;
@@ -9,6 +10,7 @@ use std::sync::Arc;
 use protocol::ids::Offset;
 
 use super::name::FileKind;
+use super::txn_checksum::TxnChecksum;
 use super::txn_index::{AbortedTransaction, TxnIndex};
 use super::{Segment, Surplus};
 use crate::checkpoint::read_if_exists;
@@ -39,6 +41,7 @@ impl<D: Disk> Segment<D> {
     ///
     /// # Errors
     /// [`NotFound`](io::ErrorKind::NotFound) if the segment is no longer part of the log. The reader must then start again.
+    /// [`InvalidData`](io::ErrorKind::InvalidData) if the file is damaged.
     pub(crate) fn aborted(&self) -> io::Result<Arc<TxnIndex>> {
         if let Some(known) = &lock(&self.aborted).known {
             return Ok(Arc::clone(known));
@@ -74,6 +77,7 @@ impl<D: Disk> Segment<D> {
         lock(&self.aborted).saved = Some(at);
         file.write_at(&[IoSlice::new(&bytes)], at).map_err(WriteFileError::Write)?;
         file.sync().map_err(WriteFileError::Sync)?;
+        TxnChecksum::extend(self, at + bytes.len() as u64);
         let mut aborted = lock(&self.aborted);
         aborted.saved = Some(at + bytes.len() as u64);
         aborted.unsaved.drain(..count);
@@ -100,13 +104,24 @@ impl<D: Disk> Segment<D> {
         let before = index.entries().iter().filter(|entry| entry.marker_offset < from);
         let bytes = AbortedTransaction::to_bytes(before.chain(found));
         *lock(&self.aborted) = Aborted { saved: Some(bytes.len() as u64), ..Aborted::default() };
-        match old {
-            Some(old) if old == bytes => return Ok(false),
-            None if bytes.is_empty() => return Ok(false),
-            _ if bytes.is_empty() => self.remove_file(FileKind::TransactionIndex)?,
-            _ => write_file(self.disk(), &path, &bytes)?,
+        let (checksum, old) = (TxnChecksum::read(self)?, old.unwrap_or_default());
+        // If the entries that stay may be damaged, the checksum must keep saying so.
+        if !checksum.matches(&bytes) && (from <= self.base || checksum.matches(&old)) {
+            self.remove_file(FileKind::TransactionChecksum)?;
         }
-        Ok(true)
+        match bytes.is_empty() {
+            _ if old == bytes => {}
+            true => self.remove_file(FileKind::TransactionIndex)?,
+            false => write_file(self.disk(), &path, &bytes)?,
+        }
+        TxnChecksum::extend(self, bytes.len() as u64);
+        Ok(old != bytes)
+    }
+
+    /// Writes the checksum of an index that was swapped in. This blocks.
+    pub(crate) fn save_aborted_checksum(&self) {
+        let index = self.disk().info(&self.path(FileKind::TransactionIndex));
+        TxnChecksum::extend(self, index.map_or(0, |index| index.len));
     }
 
     /// Like [`Segment::aborted`], but blocks, reads the file again, and fails if it is damaged: a rewritten segment must keep all entries.
@@ -118,9 +133,9 @@ impl<D: Disk> Segment<D> {
         if let Some(saved) = aborted.saved.and_then(|saved| usize::try_from(saved).ok()) {
             content.truncate(saved);
         }
-        let mut index = TxnIndex::parse(self.base, &content).map_err(io::Error::other)?;
-        aborted.unsaved.iter().for_each(|one| index.push(*one));
-        Ok(index)
+        content.extend(AbortedTransaction::to_bytes(&aborted.unsaved));
+        let index = TxnIndex::parse(self.base, &content);
+        index.map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
     }
 
     /// Returns the file's content. A missing file counts as empty only while the segment is part of the log.
@@ -129,6 +144,11 @@ impl<D: Disk> Segment<D> {
             return Err(io::ErrorKind::NotFound.into());
         }
         let content = read_if_exists(self.disk(), &self.path(FileKind::TransactionIndex))?;
-        Ok(content.unwrap_or_default())
+        let content = content.unwrap_or_default();
+        if !TxnChecksum::read(self)?.matches(&content) {
+            let why = format!("the transaction index of segment {} is damaged", self.base);
+            return Err(io::Error::new(io::ErrorKind::InvalidData, why));
+        }
+        Ok(content)
     }
 }

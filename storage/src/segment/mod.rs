@@ -27,6 +27,7 @@ mod indexer;
 pub mod name;
 pub mod sparse;
 pub mod time_index;
+mod txn_checksum;
 pub mod txn_index;
 mod view;
 mod walk;

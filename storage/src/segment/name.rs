@@ -15,6 +15,8 @@ pub enum FileKind {
     TimeIndex,
     /// Aborted transactions: `.txnindex`.
     TransactionIndex,
+    /// The checksum of the `.txnindex`: `.txnsum`.
+    TransactionChecksum,
     /// The producers' state at an offset: `.snapshot`.
     ProducerSnapshot,
 }
@@ -48,11 +50,12 @@ const DIGITS: usize = 20;
 
 impl FileKind {
     /// All kinds, in the order in which files are removed. The `.log` file goes first, so an interrupted removal leaves no batches behind.
-    pub const ALL: [Self; 5] = [
+    pub const ALL: [Self; 6] = [
         Self::Log,
         Self::OffsetIndex,
         Self::TimeIndex,
         Self::TransactionIndex,
+        Self::TransactionChecksum,
         Self::ProducerSnapshot,
     ];
 
@@ -63,6 +66,7 @@ impl FileKind {
             Self::OffsetIndex => ".index",
             Self::TimeIndex => ".timeindex",
             Self::TransactionIndex => ".txnindex",
+            Self::TransactionChecksum => ".txnsum",
             Self::ProducerSnapshot => ".snapshot",
         }
     }

@@ -54,7 +54,7 @@ impl<D: Disk> View<D> {
         self.floor(access, |segment| segment.offsets().floor(|entry| entry.last_offset <= offset))
     }
 
-    /// Returns the first batch at or after `position` for which `wanted` is true.
+    /// Returns the first batch at or after `position` for which `wanted` is true. Fails if damage would make a reader skip records.
     pub(crate) fn first_from(
         &self,
         position: u64,
@@ -62,10 +62,14 @@ impl<D: Disk> View<D> {
         wanted: impl Fn(&PositionedHeader) -> bool,
     ) -> Result<Option<PositionedHeader>, WalkError> {
         let mut walk = Walk::new(&self.segment, position, self.size, access);
-        while let Some(batch) = walk.next()? {
+        let (mut position, mut next) = (position, self.segment.base());
+        while position < self.size {
+            let fits = |it: &PositionedHeader| (next..self.end).contains(&it.header.last_offset());
+            let batch = walk.next()?.filter(fits).ok_or(WalkError::Misplaced(position))?;
             if wanted(&batch) {
                 return Ok(Some(batch));
             }
+            (position, next) = (batch.end(), batch.header.next_offset());
         }
         Ok(None)
     }

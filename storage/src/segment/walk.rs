@@ -46,6 +46,8 @@ pub(crate) enum WalkError {
     Io(#[from] io::Error),
     #[error("the index does not match the batches")]
     WrongIndex,
+    #[error("the batch at byte {0} is missing, or has a wrong offset")]
+    Misplaced(u64),
     #[error("no record batch begins at byte {position}: {cause}")]
     Damaged { position: u64, cause: BatchError },
 }

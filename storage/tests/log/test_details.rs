@@ -69,6 +69,7 @@ fn a_closed_log_has_the_files_that_kafka_expects() {
             "00000000000000000009.log",
             "00000000000000000009.snapshot",
             "00000000000000000009.timeindex",
+            "00000000000000000010.snapshot",
             "leader-epoch-checkpoint",
         ]
     );

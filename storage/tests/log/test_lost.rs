@@ -70,3 +70,18 @@ fn missing_records_are_reported() {
 fn remove_first(disk: &MemDisk) {
     disk.remove_file(&segment(3)).expect("removed");
 }
+
+#[test]
+fn a_flipped_length_in_the_last_batch_is_not_a_torn_tail() {
+    for bit in 0..32 {
+        let (disk, last) = (mem_disk(), batch(&[0], 200));
+        let length = (last.header().batch_length ^ (1 << bit)).to_be_bytes();
+        append(&mut open(&disk, config()), last).expect("appended");
+        let file = disk.open(&segment(0), OpenMode::Write).expect("there");
+        file.write_at(&[std::io::IoSlice::new(&length)], 8).expect("damaged");
+        file.sync().expect("synced");
+        let (log, _) = open_with(&disk, Path::new(DIR), config(), opening(false, Offset::ZERO));
+        assert_eq!(log.suspect_from(), Some(Offset::ZERO), "bit {bit}");
+        assert!(disk.info(&segment(0).with_extension("damaged")).is_ok(), "bit {bit}");
+    }
+}

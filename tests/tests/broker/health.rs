@@ -7,6 +7,7 @@ use std::time::Duration;
 use sapwood_tests::process::{CmdOutput, Sapwood, free_port, http, run_sapwood, wait};
 
 const LIMIT: Duration = Duration::from_secs(30);
+const WRITE: &str = "bench produce -t orders --no-create -s 100 -n 1";
 
 /// Starts a broker that cannot open this partition's log. Returns it with its HTTP address.
 fn broker_without(partition: &str) -> (Sapwood, SocketAddr) {
@@ -57,7 +58,9 @@ fn assert_page_is_incomplete(console: SocketAddr, path: &str) {
 fn a_partition_that_is_not_served_is_unhealthy_and_its_lag_is_unknown() {
     let (broker, _) = broker_without("orders-0");
     assert_unhealthy(&broker, "orders-0");
-    assert_incomplete(&broker, "group lag");
+    for line in ["group lag", "group describe reader", "topic describe orders"] {
+        assert_incomplete(&broker, line);
+    }
 }
 
 #[test]
@@ -87,4 +90,41 @@ fn a_log_dir_that_refuses_records_is_unhealthy() {
     let is_noticed = || (run(&broker, "cluster health").code == Some(10)).then_some(());
     wait::until_slowly("the reserve to apply", LIMIT, is_noticed).expect("in time");
     assert_unhealthy(&broker, "storage.min.free.bytes");
+}
+
+/// Starts a broker whose only replica has two segments of one batch each, after a bit was flipped at a position of one of them.
+fn broker_with_flipped_bit(segment: u8, position: usize) -> Sapwood {
+    let mut broker = Sapwood::start().expect("a broker");
+    let at = broker.address().to_string();
+    run_sapwood(&at, "topic create orders -p 1 -c segment.ms=1").expect("a topic");
+    for _ in 0..2 {
+        run_sapwood(&at, WRITE).expect("a record");
+    }
+    broker.stop().expect("a clean shutdown");
+    let path = broker.properties().log_dir().join(format!("orders-0/{segment:020}.log"));
+    let mut content = fs::read(&path).expect("the segment");
+    content[position] ^= 1;
+    fs::write(path, content).expect("damage the segment");
+    broker.restart().expect("the broker restarts");
+    broker
+}
+
+#[test]
+fn damage_beyond_repair_is_unhealthy_until_it_is_trimmed() {
+    let broker = broker_with_flipped_bit(0, 100);
+    assert_ne!(run(&broker, "topic consume orders -n 2").code, Some(0));
+    let is_noticed = || (run(&broker, "cluster health").code == Some(10)).then_some(());
+    wait::until_slowly("the inspection", LIMIT, is_noticed).expect("in time");
+    assert_unhealthy(&broker, "offsets 0 to 1");
+    assert_eq!(run(&broker, "topic trim orders --offset 1 --yes").code, Some(0));
+    assert_eq!(run(&broker, "cluster health").code, Some(0));
+}
+
+#[test]
+fn an_impossible_epoch_in_the_last_batch_costs_nothing() {
+    let broker = broker_with_flipped_bit(1, protocol::batch::header::at::LEADER_EPOCH);
+    for line in [WRITE, "topic consume orders -n 3", "cluster health"] {
+        let output = run(&broker, line);
+        assert_eq!(output.code, Some(0), "{line}: {output:?}");
+    }
 }

@@ -4,6 +4,7 @@ use client::producer::Record;
 use sapwood_tests::fixtures::log_files::{
     FIRST, StoppedLog, filled, json_lines, log, overwrite, second_batch,
 };
+use sapwood_tests::process::run_sapwood;
 use sapwood_tests::test_client::TestClient;
 use serde_json::Value;
 use std::fs;
@@ -91,6 +92,15 @@ async fn every_kind_of_file_is_dumped_as_text_and_json() {
     assert!(all.iter().filter(is_of_consumers).any(|line| line["value"]["clientHost"].is_string()));
     assert!(all.iter().any(|line| line["key"]["regularExpression"] == "ke.*"));
     assert!(all.iter().any(|line| line["kind"] == "identity" && line["node_id"] == 1));
+}
+
+#[tokio::test]
+async fn a_trimmed_log_is_intact() {
+    let mut broker = filled().await.expect("a broker with records");
+    run_sapwood(&broker.address().to_string(), "topic trim kept -o 100 --yes").expect("a trim");
+    broker.stop().expect("a clean shutdown");
+    let (code, printed) = log(&["verify"], &broker.properties().log_dir());
+    assert_eq!(code, Some(0), "{printed}");
 }
 
 #[tokio::test]

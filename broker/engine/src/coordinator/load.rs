@@ -28,6 +28,11 @@ pub struct Loader<M> {
     from: Offset,
     /// The log end when loading began. All later records come from the new machine itself.
     end: Offset,
+    /// The end of the segment that is being read.
+    segment_end: Offset,
+    /// True if the last read did not find its file.
+    has_missed_file: bool,
+    skips_damaged: bool,
     counts: LoadCounts,
 }
 
@@ -37,7 +42,7 @@ pub enum LoadError {
     /// This broker no longer serves the partition.
     #[error("the partition returned {0}")]
     Partition(ErrorCode),
-    /// The disk failed. The next attempt may succeed.
+    /// The disk failed, or a file is damaged. The next attempt may succeed.
     #[error(transparent)]
     Disk(#[from] io::Error),
     /// The log does not contain valid batches.
@@ -53,8 +58,21 @@ impl<M: PartitionMachine> Loader<M> {
             machine: M::new(config),
             from: offsets.start,
             end: offsets.end,
+            segment_end: offsets.start,
+            has_missed_file: false,
+            skips_damaged: false,
             counts: LoadCounts::default(),
         }
+    }
+
+    /// Makes the loader skip batches with a wrong checksum, because no intact copy exists.
+    pub fn skip_damaged(&mut self) {
+        self.skips_damaged = true;
+    }
+
+    /// Returns the next offset to read.
+    pub fn position(&self) -> Offset {
+        self.from
     }
 
     /// Returns the plan for reading the next chunk, or `None` once everything has been read.
@@ -70,24 +88,37 @@ impl<M: PartitionMachine> Loader<M> {
         if self.from >= self.end {
             return Ok(None);
         }
-        let limits = ReadLimits { max_bytes: LOAD_BYTES, up_to: self.end, at_least_one: true };
+        self.segment_end = partition.log().segment_end(self.from).min(self.end);
+        let limits =
+            ReadLimits { max_bytes: LOAD_BYTES, up_to: self.segment_end, at_least_one: true };
         let plan = partition.log().read(self.from, limits);
         plan.map(Some).map_err(|_| LoadError::Partition(ErrorCode::OffsetOutOfRange))
     }
 
     /// Applies the records of a chunk.
     pub fn replay(&mut self, read: io::Result<Vec<Bytes>>) -> Result<(), LoadError> {
+        let is_retry = std::mem::replace(&mut self.has_missed_file, read.is_err());
         let bytes = match read {
             // The segment was compacted or moved in the meantime.
-            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
+            Err(error) if error.kind() == ErrorKind::NotFound && !is_retry => return Ok(()),
             read => Bytes::from(read?.concat()),
         };
-        // If there is nothing after `from`, compaction has removed the rest.
-        let mut next = self.end;
+        let damaged = || io::Error::new(ErrorKind::InvalidData, "a batch is damaged");
+        let (mut next, mut left) = (self.from, bytes.len());
         for batch in batches(bytes) {
-            let batch = batch?;
-            next = batch.header().last_offset().next();
-            let header = batch.header();
+            let batch = batch.map_err(|_| damaged())?;
+            let (header, is_intact) = (batch.header(), batch.verify_crc().is_ok());
+            let fits = header
+                .checked_last_offset()
+                .is_some_and(|last| (next..self.segment_end).contains(&last));
+            if !(fits && (is_intact || self.skips_damaged)) {
+                return Err(damaged().into());
+            }
+            (next, left) = (header.next_offset(), left - batch.size_in_bytes());
+            if !is_intact {
+                self.counts.unreadable += 1;
+                continue;
+            }
             let producer = Producer { id: header.producer_id, epoch: header.producer_epoch };
             if !header.is_control() {
                 let within = header.is_transactional().then_some(producer);
@@ -98,7 +129,11 @@ impl<M: PartitionMachine> Loader<M> {
                 self.machine.apply(&record);
             }
         }
-        self.from = next;
+        if left > 0 {
+            return Err(damaged().into());
+        }
+        // If there is nothing after `from`, compaction has removed the rest of the segment.
+        self.from = if next > self.from { next } else { self.segment_end };
         Ok(())
     }
 

@@ -96,6 +96,15 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         IntactRange { start: self.log.start_offset(), end, is_trusted }
     }
 
+    /// Deletes the records that all responding peers have deleted. A replica that has lost its log start offset would serve them again.
+    pub fn restore_start(&mut self, peers: &[Option<IntactRange>]) {
+        let start = peers.iter().flatten().map(|peer| peer.start.min(peer.end)).min();
+        if start.is_some_and(|start| self.log.advance_start(start).is_ok()) {
+            self.high_watermark = self.high_watermark.max(self.log.start_offset());
+            self.settle();
+        }
+    }
+
     /// Removes the suspect part of a follower's log. Blocks. For `lower_checkpoints` see [`Partition::truncate`].
     pub fn discard_suspect(
         &mut self,

@@ -231,6 +231,10 @@ impl Cleaner {
             self.damaged.lock().insert(job.hosted.key());
         }
         self.taken.lock().remove(&job.hosted.key());
+        if matches!(ended, Outcome::Damaged) {
+            // The repair needs the log to be free.
+            self.broker.partitions.read_checks.suspect(&job.hosted, None);
+        }
         ended
     }
 
@@ -270,6 +274,10 @@ impl Cleaner {
             }
             Err(CompactError::Io(error)) if has_run_out(&error) => {
                 warn!(partition = %hosted.id, %error, "not enough disk space for a compaction; trying again later");
+                Outcome::Postponed
+            }
+            Err(CompactError::Io(error)) if error.kind() == ErrorKind::InvalidData => {
+                self.broker.partitions.read_checks.insist(hosted, Some(job.dirty_range.from));
                 Outcome::Postponed
             }
             Err(CompactError::Io(error)) => {

@@ -51,7 +51,7 @@ pub(crate) async fn run(broker: Arc<Broker>, cleaner: Arc<Cleaner>) {
 async fn scrub_suspects(scrubber: &Scrubber) {
     loop {
         for (hosted, offset) in scrubber.broker.partitions.read_checks.next().await {
-            let is_beyond_repair = scrubber.scrub(&hosted, Some(offset)).await;
+            let is_beyond_repair = scrubber.scrub(&hosted, offset, false).await;
             *hosted.scrutiny.lock() =
                 if is_beyond_repair { Scrutiny::Off } else { Scrutiny::Sample };
         }
@@ -72,7 +72,7 @@ async fn scrub_regularly(scrubber: &Scrubber) {
         }
         next = Instant::now() + interval;
         for hosted in scrubber.broker.partitions.registry.partitions() {
-            scrubber.scrub(&hosted, None).await;
+            scrubber.scrub(&hosted, None, true).await;
         }
     }
 }
@@ -83,12 +83,18 @@ impl Scrubber {
     }
 
     /// Checks all segments of a partition, or the one with a suspicious offset. Returns whether a flaw remains for good.
-    async fn scrub(&self, hosted: &Arc<HostedPartition>, suspect: Option<Offset>) -> bool {
+    async fn scrub(
+        &self,
+        hosted: &Arc<HostedPartition>,
+        suspect: Option<Offset>,
+        is_throttled: bool,
+    ) -> bool {
         let Some((mut segments, truncations)) = self.segments(hosted) else { return false };
+        self.repair_txn_indexes(hosted, segments.clone()).await;
         segments.retain(|one| suspect.is_none_or(|at| (one.base()..one.end()).contains(&at)));
         let mut is_flawed = false;
         for segment in segments {
-            let damage = match self.inspect(&segment, suspect.is_none()).await {
+            let damage = match self.inspect(&segment, is_throttled).await {
                 Ok(None) => continue,
                 Ok(Some(gap)) => match replication::has_records(&self.broker, hosted, &gap).await {
                     Ok(true) => Damage::Missing(gap.start),
@@ -106,11 +112,40 @@ impl Scrubber {
             if self.segments(hosted).is_none_or(|(_, now)| now != truncations) {
                 return false;
             }
-            if !segment.is_retired() {
-                is_flawed |= !self.repair(hosted, &segment, truncations, &damage).await;
+            if !segment.is_retired() && !self.repair(hosted, &segment, truncations, &damage).await {
+                is_flawed = true;
+                if let Ok(mut partition) = hosted.lock_briefly() {
+                    partition.log_mut().mark_beyond_repair(&segment);
+                }
             }
         }
         is_flawed
+    }
+
+    /// Rebuilds the damaged transaction indexes. A fetch may need those of all later segments.
+    async fn repair_txn_indexes(
+        &self,
+        hosted: &Arc<HostedPartition>,
+        segments: Vec<SegmentSnapshot<AnyDisk>>,
+    ) {
+        let hosted = Arc::clone(hosted);
+        let repair = move |_: &Arc<Broker>| {
+            for segment in segments.iter().filter(|segment| segment.has_damaged_txn_index()) {
+                let Some(mut held) = hosted.lock().ok().filter(|it| it.is_in_service()) else {
+                    return;
+                };
+                let (partition, base) = (&hosted.id, segment.base());
+                match held.log_mut().rebuild_aborted(base) {
+                    Ok(()) => {
+                        warn!(%partition, %base, "rebuilt a transaction index that failed its check")
+                    }
+                    Err(error) => {
+                        error!(%partition, %base, %error, "cannot rebuild a transaction index")
+                    }
+                }
+            }
+        };
+        drop(self.broker.blocking(repair).await);
     }
 
     /// Returns the segments of a replica that serves, and the number of truncations of its log.

@@ -10,7 +10,7 @@ use protocol::ids::{LeaderEpoch, TopicId};
 use storage::dir::Retire;
 use storage::disk::AnyDisk;
 use storage::log::Log;
-use tracing::error;
+use tracing::{error, warn};
 
 use super::reconciler::Reconciler;
 use crate::node::Broker;
@@ -47,7 +47,12 @@ fn open_one(broker: &Broker, image: &Image, found: &FoundLog) -> Opened {
             let known = image.partition(&partition.topic, partition.partition);
             let is_future = |epoch| known.is_some_and(|known| epoch > known.leader_epoch);
             if let Some(last) = log.epochs().latest().filter(|last| is_future(last.epoch)) {
-                drop(log.mark_suspect(last.start_offset));
+                let is_alone = known.is_some_and(|known| known.replicas.len() == 1);
+                if is_alone && log.revert_last_epoch().unwrap_or(false) {
+                    warn!(%partition, epoch = %last.epoch, "corrected the impossible leader epoch of the last batch");
+                } else {
+                    drop(log.mark_suspect(last.start_offset));
+                }
             }
             Some(log)
         }
@@ -83,10 +88,11 @@ impl Reconciler {
                 self.folders.unlisted.insert(partition.clone());
             }
             let config = self.broker.resolve_topic(image, &partition.topic);
-            let was_closed = self.broker.partitions.logs.dir(log_dir).last_shutdown().is_clean();
+            let logs = &self.broker.partitions.logs;
+            let was_closed = logs.dir(log_dir).last_shutdown().is_clean();
             let doubt = match log.suspect_from() {
                 Some(_) => Some(Doubt::Damage),
-                None if was_closed => None,
+                None if was_closed => logs.are_starts_damaged(log_dir).then_some(Doubt::Crash),
                 None if log.config().write_caching => Some(Doubt::Unsynced),
                 None => Some(Doubt::Crash),
             };

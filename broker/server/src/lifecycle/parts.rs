@@ -55,6 +55,7 @@ impl Parts {
             clock_check: Arc::clone(&peers.clock_check),
             workers: platform.workers.clone(),
             flush_queue: Arc::clone(&partitions.flush_queue),
+            read_checks: Arc::clone(&partitions.read_checks),
             controller: Arc::clone(&controller),
             metrics: Arc::clone(&metrics),
         };

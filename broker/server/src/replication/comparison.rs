@@ -126,7 +126,7 @@ impl Comparer {
     ) -> Option<(Verdict, bool)> {
         let (doubt, me) = (hosted.doubt()?, self.broker.node_id);
         let works = self.broker.partitions.dir_condition(hosted.log_dir()) != Condition::Failed;
-        let partition = hosted.lock_briefly().ok().filter(|_| works)?;
+        let mut partition = hosted.lock_briefly().ok().filter(|_| works)?;
         let others = complete.iter().filter(|id| **id != me);
         let peers: Vec<_> = others.map(|id| answers.get(id)?.get(&hosted.id).copied()).collect();
         let new = OpenDoubt { since: Instant::now(), target: None, is_logged: false };
@@ -143,6 +143,10 @@ impl Comparer {
             has_waited: open.since.elapsed() >= self.broker.config().node.broker_session_timeout,
         };
         let verdict = comparison.verdict();
+        let may_lack_start = self.broker.partitions.logs.are_starts_damaged(hosted.log_dir());
+        if verdict == Verdict::Trust && comparison.is_complete && may_lack_start {
+            partition.restore_start(&peers);
+        }
         let is_late = verdict == Verdict::Wait && comparison.has_waited && open.target.is_none();
         if is_late && !std::mem::replace(&mut open.is_logged, true) {
             warn!(

@@ -6,8 +6,9 @@ use std::io::IoSlice;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use client::admin::NewTopic;
+use client::producer::{Producer, ProducerOptions, Record};
 use protocol::batch::batches;
 use protocol::ids::{NodeId, Offset, TopicPartition};
 use rand::RngExt;
@@ -36,6 +37,7 @@ enum Harm {
     Flip,
     Truncate,
     Empty,
+    Zero,
     Remove,
     RestoreOlder,
 }
@@ -48,14 +50,25 @@ enum Moment {
     CrashInRecovery,
 }
 
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Content {
+    Plain,
+    Compacted,
+    /// Aborted transactions lie between the records, and one is open when the damage happens.
+    Transactions,
+}
+
 const MOMENTS: [Moment; 4] =
     [Moment::Running, Moment::CleanRestart, Moment::CrashOfAll, Moment::CrashInRecovery];
 /// The boundaries of the fields in a batch's header, and of some of its records' bytes.
-const FIELDS: [usize; 15] = [0, 8, 12, 16, 17, 21, 23, 27, 35, 43, 51, 53, 57, 61, 200];
-const OTHER_FILES: [&str; 8] = [
+const FIELDS: [usize; 15] = [0, 8, 12, 16, 17, 21, 23, 27, 35, 43, 51, 53, 57, 61, 70];
+const OTHER_FILES: [&str; 11] = [
     ".index",
     ".timeindex",
     ".snapshot",
+    ".txnindex",
+    ".txnsum",
+    "segment-manifest",
     "leader-epoch-checkpoint",
     "partition.metadata",
     "log-start-offset-checkpoint",
@@ -72,7 +85,7 @@ const STRIDE: usize = 101;
 type Files = BTreeMap<PathBuf, Vec<u8>>;
 
 fn damages() -> Vec<(File, Harm)> {
-    let whole = [Harm::Truncate, Harm::Empty, Harm::Remove, Harm::RestoreOlder];
+    let whole = [Harm::Truncate, Harm::Empty, Harm::Zero, Harm::Remove, Harm::RestoreOlder];
     let mut all = Vec::new();
     for file in [File::OldestSegment, File::MiddleSegment, File::NewestSegment] {
         let flips = FIELDS.windows(2).map(|field| Harm::FlipField(field[0], field[1]));
@@ -94,13 +107,18 @@ pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
     let (file, harm) = damages()[case / 2 / MOMENTS.len()];
     // With a separate controller, the victim can be the only broker that has returned.
     let roles = [Broker, Broker, Broker, Controller];
-    // Gaps are normal in a compacted log, so a missing segment of such a log is not detected.
-    let may_compact = matches!((file, harm), (File::NewestSegment, _) | (_, Harm::FlipField(..)));
-    let policy = if may_compact && stage.rng.random() { "compact,delete" } else { "delete" };
-    stage.start((file, harm, moment, leads, policy), (&roles, 1), &SETTINGS).await?;
+    let content = match file {
+        File::Other(".snapshot" | ".txnindex" | ".txnsum") => Content::Transactions,
+        File::Other("segment-manifest") => Content::Compacted,
+        _ => [Content::Plain, Content::Compacted, Content::Transactions]
+            [stage.rng.random_range(0..3)],
+    };
+    stage.start((file, harm, moment, leads, content), (&roles, 1), &SETTINGS).await?;
+    let policy = if content == Content::Compacted { "compact,delete" } else { "delete" };
     let topic = NewTopic::new("logs").config("cleanup.policy", policy);
     let of = stage.create(topic, &stage.world.shape.brokers()).await?;
-    let older = fill(stage, &of, leads).await?;
+    let mut aborter = Aborter { is_used: content == Content::Transactions, open: None };
+    let older = fill(stage, &of, leads, &mut aborter).await?;
 
     match moment {
         Moment::Running => {}
@@ -112,40 +130,99 @@ pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
         Moment::CleanRestart => stage.node(VICTIM).stop().await,
         Moment::CrashOfAll | Moment::CrashInRecovery => stage.crash_all(Crash::Killed),
     }
-    let (disk, files) = (stage.world.disk(VICTIM).clone(), files(stage, &of)?);
-    let path = choose(&files, file, &mut stage.rng).context("there is no such file")?;
-    let content = harmed(files[path].clone(), older.get(path), harm, &mut stage.rng);
-    stage.note(format!("{} is damaged", path.display()));
-    let shrinks = content.as_ref().is_some_and(|content| content.len() < files[path].len());
-    replace(&disk, path, content)?;
-
-    if moment == Moment::Running {
-        if shrinks && !matches!(file, File::Other(_)) {
-            // A mapped file that shrinks ends the process with SIGBUS.
-            stage.node(VICTIM).die(Crash::Killed);
-            stage.start_stopped().await?;
-        }
-        stage.read(&of).await?;
-    } else {
+    let shrinks = damage(stage, &of, (file, harm), &older)?;
+    if moment != Moment::Running {
         restart_victim_first(stage, moment).await?;
+    } else if shrinks && !matches!(file, File::Other(_)) {
+        // A mapped file that shrinks ends the process with SIGBUS.
+        stage.node(VICTIM).die(Crash::Killed);
+        stage.start_stopped().await?;
+    }
+    aborter.abort().await?;
+    if moment == Moment::Running {
+        stage.read(&of).await?;
     }
     stage.write(&of, (2, 300), PATIENCE).await?;
     stage.elect_preferred(&of).await?;
-    stage.read(&of).await?;
+    ensure!(
+        stage.read(&of).await? == stage.acknowledged[&of],
+        "aborted or deleted records are visible"
+    );
     stage.write(&of, (2, 300), PATIENCE).await?;
     stage.converge(&of).await
 }
 
+/// A producer whose transactions all abort.
+struct Aborter {
+    is_used: bool,
+    open: Option<Producer>,
+}
+
+impl Aborter {
+    /// Aborts the open transaction, and writes a record in a new one.
+    async fn write(&mut self, stage: &Stage, of: &TopicPartition) -> Result<()> {
+        self.abort().await?;
+        if self.is_used {
+            let transactional_id = Some("aborter".into());
+            let options = ProducerOptions { transactional_id, ..ProducerOptions::default() };
+            let producer = self.open.insert(stage.producer(options)?);
+            producer.init_transactions().await?;
+            producer.begin_transaction()?;
+            producer.write(Record::new(of.topic.clone(), "aborted")).await?;
+        }
+        Ok(())
+    }
+
+    async fn abort(&mut self) -> Result<()> {
+        let Some(producer) = self.open.take() else { return Ok(()) };
+        producer.abort_transaction().await.context("abort")
+    }
+}
+
+/// Damages the oldest segment of a replica while broker 1 runs.
+pub(super) fn damage_oldest_segment(stage: &mut Stage, of: &TopicPartition) -> Result<()> {
+    let harms = [Harm::Flip, Harm::FlipField(0, 12), Harm::Zero, Harm::Remove];
+    let harm = harms[stage.rng.random_range(0..harms.len())];
+    damage(stage, of, (File::OldestSegment, harm), &Files::new()).map(drop)
+}
+
+/// Damages one of the victim's files. Returns whether it has become shorter.
+fn damage(
+    stage: &mut Stage,
+    of: &TopicPartition,
+    (file, harm): (File, Harm),
+    older: &Files,
+) -> Result<bool> {
+    let files = files(stage, of)?;
+    let path = choose(&files, file, &mut stage.rng).context("there is no such file")?;
+    let content = harmed(files[path].clone(), older.get(path), harm, &mut stage.rng);
+    // A broker refuses a log dir whose checkpoint seems to come from a later release. The operator then removes that file.
+    let is_checkpoint = path.to_string_lossy().ends_with("offset-checkpoint");
+    let content = content.filter(|it| !(is_checkpoint && matches!(it[..], [b'1'..=b'9', ..])));
+    stage.note(format!("{} is damaged", path.display()));
+    let shrinks = content.as_ref().is_some_and(|content| content.len() < files[path].len());
+    replace(stage.world.disk(VICTIM), path, content)?;
+    Ok(shrinks)
+}
+
 /// Writes several segments in several epochs. Returns the first version of each of the victim's files.
-async fn fill(stage: &mut Stage, of: &TopicPartition, leads: bool) -> Result<Files> {
+async fn fill(
+    stage: &mut Stage,
+    of: &TopicPartition,
+    leads: bool,
+    aborter: &mut Aborter,
+) -> Result<Files> {
     let mut older = Files::new();
     for round in 0..3 {
         stage.write(of, (3, 300), PATIENCE).await?;
+        aborter.write(stage, of).await?;
         older = files(stage, of)?.into_iter().chain(older).collect();
+        aborter.write(stage, of).await?;
         stage.write(of, (3, 300), PATIENCE).await?;
         if round == 0 {
             stage.acknowledged.entry(of.clone()).or_default().pop_first();
             stage.admin().delete_records(&[(of.clone(), Some(Offset(1)))].into()).await?;
+        } else if round == 1 {
             stage.node(VICTIM).stop().await;
             stage.start_stopped().await?;
             stage.until(of, "a full ISR", |now| now.isr.len() == 3).await?;
@@ -221,6 +298,7 @@ fn harmed(
         Harm::Flip => content[rng.random_range(0..used)] ^= bit,
         Harm::Truncate => content.truncate(rng.random_range(0..used)),
         Harm::Empty => content.clear(),
+        Harm::Zero => content.fill(0),
         Harm::Remove => return None,
         Harm::RestoreOlder => return older.cloned(),
     }

@@ -1,26 +1,29 @@
-//! Histories after which an undamaged replica once cost the others records, or never rejoined them.
+//! Histories after which a replica once cost the others records, or never rejoined them.
 
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use client::admin::{Election, NewTopic};
 use client::producer::{Acks, ProducerOptions, Record};
-use protocol::ids::{NodeId, Offset, TopicPartition};
+use protocol::ids::{NodeId, Offset, PartitionIndex, TopicName, TopicPartition};
 use rand::RngExt;
 use tokio::time::sleep;
 
+use super::damage::damage_oldest_segment;
 use super::stage::{PATIENCE, PROMPTLY, SESSION, Stage};
 use crate::sim::network::{Trouble, Way};
 use crate::sim::process::Crash;
 use crate::sim::shape::Role::{Broker, Controller};
+use crate::sim::topics::topic;
 use crate::sim::world::PORT;
 
-const NAMES: [&str; 5] = [
+const NAMES: [&str; 6] = [
     "an empty log beyond the leader's",
     "a lost page cache",
     "a missed tombstone",
     "a log start inside a batch",
     "a restart below the minimum ISR",
+    "a coordinator with a damaged log",
 ];
 pub(super) const CASES: usize = NAMES.len();
 
@@ -29,7 +32,7 @@ const SECOND: NodeId = NodeId(2);
 const BOTH: &[NodeId] = &[FIRST, SECOND];
 
 pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
-    let settings = ["log.cleaner.backoff.ms=500"];
+    let settings = [if case == 5 { "log.roll.ms=900" } else { "log.cleaner.backoff.ms=500" }];
     stage.start(NAMES[case], (&[Broker, Broker, Controller], 1), &settings).await?;
     let logs = NewTopic::new("logs");
     let lenient = logs.clone().config("min.insync.replicas", "1");
@@ -38,7 +41,8 @@ pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
         1 => lost_page_cache(stage, logs).await,
         2 => missed_tombstone(stage, lenient).await,
         3 => start_inside_batch(stage, lenient).await,
-        _ => restart_below_minimum(stage, logs).await,
+        4 => restart_below_minimum(stage, logs).await,
+        _ => damaged_coordinator(stage, logs).await,
     }
 }
 
@@ -129,6 +133,22 @@ async fn restart_below_minimum(stage: &mut Stage, topic: NewTopic) -> Result<()>
     stage.node(FIRST).die(Crash::Killed);
     stage.node(FIRST).start().await;
     stage.read(&of).await.map(drop)
+}
+
+async fn damaged_coordinator(stage: &mut Stage, first: NewTopic) -> Result<()> {
+    for new in [first, NewTopic::new("other")] {
+        stage.commit(&stage.create(new, BOTH).await?, PATIENCE).await?;
+        sleep(Duration::from_secs(1)).await;
+    }
+    let committed = stage.committed().await?;
+    for partition in (0..3).map(PartitionIndex) {
+        let of = TopicPartition { topic: topic(TopicName::CONSUMER_OFFSETS), partition };
+        damage_oldest_segment(stage, &of)?;
+    }
+    stage.node(SECOND).stop().await;
+    stage.start_stopped().await?;
+    ensure!(stage.committed().await? == committed, "a committed offset has changed");
+    Ok(())
 }
 
 /// Starts the stopped broker, and checks that the first one has all records when it leads.

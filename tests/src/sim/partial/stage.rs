@@ -10,7 +10,7 @@ use anyhow::{Context, Result, ensure};
 use bytes::Bytes;
 use client::admin::{Admin, Election, NewTopic};
 use client::consumer::{Consumer, ConsumerOptions};
-use client::offsets::{CommittedOffset, OffsetAt};
+use client::offsets::{CommittedOffset, GroupOffsets, Isolation, OffsetAt};
 use client::producer::{Acks, Producer, ProducerOptions, Record};
 use engine::metadata::Partition;
 use futures::future::try_join_all;
@@ -194,11 +194,17 @@ impl Stage {
         Ok(())
     }
 
+    /// Returns the committed offsets of every coordinator's group.
+    pub(super) async fn committed(&self) -> Result<Vec<GroupOffsets>> {
+        let admin = self.admin();
+        Ok(try_join_all(GROUPS.map(|group| admin.committed_offsets(group))).await?)
+    }
+
     /// Reads a partition up to its last acknowledged record, and checks that none is missing.
     pub(super) async fn read(&self, of: &TopicPartition) -> Result<Values> {
         let (expected, mut found) = (&self.acknowledged[of], Values::new());
-        let options =
-            ConsumerOptions { reset: Some(OffsetAt::Start), ..ConsumerOptions::default() };
+        let (reset, isolation) = (Some(OffsetAt::Start), Isolation::ReadCommitted);
+        let options = ConsumerOptions { reset, isolation, ..ConsumerOptions::default() };
         let mut consumer = Consumer::new(self.world.cluster_without(self.avoided), options);
         consumer.assign([of.clone()]);
         let limit = Instant::now() + PATIENCE;

@@ -162,7 +162,11 @@ fn the_loss_of_an_only_replica_is_named_with_its_remedy() {
     await_rows(&[cause], || health(&at).into_iter().take(1).collect());
     let mut describe = sapwood_command().expect("the binary");
     describe.args(["group", "describe", "reader", "--timeout", "1h", "-b", &at]);
-    ran("group describe", &mut describe, LIMIT).expect("it does not wait for a leader");
+    let failed = ran("group describe", &mut describe, LIMIT).expect_err("the lag is unknown");
+    assert!(
+        format!("{failed:#}").contains("incomplete"),
+        "it does not wait for a leader: {failed:#}"
+    );
     let elect = ["topic", "elect", "--unclean", "single", "--dry-run"];
     let shown = run_cli(&cluster, &elect).out;
     assert!(shown.lines().any(|row| row.contains("would lead") && row.ends_with('-')), "{shown}");

@@ -129,7 +129,8 @@ fn named(topics: &[DescribableLogDirTopic]) -> BTreeMap<&str, BTreeSet<i32>> {
 fn current(broker: &Broker, hosted: &HostedPartition) -> Option<DescribeLogDirsPartition> {
     let partition = hosted.lock_briefly().ok()?;
     let log = partition.log();
-    let lost = log.lost().map(|Lost { from, up_to }| LostRecords { from, up_to }.to_fields());
+    let lost =
+        log.unavailable().map(|Lost { from, up_to }| LostRecords { from, up_to }.to_fields());
     let mut fields = lost.unwrap_or_default();
     let high_watermark = partition.offsets().high_watermark;
     LogEnd { epoch: log.latest_epoch(), offset: log.end_offset(), high_watermark }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::task::{Wake, Waker};
 
-use engine::coordinator::{CoordinatorTerm, LoadError, Loader, Next, PartitionMachine};
+use engine::coordinator::{CoordinatorTerm, Loader, Next, PartitionMachine};
 use engine::machine::{Now, Ticket};
 use engine::partition::{WaiterId, Watch};
 use futures::future;
@@ -22,9 +22,11 @@ use raft::RaftHost;
 use tokio::sync::{Notify, mpsc, oneshot};
 use tracing::error;
 
+use super::loading::read;
 use crate::node::partitions::disk_monitor::Patience;
 use crate::node::partitions::flush_queue::FlushQueue;
 use crate::node::partitions::hosted::{HostedPartition, Partition};
+use crate::node::partitions::read_checks::ReadChecks;
 use crate::node::peers::clock_check::ClockCheck;
 use crate::telemetry::Metrics;
 
@@ -36,6 +38,7 @@ pub struct CoordinatorMap<M: PartitionMachine> {
     workers: Workers,
     config: M::Config,
     flush_queue: Arc<FlushQueue>,
+    read_checks: Arc<ReadChecks>,
     metrics: Arc<Metrics>,
     /// Provides the metadata image, to check which topics exist.
     controller: Arc<RaftHost>,
@@ -98,6 +101,7 @@ pub(crate) struct Services {
     pub(crate) clock_check: Arc<ClockCheck>,
     pub(crate) workers: Workers,
     pub(crate) flush_queue: Arc<FlushQueue>,
+    pub(crate) read_checks: Arc<ReadChecks>,
     pub(crate) controller: Arc<RaftHost>,
     pub(crate) metrics: Arc<Metrics>,
 }
@@ -105,7 +109,8 @@ pub(crate) struct Services {
 impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
     /// Returns an empty set of coordinators, and the receiver of their messages.
     pub(crate) fn new(services: Services, config: M::Config) -> (Self, Outbox<M::Output>) {
-        let Services { clock, clock_check, workers, flush_queue, controller, metrics } = services;
+        let Services { clock, clock_check, workers, flush_queue, read_checks, controller, metrics } =
+            services;
         let (outbox, received) = mpsc::unbounded_channel();
         let coordinators = Self {
             clock,
@@ -113,6 +118,7 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
             workers,
             config,
             flush_queue,
+            read_checks,
             metrics,
             controller,
             coordinators: RwLock::default(),
@@ -246,8 +252,9 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
     }
 
     async fn load_into(&self, coordinator: &Arc<RunningCoordinator<M>>, loader: Loader<M>) {
-        let hosted = Arc::clone(&coordinator.hosted);
-        let read = self.workers.run(move || read(&hosted, loader)).await;
+        let (hosted, checks) = (Arc::clone(&coordinator.hosted), Arc::clone(&self.read_checks));
+        let image = self.controller.image();
+        let read = self.workers.run(move || read(&hosted, loader, &image, &checks)).await;
         let Ok(loaded) = read else {
             error!(partition = %coordinator.hosted.id, "cannot load the partition of a {}; the coordinator is not available", M::NAME);
             return coordinator.give_up();
@@ -260,20 +267,6 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
         if let Some(input) = Some(gone).filter(|gone| !gone.is_empty()).and_then(M::topics_deleted)
         {
             coordinator.handle(self.clock, input, None);
-        }
-    }
-}
-
-/// Reads a whole partition. Blocks.
-fn read<M: PartitionMachine>(
-    hosted: &HostedPartition,
-    mut loader: Loader<M>,
-) -> Result<Loader<M>, LoadError> {
-    loop {
-        let plan = loader.plan(&*hosted.lock_blocking().map_err(LoadError::Partition)?)?;
-        match plan {
-            Some(plan) => loader.replay(plan.load())?,
-            None => return Ok(loader),
         }
     }
 }
@@ -431,7 +424,7 @@ mod tests {
             notify: Notify::new(),
         });
         let Next::Load(loader) = coordinator.next(clock) else { panic!("the log must be loaded") };
-        let loaded = read(hosted, *loader);
+        let loaded = read(hosted, *loader, &Default::default(), &ReadChecks::default());
         coordinator.lock().term.loaded(clock.now(), loaded);
         coordinator
     }

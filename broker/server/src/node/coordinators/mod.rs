@@ -2,6 +2,7 @@
 
 pub(crate) mod coordinator_map;
 pub mod groups;
+mod loading;
 pub(crate) mod producer_ids;
 mod transaction_verification;
 pub(crate) mod transactions;

@@ -70,7 +70,7 @@ pub struct Partitions {
     /// Incremented when retention should run before its next interval.
     pub(crate) retention_wanted: watch::Sender<u64>,
     pub(crate) monitor: Arc<DiskMonitor>,
-    pub(crate) read_checks: ReadChecks,
+    pub(crate) read_checks: Arc<ReadChecks>,
     pub(crate) logs: Logs,
     pub(crate) disk_space: DiskSpace,
     pub(crate) flush_queue: Arc<FlushQueue>,
@@ -117,7 +117,7 @@ impl Partitions {
             doubt_ended: Notify::new(),
             retention_wanted: watch::Sender::new(0),
             monitor: Arc::new(DiskMonitor::new(log_dirs.len(), session, threads)),
-            read_checks: ReadChecks::default(),
+            read_checks: Arc::default(),
             logs,
             disk_space: DiskSpace::new(log_dirs),
             flush_queue: Arc::new(FlushQueue::new(log_dirs.len(), wakes)),
@@ -226,10 +226,10 @@ impl Partitions {
         self.disk_space.has_space(hosted.log_dir()) || hosted.id.topic.is_internal()
     }
 
-    /// Returns the ranges of records that were missing on disk when their partition was opened, sorted by partition.
+    /// Returns the ranges of records that are missing on disk, or damaged beyond repair, sorted by partition.
     pub fn lost_records(&self) -> Vec<(TopicPartition, Lost)> {
         let lost = |hosted: Arc<HostedPartition>| {
-            let lost = hosted.lock_briefly().ok()?.log().lost()?;
+            let lost = hosted.lock_briefly().ok()?.log().unavailable()?;
             Some((hosted.id.clone(), lost))
         };
         let mut all: Vec<_> = self.registry.partitions().into_iter().filter_map(lost).collect();

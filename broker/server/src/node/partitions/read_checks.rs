@@ -19,6 +19,9 @@ use crate::node::replication::following::Key;
 /// The number of bytes whose checksums a broker verifies in a second, at most.
 const BYTES_PER_SECOND: usize = 8 << 20;
 
+/// A replica, and an offset in its suspicious segment. `None` stands for all segments.
+type Suspicion = (Arc<HostedPartition>, Option<Offset>);
+
 /// The reads of a partition that are checked.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Scrutiny {
@@ -36,7 +39,7 @@ pub(crate) enum Scrutiny {
 pub(crate) struct ReadChecks {
     /// The start of the current second, and the bytes that were verified in it.
     spent: Mutex<Option<(Instant, usize)>>,
-    suspicions: Mutex<IndexMap<Key, (Arc<HostedPartition>, Offset)>>,
+    suspicions: Mutex<IndexMap<Key, Suspicion>>,
     raised: Notify,
 }
 
@@ -55,20 +58,28 @@ impl ReadChecks {
         };
         let (mut next, mut epoch) = (from, LeaderEpoch::NONE);
         let mut checked = batches(records.clone()).take(if is_thorough { usize::MAX } else { 1 });
-        let mut size = 0;
+        let (mut size, mut last_gap) = (0, None);
         let are_intact = checked.all(|batch| {
             let Ok(batch) = batch else { return false };
             let header = batch.header();
             let follows = (is_compacted || header.base_offset <= next)
                 && (size == 0 || header.base_offset >= next)
                 && header.partition_leader_epoch >= epoch;
+            last_gap = (size > 0 && header.base_offset > next).then(|| next.plus(-1));
             (next, epoch) = (header.next_offset(), header.partition_leader_epoch);
             size += batch.size_in_bytes();
             follows && (!is_thorough || batch.verify_crc().is_ok())
         });
-        let passes = are_intact && size > 0 && (!is_thorough || size == records.len());
+        // Only the end of the segment can contradict the offset of the last batch.
+        let fits = |before| {
+            hosted.lock_briefly().ok().is_none_or(|it| next <= it.log().segment_end(before))
+        };
+        let passes = are_intact
+            && last_gap.is_none_or(fits)
+            && size > 0
+            && (!is_thorough || size == records.len());
         if !passes {
-            self.suspect(hosted, from);
+            self.suspect(hosted, Some(from));
         }
         passes
     }
@@ -81,18 +92,23 @@ impl ReadChecks {
         *spent - bytes < BYTES_PER_SECOND
     }
 
-    /// Asks the scrubber to inspect the segment with this offset.
-    pub(crate) fn suspect(&self, hosted: &Arc<HostedPartition>, offset: Offset) {
-        let mut scrutiny = hosted.scrutiny.lock();
-        if *scrutiny == Scrutiny::Sample {
-            *scrutiny = Scrutiny::All;
-            self.suspicions.lock().insert(hosted.key(), (Arc::clone(hosted), offset));
-            self.raised.notify_one();
+    /// Asks the scrubber to inspect the segment with this offset, unless it has found a flaw that it cannot repair.
+    pub(crate) fn suspect(&self, hosted: &Arc<HostedPartition>, offset: Option<Offset>) {
+        let scrutiny = *hosted.scrutiny.lock();
+        if scrutiny == Scrutiny::Sample {
+            self.insist(hosted, offset);
         }
     }
 
+    /// Asks the scrubber in any case, for a reader that cannot continue without a repair.
+    pub(crate) fn insist(&self, hosted: &Arc<HostedPartition>, offset: Option<Offset>) {
+        *hosted.scrutiny.lock() = Scrutiny::All;
+        self.suspicions.lock().insert(hosted.key(), (Arc::clone(hosted), offset));
+        self.raised.notify_one();
+    }
+
     /// Waits for suspicious reads, and takes them.
-    pub(crate) async fn next(&self) -> Vec<(Arc<HostedPartition>, Offset)> {
+    pub(crate) async fn next(&self) -> Vec<Suspicion> {
         self.raised.notified().await;
         std::mem::take(&mut *self.suspicions.lock()).into_values().collect()
     }

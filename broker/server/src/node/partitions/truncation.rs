@@ -34,6 +34,9 @@ impl Broker {
         if let Some(failure) = truncated.as_ref().err().and_then(TruncationError::disk_failure) {
             self.partitions.fail_log_dir(hosted.log_dir(), "truncate", failure);
         }
+        if let Err(TruncationError::Log(storage::log::TruncateError::Damaged(_))) = truncated {
+            self.partitions.read_checks.suspect(hosted, None);
+        }
         truncated.map_err(|error| error.to_string())
     }
 }

@@ -120,6 +120,7 @@ impl Dump {
                 FileKind::OffsetIndex => indexes::offsets(path, name.base, printer),
                 FileKind::TimeIndex => indexes::times(path, name.base, printer),
                 FileKind::TransactionIndex => small::transactions(path, name.base, printer),
+                FileKind::TransactionChecksum => Ok(()),
                 FileKind::ProducerSnapshot => small::snapshot(path, printer),
             },
             Content::Epochs => small::epochs(path, printer),

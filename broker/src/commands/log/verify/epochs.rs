@@ -36,8 +36,10 @@ pub(super) fn verify(dir: &Path, first_offsets: &[FirstOffset]) -> io::Result<Op
 fn mismatch(known: &EpochCache, first: FirstOffset, path: &Path) -> Option<Problem> {
     let FirstOffset { epoch, offset } = first;
     let cached = known.epoch_at(offset);
+    let is_deleted =
+        known.earliest().is_some_and(|it| offset < it.start_offset && epoch <= it.epoch);
     // Records that predate leader epochs have no epoch.
-    if epoch < LeaderEpoch(0) || cached == Some(epoch) {
+    if epoch < LeaderEpoch(0) || is_deleted || cached == Some(epoch) {
         return None;
     }
     let cached = cached.map_or_else(|| "none".into(), |cached| cached.to_string());

@@ -192,10 +192,10 @@ async fn disks(admin: &Admin, survey: &Survey) -> Check {
 }
 
 async fn disks_of(admin: &Admin, id: NodeId) -> Vec<String> {
-    let (reserve, dirs) = join(placement::reserve(admin, id), admin.log_dirs_with(id, &[])).await;
+    let (reserve, dirs) = join(placement::reserve(admin, id), admin.log_dirs_on(id)).await;
     let dirs = dirs.unwrap_or_else(|error| vec![(String::new(), Err(error))]);
     let problems = dirs.into_iter().filter_map(|(_, dir)| match dir {
-        Ok(dir) => full(&dir, reserve).or_else(|| nearly_full(&dir)),
+        Ok(dir) => full(&dir, reserve).or_else(|| nearly_full(&dir)).or_else(|| lost(&dir)),
         Err(error) => Some(error.to_string()),
     });
     problems.map(|problem| format!("broker {id}: {problem}")).collect()
@@ -208,6 +208,13 @@ pub(crate) fn full(dir: &LogDir, reserve: u64) -> Option<String> {
         let (free, reserve) = (size(usable), size(reserve));
         format!("{} is full: {free} is free, and storage.min.free.bytes is {reserve}", dir.path)
     })
+}
+
+fn lost(dir: &LogDir) -> Option<String> {
+    let all = dir.partitions.iter().filter_map(|it| Some((&it.partition, it.lost?)));
+    let ranges = all.map(|(of, lost)| format!("offsets {} to {} of {of}", lost.from, lost.up_to));
+    let ranges = shortened(ranges.collect()).join(", ");
+    (!ranges.is_empty()).then(|| format!("records are missing or damaged within {ranges}"))
 }
 
 fn nearly_full(dir: &LogDir) -> Option<String> {

@@ -59,10 +59,10 @@ fn lost(broker: NodeId, dir: &LogDir) -> Vec<Finding> {
         let LostRecords { from, up_to } = partition.lost?;
         let id = &partition.partition;
         let detail = format!(
-            "offsets {from} to {up_to} were on disk and are missing now: files were truncated or removed"
+            "offsets {from} to {up_to} were on disk and are missing now, or lie in a damaged segment"
         );
         let advice = format!(
-            "stop broker {broker} and restore {}/{id} before more records are written; to continue without them, restart it",
+            "stop broker {broker} and restore {}/{id} before more records are written; to continue without missing ones, restart it",
             dir.path
         );
         Some(Finding::error(format!("records of {id} on broker {broker}"), detail, Some(advice)))

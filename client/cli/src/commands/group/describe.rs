@@ -5,7 +5,7 @@ use std::io::Write;
 use clap::Args;
 use client::admin::GroupDescription;
 
-use super::progress::{Progress, total_lag};
+use super::progress::{Progress, total_lag, unanswered};
 use super::with_nearest;
 use crate::brokers::BrokerArgs;
 use crate::complete;
@@ -61,6 +61,9 @@ impl Describe {
                 Ok(group) => {
                     let progress = Progress::of(&admin, &group).await?;
                     pages.push(self.page(&group, &progress));
+                    if let Some(failure) = unanswered(&admin, &progress) {
+                        outcome.failed(failure);
+                    }
                 }
                 Err(error) => outcome.failed(with_nearest(&admin, &name, error).await),
             }

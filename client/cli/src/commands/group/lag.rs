@@ -8,7 +8,7 @@ use clap::Args;
 use client::admin::Admin;
 use protocol::ids::TopicName;
 
-use super::progress::Progress;
+use super::progress::{Progress, unanswered};
 use super::with_nearest;
 use crate::brokers::BrokerArgs;
 use crate::complete;
@@ -162,14 +162,6 @@ impl Lag {
         self.output.print(out, &listing)?;
         outcome.done()
     }
-}
-
-/// Returns a failure if the end of a partition is unknown, unless it is deleted or hidden by ACLs.
-fn unanswered(admin: &Admin, lines: &[Progress<'_>]) -> Option<Failure> {
-    let view = admin.cluster().view();
-    let unknown = lines.iter().filter(|line| line.extent.end.is_none());
-    let of = unknown.map(|line| &line.partition).find(|of| view.partition(of).is_some())?;
-    Some(Failure::incomplete(Failure::unhealthy(format!("no leader has reported the end of {of}"))))
 }
 
 #[cfg(test)]

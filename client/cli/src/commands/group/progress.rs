@@ -8,6 +8,8 @@ use client::admin::{Admin, CommittedOffset, Extent, GroupDescription, GroupMembe
 use client::cluster::TopicSelection;
 use client::error::Error;
 
+use crate::failure::Failure;
+
 /// The progress in a partition that has a committed offset or is assigned to a member.
 #[derive(Debug)]
 pub(super) struct Progress<'a> {
@@ -68,6 +70,14 @@ impl<'a> Progress<'a> {
 /// Returns the total lag, if it is known for all partitions.
 pub(super) fn total_lag(progress: &[Progress<'_>]) -> Option<i64> {
     progress.iter().map(Progress::lag).sum()
+}
+
+/// Returns a failure if the end of a partition is unknown, unless it is deleted or hidden by ACLs.
+pub(super) fn unanswered(admin: &Admin, lines: &[Progress<'_>]) -> Option<Failure> {
+    let view = admin.cluster().view();
+    let unknown = lines.iter().filter(|line| line.extent.end.is_none());
+    let of = unknown.map(|line| &line.partition).find(|of| view.partition(of).is_some());
+    of.map(Failure::unknown_end)
 }
 
 #[cfg(test)]

@@ -61,14 +61,19 @@ impl Describe {
                 }
             };
             let Some(topic) = view.topics.get(&name) else { continue };
-            pages.push(self.page(&admin, topic).await?);
+            pages.push(self.page(&admin, topic, &mut outcome).await?);
         }
         self.output.print_pages(out, &pages)?;
         outcome.done()
     }
 
     /// Builds the page for a topic. Fetches only the data that will be printed.
-    async fn page(&self, admin: &Admin, topic: &Topic) -> Result<Page, Failure> {
+    async fn page(
+        &self,
+        admin: &Admin,
+        topic: &Topic,
+        outcome: &mut Outcome,
+    ) -> Result<Page, Failure> {
         let mut page = Page::new("topic", &topic.name)
             .fact("id", topic.id.to_string())
             .fact("partition_count", topic.partitions.len())
@@ -77,7 +82,7 @@ impl Describe {
             return Ok(page);
         }
         if !self.configs {
-            page = page.part("partitions", self.partitions(admin, topic).await?);
+            page = page.part("partitions", self.partitions(admin, topic, outcome).await?);
         }
         if !self.partitions {
             let all = configs::of(admin, Resource::Topic(topic.name.to_string())).await?;
@@ -93,8 +98,17 @@ impl Describe {
         all.iter().filter(move |config| everything || config.source != ConfigSource::Default)
     }
 
-    async fn partitions(&self, admin: &Admin, topic: &Topic) -> Result<Listing, Failure> {
+    async fn partitions(
+        &self,
+        admin: &Admin,
+        topic: &Topic,
+        outcome: &mut Outcome,
+    ) -> Result<Listing, Failure> {
         let extents = facts::extents(admin, topic).await?;
+        let is_unknown = |of: &TopicPartition| extents.get(of).is_none_or(|it| it.end.is_none());
+        if let Some(of) = topic.topic_partitions().find(is_unknown) {
+            outcome.failed(Failure::unknown_end(&of));
+        }
         let stable = match self.output.format {
             OutputFormat::Table => BTreeMap::new(),
             _ => last_stable(admin, extents.keys()).await?,

@@ -59,7 +59,7 @@ impl FetchContext {
             let Some(plan) = records.cold.take() else { continue };
             let loaded = self.load(records.hosted.log_dir(), plan).await;
             if loaded.as_ref().is_err_and(|error| error.kind() != ErrorKind::TimedOut) {
-                self.broker.partitions.read_checks.suspect(&records.hosted, records.from);
+                self.broker.partitions.read_checks.suspect(&records.hosted, Some(records.from));
             }
             let accepted = match loaded {
                 Ok(pieces) => self.accept(records, joined(pieces)),
@@ -77,6 +77,19 @@ impl FetchContext {
         if let Some((partition, error)) = failed.first() {
             let partitions = failed.len();
             tracing::error!(%partition, partitions, %error, "cannot read segments");
+        }
+    }
+
+    /// Adds the aborted transactions to the records. The scrubber rebuilds a damaged index, while the consumer retries.
+    pub(super) fn load_aborted(&self, attempt: &mut Attempt) {
+        for result in &mut attempt.results {
+            if let Ok(records) = &mut result.outcome
+                && let Err(error) = records.find_aborted()
+            {
+                tracing::error!(partition = %records.hosted.id, %error, "cannot read the aborted transactions");
+                self.broker.partitions.read_checks.insist(&records.hosted, Some(records.from));
+                result.outcome = Err(ErrorCode::KafkaStorageError);
+            }
         }
     }
 

@@ -248,7 +248,8 @@ impl FetchContext {
             is_sync_awaited,
             preferred_replica,
             bytes: Bytes::new(),
-            aborted,
+            aborted_search: aborted,
+            aborted: Vec::new(),
             cold: None,
             memory: None,
         };
@@ -308,7 +309,8 @@ impl FetchContext {
         tokio::time::timeout_at(deadline, signal.fired()).await.is_ok()
     }
 
-    fn respond(&mut self, attempt: Attempt) -> FetchResponse {
+    fn respond(&mut self, mut attempt: Attempt) -> FetchResponse {
+        self.load_aborted(&mut attempt);
         self.count(&attempt);
         let mut response = self.responder.respond(self.limits.reader, attempt.results);
         leader_hints::in_fetch(&self.broker, &self.listener, self.version, &mut response);

@@ -128,19 +128,12 @@ fn partition(
     outcome: Result<Box<Records>, ErrorCode>,
 ) -> PartitionData {
     let data = PartitionData::default().with_partition_index(index);
-    let outcome = outcome.and_then(|mut records| {
-        let aborted = records.aborted().map_err(|error| {
-            tracing::error!(partition = %records.hosted.id, %error, "cannot read the aborted transactions");
-            ErrorCode::KafkaStorageError
-        })?;
-        Ok((records, aborted))
-    });
     match outcome {
-        Ok((records, aborted)) => {
+        Ok(records) => {
             // A `read_committed` consumer gets a list even if there are no records.
             let is_committed = matches!(reader, Reader::Consumer(Isolation::ReadCommitted));
-            let aborted = aborted.or_else(|| is_committed.then(Vec::new)).map(|aborted| {
-                let aborted = aborted.iter().map(|one| {
+            let aborted = is_committed.then(|| {
+                let aborted = records.aborted.iter().map(|one| {
                     AbortedTransaction::default()
                         .with_producer_id(ProducerId(one.producer_id.get()))
                         .with_first_offset(one.first_offset.get())

@@ -35,7 +35,8 @@ pub(super) struct Records {
     /// The replica that the client should fetch from instead.
     pub(super) preferred_replica: Option<NodeId>,
     pub(super) bytes: Bytes,
-    pub(super) aborted: Option<AbortedSearch<AnyDisk>>,
+    pub(super) aborted_search: Option<AbortedSearch<AnyDisk>>,
+    pub(super) aborted: Vec<AbortedTransaction>,
     pub(super) cold: Option<Box<ReadPlan<AnyDisk>>>,
     /// The memory for records that are still to be read.
     pub(super) memory: Option<Reservation>,
@@ -57,18 +58,16 @@ impl PartitionResult {
 }
 
 impl Records {
-    /// Returns the aborted transactions among the records, or `None` if the reader does not need them. If
-    /// their segment is gone, the records are dropped too, and the next fetch finds what has replaced it.
-    pub(super) fn aborted(&mut self) -> io::Result<Option<Vec<AbortedTransaction>>> {
-        let Some(search) = &self.aborted else { return Ok(None) };
+    /// Finds the aborted transactions among the records, if the reader needs them. If their segment is
+    /// gone, the records are dropped too, and the next fetch finds what has replaced it.
+    pub(super) fn find_aborted(&mut self) -> io::Result<()> {
+        let Some(search) = &self.aborted_search else { return Ok(()) };
         let headers = batches(self.bytes.clone()).map_while(Result::ok);
         let end = headers.last().map(|batch| batch.header().next_offset());
         match end.map_or(Ok(Vec::new()), |end| search.run(end)) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                self.bytes = Bytes::new();
-                Ok(Some(Vec::new()))
-            }
-            found => found.map(Some),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => self.bytes = Bytes::new(),
+            found => self.aborted = found?,
         }
+        Ok(())
     }
 }

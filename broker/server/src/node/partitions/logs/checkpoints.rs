@@ -27,6 +27,11 @@ pub(crate) struct CheckpointGuard<'a> {
 }
 
 impl Logs {
+    /// Returns whether a dir's log start offsets contradicted their checksum when the broker started.
+    pub(crate) fn are_starts_damaged(&self, log_dir: usize) -> bool {
+        self.dirs[log_dir].are_starts_intact == Some(false)
+    }
+
     /// Lowers any checkpointed offsets of a log that lie beyond its `end`. This must happen before the next append, or new
     /// records would count as durable.
     pub(crate) fn lower(
