@@ -141,7 +141,7 @@ impl<D: Disk> Loader<'_, D> {
         loop {
             let next = segments.get(at + 1);
             let segment = segments.get(at).expect("the last one ends the loop");
-            let from = Rules { expected: segment.segment.base(), epoch };
+            let from = Rules::new(segment.segment.base(), epoch);
             let scanned = self.scan_segment(segment, point, from, epochs)?;
             report.scanned_bytes += scanned.size - scanned.from;
             let is_newest = next.is_none();
@@ -174,7 +174,7 @@ impl<D: Disk> Loader<'_, D> {
             if scanned.end == End::Broken {
                 removed_bytes += segment.len - scanned.size;
             }
-            let Rules { expected: end, epoch: latest } = scanned.next;
+            let Rules { expected: end, epoch: latest, .. } = scanned.next;
             let found = update_files(segment, scanned, is_newest)?;
             if !continues {
                 report.cut = (removed_bytes > 0).then_some(Cut { at: end, bytes: removed_bytes });

@@ -91,14 +91,11 @@ fn next_batch<F: DiskFile>(
     len: u64,
     rules: Rules,
 ) -> io::Result<Option<(u64, Offset)>> {
-    let is_plausible = |header: &BatchHeader| {
-        rules.allow(header) && header.base_offset.get() - rules.expected.get() <= i32::MAX.into()
-    };
     for start in range.clone().step_by(CHUNK as usize) {
         let end = range.end.min(start + CHUNK);
         let chunk = read(&**file, start..len.min(end + HEADER_LEN as u64))?;
         for (position, header) in (start..end).zip(chunk.windows(HEADER_LEN)) {
-            if let Some(header) = BatchHeader::read(header).ok().filter(is_plausible)
+            if let Some(header) = BatchHeader::read(header).ok().filter(|it| rules.allow(it))
                 && Batches::new(Arc::clone(file), position, len).next_intact().is_ok()
             {
                 return Ok(Some((position, header.base_offset)));

@@ -18,6 +18,8 @@ use crate::segment::{Batches, Piece, PositionedHeader};
 pub(super) struct Rules {
     /// The lowest valid base offset.
     pub(super) expected: Offset,
+    /// The highest offset that the indexes of the segment can hold.
+    pub(super) limit: Offset,
     /// The lowest valid leader epoch.
     pub(super) epoch: LeaderEpoch,
 }
@@ -113,12 +115,19 @@ impl<F: DiskFile> Scan<F> {
 }
 
 impl Rules {
+    /// Returns the rules for the first batch of a segment.
+    pub(super) fn new(base: Offset, epoch: LeaderEpoch) -> Self {
+        Self { expected: base, limit: Offset(base.get().saturating_add(i32::MAX.into())), epoch }
+    }
+
     fn is_leap(&self, header: &BatchHeader) -> bool {
         header.base_offset > self.expected || header.partition_leader_epoch > self.epoch
     }
 
     pub(super) fn allow(&self, header: &BatchHeader) -> bool {
-        header.base_offset >= self.expected && header.partition_leader_epoch >= self.epoch
+        header.checked_last_offset().is_some_and(|last| last <= self.limit)
+            && header.base_offset >= self.expected
+            && header.partition_leader_epoch >= self.epoch
     }
 }
 

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use protocol::batch::{BatchError, BatchHeader, HEADER_LEN, RecordBatch};
 
 use super::Segment;
-use super::index::OffsetEntry;
+use super::index::{OffsetEntry, relative};
 use crate::disk::{Disk, DiskFile, DiskMap};
 
 /// The mode of a file access: with or without waiting for the device.
@@ -87,6 +87,9 @@ impl<'a, D: Disk> Walk<'a, D> {
         if placed.end() > self.size || header.checked_last_offset().is_none() {
             let got = usize::try_from(self.size - position).unwrap_or(usize::MAX);
             return Err(damaged(BatchError::Truncated { needed: header.size_in_bytes(), got }));
+        }
+        if relative(self.segment.base(), header.last_offset()).is_none() {
+            return Err(WalkError::Misplaced(position));
         }
         self.position = placed.end();
         Ok(Some(placed))

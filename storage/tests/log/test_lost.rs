@@ -85,3 +85,12 @@ fn a_flipped_length_in_the_last_batch_is_not_a_torn_tail() {
         assert!(disk.info(&segment(0).with_extension("damaged")).is_ok(), "bit {bit}");
     }
 }
+
+/// Recovery used to panic when it indexed such a batch.
+#[test]
+fn an_offset_beyond_the_reach_of_the_indexes_is_damage() {
+    for clean in [true, false] {
+        let flip = |disk: &MemDisk| disk.corrupt(&segment(9), 2).expect("there");
+        assert_eq!(missed(clean, 0, flip), Some((9, 10)));
+    }
+}
