@@ -12,6 +12,15 @@ use std::time::Duration;
 const LIMIT: Duration = Duration::from_secs(30);
 const TIMED_OUT: i16 = 7;
 
+/// Starts brokers without retention, which runs after each deletion, and would delete these records of 1970.
+fn three_brokers() -> Cluster {
+    let started = Cluster::start_with(3, |id, properties| {
+        short_timeouts(id, properties);
+        properties.set("log.retention.ms", "-1");
+    });
+    started.expect("three brokers")
+}
+
 fn name() -> TopicName {
     TopicName(StrBytes::from_static_str("deleted"))
 }
@@ -53,7 +62,7 @@ fn write(leader: &Sapwood, count: usize) {
 /// Previously, the response was sent as soon as the leader had deleted the records, and the next leader still had them.
 #[test]
 fn deleted_records_do_not_reappear_with_a_new_leader() {
-    let mut cluster = Cluster::start_with(3, short_timeouts).expect("three brokers");
+    let mut cluster = three_brokers();
     let words = ["topic", "create", "deleted", "--replica-assignment", "1:2:3"];
     assert_eq!(run_cli(&cluster, &words).code, Some(0));
     write(&cluster.brokers[0], 20);
@@ -75,7 +84,7 @@ fn deleted_records_do_not_reappear_with_a_new_leader() {
 
 #[test]
 fn a_deletion_waits_for_a_silent_replica_until_it_leaves_the_isr() {
-    let cluster = Cluster::start_with(3, short_timeouts).expect("three brokers");
+    let cluster = three_brokers();
     let words = [
         "topic",
         "create",
@@ -99,7 +108,7 @@ fn a_deletion_waits_for_a_silent_replica_until_it_leaves_the_isr() {
 /// Below `min.insync.replicas`, a replica that leaves the ISR may still be elected, and would bring the records back.
 #[test]
 fn a_deletion_is_not_confirmed_while_an_eligible_replica_has_the_records() {
-    let mut cluster = Cluster::start_with(3, short_timeouts).expect("three brokers");
+    let mut cluster = three_brokers();
     let words = [
         "topic",
         "create",
