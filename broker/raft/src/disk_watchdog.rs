@@ -14,8 +14,9 @@ use super::commit::hand_over;
 use super::state_machine::Raft;
 use super::writer::Writer;
 
-/// Runs while this node leads in this term and has followers. `limit` is the disk timeout, equal to the broker session timeout.
-pub(crate) async fn watch<D: Disk>(raft: Raft<D>, writer: Writer, term: u64, limit: Duration) {
+/// Runs while this node leads in this term and has followers. It hands over within one broker session timeout, because the
+/// successor needs another one to fence this broker.
+pub(crate) async fn watch<D: Disk>(raft: Raft<D>, writer: Writer, term: u64, session: Duration) {
     let metrics = raft.metrics();
     let leads_others = || {
         let now = metrics.borrow();
@@ -23,8 +24,8 @@ pub(crate) async fn watch<D: Disk>(raft: Raft<D>, writer: Writer, term: u64, lim
         now.state == ServerState::Leader && now.current_term == term && has_peers
     };
     while leads_others() {
-        match timeout(limit, writer.touch()).await {
-            Ok(true) => sleep(limit / 3).await,
+        match timeout(session / 2, writer.touch()).await {
+            Ok(true) => sleep(session / 3).await,
             Ok(false) => return,
             Err(_) => {
                 warn!(

@@ -71,6 +71,10 @@ pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
     strike(stage, sick, sickness);
     stage.avoided = Some(sick);
     sleep(2 * SESSION).await;
+    if is_active && matches!(sickness, Sickness::HungMetadata) {
+        // The broker serves until it is fenced, so a write would not reveal a failover that is still to come.
+        ensure!(stage.partition(&all[0]).leader != Some(sick), "the failover is late");
+    }
     assert_serving(stage, &all, PROMPTLY).await?;
     all.extend(create_around(stage, "after", sick, &healthy).await?);
     sleep(2 * SESSION).await;
