@@ -72,6 +72,8 @@ async fn lost_page_cache(stage: &mut Stage, topic: NewTopic) -> Result<()> {
     stage.node(FIRST).stop().await;
     stage.node(FIRST).start().await;
     sleep(3 * SESSION).await;
+    // A power cut does not always lose records, but the controller cannot know that.
+    ensure!(stage.partition(&of).leader.is_none(), "the crashed replica leads");
     return_and_lead(stage, &of).await
 }
 
