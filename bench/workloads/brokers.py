@@ -100,7 +100,7 @@ class Broker:
         self.port = free_port()
         self.directory = directory
         self.process = None
-        directory.mkdir()
+        directory.mkdir(exist_ok=True)
         self.made = self.command()
 
     def start(self):
@@ -160,8 +160,8 @@ class Broker:
         """Returns the size of the packaged binary, or None if the broker is not a single file."""
         return None
 
-    def create(self, topic, settings):
-        wire.create_topic(self.port, topic, settings)
+    def create(self, topic, settings, partitions=1):
+        wire.create_topic(self.port, topic, settings, partitions)
 
     def delete(self, topic):
         wire.delete_topic(self.port, topic)

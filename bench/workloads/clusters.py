@@ -64,7 +64,7 @@ class Cluster:
 
     def __init__(self, name, directory):
         self.name, self.directory = name, directory
-        directory.mkdir()
+        directory.mkdir(exist_ok=True)
         kind, voters = BROKERS[name], [free_port() for _ in range(NODES)]
         self.sync, self.nosync = kind.sync, kind.nosync
         # Any 16 bytes in base64 will do. Only Kafka's format tool needs a cluster id.

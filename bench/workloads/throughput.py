@@ -85,13 +85,17 @@ class Load:
         return {"W4 CPU-s/GB": cpu / (count * 1000 / GB), "W4 MB/s": count * 1000 / 1e6 / seconds}
 
     def w5(self):
-        figures, count = {}, self.counted(20_000)
-        for label, config in (("synced", self.broker.sync), ("unsynced", self.broker.nosync)):
+        figures = {}
+        for label, config, rate, count in (
+            ("synced", self.broker.sync, 1000, self.counted(20_000)),
+            ("unsynced", self.broker.nosync, 1000, self.counted(20_000)),
+            ("defaults, 5000/s", {}, 5000, 30_000),
+        ):
             if label == "synced" and config == self.broker.nosync:
                 continue
             topic = self.topic(config)
             with tempfile.NamedTemporaryFile("r", suffix=".latencies") as file:
-                command = ["-P", "-t", topic, "-p", 0, "-s", 1000, "-c", count, "-a", -1, "-r", 1000, "-l", "-A", file.name]
+                command = ["-P", "-t", topic, "-p", 0, "-s", 1000, "-c", count, "-a", -1, "-r", rate, "-l", "-A", file.name]
                 cpu, _, _ = self.perform(*command, "-X", "linger.ms=0")
                 took = sorted(float(row) for row in re.findall(r"^([\d.]+)", file.read(), re.M))
             place = lambda share: took[min(int(len(took) * share), len(took) - 1)]
