@@ -78,7 +78,8 @@ impl FrameDecoder {
             None => FIRST_ROOM,
         };
         let room = wanted.clamp(1, FIRST_ROOM.max(have * (GROWTH - 1)));
-        if self.buffer.capacity() - have < room {
+        // Reclaim the memory of earlier frames early, while there is little to move.
+        if !self.buffer.try_reclaim(wanted.max(room)) {
             self.buffer.reserve(room);
         }
         &mut self.buffer

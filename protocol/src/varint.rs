@@ -62,6 +62,20 @@ fn read_short(bytes: &[u8]) -> Option<(u32, &[u8])> {
     }
 }
 
+/// Reads such a number at a position, and returns it with the position after it.
+#[inline(always)]
+pub(crate) fn read_short_at(bytes: &[u8], at: usize) -> Option<(usize, usize)> {
+    let mut value = 0;
+    for place in 0..3 {
+        let byte = usize::from(*bytes.get(at + place)?);
+        value |= (byte & 0x7f) << (7 * place);
+        if byte < 0x80 {
+            return Some((value, at + place + 1));
+        }
+    }
+    None
+}
+
 #[cold]
 fn read_long(bytes: &[u8], len_max: usize) -> Result<(u64, &[u8]), VarintError> {
     let mut value = 0u64;

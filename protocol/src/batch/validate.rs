@@ -256,20 +256,24 @@ fn inspect(batch: &RecordBatch, rules: &Rules) -> Result<Summary, Rejected> {
     let mut faults = Faults::default();
     let mut seen =
         Summary { max_timestamp: TimestampMs::NONE, offsets_consecutive: true, unpacked_len: 0 };
-    let walked = batch.walk(rules.unpacked_len_max, |step| {
-        // A timestamp that overflows would stop every reader that calculates it.
-        let sum = base.0.checked_add(step.timestamp_delta);
-        let timestamp = TimestampMs(sum.unwrap_or(i64::MIN));
-        seen.max_timestamp = seen.max_timestamp.max(timestamp);
-        seen.offsets_consecutive &= step.offset_delta == step.at;
-        if step.unpacked_len > rules.max_unpacked_record_size {
-            faults.too_large(step, rules.max_unpacked_record_size);
-        } else if rules.compacted && !step.has_key {
-            faults.no_key(step);
-        } else if sum.is_none() || !range.contains(timestamp) {
-            faults.timestamp(step, timestamp, range);
-        }
-    });
+    let walked = batch.walk(
+        rules.unpacked_len_max,
+        #[inline(always)]
+        |step| {
+            // A timestamp that overflows would stop every reader that calculates it.
+            let sum = base.0.checked_add(step.timestamp_delta);
+            let timestamp = TimestampMs(sum.unwrap_or(i64::MIN));
+            seen.max_timestamp = seen.max_timestamp.max(timestamp);
+            seen.offsets_consecutive &= step.offset_delta == step.at;
+            if step.unpacked_len > rules.max_unpacked_record_size {
+                faults.too_large(step, rules.max_unpacked_record_size);
+            } else if rules.compacted && !step.has_key {
+                faults.no_key(step);
+            } else if sum.is_none() || !range.contains(timestamp) {
+                faults.timestamp(step, timestamp, range);
+            }
+        },
+    );
     seen.unpacked_len = walked.map_err(|error| match error {
         BatchError::Compression(CompressionError::TooLarge { limit, .. }) => unpacks_to_more(limit),
         error => invalid(error.to_string()),

@@ -9,6 +9,7 @@ use std::io::Read;
 use super::compression::{self, Compression, CompressionError};
 use super::error::{BatchError, RecordProblem};
 use super::{HEADER_LEN, RawRecord, RecordBatch};
+use crate::varint;
 
 /// The number of bytes to decompress at a time.
 const PIECE_LEN: usize = 16 * 1024;
@@ -50,19 +51,45 @@ fn walk_whole(mut rest: &[u8], count: i32, mut visit: impl FnMut(Step)) -> Resul
         return Err(Stop::Record(RecordProblem::Count).at(0));
     }
     for at in 0..count {
-        let record = RawRecord::take(&mut rest).and_then(|record| {
-            record.check_headers()?;
-            Ok(record)
-        });
-        let record = record.map_err(|problem| BatchError::Record { at, problem })?;
-        let RawRecord { timestamp_delta, offset_delta, key, .. } = record;
-        let has_key = key.is_some();
-        visit(Step { at, timestamp_delta, offset_delta, has_key, unpacked_len: 0 });
+        let step;
+        (step, rest) = match skip_plain(rest, at) {
+            Some(skipped) => skipped,
+            None => skip_any(rest, at).map_err(|problem| BatchError::Record { at, problem })?,
+        };
+        visit(step);
     }
     match rest.is_empty() {
         true => Ok(()),
         false => Err(Stop::Record(RecordProblem::TrailingBytes).at(count)),
     }
+}
+
+/// Checks the first record, and returns it with the bytes after it.
+#[inline(always)]
+fn skip_any(mut bytes: &[u8], at: i32) -> Result<(Step, &[u8]), RecordProblem> {
+    let record = RawRecord::take(&mut bytes)?;
+    record.check_headers()?;
+    let RawRecord { timestamp_delta, offset_delta, key, .. } = record;
+    Ok((Step { at, timestamp_delta, offset_delta, has_key: key.is_some(), unpacked_len: 0 }, bytes))
+}
+
+/// A faster [`skip_any`], only for a valid record with a value, no headers, and small, non-negative numbers.
+#[inline(always)]
+fn skip_plain(bytes: &[u8], at: i32) -> Option<(Step, &[u8])> {
+    // The fixed size saves the bounds checks. The numbers stay in zigzag form: doubled, and odd if negative.
+    let head: &[u8; 16] = bytes.first_chunk()?;
+    let (len, body) = varint::read_short_at(head, 0)?;
+    let (record, rest) = bytes.split_at_checked(body + len / 2)?;
+    let [fields @ .., 0] = record else { return None };
+    let (timestamp, next) = varint::read_short_at(head, body + 1)?;
+    let (offset, next) = varint::read_short_at(head, next)?;
+    let (key, next) = varint::read_short_at(head, next)?;
+    let (value, next) = varint::read_short_at(fields, next + key / 2)?;
+    let has_key = key != 1;
+    let signs = len | timestamp | offset | value | if has_key { key } else { 0 };
+    let (timestamp_delta, offset_delta) = ((timestamp / 2) as i64, (offset / 2) as i32);
+    (signs % 2 == 0 && next + value / 2 == fields.len())
+        .then_some((Step { at, timestamp_delta, offset_delta, has_key, unpacked_len: 0 }, rest))
 }
 
 fn walk<I: Input>(
@@ -276,5 +303,29 @@ impl Input for Unpacked<'_> {
 
     fn at_end(&mut self) -> Result<bool, Stop> {
         Ok(self.read == self.piece.len() && !self.refill()?)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_fast_path_agrees_with_the_parser_whichever_two_bytes_change() {
+        let keyed = [24, 0, 0x82, 1, 4, 4, b'k', b'k', 6, 1, 0, 2, 0, 0, 0, 0];
+        let keyless = [0x94, 0, 0, 2, 0x80, 0x80, 1, 1, 4, 0, 1, 0, 0, 0, 0, 0];
+        for record in [keyed, keyless] {
+            assert!(skip_plain(&record, 0).is_some());
+            let changes = (0..14).flat_map(|at| (0..=255).map(move |byte| (at, byte)));
+            for (at, byte) in changes.clone() {
+                for (other_at, other) in changes.clone().filter(|(_, byte)| byte & 0x7f < 16) {
+                    let mut bytes = record;
+                    (bytes[other_at], bytes[at]) = (other, byte);
+                    if let Some(skipped) = skip_plain(&bytes, 0) {
+                        assert_eq!(skip_any(&bytes, 0), Ok(skipped), "{bytes:?}");
+                    }
+                }
+            }
+        }
     }
 }

@@ -21,6 +21,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use bytes::BufMut;
 use protocol::frame::FrameDecoder;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
 use tokio::time::{Instant, Sleep};
@@ -241,7 +242,10 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         if reserved > FREE_ALLOWANCE && !self.memory.poll_resize(reserved, cx) {
             return Poll::Pending;
         }
-        let read = pin!(self.stream.read_buf(self.frames.space())).poll(cx);
+        // Bytes beyond the end of this request may have to be moved within the buffer.
+        let end = self.frames.announced().map_or(usize::MAX, |len| len + FREE_ALLOWANCE);
+        let len_max = end.saturating_sub(self.frames.buffered()).max(FREE_ALLOWANCE);
+        let read = pin!(self.stream.read_buf(&mut self.frames.space().limit(len_max))).poll(cx);
         match read {
             Poll::Ready(Ok(0)) if self.frames.buffered() == 0 => Poll::Ready(Err(Closed::ByPeer)),
             Poll::Ready(Ok(0)) => Poll::Ready(Err(Closed::Truncated)),
