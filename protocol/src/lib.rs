@@ -12,6 +12,7 @@ pub mod control;
 pub mod coordinator;
 pub mod cordon;
 pub mod crc32c;
+pub mod disk_saturation;
 pub mod enums;
 pub mod error;
 pub mod fields;

@@ -22,6 +22,9 @@ use crate::lock;
 type FileOf<D> = <D as Disk>::File;
 type MapOf<D> = <<D as Disk>::File as DiskFile>::Map;
 
+/// Half of the slots that one sweep visits at most.
+const SWEEP_MAX: usize = 128;
+
 /// The number of files and maps that may be open at once.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Budget {
@@ -107,13 +110,14 @@ impl<D: Disk> OpenFiles<D> {
     }
 }
 
-/// Moves the clock's hand until the circle is within its limit, or the hand has gone round twice.
+/// Moves the clock's hand until the circle is within its limit, or the hand has gone round twice. It gives up earlier in a large
+/// circle, where thousands of files may be in use until their next sync.
 fn sweep<D: Disk>(
     circle: &mut VecDeque<Weak<Slot<D>>>,
     max: usize,
     empty: fn(&Slot<D>) -> Emptied,
 ) {
-    let mut steps = circle.len() * 2;
+    let mut steps = circle.len().min(SWEEP_MAX) * 2;
     while circle.len() > max && steps > 0 {
         steps -= 1;
         let Some(weak) = circle.pop_front() else { return };

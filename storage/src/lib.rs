@@ -9,6 +9,7 @@ pub mod compact;
 pub mod dir;
 pub mod disk;
 pub mod files;
+pub mod journal;
 pub mod log;
 mod map;
 pub mod producer;

@@ -110,7 +110,7 @@ fn partition(
         (&PARTITION_START, offsets.start),
         (&PARTITION_END, offsets.end),
         (&PARTITION_HIGH_WATERMARK, offsets.high_watermark),
-        (&PARTITION_FLUSHED, offsets.flushed),
+        (&PARTITION_FLUSHED, offsets.durable),
     ] {
         page.sample(row, &labels, offset.get() as f64);
     }
@@ -126,6 +126,9 @@ fn log_dirs(broker: &Broker, page: &mut Page) {
         page.sample(&DIR_OFFLINE, &[&path], f64::from(offline));
         let is_hung = !broker.partitions().is_responsive(number);
         page.sample(&DIR_HUNG, &[&path], f64::from(is_hung));
+        let saturation = f64::from(broker.partitions().saturation(number).percent) / 100.0;
+        page.sample(&DIR_SATURATION, &[&path], saturation);
+        page.sample(&DIR_JOURNAL, &[&path], broker.logs().journal_bytes(number) as f64);
         if !is_hung && let Ok(space) = space(dir.path()) {
             page.sample(&DISK_FREE, &[&path], space.usable as f64);
             page.sample(&DISK_TOTAL, &[&path], space.total as f64);

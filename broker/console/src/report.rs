@@ -71,6 +71,7 @@ pub(crate) struct LogDir {
     /// True if its disk does not respond.
     pub(crate) is_hung: bool,
     pub(crate) growth_bytes_per_day: Option<u64>,
+    pub(crate) saturation_percent: u8,
 }
 
 impl LogDir {
@@ -82,6 +83,7 @@ impl LogDir {
             is_full: !broker.disk_space().has_space(number),
             is_hung: !broker.partitions().is_responsive(number),
             growth_bytes_per_day: broker.disk_space().growth_bytes_per_day(number),
+            saturation_percent: broker.partitions().saturation(number).percent,
         });
         dirs.collect()
     }

@@ -173,6 +173,13 @@ impl StoppedNode {
         let locks = locks.map_err(|error| {
             Failure::other("lock the data", &error).advise("stop all nodes first")
         })?;
+        if let Some(dir) = log_dirs.iter().find(|dir| dir.identity.journal_salt.is_some()) {
+            return Err(Failure::failed(format!(
+                "{} was not closed cleanly, and Kafka cannot read the records in its journal",
+                dir.path.display()
+            ))
+            .advise("start the node, and stop it cleanly"));
+        }
         let all = log_dirs.iter().chain([&home]);
         if let Some(path) = dir::missing_sibling(&OsDisk, all).map_err(unreadable)? {
             return Err(Failure::failed(format!(

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures::future::join_all;
 use protocol::clock_skew::ClockSkew;
 use protocol::cordon;
+use protocol::disk_saturation::DiskSaturation;
 use protocol::fields::text;
 use protocol::ids::{NodeId, PartitionIndex, TopicName, TopicPartition};
 use protocol::log_end::LogEnd;
@@ -36,6 +37,8 @@ pub struct LogDir {
     pub usable_bytes: Option<i64>,
     /// The growth of its logs, if they grow. Only Sapwood reports it.
     pub growth: Option<LogGrowth>,
+    /// The saturation of its disk. Only Sapwood reports it.
+    pub saturation: DiskSaturation,
     /// True if it gets no new replicas (KIP-1066).
     pub is_cordoned: bool,
     /// The partitions in it.
@@ -193,6 +196,7 @@ pub(super) fn log_dir(id: NodeId, result: &DescribeLogDirsResult) -> Result<LogD
         path,
         total_bytes: known(result.total_bytes),
         usable_bytes: known(result.usable_bytes),
+        saturation: DiskSaturation::of(&result.unknown_tagged_fields),
         growth: LogGrowth::of(&result.unknown_tagged_fields),
         is_cordoned: cordon::is_cordoned(result),
         partitions: topics.flatten().collect(),

@@ -1,5 +1,6 @@
-//! The rules for disks that are nearly full or are filling up.
+//! The rules for disks that are nearly full, filling up, or too slow.
 
+use protocol::disk_saturation::DiskSaturation;
 use protocol::ids::NodeId;
 
 use super::Warning;
@@ -9,6 +10,8 @@ use crate::wording::{counted, size};
 const FREE_PERCENT_LOW: u128 = 10;
 /// The percentage of free space below which a burst of writes or a compaction may fill the disk and stop the broker.
 const FREE_PERCENT_MIN: u128 = 2;
+/// The saturation from which the rule warns. A disk at its limit reaches it within ten seconds.
+const SATURATION_PERCENT_HIGH: u8 = 60;
 
 /// A log directory and its file system.
 #[derive(Clone, Debug)]
@@ -23,11 +26,28 @@ pub struct Disk {
     pub usable_bytes: u64,
     /// The sustained growth of the logs after retention, if they grow.
     pub growth_bytes_per_day: Option<u64>,
+    /// See [`DiskSaturation`].
+    pub saturation_percent: u8,
 }
 
 impl Disk {
-    /// Warns if little space is free, or if the logs will use up the free space within a day.
+    /// Warns of a lack of space, or else of a lack of speed.
     pub fn warning(&self) -> Option<Warning> {
+        self.space_warning().or_else(|| self.speed_warning())
+    }
+
+    fn speed_warning(&self) -> Option<Warning> {
+        let percent = Some(self.saturation_percent).filter(|it| *it >= SATURATION_PERCENT_HIGH)?;
+        let slow = DiskSaturation::SLOW_SYNC.as_millis();
+        let detail = format!(
+            "the disk limits the producers: {percent} % of the time, records wait more than {slow} ms for a sync"
+        );
+        let advice = "give the disk more IOPS or bandwidth (`sapwood cluster plan` estimates both), add a disk, or let producers compress";
+        Some(Warning::new(Self::subject(self.broker, &self.path), detail, advice))
+    }
+
+    /// Warns if little space is free, or if the logs will use up the free space within a day.
+    fn space_warning(&self) -> Option<Warning> {
         let (percent, mut detail) = (self.free_percent(), self.free_space());
         match self.growth_bytes_per_day.filter(|growth| *growth > self.usable_bytes) {
             Some(growth) => {
@@ -71,7 +91,15 @@ mod tests {
 
     fn warning(usable_bytes: u64, growth_bytes_per_day: Option<u64>) -> Option<Warning> {
         let (broker, path, total_bytes) = (NodeId(1), "/data".into(), 1000 << 30);
-        Disk { broker, path, total_bytes, usable_bytes, growth_bytes_per_day }.warning()
+        Disk {
+            broker,
+            path,
+            total_bytes,
+            usable_bytes,
+            growth_bytes_per_day,
+            saturation_percent: 0,
+        }
+        .warning()
     }
 
     #[test]

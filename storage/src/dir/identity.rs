@@ -26,6 +26,8 @@ use crate::disk::Disk;
 pub(super) const FILE_NAME: &str = "meta.properties";
 
 const VERSION: &str = "1";
+/// The version while the dir has a journal. Kafka and earlier releases refuse it, since they would miss acknowledged records.
+const VERSION_WITH_JOURNAL: &str = "1+journal";
 
 /// A cluster ID, set when the cluster's first node is formatted. Usually 22 characters of base64, but any text is valid.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -44,6 +46,8 @@ pub struct Identity {
     pub node_id: NodeId,
     /// The dir itself. `None` only if a Kafka version before 3.7 wrote the file; [`super::LogDir::open`] then assigns an ID.
     pub directory_id: Option<DirectoryId>,
+    /// The salt of the dir's [journal](crate::journal), while it has one. The segments may then lack acknowledged records.
+    pub journal_salt: Option<u64>,
 }
 
 /// A problem with a log dir's identity. Each message says what to do.
@@ -75,6 +79,16 @@ pub enum IdentityError {
         key: &'static str,
         /// The value found.
         found: String,
+    },
+    /// The file was changed after a crash, and no longer names the dir's journal.
+    #[error(
+        "meta.properties does not name the journal, which may hold the newest records. Set \
+         version=1+journal and journal.salt={salt} in it. Only if a broker has run without these \
+         lines, remove sapwood-journal instead"
+    )]
+    Journal {
+        /// The salt of the journal.
+        salt: u64,
     },
     /// The file's version is not the one that KRaft uses.
     #[error(
@@ -117,6 +131,7 @@ impl Identity {
             cluster_id: owner.cluster_id.clone(),
             node_id: owner.node_id,
             directory_id: Some(owner.fresh_directory_id),
+            journal_salt: None,
         }
     }
 
@@ -159,10 +174,12 @@ impl Identity {
         let properties = properties(text)?;
         let get = |key: &'static str| properties.get(key).ok_or(IdentityError::Missing { key });
         let bad = |key, found: &str| IdentityError::Value { key, found: found.into() };
-        let version = get("version")?;
-        if version != VERSION {
-            return Err(IdentityError::Version { found: version.clone() });
-        }
+        let salt = |text: &String| text.parse().map_err(|_| bad("journal.salt", text));
+        let journal_salt = match get("version")?.as_str() {
+            VERSION => None,
+            VERSION_WITH_JOURNAL => Some(salt(get("journal.salt")?)?),
+            version => return Err(IdentityError::Version { found: version.into() }),
+        };
         let cluster_id =
             |text: &String| ClusterId::new(text).ok_or_else(|| bad("cluster.id", text));
         let node_id = get("node.id")?;
@@ -174,17 +191,20 @@ impl Identity {
             cluster_id: properties.get("cluster.id").map(cluster_id).transpose()?,
             node_id: node_id.parse().map(NodeId).map_err(|_| bad("node.id", node_id))?,
             directory_id,
+            journal_salt,
         })
     }
 
     /// Formats the content of the file.
     pub fn to_text(&self) -> String {
-        let Self { cluster_id, node_id, directory_id } = self;
+        let Self { cluster_id, node_id, directory_id, journal_salt } = self;
+        let version = journal_salt
+            .map_or(VERSION.into(), |salt| format!("{VERSION_WITH_JOURNAL}\njournal.salt={salt}"));
         let cluster_id = cluster_id.as_ref().map(|id| format!("cluster.id={id}\n"));
         let directory_id = directory_id.map(|id| format!("directory.id={id}\n"));
         format!(
             "# Whose log dir this is. Not to be edited: a wrong line here serves the wrong data.\n\
-             version={VERSION}\n{}node.id={node_id}\n{}",
+             version={version}\n{}node.id={node_id}\n{}",
             cluster_id.unwrap_or_default(),
             directory_id.unwrap_or_default()
         )

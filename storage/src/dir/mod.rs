@@ -6,6 +6,7 @@
 //! sapwood-log-dirs                   all dirs of this broker            (siblings)
 //! sapwood-last-process               the last process that used it      (last_process)
 //! sapwood-generations                counters that reveal a stale copy  (generations)
+//! sapwood-journal/                   the newest records of all logs     (crate::journal)
 //! .kafka_cleanshutdown               the last shutdown was clean        (clean_shutdown)
 //! *-offset-checkpoint                one offset for each partition      (crate::checkpoint)
 //! apache_logs-0/                     a partition                        (folder, crate::log)
@@ -59,7 +60,7 @@ pub use self::siblings::{
     SIBLINGS_FILE_NAME, SiblingsError, check_siblings, missing_sibling, note_siblings,
 };
 use crate::checkpoint::{Checkpoint, Malformed, Offsets, ReadError, lines, replace};
-use crate::disk::{Disk, DiskFile, OpenMode};
+use crate::disk::{Disk, DiskFile, OpenMode, remove_tree};
 
 /// The name of the lock file.
 pub const LOCK_FILE_NAME: &str = ".lock";
@@ -162,6 +163,7 @@ impl<D: Disk> LogDir<D> {
         refuse_later_checkpoints(disk, path)?;
         let last_shutdown = LastShutdown::consume(disk, path)
             .map_err(failed("consume its clean shutdown marker"))?;
+        let last_shutdown = identity.journal_salt.map_or(last_shutdown, |_| LastShutdown::Unclean);
         Ok(Self {
             disk: disk.clone(),
             path: path.into(),
@@ -198,6 +200,12 @@ impl<D: Disk> LogDir<D> {
             return Ok(());
         }
         LastShutdown::mark(&self.disk, &self.path, broker_epoch)
+    }
+
+    /// Records durably whether the dir has a journal. [`LogDir::identity`] keeps the salt that was found at startup.
+    pub(crate) fn set_journal_salt(&self, journal_salt: Option<u64>) -> io::Result<()> {
+        let text = Identity { journal_salt, ..self.identity.clone() }.to_text();
+        replace(&self.disk, &self.path, identity::FILE_NAME, text.as_bytes())
     }
 
     /// Returns how the previous broker process stopped using the dir.
@@ -382,12 +390,4 @@ fn make_dir<D: Disk>(disk: &D, path: &Path) -> io::Result<()> {
         disk.sync_dir(if here { Path::new(".") } else { above })?;
     }
     Ok(())
-}
-
-fn remove_tree<D: Disk>(disk: &D, path: &Path) -> io::Result<()> {
-    for entry in disk.list(path)? {
-        let inner = path.join(&entry.name);
-        if entry.is_dir { remove_tree(disk, &inner)? } else { disk.remove_file(&inner)? }
-    }
-    disk.remove_dir(path)
 }

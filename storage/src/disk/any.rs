@@ -153,6 +153,10 @@ impl DiskFile for AnyFile {
         either!(self, file => file.sync())
     }
 
+    fn start_writeback(&self) {
+        either!(self, file => file.start_writeback());
+    }
+
     fn forget_cached(&self, range: Range<u64>) -> io::Result<()> {
         either!(self, file => file.forget_cached(range))
     }

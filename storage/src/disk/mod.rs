@@ -129,6 +129,8 @@ pub trait DiskFile: fmt::Debug + Send + Sync + 'static {
     fn zero(&self, range: Range<u64>) -> io::Result<()>;
     /// Makes the content and the length durable. An error is fatal.
     fn sync(&self) -> io::Result<()>;
+    /// Begins to write the dirty pages, so that a later sync waits less. This is a hint; that sync reports any error.
+    fn start_writeback(&self) {}
     /// Drops the clean pages of a range from the page cache, so that the next read shows what is on the device. This is a hint; pages of a
     /// map stay until they are [released](DiskMap::release).
     fn forget_cached(&self, range: Range<u64>) -> io::Result<()>;
@@ -183,6 +185,15 @@ pub(crate) fn if_exists<T>(result: io::Result<T>) -> io::Result<Option<T>> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         result => result.map(Some),
     }
+}
+
+/// Removes a directory with everything in it.
+pub(crate) fn remove_tree<D: Disk>(disk: &D, path: &Path) -> io::Result<()> {
+    for entry in disk.list(path)? {
+        let inner = path.join(&entry.name);
+        if entry.is_dir { remove_tree(disk, &inner)? } else { disk.remove_file(&inner)? }
+    }
+    disk.remove_dir(path)
 }
 
 /// Reads a whole small file.

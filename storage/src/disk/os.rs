@@ -39,6 +39,7 @@ trait System: Debug + Sync {
     fn is_memory_short(&self) -> bool;
     fn read_resident_at(&self, file: &File, into: &mut [u8], at: u64) -> io::Result<Option<usize>>;
     fn zero(&self, file: &File, range: Range<u64>) -> io::Result<()>;
+    fn start_writeback(&self, file: &File);
     fn forget_cached(&self, file: &File, range: Range<u64>) -> io::Result<()>;
     fn try_lock(&self, file: &File) -> io::Result<bool>;
 }
@@ -180,6 +181,10 @@ impl DiskFile for OsFile {
     fn sync(&self) -> io::Result<()> {
         // fdatasync also writes the length, and the extents that are needed to read the data.
         self.file.sync_data()
+    }
+
+    fn start_writeback(&self) {
+        self.system.start_writeback(&self.file);
     }
 
     fn forget_cached(&self, range: Range<u64>) -> io::Result<()> {

@@ -33,7 +33,7 @@ pub struct LeaderAppend {
 pub struct Appended {
     /// The offset of the first record.
     pub base_offset: Offset,
-    /// The offset of the last record. An acknowledgement waits until the flushed offset or the high watermark has passed it.
+    /// The offset of the last record. An acknowledgement waits until the durable offset or the high watermark has passed it.
     pub last_offset: Offset,
     /// The timestamp of all records, if the topic uses LogAppendTime.
     pub log_append_time: Option<TimestampMs>,
@@ -246,8 +246,7 @@ impl<D: Disk> Log<D> {
         }
         if self.active.size() == 0 && !self.active.reaches(first, last) {
             // Count this as a truncation, or a flush in progress would mistake the new segment for a synced one.
-            *self.unsynced.truncations() += 1;
-            let replaced = self.replace_newest(first);
+            let replaced = self.begin_truncation().and_then(|()| self.replace_newest(first));
             replaced.map_err(|error| self.space_error(error))?;
             self.unsynced.names();
             if self.sealed.is_empty() {

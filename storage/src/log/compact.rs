@@ -67,7 +67,7 @@ impl<D: Disk> Log<D> {
         let Some(first) = self.position(swap).filter(|_| !self.is_failed()) else {
             return Ok(None);
         };
-        let sync_dir = match self.disk().open_dir(&self.dir) {
+        let sync_dir = match self.revoke_entries().and_then(|()| self.disk().open_dir(&self.dir)) {
             Err(error) if has_run_out(&error) => return Ok(None),
             opened => opened.map_err(|error| self.disk_error(error))?,
         };

@@ -16,6 +16,7 @@ use protocol::ids::Offset;
 
 use super::{Log, Unsynced, epoch};
 use crate::disk::{Disk, DiskFile, WriteFileError, has_run_out, is_out_of_descriptors, write_file};
+use crate::journal::LogId;
 use crate::lock;
 use crate::producer::snapshot::{self, Snapshot};
 use crate::segment::Segment;
@@ -49,6 +50,10 @@ pub struct Flushed {
     /// The base offset of the segment that was active when the flush was created: all earlier segments are on disk. A count of segments
     /// would not work, because retention removes segments while a flush runs.
     newest: Offset,
+    /// The size of that segment.
+    newest_size: u64,
+    /// The id that the flush creates, so that later appends can use the journal.
+    new_id: Option<LogId>,
     truncations: u64,
     changes: u64,
     snapshot: Option<Snapshot>,
@@ -95,6 +100,8 @@ impl<D: Disk> Log<D> {
             done: Flushed {
                 up_to: self.offsets.end,
                 newest: self.active.base(),
+                newest_size: self.active.size(),
+                new_id: self.journaling.next_id.filter(|_| self.journaling.id.is_none()),
                 truncations: *unsynced.truncations(),
                 changes: unsynced.changes,
                 snapshot: unsynced.snapshot.clone(),
@@ -119,7 +126,10 @@ impl<D: Disk> Log<D> {
             return;
         }
         self.offsets.flushed = self.offsets.flushed.max(flushed.up_to);
-        self.offsets.check();
+        self.advance_durable(flushed.up_to, (flushed.newest, flushed.newest_size));
+        if let Some(id) = flushed.new_id {
+            (self.journaling.id, self.journaling.next_id) = (Some(id), Some(id.next()));
+        }
         self.unsynced.sealed.retain(|(segment, _)| segment.base() >= flushed.newest);
         if flushed.changes == self.unsynced.changes {
             (self.unsynced.names, self.unsynced.epochs) = (false, false);
@@ -225,7 +235,9 @@ impl<D: Disk> FlushTask<D> {
             }
             names = true;
         }
-        if names {
+        // Without its id, the log only misses the journal until the next flush.
+        self.done.new_id.take_if(|id| id.create(&self.disk, &self.dir).is_err());
+        if names || self.done.new_id.is_some() {
             self.disk.sync_dir(&self.dir).map_err(opening_error("the sync of a directory"))?;
         }
         Ok(())

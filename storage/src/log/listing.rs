@@ -14,6 +14,7 @@ use crate::checkpoint::partition_metadata;
 use crate::compact;
 use crate::disk::{Disk, OpenMode};
 use crate::files::OpenFiles;
+use crate::journal::LogId;
 use crate::segment::Segment;
 use crate::segment::index::OffsetEntry;
 use crate::segment::name::{FileKind, FileName, FileState};
@@ -36,6 +37,7 @@ pub(super) struct Listing {
     pub(super) leftovers: Vec<String>,
     pub(super) identity: bool,
     pub(super) epochs: bool,
+    pub(super) id: Option<LogId>,
     pub(super) suspects: Vec<Offset>,
     /// True if there was no segment, and thus nothing to recover.
     pub(super) fresh: bool,
@@ -56,7 +58,10 @@ impl Listing {
                 listing.identity |= entry.name == partition_metadata::FILE_NAME;
                 listing.suspects.extend(suspect::parse(&entry.name));
                 listing.epochs |= entry.name == epoch::FILE_NAME;
-                listing.leftovers.extend(entry.name.ends_with(".tmp").then_some(entry.name));
+                let id = LogId::parse(&entry.name);
+                let is_leftover = entry.name.ends_with(".tmp") || listing.id.and(id).is_some();
+                listing.id = listing.id.or(id);
+                listing.leftovers.extend(is_leftover.then_some(entry.name));
                 continue;
             };
             let len = || disk.info(&dir.join(&entry.name)).map(|info| info.len);
@@ -129,11 +134,12 @@ fn make<D: Disk>(disk: &D, dir: &Path) -> io::Result<Listing> {
     Ok(Listing::default())
 }
 
-/// Creates the directory if necessary, removes leftover files, and checks or writes the topic ID.
+/// Creates the directory if necessary, removes leftover files, and checks or writes the topic ID. A new log gets the id `fresh`.
 pub(super) fn prepare<D: Disk>(
     disk: &D,
     dir: &Path,
     opening: &Opening,
+    fresh: Option<LogId>,
 ) -> Result<Listing, OpenError> {
     let found = match Listing::read(disk, dir) {
         Err(OpenError::Io(error)) if error.kind() == io::ErrorKind::NotFound => None,
@@ -171,6 +177,7 @@ pub(super) fn prepare<D: Disk>(
         let base = opening.log_start_offset;
         disk.open(&FileKind::Log.path(dir, base), OpenMode::Create)?;
         listing.logs.insert(base, 0);
+        listing.id = listing.id.or_else(|| fresh.filter(|id| id.create(disk, dir).is_ok()));
     }
     match (opening.topic_id, found) {
         // This also syncs the directory.

@@ -8,6 +8,7 @@
 //! ```text
 //!   log.read(..)        ─► ReadPlan         try_resident(), load()     bytes for a fetch
 //!   log.unflushed()     ─► FlushTask        run() ─► log.flushed(..)   makes appends durable
+//!   log.journal_task(..) ─► JournalTask     ─► log.journaled(..)       the same for small appends, with a shared sync
 //!   log.offset_for_timestamp(..) ─► TimestampSearch   run()            ListOffsets
 //!   log.retention(..)   ─► Removal          run()                      removes files
 //!   log.compaction(..)  ─► Compaction       run() ─► log.swap_in(..)   keeps the last record of every key
@@ -19,9 +20,9 @@
 //!
 //! # Invariants
 //!
-//! - `start ≤ end`, `flushed ≤ end` ([`LogOffsets`]); the segments' base offsets increase, and the newest segment is the active one.
-//! - Everything below [`Log::flushed_offset`] survives a power cut: content, lengths, names, and leader epochs.
-//! - After a power cut, the log ends at the end of a batch, at or after `flushed_offset`, and contains nothing after the first lost batch.
+//! - `start ≤ end`, `flushed ≤ durable ≤ end` ([`LogOffsets`]); the segments' base offsets increase, and the newest segment is the active one.
+//! - Everything below [`Log::durable_offset`] survives a power cut: content, lengths, names, and leader epochs.
+//! - After a power cut, the log ends at the end of a batch, at or after `durable_offset`, and contains nothing after the first lost batch.
 //! - A failed sync is fatal, and a failed write fences the log: from then on it rejects appends ([`Log::is_failed`]).
 //!
 //! # Not included
@@ -35,6 +36,7 @@ mod compact;
 mod config;
 pub mod epoch;
 mod flush;
+mod journaling;
 mod listing;
 mod manifest;
 mod offsets;
@@ -98,6 +100,7 @@ pub struct Log<D: Disk> {
     epochs: EpochCache,
     producers: Producers,
     unsynced: Unsynced<D>,
+    journaling: journaling::Journaling,
     /// The time of the first append to the active segment, for `segment.ms`; `None` while the segment is empty.
     active_since: Option<TimestampMs>,
     /// The records that were missing when the log was opened.
@@ -161,12 +164,17 @@ impl<D: Disk> Log<D> {
         self.offsets.end
     }
 
-    /// Returns the offset below which everything is on disk.
+    /// Returns the offset below which every record survives a power cut.
+    pub fn durable_offset(&self) -> Offset {
+        self.offsets.durable
+    }
+
+    /// Returns the recovery point: the offset below which the log does not depend on the journal.
     pub fn flushed_offset(&self) -> Offset {
         self.offsets.flushed
     }
 
-    /// Returns all three offsets.
+    /// Returns all offsets.
     pub fn offsets(&self) -> LogOffsets {
         self.offsets
     }

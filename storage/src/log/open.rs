@@ -13,13 +13,17 @@ use protocol::batch::BatchHeader;
 use protocol::ids::{Offset, TimestampMs, TopicId};
 
 use super::epoch::{self, EpochCache};
+use super::journaling::Journaling;
 use super::listing::{FoundSegment, Listing, prepare};
 use super::open_error::OpenError;
 use super::recover::{Lost, Recovered, Recovery};
 use super::{Log, LogConfig, LogOffsets, Sealed, Unsynced};
 use crate::checkpoint::{Malformed, lines};
-use crate::disk::{Disk, OpenMode, read_exact_at, read_file, write_file};
+use crate::disk::{
+    Disk, OpenMode, WriteFileError, has_run_out, if_exists, read_exact_at, read_file, write_file,
+};
 use crate::files::OpenFiles;
+use crate::journal::{Journal, LogId, Replayed};
 use crate::producer::Producers;
 use crate::segment::index::OffsetEntry;
 use crate::segment::name::FileKind;
@@ -53,12 +57,36 @@ impl<D: Disk> Log<D> {
         opening: Opening,
     ) -> Result<(Self, Recovery), OpenError> {
         let (dir, config, opening) = (&dir.into(), &config, &opening);
-        let loader = Loader { files, dir, config, opening, scans_all: false };
-        match loader.load() {
-            // The damage lies before the part that was scanned.
-            Err(OpenError::Damaged(_)) => Loader { scans_all: true, ..loader }.load(),
-            loaded => loaded,
+        let replayed = Replayed::default();
+        Loader { files, dir, config, opening, fresh: None, replayed, scans_all: false }.open()
+    }
+
+    /// Like [`Log::open`], for a log that uses the journal of its log dir. It first replays the log's entries. `fresh` must be random.
+    pub fn open_journaled<T: Clone>(
+        files: &OpenFiles<D>,
+        dir: &Path,
+        config: LogConfig,
+        opening: Opening,
+        (journal, fresh): (&Journal<D, T>, LogId),
+    ) -> Result<(Self, Recovery), OpenError> {
+        let replayed = journal.replay(files.disk(), dir, fresh)?;
+        let (dir, config, opening) = (&dir.into(), &config, &opening);
+        Loader { files, dir, config, opening, fresh: Some(fresh), replayed, scans_all: false }
+            .open()
+    }
+
+    /// Makes the epochs as durable as the data that recovery has kept.
+    fn save_recovered_epochs(&mut self) -> io::Result<()> {
+        let path = self.dir.join(epoch::FILE_NAME);
+        match write_file(self.disk(), &path, self.epochs.to_text().as_bytes()) {
+            // Consumers must be able to drain a full disk. Without the file, the next start reads the epochs from the batches.
+            Err(WriteFileError::Write(error)) if has_run_out(&error) => {
+                if_exists(self.disk().remove_file(&path))?;
+                self.unsynced.epochs();
+            }
+            written => written?,
         }
+        self.disk().sync_dir(&self.dir)
     }
 }
 
@@ -68,13 +96,29 @@ pub(super) struct Loader<'a, D: Disk> {
     pub(super) dir: &'a Arc<Path>,
     pub(super) config: &'a LogConfig,
     pub(super) opening: &'a Opening,
+    /// An unused id, if the log has a journal.
+    fresh: Option<LogId>,
+    replayed: Replayed,
     /// True if recovery begins with the oldest segment.
     pub(super) scans_all: bool,
 }
 
 impl<D: Disk> Loader<'_, D> {
+    fn open(self) -> Result<(Log<D>, Recovery), OpenError> {
+        match self.load() {
+            // The damage lies before the part that was scanned.
+            Err(OpenError::Damaged(_)) => Self { scans_all: true, ..self }.load(),
+            loaded => loaded,
+        }
+    }
+
+    /// Returns the offset below which all records are known to have been durable.
+    pub(super) fn durable(&self) -> Offset {
+        self.opening.recovery_point.max(self.replayed.durable)
+    }
+
     fn load(&self) -> Result<(Log<D>, Recovery), OpenError> {
-        let listing = prepare(self.files.disk(), self.dir, self.opening)?;
+        let listing = prepare(self.files.disk(), self.dir, self.opening, self.fresh)?;
         let epochs = load_epochs(self.files.disk(), self.dir, listing.epochs)?;
         let stored = epochs.clone();
         let segments = listing.segments(self.files, self.dir);
@@ -128,7 +172,12 @@ impl<D: Disk> Loader<'_, D> {
             files: self.files.clone(),
             dir: self.dir.clone(),
             config: *self.config,
-            offsets: LogOffsets { start: start.min(end), end, flushed: end },
+            offsets: LogOffsets { start: start.min(end), end, durable: end, flushed: end },
+            journaling: Journaling {
+                id: listing.id,
+                next_id: self.fresh.map(LogId::next),
+                durable_end: Some((active.base(), active.size())),
+            },
             sealed,
             active,
             epochs,
@@ -144,11 +193,7 @@ impl<D: Disk> Loader<'_, D> {
         log.epochs.truncate_from_end(end);
         log.epochs.truncate_from_start(log.offsets.start);
         if log.epochs != stored.cloned().unwrap_or_default() {
-            // The data that recovery kept is durable from here on, so its epochs must be durable, too.
-            let text = log.epochs.to_text();
-            write_file(log.disk(), &self.dir.join(epoch::FILE_NAME), text.as_bytes())
-                .map_err(io::Error::from)?;
-            log.disk().sync_dir(self.dir)?;
+            log.save_recovered_epochs()?;
         }
         log.load_producers(&listing.snapshots, self.opening.clean_shutdown, self.opening.now)?;
         log.check_segments(&listing.orphaned_txn_files)?;
@@ -157,8 +202,9 @@ impl<D: Disk> Loader<'_, D> {
             // exceed this offset, and that case is reported as lost records.
             log.truncate_fully_and_start_at(start, |_| Ok(())).map_err(io::Error::other)?;
         }
-        if let Some(lost) = self.lost(first, end) {
-            log.mark_suspect(lost.from)?;
+        let unknown = self.replayed.is_incomplete.then_some(log.offsets.end);
+        if let Some(from) = self.lost(first, end).map(|lost| lost.from).or(unknown) {
+            log.mark_suspect(from)?;
         }
         log.lost = report.lost.or(self.lost(first, end));
         (report.end_offset, report.lost) = (log.offsets.end, log.lost);
@@ -167,8 +213,8 @@ impl<D: Disk> Loader<'_, D> {
 
     /// Returns the range of records that the checkpoints cover but the files lack. The files begin at `first` and end at `end`.
     fn lost(&self, first: Offset, end: Offset) -> Option<Lost> {
-        let Opening { clean_shutdown, recovery_point, log_start_offset: start, .. } = *self.opening;
-        let behind = Lost { from: end.max(start), up_to: recovery_point };
+        let Opening { clean_shutdown, log_start_offset: start, .. } = *self.opening;
+        let behind = Lost { from: end.max(start), up_to: self.durable() };
         // The checkpointed start offset is reliable only after a clean shutdown, since retention may have advanced it after the last
         // checkpoint. A start offset of 0 means that the checkpoint has no entry for this log.
         let is_start_known = clean_shutdown && start > Offset::ZERO;

@@ -194,7 +194,7 @@ impl<D: Disk> Loader<'_, D> {
     ) -> Result<bool, OpenError> {
         let next_base = segments.get(at + 1).map(|next| next.segment.base());
         let (found, from) = (segments.get_mut(at).expect("it was scanned"), rules.expected);
-        let (file, was_durable) = (found.segment.log().file()?, from < self.opening.recovery_point);
+        let (file, was_durable) = (found.segment.log().file()?, from < self.durable());
         let Some(damaged) = salvage::find_damage(&file, position, rules, was_durable)? else {
             return Ok(false);
         };

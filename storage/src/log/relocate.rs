@@ -112,6 +112,8 @@ impl<D: Disk> Log<D> {
             RelocateError::Rename(_) => self.fence(),
         })?;
         self.dir = dir.into();
+        // The id's file stays with the original.
+        self.journaling.id = None;
         for sealed in &mut self.sealed {
             sealed.segment = sealed.segment.relocated(&self.dir);
             sealed.segment.sealed(sealed.size);

@@ -67,6 +67,7 @@ impl<D: Disk> Log<D> {
         let Some((batch, wrong)) = alone else { return Ok(false) };
         let previous =
             self.epochs.starts().iter().nth_back(1).map_or(LeaderEpoch(0), |it| it.epoch);
+        self.revoke_entries()?;
         let (file, bytes) = (view.segment.log().file()?, previous.get().to_be_bytes());
         file.write_at(&[IoSlice::new(&bytes)], batch.position + at::LEADER_EPOCH as u64)?;
         file.sync()?;
@@ -111,7 +112,7 @@ impl<D: Disk> Log<D> {
     }
 
     fn remove_segments_from(&mut self, base: Offset) -> Result<(), TruncateError> {
-        *self.unsynced.truncations() += 1;
+        self.begin_truncation()?;
         self.active.segment().remove()?;
         while let Some(newest) = self.sealed.pop_back_if(|sealed| sealed.segment.base() >= base) {
             self.unsynced.forget(&newest.segment);

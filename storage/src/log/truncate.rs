@@ -149,7 +149,7 @@ impl<D: Disk> Log<D> {
     }
 
     fn cut(&mut self, at: CutAt) -> Result<(), TruncateError> {
-        *self.unsynced.truncations() += 1;
+        self.begin_truncation()?;
         if self.active.base() > at.segment {
             while self.active.base() > at.segment {
                 self.drop_newest()?;
@@ -186,6 +186,7 @@ impl<D: Disk> Log<D> {
         self.offsets.end = end;
         self.offsets.start = self.offsets.start.min(end);
         self.offsets.flushed = self.offsets.flushed.min(end);
+        self.offsets.durable = self.offsets.durable.min(end);
         self.offsets.check();
         self.beyond_repair.retain(|range| range.start < end);
         self.epochs.truncate_from_end(end);
@@ -216,7 +217,7 @@ impl<D: Disk> Log<D> {
     }
 
     fn start_over(&mut self, offset: Offset) -> Result<(), TruncateError> {
-        *self.unsynced.truncations() += 1;
+        self.begin_truncation()?;
         // Remove the newest first, so that a crash leaves a log without a hole.
         while !self.sealed.is_empty() {
             self.drop_newest()?;
@@ -226,7 +227,8 @@ impl<D: Disk> Log<D> {
         self.active_since = None;
         let truncations = self.unsynced.truncations.clone();
         self.unsynced = Unsynced { truncations, ..Unsynced::default() };
-        self.offsets = super::LogOffsets { start: offset, end: offset, flushed: offset };
+        self.offsets =
+            super::LogOffsets { start: offset, end: offset, durable: offset, flushed: offset };
         self.epochs.clear();
         self.forget_from(offset)
     }

@@ -48,7 +48,7 @@ pub use batches::{Batches, Piece};
 use index::OffsetEntry;
 pub(crate) use indexer::{Indexer, larger, may_follow};
 use name::FileKind;
-use sparse::{Entry, Floor, Sparse, read_entries, write_entries};
+use sparse::{Entry, Floor, Sparse, read_entries, rewrite, rewrite_or_remove, write_entries};
 use time_index::TimeEntry;
 pub(crate) use view::View;
 pub(crate) use walk::{Access, PositionedHeader, Walk, WalkError};
@@ -302,8 +302,8 @@ impl<D: Disk> Segment<D> {
     pub(crate) fn install_and_save(&self, built: Indexer) -> io::Result<()> {
         let _writing = lock(&self.surplus);
         self.install(built);
-        rewrite(self.disk(), &self.path(FileKind::OffsetIndex), &self.offsets)?;
-        rewrite(self.disk(), &self.path(FileKind::TimeIndex), &self.times)
+        rewrite_or_remove(self.disk(), &self.path(FileKind::OffsetIndex), &self.offsets)?;
+        rewrite_or_remove(self.disk(), &self.path(FileKind::TimeIndex), &self.times)
     }
 
     /// Removes the index entries of batches at or after `offset` or `position`, from memory and durably from the files. This blocks.
@@ -352,19 +352,6 @@ fn save<D: Disk, E: Entry>(
         }
         index.pending()
     };
-    write_entries(disk, path, at, &bytes)?;
-    lock(index).saved(at, bytes.len());
-    Ok(())
-}
-
-/// Writes all entries of an index that was just replaced. If there are none, creates no file.
-fn rewrite<D: Disk, E: Entry>(disk: &D, path: &Path, index: &Mutex<Sparse<E>>) -> io::Result<()> {
-    let (at, bytes) = lock(index).pending();
-    if bytes.is_empty()
-        && disk.info(path).is_err_and(|error| error.kind() == io::ErrorKind::NotFound)
-    {
-        return Ok(());
-    }
     write_entries(disk, path, at, &bytes)?;
     lock(index).saved(at, bytes.len());
     Ok(())

@@ -8,10 +8,12 @@ use std::fmt;
 use std::io::{self, IoSlice};
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::Mutex;
 
 use protocol::ids::Offset;
 
-use crate::disk::{Disk, DiskFile, OpenMode, if_exists, read_file};
+use crate::disk::{Disk, DiskFile, OpenMode, has_run_out, if_exists, read_file};
+use crate::lock;
 
 /// One entry of an index file.
 pub trait Entry: Copy + fmt::Debug + PartialEq {
@@ -153,6 +155,35 @@ impl<E: Entry> Sparse<E> {
             self.tail.drain(..surplus);
             self.tail_start += surplus;
         }
+    }
+}
+
+/// Writes all entries of an index that was just replaced. If there are none, creates no file.
+pub(super) fn rewrite<D: Disk, E: Entry>(
+    disk: &D,
+    path: &Path,
+    index: &Mutex<Sparse<E>>,
+) -> io::Result<()> {
+    let (at, bytes) = lock(index).pending();
+    if bytes.is_empty()
+        && disk.info(path).is_err_and(|error| error.kind() == io::ErrorKind::NotFound)
+    {
+        return Ok(());
+    }
+    write_entries(disk, path, at, &bytes)?;
+    lock(index).saved(at, bytes.len());
+    Ok(())
+}
+
+/// Like [`rewrite`]. If the disk is full, removes the outdated file instead, and keeps the entries in memory.
+pub(super) fn rewrite_or_remove<D: Disk, E: Entry>(
+    disk: &D,
+    path: &Path,
+    index: &Mutex<Sparse<E>>,
+) -> io::Result<()> {
+    match rewrite(disk, path, index) {
+        Err(error) if has_run_out(&error) => if_exists(disk.remove_file(path)).map(drop),
+        written => written,
     }
 }
 

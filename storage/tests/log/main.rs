@@ -10,6 +10,7 @@ mod test_empty;
 mod test_flush;
 mod test_follow;
 mod test_indexes;
+mod test_journal;
 mod test_kafka;
 mod test_lost;
 mod test_model;

@@ -58,7 +58,7 @@ fn written<D: Disk>(mut log: Log<D>, keys: u8, records: i64) -> Log<D> {
 }
 
 /// Runs one round over everything that may be compacted.
-fn compact<D: Disk>(log: &mut Log<D>) -> Result<Option<Offset>, CompactError> {
+pub(crate) fn compact<D: Disk>(log: &mut Log<D>) -> Result<Option<Offset>, CompactError> {
     let compaction = log.compaction(log.end_offset());
     let dirty_range = compaction.dirty_range(Offset::ZERO, NOW, &POLICY)?;
     compaction.run(dirty_range, NOW, RULES, Pace::free(), |swap| match log.swap_in(swap) {

@@ -1,4 +1,4 @@
-//! A small ext4 file system in a loop-mounted file, which a test can fill, or subject to a power cut.
+//! A small file system in a loop-mounted file, which a test can fill, or subject to a power cut.
 
 use super::ran;
 use anyhow::{Context, Result, bail};
@@ -10,7 +10,7 @@ use std::time::Duration;
 use tempfile::TempDir;
 
 const LIMIT: Duration = Duration::from_secs(60);
-/// `EXT4_IOC_SHUTDOWN`, and its flag to discard the journal too, so that unsynced data is lost.
+/// `EXT4_IOC_SHUTDOWN`, which XFS has too, and its flag to discard the journal too, so that unsynced data is lost.
 const SHUTDOWN: libc::c_ulong = 0x8004_587d;
 const NO_LOG_FLUSH: u32 = 2;
 
@@ -22,15 +22,20 @@ pub struct LoopFs {
 }
 
 impl LoopFs {
-    /// Creates and mounts a file system of this size. Fails without root and loop devices.
+    /// Creates and mounts an ext4 file system of this size. Fails without root and loop devices.
     pub fn mount(megabytes: u64) -> Result<Self> {
+        Self::mount_as("ext4", megabytes)
+    }
+
+    /// Like [`LoopFs::mount`], with another type of file system.
+    pub fn mount_as(kind: &str, megabytes: u64) -> Result<Self> {
         anyhow::ensure!(may_mount(), "this test needs root and loop devices");
         let dir = TempDir::new().context("a directory for the image")?;
         let mut fs = Self { dir, mounted: false };
         fs::create_dir(fs.path()).context("create the mount point")?;
         File::create(fs.image())?.set_len(megabytes << 20).context("create the image")?;
-        let mut mkfs = Command::new("mkfs.ext4");
-        ran("mkfs.ext4", mkfs.args(["-q", "-F"]).arg(fs.image()), LIMIT)?;
+        let mkfs = format!("mkfs.{kind}");
+        ran(&mkfs, Command::new(&mkfs).arg("-q").arg(fs.image()), LIMIT)?;
         fs.mount_image()?;
         Ok(fs)
     }

@@ -32,3 +32,13 @@ pub use proc_stat::{cpu_seconds, forget_peak_bytes, peak_bytes, resident_bytes};
 pub use properties::Properties;
 pub use ready::{announced_apis, is_serving, wait_until_serving};
 pub use sapwood::{Environment, Sapwood, binary};
+
+/// Keeps the journal from restoring a segment of a killed broker, as if its entries had never reached the disk.
+pub fn revoke_journal_entries(segment: &std::path::Path) {
+    let folder = segment.parent().expect("a segment is in a directory");
+    for entry in std::fs::read_dir(folder).expect("the partition exists").flatten() {
+        if storage::journal::LogId::parse(&entry.file_name().to_string_lossy()).is_some() {
+            std::fs::remove_file(entry.path()).expect("the directory is writable");
+        }
+    }
+}

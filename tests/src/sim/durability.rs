@@ -268,7 +268,8 @@ impl State {
         let mut brokers = world.shape.brokers().into_iter();
         brokers.find_map(|id| {
             recovery_points(world, id).into_iter().find_map(|(of, point)| {
-                let end = self.partitions.get_mut(&of)?.logs.read(world, id, &of).0.end()?;
+                let end =
+                    self.partitions.get_mut(&of)?.logs.read(world, id, &of).0.flushed_end()?;
                 (point > end).then(|| {
                     format!("broker {id} has {of} up to {end}, but its recovery point is {point}")
                 })

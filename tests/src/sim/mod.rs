@@ -25,6 +25,7 @@ mod durability;
 mod fault;
 mod fleet;
 mod history;
+mod journals;
 mod leaderless;
 mod link;
 mod log;

@@ -9,6 +9,7 @@ use engine::{group, txn};
 use protocol::batch::{RecordBatch, batches};
 use protocol::ids::{NodeId, Offset, ProducerId, TopicName, TopicPartition};
 use storage::disk::Saved;
+use storage::journal::{Extent, LogId};
 
 use super::history::Mark;
 use super::world::World;
@@ -49,9 +50,13 @@ pub(super) struct SavedLog(BTreeMap<String, Segment>);
 
 struct Segment {
     saved: Saved,
+    /// The extents that a replay of the journal would write into it.
+    replayed: Vec<Extent>,
     batches: Vec<Arc<Records>>,
     /// The offset after the segment's last batch, or its base offset if it is empty.
     end: Offset,
+    /// The same without the journal.
+    flushed_end: Offset,
 }
 
 impl SavedLogs {
@@ -65,15 +70,27 @@ impl SavedLogs {
         let log = self.replicas.entry(id).or_default();
         let mut before = std::mem::take(&mut log.0);
         let mut has_changed = false;
-        for (name, saved) in world.saved_files(id, of) {
+        let (files, mut entries) = (world.saved_files(id, of), Vec::new());
+        for log in files.iter().filter_map(|(name, _)| LogId::parse(name)) {
+            for dir in world.shape.dirs() {
+                entries.extend(world.journals.entries((id, world.disk(id)), &dir, log));
+            }
+        }
+        for (name, saved) in files {
             // Include the output of a finished compaction, even if its files have not been renamed yet.
             if !name.ends_with(".log") && !name.ends_with(".log.swap") {
                 continue;
             }
-            let same = before.remove(&name).filter(|known| saved.is_unchanged_since(&known.saved));
+            let base = name.split('.').next().and_then(|digits| digits.parse().ok());
+            let base = Offset(base.expect("a segment is named after its base offset"));
+            let own: Vec<_> = entries.iter().filter(|(it, _)| it.segment == base).collect();
+            let same = before.remove(&name).filter(|known| {
+                saved.is_unchanged_since(&known.saved)
+                    && own.iter().map(|(it, _)| it).eq(&known.replayed)
+            });
             has_changed |= same.is_none();
             let segment =
-                same.unwrap_or_else(|| Segment::read(&name, saved, of, &mut self.batches));
+                same.unwrap_or_else(|| Segment::read(base, saved, &own, of, &mut self.batches));
             log.0.insert(name, segment);
         }
         (log, has_changed || !before.is_empty())
@@ -86,21 +103,38 @@ impl SavedLogs {
 }
 
 impl Segment {
-    fn read(name: &str, saved: Saved, of: &TopicPartition, known: &mut Batches) -> Self {
-        let base = name.split('.').next().and_then(|digits| digits.parse().ok());
-        let mut end = Offset(base.expect("a segment is named after its base offset"));
-        let mut whole = Vec::new();
+    fn read(
+        base: Offset,
+        saved: Saved,
+        entries: &[&(Extent, Bytes)],
+        of: &TopicPartition,
+        known: &mut Batches,
+    ) -> Self {
+        let mut bytes = saved.to_bytes();
+        let mut first_restored = usize::MAX;
+        for (extent, copy) in entries {
+            let range = extent.position as usize..extent.position as usize + copy.len();
+            bytes.resize(bytes.len().max(range.end), 0);
+            let differs = range.clone().zip(copy).find(|(at, byte)| bytes[*at] != **byte);
+            first_restored = differs.map_or(first_restored, |(at, _)| at.min(first_restored));
+            bytes[range].copy_from_slice(copy);
+        }
+        let (mut whole, mut end, mut flushed_end, mut position) = (Vec::new(), base, base, 0);
         // The last batch is followed by preallocated space, or by a torn batch. The checksum does not cover the base offset.
-        for batch in batches(saved.to_bytes().into()).map_while(Result::ok) {
+        for batch in batches(bytes.into()).map_while(Result::ok) {
             let header = batch.header();
             if header.base_offset < end || batch.verify_crc().is_err() {
                 break;
             }
-            end = header.next_offset();
+            (end, position) = (header.next_offset(), position + batch.size_in_bytes());
+            if position <= first_restored {
+                flushed_end = end;
+            }
             let decoded = known.entry((header.base_offset, header.crc));
             whole.push(Arc::clone(decoded.or_insert_with(|| Arc::new(records(&batch, of)))));
         }
-        Self { saved, batches: whole, end }
+        let replayed = entries.iter().map(|(extent, _)| *extent).collect();
+        Self { saved, replayed, batches: whole, end, flushed_end }
     }
 }
 
@@ -110,7 +144,12 @@ impl SavedLog {
         batches.flat_map(|records| records.iter())
     }
 
-    /// Returns the log end offset, or `None` if there is no segment.
+    /// Returns the end of the synced segments, or `None` if there is no segment.
+    pub(super) fn flushed_end(&self) -> Option<Offset> {
+        self.0.values().map(|segment| segment.flushed_end).max()
+    }
+
+    /// Returns the log end offset after a replay of the journal.
     pub(super) fn end(&self) -> Option<Offset> {
         self.0.values().map(|segment| segment.end).max()
     }

@@ -372,6 +372,7 @@ fn folders_left(world: &World) -> Vec<String> {
     let left = entries.filter(|entry| {
         entry.is_dir
             && !exists(&entry.name)
+            && entry.name != storage::journal::DIR_NAME
             && !entry.name.starts_with("__")
             && !entry.name.ends_with("-stray")
     });

@@ -10,6 +10,7 @@ use storage::disk::{MemDisk, Saved};
 
 use super::durability::Durability;
 use super::history::{Event, History};
+use super::journals::SavedJournals;
 use super::metadata::Metadata;
 use super::network::Network;
 use super::shape::Shape;
@@ -34,6 +35,7 @@ pub(super) struct World {
     pub(super) history: History,
     pub(super) metadata: Metadata,
     pub(super) durability: Durability,
+    pub(super) journals: SavedJournals,
 }
 
 impl World {
@@ -53,6 +55,7 @@ impl World {
             history: History::begin(),
             metadata: Metadata::default(),
             durability: Durability::new(),
+            journals: SavedJournals::default(),
         }
     }
 

@@ -307,6 +307,7 @@ async fn a_restarted_static_member_keeps_its_partitions_without_a_rebalance() {
 fn lose_last_batch(broker: &Sapwood, of: &TopicPartition) {
     let folder = format!("{}-{}", of.topic, of.partition.get());
     let segment = broker.properties().log_dir().join(folder).join("00000000000000000000.log");
+    sapwood_tests::process::revoke_journal_entries(&segment);
     let bytes = std::fs::read(&segment).expect("read the segment");
     let last = stored_batches(&bytes).pop().expect("a batch");
     let file = std::fs::File::options().write(true).open(segment).expect("open the segment");

@@ -68,15 +68,18 @@ fn test_of(by: By) -> &'static str {
         By::Broker => "one_broker",
         By::Cluster => "clusters",
         By::Replicas => "replicas",
+        By::Journal => "a_journal",
     }
 }
 
 /// Runs the simulation that should notice the fault, until a seed fails. That seed must pass without the fault.
 fn first_failing_seed(tree: &Path, home: &Path, number: usize, by: By) -> Option<u64> {
     let test = test_of(by);
+    let [package, target] =
+        if by == By::Journal { ["-psapwood-storage", "log"] } else { ["--workspace", "sim"] };
     let failing = |seeds: &str, switch: &str| {
         let output = Command::new(env!("CARGO"))
-            .args(["test", "--profile", "sim", "--locked", "--workspace", "--test", "sim", test])
+            .args(["test", "--profile", "sim", "--locked", package, "--test", target, test])
             .current_dir(tree)
             .env("CARGO_TARGET_DIR", home.join("build"))
             .envs([("SAPWOOD_SEEDS", seeds), ("SAPWOOD_REPORTS", "1"), (SWITCH, switch)])

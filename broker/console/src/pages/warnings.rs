@@ -101,6 +101,7 @@ fn add_report(facts: &mut Facts, member: &Member, report: &Report, now_seconds: 
             total_bytes: disk.total_bytes,
             usable_bytes: disk.free_bytes,
             growth_bytes_per_day: dir.growth_bytes_per_day,
+            saturation_percent: dir.saturation_percent,
         })
     }));
 }

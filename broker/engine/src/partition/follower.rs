@@ -83,7 +83,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
             // With write caching, records count as synced once they are in the page cache.
             synced: match self.log.config().write_caching {
                 true => self.log.end_offset(),
-                false => self.log.flushed_offset(),
+                false => self.log.durable_offset(),
             },
             start: Some(self.log.start_offset()),
             start_on_disk: Some(self.start_on_disk()),

@@ -13,6 +13,7 @@
 mod deferred;
 mod deletion;
 mod doubt;
+mod durability;
 mod fetch;
 mod follower;
 mod in_sync;
@@ -31,7 +32,7 @@ use protocol::ErrorCode;
 use protocol::batch::RecordBatch;
 use protocol::ids::{LeaderEpoch, Offset, ProducerId, TimestampMs, TopicId, TopicPartition};
 use storage::disk::Disk;
-use storage::log::{Appended, FlushTask, Flushed, LeaderAppend, Log, TruncateError};
+use storage::log::{Appended, LeaderAppend, Log, TruncateError};
 use storage::producer::Origin;
 
 use self::deferred::DeferredBatches;
@@ -175,10 +176,11 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
             last_stable: self.log.producers().last_stable_offset(self.high_watermark, start),
             high_watermark: self.high_watermark,
             end: self.log.end_offset(),
+            durable: self.log.durable_offset(),
             flushed: self.log.flushed_offset(),
             synced: match &self.role {
-                Role::Leader(leader) => leader.lowest_synced(self.log.flushed_offset()),
-                Role::Follower(_) | Role::Offline(_) => self.log.flushed_offset(),
+                Role::Leader(leader) => leader.lowest_synced(self.log.durable_offset()),
+                Role::Follower(_) | Role::Offline(_) => self.log.durable_offset(),
             },
         }
     }
@@ -349,19 +351,6 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
     /// Removes a parked waiter.
     pub fn leave(&mut self, id: WaiterId) {
         self.waiters.leave(id);
-    }
-
-    /// Returns a task that syncs the log, or `None` if everything is on disk. Run it without the partition's lock.
-    pub fn unflushed(&self) -> Option<FlushTask<D>> {
-        self.log.unflushed()
-    }
-
-    /// Notes a completed sync. Returns the waiters to wake. Release the partition's lock before waking them, because
-    /// they lock the partition as soon as they run.
-    #[must_use = "the waiters must be woken"]
-    pub fn flushed(&mut self, flushed: Flushed) -> Vec<W> {
-        self.log.flushed(flushed);
-        self.advance()
     }
 
     /// Advances the high watermark, checks the order of the offsets, and wakes the waiters whose offset is reached.

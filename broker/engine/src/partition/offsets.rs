@@ -6,9 +6,9 @@ use protocol::ids::Offset;
 /// The offsets of a partition, which must stay in order:
 ///
 /// - `start ≤ last_stable ≤ high_watermark ≤ end`
-/// - `flushed ≤ end`
+/// - `flushed ≤ durable ≤ end`
 ///
-/// `flushed` is independent of the high watermark: a record is *visible* once every in-sync replica has it, and
+/// `durable` is independent of the high watermark: a record is *visible* once every in-sync replica has it, and
 /// *acknowledged* (for `acks=all`) once it is on their disks too (see [`Offsets::acknowledged`]).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub struct Offsets {
@@ -20,7 +20,9 @@ pub struct Offsets {
     pub high_watermark: Offset,
     /// The log end offset, which the next record gets.
     pub end: Offset,
-    /// The exclusive upper bound of what is synced on this broker.
+    /// The exclusive upper bound of what is synced on this broker, in the segments or in the journal.
+    pub durable: Offset,
+    /// The recovery point: the exclusive upper bound of what is synced in the segments.
     pub flushed: Offset,
     /// The exclusive upper bound of what is synced on all in-sync and eligible replicas.
     pub synced: Offset,
@@ -33,7 +35,8 @@ impl Offsets {
             self.start <= self.last_stable
                 && self.last_stable <= self.high_watermark
                 && self.high_watermark <= self.end
-                && self.flushed <= self.end,
+                && self.flushed <= self.durable
+                && self.durable <= self.end,
             "offsets out of order: {self:?}"
         );
     }

@@ -54,6 +54,8 @@ pub struct Produced {
 /// Records that are still to be acknowledged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Awaited {
+    /// False if they only wait for other replicas, because the topic has `write.caching`.
+    pub needs_sync: bool,
     /// The leader epoch in which they were appended.
     epoch: LeaderEpoch,
     /// The end offset of the records.
@@ -111,7 +113,8 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         self.deferred.forget(first.map(|(producer, _)| producer));
         let awaited = all.and_then(|AllReplicas { min_insync_replicas, waiter, .. }| {
             let end = appended.last_offset.next();
-            let awaited = Awaited { epoch, end, first: sequenced, min_insync_replicas };
+            let needs_sync = !self.log.config().write_caching;
+            let awaited = Awaited { needs_sync, epoch, end, first: sequenced, min_insync_replicas };
             if self.outcome(&awaited) == Some(Ok(())) {
                 return None;
             }
@@ -247,8 +250,13 @@ mod tests {
         Offsets { high_watermark, synced, end: Offset(9), ..Offsets::default() }
     }
 
-    const AWAITED: Awaited =
-        Awaited { epoch: LeaderEpoch(4), end: Offset(9), first: None, min_insync_replicas: 2 };
+    const AWAITED: Awaited = Awaited {
+        needs_sync: true,
+        epoch: LeaderEpoch(4),
+        end: Offset(9),
+        first: None,
+        min_insync_replicas: 2,
+    };
 
     #[test]
     fn records_are_acknowledged_once_they_are_replicated_and_synced() {

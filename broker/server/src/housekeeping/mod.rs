@@ -178,6 +178,9 @@ async fn maintain(broker: &Arc<Broker>, cleaner: &Arc<Cleaner>, log_dir: usize) 
             _ = space.tick() => {
                 let count = *wanted.borrow();
                 manage_space(broker, cleaner, log_dir, std::mem::replace(&mut seen, count) != count).await;
+                if broker.partitions.logs.journal(log_dir).is_replaying() {
+                    blocking(broker, move |broker| broker.partitions.logs.finish_replay(log_dir)).await;
+                }
                 space.reset();
             }
             // Everything that waits for the disk runs on threads that may block.

@@ -37,9 +37,6 @@ use crate::node::partitions::wake_queue::WakeQueue;
 use crate::replication;
 use crate::telemetry::Metrics;
 
-/// The number of flushers for each log dir. More would not help, since the file system's journal can only merge so many syncs.
-const FLUSHERS: usize = 4;
-
 /// The epoch of a node that is not a broker.
 const NOT_REGISTERED: i64 = -1;
 
@@ -168,7 +165,7 @@ impl Node {
         mut background: Vec<JoinHandle<()>>,
         registration: Option<(RegisterBroker, Process)>,
     ) -> Result<Self, StartError> {
-        let flushers = housekeeping::flush::start(broker, FLUSHERS)?;
+        let flushers = housekeeping::flush::start(broker)?;
         let flushers = flushers.into_iter().map(FutureExt::shared).collect();
         let failed = std::io::Error::other;
         let opened = broker.blocking(|broker| Reconciler::open(Arc::clone(broker))).await;

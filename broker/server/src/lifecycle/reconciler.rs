@@ -52,7 +52,7 @@ enum Cause {
 impl Reconciler {
     /// Opens every log in the log dirs, several at a time.
     pub(super) fn open(broker: Arc<Broker>) -> std::io::Result<Self> {
-        let found = broker.partitions.logs.find(&broker.platform.random)?;
+        let found = broker.partitions.logs.find()?;
         let mut reconciler = Self {
             broker,
             local: Local::default(),
@@ -62,6 +62,8 @@ impl Reconciler {
             open_again_at: Instant::default(),
         };
         reconciler.open_logs(&reconciler.broker.image(), &found.logs);
+        let logs = &reconciler.broker.partitions.logs;
+        (0..logs.dirs().len()).for_each(|log_dir| logs.finish_replay(log_dir));
         for (moving, target) in found.moves {
             reconciler.broker.partitions.resume_move(moving, target)?;
         }

@@ -51,6 +51,10 @@ impl Reconciler {
                         {
                             self.broker.partitions.want_retention();
                         }
+                        if old.write_caching && !new.write_caching {
+                            // Pending acknowledgements now wait for a sync that they have not requested.
+                            self.broker.partitions.flush_queue.note(hosted);
+                        }
                         partition.log_mut().set_config(new);
                     }
                     Err(why) if !hosted.is_poisoned() && !hosted.is_retired() => {

@@ -8,6 +8,11 @@ pub(super) fn budget() -> Budget {
     Budget { files_max: default.files_max.min(file_limit() / 2), ..default }
 }
 
+/// Returns the maximum number of segments that may stay open because they wait for a checkpoint of the journal.
+pub(super) fn unsynced_files_max() -> usize {
+    file_limit() / 2
+}
+
 /// Returns the maximum number of connections.
 pub(crate) fn connections_max() -> usize {
     file_limit() / 2

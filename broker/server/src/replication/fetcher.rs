@@ -154,6 +154,7 @@ impl Fetcher {
             Some(ErrorCode::None) => {}
             code => return Err(PeerError::Refused(code.unwrap_or(ErrorCode::UnknownServerError))),
         }
+        let mut awaited = Vec::new();
         for topic in response.responses {
             for data in topic.partitions {
                 let key = (TopicId(topic.topic_id), PartitionIndex(data.partition_index));
@@ -167,7 +168,7 @@ impl Fetcher {
                     session.ignore_pending(key);
                 }
                 let errors = session.errors.remove(&key).unwrap_or(0).saturating_add(1);
-                match self.copy(&hosted, fetched.epoch, data).await {
+                match self.copy(&hosted, fetched.epoch, data, &mut awaited).await {
                     Ok(None) => {}
                     Ok(Some(until)) => session.pause(key, until),
                     Err(why) => {
@@ -184,6 +185,7 @@ impl Fetcher {
                 }
             }
         }
+        awaited.iter().for_each(|hosted| self.broker.partitions.flush_queue.enqueue(hosted));
         Ok(())
     }
 
@@ -229,16 +231,17 @@ impl Fetcher {
         Some(throttle.wait(rate, now))
     }
 
-    /// Handles the response for one partition. If the partition must pause, returns the time at which to resume it.
+    /// Handles the response for one partition, and adds it to `awaited` if the leader waits for its sync. If the partition must pause,
+    /// returns the time at which to resume it.
     async fn copy(
         &self,
         hosted: &Arc<HostedPartition>,
         epoch: LeaderEpoch,
         data: PartitionData,
+        awaited: &mut Vec<Arc<HostedPartition>>,
     ) -> Result<Option<Instant>, String> {
-        match ErrorCode::from_code(data.error_code) {
-            Some(ErrorCode::None) => {}
-            code => return Err(format!("the leader responded with {code:?}")),
+        if data.error_code != 0 {
+            Err(format!("the leader responded with {:?}", ErrorCode::from_code(data.error_code)))?;
         }
         let leader = LeaderOffsets {
             start: Offset(data.log_start_offset),
@@ -269,10 +272,10 @@ impl Fetcher {
             error.to_string()
         })?;
         if has_new_start {
-            self.source.note(hosted.key());
             self.broker.partitions.logs.want_checkpoints(hosted.log_dir());
-        } else if bytes == 0 && leader.start > Offset::ZERO {
-            // The leader repeats its log start until the follower has reported the same one.
+        }
+        // The leader repeats its log start until the follower has reported the same one.
+        if has_new_start || (bytes == 0 && leader.start > Offset::ZERO) {
             self.source.note(hosted.key());
         }
         if bytes > 0 {
@@ -283,7 +286,7 @@ impl Fetcher {
                 self.source.note(hosted.key());
             }
             match is_awaited {
-                true => self.broker.partitions.flush_queue.enqueue(hosted),
+                true => awaited.push(Arc::clone(hosted)),
                 false if wants_sync => self.broker.partitions.flush_queue.note(hosted),
                 false => {}
             }

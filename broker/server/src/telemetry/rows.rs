@@ -106,10 +106,12 @@ counted! {
     waiting_produces: Gauge = "sapwood_waiting_produce_requests", jmx("kafka_server_delayedoperationpurgatory_produce_purgatorysize");
     /// Fetch requests that are waiting for records.
     waiting_fetches: Gauge = "sapwood_waiting_fetch_requests", jmx("kafka_server_delayedoperationpurgatory_fetch_purgatorysize");
-    /// The duration of flushes of log files to disk.
+    /// The duration of syncs: writes to the journal, and flushes of log files.
     flush_seconds: Histogram = "sapwood_flush_seconds";
     /// Failed flushes. Unless the disk is full, a failure takes the log directory offline until the broker is restarted.
     flush_failures: Counter = "sapwood_flush_failures_total";
+    /// Small appends that needed a sync of their own, usually because the journal was full or the limit of open files was too low.
+    journal_misses: Counter = "sapwood_journal_misses_total";
     /// Reads from memory.
     resident_reads: Sharded = "sapwood_reads_resident_total";
     /// Reads from disk.
@@ -180,7 +182,7 @@ observed! {
     PARTITION_END: Gauge ["topic", "partition"] = "sapwood_partition_end_offset", jmx("kafka_log_log_logendoffset");
     /// The high watermark of a partition: the offset up to which consumers can read.
     PARTITION_HIGH_WATERMARK: Gauge ["topic", "partition"] = "sapwood_partition_high_watermark", exporter("kafka_topic_partition_current_offset");
-    /// The offset up to which a partition is flushed to disk.
+    /// The offset up to which a partition is on disk, in its segments or in the journal.
     PARTITION_FLUSHED: Gauge ["topic", "partition"] = "sapwood_partition_flushed_offset";
     /// Records of a partition that had been flushed to disk, but were missing when the broker started. Only reported for partitions with
     /// missing records.
@@ -197,6 +199,11 @@ observed! {
     /// 1 if the disk of a log directory has not completed a write for `broker.session.timeout.ms`, otherwise 0. A single broker
     /// does not check this.
     DIR_HUNG: Gauge ["directory"] = "sapwood_log_dir_hung";
+    /// The share of the last ten seconds or so in which appends to a log directory were waiting for syncs that took more than 20 ms. Near 1,
+    /// the disk limits the producers.
+    DIR_SATURATION: Gauge ["directory"] = "sapwood_log_dir_saturation_ratio";
+    /// The size of the write-ahead journal of a log directory. It grows as needed, up to 256 MiB.
+    DIR_JOURNAL: Gauge ["directory"] = "sapwood_log_dir_journal_bytes";
     /// Log directories that are offline.
     DIRS_OFFLINE: Gauge [] = "sapwood_log_dirs_offline", jmx("kafka_log_logmanager_offlinelogdirectorycount");
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use cli::Failure;
 use storage::checkpoint::{Checkpoint, partition_metadata};
-use storage::dir::{Folder, LOCK_FILE_NAME};
+use storage::dir::{Folder, Identity, LOCK_FILE_NAME};
 use storage::disk::{Disk, DiskFile, OpenMode, OsDisk, OsFile};
 use storage::log::epoch;
 use storage::segment::Batches;
@@ -85,6 +85,28 @@ pub(super) fn partition_name(dir: &Path) -> Option<String> {
     match Folder::parse(dir.file_name()?.to_str()?)? {
         Folder::Partition(partition) => Some(partition.to_string()),
         _ => None,
+    }
+}
+
+/// Returns whether a log dir has a journal, because its broker is running or has crashed.
+pub(super) fn has_journal(log_dir: &Path) -> bool {
+    let identity = std::fs::read(log_dir.join("meta.properties")).unwrap_or_default();
+    Identity::parse(&identity).is_ok_and(|identity| identity.journal_salt.is_some())
+}
+
+/// Warns once if a path lies in a log dir whose journal has not been replayed since a crash. Only a broker may replay it.
+pub(super) fn warn_of_journal(paths: &[PathBuf]) {
+    let has_crashed = |dir: &&Path| {
+        let is_unlocked = |lock: std::fs::File| lock.try_lock_shared().is_ok();
+        has_journal(dir)
+            && std::fs::File::open(dir.join(LOCK_FILE_NAME)).ok().is_none_or(is_unlocked)
+    };
+    let paths: Vec<_> = paths.iter().filter_map(|path| path.canonicalize().ok()).collect();
+    if let Some(dir) = paths.iter().flat_map(|path| path.ancestors().take(3)).find(has_crashed) {
+        cli::terminal::note(format!(
+            "warning: {} was not closed cleanly, so its newest records may be only in its journal\n  try: start the broker, which restores them",
+            dir.display()
+        ));
     }
 }
 

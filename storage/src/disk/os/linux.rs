@@ -44,6 +44,12 @@ impl System for Linux {
         }
     }
 
+    #[expect(unsafe_code, reason = "rustix has no sync_file_range")]
+    fn start_writeback(&self, file: &File) {
+        // SAFETY: the descriptor is open for as long as `file` is borrowed, and the call takes no pointer.
+        unsafe { libc::sync_file_range(file.as_raw_fd(), 0, 0, libc::SYNC_FILE_RANGE_WRITE) };
+    }
+
     fn forget_cached(&self, file: &File, range: Range<u64>) -> io::Result<()> {
         // The kernel takes signed positions.
         let len = range.end.min(i64::MAX as u64) - range.start;

@@ -29,6 +29,8 @@ impl System for Portable {
         Ok(())
     }
 
+    fn start_writeback(&self, _: &File) {}
+
     fn forget_cached(&self, _: &File, _: Range<u64>) -> io::Result<()> {
         Ok(())
     }

@@ -15,6 +15,7 @@ use rand::RngExt;
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
 use storage::disk::{Disk, DiskFile, MemDisk, OpenMode, read_file};
+use storage::journal;
 use tokio::time::sleep;
 
 use super::stage::{PATIENCE, Stage};
@@ -26,6 +27,8 @@ enum File {
     OldestSegment,
     MiddleSegment,
     NewestSegment,
+    /// One of the files of the log dir's journal.
+    Journal,
     /// One of the files of the partition or its log dir whose name ends like this.
     Other(&'static str),
 }
@@ -75,6 +78,8 @@ const OTHER_FILES: [&str; 11] = [
     "recovery-point-offset-checkpoint",
     "replication-offset-checkpoint",
 ];
+/// This file is empty.
+const JOURNAL_ID: &str = ".journal-id";
 const SETTINGS: [&str; 3] =
     ["log.roll.ms=900", "log.index.interval.bytes=256", "log.verify.interval.ms=15000"];
 const VICTIM: NodeId = NodeId(1);
@@ -91,9 +96,10 @@ fn damages() -> Vec<(File, Harm)> {
         let flips = FIELDS.windows(2).map(|field| Harm::FlipField(field[0], field[1]));
         all.extend(flips.chain(whole).map(|harm| (file, harm)));
     }
-    for file in OTHER_FILES.map(File::Other) {
+    for file in OTHER_FILES.map(File::Other).into_iter().chain([File::Journal]) {
         all.extend(whole.into_iter().chain([Harm::Flip]).map(|harm| (file, harm)));
     }
+    all.push((File::Other(JOURNAL_ID), Harm::Remove));
     all
 }
 
@@ -120,6 +126,12 @@ pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
     let mut aborter = Aborter { is_used: content == Content::Transactions, open: None };
     let older = fill(stage, &of, leads, &mut aborter).await?;
 
+    // A clean shutdown removes the journal, so it is damaged first. Only a power cut makes it matter.
+    let is_journal = matches!(file, File::Journal | File::Other(JOURNAL_ID));
+    let is_early = is_journal && moment == Moment::CleanRestart;
+    if is_early {
+        damage(stage, &of, (file, harm), &older)?;
+    }
     match moment {
         Moment::Running => {}
         Moment::CleanRestart if leads => {
@@ -128,12 +140,13 @@ pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
             }
         }
         Moment::CleanRestart => stage.node(VICTIM).stop().await,
+        _ if is_journal => stage.crash_all(Crash::PowerCut),
         Moment::CrashOfAll | Moment::CrashInRecovery => stage.crash_all(Crash::Killed),
     }
-    let shrinks = damage(stage, &of, (file, harm), &older)?;
+    let shrinks = !is_early && damage(stage, &of, (file, harm), &older)?;
     if moment != Moment::Running {
         restart_victim_first(stage, moment).await?;
-    } else if shrinks && !matches!(file, File::Other(_)) {
+    } else if shrinks && !matches!(file, File::Journal | File::Other(_)) {
         // A mapped file that shrinks ends the process with SIGBUS.
         stage.node(VICTIM).die(Crash::Killed);
         stage.start_stopped().await?;
@@ -257,7 +270,8 @@ async fn restart_victim_first(stage: &mut Stage, moment: Moment) -> Result<()> {
 fn files(stage: &Stage, of: &TopicPartition) -> Result<Files> {
     let (disk, folder) = (stage.world.disk(VICTIM), stage.folder(VICTIM, of)?);
     let mut files = Files::new();
-    for dir in folder.ancestors().take(2) {
+    let journal = Some(folder.with_file_name(journal::DIR_NAME)).filter(|it| disk.list(it).is_ok());
+    for dir in folder.ancestors().take(2).chain(journal.as_deref()) {
         for entry in disk.list(dir)?.into_iter().filter(|entry| !entry.is_dir) {
             let path = dir.join(entry.name);
             files.insert(path.clone(), read_file(disk, &path)?);
@@ -268,14 +282,18 @@ fn files(stage: &Stage, of: &TopicPartition) -> Result<Files> {
 
 fn choose<'a>(files: &'a Files, file: File, rng: &mut SmallRng) -> Option<&'a PathBuf> {
     let ending = if let File::Other(ending) = file { ending } else { ".log" };
-    let used = files.iter().filter(|(_, content)| content.iter().any(|byte| *byte != 0));
-    let paths = used.map(|(path, _)| path).filter(|path| path.to_string_lossy().ends_with(ending));
-    let paths: Vec<_> = paths.collect();
+    let is_wanted = |path: &&PathBuf| match file {
+        File::Journal => path.parent().is_some_and(|dir| dir.ends_with(journal::DIR_NAME)),
+        _ => path.to_string_lossy().ends_with(ending),
+    };
+    let is_used =
+        |path: &&PathBuf| ending == JOURNAL_ID || files[*path].iter().any(|byte| *byte != 0);
+    let paths: Vec<_> = files.keys().filter(is_wanted).filter(is_used).collect();
     match file {
         File::OldestSegment => paths.first().copied(),
         File::MiddleSegment => paths.get(1).copied(),
         File::NewestSegment => paths.last().copied(),
-        File::Other(_) => paths.choose(rng).copied(),
+        File::Journal | File::Other(_) => paths.choose(rng).copied(),
     }
 }
 

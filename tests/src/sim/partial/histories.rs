@@ -13,6 +13,7 @@ use super::damage::damage_oldest_segment;
 use super::stage::{PATIENCE, PROMPTLY, SESSION, Stage};
 use crate::sim::network::{Trouble, Way};
 use crate::sim::process::Crash;
+use crate::sim::saved::SavedLogs;
 use crate::sim::shape::Role::{Broker, Controller};
 use crate::sim::topics::topic;
 use crate::sim::world::PORT;
@@ -65,6 +66,8 @@ async fn empty_log(stage: &mut Stage, topic: NewTopic) -> Result<()> {
 async fn lost_page_cache(stage: &mut Stage, topic: NewTopic) -> Result<()> {
     let of = stage.create(topic.config("write.caching", "true"), BOTH).await?;
     stage.write(&of, (20, 1_000), PATIENCE).await?;
+    let synced = SavedLogs::default().read(&stage.world, FIRST, &of).0.end();
+    ensure!(synced < Some(Offset(10)), "the leader syncs each append despite write.caching");
     stage.node(SECOND).stop().await;
     stage.node(FIRST).die(Crash::PowerCut);
     stage.node(FIRST).start().await;

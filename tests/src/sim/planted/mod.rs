@@ -4,6 +4,7 @@
 
 mod broker;
 mod cluster;
+mod journal;
 
 /// The environment variable with the number of the active fault.
 pub const SWITCH: &str = "SAPWOOD_PLANTED";
@@ -17,6 +18,8 @@ pub enum By {
     Cluster,
     /// The replicas of one partition and the controller, with messages in any order.
     Replicas,
+    /// Logs that share a journal, with a power cut at every step (`storage/tests/log/test_journal.rs`).
+    Journal,
 }
 
 /// A planted fault: an expression or statement in the production code, and the faulty version that replaces it.
@@ -53,5 +56,5 @@ impl Planted {
 
 /// Returns all planted faults. The descriptions say which of them were real bugs once.
 pub fn planted_faults() -> impl Iterator<Item = &'static Planted> {
-    broker::FAULTS.iter().chain(cluster::FAULTS)
+    broker::FAULTS.iter().chain(cluster::FAULTS).chain(journal::FAULTS)
 }

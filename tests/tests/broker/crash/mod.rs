@@ -2,5 +2,6 @@
 
 mod adoption;
 mod apache_kafka;
+mod journal;
 mod moves;
 mod restart;

@@ -41,14 +41,19 @@ fn a_rolling_upgrade_can_be_rolled_back() {
         (1, under_test),
     ];
     for (number, (broker, release)) in steps.into_iter().enumerate() {
-        succeeds_in_time(&cluster, &["cluster", "health", "--can-stop", &(broker + 1).to_string()]);
-        let broker = &mut cluster.brokers[broker];
-        // Some of the brokers crash instead of shutting down cleanly.
-        match number % 3 {
-            2 => broker.kill(),
-            _ => drop(broker.stop().expect("a clean shutdown")),
+        let can_stop = ["cluster", "health", "--can-stop", &(broker + 1).to_string()];
+        succeeds_in_time(&cluster, &can_stop);
+        // Some of the brokers crash instead of shutting down cleanly. Only the new release can then replay its journal.
+        let crashes = number % 3 == 2;
+        if crashes {
+            cluster.brokers[broker].kill();
+            cluster.brokers[broker].restart_as(under_test).expect("the broker recovers");
+            succeeds_in_time(&cluster, &can_stop);
         }
-        broker.restart_as(release).expect("the other release starts");
+        if !crashes || release.is_some() {
+            cluster.brokers[broker].stop().expect("a clean shutdown");
+            cluster.brokers[broker].restart_as(release).expect("the other release starts");
+        }
         endurance.await_more(300, &mut shipping).expect("records are acknowledged");
     }
     succeeds_in_time(&cluster, &["cluster", "health"]);

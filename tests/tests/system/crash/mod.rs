@@ -1,4 +1,5 @@
 //! Recovery after the failure of a disk or the power.
 
 mod disk;
+mod journal;
 mod power;

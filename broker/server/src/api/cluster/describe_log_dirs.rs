@@ -89,8 +89,10 @@ fn describe(broker: &Broker, wanted: Option<&[DescribableLogDirTopic]>) -> Descr
         let space = is_responsive.then(|| space(dir.path()).ok()).flatten();
         let growth = broker.partitions.disk_space.growth_bytes_per_day(number);
         let growth = growth.map(|bytes_per_day| LogGrowth { bytes_per_day }.to_fields());
+        let mut fields = growth.unwrap_or_default();
+        broker.partitions.saturation(number).put(&mut fields);
         let result = result
-            .with_unknown_tagged_fields(growth.unwrap_or_default())
+            .with_unknown_tagged_fields(fields)
             .with_total_bytes(space.map_or(-1, |space| to_i64(space.total)))
             .with_usable_bytes(space.map_or(-1, |space| to_i64(space.usable)));
         let result = with_cordon(result, broker.partitions.is_cordoned(number));

@@ -364,7 +364,10 @@ impl<M: PartitionMachine + 'static> RunningCoordinator<M> {
                 state.watched = Some((end, partition.park(Watch::Acknowledged, end, waker)));
                 self.flush_queue.enqueue(&self.hosted);
             }
-        } else if partition.as_ref().is_some_and(|partition| !partition.log().is_flushed()) {
+        } else if partition
+            .as_ref()
+            .is_some_and(|it| it.log().durable_offset() < it.log().end_offset())
+        {
             // No request waits for the records that a timer writes, such as the tombstones of expired ids.
             self.flush_queue.note(&self.hosted);
         }

@@ -20,6 +20,8 @@ const SPARE_THREADS: usize = 2;
 /// The time for which a thread waits for a lock whose holder may be stuck on a disk.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Patience {
+    /// A few milliseconds, for work that another thread can take over.
+    None,
     /// One second, for work that concerns other log dirs too.
     Brief,
     /// Until the log dir counts as hung, for requests.
@@ -87,6 +89,7 @@ impl DiskMonitor {
         patience: Patience,
     ) -> Option<MutexGuard<'a, T>> {
         let limit = match patience {
+            Patience::None => return mutex.try_lock_for(INLINE_WAIT),
             Patience::Brief => Duration::from_secs(1),
             Patience::UntilHung => self.timeout,
             Patience::Endless => Duration::MAX,

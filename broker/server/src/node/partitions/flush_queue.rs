@@ -3,11 +3,16 @@
 
 use std::collections::VecDeque;
 use std::sync::Arc;
+use std::time::Duration;
 
 use parking_lot::Mutex;
-use tokio::sync::Semaphore;
+use platform::watch;
+use protocol::disk_saturation::DiskSaturation;
+use tokio::sync::{Notify, Semaphore};
+use tokio::time::{Instant, timeout};
 
 use super::hosted::HostedPartition;
+use super::saturation::Saturation;
 use super::wake_queue::WakeQueue;
 
 /// The work that is queued for the flushers.
@@ -18,25 +23,64 @@ pub(crate) struct FlushQueue {
     wakes: Arc<WakeQueue>,
     /// The partitions with appends that no request waits for. They are still synced soon.
     noted: Mutex<Vec<Arc<HostedPartition>>>,
+    is_closed: watch::Sender<bool>,
 }
 
 /// The partitions of one log dir that wait for a sync.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct DirQueue {
-    waiting: Mutex<VecDeque<Arc<HostedPartition>>>,
-    /// Has one permit for each waiting partition. Closed with the queue.
+    /// For the journal writer, which sees every request first.
+    new: Lane,
+    /// For the segment flushers.
+    flushes: Lane,
+    checkpoints_wanted: Notify,
+    saturation: Mutex<Saturation>,
+}
+
+/// A partition that waits for a sync.
+#[derive(Debug)]
+pub(crate) struct SyncRequest {
+    pub(crate) hosted: Arc<HostedPartition>,
+    since: Instant,
+}
+
+#[derive(Debug)]
+struct Lane {
+    waiting: Mutex<VecDeque<SyncRequest>>,
+    /// Has one permit for each request. Closed with the queue.
     count: Semaphore,
+}
+
+impl Default for Lane {
+    fn default() -> Self {
+        Self { waiting: Mutex::default(), count: Semaphore::new(0) }
+    }
+}
+
+impl Lane {
+    fn push(&self, request: SyncRequest) {
+        self.waiting.lock().push_back(request);
+        self.count.add_permits(1);
+    }
+
+    /// Waits for a request, and takes up to `max`. Returns `None` once the queue is closed.
+    async fn take(&self, max: usize) -> Option<Vec<SyncRequest>> {
+        self.count.acquire().await.ok()?.forget();
+        let more = self.count.try_acquire_many(self.count.available_permits().min(max - 1) as u32);
+        let count = 1 + more.as_ref().map_or(0, |more| more.num_permits());
+        more.into_iter().for_each(|more| more.forget());
+        Some(self.waiting.lock().drain(..count).collect())
+    }
 }
 
 impl FlushQueue {
     /// Creates an empty queue for this many log dirs. Their flushers pass the tasks that they wake to `wakes`.
     pub(crate) fn new(log_dirs: usize, wakes: Arc<WakeQueue>) -> Self {
-        let queue = || DirQueue { waiting: Mutex::default(), count: Semaphore::new(0) };
-        let queues = std::iter::repeat_with(queue).take(log_dirs).collect();
-        Self { queues, wakes, noted: Mutex::default() }
+        let queues = std::iter::repeat_with(DirQueue::default).take(log_dirs).collect();
+        Self { queues, wakes, noted: Mutex::default(), is_closed: watch::Sender::new(false) }
     }
 
-    /// Requests a sync of everything that the partition contains now.
+    /// Requests a sync of everything that the partition contains now. Call it after all appends of a request, so that they share one.
     pub(crate) fn enqueue(&self, hosted: &Arc<HostedPartition>) {
         if hosted.mark_for_sync() {
             self.push(Arc::clone(hosted));
@@ -64,25 +108,67 @@ impl FlushQueue {
         &self.wakes
     }
 
-    /// Lets the flushers finish what is queued, and end.
+    /// Lets the flushers end. The logs sync the rest when they are closed.
     pub(crate) fn close(&self) {
-        self.queues.iter().for_each(|queue| queue.count.close());
+        self.is_closed.send_replace(true);
+        for queue in &self.queues {
+            queue.new.count.close();
+            queue.flushes.count.close();
+            queue.checkpoints_wanted.notify_one();
+        }
+    }
+
+    /// Waits for this long. Returns `false` as soon as the queue is closed.
+    pub(crate) async fn stays_open_for(&self, time: Duration) -> bool {
+        timeout(time, self.is_closed.subscribe().wait_for(|is| *is)).await.is_err()
     }
 
     /// Adds a partition that is already marked as queued.
-    pub(crate) fn push(&self, hosted: Arc<HostedPartition>) {
-        let queue = &self.queues[hosted.log_dir()];
-        queue.waiting.lock().push_back(hosted);
-        queue.count.add_permits(1);
+    fn push(&self, hosted: Arc<HostedPartition>) {
+        self.queues[hosted.log_dir()].new.push(SyncRequest { hosted, since: Instant::now() });
     }
 
-    /// Waits for the next partition to sync in a log dir. Returns `None` once the queue is closed and empty.
-    pub(crate) async fn next(&self, log_dir: usize) -> Option<Arc<HostedPartition>> {
-        let queue = &self.queues[log_dir];
-        // A closed semaphore gives no more permits, but the remaining partitions are still synced.
-        if let Ok(permit) = queue.count.acquire().await {
-            permit.forget();
+    /// Waits for new requests in a log dir, and takes all of them. Returns `None` once the queue is closed.
+    pub(crate) async fn next_round(&self, log_dir: usize) -> Option<Vec<SyncRequest>> {
+        self.queues[log_dir].new.take(usize::MAX).await
+    }
+
+    /// Returns whether there are such requests.
+    pub(crate) fn has_next_round(&self, log_dir: usize) -> bool {
+        self.queues[log_dir].new.count.available_permits() > 0
+    }
+
+    /// Passes a request to the segment flushers.
+    pub(crate) fn request_flush(&self, request: SyncRequest) {
+        self.queues[request.hosted.log_dir()].flushes.push(request);
+    }
+
+    /// Waits for such a request. Returns `None` once the queue is closed.
+    pub(crate) async fn next_flush(&self, log_dir: usize) -> Option<SyncRequest> {
+        self.queues[log_dir].flushes.take(1).await?.pop()
+    }
+
+    /// Ends a request, and queues the partition again if more was appended during its sync.
+    pub(crate) fn finish(&self, SyncRequest { hosted, since }: SyncRequest) {
+        self.queues[hosted.log_dir()].saturation.lock().record(since, Instant::now());
+        if hosted.end_sync() {
+            self.push(hosted);
         }
-        queue.waiting.lock().pop_front()
+    }
+
+    /// Wakes the checkpointer of a log dir, because its journal has new entries.
+    pub(crate) fn want_checkpoints(&self, log_dir: usize) {
+        self.queues[log_dir].checkpoints_wanted.notify_one();
+    }
+
+    /// Waits for that. Returns `false` once the queue is closed.
+    pub(crate) async fn checkpoints_wanted(&self, log_dir: usize) -> bool {
+        self.queues[log_dir].checkpoints_wanted.notified().await;
+        !*self.is_closed.borrow()
+    }
+
+    pub(super) fn saturation(&self, log_dir: usize) -> DiskSaturation {
+        let share = self.queues[log_dir].saturation.lock().share(Instant::now());
+        DiskSaturation { percent: (share * 100.0).round() as u8 }
     }
 }

@@ -130,7 +130,7 @@ impl HostedPartition {
         self.log_dir.store(log_dir, Ordering::Release);
     }
 
-    /// Waits for a sync in progress, and prevents the next one until the guard is dropped.
+    /// Waits for a sync of the log's own files, and prevents any other until the guard is dropped. The journal continues.
     pub(crate) async fn pause_syncs(&self) -> tokio::sync::OwnedMutexGuard<()> {
         Arc::clone(&self.syncing).lock_owned().await
     }
@@ -150,6 +150,11 @@ impl HostedPartition {
     /// Like [`Self::lock`], but waits even for a hung disk. For work that concerns only this log dir, and must not be skipped.
     pub(crate) fn lock_blocking(&self) -> Result<PartitionGuard<'_>, ErrorCode> {
         self.lock_with(Patience::Endless)
+    }
+
+    /// Like [`Self::lock`], but waits only as long as an append may take. For work that would hold up all other partitions.
+    pub(crate) fn try_lock(&self) -> Option<PartitionGuard<'_>> {
+        self.lock_with(Patience::None).ok()
     }
 
     fn lock_with(&self, patience: Patience) -> Result<PartitionGuard<'_>, ErrorCode> {
@@ -218,10 +223,9 @@ impl HostedPartition {
         self.lazy_sync.store(false, Ordering::Release);
     }
 
-    /// Begins a sync, when a flusher has taken the partition out of the queue. The flusher holds the guard until the sync has ended.
-    pub(crate) async fn begin_sync(&self) -> tokio::sync::MutexGuard<'_, ()> {
+    /// Begins a sync, when a flusher has taken the partition out of the queue.
+    pub(crate) fn begin_sync(&self) {
         self.flush.store(flush_state::SYNCING, Ordering::Release);
-        self.syncing.lock().await
     }
 
     /// Ends a sync. Returns whether more was appended meanwhile, so that the partition goes back into the queue.
@@ -290,7 +294,7 @@ pub(crate) mod tests {
             appended.expect("it is written");
         }
 
-        let guard = hosted.begin_sync().await;
+        let guard = hosted.pause_syncs().await;
         let task = hosted.lock().ok().and_then(|partition| partition.unflushed());
         hosted.retire();
         let mut retired = pin!(hosted.pause_syncs());

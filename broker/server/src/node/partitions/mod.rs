@@ -17,6 +17,7 @@ pub(crate) mod read_checks;
 mod registry;
 pub(crate) mod removals;
 pub(crate) mod response_memory;
+mod saturation;
 pub(crate) mod signal;
 pub(crate) mod topic;
 mod traffic;
@@ -34,6 +35,7 @@ use engine::partition::AppendError;
 use parking_lot::{Mutex, RwLock};
 use platform::{Platform, watch};
 use protocol::ErrorCode;
+use protocol::disk_saturation::DiskSaturation;
 use protocol::ids::TopicPartition;
 use storage::log::Lost;
 use tokio::sync::Notify;
@@ -161,6 +163,11 @@ impl Partitions {
     /// Returns whether the disk of a log dir responds within the broker session timeout.
     pub fn is_responsive(&self, log_dir: usize) -> bool {
         !self.monitor.is_hung(log_dir)
+    }
+
+    /// Returns how much the disk of a log dir holds up appends.
+    pub fn saturation(&self, log_dir: usize) -> DiskSaturation {
+        self.flush_queue.saturation(log_dir)
     }
 
     /// Locks a partition for monitoring. Returns `None` if it is out of service, or if an append to a hung disk holds the lock.

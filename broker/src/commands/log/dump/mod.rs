@@ -57,6 +57,7 @@ impl Dump {
     /// Prints the contents of all paths.
     pub(super) fn run(&self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let style = self.style()?;
+        super::files::warn_of_journal(&self.paths);
         let mut printer = Printer::new(out, style);
         for path in &self.paths {
             self.path(path, &mut printer)?;

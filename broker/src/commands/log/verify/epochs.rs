@@ -7,6 +7,7 @@ use protocol::ids::{LeaderEpoch, Offset};
 use storage::log::epoch::{EpochCache, FILE_NAME};
 
 use super::report::Problem;
+use crate::commands::log::files::has_journal;
 
 /// The first offset at which an epoch appears in the log.
 #[derive(Clone, Copy, Debug)]
@@ -16,12 +17,14 @@ pub(super) struct FirstOffset {
 }
 
 /// Returns the problem with the checkpoint, if there is one. The checkpoint is read after the log, because a broker
-/// writes a new epoch to it after appending the epoch's first records, but before they become visible.
+/// writes a new epoch to it after appending the epoch's first records, and seconds later if the journal has taken them.
 pub(super) fn verify(dir: &Path, first_offsets: &[FirstOffset]) -> io::Result<Option<Problem>> {
     let path = dir.join(FILE_NAME);
+    let may_lag = has_journal(&dir.join(".."));
     let bytes = match std::fs::read(&path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
-            let needed = first_offsets.iter().any(|first| first.epoch >= LeaderEpoch(0));
+            let needed =
+                !may_lag && first_offsets.iter().any(|first| first.epoch >= LeaderEpoch(0));
             let what = "the file is missing, so the start offsets of the leader epochs are unknown";
             return Ok(needed.then(|| Problem::of(&path, what)));
         }
@@ -29,7 +32,10 @@ pub(super) fn verify(dir: &Path, first_offsets: &[FirstOffset]) -> io::Result<Op
     };
     Ok(match EpochCache::parse(&bytes) {
         Err(error) => Some(Problem::of(&path, error.to_string())),
-        Ok(known) => first_offsets.iter().find_map(|first| mismatch(&known, *first, &path)),
+        Ok(known) => first_offsets
+            .iter()
+            .filter(|first| !may_lag || known.latest().is_some_and(|it| first.epoch <= it.epoch))
+            .find_map(|first| mismatch(&known, *first, &path)),
     })
 }
 

@@ -41,6 +41,7 @@ pub struct Verify {
 impl Verify {
     /// Checks everything, and prints the results.
     pub(super) fn run(&self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
+        super::files::warn_of_journal(&self.paths);
         let mut dirs = Vec::new();
         let mut report = Report::default();
         for path in &self.paths {

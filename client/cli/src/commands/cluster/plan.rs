@@ -30,6 +30,17 @@ const REPLICA_BYTES: f64 = 6.0 * 1024.0;
 /// Consumers that lag by less than this time read from the page cache.
 const CACHED_SECONDS: f64 = 60.0;
 
+/// Small appends go to the journal and to their segment. With padding and the file system's own writes, that is below three times.
+const WRITE_AMPLIFICATION: f64 = 3.0;
+/// The rate of the journal's syncs on a busy disk that takes a millisecond for each.
+const SYNCS_PER_SECOND: f64 = 1000.0;
+/// The interval at which a checkpoint syncs each replica that has new records.
+const CHECKPOINT_SECONDS: f64 = 20.0;
+/// That takes up to four writes.
+const CHECKPOINT_WRITES_PER_SECOND: f64 = 4.0 / CHECKPOINT_SECONDS;
+/// The largest write that cloud volumes count as one operation.
+const WRITE_BYTES: f64 = 256.0 * 1024.0;
+
 /// The arguments.
 #[derive(Debug, Args)]
 pub struct Plan {
@@ -169,8 +180,9 @@ impl Plan {
         let inbound = sheet.step(
             "inbound_per_broker",
             Unit::Rate.of(write.value * factor / storing.value),
-            format!("{write} × {copies} / {storing} storing; also the write rate of its disks"),
+            format!("{write} × {copies} / {storing} storing"),
         );
+        self.disk_speed(sheet, totals, replicas, inbound);
         let readers = [(self.consumers, "consumer"), (self.replicas - 1, "follower")];
         let readers = readers.map(|(count, noun)| counted(count.into(), noun)).join(" + ");
         let outbound = sheet.step(
@@ -190,6 +202,24 @@ impl Plan {
             format!("{process} + {replicas} × {each} per replica + {inbound} × {CACHED_SECONDS} s of page cache"),
         );
         replicas
+    }
+
+    /// Computes the speed that the disks of one broker need.
+    fn disk_speed(&self, sheet: &mut Sheet, totals: &Totals, replicas: Amount, inbound: Amount) {
+        let rate = sheet.step(
+            "disk_rate_per_broker",
+            Unit::Rate.of(inbound.value * WRITE_AMPLIFICATION),
+            format!("{inbound} × {WRITE_AMPLIFICATION} for the journal; large batches bypass it"),
+        );
+        let records = self.records_per_second * f64::from(self.replicas) / totals.storing.value;
+        let replicas = Unit::Count.of(replicas.value.min(records * CHECKPOINT_SECONDS));
+        let (syncs, each) =
+            (Unit::Count.of(records.min(SYNCS_PER_SECOND)), Unit::Bytes.of(WRITE_BYTES));
+        sheet.step(
+            "iops_per_broker",
+            Unit::Count.of(syncs.value + replicas.value * CHECKPOINT_WRITES_PER_SECOND + rate.value / each.value),
+            format!("{syncs} syncs + {replicas} × {CHECKPOINT_WRITES_PER_SECOND} per busy replica + {rate} / {each}"),
+        );
     }
 }
 

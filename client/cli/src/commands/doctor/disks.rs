@@ -19,7 +19,7 @@ pub(super) async fn all(admin: &Admin, survey: &Survey) -> Vec<Finding> {
         let reserve = if dirs.is_ok() { placement::reserve(admin, broker).await } else { 0 };
         match dirs {
             Ok(dirs) => findings.extend(dirs.into_iter().flat_map(|(path, dir)| match dir {
-                Ok(dir) => [vec![free_space(broker, &dir, reserve)], lost(broker, &dir)].concat(),
+                Ok(dir) => [vec![capacity(broker, &dir, reserve)], lost(broker, &dir)].concat(),
                 Err(error) => {
                     vec![Finding::error(Disk::subject(broker, &path), error.to_string(), None)]
                 }
@@ -32,8 +32,8 @@ pub(super) async fn all(admin: &Admin, survey: &Survey) -> Vec<Finding> {
     findings
 }
 
-/// Checks the free space of a log directory that is online.
-fn free_space(broker: NodeId, dir: &LogDir, reserve: u64) -> Finding {
+/// Checks the free space and the saturation of a log directory that is online.
+fn capacity(broker: NodeId, dir: &LogDir, reserve: u64) -> Finding {
     let check = Disk::subject(broker, &dir.path);
     if let Some(detail) = checks::full(dir, reserve) {
         let advice = "free some space with `sapwood topic trim`, or shorten the retention";
@@ -49,6 +49,7 @@ fn free_space(broker: NodeId, dir: &LogDir, reserve: u64) -> Finding {
         total_bytes: total.unsigned_abs(),
         usable_bytes: usable.unsigned_abs(),
         growth_bytes_per_day: dir.growth.map(|growth| growth.bytes_per_day),
+        saturation_percent: dir.saturation.percent,
     };
     disk.warning().map_or_else(|| Finding::ok(check, disk.free_space()), Finding::from)
 }

@@ -251,6 +251,7 @@ impl ProduceContext {
         let responses = topics.map(|(place, topic)| self.append_topic(place, topic, &mut pending));
         let mut response = ProduceResponse::default().with_responses(responses.collect());
         let Self { broker, listener, version, timeout, .. } = self;
+        pending.request_syncs(&broker);
         match self.acks {
             Some(Acks::None) => without_response(&response),
             _ if pending.is_empty() => {
@@ -345,13 +346,11 @@ impl ProduceContext {
         if self.version < PRODUCE_BATCHES_SINCE {
             hosted.metrics.produce_conversions.add(records);
         }
-        match awaited {
-            Some(awaited) => {
-                broker.partitions.flush_queue.enqueue(&hosted);
-                pending.push(hosted, awaited, place);
-            }
-            None if wants_sync => broker.partitions.flush_queue.note(&hosted),
-            None => {}
+        if wants_sync && !awaited.is_some_and(|awaited| awaited.needs_sync) {
+            broker.partitions.flush_queue.note(&hosted);
+        }
+        if let Some(awaited) = awaited {
+            pending.push(hosted, awaited, place);
         }
         Ok(appended)
     }

@@ -67,6 +67,12 @@ impl PendingAcks {
         self.acks.push(PendingAck { hosted, awaited, place });
     }
 
+    /// Requests the syncs of all partitions together, so that they share one write to the journal.
+    pub(in crate::api) fn request_syncs(&self, broker: &Broker) {
+        let waiting = self.acks.iter().filter(|ack| ack.awaited.needs_sync);
+        waiting.for_each(|ack| broker.partitions.flush_queue.enqueue(&ack.hosted));
+    }
+
     /// Waits for all partitions, and writes the errors into the response. Partitions whose replicas are too slow
     /// fail once `timeout` has elapsed from `since`, or sooner if this broker is cut off from the cluster. Partitions that are waiting
     /// only for the local disk must not time out, because the client would resend records that are already stored.

@@ -1,12 +1,12 @@
 //! The log dirs of this broker, and the logs in them.
 
 mod checkpoints;
+mod journals;
 mod losses;
 mod unopened;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::io;
-use std::path::Path;
 
 use config::BrokerConfig;
 use parking_lot::Mutex;
@@ -18,9 +18,11 @@ use storage::dir::{
 };
 use storage::disk::{AnyDisk, Disk};
 use storage::files::OpenFiles;
+use storage::journal::LogId;
 use storage::log::{Log, LogConfig, Lost, OpenError, Opening};
 use tokio::sync::Notify;
 
+pub(crate) use self::journals::Journal;
 use self::unopened::Unopened;
 use super::checkpoint_offsets::CheckpointOffsets;
 use crate::node::descriptors::budget;
@@ -30,6 +32,7 @@ use crate::node::descriptors::budget;
 pub struct Logs {
     dirs: Vec<Dir>,
     files: OpenFiles<AnyDisk>,
+    random: Random,
     /// The state of each dir, compared with how the last process left it.
     dir_freshness: Vec<Freshness>,
     /// The generations that the dirs have made durable.
@@ -42,6 +45,7 @@ pub struct Logs {
 #[derive(Debug)]
 struct Dir {
     dir: LogDir<AnyDisk>,
+    journal: Journal,
     /// Held while its checkpoints are written.
     write_lock: Mutex<()>,
     /// The offsets in its checkpoints, or those about to be written. Only the holder of [`Logs::lock_checkpoints`] changes and
@@ -94,7 +98,8 @@ impl Logs {
                 fresh_directory_id: DirectoryId::from_random(random.uuid().as_u128()),
             };
             let dir = LogDir::open(disk, path, &owner)?;
-            dirs.push(Dir::read(dir));
+            let journal = journals::open(platform, &dir, paths.len())?;
+            dirs.push(Dir::read(dir, journal));
         }
         let all: Vec<&LogDir<AnyDisk>> = dirs.iter().map(|dir| &dir.dir).collect();
         for log_dir in dir::check_siblings(&all, has_metadata, &config.log.log_dirs_lost)? {
@@ -108,6 +113,7 @@ impl Logs {
         Ok(Self {
             dirs,
             files,
+            random: random.clone(),
             dir_freshness,
             generations: Mutex::default(),
             unopened: Mutex::default(),
@@ -138,7 +144,7 @@ impl Logs {
 
     /// Returns every partition in the dirs, and finishes any deletions that were interrupted when the broker stopped. A partition
     /// in two dirs is an error, unless one dir was restored from an older copy: then the restored replica is set aside.
-    pub(crate) fn find(&self, random: &Random) -> io::Result<Found> {
+    pub(crate) fn find(&self) -> io::Result<Found> {
         let (mut found, mut moves) = (Vec::<FoundLog>::new(), Vec::new());
         let mut places = HashMap::new();
         let folders = dir::recover_moves(&self.dirs().collect::<Vec<_>>())?;
@@ -147,12 +153,16 @@ impl Logs {
                 match folder {
                     Folder::Partition(partition) => {
                         if self.is_outdated(log_dir) && places.contains_key(&partition) {
-                            dir.retire(&partition, Retire::Stray, random.uuid())?;
+                            dir.retire(&partition, Retire::Stray, self.random.uuid())?;
                             continue;
                         }
                         if let Some(other) = places.insert(partition.clone(), log_dir) {
                             if self.is_outdated(other) {
-                                self.dir(other).retire(&partition, Retire::Stray, random.uuid())?;
+                                self.dir(other).retire(
+                                    &partition,
+                                    Retire::Stray,
+                                    self.random.uuid(),
+                                )?;
                                 found.retain(|found| found.partition != partition);
                                 found.push(FoundLog { partition, log_dir });
                                 continue;
@@ -193,8 +203,7 @@ impl Logs {
             now,
         };
         drop(points);
-        let path = dir.dir.partition_path(&found.partition);
-        let opened = self.open_log(&path, config, opening, &found.partition).and_then(|mut log| {
+        let opened = self.open_log(dir, config, opening, &found.partition).and_then(|mut log| {
             // Either the oldest segments are missing, or the checkpoint is damaged, or a crash has interrupted a deletion.
             let explained = dir
                 .are_starts_intact
@@ -248,7 +257,7 @@ impl Logs {
         };
         // Taking the lock ensures that no checkpoint write in progress can later store the offsets of an earlier log with this name.
         self.forget(&self.lock_checkpoints(number), partition)?;
-        let path = self.dir(number).create_partition(partition)?;
+        self.dir(number).create_partition(partition)?;
         let opening = Opening {
             topic_id: Some(topic_id),
             clean_shutdown: false,
@@ -256,7 +265,7 @@ impl Logs {
             log_start_offset: Offset::ZERO,
             now,
         };
-        Ok((number, self.open_log(&path, config, opening, partition)?))
+        Ok((number, self.open_log(&self.dirs[number], config, opening, partition)?))
     }
 
     /// Returns the dir that has a directory for this partition.
@@ -268,12 +277,17 @@ impl Logs {
 
     fn open_log(
         &self,
-        path: &Path,
+        Dir { dir, journal, .. }: &Dir,
         config: LogConfig,
         opening: Opening,
         partition: &TopicPartition,
     ) -> Result<Log<AnyDisk>, OpenError> {
-        let (log, recovery) = Log::open(&self.files, path, config, opening)?;
+        let path = dir.partition_path(partition);
+        // An operator may have moved the partition to another log dir since the crash.
+        let mut others = self.dirs.iter().filter(|other| other.dir.path() != dir.path());
+        let origin = others.find(|other| other.journal.has_entries_for(dir.disk(), &path));
+        let journal = (origin.map_or(journal, |it| &it.journal), LogId(self.random.seed()));
+        let (log, recovery) = Log::open_journaled(&self.files, &path, config, opening, journal)?;
         if let Some(cut) = &recovery.cut {
             tracing::warn!(%partition, ?cut, end = log.end_offset().get(), "truncated a log that was not closed cleanly");
         }
@@ -290,11 +304,11 @@ impl Logs {
     /// never opened and may still need recovery.
     pub(crate) fn close(&self, broker_epoch: i64) {
         let is_whole = |number| self.unopened.lock().values().all(|why| why.log_dir != number);
-        for (number, Dir { dir, .. }) in self.dirs.iter().enumerate() {
+        for (number, Dir { dir, journal, .. }) in self.dirs.iter().enumerate() {
             let path = dir.path().to_owned();
             if dir.health().failure().is_none()
                 && is_whole(number)
-                && let Err(error) = dir.close(broker_epoch)
+                && let Err(error) = journal.discard(dir).and_then(|()| dir.close(broker_epoch))
             {
                 tracing::warn!(log_dir = %path.display(), %error, "cannot mark the log dir as closed; the next start will recover it");
             }
@@ -303,7 +317,7 @@ impl Logs {
 }
 
 impl Dir {
-    fn read(dir: LogDir<AnyDisk>) -> Self {
+    fn read(dir: LogDir<AnyDisk>, journal: Journal) -> Self {
         let read = |checkpoint| {
             dir.read(checkpoint).unwrap_or_else(|error| {
                 tracing::warn!(log_dir = %dir.path().display(), %error, "cannot read a checkpoint; reading the logs instead");
@@ -321,6 +335,7 @@ impl Dir {
         let (write_lock, points) = (Mutex::new(()), Mutex::new(points));
         Self {
             dir,
+            journal,
             write_lock,
             points,
             unsaved: Mutex::new(unsaved.into_iter().collect()),

@@ -1,0 +1,276 @@
+//! The write-ahead journal of a log dir: makes small appends to any number of logs durable with one write and one sync
+//! (docs/decisions/journal.md).
+//!
+//! ```text
+//! under a log's lock   log.journal_task(..)                    the bytes that are not durable yet
+//! without it           journal.append(..)                      copies those of many logs, and syncs once
+//! under the lock       log.journaled(..)                       the records may be acknowledged
+//! seconds later        journal.begin_checkpoint(..), a flush of each log, journal.finish_checkpoint(..)
+//! ```
+//!
+//! The journal only saves time. Whenever it does not take an append, an ordinary flush makes that append durable. It exists from the
+//! first append until a clean shutdown, and `meta.properties` names it for that time.
+
+mod backlog;
+mod block;
+mod log_id;
+mod naming;
+mod pool;
+mod replay;
+mod writer;
+
+use std::io;
+use std::path::Path;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use self::backlog::Backlog;
+pub use self::backlog::DirtyLog;
+use self::block::{ALIGNMENT, HEADER_LEN};
+pub use self::block::{Block, Extent, Header, blocks};
+pub use self::log_id::LogId;
+use self::pool::Pool;
+use self::replay::Replay;
+pub(crate) use self::replay::Replayed;
+use self::writer::Writer;
+use crate::dir::{LogDir, OpenError};
+use crate::disk::{Disk, DiskFile, has_run_out, if_exists, remove_tree};
+use crate::lock;
+
+/// The name of the journal's directory in a log dir.
+pub const DIR_NAME: &str = "sapwood-journal";
+
+/// The bounds of a journal.
+#[derive(Clone, Copy, Debug)]
+pub struct Limits {
+    /// The size of each file, a multiple of 4,096. A replay must use the same size.
+    pub file_bytes: usize,
+    /// The maximum number of files.
+    pub files_max: u32,
+    /// A log with more new bytes than this syncs its own segment, so that a bulk load is not written twice.
+    pub extent_bytes_max: u32,
+    /// The maximum number of logs with entries. Each keeps a file open.
+    pub logs_max: usize,
+}
+
+impl Limits {
+    /// The limits for a real disk.
+    pub const DEFAULT: Self = Self {
+        file_bytes: 1 << 20,
+        files_max: 256,
+        extent_bytes_max: 64 << 10,
+        logs_max: usize::MAX,
+    };
+
+    /// Limits that a simulation reaches within seconds.
+    pub const TINY: Self =
+        Self { file_bytes: 32 << 10, files_max: 12, extent_bytes_max: 4 << 10, logs_max: 24 };
+}
+
+/// The bytes of a log that are not durable yet.
+#[derive(Debug)]
+#[must_use = "nothing is durable until the journal has taken it"]
+pub struct JournalTask<D: Disk> {
+    pub(crate) extent: Extent,
+    pub(crate) segment: Arc<D::File>,
+}
+
+/// The proof that the journal has made a task durable, for [`Log::journaled`](crate::log::Log::journaled).
+#[derive(Clone, Copy, Debug)]
+pub struct Journaled(pub(crate) Extent);
+
+/// The journal of one log dir. `T` is the caller's handle for a log. One thread may append while another runs checkpoints.
+///
+/// All methods that take the dir block. After any error, the caller must [fail](crate::dir::Health) the dir.
+#[derive(Debug)]
+pub struct Journal<D: Disk, T> {
+    limits: Limits,
+    salt: u64,
+    /// The journal of the last process, which must not be overwritten until every log has been restored.
+    replay: Mutex<Option<Arc<Replay>>>,
+    pool: Pool,
+    /// Locked before `backlog`, and during writes.
+    writer: Mutex<Option<Writer<D>>>,
+    backlog: Mutex<Backlog<D, T>>,
+}
+
+impl<D: Disk, T: Clone> Journal<D, T> {
+    /// Reads the journal that the last process has left, if any. `salt` is a new random number that clients cannot guess.
+    ///
+    /// # Panics
+    /// If the largest extent does not fit into a file.
+    pub fn open(dir: &LogDir<D>, limits: Limits, salt: u64) -> Result<Self, OpenError> {
+        assert!(limits.extent_bytes_max as usize + 2 * ALIGNMENT <= limits.file_bytes);
+        let read =
+            |salt| Replay::read(dir.disk(), dir.path().join(DIR_NAME), salt, limits.file_bytes);
+        let replay = naming::salt(dir)?.map(read).transpose().map_err(|error| OpenError::Io {
+            path: dir.path().into(),
+            doing: "read its journal",
+            error,
+        })?;
+        Ok(Self {
+            limits,
+            salt,
+            replay: Mutex::new(replay.map(Arc::new)),
+            pool: Pool::new(limits),
+            writer: Mutex::default(),
+            backlog: Mutex::new(Backlog::new()),
+        })
+    }
+
+    /// Returns the limits.
+    pub fn limits(&self) -> &Limits {
+        &self.limits
+    }
+
+    /// Returns the size of the journal's files.
+    pub fn size_bytes(&self) -> u64 {
+        u64::from(self.pool.files()) * self.limits.file_bytes as u64
+    }
+
+    /// Returns whether the journal of the last process still exists. Until [`Journal::discard`], this one takes no appends.
+    pub fn is_replaying(&self) -> bool {
+        lock(&self.replay).is_some()
+    }
+
+    /// Describes the damage to the journal of the last process, if there is any.
+    pub fn damage(&self) -> Option<String> {
+        lock(&self.replay).as_ref()?.damage.clone()
+    }
+
+    /// Returns whether the journal of the last process has entries for the log in this directory. This blocks.
+    pub fn has_entries_for(&self, disk: &D, folder: &Path) -> bool {
+        let replay = lock(&self.replay).clone();
+        replay.is_some_and(|replay| replay.has_entries_for(disk, folder))
+    }
+
+    pub(crate) fn replay(&self, disk: &D, folder: &Path, fresh: LogId) -> io::Result<Replayed> {
+        let replay = lock(&self.replay).clone();
+        replay.map_or(Ok(Replayed::default()), |replay| replay.apply(disk, folder, fresh))
+    }
+
+    /// Removes the journal from the disk. Call this when all logs have been opened after a crash, or closed.
+    pub fn discard(&self, dir: &LogDir<D>) -> io::Result<()> {
+        if self.is_replaying() || self.pool.files() > 0 {
+            naming::detach(dir)?;
+        }
+        if_exists(remove_tree(dir.disk(), &dir.path().join(DIR_NAME)))?;
+        *lock(&self.replay) = None;
+        Ok(())
+    }
+
+    /// Makes the tasks durable, usually with one sync. Returns a result for each, or `None` if its log must be flushed instead.
+    pub fn append(
+        &self,
+        dir: &LogDir<D>,
+        tasks: &[(T, JournalTask<D>)],
+    ) -> io::Result<Vec<Option<Journaled>>> {
+        let mut writer = lock(&self.writer);
+        if writer.is_none() && !self.is_replaying() && self.pool.grow_to(dir, 1)? {
+            *writer = unless_run_out(self.begin(dir))?;
+        }
+        let mut results = Vec::with_capacity(tasks.len());
+        while let (Some(writer), rest @ [_, ..]) = (&mut *writer, &tasks[results.len()..]) {
+            // A file system that copies on write can be too full to overwrite a file.
+            let Some(block) = unless_run_out(self.append_block(dir, writer, rest))?.flatten()
+            else {
+                break;
+            };
+            results.extend(block);
+        }
+        results.resize(tasks.len(), None);
+        Ok(results)
+    }
+
+    /// Writes a first block before the dir names the journal, so that a journal without blocks is a damaged one.
+    fn begin(&self, dir: &LogDir<D>) -> io::Result<Writer<D>> {
+        let mut writer = Writer::new(dir, self.salt, self.limits.file_bytes)?;
+        writer.write_empty(&self.pool, None)?;
+        naming::attach(dir, self.salt)?;
+        Ok(writer)
+    }
+
+    /// Writes as many tasks as fit into one block. Returns their results, or `None` if the journal is full.
+    fn append_block(
+        &self,
+        dir: &LogDir<D>,
+        writer: &mut Writer<D>,
+        tasks: &[(T, JournalTask<D>)],
+    ) -> io::Result<Option<Vec<Option<Journaled>>>> {
+        let least = HEADER_LEN + tasks[0].1.extent.entry_len();
+        if !writer.make_room((dir, &self.pool), least, self.tail())? {
+            return Ok(None);
+        }
+        writer.block.begin();
+        let mut results = Vec::with_capacity(tasks.len());
+        for (owner, task @ JournalTask { extent, segment }) in tasks {
+            if writer.block.len() + extent.entry_len() > writer.room() {
+                break;
+            }
+            let is_admitted =
+                lock(&self.backlog).add(owner, task, writer.sequence, self.limits.logs_max);
+            // A read fails if the log was truncated meanwhile.
+            let is_taken =
+                is_admitted && (extent.len == 0 || writer.block.push(extent, &**segment).is_ok());
+            results.push(is_taken.then_some(Journaled(*extent)));
+        }
+        if writer.block.len() > HEADER_LEN {
+            let bytes = writer.write(&self.pool, self.tail())?;
+            lock(&self.backlog).written += bytes as u64;
+        }
+        Ok(Some(results))
+    }
+
+    fn tail(&self) -> Option<u64> {
+        lock(&self.backlog).tail
+    }
+
+    /// Returns whether no log waits for a checkpoint.
+    pub fn is_idle(&self) -> bool {
+        self.tail().is_none()
+    }
+
+    /// Adds the files that the next appends may need, so that they do not have to wait for them. Call this before each checkpoint.
+    pub fn grow_ahead(&self, dir: &LogDir<D>) -> io::Result<()> {
+        let Some(live) = lock(&self.writer).as_ref().map(Writer::live_files) else { return Ok(()) };
+        let spare = 1 + 3 * lock(&self.backlog).recent_bytes() / self.limits.file_bytes as u64;
+        self.pool.grow_to(dir, live + spare.min(8) as u32).map(drop)
+    }
+
+    /// Writes some segments, `elapsed` after the previous call. Returns the logs that must now be flushed or [synced](DirtyLog::sync).
+    /// This blocks.
+    pub fn begin_checkpoint(&self, elapsed: Duration) -> Vec<DirtyLog<D, T>> {
+        let segments = lock(&self.backlog).advance(elapsed, self.pool.capacity_bytes());
+        segments.iter().for_each(|segment| segment.start_writeback());
+        lock(&self.backlog).take_due()
+    }
+
+    /// Releases the entries of those logs. Never call this after a sync in the dir has failed.
+    ///
+    /// If nothing was appended during the checkpoint, it writes an empty block. That shortens a replay, and proves that the previous
+    /// block was not torn.
+    pub fn finish_checkpoint(&self, dir: &LogDir<D>) -> io::Result<()> {
+        let Some(writer) = &mut *lock(&self.writer) else { return Ok(()) };
+        let mut backlog = lock(&self.backlog);
+        backlog.release();
+        let (tail, is_quiet) = (backlog.tail, backlog.recent_bytes() == 0);
+        drop(backlog);
+        let mut seal = || match writer.make_room((dir, &self.pool), HEADER_LEN, tail)? {
+            true if !writer.is_sealed || tail.is_none() => writer.write_empty(&self.pool, tail),
+            _ => Ok(()),
+        };
+        if is_quiet { unless_run_out(seal()).map(drop) } else { Ok(()) }
+    }
+}
+
+fn file_name(number: u32) -> String {
+    format!("{number:03}")
+}
+
+/// Converts a lack of space or descriptors to `None`.
+fn unless_run_out<T>(result: io::Result<T>) -> io::Result<Option<T>> {
+    match result {
+        Err(error) if has_run_out(&error) => Ok(None),
+        result => result.map(Some),
+    }
+}

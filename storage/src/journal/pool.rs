@@ -1,0 +1,71 @@
+//! The journal's files. Each is written once in full and then only overwritten, so a sync commits no metadata and needs no space.
+
+use std::io;
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicU32, Ordering};
+
+use super::{DIR_NAME, Limits, file_name, unless_run_out};
+use crate::checkpoint::replace;
+use crate::dir::LogDir;
+use crate::disk::{Disk, DiskFile, OpenMode};
+use crate::lock;
+
+/// The journal grows only while the disk has this many times its size free.
+const FREE_SPACE_FACTOR: u64 = 16;
+
+/// The files, which are numbered from 0.
+#[derive(Debug)]
+pub(super) struct Pool {
+    limits: Limits,
+    files: AtomicU32,
+    /// The number of files for which the disk had room at the last attempt to grow.
+    capacity: AtomicU32,
+    growing: Mutex<()>,
+}
+
+impl Pool {
+    pub(super) fn new(limits: Limits) -> Self {
+        let capacity = limits.files_max.into();
+        Self { limits, files: 0.into(), capacity, growing: Mutex::default() }
+    }
+
+    pub(super) fn files(&self) -> u32 {
+        self.files.load(Ordering::Acquire)
+    }
+
+    pub(super) fn capacity_bytes(&self) -> u64 {
+        u64::from(self.capacity.load(Ordering::Relaxed)) * self.limits.file_bytes as u64
+    }
+
+    /// Adds files until there are `wanted`. Returns `false` if a limit prevents that. This blocks.
+    pub(super) fn grow_to<D: Disk>(&self, dir: &LogDir<D>, wanted: u32) -> io::Result<bool> {
+        while self.files() < wanted {
+            let _growing = lock(&self.growing);
+            if self.files() < wanted && unless_run_out(self.add_file(dir))? != Some(true) {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    fn add_file<D: Disk>(&self, dir: &LogDir<D>) -> io::Result<bool> {
+        let (disk, path, number) = (dir.disk(), dir.path().join(DIR_NAME), self.files());
+        let room = disk.free_bytes(dir.path())? / FREE_SPACE_FACTOR / self.limits.file_bytes as u64;
+        let capacity = room.clamp(number.into(), self.limits.files_max.into()) as u32;
+        self.capacity.store(capacity, Ordering::Relaxed);
+        // A single file could never be reused.
+        if capacity <= number.max(1) {
+            return Ok(false);
+        }
+        if number == 0 {
+            disk.create_dir(&path)?;
+            disk.sync_dir(dir.path())?;
+        }
+        let name = file_name(number);
+        replace(disk, &path, &name, &vec![0; self.limits.file_bytes])?;
+        // The large write has left large pages in the cache, which would make each small write expensive.
+        disk.open(&path.join(name), OpenMode::Read)?.forget_cached(0..u64::MAX)?;
+        self.files.store(number + 1, Ordering::Release);
+        Ok(true)
+    }
+}

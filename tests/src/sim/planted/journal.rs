@@ -1,0 +1,48 @@
+//! The planted faults of the write-ahead journal.
+
+use super::{By, Planted};
+
+pub(super) const FAULTS: &[Planted] = &[
+    Planted {
+        fault: "a write to the journal is acknowledged before its sync",
+        by: By::Journal,
+        file: "storage/src/journal/writer.rs",
+        place: "«self.file.sync().map_err(io::Error::other)?;»",
+        wrong: "",
+    },
+    Planted {
+        fault: "the journal reuses the space of logs that are not synced yet",
+        by: By::Journal,
+        file: "storage/src/journal/backlog.rs",
+        place: "self.tail = «self.logs.values().map(|log| log.since).min()»;",
+        wrong: "None",
+    },
+    Planted {
+        fault: "the journal replays a truncated batch",
+        by: By::Journal,
+        file: "storage/src/log/journaling.rs",
+        place: "«self.revoke_entries()?;»",
+        wrong: "",
+    },
+    Planted {
+        fault: "the journal replays an entry into a recreated topic",
+        by: By::Journal,
+        file: "storage/src/log/open.rs",
+        place: "self.opening, «self.fresh»)?;",
+        wrong: "self.fresh.map(|_| LogId(crc32fast::hash(self.dir.as_os_str().as_encoded_bytes()).into()))",
+    },
+    Planted {
+        fault: "a log revokes its entries in the journal before it has synced them",
+        by: By::Journal,
+        file: "storage/src/log/journaling.rs",
+        place: "if «self.offsets.flushed < self.offsets.durable» {",
+        wrong: "false",
+    },
+    Planted {
+        fault: "the journal replays an entry into a compacted segment",
+        by: By::Journal,
+        file: "storage/src/log/compact.rs",
+        place: "«self.revoke_entries()».and_then(",
+        wrong: "io::Result::Ok(())",
+    },
+];

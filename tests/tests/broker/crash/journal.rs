@@ -1,0 +1,116 @@
+//! The write-ahead journal, as an operator meets it: after a crash, after a clean shutdown, and in a downgrade.
+
+use std::fs;
+use std::process::Command;
+use std::time::Duration;
+
+use client::admin::NewTopic;
+use client::producer::Record;
+use protocol::ids::{PartitionIndex, TopicName};
+use sapwood_tests::peers::earlier_release;
+use sapwood_tests::process::{CmdOutput, Sapwood};
+use sapwood_tests::test_client::TestClient;
+use storage::journal::DIR_NAME;
+
+const PARTITIONS: i32 = 20;
+
+/// Returns a broker that was killed with one record in each partition.
+async fn killed() -> (Sapwood, TopicName) {
+    fill_and_kill(Sapwood::start().expect("a broker")).await
+}
+
+async fn fill_and_kill(mut broker: Sapwood) -> (Sapwood, TopicName) {
+    let client = TestClient::to(broker.address());
+    let topic = client.create(NewTopic::new("logs").partitions(PARTITIONS)).await.expect("a topic");
+    let record = |index| Record::new(topic.clone(), "x").partition(PartitionIndex(index));
+    client.write((0..PARTITIONS).map(record)).await.expect("the records are acknowledged");
+    broker.kill();
+    (broker, topic)
+}
+
+async fn assert_complete(broker: &Sapwood, topic: &TopicName) {
+    let read = TestClient::to(broker.address()).read_all(topic, PARTITIONS).await;
+    assert_eq!(read.expect("the topic is read").values().flatten().count(), PARTITIONS as usize);
+}
+
+#[tokio::test]
+async fn offline_commands_know_of_the_journal_until_a_clean_shutdown_removes_it() {
+    let (mut broker, topic) = killed().await;
+    let dir = broker.properties().log_dir();
+    let [data, config] =
+        [&dir, &broker.properties().write().expect("the file")].map(|it| it.display().to_string());
+    let run = |words: &[&str]| CmdOutput::by_sapwood(words).expect("it runs");
+    let release =
+        || run(&["server", "release", "--config", &config, "--kafka", "4.3", "--dry-run"]);
+    let is_warned = || run(&["log", "verify", &data]).err.contains("only in its journal");
+    let refusal = release();
+    assert!(refusal.code == Some(1) && refusal.err.contains("in its journal"), "{refusal:?}");
+    assert!(is_warned());
+
+    broker.restart().expect("the broker recovers");
+    assert_complete(&broker, &topic).await;
+    TestClient::to(broker.address()).write([Record::new(topic, "y")]).await.expect("it is written");
+    assert!(dir.join(DIR_NAME).exists() && !is_warned());
+    broker.stop().expect("a clean shutdown");
+    assert!(!dir.join(DIR_NAME).exists() && !is_warned());
+    assert_eq!(release().code, Some(0));
+}
+
+#[tokio::test]
+async fn a_single_broker_reports_a_missing_journal_and_serves_what_it_has() {
+    let (mut broker, topic) = killed().await;
+    fs::remove_dir_all(broker.properties().log_dir().join(DIR_NAME)).expect("the journal exists");
+    broker.restart().expect("the broker starts");
+    assert_complete(&broker, &topic).await;
+    assert!(broker.child().output().contains("the journal is damaged"));
+}
+
+#[tokio::test]
+async fn a_journal_that_has_lost_its_name_is_refused_with_a_remedy() {
+    let (mut broker, topic) = killed().await;
+    let file = broker.properties().log_dir().join("meta.properties");
+    let text = fs::read_to_string(&file).expect("the file");
+    fs::write(&file, text.replace("1+journal", "1")).expect("the file");
+    let refusal = format!("{:#}", broker.restart().expect_err("the broker refuses"));
+    assert!(
+        text.lines().filter(|it| it.contains("journal")).all(|it| refusal.contains(it)),
+        "{refusal}"
+    );
+    fs::write(&file, text).expect("the file");
+    broker.restart().expect("the broker starts");
+    assert_complete(&broker, &topic).await;
+}
+
+#[tokio::test]
+async fn partitions_that_are_moved_by_hand_after_a_crash_keep_their_records() {
+    let root = tempfile::tempdir().expect("a directory");
+    let [from, to] = ["a", "b"].map(|name| root.path().join(name));
+    let broker = Sapwood::start_with(|properties| {
+        properties.set("log.dirs", &format!("{},{}", from.display(), to.display()));
+    });
+    let (mut broker, topic) = fill_and_kill(broker.expect("a broker")).await;
+    for name in (0..PARTITIONS).map(|index| format!("logs-{index}")) {
+        // Only a checkpoint writes the epochs. Until then, a power cut may empty the segment.
+        if from.join(&name).exists() && !from.join(&name).join("leader-epoch-checkpoint").exists() {
+            fs::write(from.join(&name).join("00000000000000000000.log"), "").expect("the segment");
+            fs::rename(from.join(&name), to.join(&name)).expect("the directory");
+        }
+    }
+    broker.restart().expect("the broker starts");
+    assert_complete(&broker, &topic).await;
+}
+
+#[tokio::test]
+#[ignore = "slow: needs the earlier release"]
+async fn an_earlier_release_refuses_a_journal_but_runs_after_a_clean_shutdown() {
+    let earlier = earlier_release().expect("the earlier release");
+    let (mut broker, topic) = killed().await;
+    let mut old = Sapwood::launch(broker.properties(), Command::new(&earlier)).expect("it starts");
+    assert!(!old.wait(Duration::from_secs(60)).expect("it exits").success());
+    assert!(old.output().contains("1+journal"), "{}", old.output());
+    for release in [None, Some(&*earlier), None] {
+        broker.restart_as(release).expect("the broker starts");
+        assert_complete(&broker, &topic).await;
+        broker.stop().expect("a clean shutdown");
+    }
+}
