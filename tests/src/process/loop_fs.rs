@@ -53,6 +53,8 @@ impl LoopFs {
     /// Restores the power: mounts the image again, and ext4 replays its journal.
     pub fn power_on(&mut self) -> Result<()> {
         self.unmount()?;
+        // A mount namespace of another test may still hold the dead file system, which would then be mounted again. This detaches it.
+        fs::remove_dir(self.path()).and_then(|()| fs::create_dir(self.path()))?;
         self.mount_image()
     }
 
