@@ -21,7 +21,7 @@ pub(super) const FAULTS: &[Planted] = &[
         fault: "the journal replays a truncated batch",
         by: By::Journal,
         file: "storage/src/log/journaling.rs",
-        place: "«self.revoke_entries()?;»",
+        place: "«if_exists(self.disk().remove_file(&id.path(&self.dir)))?;»",
         wrong: "",
     },
     Planted {
