@@ -8,7 +8,7 @@ use client::admin::NewTopic;
 use client::producer::Record;
 use protocol::ids::{PartitionIndex, TopicName};
 use sapwood_tests::peers::earlier_release;
-use sapwood_tests::process::{CmdOutput, Sapwood};
+use sapwood_tests::process::{CmdOutput, Properties, Sapwood};
 use sapwood_tests::test_client::TestClient;
 use storage::journal::DIR_NAME;
 
@@ -104,7 +104,12 @@ async fn partitions_that_are_moved_by_hand_after_a_crash_keep_their_records() {
 #[ignore = "slow: needs the earlier release"]
 async fn an_earlier_release_refuses_a_journal_but_runs_after_a_clean_shutdown() {
     let earlier = earlier_release().expect("the earlier release");
-    let (mut broker, topic) = killed().await;
+    // A new cluster would begin with features that the earlier release lacks.
+    let dir = tempfile::tempdir().expect("a directory");
+    let mut broker = Sapwood::of_release(Properties::alone(dir.path()), &earlier).expect("it runs");
+    broker.stop().expect("a clean shutdown");
+    broker.restart_as(None).expect("the upgrade");
+    let (mut broker, topic) = fill_and_kill(broker).await;
     let mut old = Sapwood::launch(broker.properties(), Command::new(&earlier)).expect("it starts");
     assert!(!old.wait(Duration::from_secs(60)).expect("it exits").success());
     assert!(old.output().contains("1+journal"), "{}", old.output());
