@@ -36,6 +36,7 @@ impl<D: Disk> Log<D> {
         if self.active.finish()? {
             self.active.segment().save_indexes(true)?;
         }
+        self.active.segment().sync_time_index()?;
         if let Some(snapshot) = self.producers.snapshot() {
             let path = self.dir.join(file_name(snapshot.end));
             write_file(self.disk(), &path, &snapshot.bytes).map_err(io::Error::from)?;

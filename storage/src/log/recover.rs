@@ -330,7 +330,7 @@ fn update_files<D: Disk>(
 }
 
 /// Finds the start of the scan: the last index entry below the recovery point, if it points to the right batch, or else the start of the
-/// segment.
+/// segment. The time index must reach that entry, because the scan would otherwise miss the timestamps in between.
 fn begin<D: Disk>(
     segment: &std::sync::Arc<Segment<D>>,
     len: u64,
@@ -339,17 +339,21 @@ fn begin<D: Disk>(
     interval: u64,
 ) -> Result<(Indexer, u64, Rules), OpenError> {
     let mut indexer = Indexer::new(interval);
+    let path = segment.path(FileKind::TimeIndex);
+    let mut times: Vec<TimeEntry> =
+        read_entries(segment.disk(), &path, segment.base(), usize::MAX, |_| true)?;
+    let Some(reach) = times.last().map(|time| time.offset) else { return Ok((indexer, 0, from)) };
     let path = segment.path(FileKind::OffsetIndex);
-    let below = |entry: &OffsetEntry| entry.last_offset < point && entry.position < len;
+    let below = |entry: &OffsetEntry| {
+        entry.last_offset < point && entry.last_offset <= reach && entry.position < len
+    };
     let offsets = read_entries(segment.disk(), &path, segment.base(), usize::MAX, below)?;
     let Some(entry) = offsets.last().copied() else { return Ok((indexer, 0, from)) };
     let header = match Walk::new(segment, entry.position, len, Access::Blocking).next() {
         Ok(Some(batch)) if batch.header.last_offset() == entry.last_offset => batch.header,
         _ => return Ok((indexer, 0, from)),
     };
-    let path = segment.path(FileKind::TimeIndex);
-    let before = |time: &TimeEntry| time.offset <= entry.last_offset;
-    let times = read_entries(segment.disk(), &path, segment.base(), usize::MAX, before)?;
+    times.retain(|time| time.offset <= entry.last_offset);
     indexer.resume(offsets, times);
     Ok((indexer, entry.position, Rules { expected: header.base_offset, ..from }))
 }

@@ -118,7 +118,7 @@ impl<D: Disk> Segment<D> {
         offset_entries: usize,
         time_entries: usize,
     ) -> Arc<Self> {
-        let least = usize::from(len > UNINDEXED_MAX);
+        let least = usize::from(len > UNINDEXED_MAX || offset_entries > 0);
         Self::new(files, dir, base, offset_entries.max(least), time_entries.max(least))
     }
 
@@ -235,15 +235,26 @@ impl<D: Disk> Segment<D> {
         Ok(None)
     }
 
-    /// Writes the index entries that are only in memory. Unless `all` is set, does so only if they fill a page. This blocks.
+    /// Writes the entries of both indexes that are only in memory, since recovery can only skip the batches that both cover. Unless
+    /// `all` is set, does so only if they fill a page. This blocks.
     pub(crate) fn save_indexes(&self, all: bool) -> io::Result<()> {
         let surplus = lock(&self.surplus);
-        if matches!(*surplus, Surplus::Gone) {
+        let is_due = all || self.offsets().unsaved() >= ENTRIES_SAVED_TOGETHER;
+        if !is_due || matches!(*surplus, Surplus::Gone) {
             return Ok(());
         }
-        let least = if all { 1 } else { ENTRIES_SAVED_TOGETHER };
-        save(self.disk(), &self.path(FileKind::OffsetIndex), &self.offsets, least)?;
-        save(self.disk(), &self.path(FileKind::TimeIndex), &self.times, least)
+        save(self.disk(), &self.path(FileKind::OffsetIndex), &self.offsets)?;
+        save(self.disk(), &self.path(FileKind::TimeIndex), &self.times)
+    }
+
+    /// Syncs the time index if it has changed, because a start after a clean shutdown trusts it up to the last offset entry. This
+    /// blocks.
+    pub(crate) fn sync_time_index(&self) -> io::Result<()> {
+        if self.offsets().len() == 0 || !self.times().is_written() {
+            return Ok(());
+        }
+        let file = if_exists(self.disk().open(&self.path(FileKind::TimeIndex), OpenMode::Write))?;
+        file.map_or(Ok(()), |file| file.sync())
     }
 
     /// Reads the offset index from its file, for a segment with `size` bytes of data. If entries are missing, the index is rebuilt. This
@@ -339,19 +350,11 @@ impl<D: Disk> Segment<D> {
     }
 }
 
-fn save<D: Disk, E: Entry>(
-    disk: &D,
-    path: &Path,
-    index: &Mutex<Sparse<E>>,
-    least: usize,
-) -> io::Result<()> {
-    let (at, bytes) = {
-        let index = lock(index);
-        if index.unsaved() < least {
-            return Ok(());
-        }
-        index.pending()
-    };
+fn save<D: Disk, E: Entry>(disk: &D, path: &Path, index: &Mutex<Sparse<E>>) -> io::Result<()> {
+    let (at, bytes) = lock(index).pending();
+    if bytes.is_empty() {
+        return Ok(());
+    }
     write_entries(disk, path, at, &bytes)?;
     lock(index).saved(at, bytes.len());
     Ok(())

@@ -49,6 +49,8 @@ pub(crate) struct Sparse<E> {
     tail: Vec<E>,
     /// The file's first entries, loaded when a search first needs them.
     loaded: Option<Arc<Vec<E>>>,
+    /// True if this process has written to the file.
+    is_written: bool,
 }
 
 /// The number of saved entries that stay in memory for readers near the end.
@@ -57,7 +59,7 @@ const TAIL_KEPT: usize = 512;
 impl<E: Entry> Sparse<E> {
     /// Creates an index whose file has `saved` entries.
     pub(crate) fn new(base: Offset, saved: usize) -> Self {
-        Self { base, saved, tail_start: saved, tail: Vec::new(), loaded: None }
+        Self { base, saved, tail_start: saved, tail: Vec::new(), loaded: None, is_written: false }
     }
 
     /// Returns the number of entries.
@@ -73,6 +75,11 @@ impl<E: Entry> Sparse<E> {
     /// Returns the number of entries in the file.
     pub(crate) fn saved_len(&self) -> usize {
         self.saved
+    }
+
+    /// Returns whether this process has written to the file.
+    pub(crate) fn is_written(&self) -> bool {
+        self.is_written
     }
 
     /// Returns the entries that the file lacks.
@@ -121,7 +128,7 @@ impl<E: Entry> Sparse<E> {
 
     /// Replaces all entries. None of the file's entries are trusted any more.
     pub(crate) fn replace(&mut self, entries: Vec<E>) {
-        *self = Self { base: self.base, saved: 0, tail_start: 0, tail: entries, loaded: None };
+        *self = Self { tail: entries, ..Self::new(self.base, 0) };
     }
 
     /// Releases the memory of all entries that are also in the file.
@@ -142,6 +149,7 @@ impl<E: Entry> Sparse<E> {
 
     /// Notes that this number of bytes from [`Sparse::pending`] is in the file.
     pub(crate) fn saved(&mut self, at: u64, bytes: usize) {
+        self.is_written = true;
         if at == (self.saved * E::LEN) as u64 {
             self.saved = (self.saved + bytes / E::LEN).min(self.len());
             self.forget_saved(TAIL_KEPT);

@@ -67,6 +67,33 @@ fn a_time_index_that_lost_its_end_does_not_make_a_segment_older() {
     assert_eq!(retained(&mut log, largest + 5001), 1);
 }
 
+/// A start used to skip the batches that only the offset index covered. Retention then took the segment for older than it was.
+#[test]
+fn the_youngest_record_is_found_after_any_stop() {
+    let config = LogConfig { index_interval_bytes: 50, retention_ms: 5000, ..LogConfig::default() };
+    for seed in 0..100 {
+        let (is_clean, loses_power) = (seed % 2 == 0, seed > 1);
+        let disk = mem_disk();
+        let mut log = open(&disk, config);
+        for time in (0..100).chain([9000]).chain(100..700) {
+            append(&mut log, batch(&[time], 10)).expect("appended");
+        }
+        flush(&mut log);
+        let end = if is_clean { log.close().expect("closed") } else { log.end_offset() };
+        if loses_power {
+            // The kernel writes the two indexes in any order.
+            let index = disk.open(&path("00000000000000000000.index"), OpenMode::Write);
+            index.expect("it was written").sync().expect("synced");
+            disk.crash(seed);
+        }
+        let mut log = open_with(&disk, Path::new(DIR), config, opening(is_clean, end)).0;
+        let found = log.offset_for_timestamp(TimestampMs(9000)).run().expect("searched");
+        assert_eq!(found.map(|found| found.offset), Some(Offset(100)), "seed {seed}");
+        let retained = log.retention(TimestampMs(10_000), end).expect("looked");
+        assert_eq!(retained.segments, 0, "seed {seed}");
+    }
+}
+
 #[test]
 fn a_segment_whose_age_cannot_be_read_is_as_old_as_its_file() {
     let (disk, log) = timed();
