@@ -8,6 +8,7 @@ A case is a number of partitions and any of these words, joined by "+", such as 
     zstd         compressed batches
     group        a consumer group reads along, and commits every second
     restart      also measures the start after kill -9
+    stalled      Sapwood's checkpoints never run, so that its journal fills up (requires strace)
     bulk         librdkafka at full speed instead of 5,000 keyed JSON logs of 1,000 bytes a second
 
 Cgroup v1 does not limit the kernel's own writeback, which favors a broker that does not sync. The device's counters include it.
@@ -32,9 +33,9 @@ RATE, SIZE, TOPIC = 5000, 1000, "logs"
 WARM_UP_SECONDS, SECONDS = 30, 60
 # The load ends if it is this late. `timeout` then exits with this status.
 BEHIND_SECONDS_MAX, TIMED_OUT = 30, 124
-WORDS = {"xfs", "three", "librdkafka", "zstd", "group", "restart", "bulk"}
+WORDS = {"xfs", "three", "librdkafka", "zstd", "group", "restart", "stalled", "bulk"}
 CASES = [
-    *("1", "16", "100", "1000+restart", "4+bulk", "4+bulk+xfs"),
+    *("1", "16", "100", "1000+restart", "1000+stalled+restart", "4+bulk", "4+bulk+xfs"),
     *(f"1000+{words}" for words in ("xfs", "librdkafka", "zstd+group")),
     *(f"{partitions}+three" for partitions in (1, 16, 100, 1000)),
     "10000",
@@ -100,11 +101,25 @@ def measure(name, directory, case, scale):
         level_ground()
         if "group" in words:
             cleanup.enter_context(consuming(system))
-        figures = bulk(system, disks, scale) if "bulk" in words else steady(system, disks, directory, words, scale)
+        with stalled_checkpoints(nodes if "stalled" in words else []):
+            figures = bulk(system, disks, scale) if "bulk" in words else steady(system, disks, directory, words, scale)
         if "restart" in words:
             system.kill()
             figures["start after kill -9, s"] = system.begin(lambda: (disks[0].limit(system), lifetime.wait_for(system, partitions)))
     return {f"{case}: {figure}": value for figure, value in figures.items()}
+
+
+@contextlib.contextmanager
+def stalled_checkpoints(nodes):
+    """Holds each checkpointer thread at its next system call. At the end, kills the brokers before they can catch up."""
+    with contextlib.ExitStack() as cleanup:
+        for node in nodes:
+            for thread in pathlib.Path(f"/proc/{node.process.pid}/task").iterdir():
+                if (thread / "comm").read_text().startswith("checkpointer"):
+                    words = ["strace", "-qq", "-o", os.devnull, "-e", "inject=all:delay_enter=1000s", "-p", thread.name]
+                    cleanup.callback(cleanup.enter_context(subprocess.Popen(words, stderr=subprocess.DEVNULL)).kill)
+            cleanup.callback(node.process.kill)
+        yield
 
 
 def counters(system, disks):
