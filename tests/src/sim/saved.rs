@@ -111,6 +111,8 @@ impl Segment {
         known: &mut Batches,
     ) -> Self {
         let mut bytes = saved.to_bytes();
+        // A batch that ends in zeros is complete even if its last page was only allocated.
+        bytes.resize(bytes.len() + 4096, 0);
         let mut first_restored = usize::MAX;
         for (extent, copy) in entries {
             let range = extent.position as usize..extent.position as usize + copy.len();
