@@ -218,7 +218,12 @@ impl<D: Disk> Log<D> {
 
     fn start_over(&mut self, offset: Offset) -> Result<(), TruncateError> {
         self.begin_truncation()?;
-        // Remove the newest first, so that a crash leaves a log without a hole.
+        // A crash must leave a log without a hole, and with an end that the checkpoints do not exceed. Segments below the offset
+        // therefore go oldest first, and the others newest first.
+        let obsolete = self.segments().skip(1).take_while(|it| it.base_offset <= offset).count();
+        for Sealed { segment, .. } in self.sealed.drain(..obsolete) {
+            segment.remove()?;
+        }
         while !self.sealed.is_empty() {
             self.drop_newest()?;
         }

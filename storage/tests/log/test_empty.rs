@@ -78,7 +78,9 @@ fn a_log_that_starts_over_opens_after_a_power_cut() {
             drop(log);
             disk.crash(seed);
             let opening = opening(false, Offset(7));
-            let (log, _) = open_with(&disk, Path::new(DIR), config, opening);
+            let (log, recovery) = open_with(&disk, Path::new(DIR), config, opening);
+            // Only a start below the recovery point lowers it.
+            assert!(start < 7 || recovery.lost.is_none(), "cut {cut}, seed {seed}: {recovery:?}");
             if has_started {
                 assert_eq!((log.start_offset(), log.end_offset()), (Offset(start), Offset(start)));
                 break;
