@@ -102,6 +102,7 @@ fn remove(broker: &Broker, log_dir: usize, id: &TopicPartition, how: Retire) -> 
         renamed => Some(renamed?),
     };
     logs.forget_unopened(id);
+    broker.partitions.retired.lock().remove(id);
     // As long as the checkpoints list this partition, a new one with the same name would count as lost after a crash.
     logs.want_checkpoints(log_dir);
     match folder {

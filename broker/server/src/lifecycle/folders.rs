@@ -111,6 +111,7 @@ impl Reconciler {
             hosted.retire();
             self.broker.replication.following.forget(&hosted);
             self.folders.retired.push(Arc::clone(&hosted));
+            self.broker.partitions.retired.lock().insert(id.clone(), Arc::clone(&hosted));
             self.queue(id, hosted.log_dir(), DiskTask::Remove(Some(hosted), how));
         } else if let Some(log_dir) = self.broker.partitions.logs.dir_of_unopened(id) {
             self.queue(id, log_dir, DiskTask::Remove(None, how));

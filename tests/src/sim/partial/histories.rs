@@ -7,6 +7,7 @@ use client::admin::{Election, NewTopic};
 use client::producer::{Acks, ProducerOptions, Record};
 use protocol::ids::{NodeId, Offset, PartitionIndex, TopicName, TopicPartition};
 use rand::RngExt;
+use storage::disk::Work;
 use tokio::time::sleep;
 
 use super::damage::damage_oldest_segment;
@@ -18,13 +19,14 @@ use crate::sim::shape::Role::{Broker, Controller};
 use crate::sim::topics::topic;
 use crate::sim::world::PORT;
 
-const NAMES: [&str; 6] = [
+const NAMES: [&str; 7] = [
     "an empty log beyond the leader's",
     "a lost page cache",
     "a missed tombstone",
     "a log start inside a batch",
     "a restart below the minimum ISR",
     "a coordinator with a damaged log",
+    "a shutdown before a removal",
 ];
 pub(super) const CASES: usize = NAMES.len();
 
@@ -43,7 +45,8 @@ pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
         2 => missed_tombstone(stage, lenient).await,
         3 => start_inside_batch(stage, lenient).await,
         4 => restart_below_minimum(stage, logs).await,
-        _ => damaged_coordinator(stage, logs).await,
+        5 => damaged_coordinator(stage, logs).await,
+        _ => shutdown_before_removal(stage, lenient).await,
     }
 }
 
@@ -154,6 +157,25 @@ async fn damaged_coordinator(stage: &mut Stage, first: NewTopic) -> Result<()> {
     stage.start_stopped().await?;
     ensure!(stage.committed().await? == committed, "a committed offset has changed");
     Ok(())
+}
+
+async fn shutdown_before_removal(stage: &mut Stage, new: NewTopic) -> Result<()> {
+    let other = NewTopic { assignment: vec![BOTH.to_vec(); 30], ..NewTopic::new("other") };
+    stage.admin().create_topics(&[other], false).await?;
+    let of = stage.create(new.config("write.caching", "true"), BOTH).await?;
+    stage.write(&of, (20, 1_000), PATIENCE).await?;
+    // The removal of the other topic takes seconds, and delays that of the replica.
+    stage.world.disk(SECOND).set_latency(Work::Sync, Duration::from_millis(100));
+    stage.admin().delete_topics(&[topic("other")]).await?;
+    sleep(Duration::from_millis(300)).await;
+    stage.admin().reassign(&[(of.clone(), vec![FIRST])]).await?;
+    sleep(Duration::from_millis(500)).await;
+    stage.world.disk(SECOND).set_latency(Work::Sync, Duration::ZERO);
+    stage.node(SECOND).stop().await;
+    let synced = SavedLogs::default().read(&stage.world, SECOND, &of).0.end();
+    ensure!(synced == Some(Offset(20)), "a clean shutdown has synced the log up to {synced:?}");
+    stage.admin().reassign(&[(of.clone(), BOTH.to_vec())]).await?;
+    return_and_lead(stage, &of).await
 }
 
 /// Starts the stopped broker, and checks that the first one has all records when it leads.

@@ -24,6 +24,10 @@ impl Broker {
                 Err(_) => all_closed = false,
             }
         }
+        // The next start keeps such a replica if it has been assigned to this broker again.
+        for hosted in std::mem::take(&mut *self.partitions.retired.lock()).values() {
+            all_closed &= hosted.doubt().is_none() && hosted.close_retired();
+        }
         all_closed &= self.write_checkpoints();
         self.partitions.logs.outdate_copies();
         all_closed

@@ -196,6 +196,12 @@ impl HostedPartition {
         self.release_waiters(Patience::Endless);
     }
 
+    /// Closes the log of a retired partition, whose directory outlasts the process. Returns whether it was closed cleanly.
+    pub(crate) fn close_retired(&self) -> bool {
+        let partition = self.monitor.lock(self.log_dir(), &self.partition, Patience::Endless);
+        partition.filter(|_| !self.is_poisoned()).is_some_and(|mut it| it.close().is_ok())
+    }
+
     fn release_waiters(&self, patience: Patience) {
         let partition = self.monitor.lock(self.log_dir(), &self.partition, patience);
         if let Some(mut partition) = partition.filter(|_| !self.is_poisoned()) {

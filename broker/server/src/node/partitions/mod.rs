@@ -65,6 +65,8 @@ pub struct Partitions {
     /// cannot run at the same time.
     pub(crate) may_change: RwLock<bool>,
     pub(crate) pending_folders: Mutex<BTreeMap<TopicPartition, PendingFolder>>,
+    /// The partitions that have left the registry, but whose directories have not been renamed yet.
+    pub(crate) retired: Mutex<BTreeMap<TopicPartition, Arc<HostedPartition>>>,
     /// Notified when the controller should hear of a replica's condition before the next regular report.
     pub(crate) conditions_changed: Notify,
     pub(crate) doubt_began: Notify,
@@ -114,6 +116,7 @@ impl Partitions {
             registry_changed: watch::Sender::new(0),
             may_change: RwLock::new(true),
             pending_folders: Mutex::default(),
+            retired: Mutex::default(),
             conditions_changed: Notify::new(),
             doubt_began: Notify::new(),
             doubt_ended: Notify::new(),
