@@ -9,6 +9,7 @@ import shutil
 import socket
 import subprocess
 import sys
+import tempfile
 import time
 
 from . import wire
@@ -20,6 +21,7 @@ TICKS = os.sysconf("SC_CLK_TCK")
 GB = 1e9
 # The memory that `level_ground` touches: more than any of W1 to W6 writes between two calls.
 TOUCHED = 3 << 30
+CALM_SECONDS, STALL_SECONDS = 8, 0.02
 
 
 def run(*command, **options):
@@ -82,6 +84,23 @@ def level_ground():
     os.sync()
     flags = mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS | mmap.MAP_POPULATE
     mmap.mmap(-1, TOUCHED, flags=flags).close()
+
+
+def await_calm_disk():
+    """Waits until no sync has been slow for a while. Use this instead of `level_ground` before measuring the latency of syncs.
+
+    The host of a virtual machine takes freed memory back, and may stall the disk meanwhile. For 20 seconds after `level_ground`, a bare
+    loop of writes and syncs had stalls of up to 235 ms, and none before it.
+    """
+    os.sync()
+    with tempfile.TemporaryFile(dir=TARGET) as file:
+        began = stalled = time.monotonic()
+        while (now := time.monotonic()) < min(stalled + CALM_SECONDS, began + 10 * CALM_SECONDS):
+            os.pwrite(file.fileno(), bytes(4096), 0)
+            os.fdatasync(file.fileno())
+            if time.monotonic() > now + STALL_SECONDS:
+                stalled = time.monotonic()
+            time.sleep(0.005)
 
 
 def free_port():

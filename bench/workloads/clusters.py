@@ -7,7 +7,7 @@ import statistics
 import sys
 import time
 
-from .brokers import BROKERS, GB, TARGET, Kafka, built, free_port, kafka_jars, run
+from .brokers import BROKERS, GB, TARGET, Kafka, await_calm_disk, built, free_port, kafka_jars, run
 from .throughput import Load
 
 NODES = 3
@@ -130,7 +130,7 @@ def c1(cluster, program, scale):
         figures[f"C1 {label} MB/s"] = count * 1000 / 1e6 / seconds
         figures[f"C1 {label} CPU-s/GB, all brokers"] = cpu / (count * 1000 / GB)
         cluster.delete(topic)
-        took = steady_latencies(cluster, load.topic(config), load.counted(4_000))
+        took = steady_latencies(cluster, load.topic(config, await_calm_disk), load.counted(4_000))
         figures[f"C2 {label} p50 ms"] = took[len(took) // 2] * 1000
         figures[f"C2 {label} p99 ms"] = took[len(took) * 99 // 100] * 1000
     figures["C1 memory MB, all brokers"] = cluster.resident() / 1e6

@@ -29,6 +29,7 @@ from .brokers import BROKERS, ROOT, kafka_jars, level_ground, load_generator, ru
 
 IOPS, BANDWIDTH = 3000, 125 << 20
 RATE, SIZE, TOPIC = 5000, 1000, "logs"
+PARTITIONS_PER_REQUEST = 5000
 # The measurement covers three of Sapwood's checkpoint cycles, and two rounds of the kernel's writeback.
 WARM_UP_SECONDS, SECONDS = 30, 60
 # The load ends if it is this late. `timeout` then exits with this status.
@@ -92,7 +93,7 @@ def measure(name, directory, case, scale):
         nodes = system.nodes if is_cluster else [system]
         cleanup.callback(lambda: [node.kill() for node in nodes if node.process])
         system.start()
-        system.create(TOPIC, {}, partitions)
+        create_topic(system, partitions)
         for node, disk, path in zip(nodes, disks, paths):
             while len(list(path.glob(f"data/{TOPIC}-*/partition.metadata"))) < partitions:
                 node.check_alive()
@@ -107,6 +108,15 @@ def measure(name, directory, case, scale):
             system.kill()
             figures["start after kill -9, s"] = system.begin(lambda: (disks[0].limit(system), lifetime.wait_for(system, partitions)))
     return {f"{case}: {figure}": value for figure, value in figures.items()}
+
+
+def create_topic(system, partitions):
+    """Creates a large topic in two steps, because Kafka refuses a request that needs more than 10,000 metadata records."""
+    system.create(TOPIC, {}, min(partitions, PARTITIONS_PER_REQUEST))
+    if partitions > PARTITIONS_PER_REQUEST:
+        admin = clusters.client().admin
+        client = admin.AdminClient({"bootstrap.servers": f"127.0.0.1:{system.port}"})
+        client.create_partitions([admin.NewPartitions(TOPIC, partitions)])[TOPIC].result()
 
 
 @contextlib.contextmanager

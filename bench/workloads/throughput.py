@@ -5,7 +5,7 @@ import re
 import tempfile
 import time
 
-from .brokers import GB, level_ground, run
+from .brokers import GB, await_calm_disk, level_ground, run
 
 
 class Load:
@@ -15,8 +15,8 @@ class Load:
         self.program, self.broker, self.scale = program, broker, scale
         self.topics = 0
 
-    def topic(self, settings):
-        level_ground()
+    def topic(self, settings, prepare=level_ground):
+        prepare()
         self.topics += 1
         name = f"bench-{os.getpid()}-{self.topics}"
         self.broker.create(name, settings)
@@ -93,7 +93,7 @@ class Load:
         ):
             if label == "synced" and config == self.broker.nosync:
                 continue
-            topic = self.topic(config)
+            topic = self.topic(config, os.sync if figures else await_calm_disk)
             with tempfile.NamedTemporaryFile("r", suffix=".latencies") as file:
                 command = ["-P", "-t", topic, "-p", 0, "-s", 1000, "-c", count, "-a", -1, "-r", rate, "-l", "-A", file.name]
                 cpu, _, _ = self.perform(*command, "-X", "linger.ms=0")
