@@ -142,7 +142,8 @@ mod tests {
     use super::*;
     use crate::net::connection::tests::{LENIENT, serve_with};
 
-    #[tokio::test(start_paused = true)]
+    /// The clock must run: a paused one would skip to each timeout while the controller's thread works.
+    #[tokio::test]
     async fn raft_messages_use_kafkas_frames_and_other_requests_need_a_cluster() {
         let dir = tempfile::tempdir().expect("a directory");
         let options = RaftOptions::alone(dir.path(), DirectoryId::from_random(1 << 8), NodeId(1));
