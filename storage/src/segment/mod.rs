@@ -16,9 +16,9 @@
 //!
 //! # Indexes
 //!
-//! Correctness does not depend on the offset and time indexes. Their files are created when the first entries are saved, written without a
-//! sync, checked when they are read, and rebuilt from the batches if they are missing or wrong. The index of
-//! [aborted transactions](txn_index) is trusted, and therefore synced.
+//! Correctness does not depend on the offset and time indexes. Their files are created when the first entries are saved, checked when
+//! they are read, and rebuilt from the batches if they are missing or wrong. Only a clean shutdown syncs one of them, the newest time index.
+//! The index of [aborted transactions](txn_index) is trusted, and therefore synced.
 
 mod aborted;
 mod batches;
