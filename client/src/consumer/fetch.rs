@@ -241,6 +241,11 @@ impl Fetcher {
             if error.code() != Some(ErrorCode::OffsetOutOfRange) {
                 return Err(error);
             }
+            if positions.get_mut(partition).is_some_and(|slot| slot.doubts(leader, Instant::now()))
+            {
+                let doing = format!("fetch from {partition}");
+                return Err(Error::refused(doing, ErrorCode::UnknownLeaderEpoch, None));
+            }
             let Some(reset) = self.options.reset else { return Err(error) };
             tracing::info!(%partition, %offset, "the offset is out of range and is reset");
             positions.place(partition, Position::Resetting(reset));

@@ -36,6 +36,8 @@ pub(super) struct Slot {
     pub(super) end: Option<Offset>,
     /// The epoch of the latest leader whose log is known to contain the records before the position.
     pub(super) validated: LeaderEpoch,
+    /// The time at which an outdated leader first reported the position as out of range.
+    pub(super) doubted_since: Option<Instant>,
 }
 
 /// All assigned partitions.
@@ -53,6 +55,7 @@ impl Positions {
             not_before: None,
             end: None,
             validated: LeaderEpoch::NONE,
+            doubted_since: None,
         };
         self.slots.entry(partition).or_insert(slot);
     }
@@ -93,6 +96,7 @@ impl Positions {
             slot.position = position;
             slot.not_before = None;
             slot.validated = LeaderEpoch::NONE;
+            slot.doubted_since = None;
         }
     }
 
@@ -102,6 +106,7 @@ impl Positions {
         let has_moved = self.offset(partition).is_some_and(|from| from < to);
         if let Some(slot) = self.slots.get_mut(partition).filter(|_| has_moved) {
             slot.position = Position::At { offset: to, epoch };
+            slot.doubted_since = None;
         }
     }
 

@@ -6,15 +6,20 @@
 //! last record that it read. If that offset is before its position, the consumer moves back to it.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, TopicPartition};
+use tokio::time::Instant;
 
 use super::Consumer;
 use super::positions::{Position, Positions, Slot};
 use crate::cluster::ClusterView;
 use crate::error::Error;
 use crate::offsets::{self, EpochEnd, OffsetAt, ReadEpoch};
+
+/// The time for which a consumer waits for a leader with the epoch of its last record.
+const DOUBT_MAX: Duration = Duration::from_secs(60);
 
 impl Slot {
     /// Returns the epoch to validate against a leader before fetching from it, or `None` if its log is known to contain
@@ -23,6 +28,14 @@ impl Slot {
         let Position::At { epoch: read, .. } = self.position else { return None };
         let is_due = read != LeaderEpoch::NONE && leader > read.max(self.validated);
         is_due.then_some(ReadEpoch { read, leader })
+    }
+
+    /// Returns whether to ignore a leader that reports the position as out of range. A leader whose epoch is below that of the last
+    /// record has been replaced without noticing it, unless the topic was recreated.
+    pub(super) fn doubts(&mut self, leader: LeaderEpoch, now: Instant) -> bool {
+        let Position::At { epoch: read, .. } = self.position else { return false };
+        let is_outdated = leader != LeaderEpoch::NONE && leader < read;
+        is_outdated && now < *self.doubted_since.get_or_insert(now) + DOUBT_MAX
     }
 }
 
@@ -131,6 +144,16 @@ mod tests {
         );
         positions.place(&of, Position::At { offset: Offset(7), epoch: LeaderEpoch::NONE });
         assert!(!needs_validation(&positions, &of, 6), "no record was read before this position");
+    }
+
+    /// Regression: a former leader with a hung disk reset a committed offset, and a transactional copier copied its records again.
+    #[test]
+    fn an_outdated_leader_resets_the_position_only_if_no_other_appears() {
+        let ((of, mut positions), now) = (reader(), Instant::now());
+        let slot = positions.get_mut(&of).expect("it is assigned");
+        assert!(!slot.doubts(LeaderEpoch(3), now) && !slot.doubts(LeaderEpoch::NONE, now));
+        assert!(slot.doubts(LeaderEpoch(2), now));
+        assert!(!slot.doubts(LeaderEpoch(2), now + DOUBT_MAX));
     }
 
     #[test]
