@@ -124,7 +124,7 @@ layouts! {
         subscribed_topic_regex: Option<StrBytes>,
         rebalance_timeout_ms: i32,
         server_assignor: Option<StrBytes>,
-        0 => classic_member_metadata: Option<ClassicMemberMetadata>,
+        0 => classic_member_metadata: Option<ClassicMemberMetadata> = Some(ClassicMemberMetadata::default()),
     }
     /// The additional fields of a member that uses the classic protocol.
     ClassicMemberMetadata { session_timeout_ms: i32, supported_protocols: Vec<ClassicProtocol>, }

@@ -1,7 +1,6 @@
 //! Kafka's primitive field types, for all formats that `kafka-protocol` does not have or cannot decode safely.
 //!
-//! [`Reader`] checks every length before it is used. *Flexible* versions (KIP-482) have compact lengths, and tagged fields at the end of
-//! each struct.
+//! [`Reader`] checks every length before it is used. *Flexible* versions (KIP-482) have compact lengths, and end each struct with tags.
 
 use std::collections::BTreeMap;
 
@@ -22,9 +21,14 @@ pub trait Field: Sized {
     /// Encodes the value.
     fn write(&self, out: &mut Writer);
 
-    /// Decodes a value that may be null. A nullable struct starts with a marker byte, which is negative for null.
+    /// Encodes the value as the content of a tagged field.
+    fn write_tagged(&self, out: &mut Writer) {
+        self.write(out);
+    }
+
+    /// Decodes a value that may be null. A nullable struct starts with a marker byte. For null, that is -1, or 0 in a tagged field.
     fn read_nullable(input: &mut Reader) -> Result<Option<Self>, FieldError> {
-        (input.read::<i8>()? >= 0).then(|| input.read()).transpose()
+        (input.read::<i8>()? > 0).then(|| input.read()).transpose()
     }
 
     /// Encodes a value that may be null.
@@ -326,6 +330,10 @@ impl<T: Field> Field for Option<T> {
 
     fn write(&self, out: &mut Writer) {
         T::write_nullable(self.as_ref(), out);
+    }
+
+    fn write_tagged(&self, out: &mut Writer) {
+        if self.is_some() { self.write(out) } else { out.varint(0) }
     }
 }
 

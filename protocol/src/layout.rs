@@ -52,7 +52,7 @@ macro_rules! layouts {
                     $(match Place::of(last!(None $(, Some($tag))?), &last!(.. $(, $versions)?), version) {
                         Place::Inline => out.write(&self.$field),
                         Place::Tagged(tag) if self.$field != default.$field => {
-                            tags.insert(tag, Writer::encode(version, true, |out| out.write(&self.$field)));
+                            tags.insert(tag, Writer::encode(version, true, |out| self.$field.write_tagged(out)));
                         }
                         _ => {}
                     })*

@@ -35,6 +35,8 @@ pub(crate) struct StaleDiskCheck {
     node: NodeId,
     /// The id and path of the log's directory.
     directory: (DirectoryId, PathBuf),
+    /// True if `sapwood server adopt` has prepared the disk.
+    is_adopted: bool,
     writer: Writer,
     /// The first entry that has not been applied, either from a snapshot or from the log.
     next: Arc<AtomicU64>,
@@ -57,6 +59,7 @@ impl StaleDiskCheck {
         Self {
             node: options.node_id,
             directory: (options.directory_id, options.log_dir.clone()),
+            is_adopted: options.adopted.is_some(),
             writer,
             next,
             controllers,
@@ -122,6 +125,13 @@ impl StaleDiskCheck {
             return Err(format!(
                 "node {by} has recovered the quorum without this disk, so their metadata and partitions may differ. Keep the disk if you \
                  need its records, and start this node with an empty one: it copies everything from the others"
+            ));
+        }
+        if self.is_adopted && on_disk.is_none() {
+            return Err(format!(
+                "this node was released and adopted again, but node {by} still belongs to the cluster from before the release. The \
+                 partitions are unchanged; keep this disk. Stop all nodes, and run `sapwood server release` and `sapwood server adopt` on \
+                 the others too. See \"Troubleshooting\" in docs/adoption.md"
             ));
         }
         let (here, there) = (described(on_disk), described(confirmed));

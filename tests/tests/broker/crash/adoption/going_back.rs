@@ -1,9 +1,11 @@
 //! `sapwood server release` on a node that was just adopted, and after an interruption. [`super::live`] has the round trips.
 
 use super::live::{go_back, run_round};
-use super::{LIMIT, adopt, contents, node_with, server};
+use super::{LIMIT, adopt, contents, node_with, server, start_all, three_nodes};
 use sapwood_tests::peers::KafkaRelease;
-use sapwood_tests::process::{Properties, Sapwood};
+use sapwood_tests::peers::apache::ApacheKafka;
+use sapwood_tests::process::{Properties, Sapwood, sapwood_command};
+use sapwood_tests::raw_client::{RawClient, member};
 use std::{fs, slice};
 use tempfile::TempDir;
 
@@ -23,6 +25,48 @@ fn releasing_a_node_that_has_not_run_since_its_adoption_restores_every_file() {
     adopt(&node, &[]);
     assert!(release(&node, "4.4").contains("Kafka's own metadata log applies"));
     assert_eq!(contents(&node.log_dir()), before);
+}
+
+#[test]
+#[ignore = "slow: starts three nodes twice"]
+fn a_node_that_was_released_alone_is_not_told_to_empty_its_disk() {
+    let dir = TempDir::new().expect("a directory");
+    let nodes = three_nodes(&dir);
+    nodes.iter().for_each(|node| adopt(node, &[]));
+    let mut brokers = start_all(&nodes);
+    brokers.iter_mut().for_each(|broker| _ = broker.stop().expect("a clean shutdown"));
+    release(&nodes[0], "4.4");
+    adopt(&nodes[0], &["--yes"]);
+    let _others = [1, 2].map(|at| {
+        Sapwood::launch(&nodes[at], sapwood_command().expect("the binary")).expect("a node")
+    });
+    let mut alone =
+        Sapwood::launch(&nodes[0], sapwood_command().expect("the binary")).expect("a node");
+    alone.wait(LIMIT).expect("the node exits");
+    let output = alone.output();
+    assert!(output.contains("keep this disk") && !output.contains("empty disk"), "{output}");
+}
+
+#[test]
+#[ignore = "slow: starts Apache Kafka"]
+fn a_member_of_the_consumer_protocol_survives_the_adoption() {
+    let mut kafka = ApacheKafka::start_with(|properties| {
+        properties.set("offsets.topic.num.partitions", "1");
+    });
+    let kafka = kafka.as_mut().expect("Apache Kafka");
+    let address = kafka.properties().address();
+    assert_eq!(
+        RawClient::connect(address)
+            .join(&member("readers").with_rack_id(Some("a-rack".into())))
+            .error_code,
+        0
+    );
+    kafka.stop().expect("a clean shutdown");
+    adopt(kafka.properties(), &[]);
+    let mut broker = Sapwood::start_from(kafka.properties().clone()).expect("a broker");
+    let group = super::json(&address.to_string(), "group describe readers");
+    assert_eq!(group[0]["member_count"], 1, "{group:#}");
+    assert!(!broker.child().output().contains("skip"), "{}", broker.child().output());
 }
 
 /// The application has a group with the consumer protocol, so `__consumer_offsets` has records that this release does not know.
