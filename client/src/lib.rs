@@ -59,6 +59,7 @@ pub mod retry;
 pub mod sasl;
 pub mod settings;
 pub mod tls;
+pub mod untrusted;
 pub mod url;
 pub mod warnings;
 mod wire;

@@ -27,13 +27,18 @@ pub struct Listener {
 }
 
 impl Listener {
+    /// Returns whether clients need a password, a token or a certificate.
+    pub fn authenticates(&self) -> bool {
+        let client_auth = self.tls.as_ref().map(|tls| tls.ssl_client_auth);
+        self.logins.is_some() || client_auth == Some(ClientAuth::Required)
+    }
+
     /// Describes the listener for the rules of [`client::warnings`].
     pub fn facts(&self, has_authorizer: bool) -> warnings::Listener {
-        let client_auth = self.tls.as_ref().map(|tls| tls.ssl_client_auth);
         warnings::Listener {
             name: self.name.to_string(),
             bind_host: self.bind.host.clone(),
-            authenticates: self.logins.is_some() || client_auth == Some(ClientAuth::Required),
+            authenticates: self.authenticates(),
             has_authorizer,
         }
     }

@@ -21,6 +21,7 @@ use super::rows::{Oauth, SECTIONS, Sasl, Tls};
 use super::settings::Settings;
 use super::sources::{Sources, read_file};
 use super::suggest;
+use crate::Secret;
 
 /// The effective value of a key, and its source.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -109,6 +110,7 @@ pub fn load(sources: &Sources) -> Loaded {
     let layers = Layers::new(settings, sources.data_directory.clone());
     let (config, more) = BrokerConfig::read(&layers);
     problems.extend(more);
+    problems.extend(weak_secrets(&config));
     problems.extend(provided::unresolved(&layers, &config.node.config_providers));
     problems.sort_by_key(|problem| std::cmp::Reverse(problem.severity));
     let report = Report { entries: entries(&layers), problems };
@@ -343,4 +345,22 @@ fn entries(layers: &Layers) -> Vec<Entry> {
         _ => None,
     });
     general.chain(of_listeners).map(entry).collect()
+}
+
+/// Warns of keys that can be guessed. They are no errors, because existing links and delegation tokens depend on them.
+fn weak_secrets(config: &BrokerConfig) -> impl Iterator<Item = Problem> {
+    let secrets = [
+        ("password.encoder.secret", &config.links.password_encoder_secret),
+        ("delegation.token.secret.key", &config.delegation.delegation_token_secret_key),
+    ];
+    let weak =
+        secrets.into_iter().filter(|(_, secret)| secret.as_ref().is_some_and(Secret::is_weak));
+    weak.map(|(key, _)| {
+        let remedy = format!(
+            "Use at least {} random characters, the same on all brokers",
+            Secret::CHARACTERS_MIN
+        );
+        Problem::error(key, "it is short enough to be guessed", remedy)
+            .with_severity(Severity::Warning)
+    })
 }

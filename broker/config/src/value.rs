@@ -234,6 +234,14 @@ impl<T: Value> Value for Option<T> {
 pub struct Secret(String);
 
 impl Secret {
+    /// The length of the shortest key that cannot be guessed.
+    pub const CHARACTERS_MIN: usize = 16;
+
+    /// Returns whether the secret is too short for a key.
+    pub fn is_weak(&self) -> bool {
+        (1..Self::CHARACTERS_MIN).contains(&self.0.chars().count())
+    }
+
     /// Returns the secret text.
     pub fn reveal(&self) -> &str {
         &self.0

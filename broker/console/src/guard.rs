@@ -5,24 +5,40 @@
 //! need no login, because supervisors have no credentials.
 
 use std::net::SocketAddr;
+use std::sync::Arc;
 
 use axum::extract::{Extension, Request, State};
-use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
+use axum::http::{HeaderMap, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use client::address::Address;
-use client::platform::is_loopback;
 use config::SecurityProtocol;
+use parking_lot::Mutex;
 use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
 use protocol::impersonation::Impersonation;
 use server::auth::is_password;
 use server::node::Broker;
+use server::node::access::LoginThrottle;
 use server::node::access::audit::{ANONYMOUS, Client, Interface};
 use server::node::access::permissions::Permissions;
 
+use super::exposure::BYPASS;
 use super::state::Console;
+
+/// The client at the other end of a connection.
+#[derive(Debug)]
+pub(crate) struct Visitor {
+    address: SocketAddr,
+    /// The user of its last request. Every request has the password, but only a change of this user is audited as a login.
+    user: Mutex<Option<String>>,
+}
+
+impl Visitor {
+    pub(crate) fn new(address: SocketAddr) -> Arc<Self> {
+        Arc::new(Self { address, user: Mutex::default() })
+    }
+}
 
 /// The extent to which the console acts on behalf of its visitors.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,14 +47,17 @@ pub(crate) enum Mode {
     ReadWrite,
     /// Visitors can only read, for this reason.
     ReadOnly(&'static str),
-    /// The console sends no requests for visitors, because they would bypass the authentication or encryption of a listener.
-    Closed,
+    /// The console serves no pages, for this reason.
+    Closed(&'static str),
 }
 
 impl Mode {
     pub(crate) fn of(console: &Console, broker: &Broker) -> Self {
+        if let Some(why) = console.exposure.closed {
+            return Self::Closed(why);
+        }
         let config = broker.config();
-        let is_exposed = !console.is_local && broker.authorizer().is_none();
+        let is_exposed = !console.exposure.is_local && broker.authorizer().is_none();
         // The console reaches all brokers, so the listeners of all of them count.
         let image = broker.image();
         let advertised = image.brokers().iter().flat_map(|one| one.endpoints.iter());
@@ -47,7 +66,7 @@ impl Mode {
             advertised.map(|one| one.security_protocol).chain(own.map(|one| one.protocol as i16));
         let is_secured = protocols.any(|protocol| protocol != SecurityProtocol::Plaintext as i16);
         match config.telemetry.http_console_mode.as_str() {
-            _ if is_exposed && is_secured => Self::Closed,
+            _ if is_exposed && is_secured => Self::Closed(BYPASS),
             "read-only" => Self::ReadOnly("This console is read-only (http.console.mode)."),
             "auto" if is_exposed => Self::ReadOnly(
                 "This console is read-only, because it is open to the network without a login. \
@@ -62,29 +81,36 @@ impl Mode {
     }
 }
 
-/// Prevents DNS rebinding. A loopback port is meant for local clients, but a malicious site could resolve its host name to that address,
-/// and the browser would allow access. Browsers always send the site's name in the `Host` header, so this rejects requests that name
-/// another host. Requests without the header are accepted, because simple probes may omit it.
-pub(crate) async fn require_local_host(
+/// Rejects requests for a foreign host name. Requests without the header are accepted, because simple probes may omit it.
+pub(crate) async fn require_known_host(
     State(console): State<Console>,
     request: Request,
     next: Next,
 ) -> Response {
-    let is_foreign = |host: &HeaderValue| {
-        let address = host.to_str().ok().and_then(|host| host.parse::<Address>().ok());
-        !address.is_some_and(|address| is_loopback(&address.host))
-    };
-    if console.is_local && request.headers().get(header::HOST).is_some_and(is_foreign) {
-        let text = "this port only serves requests for localhost or a loopback address\n";
-        return (StatusCode::MISDIRECTED_REQUEST, text).into_response();
+    let host = request.headers().get(header::HOST);
+    // Scrapers and supervisors reach a port on the network under many names.
+    let is_probe = ["/metrics", "/healthz", "/readyz", "/startupz"].contains(&request.uri().path());
+    if (is_probe && !console.exposure.is_local)
+        || host.is_none_or(|host| host.to_str().is_ok_and(|host| console.exposure.serves(host)))
+    {
+        return next.run(request).await;
     }
-    next.run(request).await
+    let text = "this port does not serve this host name. Use an IP address, or add the name to http.allowed.hosts\n";
+    (StatusCode::MISDIRECTED_REQUEST, text).into_response()
+}
+
+/// Returns the reason why the console serves no pages, if it does not.
+pub(crate) fn why_closed(console: &Console) -> Option<&'static str> {
+    match console.broker().map(|broker| Mode::of(console, broker)) {
+        Some(Mode::Closed(why)) => Some(why),
+        _ => console.exposure.closed,
+    }
 }
 
 /// Rejects requests whose user may not use the console. Other requests get their user attached, as an [`Impersonation`].
 pub(crate) async fn require_login(
     State(console): State<Console>,
-    Extension(from): Extension<SocketAddr>,
+    Extension(from): Extension<Arc<Visitor>>,
     mut request: Request,
     next: Next,
 ) -> Response {
@@ -99,15 +125,14 @@ pub(crate) async fn require_login(
     let mut principal = ANONYMOUS.to_owned();
     if broker.authorizer().is_some() {
         let Some((user, password)) = credentials(request.headers()) else { return ask_for_login() };
-        // Checking a password hashes it, which takes a millisecond.
-        let log_in = || log_in(broker, from, &user, &password);
-        let Some(permissions) = broker.platform().workers.block_in_place_if(true, log_in) else {
-            return ask_for_login();
+        let permissions = match log_in(broker, &from, &user, &password).await {
+            Ok(permissions) => permissions,
+            Err(response) => return response,
         };
         principal = permissions.principal().expect("an authorizer checks the rights").to_owned();
         request.extensions_mut().insert(permissions);
     }
-    request.extensions_mut().insert(Impersonation { principal, address: from.ip() });
+    request.extensions_mut().insert(Impersonation { principal, address: from.address.ip() });
     next.run(request).await
 }
 
@@ -125,17 +150,36 @@ fn credentials(headers: &HeaderMap) -> Option<(String, String)> {
 }
 
 /// Returns the user's rights, if the password is right and the user may use the console.
-fn log_in(broker: &Broker, from: SocketAddr, user: &str, password: &str) -> Option<Permissions> {
-    let (image, config) = (broker.image(), broker.config());
-    let logins = config.cluster.listeners.iter().filter_map(|listener| listener.logins.as_ref());
-    let client = |principal: &str| Client::new(principal.into(), from.ip(), "", Interface::Http);
-    if !is_password(logins, image.users(), user, password) {
-        broker.access().record_failed_login(&client(ANONYMOUS), "HTTP", "Basic", Some(user));
-        return None;
+async fn log_in(
+    broker: &Broker,
+    from: &Visitor,
+    user: &str,
+    password: &str,
+) -> Result<Permissions, Response> {
+    let (image, config, access) = (broker.image(), broker.config(), broker.access());
+    let (address, platform) = (from.address.ip(), broker.platform());
+    let client = |principal: &str| Client::new(principal.into(), address, "", Interface::Http);
+    let verify = || {
+        let logins = config.cluster.listeners.iter().filter_map(|it| it.logins.as_ref());
+        is_password(logins, image.users(), user, password).then_some(()).ok_or_else(|| {
+            access.record_failed_login(&client(ANONYMOUS), "HTTP", "Basic", Some(user));
+        })
+    };
+    // Checking a password hashes it, which takes a millisecond.
+    let verify = || platform.workers.block_in_place_if(true, verify);
+    let attempt = access.logins.attempt((address, Some(user)), platform.clock.instant(), verify);
+    let Some((verified, delay)) = attempt else {
+        return Err((StatusCode::TOO_MANY_REQUESTS, LoginThrottle::TOO_MANY).into_response());
+    };
+    tokio::time::sleep(delay).await;
+    verified.map_err(|()| ask_for_login())?;
+    let principal = format!("User:{user}");
+    if from.user.lock().replace(user.to_owned()).as_deref() != Some(user) {
+        access.record_login(&client(&principal), "HTTP", true);
     }
-    let permissions = Permissions::new(broker, || client(&format!("User:{user}")));
-    permissions.require(Operation::Describe, ResourceType::Cluster, CLUSTER_NAME).ok()?;
-    Some(permissions)
+    let permissions = Permissions::new(broker, || client(&principal));
+    let allowed = permissions.require(Operation::Describe, ResourceType::Cluster, CLUSTER_NAME);
+    allowed.map(|()| permissions).map_err(|_| ask_for_login())
 }
 
 /// Returns whether a browser has sent the request on behalf of another site. Browsers send `Sec-Fetch-Site` only to HTTPS and loopback

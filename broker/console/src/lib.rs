@@ -12,6 +12,7 @@ mod consumers;
 mod decode;
 mod derived;
 mod events;
+mod exposure;
 mod graphite;
 mod groups;
 mod guard;

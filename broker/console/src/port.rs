@@ -19,6 +19,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::task::JoinHandle;
 use tracing::{debug, warn};
 
+use super::guard::Visitor;
 use super::state::Console;
 
 /// The maximum number of connections. At the limit, a new connection replaces an old one, so that health checks never wait in the backlog.
@@ -91,7 +92,7 @@ async fn accept(port: Port, tls: Option<Arc<ServerTls>>, console: Console) {
         // If this fails, a client that does not read keeps its connection.
         #[cfg(target_os = "linux")]
         let _ = socket2::SockRef::from(&stream).set_tcp_user_timeout(Some(UNREAD_WAIT));
-        let service = TowerToHyperService::new(router.clone().layer(Extension(from)));
+        let service = TowerToHyperService::new(router.clone().layer(Extension(Visitor::new(from))));
         make_room(&mut open);
         let task = match &tls {
             None => spawn_until_stopped(stopped.clone(), serve(stream, service)),

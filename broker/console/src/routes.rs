@@ -15,7 +15,7 @@ impl Console {
             .route("/healthz", get(health::live))
             .route("/readyz", get(health::ready))
             .route("/startupz", get(health::started))
-            .layer(middleware::from_fn_with_state(self.clone(), guard::require_local_host))
+            .layer(middleware::from_fn_with_state(self.clone(), guard::require_known_host))
             .with_state(self)
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! The console is a Kafka client. It connects to the inter-broker listeners with the broker's credentials, and switches each connection
 //! to the visitor's principal and address before it uses it. ACLs, quotas and the audit log therefore apply as they do to any client
-//! (docs/decisions/console-acts-as-the-user.md).
+//! (docs/decisions/console-acts-as-the-user.md). Without an authorizer, visitors have no principal, and the connections stay the broker's.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Weak};
@@ -66,6 +66,6 @@ fn connect(broker: &Broker, user: &Impersonation, retry_time: Duration) -> Clust
     let mut options = broker.client_options("sapwood-console");
     options.operation_timeout = retry_time;
     options.connection.request_timeout = CHANGE_TIME;
-    options.connection.impersonation = Some(user.clone());
+    options.connection.impersonation = broker.authorizer().map(|_| user.clone());
     Cluster::lazily(options)
 }

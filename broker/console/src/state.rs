@@ -5,6 +5,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use client::platform::Connector;
+use config::BrokerConfig;
 use platform::watch;
 use raft::RaftHost;
 use server::node::Broker;
@@ -15,6 +16,7 @@ use tracing::info;
 
 use super::cached::Cached;
 use super::derived::Derived;
+use super::exposure::Exposure;
 use super::observer::Observer;
 use super::sessions::Sessions;
 use super::snapshot::ClusterSnapshot;
@@ -37,8 +39,7 @@ pub struct Console {
     /// True once the broker has begun to stop.
     pub(crate) stopping: watch::Receiver<bool>,
     pub(crate) compat: Arc<[Compat]>,
-    /// True if the port can only be reached from this machine.
-    pub(crate) is_local: bool,
+    pub(crate) exposure: Arc<Exposure>,
     pub(crate) is_https: bool,
     pub(crate) observer: Arc<Observer>,
     surveys: Arc<Cached<ClusterSnapshot>>,
@@ -66,19 +67,18 @@ pub(crate) enum State {
 impl Console {
     /// Creates the console of a broker that does not serve clients yet.
     pub fn new(
-        compat: &[Compat],
+        config: &BrokerConfig,
         address: Option<SocketAddr>,
-        is_https: bool,
         stopping: watch::Receiver<bool>,
     ) -> Self {
         let observer = Arc::new(Observer::new(address));
         Self {
             broker: Arc::default(),
             stopping,
-            compat: compat.into(),
+            compat: Compat::named(&config.telemetry.metrics_compat).into(),
             derived: Arc::default(),
-            is_local: address.is_none_or(|address| address.ip().is_loopback()),
-            is_https,
+            exposure: Arc::new(Exposure::new(config, address)),
+            is_https: config.telemetry.http_listener.is_secure,
             observer,
             surveys: Arc::default(),
             joining: Arc::default(),

@@ -9,6 +9,7 @@
 pub mod controller;
 pub mod coordinator;
 pub mod group;
+pub mod link;
 pub mod machine;
 pub mod metadata;
 pub mod partition;

@@ -8,7 +8,6 @@ use console::{Console, Graphite};
 use platform::watch;
 use server::lifecycle::StartError;
 use server::net::tls::ServerTls;
-use server::telemetry::Compat;
 
 /// Starts the HTTP port and the Graphite reporter, if they are configured. The console exists even without them, because it
 /// reports to the consoles of the other brokers.
@@ -32,9 +31,7 @@ pub(super) async fn serve_console(
         .map(Arc::new);
     let bound = console::bind(&telemetry.http_listener, tls).await.map_err(failed)?;
     let address = bound.as_ref().map(console::Bound::address);
-    let compat = Compat::named(&telemetry.metrics_compat);
-    let console =
-        Console::new(&compat, address, telemetry.http_listener.is_secure, shutdown.subscribe());
+    let console = Console::new(config, address, shutdown.subscribe());
     if let Some(bound) = bound {
         bound.serve(console.clone());
     }

@@ -40,7 +40,7 @@ impl Peer {
     pub(super) fn new(broker: &Broker, address: IpAddr) -> Self {
         let mut options = client_options(broker);
         options.connection.impersonation =
-            Some(Impersonation { principal: ANONYMOUS.to_owned(), address });
+            broker.authorizer().map(|_| Impersonation { principal: ANONYMOUS.to_owned(), address });
         let admin = || Admin::new(Cluster::lazily(options.clone()));
         Self { address, admin: admin(), local_admin: admin(), paid_at: Mutex::new(Instant::now()) }
     }

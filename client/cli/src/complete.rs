@@ -11,6 +11,7 @@ use clap_complete::engine::{ArgValueCompleter, CompletionCandidate};
 use client::admin::{Admin, TransactionFilter};
 use client::cluster::TopicSelection;
 use client::error::Error;
+use client::untrusted::is_plain_word;
 
 use crate::brokers::BrokerArgs;
 
@@ -55,7 +56,9 @@ where
 {
     let Some(typed) = typed.to_str() else { return Vec::new() };
     let names = names(fetch).unwrap_or_default();
-    let matching = names.into_iter().filter(|name| name.starts_with(typed));
+    // Bash inserts a completion without quoting it.
+    let is_safe = |name: &String| is_plain_word(name) && !name.starts_with('-');
+    let matching = names.into_iter().filter(|name| name.starts_with(typed) && is_safe(name));
     matching.map(CompletionCandidate::new).collect()
 }
 

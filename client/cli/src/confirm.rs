@@ -3,6 +3,7 @@
 use std::io::{self, IsTerminal, Write};
 
 use clap::Args;
+use client::untrusted::printable_lines;
 
 use crate::failure::Failure;
 
@@ -38,7 +39,7 @@ impl ConfirmArgs {
 }
 
 fn confirmed(what: &str) -> Result<bool, Failure> {
-    eprint!("{what} [y/N] ");
+    eprint!("{} [y/N] ", printable_lines(what));
     io::stderr().flush().map_err(|error| Failure::other("ask", &error))?;
     let mut answer = String::new();
     let read = io::stdin().read_line(&mut answer);

@@ -9,6 +9,7 @@ use client::admin::PartialList;
 use client::error::{Error, Kind};
 use client::nearest;
 use client::settings::InvalidSetting;
+use client::untrusted::printable_lines;
 
 /// The exit code of a command, for scripts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -204,12 +205,12 @@ impl From<io::Error> for Failure {
 
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "error: {}", self.what)?;
+        write!(f, "error: {}", printable_lines(&self.what))?;
         if let Some(why) = &self.why {
-            write!(f, "\n  why: {why}")?;
+            write!(f, "\n  why: {}", printable_lines(why))?;
         }
         if let Some(advice) = &self.advice {
-            write!(f, "\n  try: {advice}")?;
+            write!(f, "\n  try: {}", printable_lines(advice))?;
         }
         Ok(())
     }

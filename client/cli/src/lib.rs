@@ -52,11 +52,21 @@ pub use signals::Signals;
 
 /// Runs a command on its own runtime, with standard output and standard error.
 pub fn run(commands: Commands) -> ExitCode {
-    perform(async |out| commands.run(out).await)
+    perform_raw(async |out| {
+        let mut text = output::Escaping(out);
+        let out: &mut (dyn Write + Send) =
+            if commands.prints_records() { text.0 } else { &mut text };
+        commands.run(out).await
+    })
 }
 
-/// Runs an operation on its own runtime, with standard output. Prints a failure to standard error.
+/// Runs an operation on its own runtime, with standard output for text. Prints a failure to standard error.
 pub fn perform(act: impl AsyncFnOnce(&mut (dyn Write + Send)) -> Result<(), Failure>) -> ExitCode {
+    perform_raw(async |out| act(&mut output::Escaping(out)).await)
+}
+
+/// Like [`perform`], but passes all bytes to standard output unchanged.
+fn perform_raw(act: impl AsyncFnOnce(&mut (dyn Write + Send)) -> Result<(), Failure>) -> ExitCode {
     let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
         Ok(runtime) => runtime,
         Err(error) => return report(&Failure::other("start", &error)),

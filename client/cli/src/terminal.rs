@@ -8,6 +8,7 @@ use std::io::{self, IsTerminal};
 use std::sync::OnceLock;
 
 use clap::{Args, ColorChoice, ValueEnum};
+use client::untrusted::printable_lines;
 
 static CHOSEN: OnceLock<TerminalArgs> = OnceLock::new();
 
@@ -61,7 +62,7 @@ pub fn is_colored() -> bool {
 /// Prints a note to standard error, unless notes are disabled.
 pub fn note(text: impl Display) {
     if !is_quiet() {
-        eprintln!("{text}");
+        eprintln!("{}", printable_lines(text));
     }
 }
 

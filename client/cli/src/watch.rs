@@ -49,8 +49,8 @@ impl WatchArgs {
 /// Prints the output of one run. On a terminal, it replaces the previous one.
 fn show(out: &mut (dyn Write + Send), output: &[u8]) -> io::Result<()> {
     if !output.is_empty() && io::stdout().is_terminal() {
-        // Move to the top left corner, and clear the screen.
-        write!(out, "\x1b[H\x1b[J")?;
+        // Move to the top left corner, and clear the screen. `out` would escape these codes.
+        write!(io::stdout(), "\x1b[H\x1b[J")?;
     }
     out.write_all(output)?;
     out.flush()

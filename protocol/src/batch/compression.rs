@@ -13,6 +13,8 @@
 use std::cell::Cell;
 use std::io::{self, Read, Write};
 
+use zstd::zstd_safe::CParameter;
+
 use bytes::Bytes;
 
 /// The compression of a batch's records.
@@ -197,6 +199,12 @@ pub(super) fn damaged(codec: Compression, error: impl std::fmt::Display) -> Comp
     CompressionError::Damaged { codec, problem: error.to_string() }
 }
 
+/// The highest level of zstd whose tables are small by default.
+const ZSTD_SMALL_LEVEL_MAX: i32 = 9;
+/// The sizes of the tables for higher levels, as powers of two: about 16 MB in total. Level 22 would take 640 MB for input of any size.
+const ZSTD_LIMITS: [CParameter; 3] =
+    [CParameter::WindowLog(21), CParameter::HashLog(20), CParameter::ChainLog(21)];
+
 fn pack<W: Write>(
     codec: Compression,
     level: Option<i32>,
@@ -223,7 +231,12 @@ fn pack<W: Write>(
         }
         Compression::Zstd => {
             let level = level.unwrap_or(zstd::DEFAULT_COMPRESSION_LEVEL);
-            zstd::stream::copy_encode(input, &mut out, level).map(|()| out)
+            let mut encoder = zstd::stream::Encoder::new(out, level)?;
+            if level > ZSTD_SMALL_LEVEL_MAX {
+                ZSTD_LIMITS.into_iter().try_for_each(|limit| encoder.set_parameter(limit))?;
+            }
+            io::copy(input, &mut encoder)?;
+            encoder.finish()
         }
     }
 }

@@ -17,7 +17,7 @@ pub enum LinkRequest {
     Update(LinkSpec),
     /// Describes one link, or all of them. A broker reports only the partitions that it leads, and only its own notices.
     Describe(Option<String>),
-    /// Changes the state of linked topics.
+    /// Changes the state of a link.
     Change(LinkChange),
     /// Stores SCRAM credentials of the source's users. Kafka's own API requires the salted password, which no broker keeps.
     ImportUsers(Vec<LinkUser>),
@@ -61,20 +61,18 @@ messages! {
         value: String,
     }
 
-    /// A change to the state of linked topics.
+    /// A change to the state of a link.
     #[derive(Debug)]
     LinkChange {
         /// The name of the link.
         link: String,
         /// The change.
         action: LinkAction,
-        /// The names of the topics; empty for all topics of the link.
-        topics: Vec<String>,
         /// True to run the checks without changing anything.
         dry_run: bool,
         /// True if a switch denies WRITE at the source to all users but the link's.
         fence: bool,
-        /// True to finish a link whose topics have not all been switched, for example because the source is lost.
+        /// True to leave or finish although something is lost. The checks list it.
         force: bool,
     }
 

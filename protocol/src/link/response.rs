@@ -1,7 +1,7 @@
 //! The responses to link requests. An error is reported in the error code and the message of DescribeCluster.
 
 use super::codec::messages;
-use super::{LinkSpec, LinkState};
+use super::{LinkAction, LinkSpec, LinkState};
 
 messages! {
     /// The response to any link request.
@@ -18,8 +18,10 @@ messages! {
     LinkCheck {
         /// The condition, such as "no client writes to the source directly".
         check: String,
-        /// True if the condition holds.
+        /// True if the condition holds, or if `--force` overrides it.
         passed: bool,
+        /// True if `--force` overrides it. The text then lists what is lost, and may continue in the next checks.
+        is_forced: bool,
         /// The findings, and what to do about them. May be empty.
         text: String,
     }
@@ -31,6 +33,10 @@ messages! {
         spec: LinkSpec,
         /// The cluster id of the source.
         source_cluster_id: String,
+        /// The state.
+        state: LinkState,
+        /// The actions that lead on from this state.
+        actions: Vec<LinkAction>,
         /// The linked topics, sorted by name.
         topics: Vec<LinkedTopicDescription>,
         /// The current problems, such as an unreachable source or a setting that cannot be copied.
@@ -48,7 +54,7 @@ messages! {
         state: LinkState,
         /// The time at which it entered this state, in milliseconds since 1970.
         since_ms: i64,
-        /// The reason why copying has stopped permanently, if it has.
+        /// The reason why copying, or copying back, has stopped, if it has.
         stopped: Option<String>,
         /// The number of partitions here.
         partition_count: i32,

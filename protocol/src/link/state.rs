@@ -1,18 +1,11 @@
-//! The state of a linked topic.
-//!
-//! ```text
-//! Copying ◄──► Joined ◄──► Switching ──► Switched ──► (finished: an ordinary topic)
-//!    │           ▲                        ▲  ▲ │
-//!    └───────────┼────────────────────────┘  │ ▼
-//!                └───────────────────── SwitchingBack
-//! ```
+//! The state of a link. All of its topics share it. The broker's `engine::link` has the transitions.
 
 use std::fmt;
 
 use crate::enums::wire_enum;
 
 wire_enum! {
-    /// The state of a linked topic. "Here" is the cluster that has the link; "the source" is the other one.
+    /// The state of a link. "Here" is the cluster that has the link; "the source" is the other one.
     #[derive(Default)]
     LinkState: i8 {
         /// Records and group offsets are copied from the source. Producers are rejected here.
@@ -47,14 +40,18 @@ impl LinkState {
         matches!(self, Self::Copying | Self::Joined | Self::Switching)
     }
 
-    /// Returns whether a topic may go from this state to `next`.
-    pub const fn may_become(self, next: Self) -> bool {
-        matches!(
-            (self, next),
-            (Self::Copying, Self::Joined | Self::Switched)
-                | (Self::Joined, Self::Copying | Self::Switching)
-                | (Self::Switching | Self::SwitchingBack, Self::Joined | Self::Switched)
-                | (Self::Switched, Self::SwitchingBack)
-        )
+    /// Returns whether producers, groups and transactions are forwarded to the source.
+    pub const fn is_forwarded(self) -> bool {
+        matches!(self, Self::Joined | Self::Switching)
+    }
+
+    /// Returns whether a switch is in progress, so that changes to records, offsets and transactions wait.
+    pub const fn is_held(self) -> bool {
+        matches!(self, Self::Switching | Self::SwitchingBack)
+    }
+
+    /// Returns whether changes to the source's topics, settings, ACLs and quotas are copied.
+    pub const fn follows_source(self) -> bool {
+        matches!(self, Self::Copying | Self::Joined)
     }
 }

@@ -55,6 +55,8 @@ pub enum Scale {
     Replicas,
     /// Two clusters with a `link` between them.
     Link,
+    /// A chain of single brokers, whose links a careless operator runs.
+    Careless,
     /// A cluster with one fault that lasts.
     Partial(PartialFailure),
 }
@@ -72,6 +74,7 @@ pub fn run(seed: u64, scale: Scale) -> Outcome {
             .expect("the runtime starts");
         match scale {
             Scale::Link => runtime.block_on(link::simulate(seed)),
+            Scale::Careless => runtime.block_on(link::careless::simulate(seed)),
             Scale::Partial(failure) => runtime.block_on(partial::simulate(seed, failure)),
             _ => runtime.block_on(simulate(seed, scale)),
         }

@@ -131,6 +131,16 @@ impl World {
     }
 
     fn cluster_at(&self, brokers: Vec<NodeId>, client: u32, patience: Duration) -> Cluster {
+        Cluster::lazily(self.options(brokers, client, patience))
+    }
+
+    /// Returns the options of a client that bootstraps from these brokers.
+    pub(super) fn options(
+        &self,
+        brokers: Vec<NodeId>,
+        client: u32,
+        patience: Duration,
+    ) -> ClusterOptions {
         let brokers = brokers.into_iter().map(|id| Address::new(self.host(id), PORT));
         let mut options = ClusterOptions::new(brokers.collect());
         options.operation_timeout = patience;
@@ -141,6 +151,6 @@ impl World {
             clock: Clock::from_fn(move || world.date()),
             random: Random::seeded(self.seed_of(u64::from(client) + 1_000)),
         };
-        Cluster::lazily(options)
+        options
     }
 }

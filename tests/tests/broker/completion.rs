@@ -49,6 +49,8 @@ fn bash_completes_the_names_of_topics_and_groups() {
     }
     let seek = ["group", "seek", "readers", "--to", "end", "-t", "logs", "--execute", "-b", &at];
     assert_eq!(sapwood(&seek).code, Some(0));
+    let hostile = seek.map(|word| if word == "readers" { "r-$(touch${IFS}x)" } else { word });
+    assert_eq!(sapwood(&hostile).code, Some(0));
     let of = |line: &[&str]| offered_by_bash(&[line, &["lo"]].concat());
     let logs: BTreeSet<String> = ["logs".to_owned(), "logs-old".to_owned()].into();
     assert_eq!(of(&["topic", "-b", &at, "describe"]), logs);

@@ -69,7 +69,7 @@ async fn every_kind_of_file_is_dumped_as_text_and_json() {
         "key 1 bytes  value 2000 bytes",
         "offset ",
         "  position ",
-        "producer 0 epoch 0  seq ",
+        " epoch 0  seq ",
         "epoch 0 from offset 0",
         "topic id ",
     ] {

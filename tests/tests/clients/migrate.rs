@@ -1,5 +1,6 @@
 //! `sapwood migrate`: the method that it recommends, the differences that it lists, and the commands that it prints.
 
+use sapwood_tests::peers::apache::ApacheKafka;
 use sapwood_tests::process::{CmdOutput, Sapwood, run_sapwood};
 use serde_json::Value;
 
@@ -58,4 +59,19 @@ pub(crate) fn assert_recommends(bootstrap: &str, release: &str, method: &str) {
     assert!(plan["protocol"].as_str().is_some_and(|oldest| oldest <= release), "{plan:#}");
     assert_eq!(plan["topics"], 1, "{plan:#}");
     assert_commands_exist(&plan);
+}
+
+#[test]
+#[ignore = "slow: starts Apache Kafka"]
+fn the_plan_knows_kafka_by_its_keys_and_lists_the_settings_of_its_coordinators() {
+    let kafka = ApacheKafka::start_with(|properties| {
+        properties.set("http.listener", "127.0.0.1:1").set("offsets.retention.minutes", "43200");
+    });
+    let kafka = kafka.expect("Apache Kafka");
+    let at = kafka.properties().address().to_string();
+    let (link, advice) =
+        (plan(&at, "--to new:9092"), "Set offsets.retention.minutes=43200 on the new cluster");
+    let found =
+        (plan(&at, "")["method"].clone(), column(&link, "findings", "try").contains(&advice));
+    assert_eq!(found, ("adopt".into(), true), "{link:#}");
 }

@@ -21,6 +21,9 @@ const REPLICA_SEEDS: std::ops::Range<u64> = 0..1_000;
 /// The seeds for two clusters with a link.
 const LINK_SEEDS: std::ops::Range<u64> = 0..3;
 
+/// The seeds for a careless operator of links.
+const CARELESS_SEEDS: std::ops::Range<u64> = 0..8;
+
 /// The number of failed runs to report. After that many failures, no more runs are started. `SAPWOOD_REPORTS` changes it.
 const REPORTS: u64 = 3;
 
@@ -122,6 +125,30 @@ fn links_keep_every_record_through_switches_and_faults() {
     let kinds =
         ["switch", "switch back", "fault at the source", "fault here", "run without faults"];
     assert_occurred(counts.as_ref(), &kinds, 1);
+}
+
+#[test]
+fn a_careless_operator_loses_only_what_a_forced_command_lists() {
+    let counts = judge("careless", &CARELESS_SEEDS, Scale::Careless);
+    assert_occurred(counts.as_ref(), &["join", "switch", "refusal", "chain"], 1);
+}
+
+#[test]
+#[ignore = "soak tier"]
+fn many_careless_migrations_pass() {
+    let counts = judge("careless", &(CARELESS_SEEDS.end..2_000), Scale::Careless);
+    let commands = ["join", "leave", "switch", "switch back", "finish", "forced finish"];
+    assert_occurred(counts.as_ref(), &commands, 200);
+    let cases = [
+        "chain",
+        "second attempt",
+        "lost source",
+        "lost tail",
+        "compaction",
+        "deleted topic",
+        "transaction",
+    ];
+    assert_occurred(counts.as_ref(), &cases, 100);
 }
 
 /// Asserts that each kind of event has occurred at least `min` times, unless other seeds were selected.

@@ -69,6 +69,7 @@ fn test_of(by: By) -> &'static str {
         By::Cluster => "clusters",
         By::Replicas => "replicas",
         By::Journal => "a_journal",
+        By::Careless => "a_careless",
     }
 }
 

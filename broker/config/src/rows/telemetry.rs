@@ -17,8 +17,11 @@ section! {
     http_listener: HttpListener = "http.listener", "127.0.0.1:9644", Check::Any, READ_ONLY;
     /// Controls whether the web console can make changes: `read-only`, `read-write`, or `auto`, which allows changes if users must log in
     /// (`authorizer.class.name`) or if `http.listener` is a loopback address and no listener uses TLS or SASL. ACLs apply in every
-    /// mode. Sapwood-specific.
-    http_console_mode: String = "http.console.mode", "auto", Check::OneOf(&["auto", "read-only", "read-write"]), READ_ONLY;
+    /// mode. `metrics-only` serves metrics and health checks, but no pages. Sapwood-specific.
+    http_console_mode: String = "http.console.mode", "auto", Check::OneOf(&["auto", "read-only", "read-write", "metrics-only"]), READ_ONLY;
+    /// Further host names under which browsers may open the console, such as that of a proxy. Unless users must log in, the console
+    /// [answers only to these names](console.md#who-can-see-it), to IP addresses, and to the broker's own names. Sapwood-specific.
+    http_allowed_hosts: Vec<String> = "http.allowed.hosts", "", Check::Any, READ_ONLY;
     /// The sets of additional metric names that existing dashboards use: `jmx` for the JMX exporter with Strimzi's rules, `exporter` for
     /// kafka_exporter. Sapwood-specific.
     metrics_compat: Vec<String> = "metrics.compat", "jmx,exporter", Check::Among(&["jmx", "exporter"]), READ_ONLY;

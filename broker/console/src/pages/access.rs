@@ -3,6 +3,7 @@
 use axum::extract::Path;
 use client::Error;
 use client::admin::{Acl, AclFilter, Credentials, Each, PatternFilter, QuotaEntity, QuotaValues};
+use client::untrusted::shell_word;
 use futures::future::join3;
 use maud::{Markup, html};
 use protocol::acl::{PatternType, ResourceType};
@@ -69,7 +70,7 @@ pub(super) async fn of_topic(
         (heading(&name, "ACLs"))
         (acl_section(&context, matching, ""))
         h2 { "On the command line" }
-        pre.command { "sapwood acl create --allow NAME --producer --topic " (name) }
+        pre.command { "sapwood acl create --allow NAME --producer --topic=" (shell_word(&name)) }
     };
     Ok(layout(&name, "/topics", &content))
 }

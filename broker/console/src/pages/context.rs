@@ -48,11 +48,6 @@ impl FromRequestParts<Console> for PageContext {
             return Err(PageError(StatusCode::SERVICE_UNAVAILABLE, why.into()));
         };
         let mode = Mode::of(console, broker);
-        if mode == Mode::Closed {
-            let why = "This port is open to the network without a login, so this page would bypass the TLS or SASL of the broker's \
-                       listeners. Enable access control lists (authorizer.class.name), or set http.listener to a loopback address.";
-            return Err(PageError(StatusCode::FORBIDDEN, why.into()));
-        }
         let mut fields = Fields::parse(parts.uri.query().unwrap_or_default().as_bytes());
         let sent = parts.extensions.remove::<Fields>();
         let has_failed = sent.is_some();

@@ -57,7 +57,7 @@ impl FromRequest<Console> for Form {
         };
         let (fields, user) = (Fields::parse(&body), &context.user);
         let refused = match context.mode {
-            Mode::ReadOnly(why) => Some(why),
+            Mode::ReadOnly(why) | Mode::Closed(why) => Some(why),
             _ if is_cross_site(&parts.headers) => Some("The form was sent from another site."),
             _ if !console.submissions.is_token(&user.principal, fields.text("token")) => Some(
                 "The form is from another broker, or from before a restart. Reload its page, and send it again.",

@@ -7,6 +7,7 @@ use axum::http::StatusCode;
 use axum::response::Redirect;
 use client::admin::GroupMember;
 use client::error::Kind;
+use client::untrusted::command_line;
 use futures::future::join;
 use maud::{Markup, html};
 use protocol::acl::{Operation, ResourceType};
@@ -51,7 +52,7 @@ pub(super) async fn page(
         h2 { "Members" }
         (members(&description.members))
         h2 { "On the command line" }
-        pre.command { "sapwood group lag " (name) " --watch\nsapwood group seek " (name) " --to start" }
+        pre.command { (command_line("sapwood group lag", &name, "--watch")) "\n" (command_line("sapwood group seek", &name, "--to start")) }
         (context.deletion(&format!("/groups/{}/delete", in_path(&name)), needs, warning))
     };
     Ok(with_notes(&inquiry, &name, "/groups", &content))

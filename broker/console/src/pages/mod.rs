@@ -37,11 +37,13 @@ mod widgets;
 mod words;
 
 use axum::Router;
-use axum::http::{HeaderValue, header};
-use axum::middleware;
-use axum::response::Response;
+use axum::extract::{Request, State};
+use axum::http::{HeaderValue, StatusCode, header};
+use axum::middleware::{self, Next};
+use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodRouter, get, post};
 
+use super::guard::why_closed;
 use super::state::Console;
 
 /// The content security policy: it forbids external resources, inline scripts and styles, framing, and submitting forms to other hosts.
@@ -64,6 +66,7 @@ pub(crate) fn router(console: &Console) -> Router<Console> {
         .merge(forms())
         .route_layer(middleware::from_fn_with_state(console.clone(), form::with_result))
         .route_layer(middleware::from_fn_with_state(console.clone(), findings::with_banner))
+        .route_layer(middleware::from_fn_with_state(console.clone(), require_open))
         // This page has no banner, so it is also served while the broker waits for a controller.
         .route("/runbooks", get(runbooks::page))
         .route("/forms.css", file("text/css; charset=utf-8", include_str!("forms.css")))
@@ -89,6 +92,14 @@ fn forms() -> Router<Console> {
         .route("/groups/{group}/delete", post(group::delete))
         .route("/settings", get(settings::of_broker).post(settings::change_broker))
         .route("/access", get(access::page))
+}
+
+/// Refuses all pages that show the cluster if the console is closed.
+async fn require_open(State(console): State<Console>, request: Request, next: Next) -> Response {
+    match why_closed(&console) {
+        Some(why) => context::PageError(StatusCode::FORBIDDEN, why.into()).into_response(),
+        None => next.run(request).await,
+    }
 }
 
 /// Serves an embedded file. Browsers revalidate it on each visit, so that a new version of the broker takes effect at once.

@@ -13,6 +13,7 @@ use axum::extract::Path;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::sse::{Event, KeepAlive, Sse};
 use axum::response::{IntoResponse, Response};
+use engine::metadata::ScramCredential;
 use futures::stream::{self, StreamExt};
 use protocol::ids::PartitionIndex;
 use serde::Serialize;
@@ -38,6 +39,8 @@ struct Tail {
     search: Search,
     /// The offsets up to which partitions have been shown.
     positions: BTreeMap<PartitionIndex, i64>,
+    /// The credential with which the user has logged in.
+    credential: Option<Arc<ScramCredential>>,
     _permit: OwnedSemaphorePermit,
 }
 
@@ -66,9 +69,13 @@ pub(super) async fn stream(
     // A browser that reconnects sends the id of the last event.
     let last = headers.get("last-event-id").and_then(|id| id.to_str().ok());
     let positions = parse_cursor(last.unwrap_or(context.fields.text("from")));
-    let tail = Box::new(Tail { context, topic, search, positions, _permit: permit });
+    let credential = credential_of(&context);
+    let tail = Box::new(Tail { context, topic, search, positions, credential, _permit: permit });
     let events = stream::unfold(tail, |mut tail| async move {
         tokio::time::sleep(PAUSE).await;
+        if credential_of(&tail.context) != tail.credential {
+            return None;
+        }
         let update = tail.read().await.unwrap_or_else(|PageError(_, why)| Update {
             rows: String::new(),
             passed_over: 0,
@@ -80,6 +87,11 @@ pub(super) async fn stream(
     });
     let events = events.take_until(tokio::time::sleep(LIFETIME));
     Ok(Sse::new(events).keep_alive(KeepAlive::default()).into_response())
+}
+
+fn credential_of(context: &PageContext) -> Option<Arc<ScramCredential>> {
+    let user = context.user.principal.strip_prefix("User:")?;
+    context.broker.image().users().newest(user).map(|(_, credential)| Arc::clone(credential))
 }
 
 impl Tail {

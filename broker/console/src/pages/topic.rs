@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use axum::extract::Path;
 use client::admin::Isolation;
 use client::cluster::{Partition, Topic};
+use client::untrusted::command_line;
 use futures::future::join5;
 use maud::{Markup, html};
 use protocol::acl::{Operation, ResourceType};
@@ -63,7 +64,7 @@ pub(super) async fn page(
         h2 { "Newest records" }
         (newest)
         h2 { "On the command line" }
-        pre.command { "sapwood topic consume " (name) " -o end\nsapwood topic describe " (name) " -p -c" }
+        pre.command { (command_line("sapwood topic consume", &name, "-o end")) "\n" (command_line("sapwood topic describe", &name, "-p -c")) }
         p.quiet { "Topic id: " code { (topic.id) } }
     };
     Ok(with_notes(&inquiry, &name, "/topics", &content))

@@ -8,7 +8,9 @@ use protocol::sasl::scram::ScramHash;
 use super::draft::Draft;
 use super::{ApiError, Controller};
 use crate::metadata::codec::structs;
-use crate::metadata::{MetadataVersion, ScramCredential, ScramCredentialRecord};
+use crate::metadata::{
+    DelegationTokenRecord, MetadataVersion, ScramCredential, ScramCredentialRecord,
+};
 
 /// A request to change the credentials of users.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -51,6 +53,14 @@ fn alter_one(change: UserChange, draft: &mut Draft) -> Result<(), ApiError> {
             return Err(ApiError::new(ErrorCode::ResourceNotFound, message));
         }
         draft.add(ScramCredentialRecord { user: user.clone(), hash, credential });
+    }
+    if draft.image().users().get(&user).is_none() {
+        // A delegation token would keep a deleted user logged in for up to a week.
+        let principal = format!("User:{user}");
+        let owned = draft.image().tokens().iter().filter(|(_, token)| *token.owner == *principal);
+        for id in Vec::from_iter(owned.map(|(id, _)| id.clone())) {
+            draft.add(DelegationTokenRecord { id, token: None });
+        }
     }
     Ok(())
 }

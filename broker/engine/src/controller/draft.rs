@@ -121,7 +121,7 @@ fn check_record(record: &Record, image: &Image) {
             let Some(was) = image.links().topic(linked.topic_id) else { return };
             let (was, next) = (was.state, linked.topic.state);
             assert!(
-                was == next || was.may_become(next),
+                was == next || crate::link::may_become(was, next, false),
                 "a linked topic goes from {was} to {next}"
             );
         }

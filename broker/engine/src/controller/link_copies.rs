@@ -6,10 +6,9 @@ use std::sync::Arc;
 
 use protocol::ErrorCode;
 use protocol::ids::{TopicId, TopicName};
-use protocol::link::LinkState;
 
 use super::draft::Draft;
-use super::links::{NOT_SELECTED, check_unlinked, find_link, stop_topic};
+use super::links::{NOT_ENFORCED, NOT_SELECTED, check_unlinked, find_link, stop_topic};
 use super::request::reviewed;
 use super::{
     ApiError, ConfigChange, Controller, MorePartitions, NewTopic, QuotaChange, StopLinkedTopic,
@@ -93,10 +92,15 @@ impl Controller {
         draft: &mut Draft,
     ) -> Result<CopiedTopics, ApiError> {
         let chosen_factor = find_link(&request.link, draft.image())?.spec.replication_factor;
+        let state = draft.image().links().state(&request.link);
+        if !state.follows_source() {
+            return Ok(CopiedTopics::default());
+        }
+        // Clients that have already moved here must be able to use a new topic.
         let first = LinkedTopic {
             link: request.link.clone(),
             source_id: TopicId::ZERO,
-            state: first_state(&request.link, draft.image()),
+            state,
             since: now.wall,
             epoch_shift: 0,
             stopped: None,
@@ -158,7 +162,7 @@ impl Controller {
         Ok(())
     }
 
-    /// Adds the partitions that an existing topic lacks, and resumes a topic that is selected again.
+    /// Adds the partitions that an existing topic lacks, and resumes a topic whose stop was temporary.
     /// Returns whether the topic is still being copied.
     fn follow_topic(
         &self,
@@ -180,8 +184,7 @@ impl Controller {
             return Err(ApiError::new(ErrorCode::TopicAlreadyExists, message));
         };
         let linked = linked.clone();
-        if !linked.state.is_copy()
-            || linked.stopped.as_deref().is_some_and(|why| why != NOT_SELECTED)
+        if linked.stopped.as_deref().is_some_and(|why| ![NOT_SELECTED, NOT_ENFORCED].contains(&why))
         {
             return Ok(false);
         }
@@ -192,7 +195,10 @@ impl Controller {
         if linked.is_recreated_as(source.source_id) {
             let reason =
                 format!("the topic was recreated at the source with id {}", source.source_id);
-            stop_topic(StopLinkedTopic { topic: topic.id, reason: reason.into() }, draft);
+            stop_topic(
+                StopLinkedTopic { topic: topic.id, reason: reason.into(), leader: None },
+                draft,
+            );
             return Ok(false);
         }
         if usize::try_from(source.partitions).is_ok_and(|count| count > topic.partitions.len()) {
@@ -217,7 +223,7 @@ impl Controller {
             copied.problems.push(format!("a setting of topic {name} is not copied: {why}"));
         };
         let consistent = draft.attempt(false, |draft| {
-            for key in before.keys().filter(|key| !is_local(key)) {
+            for key in before.keys().filter(|key| !is_local_key(key)) {
                 if source.configs.iter().all(|(wanted, _)| wanted != key) {
                     draft.add(ConfigRecord {
                         resource: resource.clone(),
@@ -226,7 +232,7 @@ impl Controller {
                     });
                 }
             }
-            for (key, value) in source.configs.iter().filter(|(key, _)| !is_local(key)) {
+            for (key, value) in source.configs.iter().filter(|(key, _)| !is_local_key(key)) {
                 let change = ConfigChange::set(key.clone(), value.clone());
                 self.change_config(&resource, &change, draft).unwrap_or_else(&mut report);
             }
@@ -236,15 +242,6 @@ impl Controller {
         if held(draft) != before {
             copied.reconfigured.push(source.name.clone());
         }
-    }
-}
-
-/// Returns the state of a new topic. Clients that have already moved here must be able to use it.
-fn first_state(link: &str, image: &Image) -> LinkState {
-    let has = |state| image.links().topics_of(link).any(|(_, topic)| topic.state == state);
-    match has(LinkState::Joined) && !has(LinkState::Copying) {
-        true => LinkState::Joined,
-        false => LinkState::Copying,
     }
 }
 
@@ -260,20 +257,23 @@ pub(super) fn check_copied_configs(
     let linked = image.links().topic(topic.id);
     let is_copied = linked.is_some_and(|linked| linked.state.is_copy() && linked.stopped.is_none());
     let mut keys = before.keys().chain(after.keys());
-    match is_copied && keys.any(|key| !is_local(key) && before.get(key) != after.get(key)) {
+    match is_copied && keys.any(|key| !is_local_key(key) && before.get(key) != after.get(key)) {
         true => check_unlinked(topic, "change settings", "switch", image),
         false => Ok(()),
     }
 }
 
 /// Returns whether a key refers to the brokers or racks of one cluster. Such a key is neither copied nor reverted.
-fn is_local(key: &str) -> bool {
+pub fn is_local_key(key: &str) -> bool {
     key.ends_with(".replication.throttled.replicas") || key.ends_with(".placement.constraints")
 }
 
 pub(super) fn copy_items(request: CopyItems, draft: &mut Draft) -> Result<Vec<String>, ApiError> {
     let CopyItems { link, changes } = request;
     find_link(&link, draft.image())?;
+    if !draft.image().links().state(&link).follows_source() {
+        return Ok(Vec::new());
+    }
     let problems = changes.into_iter().filter_map(|change| {
         let item = change.item.clone();
         let refusal = copy_item(&link, change, draft).err()?;

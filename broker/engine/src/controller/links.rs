@@ -1,20 +1,20 @@
-//! Links: their definitions, and the states of their topics. [`LinkState`] lists the legal transitions.
+//! Links: their definitions and their states. [`crate::link`] has the legal transitions.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use protocol::ErrorCode;
-use protocol::ids::{LeaderEpoch, PartitionIndex, ProducerId, TimestampMs, TopicId, TopicName};
+use protocol::ids::{LeaderEpoch, PartitionIndex, TimestampMs, TopicId, TopicName};
 use protocol::link::{LinkSpec, LinkState};
 
+use super::ApiError;
 use super::credentials::check_level;
 use super::draft::Draft;
-use super::{ApiError, topics};
+use crate::link::may_become;
 use crate::machine::Now;
 use crate::metadata::codec::structs;
 use crate::metadata::{
     Image, LINK_VERSION, LeaderChange, Link, LinkRecord, LinkedTopic, LinkedTopicRecord,
-    PartitionChangeRecord, ProducerIdsRecord, Topic, TopicRef,
+    PartitionChangeRecord, Topic,
 };
 
 /// The maximum number of links. Each has its own tasks and connections on every broker.
@@ -23,12 +23,11 @@ const LINKS_MAX: usize = 16;
 /// The highest epoch that a source may impose. The rest of the range is left for later changes of the leader.
 const EPOCH_MAX: LeaderEpoch = LeaderEpoch(1 << 30);
 
-/// The only reason for a stop that an operator can undo, by selecting the topic again.
+/// A reason for a stop that ends when the link selects the topic again.
 pub const NOT_SELECTED: &str = "the link no longer selects the topic";
 
-/// The lowest producer id that a cluster assigns once it has a link. A copied log knows the source's producers, and would mistake a local
-/// producer with the same id for one of them. A switch raises the limit further, but a link may also end without one.
-pub(super) const LINKED_PRODUCER_IDS_FROM: ProducerId = ProducerId(1 << 39);
+/// A reason for a stop that ends when the link's problem with access is resolved.
+pub const NOT_ENFORCED: &str = "this cluster cannot enforce the permissions of the source";
 
 /// A request to create a link, or to replace its definition.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -41,40 +40,59 @@ pub struct PutLink {
     pub is_new: bool,
 }
 
-/// A request to change the state of linked topics. Either all of them change, or none.
+/// A request to change the state of a link.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ChangeLinkState {
-    /// The name of the link.
-    pub link: Arc<str>,
-    /// The topics, each with the [`LinkedTopic::since`] on which the request is based. The request fails if a topic has changed since.
-    pub topics: Vec<(TopicId, TimestampMs)>,
+    /// The link as the broker has checked it.
+    pub link: LinkVersion,
     /// The new state.
     pub to: LinkState,
-    /// The lowest producer id that the cluster may assign from now on.
-    pub producer_ids_from: Option<ProducerId>,
-    /// True if the request assumes that other topics of the link are joined, false if it assumes that none are. This determines
-    /// whether groups move with the topics. A request that only ends a hold assumes nothing.
-    pub others_are_joined: Option<bool>,
 }
 
 /// A request to end a link. Its topics, ACLs and quotas stay.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FinishLink {
-    /// The name of the link.
-    pub link: Arc<str>,
-    /// True to end it even if some topics have not been switched.
-    pub force: bool,
-    /// True to validate the request without applying it.
-    pub validate_only: bool,
+    /// The link as the broker has checked it.
+    pub link: LinkVersion,
 }
 
-/// A request to stop copying a topic. The stop is permanent, unless its reason is [`NOT_SELECTED`].
+/// The version of a link on which a change is based. The change fails if the link has another one by then.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LinkVersion {
+    /// The definition.
+    pub spec: Arc<LinkSpec>,
+    /// All topics, sorted by id, each with its [`LinkedTopic::since`].
+    pub topics: Vec<(TopicId, TimestampMs)>,
+}
+
+impl LinkVersion {
+    /// Returns the current version of a link.
+    pub fn of(name: &str, image: &Image) -> Result<Self, ApiError> {
+        let spec = Arc::new(find_link(name, image)?.spec.clone());
+        let topics = image.links().topics_of(name).map(|(id, topic)| (id, topic.since));
+        Ok(Self { spec, topics: topics.collect() })
+    }
+
+    fn check_current(&self, image: &Image) -> Result<(), ApiError> {
+        if Self::of(&self.spec.name, image)? == *self {
+            return Ok(());
+        }
+        let state = image.links().state(&self.spec.name);
+        let message = format!("the link has changed during its checks, and is {state}; try again");
+        Err(ApiError::new(ErrorCode::InvalidUpdateVersion, message))
+    }
+}
+
+/// A request to stop copying a topic, or copying it back. The stop is permanent, unless its reason is [`NOT_SELECTED`] or [`NOT_ENFORCED`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StopLinkedTopic {
     /// The topic.
     pub topic: TopicId,
     /// The reason, for operators.
     pub reason: Arc<str>,
+    /// To stop copying back: the partition and the epoch of the leader that asks. A former leader may mistake its successor for another
+    /// producer, so it is ignored.
+    pub leader: Option<(PartitionIndex, LeaderEpoch)>,
 }
 
 /// A request to keep the leader epochs of copied partitions above those of the source.
@@ -86,9 +104,10 @@ pub struct RaiseLeaderEpochs {
 
 structs! {
     PutLink { spec, source_cluster_id, is_new }
-    ChangeLinkState { link, topics, to, producer_ids_from, others_are_joined }
-    FinishLink { link, force, validate_only }
-    StopLinkedTopic { topic, reason }
+    ChangeLinkState { link, to }
+    FinishLink { link }
+    LinkVersion { spec, topics }
+    StopLinkedTopic { topic, reason, leader }
     RaiseLeaderEpochs { partitions }
 }
 
@@ -99,9 +118,8 @@ pub(super) fn put(request: PutLink, draft: &mut Draft) -> Result<(), ApiError> {
     if image.features().level(LINK_VERSION) == 0 {
         return Err(invalid(format!("feature {LINK_VERSION} is disabled")));
     }
-    let producer_ids_from = if is_new {
+    if is_new {
         check_new(&name, image)?;
-        LINKED_PRODUCER_IDS_FROM
     } else {
         let held = find_link(&name, image)?;
         if held.source_cluster_id != source_cluster_id {
@@ -110,12 +128,26 @@ pub(super) fn put(request: PutLink, draft: &mut Draft) -> Result<(), ApiError> {
                 held.source_cluster_id
             )));
         }
-        held.producer_ids_from
-    };
-    let link = Link { spec: Arc::unwrap_or_clone(spec), source_cluster_id, producer_ids_from };
-    reserve_producer_ids(&link, producer_ids_from, draft);
+        check_update(&held.spec, &spec, image.links().state(&name))?;
+    }
+    let link = Link { spec: Arc::unwrap_or_clone(spec), source_cluster_id };
     draft.add(LinkRecord { name, link: Some(Arc::new(link)) });
     Ok(())
+}
+
+/// Rejects an update that would move groups to the other cluster without a handover.
+fn check_update(old: &LinkSpec, new: &LinkSpec, state: LinkState) -> Result<(), ApiError> {
+    let keeps_exclusions = old.exclude_groups.iter().all(|one| new.exclude_groups.contains(one));
+    let only_excludes = old.groups == new.groups && keeps_exclusions;
+    let refusal = match state {
+        LinkState::Switching | LinkState::SwitchingBack => "try again in a few seconds",
+        LinkState::Joined if !only_excludes || old.exclude_groups != new.exclude_groups => {
+            "leave it before you change its groups"
+        }
+        LinkState::Switched if !only_excludes => "you can only exclude more of its groups",
+        _ => return Ok(()),
+    };
+    Err(invalid(format!("the link is {state}; {refusal}")))
 }
 
 fn check_new(name: &str, image: &Image) -> Result<(), ApiError> {
@@ -135,117 +167,105 @@ pub(super) fn change_state(
     request: &ChangeLinkState,
     draft: &mut Draft,
 ) -> Result<(), ApiError> {
-    let link = Arc::clone(find_link(&request.link, draft.image())?);
-    check_others(request, draft.image())?;
-    draft.attempt(false, |draft| {
-        if let Some(first) = request.producer_ids_from {
-            reserve_producer_ids(&link, first, draft);
-        }
-        let mut reversed = Vec::new();
-        for (id, since) in &request.topics {
-            let topic = Arc::clone(topics::find(&TopicRef::Id(*id), draft)?);
-            let was = check_transition(request, &topic, *since, draft.image())?;
-            let is_reversed = was.state.is_copy() != request.to.is_copy();
-            let epoch_shift = match is_reversed && request.to.is_copy() {
-                true => highest_epoch(&topic).get().saturating_add(1),
-                false => was.epoch_shift,
-            };
-            let since = now.wall.max(TimestampMs(was.since.get().saturating_add(1)));
-            let linked = LinkedTopic { state: request.to, since, epoch_shift, ..was };
-            draft.add(LinkedTopicRecord { topic_id: *id, topic: linked });
-            reversed.extend(is_reversed.then_some(topic));
-        }
-        // The partition changes come last, because a log entry may be split before any of them.
-        reversed.iter().for_each(|topic| renew_leaders(topic, draft));
-        Ok(())
-    })
+    let (image, to) = (draft.image().clone(), request.to);
+    check_change(request, &image)?;
+    let mut reversed = Vec::new();
+    for (topic, was) in linked_topics(&request.link.spec.name, &image) {
+        let is_reversed = was.state.is_copy() != to.is_copy();
+        let epoch_shift = match is_reversed && to.is_copy() {
+            true => highest_epoch(topic).get().saturating_add(1),
+            false => was.epoch_shift,
+        };
+        let since = now.wall.max(TimestampMs(was.since.get().saturating_add(1)));
+        let linked = LinkedTopic { state: to, since, epoch_shift, ..was.clone() };
+        draft.add(LinkedTopicRecord { topic_id: topic.id, topic: linked });
+        reversed.extend(is_reversed.then_some(topic));
+    }
+    // The partition changes come last, because a log entry may be split before any of them.
+    reversed.iter().for_each(|topic| renew_leaders(topic, draft));
+    Ok(())
 }
 
-/// Rejects a request that another command has overtaken. Two partial switches could otherwise each leave the groups to the other.
-fn check_others(request: &ChangeLinkState, image: &Image) -> Result<(), ApiError> {
-    let Some(are_joined) = request.others_are_joined else { return Ok(()) };
-    let named: BTreeSet<TopicId> = request.topics.iter().map(|(id, _)| *id).collect();
-    let others = image.links().topics_of(&request.link).filter(|(id, _)| !named.contains(id));
-    let states: BTreeSet<LinkState> = others.map(|(_, linked)| linked.state).collect();
-    let is_held =
-        states.contains(&LinkState::Switching) || states.contains(&LinkState::SwitchingBack);
-    if is_held || states.contains(&LinkState::Joined) != are_joined {
-        let message = "another command is changing other topics of the link; try again";
-        return Err(ApiError::new(ErrorCode::InvalidUpdateVersion, message));
+fn check_change(request: &ChangeLinkState, image: &Image) -> Result<(), ApiError> {
+    let (name, to) = (request.link.spec.name.as_str(), request.to);
+    request.link.check_current(image)?;
+    check_can_move(name, image)?;
+    for (topic, LinkedTopic { state, stopped, .. }) in linked_topics(name, image) {
+        if !may_become(*state, to, false) {
+            return Err(invalid(format!("the link cannot go from {state} to {to}")));
+        }
+        if let Some(reason) = stopped.as_ref().filter(|_| !may_become(*state, to, true)) {
+            return Err(invalid(format!("topic {} has stopped: {reason}", topic.name)));
+        }
     }
     Ok(())
 }
 
-/// Returns the current state of a topic, if the request may change it.
-fn check_transition(
-    request: &ChangeLinkState,
-    topic: &Topic,
-    since: TimestampMs,
-    image: &Image,
-) -> Result<LinkedTopic, ApiError> {
-    let (ChangeLinkState { link, to, .. }, name) = (request, &topic.name);
-    let Some(was) = image.links().topic(topic.id).filter(|was| was.link == *link) else {
-        return Err(invalid(format!("topic {name} does not belong to link {link:?}")));
-    };
-    let state = was.state;
-    if was.since != since {
-        let message = format!("another command has changed topic {name}; it is now {state}");
-        return Err(ApiError::new(ErrorCode::InvalidUpdateVersion, message));
-    }
-    if !state.may_become(*to) {
-        return Err(invalid(format!("topic {name} cannot go from {state} to {to}")));
-    }
-    // A stopped topic may only go back toward the first state.
-    let goes_back =
-        *to == LinkState::Copying || (state, *to) == (LinkState::Switching, LinkState::Joined);
-    match &was.stopped {
-        Some(reason) if !goes_back => {
-            Err(invalid(format!("the copy of topic {name} has stopped: {reason}")))
+/// Checks that a link may be beyond the state `copying`. Its topics store the state, and its groups could also belong to another link.
+pub fn check_can_move(name: &str, image: &Image) -> Result<(), ApiError> {
+    match image.links().moved() {
+        Some((other, state)) if **other != *name => Err(invalid(format!(
+            "link {other:?} is {state}; finish it first, because only one link at a time can move"
+        ))),
+        _ if image.links().topics_of(name).next().is_none() => {
+            Err(invalid("the link has no topics yet".into()))
         }
-        _ => Ok(was.clone()),
-    }
-}
-
-fn reserve_producer_ids(link: &Link, first: ProducerId, draft: &mut Draft) {
-    if first > draft.image().producer_ids().next {
-        draft.add(ProducerIdsRecord { next: first });
-    }
-    if first > link.producer_ids_from {
-        let raised = Link { producer_ids_from: first, ..link.clone() };
-        draft
-            .add(LinkRecord { name: link.spec.name.as_str().into(), link: Some(Arc::new(raised)) });
+        _ => Ok(()),
     }
 }
 
 pub(super) fn finish(request: &FinishLink, draft: &mut Draft) -> Result<(), ApiError> {
-    let image = draft.image().clone();
-    find_link(&request.link, &image)?;
-    let linked = image.links().topics_of(&request.link);
-    let unswitched = linked.filter(|(_, linked)| linked.state != LinkState::Switched);
-    let unswitched: Vec<_> = unswitched.filter_map(|(id, _)| image.topics().by_id(id)).collect();
-    if let Some(first) = unswitched.first().filter(|_| !request.force) {
-        return Err(invalid(format!(
-            "{} of the link's topics are not switched, such as {}; switch them first, or use --force to give up \
-             the records that have not been copied",
-            unswitched.len(),
-            first.name
-        )));
-    }
-    draft.attempt(request.validate_only, |draft| {
-        draft.add(LinkRecord { name: request.link.clone(), link: None });
-        unswitched.iter().for_each(|topic| renew_leaders(topic, draft));
-        Ok(())
-    })
+    let (image, name) = (draft.image().clone(), request.link.spec.name.as_str());
+    request.link.check_current(&image)?;
+    draft.add(LinkRecord { name: name.into(), link: None });
+    let copies = linked_topics(name, &image).filter(|(_, linked)| linked.state.is_copy());
+    copies.for_each(|(topic, _)| renew_leaders(topic, draft));
+    Ok(())
+}
+
+/// Returns the topics of a link, sorted by id.
+pub fn linked_topics<'a>(
+    link: &'a str,
+    image: &'a Image,
+) -> impl Iterator<Item = (&'a Arc<Topic>, &'a LinkedTopic)> {
+    let linked = image.links().topics_of(link);
+    linked.filter_map(|(id, linked)| Some((image.topics().by_id(id)?, linked)))
 }
 
 pub(super) fn stop_topic(request: StopLinkedTopic, draft: &mut Draft) -> bool {
-    let held = draft.image().links().topic(request.topic);
-    let Some(held) = held.filter(|held| held.state.is_copy() && held.stopped.is_none()) else {
+    let (image, id) = (draft.image(), request.topic);
+    let Some(held) = image.links().topic(id).filter(|held| held.stopped.is_none()) else {
         return false;
     };
-    let topic = LinkedTopic { stopped: Some(request.reason), ..held.clone() };
-    draft.add(LinkedTopicRecord { topic_id: request.topic, topic });
-    true
+    let applies = request.leader.map_or(held.state.is_copy(), |(index, epoch)| {
+        let partition = image.topics().by_id(id).and_then(|topic| topic.partition(index));
+        !held.state.is_copy() && partition.is_some_and(|it| it.leader_epoch == epoch)
+    });
+    if applies {
+        let topic = LinkedTopic { stopped: Some(request.reason), ..held.clone() };
+        draft.add(LinkedTopicRecord { topic_id: id, topic });
+    }
+    applies
+}
+
+/// Rejects the deletion of a linked topic, unless it is a stopped copy. If the source still has the topic, the link then copies it again.
+pub(super) fn check_deletable(topic: &Topic, image: &Image) -> Result<(), ApiError> {
+    let Some(linked) = image.links().topic(topic.id) else { return Ok(()) };
+    let is_last = image.links().topics_of(&linked.link).nth(1).is_none();
+    let advice = match linked.state {
+        LinkState::Copying if linked.stopped.is_some() => return Ok(()),
+        LinkState::Joined if linked.stopped.is_some() && !is_last => return Ok(()),
+        // The link would lose its state, and its groups would change clusters without a handover.
+        LinkState::Joined if linked.stopped.is_some() => {
+            "leave the link before you delete its last topic"
+        }
+        LinkState::Copying => {
+            "exclude the topic from the link, or finish the link, before you delete it"
+        }
+        LinkState::Joined => "delete it at the source first",
+        _ => "finish the link before you delete it",
+    };
+    Err(refuse_local_change(topic, advice, image))
 }
 
 pub(super) fn raise_epochs(request: &RaiseLeaderEpochs, draft: &mut Draft) -> Result<(), ApiError> {
@@ -315,7 +335,7 @@ pub fn check_unlinked(
 }
 
 /// Returns the error for a local change to a linked topic.
-pub(super) fn refuse_local_change(topic: &Topic, advice: &str, image: &Image) -> ApiError {
+fn refuse_local_change(topic: &Topic, advice: &str, image: &Image) -> ApiError {
     let link = image.links().topic(topic.id).map_or("", |linked| &*linked.link);
     let message = format!("topic {} belongs to link {link:?}: {advice}", topic.name);
     ApiError::new(ErrorCode::PolicyViolation, message)

@@ -73,10 +73,10 @@ pub use credentials::{AlterCredentials, UserChange};
 pub use elections::{ElectLeaders, Election, UncleanElection, UncleanElections};
 pub use failures::{Condition, ReplicaConditions, ReplicasLost};
 pub use features::{Bootstrap, BootstrapWithUsers, FeatureUpdate, UpdateFeatures};
-pub use link_copies::{CopiedTopics, CopyItems, CopyTopics, ItemChange, SourceTopic};
+pub use link_copies::{CopiedTopics, CopyItems, CopyTopics, ItemChange, SourceTopic, is_local_key};
 pub use links::{
-    ChangeLinkState, FinishLink, NOT_SELECTED, PutLink, RaiseLeaderEpochs, StopLinkedTopic,
-    check_unlinked, find_link,
+    ChangeLinkState, FinishLink, LinkVersion, NOT_ENFORCED, NOT_SELECTED, PutLink,
+    RaiseLeaderEpochs, StopLinkedTopic, check_can_move, check_unlinked, find_link, linked_topics,
 };
 pub use partitions::{AlterPartition, CreatePartitions, IsrChange, MorePartitions, PartitionState};
 pub use producer_ids::{AllocateProducerIds, PRODUCER_IDS_BLOCK, ProducerIdBlock};

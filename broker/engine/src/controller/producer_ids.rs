@@ -41,7 +41,8 @@ impl Controller {
         draft: &mut Draft,
     ) -> Result<ProducerIdBlock, ApiError> {
         super::brokers::check_epoch(request.broker, request.broker_epoch, draft)?;
-        let first = draft.image().producer_ids().next;
+        let broker = draft.image().brokers().get(request.broker).expect("its epoch is current");
+        let first = draft.image().producer_ids().next_unique(broker.incarnation);
         let Some(next) = first.get().checked_add(PRODUCER_IDS_BLOCK) else {
             let message = "the cluster has no producer ids left";
             return Err(ApiError::new(ErrorCode::UnknownServerError, message));

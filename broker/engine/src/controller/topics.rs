@@ -227,12 +227,7 @@ impl Controller {
             return Err(ApiError::new(ErrorCode::TopicDeletionDisabled, message));
         }
         let topic = find(topic, draft)?;
-        // Only a stopped copy may be deleted. If the source still has the topic, the link then copies it again.
-        if draft.image().links().topic(topic.id).is_some_and(|linked| linked.stopped.is_none()) {
-            let advice =
-                "exclude the topic from the link, or finish the link, before you delete it";
-            return Err(super::links::refuse_local_change(topic, advice, draft.image()));
-        }
+        super::links::check_deletable(topic, draft.image())?;
         let deleted = DeletedTopic { name: topic.name.clone(), id: topic.id };
         draft.add(RemoveTopicRecord { id: deleted.id });
         Ok(deleted)

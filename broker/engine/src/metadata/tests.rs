@@ -77,7 +77,7 @@ fn the_encoding_of_link_records_is_stable() {
         replication_factor: Some(3),
         ..LinkSpec::default()
     };
-    let link = Link { spec, source_cluster_id: "c".into(), producer_ids_from: ProducerId(2) };
+    let link = Link { spec, source_cluster_id: "c".into() };
     let topic = LinkedTopic {
         link: "l".into(),
         source_id: id(1),
@@ -94,7 +94,7 @@ fn the_encoding_of_link_records_is_stable() {
     ];
     let id1 = "00000000000000000000000000000001";
     let golden = [
-        "251100 016c 01 016c 0162 01016b0176 010174 00 00 00 00 01 010003 00 00 0163 0000000000000002".to_owned(),
+        "251100 016c 01 016c 0162 01016b0176 010174 00 00 00 00 01 010003 00 00 0163 0000000000000000".to_owned(),
         format!("321200 {id1} 016c {id1} 03 0000000000000004 00000005 00"),
         "091300 01 02 00 01 01016c".to_owned(),
     ];

@@ -11,9 +11,10 @@
 
 use std::time::Duration;
 
-use super::checks::{self, Check, Obstacle};
+use super::checks;
 use super::observation::Observation;
 use super::plan::Plan;
+use crate::link::{Check, Obstacle};
 use crate::machine::Instant;
 
 /// The maximum time for which a request waits for a switch. Clients allow 30 seconds by default.
@@ -39,7 +40,7 @@ pub enum Step {
     },
     /// Makes the brokers hold requests.
     Hold,
-    /// Copies the group offsets and transactional ids to the side that takes over.
+    /// Compares the clusters once more, and copies the group offsets and transactional ids to the side that takes over.
     HandOver,
     /// Writes the metadata entry that moves the topics.
     Commit,
@@ -58,6 +59,8 @@ pub enum Event {
     Done,
     /// [`Step::Release`] found that the commit had taken effect, although its response was lost.
     AlreadyCommitted,
+    /// The step has found these obstacles, and has changed nothing.
+    Blocked(Vec<Obstacle>),
     /// The step has failed or timed out. It may still have taken effect.
     Failed(String),
 }
@@ -118,6 +121,7 @@ impl Switch {
         match (self.phase, event) {
             (Phase::Checking, Event::Observed(seen)) => self.check(now, seen),
             (Phase::Checking, Event::Failed(why)) => Step::Finish(Outcome::Blocked(failure(why))),
+            (Phase::Checking, Event::Blocked(found)) => Step::Finish(Outcome::Blocked(found)),
             (Phase::Holding, Event::Done) => self.observe_held(Phase::Settling, Duration::ZERO),
             (Phase::Settling | Phase::Confirming, Event::Observed(seen)) => self.settle(now, seen),
             (Phase::HandingOver, Event::Done) => {
@@ -129,12 +133,13 @@ impl Switch {
             (Phase::Releasing, event) => {
                 if let Event::Failed(why) = event {
                     self.obstacles.extend(failure(format!(
-                        "the outcome is unknown: {why}. Run `sapwood link describe` to see the state of the topics."
+                        "the outcome is unknown: {why}. Run `sapwood link describe` to see the state of the link."
                     )));
                 }
                 Step::Finish(Outcome::Blocked(std::mem::take(&mut self.obstacles)))
             }
             (_, Event::Failed(why)) => self.release(failure(why)),
+            (_, Event::Blocked(found)) => self.release(found),
             (phase, event) => unreachable!("{event:?} is not the result of a step in {phase:?}"),
         }
     }
@@ -194,5 +199,5 @@ impl Switch {
 }
 
 fn failure(message: String) -> Vec<Obstacle> {
-    vec![Obstacle { check: Check::Clusters, message }]
+    vec![Obstacle::new(Check::Clusters, message, "")]
 }

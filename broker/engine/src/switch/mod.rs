@@ -1,13 +1,12 @@
 //! The switch: the decisions that move the topics of a link to this cluster, or back to the source.
 //!
 //! [`Switch`] is the state machine of one command, and decides from [`Observation`]s of both clusters. [`Ledger`] finds the producers that
-//! still write to the source directly. [`Coordination`] says where groups and transactions are coordinated, and [`Arrivals`]
-//! lets their members commit after a move. The module is pure; `link::change` drives it, and `api::relay` forwards and holds requests.
+//! still write to the source directly. [`Arrivals`] lets the members of groups commit after a move.
+//! The module is pure; `link::change` drives it, and `api::relay` forwards and holds requests.
 //! docs/decisions/switch.md explains why a switch loses nothing.
 
 mod arrivals;
 mod checks;
-mod coordination;
 mod ledger;
 mod machine;
 mod observation;
@@ -16,8 +15,7 @@ mod plan;
 mod tests;
 
 pub use arrivals::{Arrivals, ArrivingGroup, MovingGroup};
-pub use checks::{Check, Obstacle, list};
-pub use coordination::{Coordination, Place};
+pub use checks::connected_members;
 pub use ledger::Ledger;
 pub use machine::{Event, HOLD_MAX, Outcome, Step, Switch};
 pub use observation::{DirectMember, Observation, Progress, SourceEnd};

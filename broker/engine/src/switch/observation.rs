@@ -43,14 +43,11 @@ pub struct Progress {
     pub has_space: bool,
     /// The highest coordinator epoch among the transaction markers in the log, or −1 if there are none.
     pub coordinator_epoch: i32,
-    /// The reason why copying back has stopped, if it has.
-    pub copy_back_error: Option<String>,
 }
 
 structs! {
     Progress {
-        topic, index, high_watermark, durable, end, awaits_copy, direct_writers, has_replicas, has_space, coordinator_epoch,
-        copy_back_error
+        topic, index, high_watermark, durable, end, awaits_copy, direct_writers, has_replicas, has_space, coordinator_epoch
     }
 }
 

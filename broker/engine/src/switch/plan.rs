@@ -18,6 +18,4 @@ pub struct Plan {
     pub is_dry_run: bool,
     /// True if direct writers are locked out when the hold begins, so that they are no obstacle.
     pub is_fenced: bool,
-    /// True if other topics stay joined, so that transactions are still coordinated by the source.
-    pub is_partial: bool,
 }

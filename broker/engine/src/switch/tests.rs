@@ -5,10 +5,10 @@ use std::time::Duration;
 use protocol::ids::{Offset, PartitionIndex, ProducerId, TopicName};
 
 use super::*;
+use crate::link::{Check, Obstacle};
 use crate::machine::Instant;
 
-const FORWARD: Plan =
-    Plan { direction: Direction::Forward, is_dry_run: false, is_fenced: false, is_partial: false };
+const FORWARD: Plan = Plan { direction: Direction::Forward, is_dry_run: false, is_fenced: false };
 const BACK: Plan = Plan { direction: Direction::Back, ..FORWARD };
 
 fn ends(here: i64, source: i64) -> Observation {
@@ -23,7 +23,6 @@ fn ends(here: i64, source: i64) -> Observation {
         has_replicas: true,
         has_space: true,
         coordinator_epoch: -1,
-        copy_back_error: None,
     };
     let end = Offset(source);
     let source = SourceEnd { high_watermark: end, last_stable: end, is_replicated: true };
@@ -79,9 +78,9 @@ fn held_with(seen: &Observation) -> Run {
     switch(|steps| if steps.is_empty() { ends(9, 9) } else { seen.clone() })
 }
 
-fn messages(outcome: &Outcome) -> Vec<&str> {
+fn messages(outcome: &Outcome) -> Vec<String> {
     let Outcome::Blocked(obstacles) = outcome else { return Vec::new() };
-    obstacles.iter().map(|obstacle| obstacle.message.as_str()).collect()
+    obstacles.iter().map(ToString::to_string).collect()
 }
 
 #[test]
@@ -188,14 +187,11 @@ fn a_commit_whose_response_was_lost_counts() {
 
 #[test]
 fn switching_back_requires_a_complete_copy_at_the_source() {
-    let mut seen = ends(9, 4);
-    seen.partitions[0].0.copy_back_error = Some("offset 4 belongs to a transaction".into());
-    let run = run(Plan { is_dry_run: true, ..BACK }, |_| seen.clone(), |_| Event::Done);
+    let run = run(Plan { is_dry_run: true, ..BACK }, |_| ends(9, 4), |_| Event::Done);
     assert_eq!(
         messages(&run.outcome),
         [
-            "copying back has stopped: logs-0 (offset 4 belongs to a transaction). These topics cannot switch back.",
-            "the copy is behind: logs-0 (lag 5, copying 0 records per second). Wait until it has caught up.",
+            "the copy is behind: logs-0 (lag 5, copying 0 records per second). Wait until it has caught up."
         ]
     );
 }
@@ -208,13 +204,12 @@ fn a_fenced_writer_is_no_obstacle_once_the_logs_are_at_rest() {
 }
 
 #[test]
-fn a_topic_with_transactions_cannot_switch_ahead_of_its_coordinator() {
-    let seen = equal_but(|it| it.partitions[0].0.coordinator_epoch = 0);
-    let run = run(Plan { is_partial: true, ..FORWARD }, |_| seen.clone(), |_| Event::Done);
-    assert_eq!(
-        messages(&run.outcome),
-        [
-            "partitions are written by transactions: logs-0. Switch them together with the last joined topics."
-        ]
-    );
+fn a_difference_that_appears_during_the_hold_ends_it() {
+    let perform = |steps: &[Step]| match steps.last() {
+        Some(Step::HandOver) => Event::Blocked(vec![Obstacle::new(Check::Topics, "a new one", "")]),
+        _ => Event::Done,
+    };
+    let run = run(FORWARD, |_| ends(9, 9), perform);
+    assert_eq!(run.steps, [Step::Hold, Step::HandOver, Step::Release]);
+    assert_eq!(messages(&run.outcome), ["a new one"]);
 }

@@ -25,9 +25,14 @@ impl BrokerHandle {
         self.0.get().is_some()
     }
 
+    /// Returns the broker, if the node is part of a cluster.
+    pub(crate) fn get(&self) -> Option<Arc<Broker>> {
+        self.0.get().and_then(Weak::upgrade)
+    }
+
     /// Audits the denial of an inter-node message. The audit log only exists once the node has joined.
     pub(crate) fn audit_denial(&self, peer: &ClientConnection) {
-        let Some(broker) = self.0.get().and_then(Weak::upgrade) else { return };
+        let Some(broker) = self.get() else { return };
         let (client, cluster) =
             (peer.client("", Interface::Raft), (ResourceType::Cluster, CLUSTER_NAME));
         broker.access.record_decision(&client, Operation::ClusterAction, cluster, false);

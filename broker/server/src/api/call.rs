@@ -2,6 +2,7 @@
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
@@ -101,6 +102,17 @@ impl<R: Send + 'static> Stage<R> {
     /// Returns a stage whose work may overlap with later requests.
     pub(crate) fn waiting(work: impl Future<Output = R> + Send + 'static) -> Self {
         Self::Waiting(Box::pin(work))
+    }
+
+    /// Returns this stage after a delay, during which the connection handles no further request.
+    pub(super) fn delayed(self, delay: Duration) -> Self {
+        if delay.is_zero() {
+            return self;
+        }
+        Self::Running(Box::pin(async move {
+            tokio::time::sleep(delay).await;
+            self
+        }))
     }
 
     /// Converts the response, now or when it is complete.

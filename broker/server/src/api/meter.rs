@@ -12,7 +12,46 @@ use uuid::Uuid;
 use super::call::Call;
 use super::peer::Pause;
 use crate::node::Broker;
+use crate::node::access::Tenant;
 use crate::node::access::client_quotas::AppliedQuota;
+use crate::node::work_queue::WorkQueue;
+
+/// The client that pays for work which a request causes after its handler has returned.
+#[derive(Clone, Debug)]
+pub(super) struct Account {
+    tenant: Tenant,
+    meter: Option<Meter>,
+}
+
+impl Account {
+    pub(super) fn new(call: &Call<'_>, meter: Option<Meter>) -> Self {
+        Self { tenant: call.peer.tenant(), meter }
+    }
+
+    /// Runs a job in the client's turn, and charges its time to `request_percentage`.
+    pub(super) async fn run<T: Send + 'static>(
+        &self,
+        queue: &WorkQueue,
+        job: impl FnOnce() -> T + Send + 'static,
+    ) -> T {
+        let meter = self.meter.clone();
+        let metered = move || {
+            let meter =
+                meter.map(|it| Meter { arrived_at: it.broker.platform.clock.instant(), ..it });
+            let result = job();
+            meter.inspect(Meter::charge_time);
+            result
+        };
+        queue.run(&self.tenant, metered).await
+    }
+
+    /// Charges bytes that were read for the client, but not sent, to `consumer_byte_rate`.
+    pub(super) fn charge_discarded(&self, bytes: usize) {
+        if let Some(meter) = &self.meter {
+            meter.charge(QuotaKey::Fetched, meter.client_quota(QuotaKey::Fetched), bytes);
+        }
+    }
+}
 
 #[derive(Clone, Debug)]
 pub(super) struct Meter {

@@ -4,7 +4,6 @@
 //! it exists, only PLAIN with the users from the configuration can succeed.
 
 use std::error::Error;
-use std::time::Duration;
 
 use bytes::Bytes;
 use engine::metadata::Image;
@@ -20,21 +19,22 @@ use protocol::{ApiKey, ErrorCode};
 
 use super::{ClientConnection, RawResponse};
 use crate::auth::{Framing, LoginContext};
-
-/// The delay of the response to a wrong password, which slows down peers that guess passwords.
-const FAILURE_DELAY: Duration = Duration::from_millis(100);
+use crate::node::access::LoginThrottle;
 
 /// Answers a step of a login. Any other request closes the connection.
 pub(crate) fn log_in_node(
     platform: &Platform,
+    throttle: &LoginThrottle,
     peer: &mut ClientConnection,
     frame: Bytes,
 ) -> RawResponse {
-    answer(platform, peer, frame).unwrap_or_else(|error| RawResponse::Close(error.to_string()))
+    answer(platform, throttle, peer, frame)
+        .unwrap_or_else(|error| RawResponse::Close(error.to_string()))
 }
 
 fn answer(
     platform: &Platform,
+    throttle: &LoginThrottle,
     peer: &mut ClientConnection,
     mut frame: Bytes,
 ) -> Result<RawResponse, Box<dyn Error>> {
@@ -59,7 +59,7 @@ fn answer(
         }
         Some(ApiKey::SaslAuthenticate) => {
             let request: SaslAuthenticateRequest = codec::decode_request(head.version, &mut frame)?;
-            authenticate(platform, peer, &head, &request.auth_bytes)
+            authenticate(platform, throttle, peer, &head, &request.auth_bytes)
         }
         _ => Err("this controller is not part of a cluster yet".into()),
     }
@@ -67,6 +67,7 @@ fn answer(
 
 fn authenticate(
     platform: &Platform,
+    throttle: &LoginThrottle,
     peer: &mut ClientConnection,
     head: &RequestHead,
     token: &[u8],
@@ -75,22 +76,20 @@ fn authenticate(
     let context =
         LoginContext { image: &image, token_key: None, unique: platform.random.uuid(), now };
     let response = SaslAuthenticateResponse::default();
-    match peer.login.evaluate(token, context) {
+    let user = peer.login.claim(token).and_then(|(_, user)| user);
+    let claimed = (peer.address.ip(), user.as_deref());
+    let attempt = throttle.attempt(claimed, now.instant, || peer.login.evaluate(token, context));
+    let (answer, delay) = attempt.ok_or(LoginThrottle::TOO_MANY)?;
+    let response = match answer {
         Ok(token) => {
             peer.record_principal();
             let left = peer.login.session().and_then(|session| session.time_left(now.instant));
             let left = left.map_or(0, |left| i64::try_from(left.as_millis()).unwrap_or(0));
-            let response = response.with_auth_bytes(token).with_session_lifetime_ms(left);
-            Ok(RawResponse::Ready(encode(head, &response)?))
+            response.with_auth_bytes(token).with_session_lifetime_ms(left)
         }
-        Err(code) => {
-            let frame = encode(head, &response.with_error_code(code.code()))?;
-            Ok(RawResponse::waiting(async move {
-                tokio::time::sleep(FAILURE_DELAY).await;
-                frame
-            }))
-        }
-    }
+        Err(code) => response.with_error_code(code.code()),
+    };
+    Ok(RawResponse::Ready(encode(head, &response)?).delayed(delay))
 }
 
 fn encode<B: ApiBody>(head: &RequestHead, response: &B) -> Result<Vec<Bytes>, Box<dyn Error>> {

@@ -9,6 +9,8 @@ use protocol::impersonation::Impersonation;
 
 use super::relay::Upstream;
 use crate::auth::{ListenerAuth, Login, PrincipalCell};
+use crate::node::Broker;
+use crate::node::access::Tenant;
 use crate::node::access::audit::{ANONYMOUS, Client, Interface};
 use crate::telemetry::SoftwareGuard;
 
@@ -82,6 +84,8 @@ pub(crate) struct ClientConnection {
     pub(crate) is_follower: bool,
     /// The principal of its certificate, if it has presented one.
     tls_principal: PrincipalCell,
+    /// True once the audit log has had the chance to record its certificate.
+    is_audited: bool,
     /// The principal that SASL has authenticated, for the fair scheduler.
     user: PrincipalCell,
     /// The principal that a super user has switched the connection to.
@@ -133,6 +137,7 @@ impl ClientConnection {
             pause: Pause::default(),
             is_follower: false,
             tls_principal,
+            is_audited: false,
             user: PrincipalCell::default(),
             impersonated: None,
             upstream: None,
@@ -177,6 +182,23 @@ impl ClientConnection {
     pub(crate) fn origin(&self) -> Origin {
         let (user, tls_principal) = (Arc::clone(&self.user), Arc::clone(&self.tls_principal));
         Origin { address: self.address.ip(), user, tls_principal }
+    }
+
+    /// Returns the tenant whose share of the broker the client uses.
+    pub(super) fn tenant(&self) -> Tenant {
+        let principal = self.impersonated.as_ref().or(self.user.get()).or(self.tls_principal.get());
+        Tenant::of(principal, self.address.ip())
+    }
+
+    /// Audits the login of a client that its certificate identifies. Only the first call has an effect.
+    pub(crate) fn audit_certificate(&mut self, broker: &Broker) {
+        let is_first = !std::mem::replace(&mut self.is_audited, true);
+        if is_first
+            && matches!(self.login, Login::NotRequired)
+            && self.tls_principal.get().is_some()
+        {
+            broker.access.record_login(&self.client("", Interface::Tls), &self.listener, true);
+        }
     }
 
     /// Records the principal, if the client has authenticated.

@@ -22,6 +22,7 @@ use super::security::sasl_authenticate;
 use super::served;
 use super::shape::Rejection;
 use crate::node::Broker;
+use crate::node::access::LoginThrottle;
 use crate::node::access::audit::Interface;
 use crate::node::access::permissions::{Denial, Permissions};
 use crate::telemetry::Metrics;
@@ -80,14 +81,18 @@ impl Dispatcher {
 
     /// Runs the part of a request that must finish before the connection's next request is handled.
     pub(crate) fn dispatch(&self, peer: &mut ClientConnection, mut frame: Bytes) -> RawResponse {
+        peer.audit_certificate(&self.broker);
         if peer.login.takes_bare_token() {
             return match sasl_authenticate::log_in(&self.broker, peer, "", &frame) {
-                Ok(token) => {
+                Some((Ok(token), delay)) => {
                     let length = u32::try_from(token.len()).expect("SASL tokens are short");
                     let length = Bytes::copy_from_slice(&length.to_be_bytes());
-                    RawResponse::Ready(vec![length, token])
+                    RawResponse::Ready(vec![length, token]).delayed(delay)
                 }
-                Err(code) => RawResponse::Close(format!("authentication failed: {code}")),
+                Some((Err(code), delay)) => {
+                    RawResponse::Close(format!("authentication failed: {code}")).delayed(delay)
+                }
+                None => RawResponse::Close(LoginThrottle::TOO_MANY.into()),
             };
         }
         let head = match header::decode_request_head(&mut frame) {
@@ -130,6 +135,11 @@ impl Dispatcher {
             meter.charge_time();
         }
         answer
+    }
+
+    /// Audits a connection whose TLS handshake has failed.
+    pub(crate) fn audit_failed_handshake(&self, peer: &ClientConnection) {
+        self.broker.access.record_login(&peer.client("", Interface::Tls), &peer.listener, false);
     }
 
     /// Returns why the client is not authenticated, or why its session has ended.

@@ -196,7 +196,10 @@ impl Login {
             Some(Step::Authenticated(user, source, last)) => {
                 let session = Session::new(auth, &user, *mechanism, source, context.now);
                 // A client must reauthenticate as the same principal.
-                if before.as_ref().is_none_or(|before| before.principal == session.principal) {
+                // SCRAM's credential may have been revoked since the challenge.
+                if before.as_ref().is_none_or(|before| before.principal == session.principal)
+                    && !session.is_revoked(context.image)
+                {
                     *self = Self::Authenticated { auth: Arc::clone(auth), session };
                     return Ok(last);
                 }
@@ -219,13 +222,13 @@ fn plain(logins: &Logins, users: &Users, token: &[u8]) -> Option<Step> {
     let source = match logins.password(user) {
         Some(_) => Credential::Configuration,
         None if logins.rejects_stored_users => return None,
-        None => Credential::User(user.into()),
+        None => Credential::User(user.into(), Arc::clone(users.newest(user)?.1)),
     };
     (is_well_formed && is_same_user && is_correct)
         .then(|| Step::Authenticated(user.into(), source, Bytes::new()))
 }
 
-/// Returns whether this is the user's password, according to the configuration or the cluster's SCRAM credentials.
+/// Returns whether this is the user's password, according to the configuration or the user's newest SCRAM credential.
 pub fn is_password<'a>(
     mut logins: impl Iterator<Item = &'a Logins>,
     users: &Users,
@@ -236,10 +239,10 @@ pub fn is_password<'a>(
     if configured.is_some_and(|known| are_equal(known.as_bytes(), password.as_bytes())) {
         return true;
     }
-    let known = users.get(user).and_then(|credentials| credentials.first_key_value());
+    let known = users.newest(user);
     // Unknown users take as long to check as known ones, so that timing does not reveal which users exist.
     let missing = || (ScramHash::Sha256, Arc::new(scram::decoy(ScramHash::Sha256, user, users)));
-    let (hash, credential) = known.map_or_else(missing, |(hash, known)| (*hash, Arc::clone(known)));
+    let (hash, credential) = known.map_or_else(missing, |(hash, known)| (hash, Arc::clone(known)));
     matches_password(&credential, hash, password) && configured.is_none()
 }
 

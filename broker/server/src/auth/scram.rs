@@ -76,7 +76,7 @@ impl Exchange {
                 credential.map(|known| {
                     (
                         user.as_str().into(),
-                        Credential::User(user.as_str().into()),
+                        Credential::User(user.as_str().into(), Arc::clone(known)),
                         Arc::clone(known),
                     )
                 })

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use engine::machine::{Instant, Now};
-use engine::metadata::Image;
+use engine::metadata::{Image, ScramCredential};
 use protocol::ids::TimestampMs;
 use protocol::sasl::Mechanism;
 
@@ -21,13 +21,13 @@ pub struct Session {
     until: Option<Instant>,
 }
 
-/// The credential that a session depends on. The session ends when the credential is removed or expires.
+/// The credential that a session depends on. The session ends when the credential is changed, is removed or expires.
 #[derive(Clone, Debug)]
 pub(super) enum Credential {
     /// A password in the configuration, which stays valid until the broker restarts.
     Configuration,
     /// The SCRAM credential of this user, which is stored in the cluster's metadata.
-    User(Arc<str>),
+    User(Arc<str>, Arc<ScramCredential>),
     /// An OAuth token that expires at this time.
     Token(TimestampMs),
     /// A delegation token, with its id and its expiry time.
@@ -48,7 +48,7 @@ impl Session {
                 let left = until.get().saturating_sub(now.wall.get());
                 Some(Duration::from_millis(u64::try_from(left).unwrap_or(0)))
             }
-            Credential::Configuration | Credential::User(_) => None,
+            Credential::Configuration | Credential::User(..) => None,
         };
         let until = lasting.into_iter().chain(token_lasts).min();
         let principal = format!("User:{user}").into();
@@ -65,12 +65,39 @@ impl Session {
         if self.until.is_some_and(|until| until <= now) {
             return Some("the client has not reauthenticated in time");
         }
+        self.why_revoked(image)
+    }
+
+    /// Returns whether the credential of the session has been changed or removed.
+    pub(super) fn is_revoked(&self, image: &Image) -> bool {
+        self.why_revoked(image).is_some()
+    }
+
+    /// Returns the mechanism, and the id of the delegation token if one was used.
+    pub(crate) fn method(&self) -> String {
         match &self.source {
-            Credential::User(user) if image.users().get(user).is_none() => Some("user was deleted"),
-            Credential::Delegation(id, _) if image.tokens().get(id).is_none() => {
-                Some("delegation token has expired")
+            Credential::Delegation(id, _) => format!("{} with token {id}", self.mechanism.name()),
+            _ => self.mechanism.name().to_owned(),
+        }
+    }
+
+    fn why_revoked(&self, image: &Image) -> Option<&'static str> {
+        match &self.source {
+            Credential::User(user, _) if image.users().get(user).is_none() => {
+                Some("user was deleted")
             }
-            _ => None,
+            Credential::User(user, used) => {
+                let current = match self.mechanism {
+                    Mechanism::Scram(hash) => image.users().credential(user, hash),
+                    _ => image.users().newest(user).map(|(_, credential)| credential),
+                };
+                (current != Some(used)).then_some("the user's password was changed")
+            }
+            Credential::Delegation(id, until) => {
+                let lasts = image.tokens().get(id).is_some_and(|token| token.until >= until.get());
+                (!lasts).then_some("delegation token has expired, or its lifetime was shortened")
+            }
+            Credential::Configuration | Credential::Token(_) => None,
         }
     }
 

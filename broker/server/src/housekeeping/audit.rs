@@ -46,6 +46,18 @@ pub(crate) async fn run(broker: Arc<Broker>) {
     }
 }
 
+/// Checks that the file and the topic can be used. A broker must not serve clients that it cannot audit.
+pub(crate) async fn check(config: &config::Audit) -> Result<(), String> {
+    let (file, topic) = (&config.audit_log_file, &config.audit_log_topic);
+    if let (false, Err(error)) = (topic.is_empty(), TopicName::new(topic)) {
+        return Err(format!("to topic {topic:?}: {error}. Correct audit.log.topic"));
+    }
+    let written = if file.is_empty() { Ok(()) } else { append(file, "").await };
+    written.map_err(|error| {
+        format!("to {file}: {error}. Correct audit.log.file, or the permissions of its folder")
+    })
+}
+
 /// Appends to the file. Reopens it each time, because log rotation may have renamed it.
 async fn append(file: &str, text: &str) -> std::io::Result<()> {
     let mut options = OpenOptions::new();

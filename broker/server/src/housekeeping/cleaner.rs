@@ -157,7 +157,8 @@ impl Cleaner {
         let compacted = topics.all().filter(|topic| topic.config.cleanup_policy.compact);
         let image = self.broker.image();
         let mut jobs: Vec<Job> = compacted
-            .filter(|topic| !image.links().is_copy(topic.id))
+            // A link compares the batches of both clusters, and cannot copy a gap back.
+            .filter(|topic| image.links().topic(topic.id).is_none())
             .flat_map(|topic| topic.partitions.iter().flatten().map(move |hosted| (topic, hosted)))
             .filter_map(|(topic, hosted)| self.job(hosted, &topic.config))
             .collect();

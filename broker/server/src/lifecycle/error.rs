@@ -40,6 +40,9 @@ pub enum StartError {
         /// The system's error.
         error: io::Error,
     },
+    /// The audit log cannot be written.
+    #[error("cannot write the audit log {0}")]
+    Audit(String),
     /// The keys of an OAuth provider cannot be read, so no client could log in with a token.
     #[error(transparent)]
     Keys(#[from] JwksError),

@@ -63,6 +63,7 @@ impl OpenedNode {
         let config = Arc::clone(settings.broker());
         let metadata = MetadataDir::take(&platform, &config).map_err(LogsError::from)?;
         let logs = Logs::open(&platform, &config, metadata.has_log)?;
+        housekeeping::audit::check(&config.audit).await.map_err(StartError::Audit)?;
         let settings = Arc::new(ArcSwap::from_pointee(settings));
         let identity =
             NodeIdentity { directory_id: metadata.directory_id(&logs), endpoints: controllers_at };

@@ -3,15 +3,17 @@
 use std::sync::Arc;
 
 use engine::controller::{
-    AlterCredentials, ApiError, FeatureUpdate, PutLink, UpdateFeatures, UserChange,
+    AlterCredentials, ApiError, FeatureUpdate, PutLink, UpdateFeatures, UserChange, linked_topics,
 };
+use engine::link::{Check, Command};
 use engine::metadata::{LINK_VERSION, ScramCredential};
 use protocol::ids::TopicName;
-use protocol::link::{LinkRequest, LinkResponse, LinkSpec, LinkUser};
+use protocol::link::{LinkRequest, LinkResponse, LinkSpec, LinkState, LinkUser};
 use protocol::sasl::scram::{Keys, ScramHash};
 use protocol::{ApiKey, ErrorCode};
 use tracing::info;
 
+use super::survey::Survey;
 use super::{change, describe};
 use crate::node::Broker;
 use crate::node::links::LinkSource;
@@ -49,6 +51,17 @@ async fn put(broker: &Broker, mut spec: LinkSpec, is_new: bool) -> Result<(), Ap
     let cluster_id = probe(broker, &source).await.map_err(|why| {
         invalid(format!("broker {} cannot use the source: {why}", broker.node_id))
     })?;
+    check_selection(broker, &source).map_err(invalid)?;
+    let survey = Box::pin(Survey::take(broker, &source)).await.map_err(invalid)?;
+    let state = broker.image().links().state(&source.spec.name);
+    let mut obstacles = survey.obstacles(broker, &source, state.is_forwarded());
+    // After the switch, this cluster decides who has access.
+    obstacles.retain(|it| {
+        Command::Define.needs(it.check) && (it.check != Check::Access || state.is_copy())
+    });
+    if let Some(obstacle) = obstacles.first() {
+        return Err(ApiError::new(ErrorCode::PolicyViolation, obstacle.to_string()));
+    }
     enable_links(broker).await?;
     let (link, spec) = (source.spec.name.as_str(), source.spec.clone().into());
     let put = PutLink { spec, source_cluster_id: cluster_id.as_str().into(), is_new };
@@ -64,6 +77,19 @@ async fn enable_links(broker: &Broker) -> Result<(), ApiError> {
     broker.controller.submit(enable).await?.map_err(|refusal| {
         let message = format!("upgrade all nodes before you create a link: {}", refusal.message);
         ApiError::new(refusal.code, message)
+    })
+}
+
+/// Rejects an update that would drop a topic from a link whose clients have moved.
+fn check_selection(broker: &Broker, source: &LinkSource) -> Result<(), String> {
+    let image = broker.image();
+    let mut dropped = linked_topics(&source.spec.name, &image).filter(|(topic, linked)| {
+        linked.state != LinkState::Copying
+            && !linked.is_stopped_copy()
+            && !source.topics.has(&topic.name)
+    });
+    dropped.next().map_or(Ok(()), |(topic, linked)| {
+        Err(format!("the link is {}, so it must keep selecting topic {}", linked.state, topic.name))
     })
 }
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use client::settings::Settings;
 use engine::controller::{ApiError, find_link};
+use engine::link::Transition;
 use engine::metadata::{Image, Link, LinkedTopic, Topic};
 use futures::future::join_all;
 use protocol::ids::{NodeId, Offset, PartitionIndex, TopicName, TopicPartition};
@@ -75,7 +76,9 @@ fn link(broker: &Broker, link: &Link, image: &Image) -> LinkDescription {
     let mut topics: Vec<_> = topics.collect();
     topics.sort_by(|one, other| one.name.cmp(&other.name));
     let source_cluster_id = link.source_cluster_id.to_string();
-    LinkDescription { spec, source_cluster_id, topics, problems, events }
+    let state = image.links().state(&spec.name);
+    let actions = Transition::all_from(state).map(|it| it.action).collect();
+    LinkDescription { spec, source_cluster_id, state, actions, topics, problems, events }
 }
 
 fn topic(

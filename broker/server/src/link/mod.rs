@@ -9,11 +9,13 @@
 //! | `settings` | `topics`, their configurations, and `security` settings | the active broker with the lowest id |
 //!
 //! The tasks keep only soft state, so any of them may be aborted and restarted at any time. Without links, none of them runs.
-//! `admin` handles the requests of operators, and `change` those that move topics between the clusters. After a switch, `upkeep`
-//! copies records and offsets back. See docs/decisions/links.md and docs/decisions/switch.md.
+//! `admin` handles the requests of operators, and `change` those that move a link between the clusters, once `compare` has found no
+//! obstacle. After a switch, `upkeep` copies records and offsets back. See docs/decisions/links.md and docs/decisions/switch.md.
 
+pub(crate) mod access;
 pub(crate) mod admin;
 mod change;
+mod compare;
 mod copier;
 mod copy_back;
 mod describe;
@@ -23,6 +25,7 @@ pub(crate) mod peer;
 mod router;
 mod security;
 mod settings;
+mod survey;
 mod topics;
 pub(crate) mod upkeep;
 
@@ -31,7 +34,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use engine::controller::StopLinkedTopic;
-use protocol::ids::TopicId;
+use protocol::ids::{LeaderEpoch, PartitionIndex, TopicId};
 use protocol::link::LinkSpec;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
@@ -88,13 +91,17 @@ async fn supervise(broker: Arc<Broker>, link: String) {
     }
 }
 
-/// Stops copying a topic. If the controller does not respond, the caller finds the same reason again later.
-async fn stop_topic(broker: &Broker, source: &LinkSource, topic: TopicId, reason: &str) {
-    let stopped = broker.controller.submit(StopLinkedTopic { topic, reason: reason.into() }).await;
-    if stopped == Ok(true)
+/// Stops copying a topic, or copying it back if a `leader` asks. If the controller does not respond, the caller finds the same reason again.
+async fn stop_topic(
+    broker: &Broker,
+    source: &LinkSource,
+    (topic, leader): (TopicId, Option<(PartitionIndex, LeaderEpoch)>),
+    reason: &str,
+) {
+    let request = StopLinkedTopic { topic, reason: reason.into(), leader };
+    if broker.controller.submit(request).await == Ok(true)
         && let Some(topic) = broker.image().topics().by_id(topic)
     {
-        let name = &topic.name;
-        source.report(format!("stopped copying topic {name}: {reason}. Its records stay until you delete the topic here"));
+        source.report(format!("stopped topic {}: {reason}", topic.name));
     }
 }

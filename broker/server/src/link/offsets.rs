@@ -15,6 +15,7 @@ use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, Offset, TopicName, TopicPartition};
 use tokio::time::sleep;
 
+use super::change::groups::link_groups;
 use super::describe;
 use crate::node::Broker;
 use crate::node::coordinators::groups::in_turn;
@@ -111,14 +112,10 @@ async fn coordinated_groups(
     {
         return Ok(Vec::new());
     }
-    let listed = admin.list_groups().await;
+    let listed = link_groups(admin, source).await;
     let listed = listed.map_err(|error| format!("cannot list the source's groups: {error}"))?;
     broker.check_source(source, &source.cluster.view())?;
-    // Share groups have no committed offsets.
-    let listed = listed.into_iter().filter(|one| one.group_type.as_deref() != Some("share"));
-    let mut groups: Vec<String> =
-        listed.map(|one| one.group).filter(|group| source.groups.has(group)).collect();
-    groups.dedup();
+    let mut groups = Vec::from_iter(listed);
     if !groups.is_empty() && broker.image().topic(TopicName::CONSUMER_OFFSETS).is_none() {
         let name = TopicName::new(TopicName::CONSUMER_OFFSETS).expect("a valid topic name");
         broker.auto_create(vec![name]).await;

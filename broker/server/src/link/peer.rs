@@ -1,4 +1,4 @@
-//! The requests that the broker that runs a switch sends to the other brokers, in a tagged field of DescribeCluster.
+//! The requests that the broker that changes a link sends to the other brokers, in a tagged field of DescribeCluster.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -39,6 +39,8 @@ pub(super) enum PeerRequest {
     AwaitOffsets(String),
     /// Announces the groups that move if the switch succeeds, with true if they move to the source.
     Announce((Vec<MovingGroup>, bool)),
+    /// Starts a round of copying this link's settings, if the broker is the one that copies them.
+    CopySettings(String),
 }
 
 #[derive(Debug)]
@@ -73,6 +75,7 @@ enums! {
         1 => Import(it),
         2 => AwaitOffsets(it),
         3 => Announce(it),
+        4 => CopySettings(it),
     }
 }
 
@@ -102,6 +105,14 @@ pub(crate) async fn handle(broker: &Arc<Broker>, field: Bytes) -> DescribeCluste
             PeerRequest::AwaitOffsets(link) => {
                 let source = broker.link_source(&link).map_err(|refusal| refusal.message)?;
                 drop(source.offsets.lock().await);
+                Ok(Vec::new())
+            }
+            PeerRequest::CopySettings(link) => {
+                broker
+                    .link_source(&link)
+                    .map_err(|refusal| refusal.message)?
+                    .wants_settings
+                    .notify_one();
                 Ok(Vec::new())
             }
             PeerRequest::Announce((mut groups, to_source)) => {
@@ -176,7 +187,6 @@ fn progress(
     let known = image.partition(&hosted.id.topic, hosted.id.partition)?;
     let replicas_min = usize::try_from(replicas_min).unwrap_or(1).min(known.replicas.len());
     let (key, now) = (hosted.key(), broker.platform.clock.instant());
-    let copy_back_error = broker.switching.copy_back_errors.lock().get(&key).cloned();
     let mut ledgers = broker.switching.ledgers.lock();
     let ledger = ledgers.entry(key).or_default();
     if is_drained {
@@ -196,7 +206,6 @@ fn progress(
         has_replicas: known.isr.len() >= replicas_min,
         has_space: broker.partitions.disk_space.has_space(hosted.log_dir()),
         coordinator_epoch: coordinator_epoch.unwrap_or(-1),
-        copy_back_error,
     })
 }
 

@@ -1,22 +1,29 @@
 //! Copies ACLs and quotas. The metadata records which of them a link has copied, so those that were created here are left alone.
 //!
-//! Copying ends when the first topic begins to switch: from then on this cluster is the one that operators manage, and the source may have
-//! entries that only keep its former clients out.
+//! Only the ACLs for the link's topics, groups and transactional ids are copied. Copying ends when the switch begins: from then on this
+//! cluster is the one that operators manage, and the source may have entries that only keep its former clients out.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use client::Error;
-use client::admin::{Acl, AclFilter, Admin};
+use client::admin::{Acl, AclFilter, Admin, ListedGroup};
+use client::cluster::ClusterView;
 use engine::controller::{ApiError, CopyItems, ItemChange};
+use engine::link::list;
 use engine::metadata::{
     AclEntry, EntityName, Image, LinkedItem, Quota, QuotaEntity, QuotaKey, ResourcePattern,
 };
 use protocol::ErrorCode;
-use protocol::acl::Permission;
+use protocol::acl::{Operation, Permission, ResourceType};
 use protocol::link::LinkState;
 
+use super::access::{Names, SourceAuthorizer, check_grant, grants_access};
+use super::change::fence;
+use super::change::groups::transactions;
+use super::change::scope::own_client;
+use super::topics::is_selected;
 use crate::node::Broker;
-use crate::node::links::LinkSource;
+use crate::node::links::{LinkSource, Selection};
 
 /// The number of changes in one request to the controller.
 const CHANGES_PER_REQUEST: usize = 1_000;
@@ -32,82 +39,98 @@ type Items = BTreeMap<LinkedItem, Option<Quota>>;
 pub(super) struct SecurityCopier {
     /// The source's items after the previous round without problems. If one is the same now, any difference was made here.
     copied: Items,
+    /// The entries that were last reported as not copied in full.
+    reported: Vec<String>,
 }
 
-/// The items of the source.
-#[derive(Debug, Default)]
-struct Found {
+/// The ACLs and quotas of a source.
+#[derive(Debug)]
+pub(super) struct SourceSecurity {
+    pub(super) authorizer: SourceAuthorizer,
     items: Items,
-    /// True if `items` has all ACL entries. Otherwise none may be removed here.
-    has_acls: bool,
-    /// The same for quotas.
+    /// True if `items` has all quotas. Otherwise none may be removed here.
     has_quotas: bool,
+    /// The entries that were left out or narrowed, because they also apply outside the link.
+    incomplete: Vec<String>,
     problems: Vec<String>,
 }
 
 impl SecurityCopier {
-    /// Copies once, and returns the problems.
-    pub(super) async fn copy(&mut self, broker: &Broker, source: &LinkSource) -> Vec<String> {
+    /// Copies once. Returns the problems with single items, or the reason why the round has failed.
+    pub(super) async fn copy(
+        &mut self,
+        broker: &Broker,
+        source: &LinkSource,
+        found: &SourceSecurity,
+    ) -> Result<Vec<String>, String> {
         let (link, previous) = (source.spec.name.as_str(), std::mem::take(&mut self.copied));
-        let before = broker.image();
-        if has_switched(link, &before) {
-            return Vec::new();
-        }
-        let mut found = read(source).await;
-        let has_acls = found.items.keys().any(|item| matches!(item, LinkedItem::Acl(_)));
-        if has_acls && broker.access.authorizer.is_none() {
-            let problem = "the source has ACLs, but this cluster does not enforce them; set authorizer.class.name on all nodes";
-            found.problems.push(problem.into());
-        }
-        let image = broker.image();
-        // A switch may have begun, or even begun and failed, while the source was read.
-        if before.links().topics_of(link).ne(image.links().topics_of(link)) {
-            return found.problems;
-        }
-        let changes = changes(link, &found, &image);
+        let (changes, mut problems) =
+            (found.changes(link, &broker.image()), found.problems.clone());
         for changes in changes.chunks(CHANGES_PER_REQUEST) {
             let request = CopyItems { link: link.into(), changes: changes.to_vec() };
             let copied = broker.controller.submit(request).await;
-            match copied.unwrap_or_else(|error| Err(ApiError::from(error))) {
-                Ok(problems) => found.problems.extend(problems),
-                Err(refusal) => {
-                    return vec![format!("cannot copy ACLs and quotas: {}", refusal.message)];
-                }
-            }
+            let copied = copied.unwrap_or_else(|error| Err(ApiError::from(error)));
+            problems.extend(
+                copied.map_err(|why| format!("cannot copy ACLs and quotas: {}", why.message))?,
+            );
         }
-        for ItemChange { item, quota, .. } in changes.iter().filter(|change| change.is_present) {
-            if previous.get(item) == Some(quota) {
+        let image = broker.image();
+        for ItemChange { item, quota, is_present } in &changes {
+            if held(item, &image) == is_present.then_some(*quota) {
+                let operation = if *is_present { Operation::Alter } else { Operation::Delete };
+                broker.access.record_copy(
+                    link,
+                    operation,
+                    ResourceType::Cluster,
+                    &item.to_string(),
+                );
+            }
+            if *is_present && previous.get(item) == Some(quota) {
                 source.report(format!(
                     "reverted a change to {item}; change it at the source instead"
                 ));
             }
         }
-        let image = broker.image();
-        found.items.retain(|item, quota| held(item, &image) == Some(*quota));
-        self.copied = found.items;
-        found.problems
-    }
-}
-
-fn has_switched(link: &str, image: &Image) -> bool {
-    let mut topics = image.links().topics_of(link);
-    topics.any(|(_, topic)| !matches!(topic.state, LinkState::Copying | LinkState::Joined))
-}
-
-async fn read(source: &LinkSource) -> Found {
-    let (admin, mut found) = (Admin::new(source.cluster.clone()), Found::default());
-    if !source.spec.skip_acls {
-        match admin.describe_acls(&AclFilter::default()).await {
-            Ok(mut acls) => {
-                super::change::fence::leave_out(&mut acls);
-                found.items.extend(acls.into_iter().map(|acl| (acl_item(acl), None)));
-                found.has_acls = true;
+        if self.reported != found.incomplete {
+            self.reported.clone_from(&found.incomplete);
+            if let Some(entries) = list(found.incomplete.iter().cloned()) {
+                source.report(format!(
+                    "these ACLs apply here only to the link's topics and groups, if at all: {entries}. Create what else you need"
+                ));
             }
-            // A source without an authorizer has no ACLs.
-            Err(error) if error.code() == Some(ErrorCode::SecurityDisabled) => {}
-            Err(error) => found.problems.push(format!("ACLs are not copied: {error}")),
         }
+        self.copied = found.items.clone();
+        self.copied.retain(|item, quota| held(item, &image) == Some(*quota));
+        Ok(problems)
     }
+}
+
+/// Reads the ACLs and quotas of a source. Fails if it does not say whether it has an authorizer.
+pub(super) async fn read(
+    broker: &Broker,
+    source: &LinkSource,
+    view: &ClusterView,
+) -> Result<SourceSecurity, Error> {
+    let (admin, all) = (Admin::new(source.cluster.clone()), AclFilter::default());
+    let (authorizer, acls) = match source.cluster.retrying(|| admin.describe_acls(&all)).await {
+        Err(error) if error.code() == Some(ErrorCode::SecurityDisabled) => {
+            (SourceAuthorizer::Absent, Vec::new())
+        }
+        Err(error) if error.is_retriable() => return Err(error),
+        Err(error) => (SourceAuthorizer::Unknown(error.to_string()), Vec::new()),
+        Ok(_) if source.spec.skip_acls => {
+            (SourceAuthorizer::Unknown("the link has --skip-acls".into()), Vec::new())
+        }
+        Ok(acls) => (SourceAuthorizer::Copied, acls),
+    };
+    let (items, incomplete, problems) = Default::default();
+    let mut found = SourceSecurity { authorizer, items, has_quotas: false, incomplete, problems };
+    if let SourceAuthorizer::Unknown(why) = &found.authorizer {
+        found
+            .problems
+            .extend((!source.spec.skip_acls).then(|| format!("ACLs are not copied: {why}")));
+    }
+    Box::pin(found.add_acls(broker, source, view, acls)).await?;
     if !source.spec.skip_quotas {
         match admin.describe_quotas(&[]).await {
             Ok(entities) => {
@@ -118,16 +141,182 @@ async fn read(source: &LinkSource) -> Found {
             Err(error) => found.problems.push(format!("quotas are not copied: {error}")),
         }
     }
-    found
+    Ok(found)
 }
 
-fn acl_item(acl: Acl) -> LinkedItem {
+fn topic_names<'a>(source: &'a LinkSource, view: &ClusterView, image: &Image) -> Names<'a> {
+    let (selected, others): (Vec<_>, Vec<_>) =
+        view.topics.values().partition(|topic| is_selected(source, topic));
+    let local = image.topics().iter().filter(|topic| {
+        image.links().topic(topic.id).is_none_or(|linked| *linked.link != *source.spec.name)
+    });
+    let outside = others.iter().map(|topic| &topic.name).chain(local.map(|topic| &topic.name));
+    let outside: BTreeSet<String> =
+        outside.filter(|name| !name.starts_with("__")).map(ToString::to_string).collect();
+    let inside = selected.iter().map(|topic| topic.name.to_string());
+    let inside = inside.filter(|name| !outside.contains(name)).collect();
+    Names { selection: &source.topics, inside, outside }
+}
+
+async fn group_names<'a>(broker: &Broker, source: &'a LinkSource) -> Result<Names<'a>, Error> {
+    let (here, image) = (own_client(broker), broker.image());
+    let names =
+        |listed: Vec<ListedGroup>| BTreeSet::from_iter(listed.into_iter().map(|it| it.group));
+    let theirs = names(Admin::new(source.cluster.clone()).list_groups().await?);
+    let ours = names(here.list_groups().await?);
+    let (mut inside, mut outside): (BTreeSet<_>, BTreeSet<_>) =
+        theirs.union(&ours).cloned().partition(|name| source.groups.has(name));
+    // A group that reads this cluster's own topics is not the link's, even if its name is selected. It also prevents a join.
+    if image.links().state(&source.spec.name) == LinkState::Copying {
+        for group in ours.difference(&theirs).filter(|name| source.groups.has(name)) {
+            let offsets = here.committed_offsets(group).await?;
+            let mut topics = offsets.keys().filter_map(|of| image.topic(&of.topic));
+            if topics.any(|topic| image.links().topic(topic.id).is_none()) {
+                outside.extend(inside.take(group));
+            }
+        }
+    }
+    Ok(Names { selection: &source.groups, inside, outside })
+}
+
+/// Returns the transactional ids. Until the link moves, those that this cluster knows are its own.
+async fn transactional_ids(broker: &Broker, source: &LinkSource) -> Result<Names<'static>, Error> {
+    let ids = async |admin: Admin| {
+        Ok::<_, Error>(BTreeSet::from_iter(
+            transactions(&admin, &[]).await?.into_iter().map(|it| it.0),
+        ))
+    };
+    let is_copying = broker.image().links().state(&source.spec.name) == LinkState::Copying;
+    let outside = if is_copying { ids(own_client(broker)).await? } else { BTreeSet::new() };
+    let theirs = if outside.is_empty() {
+        BTreeSet::new()
+    } else {
+        ids(Admin::new(source.cluster.clone())).await?
+    };
+    Ok(Names { selection: Selection::ALL, inside: &theirs - &outside, outside })
+}
+
+fn acl_parts(acl: Acl) -> (ResourcePattern, AclEntry) {
     let Acl { resource, name, pattern, principal, host, operation, permission } = acl;
     let entry = AclEntry { principal: principal.into(), host: host.into(), operation, permission };
-    LinkedItem::Acl((ResourcePattern { resource, pattern, name: name.into() }, entry))
+    (ResourcePattern { resource, pattern, name: name.into() }, entry)
 }
 
-impl Found {
+impl SourceSecurity {
+    /// Returns the entries of this cluster that grant access to these topics, or to what the link `forwards`, unlike the source.
+    pub(super) fn local_grants<'a>(
+        &self,
+        broker: &Broker,
+        source: &LinkSource,
+        topics: &(impl Iterator<Item = &'a str> + Clone),
+        forwards: bool,
+    ) -> Vec<LinkedItem> {
+        if self.authorizer != SourceAuthorizer::Copied
+            || broker.config().links.link_allow_wider_access
+        {
+            return Vec::new();
+        }
+        let image = broker.image();
+        let all = image
+            .acls()
+            .iter()
+            .flat_map(|(pattern, held)| held.iter().map(move |it| (pattern, it)));
+        let grants = all.filter(|acl| grants_access(*acl, source, topics.clone(), forwards));
+        let grants =
+            grants.map(|(pattern, entry)| LinkedItem::Acl((pattern.clone(), entry.clone())));
+        let is_copied = |item: &LinkedItem| {
+            self.items.contains_key(item)
+                || image.links().owner(item) == Some(source.spec.name.as_str())
+        };
+        grants.filter(|item| !is_copied(item)).collect()
+    }
+
+    /// Returns the items that the link would have to change here.
+    pub(super) fn differing_items(
+        &self,
+        link: &str,
+        image: &Image,
+    ) -> impl Iterator<Item = LinkedItem> {
+        let changes = self.changes(link, image).into_iter();
+        let differing =
+            changes.filter(|it| held(&it.item, image) != it.is_present.then_some(it.quota));
+        Vec::from_iter(differing.map(|change| change.item)).into_iter()
+    }
+
+    /// Returns the changes that make the items here match the source's. Those that restrict access come before those that widen it.
+    fn changes(&self, link: &str, image: &Image) -> Vec<ItemChange> {
+        // The link takes over an entry that both clusters have, so that it is revoked here too.
+        let is_unowned = |item: &LinkedItem| {
+            matches!(item, LinkedItem::Acl(_)) && image.links().owner(item).is_none()
+        };
+        let differing = self
+            .items
+            .iter()
+            .filter(|(item, quota)| held(item, image) != Some(**quota) || is_unowned(item));
+        let differing = differing.map(|(item, quota)| ItemChange {
+            item: item.clone(),
+            is_present: true,
+            quota: *quota,
+        });
+        let is_gone = |item: &&LinkedItem| {
+            let is_known = match item {
+                LinkedItem::Acl(_) => self.authorizer == SourceAuthorizer::Copied,
+                LinkedItem::Quota(_) => self.has_quotas,
+            };
+            is_known && !self.items.contains_key(*item)
+        };
+        let gone = image.links().items_of(link).filter(is_gone);
+        let gone =
+            gone.map(|item| ItemChange { item: item.clone(), is_present: false, quota: None });
+        let mut changes: Vec<ItemChange> = differing.chain(gone).collect();
+        changes.sort_by_key(|change| match &change.item {
+            LinkedItem::Acl((_, entry)) => {
+                (entry.permission == Permission::Allow) == change.is_present
+            }
+            LinkedItem::Quota(_) => true,
+        });
+        changes
+    }
+
+    async fn add_acls(
+        &mut self,
+        broker: &Broker,
+        source: &LinkSource,
+        view: &ClusterView,
+        mut acls: Vec<Acl>,
+    ) -> Result<(), Error> {
+        if acls.is_empty() {
+            return Ok(());
+        }
+        fence::leave_out(&mut acls);
+        let groups = Box::pin(group_names(broker, source)).await?;
+        let ids = Box::pin(transactional_ids(broker, source)).await?;
+        let (image, link) = (broker.image(), source.spec.name.as_str());
+        let (topics, is_final) =
+            (topic_names(source, view, &image), !image.links().state(link).follows_source());
+        for (pattern, entry) in acls.into_iter().map(acl_parts) {
+            let original = LinkedItem::Acl((pattern.clone(), entry.clone()));
+            let mut patterns = match pattern.resource {
+                // Topics that were created after the switch do not narrow an entry.
+                _ if is_final && image.links().owner(&original) == Some(link) => {
+                    vec![pattern.clone()]
+                }
+                ResourceType::Topic => topics.narrowed(&pattern),
+                ResourceType::Group => groups.narrowed(&pattern),
+                ResourceType::TransactionalId => ids.narrowed(&pattern),
+                _ => Vec::new(),
+            };
+            // The administrators of this source must not open the source of another link.
+            patterns
+                .retain(|it| check_grant(broker, &(it.clone(), entry.clone()), Some(link)).is_ok());
+            self.incomplete.extend((patterns != [pattern]).then(|| original.to_string()));
+            let items =
+                patterns.into_iter().map(|pattern| LinkedItem::Acl((pattern, entry.clone())));
+            self.items.extend(items.map(|item| (item, None)));
+        }
+        Ok(())
+    }
+
     fn add_quotas(&mut self, parts: &[(String, Option<String>)], values: &[(String, f64)]) {
         let named = |name: &Option<String>| {
             name.as_deref().map_or(EntityName::Default, |name| EntityName::Name(name.into()))
@@ -162,27 +351,4 @@ fn held(item: &LinkedItem, image: &Image) -> Option<Option<Quota>> {
             image.quotas().of(entity)?.get(key).map(|quota| Some(*quota))
         }
     }
-}
-
-/// Returns the changes that make the items here match the source's. Those that restrict access come before those that widen it.
-fn changes(link: &str, found: &Found, image: &Image) -> Vec<ItemChange> {
-    let differing = found.items.iter().filter(|(item, quota)| held(item, image) != Some(**quota));
-    let differing = differing.map(|(item, quota)| ItemChange {
-        item: item.clone(),
-        is_present: true,
-        quota: *quota,
-    });
-    let is_gone = |item: &&LinkedItem| {
-        let is_known =
-            if matches!(item, LinkedItem::Acl(_)) { found.has_acls } else { found.has_quotas };
-        is_known && !found.items.contains_key(*item)
-    };
-    let gone = image.links().items_of(link).filter(is_gone);
-    let gone = gone.map(|item| ItemChange { item: item.clone(), is_present: false, quota: None });
-    let mut changes: Vec<ItemChange> = differing.chain(gone).collect();
-    changes.sort_by_key(|change| match &change.item {
-        LinkedItem::Acl((_, entry)) => (entry.permission == Permission::Allow) == change.is_present,
-        LinkedItem::Quota(_) => true,
-    });
-    changes
 }

@@ -1,12 +1,16 @@
-//! The task that copies the source's metadata. It acts on one broker only. Two may overlap for a moment, which does no harm.
+//! The task that copies the source's metadata, and reports the differences that remain. It acts on one broker only.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::sleep;
+use engine::controller::NOT_ENFORCED;
+use protocol::link::LinkState;
+use tokio::time::timeout;
 
 use super::security::SecurityCopier;
-use super::topics::TopicCopier;
+use super::survey::Survey;
+use super::topics::{TopicCopier, running_copies};
+use super::{compare, stop_topic};
 use crate::node::Broker;
 use crate::node::links::LinkSource;
 
@@ -29,22 +33,41 @@ pub(super) async fn run(broker: Arc<Broker>, source: Arc<LinkSource>) {
         };
         let pause = if copied.is_ok() && first.is_some() { INTERVAL } else { RETRY };
         source.set_problems("settings", copied.unwrap_or_else(|problem| vec![problem]));
-        sleep(pause).await;
+        drop(timeout(pause, source.wants_settings.notified()).await);
     }
 }
 
-/// Copies everything once. Returns the problems with single items, or the reason why nothing could be copied.
+/// Copies everything once, until the switch. Returns the problems that remain, or the reason why the source could not be read.
 async fn round(
     broker: &Broker,
     source: &LinkSource,
     topics: &mut TopicCopier,
     security: &mut SecurityCopier,
 ) -> Result<Vec<String>, String> {
-    let view = source.cluster.refresh(client::cluster::TopicSelection::All).await;
-    let view = view.map_err(|error| format!("cannot read the source's metadata: {error}"))?;
-    broker.check_source(source, &view)?;
-    // ACLs come first, so that a new topic is protected from the start.
-    let mut problems = Box::pin(security.copy(broker, source)).await;
-    problems.extend(Box::pin(topics.copy(broker, source, &view)).await?);
+    let (link, mut problems) = (source.spec.name.as_str(), Vec::new());
+    let state = || broker.image().links().state(link);
+    let before = broker.image();
+    let survey = Survey::take(broker, source).await?;
+    // A switch may have begun, or even begun and failed, while the source was read.
+    let is_current = before.links().topics_of(link).eq(broker.image().links().topics_of(link));
+    if !state().follows_source() || !is_current {
+        (*topics, *security) = Default::default();
+    } else if survey.security.authorizer.why_unenforced(&broker.config()).is_some() {
+        for (id, _) in running_copies(broker, source) {
+            stop_topic(broker, source, (id, None), NOT_ENFORCED).await;
+        }
+    } else {
+        // ACLs come first, so that a new topic is protected from the start.
+        problems = Box::pin(security.copy(broker, source, &survey.security)).await?;
+        problems.extend(Box::pin(topics.copy(broker, source, &survey)).await?);
+    }
+    let mut obstacles = survey.obstacles(broker, source, state().is_forwarded());
+    if state() == LinkState::Switched {
+        // The leaders watch the source only while they copy back.
+        let stopped =
+            Box::pin(compare::logs::of_stopped_topics(broker, source, &survey.view)).await;
+        obstacles.extend(stopped.map_err(|error| format!("cannot compare the logs: {error}"))?);
+    }
+    problems.extend(obstacles.iter().filter_map(|obstacle| obstacle.as_problem(state())));
     Ok(problems)
 }

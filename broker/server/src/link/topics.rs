@@ -5,11 +5,15 @@ use std::sync::Arc;
 
 use client::admin::{Admin, ConfigEntry, ConfigSource, Resource};
 use client::cluster::{ClusterView, Topic};
-use engine::controller::{ApiError, CopyTopics, NOT_SELECTED, SourceTopic};
+use config::{Target, alter, selects_old_format};
+use engine::controller::{ApiError, CopyTopics, NOT_SELECTED, SourceTopic, is_local_key};
+use engine::metadata::Image;
 use protocol::ErrorCode;
+use protocol::acl::{Operation, ResourceType};
 use protocol::ids::{TopicId, TopicName};
 
 use super::stop_topic;
+use super::survey::Survey;
 use crate::node::Broker;
 use crate::node::links::LinkSource;
 
@@ -21,10 +25,12 @@ const MISSING_ROUNDS: u32 = 3;
 
 /// The keys that are copied even if the topic only inherits them from the source's brokers. With our defaults instead, the topic could
 /// lose records or reject producers after the switch.
-const PINNED: [&str; 5] = [
+const PINNED: [&str; 7] = [
     "cleanup.policy",
+    "delete.retention.ms",
     "max.message.bytes",
     "message.timestamp.type",
+    "min.compaction.lag.ms",
     "retention.bytes",
     "retention.ms",
 ];
@@ -41,35 +47,46 @@ pub(super) struct TopicCopier {
 }
 
 impl TopicCopier {
-    /// Copies the selected topics of `view`. Returns the problems with single topics, or the reason why the round has failed.
+    /// Copies the topics of a survey. Returns the problems with single topics, or the reason why the round has failed.
     pub(super) async fn copy(
         &mut self,
         broker: &Broker,
         source: &LinkSource,
-        view: &ClusterView,
+        survey: &Survey,
     ) -> Result<Vec<String>, String> {
-        let selected: Vec<&Arc<Topic>> =
-            view.topics.values().filter(|topic| is_selected(source, topic)).collect();
         let (previous, mut problems) = (std::mem::take(&mut self.copied), Vec::new());
+        let before = broker.image();
+        // A new topic waits while an ACL of this cluster would expose it.
+        let is_safe = |topic: &&SourceTopic| {
+            let name = std::iter::once(topic.name.as_str());
+            before.topic(&topic.name).is_some()
+                || survey.security.local_grants(broker, source, &name, false).is_empty()
+        };
+        let selected: Vec<SourceTopic> = survey.topics.iter().filter(is_safe).cloned().collect();
         for topics in selected.chunks(TOPICS_PER_REQUEST) {
-            let topics = read(broker, source, topics, &mut problems).await;
-            let topics =
-                topics.map_err(|error| format!("cannot read the source's topics: {error}"))?;
             let request =
-                CopyTopics { link: source.spec.name.as_str().into(), topics: topics.clone() };
+                CopyTopics { link: source.spec.name.as_str().into(), topics: topics.to_vec() };
             let copied = broker.controller.submit(request).await;
             let copied = copied.unwrap_or_else(|error| Err(ApiError::from(error)));
             let copied =
                 copied.map_err(|refusal| format!("cannot copy topics: {}", refusal.message))?;
             problems.extend(copied.problems);
             let image = broker.image();
-            let linked = topics.into_iter().filter(|topic| {
+            let audit = |operation, name: &str| {
+                broker.access.record_copy(&source.spec.name, operation, ResourceType::Topic, name);
+            };
+            let is_new =
+                |name: &TopicName| before.topic(name).is_none() && image.topic(name).is_some();
+            let created = topics.iter().filter(|topic| is_new(&topic.name));
+            created.for_each(|topic| audit(Operation::Create, &topic.name));
+            copied.reconfigured.iter().for_each(|name| audit(Operation::AlterConfigs, name));
+            let linked = topics.iter().filter(|topic| {
                 image
                     .topic(&topic.name)
                     .and_then(|here| image.links().topic(here.id))
                     .is_some_and(|one| one.stopped.is_none())
             });
-            self.copied.extend(linked.map(|topic| (topic.name, topic.configs)));
+            self.copied.extend(linked.cloned().map(|topic| (topic.name, topic.configs)));
             for name in copied.reconfigured {
                 if previous
                     .get(&name)
@@ -79,7 +96,7 @@ impl TopicCopier {
                 }
             }
         }
-        self.stop_vanished(broker, source, view).await;
+        self.stop_vanished(broker, source, &survey.view).await;
         Ok(problems)
     }
 
@@ -88,7 +105,7 @@ impl TopicCopier {
         let missing = std::mem::take(&mut self.missing);
         for (id, name) in running_copies(broker, source) {
             if !source.topics.has(&name) {
-                stop_topic(broker, source, id, NOT_SELECTED).await;
+                stop_topic(broker, source, (id, None), NOT_SELECTED).await;
             } else if !view.topics.contains_key(&name) {
                 // A topic that the link's user may not describe is missing from the list too, but gets another error here.
                 let found = source.cluster.require(std::slice::from_ref(&name)).await;
@@ -98,7 +115,13 @@ impl TopicCopier {
                     let rounds = missing.get(&id).map_or(1, |rounds| rounds + 1);
                     self.missing.insert(id, rounds);
                     if rounds >= MISSING_ROUNDS {
-                        stop_topic(broker, source, id, "the topic was deleted at the source").await;
+                        stop_topic(
+                            broker,
+                            source,
+                            (id, None),
+                            "the topic was deleted at the source",
+                        )
+                        .await;
                     }
                 }
             }
@@ -106,49 +129,73 @@ impl TopicCopier {
     }
 }
 
-fn is_selected(source: &LinkSource, topic: &Topic) -> bool {
+/// Returns whether a link copies a topic of its source.
+pub(super) fn is_selected(source: &LinkSource, topic: &Topic) -> bool {
     let is_internal = topic.internal || topic.name.starts_with("__");
     !is_internal && !topic.partitions.is_empty() && source.topics.has(&topic.name)
 }
 
 /// Returns the topics of the link that are being copied.
-fn running_copies(broker: &Broker, source: &LinkSource) -> Vec<(TopicId, TopicName)> {
+pub(super) fn running_copies(broker: &Broker, source: &LinkSource) -> Vec<(TopicId, TopicName)> {
     let image = broker.image();
     let linked = image.links().topics_of(&source.spec.name);
     let running = linked.filter(|(_, linked)| linked.state.is_copy() && linked.stopped.is_none());
     running.filter_map(|(id, _)| Some((id, image.topics().by_id(id)?.name.clone()))).collect()
 }
 
-/// Reads the configurations of topics. A topic whose configuration is not readable is reported and left out.
-async fn read(
+/// Reads the selected topics with their configurations. Also returns those whose configuration is not readable, each with the error.
+pub(super) async fn read(
     broker: &Broker,
     source: &LinkSource,
-    topics: &[&Arc<Topic>],
-    problems: &mut Vec<String>,
-) -> Result<Vec<SourceTopic>, client::Error> {
-    let resources: Vec<Resource> =
-        topics.iter().map(|topic| Resource::Topic(topic.name.to_string())).collect();
+    view: &ClusterView,
+) -> Result<(Vec<SourceTopic>, Vec<String>), client::Error> {
+    let selected: Vec<_> =
+        view.topics.values().filter(|topic| is_selected(source, topic)).collect();
     let admin = Admin::new(source.cluster.clone());
-    let mut described: BTreeMap<_, _> =
-        admin.describe_configs(&resources).await?.into_iter().collect();
-    let mut found = Vec::new();
-    for (topic, resource) in topics.iter().zip(&resources) {
-        match described.remove(resource) {
-            Some(Ok(entries)) => {
-                found.push(source_topic(topic, entries, TopicId(broker.platform.random.uuid())))
+    let (mut found, mut unreadable) = (Vec::new(), Vec::new());
+    for topics in selected.chunks(TOPICS_PER_REQUEST) {
+        let resources: Vec<Resource> =
+            topics.iter().map(|topic| Resource::Topic(topic.name.to_string())).collect();
+        let described = source.cluster.retrying(|| admin.describe_configs(&resources)).await?;
+        let mut described: BTreeMap<_, _> = described.into_iter().collect();
+        for (topic, resource) in topics.iter().zip(&resources) {
+            match described.remove(resource) {
+                Some(Ok(entries)) => {
+                    found.push(source_topic(topic, entries, TopicId(broker.platform.random.uuid())))
+                }
+                Some(Err(error)) => unreadable.push(format!("{} ({error})", topic.name)),
+                None => unreadable.push(topic.name.to_string()),
             }
-            Some(Err(error)) => {
-                problems.push(format!("topic {} is not copied: {error}", topic.name))
-            }
-            None => {}
         }
     }
-    Ok(found)
+    Ok((found, unreadable))
+}
+
+/// Describes each key whose value here differs from the source's. A value that this cluster rejects only counts if records depend on it.
+pub(super) fn differing_keys(topic: &SourceTopic, image: &Image) -> Vec<String> {
+    let ours = image.configs().of_topic(&topic.name).cloned().unwrap_or_default();
+    let theirs: BTreeMap<_, _> = topic.configs.iter().cloned().collect();
+    let is_copyable = |key: &str, value: &str| {
+        !alter::is_removed_key(Target::Topic, key)
+            && alter::check(Target::Topic, key, value).is_ok()
+    };
+    let keys = theirs.keys().chain(ours.keys().filter(|key| !theirs.contains_key(*key)));
+    let differing = keys.filter_map(|key| {
+        let (here, there) = (ours.get(key), theirs.get(key));
+        let counts = PINNED.contains(&&**key) || there.is_none_or(|value| is_copyable(key, value));
+        (here != there && counts && !is_local_key(key)).then(|| {
+            let [here, there] = [here, there].map(|value| value.map_or("not set", |it| &**it));
+            format!("{key} of {} ({here} here, {there} at the source)", topic.name)
+        })
+    });
+    differing.collect()
 }
 
 fn source_topic(topic: &Topic, entries: Vec<ConfigEntry>, fresh_id: TopicId) -> SourceTopic {
     let copied = entries.into_iter().filter(|entry| {
-        entry.source == ConfigSource::Topic || PINNED.contains(&entry.name.as_str())
+        let is_old =
+            entry.value.as_ref().is_some_and(|value| selects_old_format(&entry.name, value));
+        entry.source == ConfigSource::Topic || PINNED.contains(&entry.name.as_str()) || is_old
     });
     let mut configs: Configs =
         copied.filter_map(|entry| Some((entry.name.into(), entry.value?.into()))).collect();

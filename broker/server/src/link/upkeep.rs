@@ -1,19 +1,20 @@
 //! The background work of joined and switched links. It only runs while a link exists.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use client::admin::Admin;
-use engine::controller::ChangeLinkState;
+use engine::controller::{ChangeLinkState, LinkVersion, linked_topics};
+use engine::link::Transition;
 use engine::switch::HOLD_MAX;
-use protocol::ids::{TimestampMs, TopicId, TopicName};
+use protocol::ids::TopicName;
 use protocol::link::LinkState;
 use tokio::time::{Instant, sleep};
 
 use super::change::fence;
-use super::change::handover::{Rewind, copy_offsets, has_members};
-use super::change::scope::{linked_partitions, own_client};
+use super::change::handover::{EqualOffsets, Mode, copy_offsets, has_members};
+use super::change::scope::{own_client, partitions_of};
 use super::copy_back;
 use crate::node::Broker;
 
@@ -39,29 +40,37 @@ pub(crate) async fn run(broker: Arc<Broker>) {
             () = Box::pin(copy_offsets_back(&broker)) => {}
         }
         broker.switching.ledgers.lock().clear();
-        broker.switching.copy_back_errors.lock().clear();
         broker.switching.stale_fences.lock().clear();
     }
 }
 
 /// Ends abandoned holds. Every broker tries, and the controller accepts the first request.
 async fn expire_holds(broker: &Broker) {
-    let mut first_seen: BTreeMap<(TopicId, TimestampMs), Instant> = BTreeMap::new();
+    let mut first_seen: Option<(LinkVersion, Instant)> = None;
     loop {
         sleep(INTERVAL).await;
-        for request in expired_holds(broker, &mut first_seen) {
-            let (link, state) = (Arc::clone(&request.link), request.to);
-            if matches!(broker.controller.submit(request).await, Ok(Ok(())))
-                && let Ok(source) = broker.link_source(&link)
-            {
-                source.report(format!("a switch was abandoned; its topics are {state} again"));
-            }
-            if state == LinkState::Joined {
-                // The switch may also have fenced topics that were only copied, and those have no hold.
-                let unswitched = linked_partitions(broker, &link, LinkState::is_copy);
-                let names = unswitched.into_iter().map(|of| of.topic);
-                broker.switching.stale_fences.lock().extend(names);
-            }
+        let image = broker.image();
+        let held = image.links().moved().and_then(|(link, state)| {
+            Some((LinkVersion::of(link, &image).ok()?, Transition::holding_in(state)?.from))
+        });
+        let Some((version, before)) = held else { continue };
+        first_seen.take_if(|(seen, _)| *seen != version);
+        if first_seen.get_or_insert_with(|| (version.clone(), Instant::now())).1.elapsed()
+            < HOLD_EXPIRY
+        {
+            continue;
+        }
+        let link = version.spec.name.clone();
+        if matches!(
+            broker.controller.submit(ChangeLinkState { link: version, to: before }).await,
+            Ok(Ok(()))
+        ) && let Ok(source) = broker.link_source(&link)
+        {
+            source.report(format!("a switch was abandoned; the link is {before} again"));
+        }
+        if before == LinkState::Joined {
+            let names = linked_topics(&link, &image).map(|(topic, _)| topic.name.clone());
+            broker.switching.stale_fences.lock().extend(names);
         }
     }
 }
@@ -77,9 +86,7 @@ async fn remove_stale_fences(broker: &Broker) {
             broker.switching.stale_fences.lock().retain(|name| {
                 let linked = image.topic(name).and_then(|topic| image.links().topic(topic.id));
                 let Some(linked) = linked else { return false };
-                if *linked.link == *link
-                    && matches!(linked.state, LinkState::Copying | LinkState::Joined)
-                {
+                if *linked.link == *link && linked.state.follows_source() {
                     due.insert(name.clone());
                 }
                 linked.state != LinkState::Switched
@@ -93,41 +100,12 @@ async fn remove_stale_fences(broker: &Broker) {
     }
 }
 
-fn expired_holds(
-    broker: &Broker,
-    first_seen: &mut BTreeMap<(TopicId, TimestampMs), Instant>,
-) -> Vec<ChangeLinkState> {
-    let (image, earlier, now) = (broker.image(), std::mem::take(first_seen), Instant::now());
-    let mut expired: BTreeMap<(Arc<str>, LinkState), Vec<_>> = BTreeMap::new();
-    for (id, linked) in image.links().iter().flat_map(|it| image.links().topics_of(&it.spec.name)) {
-        let before = match linked.state {
-            LinkState::Switching => LinkState::Joined,
-            LinkState::SwitchingBack => LinkState::Switched,
-            _ => continue,
-        };
-        let hold = (id, linked.since);
-        let seen = earlier.get(&hold).copied().unwrap_or(now);
-        first_seen.insert(hold, seen);
-        if now >= seen + HOLD_EXPIRY {
-            expired.entry((Arc::clone(&linked.link), before)).or_default().push(hold);
-        }
-    }
-    let request = |((link, to), topics)| ChangeLinkState {
-        link,
-        topics,
-        to,
-        producer_ids_from: None,
-        others_are_joined: None,
-    };
-    expired.into_iter().map(request).collect()
-}
-
 /// Learns the API versions of a joined source before the first client needs them.
 async fn learn_versions(broker: &Broker) {
     let mut images = broker.controller.subscribe();
     loop {
         let image = Arc::clone(&images.borrow_and_update());
-        let joined = broker.switching.coordination(&image).filter(|it| it.place.is_at_source());
+        let joined = broker.switching.coordination(&image).filter(|it| it.state.is_forwarded());
         // With a single link, the versions are known by the time it is joined.
         let first = || image.links().iter().next().map(|it| Arc::from(it.spec.name.as_str()));
         let link: Option<Arc<str>> = joined.map(|it| it.link).or_else(first);
@@ -144,26 +122,28 @@ async fn learn_versions(broker: &Broker) {
 
 /// Copies the group offsets of switched topics to the source. The active broker with the lowest id does this.
 async fn copy_offsets_back(broker: &Broker) {
-    let mut here = None;
+    // Only one link at a time is switched.
+    let (mut here, equal) = (None, EqualOffsets::default());
     loop {
         sleep(OFFSETS_INTERVAL).await;
         let image = broker.image();
         let is_first = image.brokers().active().next().is_some_and(|it| it.id == broker.node_id);
         let links: Vec<String> = image.links().iter().map(|it| it.spec.name.clone()).collect();
+        if !is_first || links.iter().all(|link| image.links().state(link) != LinkState::Switched) {
+            equal.lock().clear();
+        }
         for link in links {
             let Ok(source) = broker.link_source(&link) else { continue };
             // A switch back waits for this lock, so that this round cannot overwrite the offsets that it hands over.
             let _round = source.offsets.lock().await;
-            let is_here = linked_partitions(broker, &link, |state| {
-                !matches!(state, LinkState::Copying | LinkState::Switched)
-            })
-            .is_empty();
-            let partitions = linked_partitions(broker, &link, |state| state == LinkState::Switched);
-            let mut failures = Vec::new();
-            if is_first && is_here && !partitions.is_empty() {
+            let (image, mut failures) = (broker.image(), Vec::new());
+            if is_first && image.links().state(&link) == LinkState::Switched {
+                let partitions: Vec<_> =
+                    linked_topics(&link, &image).flat_map(|it| partitions_of(it.0)).collect();
                 let here: &Admin = here.get_or_insert_with(|| own_client(broker));
                 let there = Admin::new(source.cluster.clone());
-                let copying = copy_offsets(here, &there, &source, &partitions, &there, Rewind::No);
+                let copying =
+                    copy_offsets(here, &there, &source, &partitions, &there, Mode::Follow(&equal));
                 failures = Box::pin(copying).await;
             }
             // The members from before the switch stay in the source's groups until their sessions expire.

@@ -16,8 +16,9 @@ use protocol::ids::NodeId;
 use raft::{RAFT_API, RaftHost};
 
 use super::connection::RequestHandler;
-use crate::api::{BrokerHandle, ClientConnection, RawResponse, log_in_node};
+use crate::api::{BrokerHandle, ClientConnection, Dispatcher, RawResponse, log_in_node};
 use crate::auth::{Authorizer, Requester, Session};
+use crate::node::access::LoginThrottle;
 
 /// Handles the requests of one connection.
 pub(crate) struct ControllerHandler {
@@ -37,6 +38,8 @@ pub(crate) struct NodeAdmission {
     /// The controller listeners that do not authenticate their peers. One on a loopback address is
     /// only listed if the configuration trusts anonymous nodes, since it needs no consent to start.
     open: Vec<ListenerName>,
+    /// Throttles logins until the node has joined a cluster.
+    logins: LoginThrottle,
     platform: Platform,
 }
 
@@ -49,7 +52,13 @@ impl NodeAdmission {
         });
         let open = open.map(|listener| listener.name.clone()).collect();
         let rules = config.authorization.clone();
-        Self { authorizer: Authorizer::of(&rules), rules, open, platform }
+        Self {
+            authorizer: Authorizer::of(&rules),
+            rules,
+            open,
+            logins: LoginThrottle::new(config),
+            platform,
+        }
     }
 
     fn is_logged_in(&self, peer: &ClientConnection, image: &Image) -> bool {
@@ -92,18 +101,28 @@ impl Drop for ControllerHandler {
 }
 
 impl RequestHandler for ControllerHandler {
+    fn audit_failed_handshake(&self) {
+        if let Some(broker) = self.broker_handle.get() {
+            Dispatcher::new(broker).audit_failed_handshake(&self.peer);
+        }
+    }
+
     fn dispatch(&mut self, request: Bytes) -> RawResponse {
         let mut message = request.clone();
         let head = match header::decode_request_head(&mut message) {
             Ok(head) if head.api_key == RAFT_API => head,
             Ok(_) if !self.peer.login.is_accepted() && !self.broker_handle.is_set() => {
-                return log_in_node(&self.admission.platform, &mut self.peer, request);
+                let NodeAdmission { platform, logins, .. } = &*self.admission;
+                return log_in_node(platform, logins, &mut self.peer, request);
             }
             Ok(_) => return self.broker_handle.dispatch(&mut self.peer, request),
             Err(error) => {
                 return RawResponse::Close(format!("cannot decode the request header: {error}"));
             }
         };
+        if let Some(broker) = self.broker_handle.get() {
+            self.peer.audit_certificate(&broker);
+        }
         let image = self.host.image();
         if !self.admission.is_logged_in(&self.peer, &image) {
             return RawResponse::Close("an inter-node message needs a valid SASL login".into());

@@ -20,6 +20,9 @@ pub(crate) trait RequestHandler {
     fn take_pause(&mut self) -> Option<Duration> {
         None
     }
+
+    /// Records that the connection has ended in its TLS handshake.
+    fn audit_failed_handshake(&self) {}
 }
 
 impl RequestHandler for (Dispatcher, ClientConnection) {
@@ -34,5 +37,9 @@ impl RequestHandler for (Dispatcher, ClientConnection) {
 
     fn take_pause(&mut self) -> Option<Duration> {
         self.1.pause.take()
+    }
+
+    fn audit_failed_handshake(&self) {
+        self.0.audit_failed_handshake(&self.1);
     }
 }

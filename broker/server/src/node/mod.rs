@@ -15,7 +15,7 @@ pub mod peers;
 pub(crate) mod replication;
 pub(crate) mod throttle;
 mod view;
-mod work_queue;
+pub(crate) mod work_queue;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};

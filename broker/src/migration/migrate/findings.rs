@@ -60,7 +60,13 @@ impl Finding {
 pub(super) fn of(source: &Source, method: Method) -> Vec<Finding> {
     let mut findings = match method {
         Method::Adopt => adoption(source),
-        Method::Link => [link(source), switch_back(source), inherited_settings(source)].concat(),
+        Method::Link => [
+            link(source),
+            switch_back(source),
+            inherited_settings(source),
+            coordinator_settings(source),
+        ]
+        .concat(),
     };
     findings.extend(changed_defaults(source));
     findings.extend(old_formats(source, method));
@@ -124,7 +130,8 @@ fn link(source: &Source) -> Vec<Finding> {
     }
     let compacted = source.topics_with("cleanup.policy", |value| value.contains("compact"));
     if !compacted.is_empty() {
-        let detail = "the copies are not compacted until the switch, so they keep growing";
+        let detail =
+            "the copies are not compacted until the link is finished, so they keep growing";
         findings.push(Finding::new(Impact::Note, topics(&compacted), detail));
     }
     if !source.supports(ApiKey::DescribeTransactions, 0) {
@@ -135,18 +142,17 @@ fn link(source: &Source) -> Vec<Finding> {
     findings
 }
 
-/// Returns the reasons why a part of the cluster could not switch back.
+/// Returns the reasons why the link could not switch back.
 fn switch_back(source: &Source) -> Vec<Finding> {
     let mut findings = Vec::new();
     if let Some(ids) = source.transactional_ids.filter(|ids| *ids > 0) {
-        let detail =
-            "a partition cannot switch back once a transaction has written to it on Sapwood";
+        let detail = "the link cannot switch back once a transaction has written to one of its topics on Sapwood";
         findings.push(Finding::new(Impact::Note, counted(ids, "transactional id"), detail));
     }
     let stamped = source.topics_with("message.timestamp.type", |value| value == "LogAppendTime");
     if !stamped.is_empty() {
         let detail =
-            "with LogAppendTime, a topic cannot switch back: Kafka would set new timestamps";
+            "with LogAppendTime, the link cannot switch back: Kafka would set new timestamps";
         findings.push(Finding::new(Impact::Note, topics(&stamped), detail));
     }
     findings
@@ -159,6 +165,36 @@ fn inherited_settings(source: &Source) -> Vec<Finding> {
         let advice = format!("Set {broker_key}={value} on the new cluster");
         let detail = format!("a default of the brokers, used by {}", topics(names));
         Some(Finding::new(Impact::Action, format!("{key}={value}"), detail).advise(advice))
+    });
+    findings.collect()
+}
+
+/// Returns the broker settings that clients notice, but that no topic shows. A link does not copy them either.
+fn coordinator_settings(source: &Source) -> Vec<Finding> {
+    const PREFIXES: [&str; 9] = [
+        "auto.create.",
+        "default.replication.",
+        "delete.topic.",
+        "group.",
+        "num.partitions",
+        "offset.",
+        "offsets.retention.",
+        "producer.id.",
+        "transaction",
+    ];
+    let findings = source.broker_settings.iter().filter(|(key, value)| {
+        let row = alter::row(Target::Broker, key).ok().filter(|row| row.class == Class::Supported);
+        PREFIXES.iter().any(|prefix| key.starts_with(prefix))
+            && !key.starts_with("transaction.state.log.")
+            && row.is_some_and(|row| row.default != Some(value.as_str()))
+    });
+    let findings = findings.map(|(key, value)| {
+        Finding::new(
+            Impact::Action,
+            format!("{key}={value}"),
+            "a setting of the brokers, which the link does not copy",
+        )
+        .advise(format!("Set {key}={value} on the new cluster"))
     });
     findings.collect()
 }

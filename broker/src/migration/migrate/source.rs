@@ -128,7 +128,9 @@ impl Source {
             self.view.brokers.keys().map(|id| Resource::Broker(Some(*id))).collect();
         for (_, entries) in admin.describe_configs(&brokers).await? {
             let entries = entries?;
-            self.is_sapwood |= entries.iter().any(|entry| entry.name == "http.listener");
+            // Kafka lists the unknown keys of its file too, but without their values.
+            self.is_sapwood |=
+                entries.iter().any(|entry| entry.name == "http.listener" && entry.value.is_some());
             let set = entries.into_iter().filter(is_set_on_broker);
             self.broker_settings.extend(set.filter_map(|entry| Some((entry.name, entry.value?))));
         }

@@ -8,8 +8,10 @@ mod json;
 use std::io::{self, IsTerminal};
 
 use cli::terminal::is_colored;
+use client::untrusted::printable;
 use server::telemetry::loggers::{Loggers, logger_name};
 use tracing::Metadata;
+use tracing_subscriber::field::MakeExt;
 use tracing_subscriber::filter::{FilterFn, LevelFilter, Targets, filter_fn};
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
@@ -68,7 +70,17 @@ pub(super) fn begin(format: LogFormat, usual: &str) {
     let done = if format.is_json() {
         log.with(lines.event_format(JsonLines)).try_init()
     } else {
-        log.with(lines.with_target(false).with_ansi(is_colored())).try_init()
+        // Fields have names that clients choose, which could otherwise forge lines and control the terminal.
+        let fields = fmt::format::debug_fn(|out, field, value| {
+            let value = printable(format_args!("{value:?}"));
+            if field.name() == "message" {
+                write!(out, "{value}")
+            } else {
+                write!(out, "{field}={value}")
+            }
+        });
+        log.with(lines.with_target(false).with_ansi(is_colored()).fmt_fields(fields.delimited(" ")))
+            .try_init()
     };
     // Only tests initialize logging twice in one process.
     if done.is_ok() {

@@ -90,6 +90,11 @@ impl Commands {
             Self::Profile(profile) => profile.run(out),
         }
     }
+
+    /// Returns whether the output has the bytes of records, which must not be escaped.
+    pub(crate) fn prints_records(&self) -> bool {
+        matches!(self, Self::Topic(topic) if topic.prints_records())
+    }
 }
 
 #[cfg(test)]

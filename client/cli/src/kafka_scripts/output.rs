@@ -3,6 +3,8 @@
 use std::fmt::Display;
 use std::io::{self, Stdout, Write};
 
+use client::untrusted::printable_lines;
+
 use super::JavaException;
 
 /// The output of a tool. As in Java, errors in writing to standard output are ignored, since the reader may have closed it. Tools
@@ -21,15 +23,15 @@ impl Output {
 
     /// Prints a line to standard output.
     pub fn line(&mut self, text: impl Display) {
-        self.has_failed |= writeln!(self.out, "{text}").is_err();
+        self.has_failed |= writeln!(self.out, "{}", printable_lines(text)).is_err();
     }
 
     /// Prints text to standard output without a line break.
     pub fn text(&mut self, text: impl Display) {
-        self.has_failed |= write!(self.out, "{text}").is_err();
+        self.has_failed |= write!(self.out, "{}", printable_lines(text)).is_err();
     }
 
-    /// Writes bytes to standard output.
+    /// Writes bytes to standard output. Only this method leaves control characters unescaped, so it is the one for records.
     pub fn bytes(&mut self, bytes: &[u8]) {
         self.has_failed |= self.out.write_all(bytes).is_err();
     }
@@ -37,13 +39,13 @@ impl Output {
     /// Flushes standard output, and prints a line to standard error.
     pub fn error(&mut self, text: impl Display) {
         self.flush();
-        let _ = writeln!(io::stderr(), "{text}");
+        let _ = writeln!(io::stderr(), "{}", printable_lines(text));
     }
 
     /// Flushes standard output, and prints text to standard error without a line break.
     pub fn error_text(&mut self, text: impl Display) {
         self.flush();
-        let _ = write!(io::stderr(), "{text}");
+        let _ = write!(io::stderr(), "{}", printable_lines(text));
     }
 
     /// Prints an uncaught exception like Java, and returns the exit code.

@@ -2,6 +2,8 @@
 //!
 //! Kafka's own tools only print `zookeeper is not a recognized option` and a stack trace. Here they still work, with a note.
 
+use client::untrusted::shell_word;
+
 use super::zookeeper::{BROKER_PORT, find_brokers};
 use crate::terminal::note;
 
@@ -98,7 +100,7 @@ impl Tool<'_> {
                 _ => found.removed(),
             };
         }
-        let args: Vec<String> = args.iter().map(|word| quoted(word)).collect();
+        let args: Vec<String> = args.iter().map(|word| shell_word(word)).collect();
         format!("\n\n    {}.sh {}\n", self.script, args.join(" "))
     }
 
@@ -168,15 +170,6 @@ fn at_broker_port(servers: &str) -> String {
     let brokers: Vec<String> =
         hosts.map(|server| format!("{}:{BROKER_PORT}", host(server))).collect();
     brokers.join(",")
-}
-
-/// Quotes a word for the shell if necessary.
-fn quoted(word: &str) -> String {
-    let plain = |c: char| c.is_alphanumeric() || "-_./:,=@+%".contains(c);
-    match !word.is_empty() && word.chars().all(plain) {
-        true => word.to_owned(),
-        false => format!("'{}'", word.replace('\'', r"'\''")),
-    }
 }
 
 #[cfg(test)]

@@ -1,5 +1,6 @@
 //! Cells, which hold a raw value for programs and a readable form for users.
 
+use client::untrusted::printable;
 use jiff::{SignedDuration, Timestamp};
 use protocol::ids::{
     LeaderEpoch, NodeId, Offset, PartitionIndex, ProducerEpoch, ProducerId, TimestampMs, TopicName,
@@ -46,12 +47,12 @@ impl Cell {
 
     /// Returns the text for users, which is a dash if the value is unknown.
     pub(super) fn text(&self) -> String {
-        match (&self.shown, &self.value) {
+        printable(match (&self.shown, &self.value) {
             (Some(shown), _) => shown.clone(),
             (None, Value::Null) => "-".into(),
             (None, Value::Array(items)) if items.is_empty() => "-".into(),
             (None, value) => plain(value),
-        }
+        })
     }
 
     /// Returns the text for CSV, which is empty if the value is unknown.

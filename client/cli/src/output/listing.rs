@@ -2,6 +2,7 @@
 
 use std::io::{self, Write};
 
+use client::untrusted::printable;
 use serde_json::{Map, Value};
 
 use super::cell::Cell;
@@ -111,7 +112,7 @@ impl Listing {
 
     pub(super) fn print_names(&self, out: &mut (dyn Write + Send)) -> io::Result<()> {
         let names = self.rows.iter().filter_map(|row| row.first());
-        names.map(Cell::csv).try_for_each(|name| writeln!(out, "{name}"))
+        names.map(Cell::csv).map(printable).try_for_each(|name| writeln!(out, "{name}"))
     }
 }
 

@@ -5,6 +5,7 @@
 //! change. Headings are the same words in capitals.
 
 mod cell;
+mod escaping;
 mod listing;
 mod page;
 mod table;
@@ -17,6 +18,7 @@ use serde_json::Value;
 
 pub use cell::Cell;
 pub use client::wording::{counted, shortened, size};
+pub(crate) use escaping::Escaping;
 pub use listing::{Column, Listing};
 pub use page::Page;
 pub use table::Columns;

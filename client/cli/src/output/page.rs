@@ -2,6 +2,7 @@
 
 use std::io::{self, Write};
 
+use client::untrusted::printable;
 use serde_json::{Map, Value};
 
 use super::cell::Cell;
@@ -53,7 +54,7 @@ impl Page {
     }
 
     pub(super) fn print_name(&self, out: &mut (dyn Write + Send)) -> io::Result<()> {
-        self.facts.first().map_or(Ok(()), |fact| writeln!(out, "{}", fact.cell.csv()))
+        self.facts.first().map_or(Ok(()), |fact| writeln!(out, "{}", printable(fact.cell.csv())))
     }
 
     fn print(&self, out: &mut (dyn Write + Send), is_wide: bool, headings: bool) -> io::Result<()> {

@@ -84,20 +84,24 @@ pub(super) struct Evidence<'a> {
 impl Evidence<'_> {
     /// Returns all broken promises.
     pub(super) fn violations(&self) -> Vec<Violation> {
-        let reported = self.events.iter().filter_map(|timed| match &timed.event {
-            Event::Broken(what) => {
-                let found = format!("at {:.3} s: {what}", timed.at.as_secs_f64());
-                Some(Violation { promise: "all checks during the run pass", found })
-            }
-            _ => None,
-        });
-        let mut violations: Vec<Violation> = reported.collect();
+        let mut violations: Vec<Violation> = reported(self.events).collect();
         violations.extend(records::check(self));
         violations.extend(reading::check(self));
         violations.extend(groups::check(self));
         violations.extend(copies::check(self));
         violations
     }
+}
+
+/// Returns the broken promises that were reported during a run.
+pub(super) fn reported(events: &[Timed]) -> impl Iterator<Item = Violation> {
+    events.iter().filter_map(|timed| match &timed.event {
+        Event::Broken(what) => {
+            let found = format!("at {:.3} s: {what}", timed.at.as_secs_f64());
+            Some(Violation { promise: "all checks during the run pass", found })
+        }
+        _ => None,
+    })
 }
 
 /// Returns whether the topic of this partition is compacted.

@@ -87,12 +87,20 @@ impl Migration {
         let spec = LinkSpec {
             name: LINK.into(),
             bootstrap: bootstrap.join(","),
-            topics: [moving(plan), vec![JOURNAL.to_owned()]].concat(),
+            topics: moving(plan),
             replication_factor: i16::try_from(here.shape.replicas()).ok(),
             ..LinkSpec::default()
         };
         let created: Result<(), Error> = async {
             make_topics(&Admin::new(source.cluster(OPERATOR)), plan.retention).await?;
+            // The journal has its own link, because it is only copied.
+            let journal = LinkSpec {
+                name: JOURNAL.into(),
+                topics: vec![JOURNAL.into()],
+                groups: vec![JOURNAL.into()],
+                ..spec.clone()
+            };
+            admin.create_link(journal).await?;
             admin.create_link(spec).await
         }
         .await;
@@ -233,8 +241,7 @@ impl Migration {
 
     /// Requests a change. The error has the failed checks.
     async fn change(&mut self, action: LinkAction) -> Result<(), String> {
-        let topics = moving(&self.plan);
-        let change = LinkChange { link: LINK.into(), action, topics, ..LinkChange::default() };
+        let change = LinkChange { link: LINK.into(), action, ..LinkChange::default() };
         self.pair.here.note(Event::Struck(format!("the operator requests: {action}")));
         let checks = Box::pin(self.admin.change_link(change)).await;
         let outcome = checks.map_err(|error| error.to_string()).and_then(|checks| {

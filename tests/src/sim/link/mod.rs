@@ -5,6 +5,7 @@
 //! gains a writer. Some runs have no faults, and their groups must read no record twice. [`laws`] has the checks that only apply to
 //! links.
 
+pub(super) mod careless;
 mod laws;
 mod migration;
 

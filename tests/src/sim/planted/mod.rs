@@ -5,6 +5,7 @@
 mod broker;
 mod cluster;
 mod journal;
+mod link;
 
 /// The environment variable with the number of the active fault.
 pub const SWITCH: &str = "SAPWOOD_PLANTED";
@@ -20,6 +21,8 @@ pub enum By {
     Replicas,
     /// Logs that share a journal, with a power cut at every step (`storage/tests/log/test_journal.rs`).
     Journal,
+    /// Links with a careless operator.
+    Careless,
 }
 
 /// A planted fault: an expression or statement in the production code, and the faulty version that replaces it.
@@ -56,5 +59,5 @@ impl Planted {
 
 /// Returns all planted faults. The descriptions say which of them were real bugs once.
 pub fn planted_faults() -> impl Iterator<Item = &'static Planted> {
-    broker::FAULTS.iter().chain(cluster::FAULTS).chain(journal::FAULTS)
+    broker::FAULTS.iter().chain(cluster::FAULTS).chain(journal::FAULTS).chain(link::FAULTS)
 }

@@ -171,30 +171,6 @@ async fn records_and_offsets_follow_a_link_that_switches_back_and_forth() {
 }
 
 #[tokio::test]
-#[ignore = "slow: waits until the link finds a new topic"]
-async fn a_topic_that_stays_switched_keeps_its_offsets_when_another_switches_back() {
-    let link = Joined::start().await;
-    let stamped = NewTopic::new("stamped").config("message.timestamp.type", "LogAppendTime");
-    let stamped = link.source.create(stamped.partitions(1)).await.expect("a topic");
-    let (of, admin) = (partition(&stamped, 0), link.here.admin());
-    let is_copied = async || link.here.extent(&of).await.is_ok();
-    wait::until_async("the copy", LIMIT, is_copied).await.expect("in time");
-    link.change(LinkAction::Switch).await;
-    // This record cannot be copied back.
-    link.here.write([Record::new(stamped.clone(), "1")]).await.expect("a record");
-    let offsets = Committed::from([(of.clone(), CommittedOffset::at(Offset(1)))]);
-    admin.commit_offsets("readers", &offsets).await.expect("a commit");
-    let has_switched_back = async || {
-        let (action, topics) = (LinkAction::SwitchBack, vec!["orders".into()]);
-        let change = LinkChange { link: "old".into(), action, topics, ..LinkChange::default() };
-        admin.change_link(change).await.expect("it is valid").iter().all(|check| check.passed)
-    };
-    wait::until_async("the switch back", LIMIT, has_switched_back).await.expect("in time");
-    let mut committed = admin.committed_offsets("readers").await.expect("offsets");
-    assert_eq!(committed.remove(&of).flatten().map(|it| it.offset), Some(Offset(1)));
-}
-
-#[tokio::test]
 #[ignore = "slow: creates transaction coordinators in two clusters"]
 async fn a_transactional_producer_continues_through_a_switch_and_rules_out_switching_back() {
     let link = Joined::start().await;

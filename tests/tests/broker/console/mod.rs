@@ -1,6 +1,7 @@
 //! The console, over plain HTTP.
 
 mod changes;
+mod exposure;
 mod records;
 mod rights;
 mod secured;

@@ -34,6 +34,12 @@ fn add_logins(properties: &mut Properties) -> SocketAddr {
     address
 }
 
+/// Binds the plaintext listener to all addresses.
+pub(super) fn listen_everywhere(properties: &mut Properties) {
+    let listeners = properties.get("listeners").replacen("127.0.0.1", "0.0.0.0", 1);
+    properties.set("listeners", &listeners);
+}
+
 /// A broker with ACLs and an audit log. Clients of its first listener may do everything.
 struct Secured {
     broker: Sapwood,
@@ -219,6 +225,7 @@ fn without_a_login_an_open_port_makes_no_changes_and_bypasses_no_listener() {
             properties.set("http.listener", &format!("{host}:{}", visitor.address.port()));
             properties.set("http.console.mode", mode);
             has_sasl.then(|| add_logins(properties));
+            (host == "0.0.0.0").then(|| listen_everywhere(properties));
         });
         (broker.expect("a broker"), visitor)
     };
@@ -232,12 +239,23 @@ fn without_a_login_an_open_port_makes_no_changes_and_bypasses_no_listener() {
     }
     let (broker, visitor) = start("0.0.0.0", "read-write", false);
     visitor.submit("/new-topic", &[("name", "t")]).expect("a topic");
-    assert!(!impersonates(&mut RawClient::connect(broker.address()), "User:ada"));
+    for user in ["User:ada", "User:ANONYMOUS"] {
+        assert!(!impersonates(&mut RawClient::connect(broker.address()), user));
+    }
 
     let (broker, visitor) = start("0.0.0.0", "read-write", true);
     assert!(!impersonates(&mut RawClient::connect(broker.address()), "User:ANONYMOUS"));
-    for path in ["/topics/t", "/topics/t/records", "/topics/t/tail", "/new-topic", "/access"] {
-        visitor.sees(path, "would bypass the TLS or SASL");
+    for path in [
+        "/",
+        "/events",
+        "/brokers",
+        "/topics/t",
+        "/topics/t/records",
+        "/topics/t/tail",
+        "/new-topic",
+        "/access",
+    ] {
+        visitor.sees(path, "would bypass the TLS, the SASL");
     }
     assert!(visitor.post("/new-topic", "", &[]).body.contains("would bypass"));
     assert_eq!(visitor.get("/metrics").status, 200);

@@ -18,6 +18,8 @@ use sapwood_tests::raw_client::RawClient;
 use super::LIMIT;
 
 const PASSWORD: &str = "the-password-of-the-link";
+/// The key that lets a cluster without logins copy a source with logins.
+const WIDER: &str = "link.allow.wider.access";
 
 /// Runs a command as a super user. It must succeed.
 fn run(broker: &Sapwood, words: &str) -> String {
@@ -118,7 +120,7 @@ fn describing_links_takes_one_permission_and_changing_them_takes_two() {
 fn the_secrets_of_a_link_appear_in_no_response_and_in_no_file() {
     let (_source, flags) = secured_source();
     let here = Sapwood::start_in(vec![("SAPWOOD_LOG", "trace".into())], |properties| {
-        properties.set("password.encoder.secret", "a long random text");
+        properties.set("password.encoder.secret", "a long random text").set(WIDER, "true");
     });
     let mut here = here.expect("a broker");
     // Regression test: the client ignores this key, and its value was shown under the name `ssl.`.
@@ -128,7 +130,6 @@ fn the_secrets_of_a_link_appear_in_no_response_and_in_no_file() {
     let described = run(&here, "link describe old -o json");
     assert!(described.contains("sasl.password=[hidden]"), "{described}");
     assert!(!described.contains(PASSWORD), "{described}");
-    await_text(&here, "link describe old -o json", "this cluster does not enforce them");
     here.stop().expect("a clean shutdown");
     assert_no_file_has(here.properties().dir(), PASSWORD);
 }
@@ -137,7 +138,10 @@ fn the_secrets_of_a_link_appear_in_no_response_and_in_no_file() {
 #[ignore = "slow: restarts the broker with other keys"]
 fn a_link_with_secrets_needs_the_key_that_encrypted_them() {
     let (source, flags) = secured_source();
-    let mut here = Sapwood::start().expect("a broker");
+    let here = Sapwood::start_with(|properties| {
+        properties.set(WIDER, "true");
+    });
+    let mut here = here.expect("a broker");
     let refused = run_sapwood(&here.address().to_string(), &format!("link create old {flags}"));
     let refused = refused.expect_err("there is no key").to_string();
     assert!(refused.contains("password.encoder.secret is not set"), "{refused}");
@@ -148,12 +152,15 @@ fn a_link_with_secrets_needs_the_key_that_encrypted_them() {
         });
         here.restart().expect("the broker restarts");
     };
-    restart_with(&mut here, "first");
+    restart_with(&mut here, "k");
+    let refused = run_sapwood(&here.address().to_string(), &format!("link create old {flags}"));
+    assert!(refused.expect_err("the key is weak").to_string().contains("is too short"));
+    restart_with(&mut here, "the first long secret");
     run(&here, &format!("link create old {flags}"));
-    restart_with(&mut here, "second");
+    restart_with(&mut here, "the second long secret");
     await_text(&here, "link describe old -o json", "cannot decrypt sasl.password");
     run(&here, &format!("link update old {flags}"));
-    restart_with(&mut here, "second");
+    restart_with(&mut here, "the second long secret");
     write_numbers(&source.address().to_string(), "orders", 777..778).expect("a record");
     await_text(&here, "topic consume orders -o start -e -q", "777");
 }
@@ -165,7 +172,7 @@ fn an_imported_user_has_the_password_the_acls_and_the_quotas_of_the_source() {
     run(&source, "acl create --allow ada --topic orders --operation describe,describe-configs");
     run(&source, "quota set --user ada --produce 10MiB");
     let here = Sapwood::start_with(Properties::enable_scram_and_acls).expect("a broker");
-    run(&here, "acl create --allow local --topic orders --operation read");
+    run(&here, "acl create --allow local --topic orders --operation describe");
     run(&here, &format!("link create old {flags}"));
     // The credential in the example of RFC 7677.
     let bytes = |text: &str| Bytes::from(STANDARD.decode(text).expect("Base64"));
@@ -194,4 +201,59 @@ fn an_imported_user_has_the_password_the_acls_and_the_quotas_of_the_source() {
     assert_eq!(describe(), Some(4));
     assert!(run(&here, "acl list").contains("User:local"), "a link removes only its own entries");
     await_text(&here, "link describe old -o json", "reverted a change to the ACL of User:link");
+}
+
+#[test]
+fn a_link_requests_tokens_only_from_the_configured_urls() {
+    let here = Sapwood::start_with(Properties::enable_scram_and_acls).expect("a broker");
+    let server = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
+    server.set_nonblocking(true).expect("a socket option");
+    let url = format!("http://{}/token", server.local_addr().expect("an address"));
+    let settings = [
+        "security.protocol=SASL_PLAINTEXT",
+        "sasl.mechanism=OAUTHBEARER",
+        "sasl.oauthbearer.client.id=link",
+        "sasl.oauthbearer.client.secret=secret",
+        &format!("sasl.oauthbearer.token.endpoint.url={url}"),
+    ];
+    let flags = settings.map(|one| format!("--source-setting {one}")).join(" ");
+    let create = format!("link create old --source {} {flags}", here.properties().scram_address());
+    let refused =
+        run_sapwood(&here.address().to_string(), &create).expect_err("the URL is not listed");
+    assert!(server.accept().is_err(), "the broker has sent a request to the URL");
+    assert!(refused.to_string().contains("link.oauthbearer.allowed.urls"), "{refused}");
+}
+
+#[test]
+#[ignore = "slow: starts three brokers"]
+fn copied_wildcards_open_neither_local_resources_nor_the_source_of_another_link() {
+    let start = || Sapwood::start_with(Properties::enable_scram_and_acls).expect("a broker");
+    let (first, second, here) = (start(), start(), start());
+    let link = |here: &Sapwood, name: &str, source: &Sapwood| {
+        run(source, &format!("topic create {name}"));
+        run(
+            source,
+            &format!(
+                "acl create --allow {name} --operation all --topic {name} --group * --transactional-id *"
+            ),
+        );
+        run(here, &format!("link create {name} --source {} --topic {name}", source.address()));
+        await_text(here, "acl list", &format!("User:{name}"));
+        let acls = run(here, &format!("acl list --user {name} -o csv --no-headers"));
+        // Every entry has the host `*`.
+        acls.lines().filter(|line| line.matches('*').count() > 1).count()
+    };
+    assert_eq!(link(&here, "ada", &first), 2);
+    run(&here, "link join ada");
+    assert_eq!(link(&here, "bob", &second), 0);
+
+    let busy = start();
+    for command in [
+        "topic create own",
+        "group seek own -t own --to end --execute",
+        "topic produce own --txn own",
+    ] {
+        run(&busy, command);
+    }
+    assert_eq!(link(&busy, "eve", &second), 0);
 }

@@ -7,11 +7,14 @@ mod controllers;
 mod doctor;
 mod limits;
 mod links;
+mod logins;
+mod names;
 mod partial;
 mod quotas;
 mod rights;
 mod secure;
 mod users;
+mod work;
 mod zookeeper;
 
 use std::time::Duration;

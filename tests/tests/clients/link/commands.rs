@@ -8,7 +8,7 @@ use super::migration::{await_output, json, output};
 fn linked() -> ([Sapwood; 2], String) {
     let brokers = [(); 2].map(|()| {
         let started = Sapwood::start_with(|properties| {
-            properties.set("password.encoder.secret", "a key");
+            properties.set("password.encoder.secret", "a long random text");
         });
         started.expect("a broker")
     });
@@ -33,7 +33,12 @@ fn a_link_is_created_described_updated_and_finished() {
     let (_brokers, target) = linked();
     assert_fails(&target, "link create other", 2, "add --source");
     assert_fails(&target, "link switch kafak", 3, "did you mean \"kafka\"?");
-    assert_fails(&target, "link leave kafka", 1, "all of its topics are copying");
+    assert_fails(
+        &target,
+        "link leave kafka",
+        1,
+        "the link is copying; it can join or switch or finish",
+    );
     assert_fails(&target, "topic alter orders -c retention.ms=1", 1, "belongs to link \"kafka\"");
     run_sapwood(&target, "topic alter orders -c leader.replication.throttled.replicas=*")
         .expect("the throttles of a reassignment are local");
@@ -60,13 +65,13 @@ fn a_link_is_created_described_updated_and_finished() {
 
 #[test]
 #[ignore = "slow: each switch observes the traffic for a while"]
-fn each_command_moves_the_topics_to_its_state() {
+fn each_command_moves_the_link_to_its_state() {
     let (_brokers, target) = linked();
     let steps = [
         ("join kafka --dry-run", "copying"),
         ("join kafka", "joined"),
         ("leave kafka", "copying"),
-        ("join kafka --topic orders", "joined"),
+        ("join kafka", "joined"),
         ("switch kafka --dry-run --wait 1m", "joined"),
         ("switch kafka --wait 1m", "switched"),
         ("switch-back kafka --wait 1m", "joined"),
@@ -76,7 +81,7 @@ fn each_command_moves_the_topics_to_its_state() {
         let altered = output(&target, &format!("topic alter orders -c segment.ms={value}"));
         assert_eq!(altered.code == Some(0), state == "switched", "{command}: {altered:#?}");
         let link = json(&target, "link describe kafka").expect("the link");
-        assert_eq!(link["states"][0], state, "{command}");
+        assert_eq!(link["state"], state, "{command}");
         await_output(&target, "link list -o json", "\"lag\": 0");
     }
     await_output(&target, "link describe kafka", "reverted a change to the configuration");

@@ -5,6 +5,7 @@ mod commands;
 mod copying;
 mod load;
 mod migration;
+mod mistakes;
 mod old_formats;
 mod releases;
 mod secured;

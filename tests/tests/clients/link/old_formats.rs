@@ -58,7 +58,7 @@ fn old_message_formats_are_copied_at_the_same_offsets_and_the_topics_can_switch(
         write(&migration.target, topic, 0..4, &[40, 41], NEW_PRODUCER).expect("records");
         await_same(&migration, topic, count + 4 * 2);
     }
-    migration.switch("switch-back --topic format-0 --topic format-1");
+    migration.switch("switch-back");
     write(&migration.source, "format-0", 0..4, &[50], NEW_PRODUCER).expect("records");
     await_same(&migration, "format-0", 4 * 17);
 }
@@ -67,9 +67,10 @@ fn old_message_formats_are_copied_at_the_same_offsets_and_the_topics_can_switch(
 fn assert_only_current_formats_can_join(migration: &Migration) {
     let rejected = output(&migration.target, "link join kafka");
     assert_eq!(rejected.code, Some(1), "{rejected:#?}");
-    assert!(rejected.err.contains("below 0.11 for topic \"append-time\". Raise"), "{rejected:#?}");
+    assert!(rejected.err.contains("below 0.11: append-time. Raise"), "{rejected:#?}");
     assert!(!migration.on_target("link describe kafka").contains("joined"));
-    migration.on_target("link join kafka --dry-run --topic format-0,format-1,mixed");
+    migration.on_source("topic alter append-time -c message.format.version=2.8");
+    migration.on_target("link join kafka --dry-run");
 }
 
 fn write_mixed(migration: &Migration) {

@@ -106,7 +106,7 @@ fn work(migration: &Migration, services: &mut Services) {
     let link = json(&migration.target, "link describe kafka").expect("the link");
     for _ in 0..3 {
         services.await_progress();
-        if link["states"][0] != "copying" {
+        if link["state"] != "copying" {
             continue;
         }
         // The command fetches the end offsets after the committed ones.

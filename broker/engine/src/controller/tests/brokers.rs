@@ -146,7 +146,8 @@ fn producer_ids_are_allocated_in_blocks_and_never_twice() {
     let request = AllocateProducerIds { broker: NodeId(1), broker_epoch: 1 };
     let blocks: Vec<i64> =
         (0..3).map(|_| harness.call(request).expect("a current epoch").first.get()).collect();
-    assert_eq!(blocks, [0, 1_000, 2_000]);
+    assert!(blocks[0] >= 1 << 40, "the first id is above Kafka's: {blocks:?}");
+    assert_eq!(blocks, [0, 1_000, 2_000].map(|distance| blocks[0] + distance));
     let stale = AllocateProducerIds { broker_epoch: 7, ..request };
     assert_eq!(code(harness.call(stale)), ErrorCode::StaleBrokerEpoch);
 }

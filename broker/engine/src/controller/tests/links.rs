@@ -1,10 +1,9 @@
 //! Tests of links.
 
-use protocol::ids::{LeaderEpoch, ProducerId, TopicName};
+use protocol::ids::{LeaderEpoch, TopicName};
 use protocol::link::{LinkSpec, LinkState};
 
 use super::*;
-use crate::controller::links::LINKED_PRODUCER_IDS_FROM;
 use crate::metadata::{
     ConfigResource, EntityName, LINK_VERSION, LinkedItem, LinkedTopic, Quota, QuotaEntity,
     QuotaKey, framing,
@@ -52,15 +51,22 @@ fn linked(harness: &Harness) -> LinkedTopic {
     harness.controller.image().links().topic(ID).expect("the topic is linked").clone()
 }
 
+fn version(harness: &Harness) -> LinkVersion {
+    LinkVersion::of("old", harness.controller.image()).expect("the link exists")
+}
+
 fn change(harness: &Harness, to: LinkState) -> ChangeLinkState {
-    let topics = vec![(ID, linked(harness).since)];
-    ChangeLinkState {
-        link: "old".into(),
-        topics,
-        to,
-        producer_ids_from: None,
-        others_are_joined: None,
-    }
+    ChangeLinkState { link: version(harness), to }
+}
+
+fn other() -> SourceTopic {
+    let name = TopicName::new("other").expect("a valid topic name");
+    SourceTopic { name, source_id: TopicId(Uuid::from_u128(79)), ..orders(1, &[]) }
+}
+
+fn stop(harness: &mut Harness, leader: Option<i32>) -> bool {
+    let leader = leader.map(|epoch| (PartitionIndex(0), LeaderEpoch(epoch)));
+    harness.call(StopLinkedTopic { topic: ID, reason: "broken".into(), leader })
 }
 
 fn go(harness: &mut Harness, to: LinkState) -> Result<(), ApiError> {
@@ -78,9 +84,7 @@ fn a_link_stays_with_its_source_and_keeps_its_feature_enabled() {
     assert_eq!(code(harness.call(put("theirs", true))), ErrorCode::DuplicateResource);
     assert_eq!(code(harness.call(put("others", false))), ErrorCode::InvalidRequest);
     assert_eq!(code(set_level(&mut harness, 0)), ErrorCode::InvalidUpdateVersion);
-    harness
-        .call(FinishLink { link: "old".into(), force: false, validate_only: false })
-        .expect("finished");
+    harness.call(FinishLink { link: version(&harness) }).expect("finished");
     set_level(&mut harness, 0).expect("disabled");
     assert_eq!(code(harness.call(put("theirs", true))), ErrorCode::InvalidRequest);
 }
@@ -154,46 +158,71 @@ fn a_switch_that_was_given_up_cannot_complete_a_later_one() {
     copy(&mut harness, orders(1, &[]));
     go(&mut harness, LinkState::Joined).expect("joined");
     go(&mut harness, LinkState::Switching).expect("switching");
-    let producer_ids_from = Some(ProducerId(1 << 40));
-    let late = ChangeLinkState { producer_ids_from, ..change(&harness, LinkState::Switched) };
+    let late = change(&harness, LinkState::Switched);
     go(&mut harness, LinkState::Joined).expect("given up");
     go(&mut harness, LinkState::Switching).expect("switching again");
     assert_eq!(code(harness.call(late)), ErrorCode::InvalidUpdateVersion);
-    assert_eq!(harness.controller.image().producer_ids().next, LINKED_PRODUCER_IDS_FROM);
 }
 
 #[test]
-fn a_partial_switch_fails_if_another_command_changes_the_other_topics() {
-    let mut harness = with_link();
-    let (name, id) = (TopicName::new("other").expect("a valid name"), TopicId(Uuid::from_u128(79)));
-    let topics = vec![orders(1, &[]), SourceTopic { name, source_id: id, ..orders(1, &[]) }];
-    harness.call(CopyTopics { link: "old".into(), topics }).expect("the link exists");
-    let of_other = |harness: &Harness, to, are_joined| {
-        let since = harness.controller.image().links().topic(id).expect("it is linked").since;
-        let (topics, others_are_joined) = (vec![(id, since)], Some(are_joined));
-        ChangeLinkState { topics, others_are_joined, ..change(harness, to) }
-    };
-    let join = of_other(&harness, LinkState::Joined, false);
-    harness.call(join).expect("joined");
-    for state in [LinkState::Joined, LinkState::Switching] {
-        go(&mut harness, state).expect("changed");
-        let stale = of_other(&harness, LinkState::Switching, false);
-        assert_eq!(code(harness.call(stale)), ErrorCode::InvalidUpdateVersion, "{state}");
-    }
-    go(&mut harness, LinkState::Switched).expect("switched");
-    let stale = of_other(&harness, LinkState::Switching, true);
-    assert_eq!(code(harness.call(stale)), ErrorCode::InvalidUpdateVersion);
-    let current = of_other(&harness, LinkState::Switching, false);
-    harness.call(current).expect("it is the last joined topic");
-}
-
-#[test]
-fn only_force_finishes_a_link_whose_topics_are_still_copies() {
+fn a_change_fails_if_the_link_has_gained_a_topic_since_its_checks() {
     let mut harness = with_link();
     copy(&mut harness, orders(1, &[]));
-    let finish = |force| FinishLink { link: "old".into(), force, validate_only: false };
-    assert_eq!(code(harness.call(finish(false))), ErrorCode::InvalidRequest);
-    harness.call(finish(true)).expect("finished");
+    let (join, finish) =
+        (change(&harness, LinkState::Joined), FinishLink { link: version(&harness) });
+    copy(&mut harness, other());
+    assert_eq!(code(harness.call(join)), ErrorCode::InvalidUpdateVersion);
+    assert_eq!(code(harness.call(finish)), ErrorCode::InvalidUpdateVersion);
+}
+
+#[test]
+fn all_topics_share_the_state_and_none_is_added_after_a_hold_has_begun() {
+    let mut harness = with_link();
+    copy(&mut harness, orders(1, &[]));
+    for state in [LinkState::Joined, LinkState::Switching] {
+        go(&mut harness, state).expect("changed");
+    }
+    copy(&mut harness, other());
+    assert_eq!(version(&harness).topics.len(), 1);
+    go(&mut harness, LinkState::Joined).expect("released");
+    copy(&mut harness, other());
+    let states = harness.controller.image().links().topics_of("old").map(|(_, it)| it.state);
+    assert_eq!(Vec::from_iter(states), [LinkState::Joined; 2]);
+}
+
+#[test]
+fn a_joined_link_keeps_its_last_topic_and_its_groups() {
+    let mut harness = with_link();
+    copy(&mut harness, orders(1, &[]));
+    go(&mut harness, LinkState::Joined).expect("joined");
+    assert!(stop(&mut harness, None));
+    assert_eq!(code(delete(&mut harness)), ErrorCode::PolicyViolation);
+    let mut update = put("theirs", false);
+    Arc::make_mut(&mut update.spec).exclude_groups.push("readers".into());
+    assert_eq!(code(harness.call(update.clone())), ErrorCode::InvalidRequest);
+    go(&mut harness, LinkState::Copying).expect("left");
+    harness.call(update).expect("updated");
+    delete(&mut harness).expect("deleted");
+}
+
+#[test]
+fn only_the_current_leader_stops_copying_back_and_the_link_then_stays_switched() {
+    let mut harness = with_link();
+    copy(&mut harness, orders(1, &[]));
+    go(&mut harness, LinkState::Switched).expect("switched");
+    assert_eq!(
+        [None, Some(0), Some(1)].map(|leader| stop(&mut harness, leader)),
+        [false, false, true]
+    );
+    assert_eq!(code(go(&mut harness, LinkState::SwitchingBack)), ErrorCode::InvalidRequest);
+    assert_eq!(code(delete(&mut harness)), ErrorCode::PolicyViolation);
+}
+
+#[test]
+fn the_copies_of_a_finished_link_get_a_new_leader_epoch() {
+    let mut harness = with_link();
+    copy(&mut harness, orders(1, &[]));
+    harness.call(FinishLink { link: version(&harness) }).expect("finished");
     assert_eq!(harness.controller.image().links().topic(ID), None);
     assert_eq!(harness.partition("orders", 0).leader_epoch, LeaderEpoch(1));
 }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use protocol::ids::TopicId;
+use protocol::link::LinkState;
 
 use crate::metadata::link::{Link, LinkedItem, LinkedTopic};
 use crate::metadata::map::ChunkedMap;
@@ -33,6 +34,17 @@ impl Links {
         self.links.values()
     }
 
+    /// Returns the state of a link. A link without topics is copying.
+    pub fn state(&self, link: &str) -> LinkState {
+        self.topics_of(link).next().map_or(LinkState::Copying, |(_, topic)| topic.state)
+    }
+
+    /// Returns the link that is beyond the state `copying`, with its state. There is at most one.
+    pub fn moved(&self) -> Option<(&Arc<str>, LinkState)> {
+        let topic = self.topics.values().find(|topic| topic.state != LinkState::Copying)?;
+        Some((&topic.link, topic.state))
+    }
+
     /// Returns the link and the state of a topic, or `None` for an ordinary topic.
     pub fn topic(&self, id: TopicId) -> Option<&LinkedTopic> {
         self.topics.get(&id)
@@ -57,6 +69,11 @@ impl Links {
     /// Returns the items that a link has copied.
     pub fn items_of(&self, link: &str) -> impl Iterator<Item = &LinkedItem> {
         self.items.iter().filter(move |(_, owner)| ***owner == *link).map(|(item, _)| item)
+    }
+
+    /// Returns whether a link has copied any ACL entry.
+    pub fn has_acls(&self, link: &str) -> bool {
+        self.items_of(link).any(|item| matches!(item, LinkedItem::Acl(_)))
     }
 
     pub(super) fn fold_link(&mut self, record: &LinkRecord) {

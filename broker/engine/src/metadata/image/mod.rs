@@ -15,6 +15,7 @@ mod brokers;
 mod check;
 mod configs;
 mod links;
+mod producer_ids;
 mod quotas;
 mod tokens;
 mod topics;
@@ -22,7 +23,7 @@ mod users;
 
 use std::sync::Arc;
 
-use protocol::ids::{NodeId, PartitionIndex, ProducerId, TopicPartition};
+use protocol::ids::{NodeId, PartitionIndex, TopicPartition};
 
 use super::feature::Features;
 use super::record::{ClusterRecord, FeatureRecord, ProducerIdsRecord, Record};
@@ -32,6 +33,7 @@ pub use acls::{Acls, Entries};
 pub use brokers::{Broker, Brokers};
 pub use configs::{ConfigValues, Configs};
 pub use links::Links;
+pub use producer_ids::ProducerIds;
 pub use quotas::{QuotaValues, Quotas};
 pub use tokens::Tokens;
 pub use topics::{Partition, Topic, Topics};
@@ -85,7 +87,7 @@ impl Image {
             Record::BrokerChange(record) => self.brokers.change(record),
             Record::RemoveBroker(record) => self.brokers.remove(record.id),
             Record::BrokerEpochs(record) => self.brokers.raise_last_epoch(record.last),
-            Record::ProducerIds(record) => self.producer_ids.next = record.next,
+            Record::ProducerIds(record) => self.producer_ids.advance(record.next),
             Record::ScramCredential(record) => self.users.fold(record),
             Record::Acl(record) => self.acls.fold(record),
             Record::Quota(record) => self.quotas.fold(record),
@@ -106,9 +108,7 @@ impl Image {
         self.brokers.list(&mut records);
         self.topics.list(&mut records);
         self.configs.list(&mut records);
-        if self.producer_ids != ProducerIds::default() {
-            records.push(ProducerIdsRecord { next: self.producer_ids.next }.into());
-        }
+        records.extend(self.producer_ids.steps().map(|next| ProducerIdsRecord { next }.into()));
         self.users.list(&mut records);
         self.acls.list(&mut records);
         self.quotas.list(&mut records);
@@ -205,13 +205,6 @@ impl Image {
     pub(super) fn same_features(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.features, &other.features) || self.features == other.features
     }
-}
-
-/// The assigned producer ids: all below `next`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
-pub struct ProducerIds {
-    /// The first free id.
-    pub next: ProducerId,
 }
 
 impl Features {

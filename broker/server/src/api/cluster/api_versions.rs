@@ -75,13 +75,9 @@ impl Api for ApiVersionsRequest {
 fn may_impersonate(call: &Call<'_>, user: &Impersonation) -> bool {
     let (access, peer) = (&call.broker.access, &call.peer);
     let client = peer.client(call.client_id(), Interface::Api(ApiKey::ApiVersions));
-    // Without an authorizer, only the listener tells brokers from clients, which could otherwise shed their quotas and their names.
-    let is_trusted = access.authorizer.is_some()
-        || *peer.listener == *call.broker.config().cluster.inter_broker.as_str();
-    let is_allowed = is_trusted
-        && peer.endpoint_type == EndpointType::Brokers
+    let is_allowed = peer.endpoint_type == EndpointType::Brokers
         && peer.can_impersonate()
-        && access.may_impersonate(&client.principal, &user.principal);
+        && access.may_impersonate(&client.principal);
     let name = format!("{} from {}", user.principal, user.address);
     access.record_impersonation(&client, &name, is_allowed);
     is_allowed

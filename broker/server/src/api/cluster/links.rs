@@ -4,22 +4,32 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use engine::controller::ApiError;
+use protocol::ApiKey;
 use protocol::acl::CLUSTER_NAME;
 use protocol::link::{LinkMessage, LinkRequest, LinkResponse, REQUEST_BYTES_MAX};
 use protocol::messages::{BrokerId, DescribeClusterResponse};
 
 use crate::api::prelude::*;
 use crate::link;
+use crate::node::access::audit::Interface;
 use crate::node::access::permissions::Permissions;
 
 /// Handles the content of the tagged field.
 pub(super) fn handle(call: &Call<'_>, field: Bytes) -> Stage<DescribeClusterResponse> {
     let request = authorized(field, &call.permissions);
     let broker = Arc::clone(call.broker);
+    let client = call.peer.client(call.client_id(), Interface::Api(ApiKey::DescribeCluster));
     match request {
-        Ok(request) => {
-            Stage::running(async move { respond(link::admin::handle(&broker, request).await) })
-        }
+        Ok(request) => Stage::running(async move {
+            let changes = changes_of(&request);
+            let outcome = link::admin::handle(&broker, request).await;
+            let is_made =
+                outcome.as_ref().is_ok_and(|it| it.checks.iter().all(|check| check.passed));
+            changes
+                .iter()
+                .for_each(|change| broker.access.record_link_change(&client, change, is_made));
+            respond(outcome)
+        }),
         Err(refusal) => Stage::Ready(respond(Err(refusal))),
     }
 }
@@ -33,6 +43,27 @@ pub(super) fn handle_peer(call: &Call<'_>, field: Bytes) -> Stage<DescribeCluste
     }
     let broker = Arc::clone(call.broker);
     Stage::running(async move { link::peer::handle(&broker, field).await })
+}
+
+/// Describes the changes that a request makes, for the audit log.
+fn changes_of(request: &LinkRequest) -> Vec<String> {
+    match request {
+        LinkRequest::Create(spec) => {
+            vec![format!("create {} --source {}", spec.name, spec.bootstrap)]
+        }
+        LinkRequest::Update(spec) => {
+            vec![format!("update {} --source {}", spec.name, spec.bootstrap)]
+        }
+        LinkRequest::Change(change) if !change.dry_run => {
+            let flags = [(change.fence, " --fence"), (change.force, " --force")];
+            let flags: String = flags.iter().filter(|it| it.0).map(|it| it.1).collect();
+            vec![format!("{} {}{flags}", change.action, change.link)]
+        }
+        LinkRequest::ImportUsers(users) => {
+            users.iter().map(|it| format!("import user {}", it.name)).collect()
+        }
+        LinkRequest::Change(_) | LinkRequest::Describe(_) => Vec::new(),
+    }
 }
 
 fn decode(field: Bytes) -> Result<LinkRequest, ApiError> {

@@ -1,6 +1,6 @@
 //! ListOffsets (key 2): returns the earliest or latest offset of a partition, or the one for a timestamp.
 //!
-//! A search by timestamp may read a segment that is not in memory, so it runs on the blocking pool. The
+//! A search by timestamp may read a segment that is not in memory, so it waits in `Partitions::searches`. The
 //! earliest and latest offsets are returned at once.
 //!
 //! Version 0 works differently: it returns a list of possible start offsets that precede the timestamp,
@@ -20,6 +20,7 @@ use protocol::messages::list_offsets_response::{
 use protocol::messages::{ListOffsetsRequest, ListOffsetsResponse};
 
 use super::isolation;
+use crate::api::meter::{Account, Meter};
 use crate::api::prelude::*;
 use crate::node::Broker;
 
@@ -39,9 +40,10 @@ impl Api for ListOffsetsRequest {
         if !searches {
             return Stage::Ready(list(&broker, version, request));
         }
+        let account = Account::new(&call, Meter::of(&call));
         Stage::waiting(async move {
-            let listed = broker.blocking(move |broker| list(broker, version, request));
-            listed.await.expect("the search does not panic")
+            let shared = Arc::clone(&broker);
+            account.run(&broker.partitions.searches, move || list(&shared, version, request)).await
         })
     }
 }

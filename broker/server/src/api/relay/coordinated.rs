@@ -41,6 +41,11 @@ pub(in crate::api) trait Coordinated:
         Vec::new()
     }
 
+    /// Removes the offsets to commit in the topics that `is_removed` selects, and returns them as a request.
+    fn remove_topics(&mut self, _is_removed: &dyn Fn(&str) -> bool) -> Option<Self> {
+        None
+    }
+
     /// Returns one request for each group.
     fn split(self) -> Vec<Self> {
         vec![self]
@@ -102,6 +107,26 @@ macro_rules! groups {
 
         fn merge(merged: &mut Self::Response, part: Self::Response) {
             merged.$results.extend(part.$results);
+        }
+    };
+}
+
+/// Implements the methods for the topics of a request that commits offsets.
+macro_rules! commits {
+    () => {
+        fn topics(&self) -> Vec<String> {
+            self.topics.iter().map(|topic| topic.name.to_string()).collect()
+        }
+
+        fn remove_topics(&mut self, is_removed: &dyn Fn(&str) -> bool) -> Option<Self> {
+            let removed: Vec<_> = self.topics.extract_if(.., |it| is_removed(&it.name)).collect();
+            (!removed.is_empty()).then(|| Self::default().with_topics(removed))
+        }
+
+        fn remove_epochs(&mut self) {
+            for partition in self.topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
+                partition.committed_leader_epoch = -1;
+            }
         }
     };
 }
@@ -198,15 +223,7 @@ impl Coordinated for OffsetCommitRequest {
 
     id!(group_id);
 
-    fn topics(&self) -> Vec<String> {
-        self.topics.iter().map(|topic| topic.name.to_string()).collect()
-    }
-
-    fn remove_epochs(&mut self) {
-        for partition in self.topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
-            partition.committed_leader_epoch = -1;
-        }
-    }
+    commits!();
 
     fn arrive(&mut self, group: &mut ArrivingGroup, _: i16, _: Instant) -> Arrival<Self::Response> {
         if group.has(&self.member_id) {
@@ -264,6 +281,10 @@ impl Coordinated for OffsetDeleteRequest {
     const IS_HELD: bool = true;
 
     id!(group_id);
+
+    fn topics(&self) -> Vec<String> {
+        self.topics.iter().map(|topic| topic.name.to_string()).collect()
+    }
 }
 
 impl Coordinated for DescribeGroupsRequest {
@@ -325,15 +346,7 @@ impl Coordinated for TxnOffsetCommitRequest {
         Some(self.transactional_id.as_str())
     }
 
-    fn topics(&self) -> Vec<String> {
-        self.topics.iter().map(|topic| topic.name.to_string()).collect()
-    }
-
-    fn remove_epochs(&mut self) {
-        for partition in self.topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
-            partition.committed_leader_epoch = -1;
-        }
-    }
+    commits!();
 
     fn arrive(&mut self, group: &mut ArrivingGroup, _: i16, _: Instant) -> Arrival<Self::Response> {
         if group.has(&self.member_id) {

@@ -7,11 +7,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use client::cluster::CoordinatorType;
-use engine::metadata::Image;
-use engine::switch::Coordination;
+use engine::metadata::{Image, LinkedTopic};
 use protocol::acl::CLUSTER_NAME;
 use protocol::ids::TopicName;
-use protocol::link::LinkState;
 use tokio::time::{Instant, sleep};
 use tracing::{debug, warn};
 
@@ -22,7 +20,7 @@ use super::{Relay, Relayed, response_of, versions};
 use crate::api::prelude::*;
 use crate::node::Broker;
 use crate::node::links::LinkSource;
-use crate::node::links::switching::SWITCH_CLIENT_ID;
+use crate::node::links::switching::{Coordination, SWITCH_CLIENT_ID};
 
 /// The interval at which a joining member checks whether the others have released their partitions.
 const ARRIVAL_POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -60,7 +58,7 @@ impl Relay {
         loop {
             let is_held = |image: &Arc<Image>| {
                 let coordination = coordination(&self.broker, image, &request);
-                A::IS_HELD && coordination.is_some_and(|it| it.place.is_moving())
+                A::IS_HELD && coordination.is_some_and(|it| it.state.is_held())
             };
             let Some((pass, image)) = self.admit(request.transactional_id(), is_held).await else {
                 let why = "A link is being switched.";
@@ -135,23 +133,34 @@ impl Relay {
         mut request: A,
         image: &Image,
     ) -> Stage<A::Response> {
-        if let Some(topic) =
-            request.topics().into_iter().find(|it| !is_usable::<A>(it, link, image))
-        {
+        let source = self.broker.link_source(link);
+        let is_outside =
+            |topic: &String| source.as_ref().is_ok_and(|source| !is_inside(topic, source, image));
+        if let Some(topic) = request.topics().into_iter().find(is_outside) {
             let message = format!(
-                "topic {topic} is not joined in link {link:?}, whose source coordinates this group or transaction"
+                "topic {topic} does not belong to link {link:?}, whose source coordinates this group or transaction"
             );
             warn!(client_id = self.head.client_id.as_deref().unwrap_or_default(), "{message}");
             return self.refuse(request, ErrorCode::PolicyViolation, &message);
         }
+        // The offsets of a stopped copy mean nothing at the source, which may have recreated the topic.
+        let stopped = request.remove_topics(&|name| {
+            let linked = image.topic(name).and_then(|topic| image.links().topic(topic.id));
+            linked.is_some_and(LinkedTopic::is_stopped_copy)
+        });
         request.remove_epochs();
-        let sent = match self.broker.link_source(link) {
+        let sent = match source {
             Ok(source) => Box::pin(self.send_to_coordinator(&source, &request)).await,
             Err(refusal) => Err(Failure::Unavailable(refusal.message)),
         };
         match sent {
             Ok(mut response) => {
                 A::adapt_response(&mut response);
+                if let Some(stopped) = stopped {
+                    let rejection =
+                        Rejection::new(self.head.version, ErrorCode::UnknownTopicOrPartition, &"");
+                    stopped.refuse_items(&rejection, &mut response);
+                }
                 Stage::Ready(response)
             }
             Err(Failure::VersionTooNew) => Stage::Close(Failure::RENEGOTIATE.into()),
@@ -207,7 +216,7 @@ fn coordinating_link<A: Coordinated>(
     image: &Arc<Image>,
     request: &A,
 ) -> Option<Arc<str>> {
-    coordination(broker, image, request).filter(|it| it.place.is_at_source()).map(|it| it.link)
+    coordination(broker, image, request).filter(|it| it.state.is_forwarded()).map(|it| it.link)
 }
 
 /// Returns whether the request names a transactional id, or one of the link's groups.
@@ -229,12 +238,12 @@ fn is_own(call: &Call<'_>) -> bool {
         && call.permissions.may_see(Operation::ClusterAction, ResourceType::Cluster, CLUSTER_NAME)
 }
 
-/// Returns whether a coordinator at the source may be told about a topic. A group may read any topic of the link, but a transaction
-/// can only write to joined ones. The source decides about topics that do not exist here.
-fn is_usable<A: Coordinated>(topic: &str, link: &str, image: &Image) -> bool {
-    let Some(topic) = image.topic(topic) else { return true };
-    image.links().topic(topic.id).is_some_and(|linked| {
-        let is_joined = matches!(linked.state, LinkState::Joined | LinkState::Switching);
-        *linked.link == *link && (is_joined || A::COORDINATOR == CoordinatorType::Group)
-    })
+/// Returns whether a topic belongs to a link, or will once it is copied. The source must not be told about any other.
+fn is_inside(topic: &str, source: &LinkSource, image: &Image) -> bool {
+    match image.topic(topic) {
+        Some(topic) => {
+            image.links().topic(topic.id).is_some_and(|it| *it.link == *source.spec.name)
+        }
+        None => source.topics.has(topic) && !topic.starts_with("__"),
+    }
 }

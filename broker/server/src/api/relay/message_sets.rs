@@ -8,6 +8,7 @@ use protocol::messages::produce_request::TopicProduceData;
 use protocol::messages::produce_response::TopicProduceResponse;
 
 use super::topic_data::{failed, find};
+use crate::api::meter::Account;
 use crate::api::records::produce::records::{Records, Refused};
 use crate::node::Broker;
 use crate::node::partitions::topic::produce_rules;
@@ -18,17 +19,18 @@ type Part = (TopicProduceData, Result<Records, Refused>);
 /// Returns the partitions with batches in place of their message sets, and the results of those whose records are invalid.
 pub(super) async fn convert(
     broker: &Arc<Broker>,
+    account: Account,
     topics: Vec<TopicProduceData>,
     version: i16,
     image: Arc<Image>,
 ) -> (Vec<TopicProduceData>, Vec<TopicProduceResponse>) {
     let shared = Arc::clone(broker);
     let small = move || convert_small(&shared, topics, version, &image);
-    let parts = broker.partitions.conversions.run(small).await;
+    let parts = account.run(&broker.partitions.conversions, small).await;
     if parts.iter().all(|(_, records)| records.iter().all(Records::is_validated)) {
         return finish(parts);
     }
-    broker.partitions.large_conversions.run(move || finish(parts)).await
+    account.run(&broker.partitions.large_conversions, move || finish(parts)).await
 }
 
 fn convert_small(

@@ -20,13 +20,14 @@ use std::time::Duration;
 
 use client::admin::Admin;
 use protocol::header::RequestHead;
+use protocol::link::LinkState;
 use tokio::sync::OwnedRwLockReadGuard;
 use tokio::time::{Instant, timeout, timeout_at};
 
 pub(super) use self::upstream::Upstream;
 pub(super) use self::versions::narrow_versions;
 use engine::metadata::Image;
-use engine::switch::{HOLD_MAX, Place};
+use engine::switch::HOLD_MAX;
 
 use super::call::{Api, Call, Stage};
 use super::peer::Identity;
@@ -105,11 +106,10 @@ impl Relay {
         None
     }
 
-    /// Returns whether the switch waits for an open transaction of this id. A source before Kafka 3.0 cannot tell. A switch that leaves
-    /// the coordinators at the source does not wait, because the transaction may add a held topic at any time.
+    /// Returns whether the switch waits for an open transaction of this id. A source before Kafka 3.0 cannot tell.
     async fn is_open(&self, id: Option<&str>, image: &Arc<Image>) -> bool {
         let coordination = self.broker.switching.coordination(image);
-        let moving = coordination.filter(|it| it.place == Place::MovingHere);
+        let moving = coordination.filter(|it| it.state == LinkState::Switching);
         let (Some(id), Some(Ok(source))) = (id, moving.map(|it| self.broker.link_source(&it.link)))
         else {
             return false;

@@ -8,6 +8,7 @@ use bytes::Bytes;
 use client::cluster::TopicSelection;
 use engine::metadata::{Image, QuotaKey};
 use futures::future::join_all;
+use protocol::batch::BatchHeader;
 use protocol::batch::message_set::PRODUCE_BATCHES_SINCE;
 use protocol::ids::{NodeId, Offset, PartitionIndex, TopicId, TopicName};
 use protocol::link::LinkState;
@@ -21,7 +22,7 @@ use super::sequences::Sequences;
 use super::topic_data::{add, failed, find, lookup, merged};
 use super::upstream::Failure;
 use super::{Relay, Relayed, message_sets, versions, while_running};
-use crate::api::meter::Meter;
+use crate::api::meter::{Account, Meter};
 use crate::api::prelude::*;
 use crate::node::Broker;
 use crate::node::links::LinkSource;
@@ -43,6 +44,14 @@ impl Relayed for ProduceRequest {
         if image.links().is_empty() || is_unaffected(&image) {
             return Self::handle(call, request);
         }
+        if has_ambiguous_producer(&request, &image) {
+            let why = "The source of a link may have given this producer's id to another one. Restart the producer.";
+            return request.refuse(&Rejection::new(
+                call.version(),
+                ErrorCode::PolicyViolation,
+                &why,
+            ));
+        }
         if let Ok(pass) = Arc::clone(&broker.switching.gate).try_read_owned()
             && is_local(broker, &request, &broker.image())
         {
@@ -55,10 +64,7 @@ impl Relayed for ProduceRequest {
 
 impl Relay {
     async fn produce(&self, mut request: ProduceRequest) -> Stage<ProduceResponse> {
-        let is_held = |image: &Arc<Image>| {
-            let holds = |state| matches!(state, LinkState::Switching | LinkState::SwitchingBack);
-            has_state(&request, image, holds)
-        };
+        let is_held = |image: &Arc<Image>| has_state(&request, image, LinkState::is_held);
         let id = request.transactional_id.as_ref().map(|id| id.as_str());
         let Some((pass, image)) = self.admit(id, is_held).await else {
             let sequences = Sequences::of(&self.broker, &request.topic_data, &self.broker.image());
@@ -68,13 +74,16 @@ impl Relay {
             return request.refuse(&rejection);
         };
         let is_forwarded = |data: &mut TopicProduceData| {
-            matches!(state_of(data, &image), Some(LinkState::Joined | LinkState::Switching))
+            state_of(data, &image).is_some_and(LinkState::is_forwarded)
         };
         let topics: Vec<_> = request.topic_data.extract_if(.., is_forwarded).collect();
         self.charge(&topics);
         let (topics, mut results) = match self.head.version {
             PRODUCE_BATCHES_SINCE.. => (topics, Vec::new()),
-            old => message_sets::convert(&self.broker, topics, old, Arc::clone(&image)).await,
+            old => {
+                let account = self.with_call(|call| Account::new(&call, Meter::of(&call)));
+                message_sets::convert(&self.broker, account, topics, old, Arc::clone(&image)).await
+            }
         };
         let sequences = Sequences::of(&self.broker, &topics, &image);
         let Some(forwarded) = self.forward(&request, topics, &sequences, &image).await else {
@@ -119,7 +128,7 @@ impl Relay {
         sequences: &Sequences,
         image: &Image,
     ) -> Option<Vec<TopicProduceResponse>> {
-        // Only one link at a time has joined topics.
+        // Only one link at a time is joined.
         let linked = topics.iter().find_map(|data| image.links().topic(find(data, image)?.id));
         let Some(linked) = linked else { return Some(Vec::new()) };
         let Ok(source) = self.broker.link_source(&linked.link) else {
@@ -169,6 +178,18 @@ impl Relay {
         let view = source.cluster.view();
         for mut data in topics {
             let Some(topic) = find(&data, image) else { continue };
+            let linked = image.links().topic(topic.id);
+            let is_recreated = linked
+                .zip(view.topics.get(&topic.name))
+                .is_some_and(|(it, there)| it.is_recreated_as(there.id));
+            if let Some(why) = linked
+                .and_then(|it| it.stopped.as_deref())
+                .or(is_recreated.then_some("the topic was recreated"))
+            {
+                let why = format!("link {:?} no longer copies this topic: {why}", source.spec.name);
+                results.push(failed(&data, ErrorCode::UnknownTopicOrPartition, Some(&why)));
+                continue;
+            }
             for partition in std::mem::take(&mut data.partition_data) {
                 let index = PartitionIndex(partition.index);
                 let there = view.topics.get(&topic.name).and_then(|it| it.partition(index)?.leader);
@@ -239,6 +260,16 @@ fn state_of(data: &TopicProduceData, image: &Image) -> Option<LinkState> {
 
 fn has_state(request: &ProduceRequest, image: &Image, test: impl Fn(LinkState) -> bool) -> bool {
     request.topic_data.iter().filter_map(|data| state_of(data, image)).any(test)
+}
+
+/// Returns whether the request writes to a linked topic with a producer id from before this cluster's ids were unique. The id of a
+/// transaction is checked when the link changes its state.
+fn has_ambiguous_producer(request: &ProduceRequest, image: &Image) -> bool {
+    let linked = request.topic_data.iter().filter(|data| state_of(data, image).is_some());
+    let records = linked.flat_map(|data| &data.partition_data).filter_map(|it| it.records.as_ref());
+    let mut headers = records.filter_map(|records| BatchHeader::read(records).ok());
+    request.transactional_id.is_none()
+        && headers.any(|it| image.producer_ids().is_ambiguous(it.producer_id))
 }
 
 /// Returns whether the records belong to a transaction that the source coordinates.

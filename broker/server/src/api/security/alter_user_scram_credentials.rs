@@ -16,6 +16,7 @@ use crate::api::call::CHANGES_MAX;
 use crate::api::forward::decide;
 use crate::api::prelude::*;
 use crate::api::shape::push;
+use crate::node::Broker;
 
 /// The changes to one user's credentials; `None` deletes a credential.
 type Changes = Vec<(ScramHash, Option<ScramCredential>)>;
@@ -42,6 +43,7 @@ impl Api for AlterUserScramCredentialsRequest {
         let broker = Arc::clone(call.broker);
         Stage::running(async move {
             let users = by_user(&request).into_iter().map(|(user, changes)| {
+                warn_if_configured(&broker, &user);
                 let change =
                     changes.map(|credentials| UserChange { user: (&*user).into(), credentials });
                 (user, change)
@@ -56,6 +58,19 @@ impl Api for AlterUserScramCredentialsRequest {
             let results = results.collect();
             AlterUserScramCredentialsResponse::default().with_results(results)
         })
+    }
+}
+
+/// Warns that a change does not revoke the password that the user has in the configuration. Kafka allows a user to have both.
+fn warn_if_configured(broker: &Broker, user: &str) {
+    let config = broker.config();
+    let mut logins =
+        config.cluster.listeners.iter().filter_map(|listener| listener.logins.as_ref());
+    if logins.any(|logins| logins.password(user).is_some()) {
+        tracing::warn!(
+            user,
+            "this user also has a password in sasl.jaas.config, which stays valid until you change it there"
+        );
     }
 }
 

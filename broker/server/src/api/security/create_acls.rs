@@ -13,6 +13,7 @@ use super::describe_acls::NO_AUTHORIZER;
 use crate::api::call::CHANGES_MAX;
 use crate::api::forward::decide;
 use crate::api::prelude::*;
+use crate::link::access::check_new_acl;
 
 const UNKNOWN: &str = "The entry has an unknown resource, pattern, operation or permission type.";
 
@@ -31,7 +32,8 @@ impl Api for CreateAclsRequest {
                 request.creations.iter().map(|creation| match broker.access.authorizer {
                     None => Err(ApiError::new(ErrorCode::SecurityDisabled, NO_AUTHORIZER)),
                     Some(_) => entry(creation)
-                        .ok_or_else(|| ApiError::new(ErrorCode::InvalidRequest, UNKNOWN)),
+                        .ok_or_else(|| ApiError::new(ErrorCode::InvalidRequest, UNKNOWN))
+                        .and_then(|acl| check_new_acl(&broker, &acl).map(|()| acl)),
                 });
             let outcomes =
                 decide(&broker, requested.collect(), |entries| controller::CreateAcls { entries })

@@ -3,12 +3,14 @@
 use std::sync::Arc;
 
 use engine::controller::{self, ApiError};
-use engine::metadata::{AclEntry, ResourcePattern};
+use engine::metadata::{AclEntry, AclFilter, ResourcePattern};
 use protocol::messages::delete_acls_response::{DeleteAclsFilterResult, DeleteAclsMatchingAcl};
 use protocol::messages::{DeleteAclsRequest, DeleteAclsResponse};
 
 use super::describe_acls::{NO_AUTHORIZER, UNKNOWN, filter};
 use crate::api::prelude::*;
+use crate::link::access::check_deleted_acls;
+use crate::node::Broker;
 
 impl Api for DeleteAclsRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=3;
@@ -26,11 +28,7 @@ impl Api for DeleteAclsRequest {
             let outcome = match (&broker.access.authorizer, filters) {
                 (None, _) => Err(ApiError::new(ErrorCode::SecurityDisabled, NO_AUTHORIZER)),
                 (_, None) => Err(ApiError::new(ErrorCode::InvalidRequest, UNKNOWN)),
-                (Some(_), Some(filters)) => broker
-                    .controller
-                    .submit(controller::DeleteAcls { filters })
-                    .await
-                    .map_err(ApiError::from),
+                (Some(_), Some(filters)) => delete(&broker, filters).await,
             };
             let results = match outcome {
                 Ok(deleted) => deleted
@@ -50,6 +48,14 @@ impl Api for DeleteAclsRequest {
             DeleteAclsResponse::default().with_filter_results(results)
         })
     }
+}
+
+async fn delete(
+    broker: &Broker,
+    filters: Vec<AclFilter>,
+) -> Result<Vec<Vec<(ResourcePattern, AclEntry)>>, ApiError> {
+    filters.iter().try_for_each(|filter| check_deleted_acls(broker, filter))?;
+    Ok(broker.controller.submit(controller::DeleteAcls { filters }).await?)
 }
 
 fn matching((pattern, entry): &(ResourcePattern, AclEntry)) -> DeleteAclsMatchingAcl {

@@ -1,13 +1,16 @@
 //! SaslAuthenticate (key 36): authenticates a client. See [`crate::auth`].
 
+use std::time::Duration;
+
 use bytes::Bytes;
 use protocol::ApiKey;
 use protocol::messages::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 
 use crate::api::ClientConnection;
 use crate::api::prelude::*;
-use crate::auth::{Login, LoginContext};
+use crate::auth::{Login, LoginContext, Session};
 use crate::node::Broker;
+use crate::node::access::LoginThrottle;
 use crate::node::access::audit::Interface;
 
 impl Api for SaslAuthenticateRequest {
@@ -21,15 +24,18 @@ impl Api for SaslAuthenticateRequest {
     fn handle(call: Call<'_>, request: Self) -> Stage<SaslAuthenticateResponse> {
         let response = SaslAuthenticateResponse::default();
         let client = call.head.client_id.as_deref().unwrap_or_default();
-        let code = match log_in(call.broker, call.peer, client, &request.auth_bytes) {
+        let Some((answer, delay)) = log_in(call.broker, call.peer, client, &request.auth_bytes)
+        else {
+            return Stage::Close(LoginThrottle::TOO_MANY.into());
+        };
+        let code = match answer {
             Ok(token) => {
                 let session = call.peer.login.session();
                 let left =
                     session.and_then(|one| one.time_left(call.broker.platform.clock.instant()));
                 let left = left.map_or(0, |left| i64::try_from(left.as_millis()).unwrap_or(0));
-                return Stage::Ready(
-                    response.with_auth_bytes(token).with_session_lifetime_ms(left),
-                );
+                let response = response.with_auth_bytes(token).with_session_lifetime_ms(left);
+                return Stage::Ready(response).delayed(delay);
             }
             Err(code) => code,
         };
@@ -45,22 +51,17 @@ impl Api for SaslAuthenticateRequest {
         let response = response
             .with_error_code(code.code())
             .with_error_message(Some(StrBytes::from_string(message)));
-        // Slows down clients that guess passwords.
-        let pause = call.broker.config().network.connection_failed_authentication_delay;
-        Stage::running(async move {
-            tokio::time::sleep(pause).await;
-            response
-        })
+        Stage::Ready(response).delayed(delay)
     }
 }
 
-/// Evaluates a SASL token from the client, and returns the server's token.
+/// Evaluates a SASL token from the client, and returns the server's token as the result of [`LoginThrottle::attempt`].
 pub(in crate::api) fn log_in(
     broker: &Broker,
     peer: &mut ClientConnection,
     client: &str,
     token: &[u8],
-) -> Result<Bytes, ErrorCode> {
+) -> Option<(Result<Bytes, ErrorCode>, Duration)> {
     let (image, config) = (broker.image(), broker.config());
     let context = LoginContext {
         image: &image,
@@ -69,10 +70,13 @@ pub(in crate::api) fn log_in(
         now: broker.platform.clock.now(),
     };
     let claim = peer.login.claim(token);
-    let answer =
-        broker.platform.workers.block_in_place_if(true, || peer.login.evaluate(token, context));
+    let claimed = (peer.address.ip(), claim.as_ref().and_then(|(_, user)| user.as_deref()));
+    let (answer, delay) = broker.access.logins.attempt(claimed, context.now.instant, || {
+        broker.platform.workers.block_in_place_if(true, || peer.login.evaluate(token, context))
+    })?;
     peer.record_principal();
-    let client = peer.client(client, Interface::Api(ApiKey::SaslAuthenticate));
+    let mut client = peer.client(client, Interface::Api(ApiKey::SaslAuthenticate));
+    client.login = peer.login.session().map(Session::method);
     match (claim, &answer) {
         (Some((mechanism, user)), Err(_)) => {
             broker.access.record_failed_login(
@@ -83,9 +87,9 @@ pub(in crate::api) fn log_in(
             );
         }
         (_, Ok(_)) if peer.login.session().is_some() => {
-            broker.access.record_login(&client, &peer.listener)
+            broker.access.record_login(&client, &peer.listener, true)
         }
         _ => {}
     }
-    answer
+    Some((answer, delay))
 }

@@ -1,5 +1,7 @@
 //! Reads the groups and transactional ids of either cluster.
 
+use std::collections::BTreeSet;
+
 use client::Error;
 use client::admin::{
     Admin, GroupDescription, ListedTransaction, TransactionDescription, TransactionFilter,
@@ -10,10 +12,20 @@ use protocol::ErrorCode;
 use crate::node::links::LinkSource;
 
 /// The number of groups or transactional ids that are handled concurrently.
-pub(super) const CONCURRENT_MAX: usize = 32;
+pub(in crate::link) const CONCURRENT_MAX: usize = 32;
+
+/// Returns the link's groups. Share groups are left out, because they have no committed offsets.
+pub(in crate::link) async fn link_groups(
+    admin: &Admin,
+    source: &LinkSource,
+) -> Result<BTreeSet<String>, Error> {
+    let listed = admin.list_groups().await?.into_iter();
+    let names = listed.filter(|it| it.group_type.as_deref() != Some("share")).map(|it| it.group);
+    Ok(names.filter(|name| source.groups.has(name)).collect())
+}
 
 /// Returns the link's groups that have members.
-pub(super) async fn active_groups(
+pub(in crate::link) async fn active_groups(
     admin: &Admin,
     source: &LinkSource,
 ) -> Result<Vec<GroupDescription>, Error> {
@@ -34,7 +46,7 @@ pub(super) async fn active_groups(
 }
 
 /// Lists the transactional ids in these states, or all of them. A cluster before Kafka 3.0 cannot list any.
-pub(super) async fn list_transactions(
+async fn list_transactions(
     admin: &Admin,
     states: &[&str],
 ) -> Result<Vec<ListedTransaction>, Error> {
@@ -47,7 +59,7 @@ pub(super) async fn list_transactions(
 }
 
 /// Describes the transactional ids that [`list_transactions`] returns.
-pub(super) async fn transactions(
+pub(in crate::link) async fn transactions(
     admin: &Admin,
     states: &[&str],
 ) -> Result<Vec<(String, TransactionDescription)>, Error> {

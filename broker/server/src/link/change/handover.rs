@@ -1,6 +1,6 @@
 //! The handover: copies group offsets and transactional ids to the cluster that takes over.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use client::Error;
 use client::admin::Admin;
@@ -8,26 +8,31 @@ use client::offsets::{Committed, CommittedOffset};
 use engine::controller::RaiseLeaderEpochs;
 use engine::switch::Direction;
 use futures::future::join_all;
+use parking_lot::Mutex;
 use protocol::ids::{LeaderEpoch, NodeId, Offset, TopicName, TopicPartition};
-use protocol::link::LinkState;
 use protocol::{ErrorCode, Isolation};
 
-use super::groups::{CONCURRENT_MAX, transactions};
+use super::groups::{CONCURRENT_MAX, link_groups, transactions};
 use super::observe::ends;
-use super::scope::{Scope, linked_partitions};
+use super::scope::Scope;
 use crate::link::peer::{self, ImportedProducer, PeerRequest};
 use crate::node::links::LinkSource;
 
 /// The maximum number of transactional ids in one request to another broker.
 const IMPORTS_MAX: usize = 1_000;
 
-/// Determines whether a copied offset may replace a higher one.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(in crate::link) enum Rewind {
-    /// The receiving cluster takes the group over.
-    Yes,
-    /// A consumer may still be using the receiving cluster.
-    No,
+/// The offsets that both clusters had in an earlier round, by group.
+pub(in crate::link) type EqualOffsets = Mutex<BTreeMap<String, BTreeMap<TopicPartition, Offset>>>;
+
+/// Determines what happens to the offsets that the receiving cluster has already.
+#[derive(Clone, Copy)]
+pub(in crate::link) enum Mode<'a> {
+    /// They advance. They are rewound or deleted only if they were equal before, because a consumer may still be using that cluster.
+    Follow(&'a EqualOffsets),
+    /// They are replaced, because that cluster takes the groups over.
+    Rewind,
+    /// They are replaced, or deleted if the other cluster lacks them, because they are only copies.
+    Mirror,
 }
 
 impl Scope {
@@ -37,23 +42,14 @@ impl Scope {
         direction: Direction,
         coordinator_epoch: i32,
     ) -> Result<(), String> {
-        if self.others_are_joined {
-            return Ok(());
-        }
         let (from, to) = self.sides(direction);
         // A periodic round that began before the logs were equal could overwrite the final offsets with older ones.
         self.call_all(&PeerRequest::AwaitOffsets(self.change.link.clone())).await?;
-        let moves = self.moves_coordinators();
-        let partitions = match moves {
-            true => linked_partitions(&self.broker, &self.change.link, |state| {
-                direction == Direction::Forward || state != LinkState::Copying
-            }),
-            false => Vec::new(),
-        };
-        let partitions = [partitions, self.partitions()].concat();
-        // A topic that stays switched may lag at the source, and its consumers keep reading here.
-        let copying = copy_offsets(from, to, &self.source, &partitions, &self.here, Rewind::Yes);
-        let failures = Box::pin(copying).await;
+        let (moves, partitions) = (self.transition.moves_coordinators(), self.partitions());
+        let mode =
+            if moves && direction == Direction::Forward { Mode::Mirror } else { Mode::Rewind };
+        let failures =
+            Box::pin(copy_offsets(from, to, &self.source, &partitions, &self.here, mode)).await;
         // Unless the groups move now, one that has members there has moved already.
         if let Some(error) = failures.iter().find(|error| moves || !has_members(error)) {
             return Err(format!("cannot hand over the group offsets: {error}"));
@@ -114,7 +110,7 @@ pub(in crate::link) async fn copy_offsets(
     source: &LinkSource,
     partitions: &[TopicPartition],
     read_at: &Admin,
-    rewind: Rewind,
+    mode: Mode<'_>,
 ) -> Vec<Error> {
     let ends = Box::pin(ends(read_at, partitions, Isolation::ReadUncommitted)).await;
     let (ends, listed) = match (ends, link_groups(from, source).await) {
@@ -122,9 +118,9 @@ pub(in crate::link) async fn copy_offsets(
         (Err(error), _) | (_, Err(error)) => return vec![error],
     };
     // No broker lists a group whose coordinator is down or moving. A handover therefore also asks for those that it has copied before.
-    let known = match rewind {
-        Rewind::Yes => link_groups(to, source).await,
-        Rewind::No => Ok(BTreeSet::new()),
+    let known = match mode {
+        Mode::Rewind | Mode::Mirror => link_groups(to, source).await,
+        Mode::Follow(equal) => Ok(equal.lock().keys().cloned().collect()),
     };
     let known = match known {
         Ok(known) => known,
@@ -133,7 +129,7 @@ pub(in crate::link) async fn copy_offsets(
     let (groups, mut failures) = (Vec::from_iter(listed.union(&known)), Vec::new());
     for groups in groups.chunks(CONCURRENT_MAX) {
         let copying: Vec<_> =
-            groups.iter().map(|group| copy_group(from, to, group, &ends, rewind)).collect();
+            groups.iter().map(|group| copy_group(from, to, group, &ends, mode)).collect();
         let copied = join_all(copying).await;
         for (group, result) in groups.iter().zip(copied) {
             let Err(error) = result else { continue };
@@ -147,17 +143,12 @@ pub(in crate::link) async fn copy_offsets(
     failures
 }
 
-async fn link_groups(admin: &Admin, source: &LinkSource) -> Result<BTreeSet<String>, Error> {
-    let names = admin.list_groups().await?.into_iter().map(|it| it.group);
-    Ok(names.filter(|name| source.groups.has(name)).collect())
-}
-
 async fn copy_group(
     from: &Admin,
     to: &Admin,
     group: &str,
     ends: &BTreeMap<TopicPartition, Offset>,
-    rewind: Rewind,
+    mode: Mode<'_>,
 ) -> Result<(), Error> {
     let mut offsets = Committed::new();
     for (of, committed) in from.committed_offsets(group).await? {
@@ -167,18 +158,43 @@ async fn copy_group(
             offsets.insert(of, CommittedOffset { offset, leader_epoch, ..committed });
         }
     }
-    if offsets.is_empty() {
+    let before = match mode {
+        Mode::Follow(equal) => equal.lock().get(group).cloned().unwrap_or_default(),
+        Mode::Rewind | Mode::Mirror => BTreeMap::new(),
+    };
+    let is_mirror = matches!(mode, Mode::Mirror);
+    if offsets.is_empty() && before.is_empty() && !is_mirror {
         return Ok(());
     }
     let held = to.committed_offsets(group).await?;
+    let held: Committed = held.into_iter().filter_map(|(of, it)| Some((of, it?))).collect();
+    let is_copy =
+        |of: &TopicPartition| is_mirror || before.get(of) == held.get(of).map(|it| &it.offset);
+    let stale = held
+        .keys()
+        .filter(|of| ends.contains_key(*of) && !offsets.contains_key(*of) && is_copy(of));
+    let stale = Vec::from_iter(stale.cloned());
+    if !stale.is_empty() {
+        to.delete_offsets(group, &stale).await?.into_iter().try_for_each(|(_, deleted)| deleted)?;
+    }
     offsets.retain(|of, new| {
-        let old = held.get(of).and_then(Option::as_ref);
-        old.is_none_or(|old| {
-            let differs = old.offset != new.offset || old.metadata != new.metadata;
-            differs && (rewind == Rewind::Yes || old.offset <= new.offset)
-        })
+        matches!(mode, Mode::Rewind)
+            || is_copy(of)
+            || held.get(of).is_none_or(|old| old.offset <= new.offset)
     });
-    if offsets.is_empty() { Ok(()) } else { to.commit_offsets(group, &offsets).await }
+    let equal: BTreeMap<_, _> = offsets.iter().map(|(of, it)| (of.clone(), it.offset)).collect();
+    offsets.retain(|of, new| {
+        held.get(of).is_none_or(|old| old.offset != new.offset || old.metadata != new.metadata)
+    });
+    if !offsets.is_empty() {
+        to.commit_offsets(group, &offsets).await?;
+    }
+    match mode {
+        Mode::Follow(all) if equal.is_empty() => drop(all.lock().remove(group)),
+        Mode::Follow(all) => drop(all.lock().insert(group.to_owned(), equal)),
+        Mode::Rewind | Mode::Mirror => {}
+    }
+    Ok(())
 }
 
 /// Returns whether a commit has failed because the group has members.

@@ -28,7 +28,7 @@ impl Scope {
         &self,
         direction: Direction,
     ) -> Result<Vec<GroupDescription>, String> {
-        if !self.moves_coordinators() {
+        if !self.transition.moves_coordinators() {
             return Ok(Vec::new());
         }
         let groups = active_groups(self.sides(direction).0, &self.source).await;

@@ -49,7 +49,7 @@ impl Scope {
         drains: bool,
     ) -> Result<BTreeMap<TopicPartition, Progress>, String> {
         let image = self.broker.image();
-        let request = PeerRequest::Report(Report { topics: self.versions(|_| true), drains });
+        let request = PeerRequest::Report(Report { topics: self.version.topics.clone(), drains });
         let replies = self.call_all(&request).await?;
         let mut all = BTreeMap::new();
         for (id, reported) in replies {
@@ -106,30 +106,17 @@ impl Scope {
     async fn clients(&self, direction: Direction) -> Result<Observation, Error> {
         let mut seen = Observation::default();
         let (handing_over, taking_over) = self.sides(direction);
-        if self.moves_coordinators() {
+        if self.transition.moves_coordinators() {
             let mut groups = active_groups(taking_over, &self.source).await?;
             groups.retain(|group| self.is_affected(group));
             seen.occupied_groups = groups.into_iter().map(|it| it.group).collect();
         }
-        let at_source = match direction {
-            Direction::Forward => active_groups(&self.there, &self.source).await?,
-            Direction::Back => Vec::new(),
-        };
-        for group in at_source {
-            if self.is_affected(&group) {
-                let direct = group.members.into_iter().filter(|member| !is_relayed(member));
-                seen.direct_members.extend(direct.map(
-                    |GroupMember { client_id, host, .. }| DirectMember {
-                        group: group.group.clone(),
-                        client_id,
-                        host,
-                    },
-                ));
-            }
+        if direction == Direction::Forward {
+            seen.direct_members = self.direct_members().await?;
         }
         let (names, now) = (self.names(), self.broker.date());
         // Every transactional id moves back, and the source could mistake an EndTxn for a retry of its own last one.
-        let all_move = direction == Direction::Back && self.moves_coordinators();
+        let all_move = direction == Direction::Back;
         for (id, open) in transactions(handing_over, OPEN).await? {
             // A transaction that has only offsets so far may be about to write to any topic.
             let mut topics = open.partitions.iter().map(|of| &of.topic);
@@ -145,13 +132,27 @@ impl Scope {
         Ok(seen)
     }
 
+    /// Returns the members that read the link's topics at the source.
+    pub(in crate::link) async fn direct_members(&self) -> Result<Vec<DirectMember>, Error> {
+        let mut found = Vec::new();
+        for group in active_groups(&self.there, &self.source).await? {
+            if self.is_affected(&group) {
+                let direct = group.members.into_iter().filter(|member| !is_relayed(member));
+                found.extend(direct.map(|GroupMember { client_id, host, .. }| DirectMember {
+                    group: group.group.clone(),
+                    client_id,
+                    host,
+                }));
+            }
+        }
+        Ok(found)
+    }
+
     /// Returns whether a group reads one of the topics, or would be split in two when its coordinator moves.
     fn is_affected(&self, group: &GroupDescription) -> bool {
-        let is_selected = |of: &TopicPartition| {
-            self.topics.binary_search_by(|(topic, _)| topic.name.cmp(&of.topic)).is_ok()
-        };
+        let is_selected = |of: &TopicPartition| self.has_topic(&of.topic);
         group.members.iter().any(|member| member.assignment.iter().any(is_selected))
-            || (group.members.iter().any(is_relayed) && self.moves_coordinators())
+            || (group.members.iter().any(is_relayed) && self.transition.moves_coordinators())
     }
 }
 
@@ -160,7 +161,7 @@ pub(super) fn is_relayed(member: &GroupMember) -> bool {
 }
 
 /// Returns the ends of partitions in either cluster.
-pub(super) async fn ends(
+pub(in crate::link) async fn ends(
     admin: &Admin,
     partitions: &[TopicPartition],
     isolation: Isolation,

@@ -1,4 +1,4 @@
-//! The scope of a change: the topics that it applies to, and the clients for both clusters.
+//! The scope of a change: the link that it applies to, and the clients for both clusters.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -7,14 +7,14 @@ use std::time::Duration;
 use client::admin::Admin;
 use client::platform::Clock;
 use client::{Address, Cluster, ClusterOptions};
-use engine::controller::{ApiError, ChangeLinkState};
-use engine::metadata::{Image, LinkedTopic, Topic};
-use engine::switch::{Direction, Place, Progress};
+use engine::controller::{ApiError, LinkVersion, check_can_move, linked_topics};
+use engine::link::Transition;
+use engine::metadata::{LinkedTopic, Topic};
+use engine::switch::{Direction, Progress};
 use futures::future::join_all;
 use protocol::StrBytes;
-use protocol::ids::{NodeId, ProducerId, TimestampMs, TopicId, TopicName, TopicPartition};
+use protocol::ids::{NodeId, TopicName, TopicPartition};
 use protocol::link::{LinkAction, LinkChange, LinkState};
-use protocol::messages::InitProducerIdRequest;
 
 use super::invalid;
 use crate::link::peer::{self, PeerRequest};
@@ -24,56 +24,59 @@ use crate::node::links::switching::SWITCH_CLIENT_ID;
 
 /// The time limit for an operation in this cluster, including retries.
 const OPERATION_TIMEOUT: Duration = Duration::from_secs(10);
-/// The distance between the source's producer ids and this cluster's. The source never assigns that many.
-const PRODUCER_ID_GAP: i64 = 1 << 40;
 
 /// A change in progress.
-pub(super) struct Scope {
-    pub(super) broker: Arc<Broker>,
-    pub(super) change: LinkChange,
-    pub(super) source: Arc<LinkSource>,
-    pub(super) here: Admin,
-    pub(super) there: Admin,
-    /// The topics that change, each with the state on which the next step is based.
+pub(in crate::link) struct Scope {
+    pub(in crate::link) broker: Arc<Broker>,
+    pub(in crate::link) change: LinkChange,
+    pub(in crate::link) transition: Transition,
+    pub(in crate::link) source: Arc<LinkSource>,
+    pub(in crate::link) here: Admin,
+    pub(in crate::link) there: Admin,
+    /// The version of the link on which the next step is based.
+    pub(super) version: LinkVersion,
+    /// The topics of that version, sorted by name.
     pub(super) topics: Vec<(Arc<Topic>, LinkedTopic)>,
-    /// True if other topics of the link stay joined, so that its coordinators stay at the source.
-    pub(super) others_are_joined: bool,
     /// The brokers that were active when the change began.
     brokers: BTreeSet<NodeId>,
 }
 
 impl Scope {
-    /// Selects the topics, and rejects a change that their states do not allow.
+    /// Rejects a change that the state of the link does not allow.
     pub(super) fn new(broker: &Arc<Broker>, change: LinkChange) -> Result<Self, ApiError> {
         let (source, image) = (broker.link_source(&change.link)?, broker.image());
-        let topics = select(&change, &image)?;
-        let selected: BTreeSet<TopicId> = topics.iter().map(|(topic, _)| topic.id).collect();
-        let others = image.links().topics_of(&change.link).filter(|(id, _)| !selected.contains(id));
-        let others: Vec<LinkState> = others.map(|(_, linked)| linked.state).collect();
-        let others_are_joined = others.contains(&LinkState::Joined);
-        if !others_are_joined
-            && others.contains(&LinkState::Switched)
-            && matches!(change.action, LinkAction::Join | LinkAction::Leave)
-        {
-            return Err(invalid(format!(
-                "cannot {}: other topics of the link are switched, and its groups would move without their offsets; \
-                 switch these topics too, or switch the others back",
-                change.action
-            )));
-        }
-        let other_link =
-            broker.switching.coordination(&image).filter(|it| *it.link != *change.link);
-        if let Some(other) = other_link.filter(|it| it.place != Place::Here)
-            && matches!(change.action, LinkAction::Join | LinkAction::SwitchBack)
-        {
-            let message =
-                format!("link {:?} is joined; only one link at a time can be", other.link);
-            return Err(invalid(message));
+        let state = image.links().state(&change.link);
+        let transition = Transition::of(state, change.action).map_err(invalid)?;
+        if change.action != LinkAction::Finish {
+            check_can_move(&change.link, &image)?;
         }
         let (here, there) = (own_client(broker), Admin::new(source.cluster.clone()));
-        let broker = Arc::clone(broker);
-        let brokers = image.brokers().active().map(|it| it.id).collect();
-        Ok(Self { broker, change, source, here, there, topics, others_are_joined, brokers })
+        let (broker, version) = (Arc::clone(broker), LinkVersion::of(&change.link, &image)?);
+        let (brokers, topics) = (image.brokers().active().map(|it| it.id).collect(), Vec::new());
+        let mut scope =
+            Self { broker, change, transition, source, here, there, version, topics, brokers };
+        scope.refresh().map_err(invalid)?;
+        Ok(scope)
+    }
+
+    /// Includes the topics that the link has copied since the change began.
+    pub(in crate::link) fn refresh(&mut self) -> Result<(), String> {
+        self.rebase(self.transition.from)
+    }
+
+    /// Bases the next step on the current version of the link, which must be in this state and have the same definition.
+    pub(super) fn rebase(&mut self, state: LinkState) -> Result<(), String> {
+        let (image, link) = (self.broker.image(), self.change.link.as_str());
+        let version = LinkVersion::of(link, &image).map_err(|refusal| refusal.message)?;
+        if image.links().state(link) != state || *version.spec != self.source.spec {
+            return Err("another command has changed the link; try again".into());
+        }
+        self.version = version;
+        self.topics = linked_topics(link, &image)
+            .map(|(topic, it)| (Arc::clone(topic), it.clone()))
+            .collect();
+        self.topics.sort_by(|a, b| a.0.name.cmp(&b.0.name));
+        Ok(())
     }
 
     /// Returns the cluster that hands over, and the one that takes over.
@@ -85,7 +88,7 @@ impl Scope {
     }
 
     /// Sends a request to the active brokers, and to those that were fenced during the change, which may not know it yet.
-    pub(super) async fn call_all(
+    pub(in crate::link) async fn call_all(
         &self,
         request: &PeerRequest,
     ) -> Result<Vec<(NodeId, Vec<Progress>)>, String> {
@@ -97,12 +100,8 @@ impl Scope {
         brokers.into_iter().zip(replies).map(|(id, reply)| Ok((id, reply?))).collect()
     }
 
-    /// Returns whether the change moves the link's groups and transactional ids to the other cluster.
-    pub(super) fn moves_coordinators(&self) -> bool {
-        let is_copying = |(_, linked): &(_, LinkedTopic)| linked.state == LinkState::Copying;
-        let only_copies =
-            self.change.action == LinkAction::Switch && self.topics.iter().all(is_copying);
-        !self.others_are_joined && !only_copies
+    pub(in crate::link) fn has_topic(&self, name: &TopicName) -> bool {
+        self.topics.binary_search_by(|(topic, _)| topic.name.cmp(name)).is_ok()
     }
 
     pub(super) fn names(&self) -> BTreeSet<TopicName> {
@@ -111,45 +110,6 @@ impl Scope {
 
     pub(super) fn partitions(&self) -> Vec<TopicPartition> {
         self.topics.iter().flat_map(|(topic, _)| partitions_of(topic)).collect()
-    }
-
-    /// Returns the topics in the states that `is_wanted` accepts, as the controller expects them.
-    pub(super) fn versions(
-        &self,
-        is_wanted: impl Fn(LinkState) -> bool,
-    ) -> Vec<(TopicId, TimestampMs)> {
-        let wanted = self.topics.iter().filter(|(_, linked)| is_wanted(linked.state));
-        wanted.map(|(topic, linked)| (topic.id, linked.since)).collect()
-    }
-
-    pub(super) fn request(
-        &self,
-        topics: Vec<(TopicId, TimestampMs)>,
-        to: LinkState,
-    ) -> ChangeLinkState {
-        ChangeLinkState {
-            link: self.change.link.as_str().into(),
-            topics,
-            to,
-            producer_ids_from: None,
-            others_are_joined: Some(self.others_are_joined),
-        }
-    }
-
-    /// Returns the first producer id for this cluster, unless the link has one already that is based on the source's.
-    pub(super) async fn producer_ids_from(&self) -> Result<Option<ProducerId>, client::Error> {
-        let link = self.broker.image().links().get(&self.change.link).cloned();
-        if link.is_some_and(|link| link.producer_ids_from.get() >= PRODUCER_ID_GAP) {
-            return Ok(None);
-        }
-        let (cluster, request) =
-            (&self.source.cluster, &InitProducerIdRequest::default().with_transactional_id(None));
-        let allocated = cluster.retrying(|| async move {
-            let response = cluster.any().await?.call(request).await?;
-            client::Error::check(response.error_code, None, || "get a producer id".to_owned())?;
-            Ok(response.producer_id.0)
-        });
-        Ok(Some(ProducerId(allocated.await?.saturating_add(PRODUCER_ID_GAP))))
     }
 }
 
@@ -171,67 +131,7 @@ pub(in crate::link) fn own_client(broker: &Broker) -> Admin {
     Admin::new(Cluster::lazily(options))
 }
 
-/// Returns the partitions of a link's topics in the states that `is_wanted` accepts.
-pub(in crate::link) fn linked_partitions(
-    broker: &Broker,
-    link: &str,
-    is_wanted: impl Fn(LinkState) -> bool,
-) -> Vec<TopicPartition> {
-    let image = broker.image();
-    let wanted = image.links().topics_of(link).filter(|(_, linked)| is_wanted(linked.state));
-    let topics = wanted.filter_map(|(id, _)| image.topics().by_id(id));
-    topics.flat_map(|topic| partitions_of(topic)).collect()
-}
-
-fn partitions_of(topic: &Topic) -> Vec<TopicPartition> {
+pub(in crate::link) fn partitions_of(topic: &Topic) -> Vec<TopicPartition> {
     let name = |partition| TopicPartition { topic: topic.name.clone(), partition };
     topic.numbered().map(|(index, _)| name(index)).collect()
-}
-
-/// Returns the named topics or, if there are no names, all topics that the action applies to.
-fn select(change: &LinkChange, image: &Image) -> Result<Vec<(Arc<Topic>, LinkedTopic)>, ApiError> {
-    let LinkChange { link, action, .. } = change;
-    let applies = |state: LinkState| match action {
-        LinkAction::Join => state == LinkState::Copying,
-        LinkAction::Leave => state == LinkState::Joined,
-        LinkAction::Switch => matches!(state, LinkState::Copying | LinkState::Joined),
-        LinkAction::SwitchBack | LinkAction::Finish => state == LinkState::Switched,
-    };
-    let mut names: BTreeSet<&str> = change.topics.iter().map(String::as_str).collect();
-    let mut selected = Vec::new();
-    for (id, linked) in image.links().topics_of(link) {
-        let Some(topic) = image.topics().by_id(id) else { continue };
-        let (name, state) = (&topic.name, linked.state);
-        if matches!(state, LinkState::Switching | LinkState::SwitchingBack) {
-            return Err(invalid(format!("topic {name} is {state}; try again in a few seconds")));
-        }
-        let is_named = names.remove(&**name);
-        if is_named && !applies(state) {
-            return Err(invalid(format!("cannot {action} topic {name}, because it is {state}")));
-        }
-        let is_selected = is_named || (change.topics.is_empty() && applies(state));
-        if !is_selected {
-            continue;
-        }
-        if let Some(reason) = linked.stopped.as_ref().filter(|_| *action != LinkAction::Leave) {
-            let advice = "name the topics that you want, without this one";
-            return Err(invalid(format!(
-                "the copy of topic {name} has stopped: {reason}; {advice}"
-            )));
-        }
-        selected.push((Arc::clone(topic), linked.clone()));
-    }
-    if let Some(name) = names.first() {
-        return Err(invalid(format!("topic {name:?} does not belong to link {link:?}")));
-    }
-    if selected.is_empty() {
-        let states: BTreeSet<_> = image.links().topics_of(link).map(|(_, it)| it.state).collect();
-        let states: Vec<String> = states.iter().map(ToString::to_string).collect();
-        return Err(invalid(match states.is_empty() {
-            true => "it has no topics yet".to_owned(),
-            false => format!("all of its topics are {}", states.join(" or ")),
-        }));
-    }
-    selected.sort_by(|a, b| a.0.name.cmp(&b.0.name));
-    Ok(selected)
 }

@@ -5,14 +5,15 @@ use std::time::Duration;
 use client::admin::GroupDescription;
 use config::MessageTimestampType;
 use engine::controller::ChangeLinkState;
-use engine::switch::{Check, Direction, Event, Observation, Outcome, Plan, Step, Switch, list};
-use protocol::ids::ProducerId;
+use engine::link::{Check, Command, Obstacle, list};
+use engine::switch::{Direction, Event, Observation, Outcome, Plan, Step, Switch};
 use protocol::link::{LinkCheck, LinkState};
 use tokio::time::{sleep, timeout};
 use tracing::info;
 
+use super::fence;
 use super::scope::Scope;
-use super::{check, fence};
+use crate::link::survey;
 
 /// The time that the brokers of the source get to apply new ACLs.
 const FENCE_DELAY: Duration = Duration::from_secs(1);
@@ -22,10 +23,7 @@ const CLEAN_UP_MAX: Duration = Duration::from_secs(10);
 struct Driver {
     scope: Scope,
     direction: Direction,
-    /// The state of the topics before the hold, during it, and after the commit.
-    states: [LinkState; 3],
     latest: Observation,
-    producer_ids_from: Option<ProducerId>,
     /// The groups whose members were handed over.
     groups: Vec<GroupDescription>,
     has_fenced: bool,
@@ -34,10 +32,17 @@ struct Driver {
 }
 
 /// Runs a switch to its end.
-pub(super) async fn run(scope: Scope, direction: Direction) -> Vec<LinkCheck> {
-    let (clock, is_dry_run, is_fenced) =
-        (scope.broker.platform.clock, scope.change.dry_run, scope.change.fence);
-    let plan = Plan { direction, is_dry_run, is_fenced, is_partial: scope.others_are_joined };
+pub(super) async fn run(mut scope: Scope, direction: Direction) -> Vec<LinkCheck> {
+    let differences = Box::pin(scope.compare()).await;
+    if differences.iter().any(|it| matches!(it.check, Check::Clusters | Check::Topics)) {
+        // The logs cannot be observed, so the other conditions are unknown.
+        let checks = Command::Change(scope.change.action).judge(false, &differences);
+        return checks.into_iter().filter(|check| !check.passed).collect();
+    }
+    // If the clusters differ, the other checks still run, so that the operator sees all obstacles.
+    let (clock, is_dry_run) =
+        (scope.broker.platform.clock, scope.change.dry_run || !differences.is_empty());
+    let plan = Plan { direction, is_dry_run, is_fenced: scope.change.fence };
     let mut driver = Driver::new(scope, direction);
     let image = driver.scope.broker.image();
     if !is_dry_run && image.brokers().active().count() < image.brokers().len() {
@@ -54,7 +59,7 @@ pub(super) async fn run(scope: Scope, direction: Direction) -> Vec<LinkCheck> {
             if *outcome == Outcome::Switched {
                 Box::pin(driver.clean_up()).await;
             }
-            return driver.checks(outcome);
+            return driver.checks(differences, outcome);
         }
         let limit = switch.step_timeout(clock.instant());
         let performed = timeout(limit, Box::pin(driver.perform(&step))).await;
@@ -67,16 +72,10 @@ pub(super) async fn run(scope: Scope, direction: Direction) -> Vec<LinkCheck> {
 
 impl Driver {
     fn new(scope: Scope, direction: Direction) -> Self {
-        let states = match direction {
-            Direction::Forward => [LinkState::Joined, LinkState::Switching, LinkState::Switched],
-            Direction::Back => [LinkState::Switched, LinkState::SwitchingBack, LinkState::Joined],
-        };
         Self {
             scope,
             direction,
-            states,
             latest: Observation::default(),
-            producer_ids_from: None,
             groups: Vec::new(),
             has_fenced: false,
             is_committing: false,
@@ -87,11 +86,20 @@ impl Driver {
         match step {
             Step::Observe { after, drains } => {
                 sleep(*after).await;
+                if let Some(stopped) =
+                    survey::stopped(&self.scope.change.link, &self.scope.broker.image())
+                {
+                    return Ok(Event::Blocked(vec![stopped]));
+                }
                 self.latest = Box::pin(self.scope.observe(self.direction, *drains)).await?;
                 return Ok(Event::Observed(self.latest.clone()));
             }
             Step::Hold => Box::pin(self.hold()).await?,
             Step::HandOver => {
+                let differences = Box::pin(self.scope.compare_again()).await?;
+                if !differences.is_empty() {
+                    return Ok(Event::Blocked(differences));
+                }
                 let epoch = self.latest.partitions.iter().map(|it| it.0.coordinator_epoch).max();
                 Box::pin(self.scope.hand_over(self.direction, epoch.unwrap_or(-1))).await?;
                 self.groups = Box::pin(self.scope.announce_members(self.direction)).await?;
@@ -103,17 +111,11 @@ impl Driver {
         Ok(Event::Done)
     }
 
-    /// Holds the requests for the topics that receive any. Topics that are only copied reject them anyway.
+    /// Holds the requests, unless the link is only copying and rejects them anyway.
     async fn hold(&mut self) -> Result<(), String> {
-        let [before, held, _] = self.states;
-        let allocated = self.scope.producer_ids_from().await;
-        self.producer_ids_from = allocated.map_err(|error| error.to_string())?;
-        let topics = self.scope.versions(|state| state == before);
-        self.submit(self.scope.request(topics, held)).await??;
-        let image = self.scope.broker.image();
-        for (topic, linked) in self.scope.topics.iter_mut().filter(|it| it.1.state == before) {
-            let now = image.links().topic(topic.id).filter(|now| now.state == held);
-            linked.clone_from(now.ok_or("the hold has expired")?);
+        if let Some(held) = self.scope.transition.hold {
+            self.submit(held).await??;
+            self.scope.rebase(held)?;
         }
         // The fence comes second, because only the expiry of a hold removes it if this broker stops.
         if self.scope.change.fence {
@@ -127,21 +129,16 @@ impl Driver {
     }
 
     async fn commit(&mut self) -> Result<(), String> {
-        let request = self.scope.request(self.scope.versions(|_| true), self.states[2]);
-        let request = ChangeLinkState { producer_ids_from: self.producer_ids_from, ..request };
         self.is_committing = true;
-        let decided = self.submit(request).await?;
+        let decided = self.submit(self.target()).await?;
         self.is_committing = false;
         decided
     }
 
     /// Removes what the switch has left behind. The topics have moved, so a failure is only reported.
     async fn clean_up(&mut self) {
-        let image = self.scope.broker.image();
-        for (topic, linked) in &mut self.scope.topics {
-            if let Some(now) = image.links().topic(topic.id) {
-                linked.clone_from(now);
-            }
+        if self.scope.rebase(self.target()).is_err() {
+            return;
         }
         let removing = Box::pin(self.scope.remove_members(self.direction, &self.groups));
         let removed = timeout(CLEAN_UP_MAX, removing).await;
@@ -158,22 +155,14 @@ impl Driver {
 
     /// Ends the hold. The request fails if the commit has taken effect, and once it has succeeded, the commit cannot.
     async fn release(&self) -> Result<Event, String> {
-        let [before, held, after] = self.states;
-        let topics = self.scope.versions(|state| state == held);
-        let excludes_commit = !topics.is_empty();
-        let request =
-            ChangeLinkState { others_are_joined: None, ..self.scope.request(topics, before) };
-        let released = self.submit(request).await.and_then(|it| it);
-        let image = self.scope.broker.image();
-        let has_moved =
-            self.scope.topics.iter().all(|(topic, _)| {
-                image.links().topic(topic.id).is_some_and(|now| now.state == after)
-            });
-        if self.is_committing && has_moved {
+        let (before, link) = (self.scope.transition.from, self.scope.change.link.as_str());
+        let is_held = self.scope.topics.iter().any(|(_, linked)| linked.state.is_held());
+        let released = if is_held { self.submit(before).await.and_then(|it| it) } else { Ok(()) };
+        if self.is_committing && self.scope.broker.image().links().state(link) == self.target() {
             return Ok(Event::AlreadyCommitted);
         }
         released?;
-        if self.is_committing && !excludes_commit {
+        if self.is_committing && !is_held {
             return Err("the controller did not respond".into());
         }
         if self.has_fenced {
@@ -182,31 +171,30 @@ impl Driver {
         Ok(Event::Done)
     }
 
+    fn target(&self) -> LinkState {
+        self.scope.transition.to.expect("a switch does not end its link")
+    }
+
     async fn remove_fence(&self) -> Result<(), String> {
         fence::remove(&self.scope.broker, &self.scope.source, &self.scope.names()).await
     }
 
     /// Returns the controller's decision. The outer error means that there was no response.
-    async fn submit(&self, request: ChangeLinkState) -> Result<Result<(), String>, String> {
+    async fn submit(&self, to: LinkState) -> Result<Result<(), String>, String> {
+        let request = ChangeLinkState { link: self.scope.version.clone(), to };
         let decided = self.scope.broker.controller.submit(request).await;
         Ok(decided.map_err(|error| error.to_string())?.map_err(|refusal| refusal.message))
     }
 
-    fn checks(&self, outcome: &Outcome) -> Vec<LinkCheck> {
-        let obstacles = match outcome {
-            Outcome::Blocked(obstacles) => obstacles.as_slice(),
-            Outcome::Switched | Outcome::Ready => &[],
-        };
-        let result = |one: &Check| {
-            let failed = obstacles.iter().filter(|obstacle| obstacle.check == *one);
-            let messages: Vec<&str> = failed.map(|obstacle| obstacle.message.as_str()).collect();
-            check(one.condition(), (!messages.is_empty()).then(|| messages.join(" ")))
-        };
-        let mut checks: Vec<LinkCheck> = Check::all(self.direction).iter().map(result).collect();
-        if obstacles.iter().any(|obstacle| obstacle.check == Check::Clusters) {
-            // The other checks may not have run.
-            checks.retain(|check| !check.passed);
-        } else if self.direction == Direction::Forward {
+    fn checks(&self, mut obstacles: Vec<Obstacle>, outcome: &Outcome) -> Vec<LinkCheck> {
+        if let Outcome::Blocked(more) = outcome {
+            obstacles.retain(|obstacle| !more.contains(obstacle));
+            obstacles.extend(more.iter().cloned());
+        }
+        let mut checks = Command::Change(self.scope.change.action).judge(false, &obstacles);
+        // An obstacle that the table does not expect must not turn a failure into a success.
+        assert_eq!(checks.iter().all(|check| check.passed), obstacles.is_empty(), "{obstacles:?}");
+        if self.direction == Direction::Forward {
             checks.extend(self.irreversible_topics());
         }
         checks
@@ -224,8 +212,13 @@ impl Driver {
         names.extend(transactional.map(|it| it.0.topic.clone()));
         let names = list(names.iter().map(ToString::to_string))?;
         let text = format!(
-            "these topics have transactions or LogAppendTime, and cannot switch back: {names}"
+            "the link cannot switch back once these topics get records with transactions or LogAppendTime: {names}"
         );
-        Some(LinkCheck { check: "limits on switching back".into(), passed: true, text })
+        Some(LinkCheck {
+            check: "limits on switching back".into(),
+            passed: true,
+            is_forced: false,
+            text,
+        })
     }
 }

@@ -100,7 +100,7 @@ impl Copier {
              was recreated",
             hosted.id.partition
         );
-        stop_topic(&self.broker, &self.source, hosted.topic_id, &reason).await;
+        stop_topic(&self.broker, &self.source, (hosted.topic_id, None), &reason).await;
         self.fail(hosted.key(), reason);
     }
 

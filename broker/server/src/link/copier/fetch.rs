@@ -9,7 +9,7 @@ use engine::partition::{CopyError, SourceRecords};
 use protocol::batch::BatchHeader;
 use protocol::batch::message_set::fetched_to_batches;
 use protocol::fields::text;
-use protocol::ids::{Offset, PartitionIndex, TopicId};
+use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TimestampMs, TopicId};
 use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use protocol::messages::fetch_response::PartitionData;
 use protocol::messages::{BrokerId, FetchRequest, FetchResponse};
@@ -47,6 +47,7 @@ impl Copier {
         }
         let first = self.served % partitions.len();
         partitions.rotate_left(first);
+        let sent_at = self.broker.date();
         let response = self.send(&partitions, wait).await;
         let response = match response {
             Ok(response) => response,
@@ -56,7 +57,7 @@ impl Copier {
                     .for_each(|(one, _)| self.fail_at_source(one.hosted.key(), &error));
             }
         };
-        let (bytes, out_of_range) = self.handle_response(partitions, response).await;
+        let (bytes, out_of_range) = self.handle_response(partitions, response, sent_at).await;
         if let Some(rate) = rate {
             self.source.throttle.note(bytes, rate, clock.instant());
         }
@@ -133,6 +134,7 @@ impl Copier {
         &mut self,
         partitions: Vec<Work>,
         response: FetchResponse,
+        sent_at: TimestampMs,
     ) -> (usize, Vec<Work>) {
         let mut pending: BTreeMap<Key, Work> =
             partitions.into_iter().map(|work| (work.0.hosted.key(), work)).collect();
@@ -147,7 +149,7 @@ impl Copier {
                 bytes += data.records.as_ref().map_or(0, |records| records.len());
                 let doing = || format!("fetch {} from the source", work.0.hosted.id);
                 match client::Error::check(data.error_code, None, doing) {
-                    Ok(()) => self.append(&work, data).await,
+                    Ok(()) => self.append(&work, data, sent_at).await,
                     Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => {
                         out_of_range.push(work)
                     }
@@ -168,7 +170,8 @@ impl Copier {
         self.broker.blocking(move |_| convert()).await.map_err(|error| error.to_string())?
     }
 
-    async fn append(&mut self, (assigned, at): &Work, data: PartitionData) {
+    async fn append(&mut self, work: &Work, data: PartitionData, sent_at: TimestampMs) {
+        let (assigned, at) = work;
         let (hosted, key, end) = (&assigned.hosted, assigned.hosted.key(), at.end);
         let records = match self.batches(data.records.unwrap_or_default(), end).await {
             Ok(records) => records,
@@ -177,6 +180,9 @@ impl Copier {
                 return self.fail(key, problem);
             }
         };
+        if let Err(problem) = Box::pin(self.check_gaps(work, &records)).await {
+            return self.fail(key, problem);
+        }
         let records = SourceRecords {
             records,
             start: Offset(data.log_start_offset),
@@ -190,12 +196,15 @@ impl Copier {
         });
         let has_new_start = partition.log().start_offset() > start;
         let wants_sync = partition.log().config().wants_flushes();
+        let is_complete = at.last_epoch == LeaderEpoch::NONE
+            || partition.offsets().end.get() >= data.high_watermark;
         drop(partition);
         let source_high_watermark = Some(Offset(data.high_watermark));
-        self.source
-            .progress
-            .lock()
-            .insert(key, CopyProgress { source_high_watermark, problem: None });
+        let mut progress = self.source.progress.lock();
+        let complete_at =
+            is_complete.then_some(sent_at).or_else(|| progress.get(&key)?.complete_at);
+        progress.insert(key, CopyProgress { source_high_watermark, complete_at, problem: None });
+        drop(progress);
         if has_new_start {
             self.broker.partitions.logs.want_checkpoints(hosted.log_dir());
         }

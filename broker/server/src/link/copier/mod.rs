@@ -9,6 +9,7 @@
 
 mod alignment;
 mod fetch;
+mod gaps;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -7,8 +7,8 @@ use client::cluster::TopicSelection;
 use client::consumer::Peek;
 use client::offsets::{OffsetAt, ReadEpoch, epoch_ends};
 use client::{Cluster, Error};
+use engine::link::have_diverged;
 use protocol::Isolation;
-use protocol::batch::BatchHeader;
 use protocol::ids::{LeaderEpoch, Offset, TopicPartition};
 use storage::log::ReadLimits;
 
@@ -35,27 +35,22 @@ pub(super) async fn locate(copier: &Copier, hosted: &HostedPartition) -> Result<
         ))
     };
     let up_to = hosted.lock().map_err(temporary)?.offsets().end;
-    if end > up_to {
-        return Err(diverged());
-    }
     let last = Offset(end.get() - 1);
     let theirs = if last < Offset::ZERO {
         None
     } else {
         Box::pin(Peek::batch_header(cluster, of, last)).await?
     };
-    let identity = |it: &BatchHeader| {
-        (it.base_offset, it.last_offset_delta, it.producer_id, it.base_sequence, it.max_timestamp)
-    };
-    // Retention or compaction may have removed or rewritten the batch on either side. It cannot be compared then. Nor can a
-    // message of format 0 or 1, which has no header.
-    let is_whole =
-        |it: &BatchHeader| it.base_offset <= last && it.record_count - 1 == it.last_offset_delta;
     let ours = copier.read(hosted, last, ReadLimits { max_bytes: 1, up_to, at_least_one: true });
     let ours = ours.await?.first().map(|batch| *batch.header());
-    match (ours.filter(is_whole), theirs.filter(is_whole)) {
-        (Some(ours), Some(theirs)) if identity(&ours) != identity(&theirs) => Err(diverged()),
-        _ => Ok(Position { end, leader, epoch, own_epoch, accepted_bytes_max: 0 }),
+    // A successor may have copied more while the source was asked.
+    if copier.own_epoch(hosted)? != own_epoch {
+        return Err(temporary("its leader epoch has changed"));
+    }
+    match have_diverged(last, ours, theirs) {
+        _ if end > up_to => Err(diverged()),
+        Some(true) => Err(diverged()),
+        _ => Ok(Position { end, leader, epoch, own_epoch, producer: None }),
     }
 }
 

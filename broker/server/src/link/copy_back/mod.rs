@@ -1,7 +1,7 @@
 //! Copying back: the leaders of switched partitions produce their batches to the source, so that a link can switch back.
 //!
 //! The source must append each batch at the offset that it has here. The end of the source's log is the only record of progress, so a new
-//! leader continues where the old one stopped. A partition that cannot keep its offsets stops for good, and the others continue.
+//! leader continues where the old one stopped. If a partition cannot keep its offsets, its topic stops for good, and the others continue.
 
 mod locate;
 mod window;
@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use client::offsets::{ReadEpoch, epoch_ends};
 use client::{Cluster, Error};
+use engine::machine::Producer;
 use futures::future::join_all;
 use protocol::batch::{RecordBatch, batches};
 use protocol::ids::{LeaderEpoch, NodeId, Offset};
@@ -19,6 +20,7 @@ use storage::log::ReadLimits;
 use tokio::time::{Instant, sleep, timeout};
 
 use self::locate::locate;
+use super::stop_topic;
 use crate::node::Broker;
 use crate::node::links::LinkSource;
 use crate::node::partitions::hosted::HostedPartition;
@@ -42,8 +44,8 @@ struct Position {
     epoch: LeaderEpoch,
     /// The leader epoch here. In a later one, another broker may have copied more.
     own_epoch: LeaderEpoch,
-    /// The size of the largest batch that the source has accepted since the position was looked up.
-    accepted_bytes_max: usize,
+    /// The idempotent producer of the last batch that the source has accepted, and the time of that.
+    producer: Option<(Producer, Instant)>,
 }
 
 /// The state of a partition that is copied back.
@@ -82,14 +84,6 @@ pub(super) async fn run(broker: &Arc<Broker>) {
     let (mut copiers, mut images) = (Vec::<Copier>::new(), broker.controller.subscribe());
     loop {
         let image = Arc::clone(&images.borrow_and_update());
-        let is_switched = |id| image.links().topic(id).is_some_and(|it| !it.state.is_copy());
-        // A former leader may have mistaken its successor for another producer.
-        let is_led = |id, index| {
-            let partition = image.topics().by_id(id).and_then(|topic| topic.partition(index));
-            partition.is_some_and(|it| it.leader == Some(broker.node_id))
-        };
-        let errors = &broker.switching.copy_back_errors;
-        errors.lock().retain(|(id, index), _| is_switched(*id) && is_led(*id, *index));
         let sources: Vec<_> =
             image.links().iter().filter_map(|it| broker.link_source(&it.spec.name).ok()).collect();
         copiers.retain(|copier| sources.iter().any(|source| Arc::ptr_eq(source, &copier.source)));
@@ -126,10 +120,6 @@ impl Copier {
         let (mut unknown, mut by_leader) = (Vec::new(), BTreeMap::<NodeId, Vec<_>>::new());
         let (now, mut problems) = (Instant::now(), Vec::new());
         for (hosted, durable) in &led {
-            if let Some(why) = self.broker.switching.copy_back_errors.lock().get(&hosted.key()) {
-                problems.push(format!("{} is no longer copied back: {why}", hosted.id));
-                continue;
-            }
             match self.cursors.entry(hosted.key()).or_insert(Cursor::Unknown(now + BACKOFF, None)) {
                 Cursor::At(at) if at.end < *durable => {
                     by_leader.entry(at.leader).or_default().push((&**hosted, *at, *durable));
@@ -150,7 +140,9 @@ impl Copier {
             by_leader.iter().map(|(leader, due)| window::copy(copier, *leader, due)).collect();
         let (located, copied) = tokio::join!(join_all(locating), join_all(copying));
         let results = unknown.iter().copied().zip(located).chain(copied.into_iter().flatten());
-        results.for_each(|(hosted, result)| self.note(hosted, result));
+        for (hosted, result) in Vec::from_iter(results) {
+            Box::pin(self.note(hosted, result)).await;
+        }
         match (led.is_empty(), unknown.is_empty() && by_leader.is_empty()) {
             (true, _) => BACKOFF,
             (false, true) => IDLE_DELAY,
@@ -158,7 +150,7 @@ impl Copier {
         }
     }
 
-    fn note(&mut self, hosted: &HostedPartition, result: Result<Position, Failure>) {
+    async fn note(&mut self, hosted: &HostedPartition, result: Result<Position, Failure>) {
         self.source.metrics.errors.of(LinkTask::CopyBack).add(u64::from(result.is_err()));
         match result {
             Ok(position) => {
@@ -170,8 +162,27 @@ impl Copier {
                 self.cursors.insert(hosted.key(), Cursor::Unknown(Instant::now() + BACKOFF, why));
             }
             Err(Failure::Permanent(why)) => {
-                self.cursors.remove(&hosted.key());
-                self.broker.switching.copy_back_errors.lock().insert(hosted.key(), why);
+                // If the controller does not store the reason, the next attempt finds it again.
+                let at = self
+                    .cursors
+                    .insert(hosted.key(), Cursor::Unknown(Instant::now() + BACKOFF, None));
+                let epoch = match at {
+                    Some(Cursor::At(at)) => Some(at.own_epoch),
+                    _ => self.own_epoch(hosted).ok(),
+                };
+                if let Some(epoch) = epoch {
+                    let (index, why) = (
+                        hosted.id.partition,
+                        format!("in partition {}, {why}", hosted.id.partition),
+                    );
+                    stop_topic(
+                        &self.broker,
+                        &self.source,
+                        (hosted.topic_id, Some((index, epoch))),
+                        &why,
+                    )
+                    .await;
+                }
             }
         }
     }
@@ -202,7 +213,8 @@ impl Copier {
     fn led_partitions(&self) -> Vec<(Arc<HostedPartition>, Offset)> {
         let (image, registry) = (self.broker.image(), self.broker.partitions.registry.topics());
         let linked = image.links().topics_of(&self.source.spec.name);
-        let switched = linked.filter(|(_, linked)| !linked.state.is_copy());
+        let switched =
+            linked.filter(|(_, linked)| !linked.state.is_copy() && linked.stopped.is_none());
         let topics = switched.filter_map(|(id, _)| registry.by_id(id));
         let hosted = topics.flat_map(|topic| topic.partitions.iter().flatten());
         let led = hosted.filter_map(|hosted| {

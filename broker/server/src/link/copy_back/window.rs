@@ -3,8 +3,9 @@
 //! A produce request has room for one batch of each partition. The first request therefore carries the first batch of every window, and
 //! the others follow on the same connection without waiting. The source handles them in order.
 //!
-//! If the source rejected a batch and accepted the next, that one would get the wrong offset. A batch that is larger than any that the
-//! source has accepted since the last failure therefore ends its window. In particular, the first batch after a failure is sent alone.
+//! If the source rejected a batch and accepted the next, that one would get the wrong offset. Kafka rejects the next one only if it would
+//! leave a gap in the sequence of a producer that it knows. A window therefore continues only with the idempotent producer whose batch the
+//! source has just accepted.
 
 use std::time::Duration;
 
@@ -12,6 +13,7 @@ use bytes::Bytes;
 use client::Error;
 use client::cluster::Lane;
 use client::connection::Connection;
+use engine::machine::Producer;
 use protocol::ApiKey;
 use protocol::batch::{BatchHeader, HEADER_LEN, RecordBatch, TimestampType};
 use protocol::fields::text;
@@ -19,6 +21,7 @@ use protocol::ids::{LeaderEpoch, NodeId, Offset};
 use protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use protocol::messages::{ProduceRequest, ProduceResponse};
 use storage::log::ReadLimits;
+use tokio::time::Instant;
 
 use super::{Copier, Failure, Position, temporary};
 use crate::node::partitions::hosted::HostedPartition;
@@ -31,6 +34,8 @@ const WINDOW_BYTES_MAX: usize = 1 << 20;
 const ROUND_TRIP_BYTES: usize = 8 << 20;
 /// The maximum number of windows in a round trip.
 const WINDOWS_MAX: usize = 256;
+/// The time for which the source certainly remembers a producer.
+const PRODUCER_MEMORY: Duration = Duration::from_secs(1);
 /// The time that the source's leader may wait for its replicas.
 const PRODUCE_TIMEOUT_MS: i32 = 10_000;
 /// The last version of Produce that identifies topics by name.
@@ -97,8 +102,10 @@ async fn read(
     if copier.own_epoch(hosted)? != at.own_epoch {
         return Err(temporary("its leader epoch has changed"));
     }
+    let known = at.producer.filter(|(_, since)| since.elapsed() < PRODUCER_MEMORY).map(|it| it.0);
+    let is_guarded = |batch: &RecordBatch| known.is_some() && producer_of(batch.header()) == known;
     for batch in read.into_iter().take(BATCHES_MAX) {
-        if window.last().is_some_and(|last| last.size_in_bytes() > at.accepted_bytes_max) {
+        if window.last().is_some_and(|last| !is_guarded(last) || !is_guarded(&batch)) {
             break;
         }
         let next = window.last().map_or(from, |last| last.header().next_offset());
@@ -112,6 +119,12 @@ async fn read(
         true => Err(Failure::Permanent(format!("offset {from} was deleted before it was copied"))),
         false => Ok(window),
     }
+}
+
+fn producer_of(header: &BatchHeader) -> Option<Producer> {
+    header
+        .has_producer_id()
+        .then_some(Producer { id: header.producer_id, epoch: header.producer_epoch })
 }
 
 /// Checks that the source, whose log ends at `next`, would store the same batch at the same offsets.
@@ -192,8 +205,8 @@ impl Window<'_> {
                 Err(error) => outcome = outcome.and(Err(error)),
                 Ok(()) if appended == offset => {
                     let end = batch.header().next_offset();
-                    let accepted_bytes_max = self.at.accepted_bytes_max.max(batch.size_in_bytes());
-                    outcome = Ok(Position { end, accepted_bytes_max, ..self.at });
+                    let producer = producer_of(batch.header()).map(|it| (it, Instant::now()));
+                    outcome = Ok(Position { end, producer, ..self.at });
                 }
                 Ok(()) => {
                     let cause = match outcome {

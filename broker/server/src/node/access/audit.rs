@@ -17,7 +17,8 @@ use protocol::ApiKey;
 use serde_json::json;
 use tokio::sync::mpsc;
 
-use super::log_limit::{ClientKey, LogLimit};
+use super::Tenant;
+use super::log_limit::LogLimit;
 
 /// The maximum number of lines that wait to be written.
 const WAITING_MAX: usize = 10_000;
@@ -50,7 +51,7 @@ pub(crate) struct Audit {
 pub const ANONYMOUS: &str = "User:ANONYMOUS";
 
 /// The sender of a request.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Client {
     /// The principal, such as `User:ada`.
     pub(crate) principal: Arc<str>,
@@ -58,20 +59,19 @@ pub struct Client {
     /// The client id.
     pub(crate) id: String,
     pub(crate) interface: Interface,
+    /// The way in which it logs in, for the line of a login.
+    pub(crate) login: Option<String>,
 }
 
 impl Client {
     /// Describes a client for the audit log.
     pub fn new(principal: Arc<str>, address: IpAddr, id: &str, interface: Interface) -> Self {
-        Self { principal, address, id: id.to_owned(), interface }
+        Self { principal, address, id: id.to_owned(), interface, login: None }
     }
 
     /// Returns the key under which this client's denials are rate-limited.
-    pub(super) fn key(&self) -> ClientKey {
-        match &*self.principal {
-            ANONYMOUS => ClientKey::Address(self.address),
-            _ => ClientKey::Principal(Arc::clone(&self.principal)),
-        }
+    pub(super) fn key(&self) -> Tenant {
+        Tenant::of(Some(&self.principal), self.address)
     }
 }
 
@@ -82,10 +82,14 @@ pub enum Interface {
     Api(ApiKey),
     /// A message between nodes, on the controller listener.
     Raft,
+    /// A TLS handshake.
+    Tls,
     /// The HTTP port.
     Http,
     /// The ZooKeeper port.
     ZooKeeper,
+    /// The source of a link.
+    Link,
 }
 
 impl fmt::Display for Interface {
@@ -93,8 +97,10 @@ impl fmt::Display for Interface {
         match self {
             Self::Api(key) => write!(f, "{key:?}"),
             Self::Raft => f.write_str("Raft"),
+            Self::Tls => f.write_str("TLS"),
             Self::Http => f.write_str("HTTP"),
             Self::ZooKeeper => f.write_str("ZooKeeper"),
+            Self::Link => f.write_str("Link"),
         }
     }
 }
@@ -179,6 +185,9 @@ fn line(now: Now, event: Event<'_>, left_out: u64) -> String {
         "name": event.name,
         "allowed": event.is_allowed,
     });
+    if let Some(login) = &event.client.login {
+        line["login"] = login.as_str().into();
+    }
     if left_out > 0 {
         line["left_out_before"] = left_out.into();
     }

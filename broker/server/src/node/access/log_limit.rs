@@ -1,21 +1,14 @@
 //! Limits how many denials and failed logins are logged, so that one client can neither flood a log nor crowd out other clients.
 
 use std::collections::HashMap;
-use std::net::IpAddr;
-use std::sync::Arc;
 use std::time::Duration;
 
 use engine::machine::Instant;
 
+use super::Tenant;
+
 /// The overall limit, as a multiple of the limit for one client.
 const OVERALL_FACTOR: usize = 10;
-
-/// Identifies a client for the limit: by its principal, or by its address if it has not authenticated.
-#[derive(Debug, PartialEq, Eq, Hash)]
-pub(super) enum ClientKey {
-    Principal(Arc<str>),
-    Address(IpAddr),
-}
 
 /// Counts the lines of the current interval. Only admitted lines are counted, so the overall limit also bounds the memory.
 #[derive(Debug)]
@@ -24,7 +17,7 @@ pub(super) struct LogLimit {
     per_client_max: usize,
     since: Instant,
     total: usize,
-    by_client: HashMap<ClientKey, usize>,
+    by_client: HashMap<Tenant, usize>,
 }
 
 impl LogLimit {
@@ -43,7 +36,7 @@ impl LogLimit {
     }
 
     /// Returns whether another line about this client may be logged, and counts it if so.
-    pub(super) fn admit(&mut self, client: ClientKey, now: Instant) -> bool {
+    pub(super) fn admit(&mut self, client: Tenant, now: Instant) -> bool {
         self.roll(now);
         if self.total >= self.per_client_max.saturating_mul(OVERALL_FACTOR) {
             return false;
@@ -65,7 +58,7 @@ mod tests {
     #[test]
     fn many_clients_share_an_overall_limit_that_bounds_the_memory() {
         let at = |seconds| Instant(Duration::from_secs(seconds));
-        let client = |host: u8| ClientKey::Address(IpAddr::from([10, 0, 0, host]));
+        let client = |host: u8| Tenant::Address([10, 0, 0, host].into());
         let mut limit = LogLimit::new(Duration::from_secs(1), 2);
         let admitted = (0..=u8::MAX).filter(|host| limit.admit(client(*host), at(0))).count();
         assert_eq!((admitted, limit.by_client.len()), (20, 20));

@@ -6,11 +6,14 @@
 pub mod audit;
 pub(crate) mod client_quotas;
 mod log_limit;
+mod login_throttle;
 pub mod permissions;
 pub mod requesters;
+mod tenant;
 
 use std::collections::HashSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
+use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use config::BrokerConfig;
@@ -20,10 +23,12 @@ use platform::Clock;
 use protocol::acl::{Operation, ResourceType};
 use tracing::info;
 
-use self::audit::{ANONYMOUS, Audit, Client, Event, IMPERSONATE, LOGIN, SUBMIT};
+use self::audit::{Audit, Client, Event, IMPERSONATE, Interface, LOGIN, SUBMIT};
 use self::client_quotas::ClientQuotas;
-use self::log_limit::{ClientKey, LogLimit};
+use self::log_limit::LogLimit;
+pub use self::login_throttle::LoginThrottle;
 use self::requesters::Requesters;
+pub(crate) use self::tenant::Tenant;
 use crate::auth::Authorizer;
 use crate::auth::delegation::TokenIndex;
 
@@ -41,6 +46,8 @@ pub struct Access {
     pub(crate) audit: Option<Audit>,
     /// Tracks how far clients have exceeded their quotas.
     pub(crate) quotas: ClientQuotas,
+    /// Slows down clients that guess passwords.
+    pub logins: LoginThrottle,
     /// The delegation tokens, by their secrets.
     pub(crate) tokens: Mutex<TokenIndex>,
     /// The principals that recently asked for changes.
@@ -55,6 +62,7 @@ impl Access {
             authorizer: Authorizer::of(&config.authorization),
             audit: Audit::of(&config.audit),
             quotas: ClientQuotas::default(),
+            logins: LoginThrottle::new(config),
             tokens: Mutex::default(),
             requesters: Requesters::default(),
             clock,
@@ -77,18 +85,34 @@ impl Access {
         self.record(Event { client, operation, resource, name, is_allowed });
     }
 
-    /// Returns whether `principal` may continue as `other`. Without an authorizer there are no super users, and no permissions to gain,
-    /// so a client may give up its name, but none may take the name of another.
-    pub(crate) fn may_impersonate(&self, principal: &str, other: &str) -> bool {
-        match &self.authorizer {
-            Some(authorizer) => authorizer.is_super_user(principal),
-            None => other == ANONYMOUS,
-        }
+    /// Returns whether `principal` may continue as another user. Without an authorizer, nobody is a super user.
+    pub(crate) fn may_impersonate(&self, principal: &str) -> bool {
+        self.authorizer.as_ref().is_some_and(|authorizer| authorizer.is_super_user(principal))
     }
 
     /// Records an attempt to continue as another user. `name` has that user's principal and address.
     pub(crate) fn record_impersonation(&self, client: &Client, name: &str, is_allowed: bool) {
         self.record(Event { client, operation: IMPERSONATE, resource: "USER", name, is_allowed });
+    }
+
+    /// Records a change that a user has made to a link, or that was refused.
+    pub(crate) fn record_link_change(&self, client: &Client, change: &str, is_allowed: bool) {
+        let operation = Operation::Alter.name();
+        self.audit(Event { client, operation, resource: "LINK", name: change, is_allowed });
+    }
+
+    /// Records a change that a link has copied from its source.
+    pub(crate) fn record_copy(
+        &self,
+        link: &str,
+        operation: Operation,
+        resource: ResourceType,
+        name: &str,
+    ) {
+        let (principal, address) = (format!("Link:{link}").into(), Ipv4Addr::UNSPECIFIED.into());
+        let client = &Client::new(principal, address, "", Interface::Link);
+        let (operation, resource) = (operation.name(), resource.name());
+        self.audit(Event { client, operation, resource, name, is_allowed: true });
     }
 
     /// Records that the console has accepted or refused a form. `name` is the path that the form was sent to.
@@ -108,9 +132,15 @@ impl Access {
         }
     }
 
-    /// Records a successful login on a listener.
-    pub(crate) fn record_login(&self, client: &Client, listener: &str) {
-        self.audit(login(client, listener, true));
+    /// Records a login on a listener in the audit log.
+    pub fn record_login(&self, client: &Client, listener: &str, is_allowed: bool) {
+        self.audit(Event {
+            client,
+            operation: LOGIN,
+            resource: "LISTENER",
+            name: listener,
+            is_allowed,
+        });
     }
 
     /// Records a failed login on a listener. `user` is the name that the client has claimed, if the mechanism has one.
@@ -121,7 +151,11 @@ impl Access {
         mechanism: &str,
         user: Option<&str>,
     ) {
-        self.audit(login(client, listener, false));
+        let login = user.map_or_else(
+            || mechanism.to_owned(),
+            |user| format!("{mechanism} as {}", abridged(user)),
+        );
+        self.record_login(&Client { login: Some(login), ..client.clone() }, listener, false);
         if self.is_unreported(client, (client.address, listener, mechanism, user)) {
             info!(
                 user = user.map(abridged), %mechanism, address = %client.address, client_id = abridged(&client.id), %listener,
@@ -143,10 +177,6 @@ impl Access {
     }
 }
 
-fn login<'a>(client: &'a Client, listener: &'a str, is_allowed: bool) -> Event<'a> {
-    Event { client, operation: LOGIN, resource: "LISTENER", name: listener, is_allowed }
-}
-
 /// Truncates text from a client for a log line.
 fn abridged(text: &str) -> &str {
     &text[..text.floor_char_boundary(256)]
@@ -165,7 +195,7 @@ impl Reported {
     }
 
     /// Returns whether the failure should be logged.
-    fn insert(&mut self, client: ClientKey, failure: u64, now: Instant) -> bool {
+    fn insert(&mut self, client: Tenant, failure: u64, now: Instant) -> bool {
         if self.limit.roll(now) {
             self.failures.clear();
         }
@@ -184,7 +214,7 @@ mod tests {
         let mut reported = Reported::new();
         let mut insert = |user: &str, failure: u64, seconds: u64| {
             let now = Instant(Duration::from_secs(seconds));
-            reported.insert(ClientKey::Principal(user.into()), failure, now)
+            reported.insert(Tenant::Principal(user.into()), failure, now)
         };
         assert_eq!([1, 1, 2].map(|failure| insert("eve", failure, 0)), [true, false, true]);
         assert!(!insert("eve", 1, 59));

@@ -8,10 +8,6 @@ use protocol::ids::{NodeId, ProducerId};
 use raft::RaftHost;
 use tokio::sync::Mutex;
 
-/// The maximum distance of a block from the cluster's next id. Only a link moves that id so far, in order to skip the ids of its source.
-/// An older block may contain those ids, so it is discarded, even if the link has ended since.
-const LAG_MAX: i64 = 1 << 38;
-
 /// This broker's current block of producer ids.
 #[derive(Debug)]
 pub(crate) struct ProducerIds {
@@ -28,9 +24,7 @@ impl ProducerIds {
     /// Returns an id that was never assigned before. Waits for the controller when the block is used up.
     pub(crate) async fn next(&self, broker_epoch: i64) -> Result<ProducerId, ErrorCode> {
         let mut left = self.left.lock().await;
-        let floor = self.controller.image().producer_ids().next.get().saturating_sub(LAG_MAX);
-        let is_usable = |block: &ProducerIdBlock| block.count > 0 && block.first.get() >= floor;
-        let block = match left.take().filter(is_usable) {
+        let block = match left.take().filter(|block| block.count > 0) {
             Some(block) => block,
             None => self.allocate(broker_epoch).await?,
         };

@@ -16,10 +16,11 @@ use engine::controller::{ApiError, find_link};
 use engine::metadata::Links;
 use parking_lot::Mutex;
 use platform::Platform;
-use protocol::ids::Offset;
-use protocol::link::LinkSpec;
+use protocol::ids::{Offset, TimestampMs};
+use protocol::link::{LinkSpec, LinkState};
 use protocol::{ErrorCode, StrBytes};
 use regex::Regex;
+use tokio::sync::Notify;
 use tracing::{info, warn};
 
 use super::Broker;
@@ -64,6 +65,8 @@ pub(crate) struct LinkSource {
     /// The last known end at the source of each partition that this broker copies back.
     pub(crate) copied_back: Mutex<BTreeMap<Key, Offset>>,
     pub(crate) metrics: LinkMetrics,
+    /// Starts the next round of copying settings at once.
+    pub(crate) wants_settings: Notify,
     /// The current problems of each task.
     problems: Mutex<BTreeMap<&'static str, Vec<String>>>,
     events: Mutex<VecDeque<String>>,
@@ -74,6 +77,8 @@ pub(crate) struct LinkSource {
 pub(crate) struct CopyProgress {
     /// The high watermark in the source's latest response.
     pub(crate) source_high_watermark: Option<Offset>,
+    /// The last time at which the copy was empty, or had all records of the source.
+    pub(crate) complete_at: Option<TimestampMs>,
     /// The reason why the latest attempt failed.
     pub(crate) problem: Option<String>,
 }
@@ -101,6 +106,14 @@ impl Broker {
         let mut open = self.sources.open.lock();
         let image = self.image();
         let link = find_link(name, &image)?;
+        // The broker that copies the ACLs may have an authorizer although this one has none.
+        if self.access.authorizer.is_none()
+            && !self.config().links.link_allow_wider_access
+            && image.links().has_acls(name)
+        {
+            let message = "the source has ACLs, but authorizer.class.name is not set here";
+            return Err(ApiError::new(ErrorCode::InvalidConfig, message));
+        }
         if let Some(source) = open.get(name).filter(|source| source.spec == link.spec) {
             return Ok(Arc::clone(source));
         }
@@ -108,6 +121,23 @@ impl Broker {
             Arc::new(self.sources.prepare(link.spec.clone(), &self.config(), &self.platform)?);
         open.insert(name.to_owned(), Arc::clone(&source));
         Ok(source)
+    }
+
+    /// Rejects a new topic that belongs at the source of a joined link. Both clusters could otherwise get a part of its records.
+    pub(crate) fn check_new_topic(&self, name: &str) -> Result<(), ApiError> {
+        let (image, is_internal) = (self.image(), name.starts_with("__"));
+        let joined =
+            self.switching.coordination(&image).filter(|it| it.state != LinkState::Switched);
+        match joined.filter(|_| !is_internal && image.topic(name).is_none()) {
+            Some(it) if self.link_source(&it.link)?.topics.has(name) => {
+                let message = format!(
+                    "link {:?} is {}, and selects topic {name}; create it at the source, or exclude it from the link",
+                    it.link, it.state
+                );
+                Err(ApiError::new(ErrorCode::PolicyViolation, message))
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Checks that metadata has come from the cluster for which the link was created. Its addresses may lead to another one by now.
@@ -152,6 +182,7 @@ impl LinkSources {
             offsets: tokio::sync::Mutex::default(),
             copied_back: Mutex::default(),
             metrics: LinkMetrics::default(),
+            wants_settings: Notify::new(),
             problems: Mutex::default(),
             events: Mutex::default(),
             spec,
@@ -179,6 +210,7 @@ impl LinkSources {
         };
         options.operation_timeout = OPERATION_TIMEOUT;
         options.connection.client_id = StrBytes::from_string(format!("sapwood-link-{}", spec.name));
+        settings::check_access(&spec.settings, config)?;
         let settings = settings::open(&spec.settings, config)?;
         settings.apply_to_cluster(&mut options).map_err(|error| error.to_string())?;
         Ok(options)
@@ -234,8 +266,16 @@ impl LinkSource {
 }
 
 impl Selection {
+    /// The selection of every name.
+    pub(crate) const ALL: &Self = &Self { included: Vec::new(), excluded: Vec::new() };
+
     fn new(included: &[String], excluded: &[String]) -> Result<Self, String> {
         Ok(Self { included: compile(included)?, excluded: compile(excluded)? })
+    }
+
+    /// Returns whether the selection has every name that it does not exclude.
+    pub(crate) fn is_open_ended(&self) -> bool {
+        self.included.is_empty()
     }
 
     /// Returns whether the name is selected.

@@ -28,9 +28,9 @@ pub(crate) fn seal(
     }
     let used = Settings::of_java(Kind::Cluster, all.iter()).map_err(|error| error.to_string())?;
     let sealed = all.iter().filter(|(key, _)| used.get(key).is_some()).map(|(key, value)| {
-        check_location(key, value)?;
+        check_location(key)?;
         let value = match Settings::is_secret(key) {
-            true => encrypt(encoder_secret(key, config)?, random.uuid().into_bytes(), key, value),
+            true => encrypt(strong(key, config)?, random.uuid().into_bytes(), key, value),
             false => value.to_owned(),
         };
         Ok(LinkSetting { key: key.to_owned(), value })
@@ -57,13 +57,37 @@ pub(super) fn open(stored: &[LinkSetting], config: &BrokerConfig) -> Result<Sett
     Ok(settings)
 }
 
-/// Rejects a setting that would make the broker read one of its files.
-fn check_location(key: &str, value: &str) -> Result<(), String> {
-    // The broker would send the content of any of its files to a server that the request names (CVE-2025-27817).
-    let is_http = ["http://", "https://"].iter().any(|scheme| value.starts_with(scheme));
-    if key.ends_with(".url") && !is_http {
-        return Err(format!("{key} of a link must be an http or https URL"));
+/// Rejects settings that give the link's creator, or this cluster's clients, access that they do not have themselves.
+pub(super) fn check_access(stored: &[LinkSetting], config: &BrokerConfig) -> Result<(), String> {
+    // The broker would send a request to any server, or read any of its files, and pass the result on (CVE-2025-27817).
+    let mut urls = stored.iter().filter(|it| it.key.ends_with(".url"));
+    if let Some(LinkSetting { key, value }) =
+        urls.find(|it| !config.links.link_oauthbearer_allowed_urls.contains(&it.value))
+    {
+        return Err(format!(
+            "invalid {key}={value}: add the URL to link.oauthbearer.allowed.urls on all brokers"
+        ));
     }
+    let logs_in = stored.iter().any(|LinkSetting { key, value }| {
+        key == "ssl.keystore.key"
+            || (key == "security.protocol" && value.to_uppercase().contains("SASL"))
+    });
+    let is_checked = logs_in
+        && config.authorization.authorizer_class_name.is_empty()
+        && !config.links.link_allow_wider_access;
+    let mut open =
+        config.cluster.listeners.iter().filter(|it| !it.for_controllers && !it.authenticates());
+    open.next().filter(|_| is_checked).map_or(Ok(()), |listener| {
+        Err(format!(
+            "the source requires a login, but listener {} here does not, and authorizer.class.name is not set. Change that, or set \
+             link.allow.wider.access=true on all brokers",
+            listener.name
+        ))
+    })
+}
+
+/// Rejects a setting that would make the broker read one of its files.
+fn check_location(key: &str) -> Result<(), String> {
     // The link could otherwise authenticate with the broker's own key. `sapwood link` sends the content of such files instead.
     if key.ends_with(".location") {
         return Err(format!("a link cannot have {key}: give certificates and keys as PEM text"));
@@ -79,6 +103,17 @@ fn encoder_secret<'a>(key: &str, config: &'a BrokerConfig) -> Result<&'a str, St
              restart them"
         )
     })
+}
+
+/// Returns the secret for new values, unless it could be guessed. Values that an earlier release has encrypted with it stay readable.
+fn strong<'a>(key: &str, config: &'a BrokerConfig) -> Result<&'a str, String> {
+    if config.links.password_encoder_secret.as_ref().is_some_and(Secret::is_weak) {
+        let min = Secret::CHARACTERS_MIN;
+        return Err(format!(
+            "password.encoder.secret is too short. Set it to at least {min} random characters on all brokers, and restart them"
+        ));
+    }
+    encoder_secret(key, config)
 }
 
 /// Returns the key for one value. It encrypts nothing else, so its nonce can be constant.

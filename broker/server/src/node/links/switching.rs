@@ -7,10 +7,11 @@ use bytes::Bytes;
 use client::connection::Versions;
 use engine::machine::Instant;
 use engine::metadata::Image;
-use engine::switch::{Arrivals, Coordination, Ledger};
+use engine::switch::{Arrivals, Ledger};
 use parking_lot::Mutex;
 use protocol::batch::batches;
 use protocol::ids::TopicName;
+use protocol::link::LinkState;
 use tokio::sync::{RwLock, Semaphore};
 
 use crate::node::replication::following::Key;
@@ -22,6 +23,13 @@ pub(crate) const SWITCH_CLIENT_ID: &str = "sapwood-switch";
 /// The maximum number of connections to a source that a broker opens on behalf of clients.
 const UPSTREAM_CONNECTIONS_MAX: usize = 4_096;
 
+/// The link whose state determines where groups and transactions are coordinated.
+#[derive(Clone, Debug)]
+pub(crate) struct Coordination {
+    pub(crate) link: Arc<str>,
+    pub(crate) state: LinkState,
+}
+
 /// The forwarding state of a broker. All of it is soft state.
 #[derive(Debug)]
 pub(crate) struct Switching {
@@ -30,8 +38,6 @@ pub(crate) struct Switching {
     pub(crate) gate: Arc<RwLock<()>>,
     /// The ledgers of the copied partitions that this broker leads.
     pub(crate) ledgers: Mutex<BTreeMap<Key, Ledger>>,
-    /// The partitions that are no longer copied back, each with the reason.
-    pub(crate) copy_back_errors: Mutex<BTreeMap<Key, String>>,
     /// The topics that may still have a fence at the source, although their switch has failed or was reversed.
     pub(crate) stale_fences: Mutex<BTreeSet<TopicName>>,
     /// The groups whose coordinator moves in the most recent switch.
@@ -49,7 +55,6 @@ impl Default for Switching {
         Self {
             gate: Arc::default(),
             ledgers: Mutex::default(),
-            copy_back_errors: Mutex::default(),
             stale_fences: Mutex::default(),
             arrivals: Mutex::default(),
             source_versions: Mutex::default(),
@@ -71,17 +76,21 @@ impl Switching {
 
     /// Returns whether the source of a link coordinates groups and transactions.
     pub(crate) fn is_at_source(&self, image: &Arc<Image>) -> bool {
-        self.coordination(image).is_some_and(|it| it.place.is_at_source())
+        self.coordination(image).is_some_and(|it| it.state.is_forwarded())
     }
 
-    /// Returns the coordination in an image.
+    /// Returns the coordination in an image, or `None` if no link is beyond copying.
     pub(crate) fn coordination(&self, image: &Arc<Image>) -> Option<Coordination> {
         if image.links().is_empty() {
             return None;
         }
         let mut cached = self.coordination.lock();
         if !std::ptr::eq(cached.0.as_ptr(), Arc::as_ptr(image)) {
-            *cached = (Arc::downgrade(image), Coordination::of(image));
+            let moved = image
+                .links()
+                .moved()
+                .map(|(link, state)| Coordination { link: Arc::clone(link), state });
+            *cached = (Arc::downgrade(image), moved);
         }
         cached.1.clone()
     }

@@ -88,6 +88,8 @@ pub struct Partitions {
     pub(crate) conversions: WorkQueue,
     /// The conversions that would delay those in `conversions`.
     pub(crate) large_conversions: WorkQueue,
+    /// Searches logs by timestamp.
+    pub(crate) searches: WorkQueue,
     /// The unsent responses to those clients. Their budget is as large as that for requests.
     pub(crate) converted: Arc<ResponseMemory>,
     /// The unsent records of other consumers, with another such budget.
@@ -132,6 +134,7 @@ impl Partitions {
             decompressions: WorkQueue::new(&platform.workers),
             conversions: WorkQueue::new(&platform.workers),
             large_conversions: WorkQueue::new(&platform.workers),
+            searches: WorkQueue::new(&platform.workers),
             converted: ResponseMemory::new(budget, metrics, |all, by| {
                 all.totals.converted_bytes.add(by)
             }),

@@ -155,7 +155,7 @@ impl Printed {
                 let prefix = if self.metadata { " " } else { "| " };
                 line.push_str(&contents(decoder, &record, prefix)?);
             }
-            output.line(line);
+            output.bytes(format!("{line}\n").as_bytes());
         }
         Ok(())
     }

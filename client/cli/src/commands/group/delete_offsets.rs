@@ -4,6 +4,7 @@ use std::io::Write;
 
 use clap::Args;
 use client::admin::Admin;
+use client::untrusted::command_line;
 use protocol::ids::TopicPartition;
 
 use super::with_nearest;
@@ -68,8 +69,10 @@ impl DeleteOffsets {
             if !committed.keys().any(|of| argument.covers(of)) {
                 let what =
                     format!("group \"{}\" has no offsets for \"{}\"", self.group, argument.topic());
-                return Err(Failure::missing(what)
-                    .advise(format!("`sapwood group describe {}` shows its offsets", self.group)));
+                return Err(Failure::missing(what).advise(format!(
+                    "`{}` shows its offsets",
+                    command_line("sapwood group describe", &self.group, "")
+                )));
             }
         }
         let covered = |of: &&TopicPartition| self.topics.iter().any(|argument| argument.covers(of));

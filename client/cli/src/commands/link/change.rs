@@ -1,4 +1,4 @@
-//! `sapwood link join|leave|switch|switch-back`: changes the state of linked topics, if the broker's checks pass.
+//! `sapwood link join|leave|switch|switch-back`: changes the state of a link, if the broker's checks pass.
 
 use std::io::Write;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use super::require_link;
 use crate::args::DurationArg;
 use crate::brokers::BrokerArgs;
 use crate::failure::Failure;
-use crate::output::{Cell, Column, Listing, OutputArgs, OutputFormat, counted};
+use crate::output::{Cell, Column, Listing, OutputArgs, OutputFormat};
 use crate::terminal::note;
 
 /// The pause between two rounds of checks with `--wait`.
@@ -24,8 +24,8 @@ pub struct Change {
     /// Name of the link
     #[arg(value_name = "LINK")]
     name: String,
-    /// Change only these topics [default: all topics of the link]
-    #[arg(short, long = "topic", value_name = "TOPIC,…", value_delimiter = ',')]
+    /// No longer supported
+    #[arg(short, long = "topic", hide = true)]
     topics: Vec<String>,
     /// Only run the checks
     #[arg(long)]
@@ -85,11 +85,20 @@ impl Change {
     }
 
     fn request(&self, action: LinkAction) -> LinkChange {
-        let (link, topics, dry_run) = (self.name.clone(), self.topics.clone(), self.dry_run);
-        LinkChange { link, action, topics, dry_run, ..LinkChange::default() }
+        LinkChange {
+            link: self.name.clone(),
+            action,
+            dry_run: self.dry_run,
+            ..LinkChange::default()
+        }
     }
 
     async fn send(&self, change: LinkChange, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
+        if !self.topics.is_empty() {
+            return Err(Failure::usage("--topic is not supported")
+                .because("a link moves as a whole, with its groups and transactions")
+                .advise("to move some topics first, give them a link of their own"));
+        }
         let (admin, action) = (self.brokers.admin()?, change.action);
         require_link(&admin, &self.name).await?;
         if let Some(DurationArg(limit)) = self.wait {
@@ -112,11 +121,7 @@ impl Change {
     }
 
     fn outcome(&self, action: LinkAction) -> String {
-        let link = format!("link \"{}\"", self.name);
-        let subject = match self.topics.len() {
-            0 => link,
-            count => format!("{} of {link}", counted(count, "topic")),
-        };
+        let subject = format!("link \"{}\"", self.name);
         match action {
             LinkAction::SwitchBack if self.dry_run => format!("would switch {subject} back"),
             _ if self.dry_run => format!("would {action} {subject}"),
@@ -158,7 +163,7 @@ async fn await_checks(admin: &Admin, change: &LinkChange, limit: Duration) -> Re
     Ok(())
 }
 
-fn reason(failed: &LinkCheck) -> String {
+pub(super) fn reason(failed: &LinkCheck) -> String {
     match failed.text.is_empty() {
         true => format!("the check \"{}\" has failed", failed.check),
         false => failed.text.clone(),
@@ -167,9 +172,10 @@ fn reason(failed: &LinkCheck) -> String {
 
 fn listing(checks: &[LinkCheck]) -> Listing {
     let mut listing = Listing::new(CHECKS);
-    for LinkCheck { check, passed, text } in checks {
+    for LinkCheck { check, passed, is_forced, text } in checks {
         let detail = Some(text.as_str()).filter(|text| !text.is_empty());
-        listing.row([Cell::from(check.as_str()), (*passed).into(), detail.into()]);
+        let passed = if *is_forced { Cell::shown(false, "forced") } else { (*passed).into() };
+        listing.row([Cell::from(check.as_str()), passed, detail.into()]);
     }
     listing
 }

@@ -91,7 +91,8 @@ fn facts(link: &LinkDescription) -> Page {
         .wide_fact("replicas", spec.replication_factor)
         .wide_fact("rate_bytes", Cell::bytes(spec.bytes_per_second_max))
         .wide_fact("fetch_size_bytes", Cell::bytes(spec.fetch_bytes_max.map(i64::from)))
-        .fact("states", summary::states(link))
+        .fact("state", link.state.to_string())
+        .fact("next_commands", Vec::from_iter(link.actions.iter().map(ToString::to_string)))
         .fact("lag", summary::link_lag(link))
 }
 

@@ -3,14 +3,13 @@
 use std::io::Write;
 
 use clap::Args;
-use client::admin::{LinkAction, LinkChange};
+use client::admin::{Admin, LinkAction, LinkChange};
 
-use super::change::submit;
+use super::change::{reason, submit};
 use super::require_link;
 use crate::brokers::BrokerArgs;
 use crate::confirm::ConfirmArgs;
 use crate::failure::Failure;
-use crate::output::counted;
 
 /// The arguments.
 #[derive(Debug, Args)]
@@ -18,7 +17,7 @@ pub struct Finish {
     /// Name of the link
     #[arg(value_name = "LINK")]
     name: String,
-    /// Finish even if topics have not been switched; they keep only the records copied so far
+    /// Finish even if records or offsets are left at the source; lists what is lost
     #[arg(long)]
     force: bool,
     #[command(flatten)]
@@ -30,25 +29,38 @@ pub struct Finish {
 impl Finish {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let (admin, name) = (self.brokers.admin()?, &self.name);
-        let link = require_link(&admin, name).await?;
-        let finish = async |dry_run: bool| -> Result<(), Failure> {
-            let (link, action, force) = (name.clone(), LinkAction::Finish, self.force);
-            let change = LinkChange { link, action, dry_run, force, ..LinkChange::default() };
-            submit(&admin, change).await.map(drop)
-        };
+        require_link(&admin, name).await?;
         // Do not ask the user to confirm a change that the broker would reject.
-        finish(true).await?;
-        let consequence = match link.topics.iter().filter(|topic| topic.state.is_copy()).count() {
-            0 => "its topics can no longer switch back".to_owned(),
-            copies => {
-                format!("{} will get no more records from the source", counted(copies, "topic"))
-            }
+        let expected = self.submit(&admin, true).await?;
+        expected.iter().try_for_each(|loss| writeln!(out, "lost: {loss}"))?;
+        let consequence = match expected.is_empty() {
+            true => "it can no longer switch back",
+            false => "the losses above cannot be undone",
         };
         if self.confirm.dry_run {
             return Ok(writeln!(out, "would finish link \"{name}\": {consequence}")?);
         }
+        out.flush()?;
         self.confirm.ask(&format!("{consequence}; finish link \"{name}\"?"))?;
-        finish(false).await?;
+        let mut losses = self.submit(&admin, false).await?;
+        losses.retain(|loss| !expected.contains(loss));
+        losses.iter().try_for_each(|loss| writeln!(out, "lost in the end: {loss}"))?;
         Ok(writeln!(out, "finished link \"{name}\"")?)
+    }
+
+    /// Returns the losses that `--force` accepts.
+    async fn submit(&self, admin: &Admin, dry_run: bool) -> Result<Vec<String>, Failure> {
+        let (link, action, force) = (self.name.clone(), LinkAction::Finish, self.force);
+        let checks =
+            submit(admin, LinkChange { link, action, dry_run, force, fence: false }).await?;
+        let failed: Vec<String> = checks.iter().filter(|check| !check.passed).map(reason).collect();
+        if !failed.is_empty() {
+            return Err(Failure::failed(format!("cannot finish link \"{}\"", self.name))
+                .because(failed.join("\n       "))
+                .advise(
+                    "remove the cause, or add `--force --dry-run` to list what would be lost",
+                ));
+        }
+        Ok(checks.into_iter().filter(|check| check.is_forced).map(|check| check.text).collect())
     }
 }

@@ -1,18 +1,8 @@
 //! Totals over the partitions and topics of a link, for `link list` and `link describe`.
 
-use std::collections::BTreeSet;
-
-use client::admin::{
-    LinkDescription, LinkState, LinkedPartitionDescription, LinkedTopicDescription,
-};
+use client::admin::{LinkDescription, LinkedPartitionDescription, LinkedTopicDescription};
 
 use crate::output::shortened;
-
-/// Returns the distinct states of the link's topics.
-pub(super) fn states(link: &LinkDescription) -> Vec<String> {
-    let states: BTreeSet<LinkState> = link.topics.iter().map(|topic| topic.state).collect();
-    states.iter().map(ToString::to_string).collect()
-}
 
 /// Returns the total lag of the topics, or `None` if there are none or the lag of one is unknown.
 pub(super) fn link_lag(link: &LinkDescription) -> Option<i64> {
@@ -68,6 +58,8 @@ fn total(lags: impl Iterator<Item = Option<i64>>) -> Option<i64> {
 
 #[cfg(test)]
 mod tests {
+    use client::admin::LinkState;
+
     use super::*;
 
     #[test]

@@ -9,6 +9,7 @@ use clap::Args;
 use client::admin::Extent;
 use client::consumer::{Consumer, ConsumerOptions, Isolation, Record};
 use client::offsets::OffsetAt;
+use client::untrusted::command_line;
 use protocol::ids::{Offset, TopicPartition};
 
 use super::remaining::{Ends, Group, Remaining, ends};
@@ -203,7 +204,10 @@ impl Consume {
                     .because(
                         "with -g, -o only takes start and end, for partitions without a commit",
                     )
-                    .advise(format!("`sapwood group seek {group} --to …` changes them")))
+                    .advise(format!(
+                        "`{}` changes them",
+                        command_line("sapwood group seek", group, "--to …")
+                    )))
             }
         }
     }

@@ -68,6 +68,10 @@ pub enum Topic {
 }
 
 impl Topic {
+    pub(super) fn prints_records(&self) -> bool {
+        matches!(self, Self::Consume(_))
+    }
+
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         match self {
             Self::Create(create) => create.run(out).await,

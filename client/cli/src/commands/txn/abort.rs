@@ -7,6 +7,7 @@ use std::io::Write;
 
 use clap::{ArgGroup, Args};
 use client::admin::{Admin, OpenTransaction, TransactionInPartition, open_transactions};
+use client::untrusted::command_line;
 use protocol::ids::{Offset, ProducerEpoch, ProducerId, TimestampMs, TopicPartition};
 
 use crate::args::PartitionsArg;
@@ -53,7 +54,8 @@ impl Abort {
         if let Some(id) = known_as {
             // Warn even if no confirmation is required.
             note(format!(
-                "warning: it belongs to the transactional id \"{id}\", which may still commit it in other partitions; `sapwood txn terminate {id}` aborts it everywhere"
+                "warning: it belongs to the transactional id \"{id}\", which may still commit it in other partitions; `{}` aborts it everywhere",
+                command_line("sapwood txn terminate", &id, "")
             ));
         }
         if self.confirm.dry_run {

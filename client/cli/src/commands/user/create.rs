@@ -3,6 +3,7 @@
 use std::io::Write;
 
 use clap::Args;
+use client::untrusted::command_line;
 
 use super::password::PasswordArgs;
 use crate::brokers::BrokerArgs;
@@ -25,8 +26,9 @@ impl Create {
         let (admin, user) = (self.brokers.admin()?, &self.user);
         let known = admin.describe_users(&[user]).await?;
         if known.iter().any(|(_, known)| known.is_ok()) {
-            return Err(Failure::existing(format!("user \"{user}\" already exists"))
-                .advise(format!("`sapwood user passwd {user}` changes the password")));
+            return Err(Failure::existing(format!("user \"{user}\" already exists")).advise(
+                format!("`{}` changes the password", command_line("sapwood user passwd", user, "")),
+            ));
         }
         self.password.set(&admin, user, out).await?;
         Ok(writeln!(out, "created user \"{user}\"")?)

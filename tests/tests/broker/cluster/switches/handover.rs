@@ -32,7 +32,7 @@ impl Joined {
 
 #[tokio::test]
 #[ignore = "slow: waits for two rounds of copying offsets back"]
-async fn only_a_switch_back_rewinds_an_offset_at_the_source() {
+async fn an_offset_that_was_committed_at_the_source_is_not_rewound() {
     let link = Joined::start().await;
     link.here.write([link.record(0), link.record(1)]).await.expect("records");
     link.commit(1).await;
@@ -44,8 +44,54 @@ async fn only_a_switch_back_rewinds_an_offset_at_the_source() {
         Joined::await_group(&link.source, group).await;
     }
     assert_eq!(link.committed(&link.source).await, Some(2));
-    link.change(LinkAction::SwitchBack).await;
-    assert_eq!(link.committed(&link.source).await, Some(1));
+    link.assert_stays("\"readers\" in orders-0 (1 here, 2 at the source)").await;
+    assert_eq!(link.committed(&link.source).await, Some(2));
+}
+
+#[tokio::test]
+#[ignore = "slow: waits for rounds of copying offsets back"]
+async fn a_rewind_and_a_deletion_after_the_switch_are_copied_back() {
+    let link = Joined::start().await;
+    link.here.write([link.record(0), link.record(1)]).await.expect("records");
+    link.change(LinkAction::Switch).await;
+    let await_copy = async |offset| {
+        let is_copied = async || link.committed(&link.source).await == offset;
+        wait::until_async("the offset", LIMIT, is_copied).await.expect("in time");
+    };
+    for offset in [2, 1] {
+        link.commit(offset).await;
+        await_copy(Some(offset)).await;
+    }
+    link.here.admin().delete_groups(&["readers"]).await.expect("a deletion");
+    await_copy(None).await;
+    link.change(LinkAction::Finish).await;
+}
+
+#[tokio::test]
+#[ignore = "slow: switches"]
+async fn a_switch_back_does_not_delete_records_that_the_source_has_deleted() {
+    let link = Joined::start().await;
+    link.here.write([link.record(0), link.record(1)]).await.expect("records");
+    link.change(LinkAction::Switch).await;
+    let before = [(partition(&link.topic, 0), Some(Offset(1)))].into();
+    link.source.admin().delete_records(&before).await.expect("a deletion");
+    link.assert_stays("would be deleted here: orders-0 (offsets 0 to 0)").await;
+}
+
+#[tokio::test]
+#[ignore = "slow: creates transaction coordinators in two clusters"]
+async fn a_newer_producer_at_the_source_prevents_the_finish() {
+    let link = Joined::start().await;
+    let start = async |client: &TestClient| {
+        let options =
+            ProducerOptions { transactional_id: Some("t".into()), ..ProducerOptions::default() };
+        client.producer(options).expect("a producer").init_transactions().await.expect("an id");
+    };
+    start(&link.here).await;
+    link.change(LinkAction::Switch).await;
+    start(&link.source).await;
+    let failed = link.try_change(LinkAction::Finish, false).await;
+    assert!(failed.iter().any(|check| check.text.contains("have fenced those here")), "{failed:?}");
 }
 
 /// Regression: no broker listed the group, so the switch succeeded without its last commit.
@@ -83,8 +129,8 @@ async fn a_switch_back_takes_no_transaction_away_from_a_topic_outside_the_link()
     let local = link.here.create(NewTopic::new("local").partitions(1)).await.expect("a topic");
     let record = || Record::new(local.clone(), "1");
     let known = link.here.leave_open("old", record()).await.expect("a transaction");
-    link.assert_stays("transactions are open").await;
+    link.assert_stays("does not know their producers: \"old\"").await;
     known.commit_transaction().await.expect("the transaction is still coordinated here");
     let _unknown = link.here.leave_open("new", record()).await.expect("a transaction");
-    link.assert_stays("the source would coordinate these ids").await;
+    link.assert_stays("does not know their producers: \"new\"").await;
 }

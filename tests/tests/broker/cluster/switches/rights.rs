@@ -34,7 +34,10 @@ fn as_alice(broker: &Sapwood, words: &str) -> Option<i32> {
 
 /// Returns a source at which alice may write, and a cluster that has joined it and gives her no permission.
 fn start() -> (Sapwood, Sapwood) {
-    let start = || Sapwood::start_with(Properties::enable_scram_and_acls).expect("a broker");
+    let secure = |properties: &mut Properties| {
+        properties.set("link.allow.wider.access", "true").enable_scram_and_acls();
+    };
+    let start = || Sapwood::start_with(secure).expect("a broker");
     let (old, new) = (start(), start());
     administer(&new, "user create alice --password a-long-secret");
     for words in [

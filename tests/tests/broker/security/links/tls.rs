@@ -10,11 +10,11 @@ use sapwood_tests::fixtures::listeners::{MODULE, add, key_store, start_with_tls}
 use sapwood_tests::process::{CmdOutput, Sapwood, run_sapwood, write_numbers};
 use sapwood_tests::raw_client::RawClient;
 
-use super::{PASSWORD, assert_no_file_has, await_output, await_text, encoded, run};
+use super::{PASSWORD, WIDER, assert_no_file_has, await_output, await_text, encoded, run};
 
 fn start_target() -> Sapwood {
     let broker = Sapwood::start_with(|properties| {
-        properties.set("password.encoder.secret", "a long random text");
+        properties.set("password.encoder.secret", "a long random text").set(WIDER, "true");
     });
     broker.expect("a broker")
 }

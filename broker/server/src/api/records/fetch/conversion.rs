@@ -19,6 +19,7 @@ use protocol::messages::FetchResponse;
 use storage::disk::AnyDisk;
 
 use super::{Attempt, FetchContext};
+use crate::api::meter::Account;
 use crate::node::Broker;
 use crate::node::partitions::hosted::{HostedPartition, Partition, Topics};
 
@@ -35,8 +36,8 @@ const SKIPS_MAX: usize = 1_000;
 const SKIPS_PER_CONVERSION: usize = SKIPS_MAX / 8;
 
 impl FetchContext {
-    /// Runs the fetch, and converts its records for the consumer at this address.
-    pub(super) async fn converted(mut self, format: Format, address: IpAddr) -> FetchResponse {
+    /// Runs the fetch, and converts its records at the consumer's expense.
+    pub(super) async fn converted(mut self, format: Format, account: Account) -> FetchResponse {
         let metrics = Arc::clone(&self.broker.metrics);
         let _waiting = metrics.totals.waiting_fetches.hold();
         // The response stays in memory until the consumer has read it.
@@ -49,7 +50,7 @@ impl FetchContext {
             false => 0,
         };
         wanted.rotate_left(first);
-        let mut attempt = self.read_messages(format, address).await;
+        let mut attempt = self.read_messages(format, &account).await;
         attempt.results.rotate_right(first);
         self.respond(attempt)
     }
@@ -72,7 +73,7 @@ impl FetchContext {
     }
 
     /// Reads and converts until there is something to report, or the time is up.
-    async fn read_messages(&mut self, format: Format, address: IpAddr) -> Attempt {
+    async fn read_messages(&mut self, format: Format, account: &Account) -> Attempt {
         let deadline = tokio::time::Instant::now() + self.wait;
         let mut skips_left = SKIPS_MAX;
         loop {
@@ -82,16 +83,21 @@ impl FetchContext {
                 return attempt;
             }
             let wanted = self.responder.wanted_mut().iter().map(|(_, wanted)| *wanted).collect();
-            let left = self.limits.bytes_max;
+            let (left, address, stored) =
+                (self.limits.bytes_max, self.address, attempt.records_len());
             let (broker, skips) = (Arc::clone(&self.broker), Vec::new());
             let round =
                 Round { broker, format, address, attempt, wanted, left, skips, large: None };
             let partitions = &self.broker.partitions;
-            let mut round = partitions.conversions.run(move || round.convert_small()).await;
+            let mut round =
+                account.run(&partitions.conversions, move || round.convert_small()).await;
             if round.large.is_some() {
-                round = partitions.large_conversions.run(move || round.convert_large()).await;
+                round =
+                    account.run(&partitions.large_conversions, move || round.convert_large()).await;
             }
             let Round { attempt, skips, .. } = round;
+            // As in Kafka, a consumer pays for the stored batches, even if it gets only their last record.
+            account.charge_discarded(stored.saturating_sub(attempt.records_len()));
             let has_news =
                 attempt.has_records() || attempt.results.iter().any(|one| one.outcome.is_err());
             if !has_news && skips.is_empty() {
@@ -111,8 +117,12 @@ impl FetchContext {
 
 impl Attempt {
     fn has_records(&self) -> bool {
-        let mut read = self.results.iter().filter_map(|result| result.outcome.as_deref().ok());
-        read.any(|records| !records.bytes.is_empty())
+        self.records_len() > 0
+    }
+
+    fn records_len(&self) -> usize {
+        let read = self.results.iter().filter_map(|result| result.outcome.as_deref().ok());
+        read.map(|records| records.bytes.len()).sum()
     }
 }
 

@@ -21,7 +21,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use engine::metadata::QuotaKey;
+use engine::metadata::{Image, QuotaKey};
 use engine::partition::{
     self, FetchLimits, FetchPass, Fetched, PartitionRequest, Reader, WaiterId,
 };
@@ -38,7 +38,7 @@ use self::request::{is_valid, limits, session_request};
 use self::response::Responder;
 use self::results::{PartitionResult, Records};
 use super::leader_hints;
-use crate::api::meter::Meter;
+use crate::api::meter::{Account, Meter};
 use crate::api::prelude::*;
 use crate::node::Broker;
 use crate::node::partitions::hosted::{HostedPartition, Partition, Topics};
@@ -126,7 +126,9 @@ impl Api for FetchRequest {
         };
         let stage = match Format::of_fetch(version) {
             None => fetch.first_attempt(),
-            Some(format) => Stage::waiting(fetch.converted(format, call.peer.address.ip())),
+            Some(format) => {
+                Stage::waiting(fetch.converted(format, Account::new(&call, meter.clone())))
+            }
         };
         let Some(meter) = meter else { return stage };
         stage.map(move |response| {
@@ -189,19 +191,38 @@ impl FetchContext {
 
     /// Plans a read of every requested partition, in the session's order.
     fn attempt(&mut self) -> Attempt {
-        let topics = self.broker.partitions.registry.topics();
+        let (topics, image) = (self.broker.partitions.registry.topics(), self.broker.image());
         let mut pass = FetchPass::new(self.affordable_limits());
         let (wanted, additions) = self.responder.wanted();
         let results = wanted.into_iter().map(|(key, wanted)| {
             let hosted = self
                 .readable
                 .check(&key.0)
-                .and_then(|()| self.broker.find(&topics, key.0.as_ref(), key.1));
+                .and_then(|()| self.broker.find(&topics, key.0.as_ref(), key.1))
+                .and_then(|hosted| self.check_current(&image, hosted, &wanted).map(|()| hosted));
             let outcome = self.read(&topics, hosted, &wanted, &mut pass).map(Box::new);
             PartitionResult { key, outcome }
         });
         let results = results.collect();
         Attempt { results, additions, is_enough: self.wait.is_zero() || pass.is_enough() }
+    }
+
+    /// Keeps consumers from mistaking a copy that a link has stopped for its original. Until the link is joined, they can still read the
+    /// records, but do not wait for more.
+    fn check_current(
+        &self,
+        image: &Image,
+        hosted: &HostedPartition,
+        wanted: &PartitionRequest,
+    ) -> Result<(), ErrorCode> {
+        let stopped = image.links().topic(hosted.topic_id).filter(|it| it.is_stopped_copy());
+        let (Some(linked), Reader::Consumer(_)) = (stopped, self.limits.reader) else {
+            return Ok(());
+        };
+        match linked.state.is_forwarded() || wanted.from >= hosted.lock_briefly()?.offsets().end {
+            true => Err(ErrorCode::UnknownTopicOrPartition),
+            false => Ok(()),
+        }
     }
 
     fn read(

@@ -35,7 +35,7 @@ use self::records::{INLINE_UNPACKED_MAX, Records, Refused};
 use self::response::{close_with, refusal, without_response};
 use super::leader_hints;
 use super::writer::Writer;
-use crate::api::meter::Meter;
+use crate::api::meter::{Account, Meter};
 use crate::api::prelude::*;
 use crate::node::Broker;
 use crate::node::access::permissions::Permissions;
@@ -77,10 +77,10 @@ impl Api for ProduceRequest {
     fn handle(call: Call<'_>, request: Self) -> Stage<ProduceResponse> {
         let meter = Meter::of(&call);
         let stage = produce(&call, request, meter.as_ref());
-        match meter.map(|meter| meter.throttle_time()) {
-            None | Some(0) => stage,
-            Some(pause) => stage.map(move |response| response.with_throttle_time_ms(pause)),
-        }
+        let Some(meter) = meter else { return stage };
+        // The connection may have begun to pause by the time that the response is complete.
+        let pause = meter.throttle_time();
+        stage.map(move |response| response.with_throttle_time_ms(pause.max(meter.throttle_time())))
     }
 }
 
@@ -103,6 +103,7 @@ fn produce(
         listener: Arc::clone(&call.peer.listener),
         version: call.version(),
         writer: Writer::of(call),
+        account: Account::new(call, meter.cloned()),
         acks,
         silence: (acks == Some(Acks::All)).then(|| call.broker.peers.silence()),
         timeout: duration(request.timeout_ms),
@@ -112,8 +113,11 @@ fn produce(
         return validate_and_append(context, request.topic_data, INLINE_UNPACKED_MAX);
     }
     let (broker, topics) = (Arc::clone(call.broker), request.topic_data);
+    let account = context.account.clone();
     let convert = move || validate_and_append(context, topics, SMALL_LEN_MAX);
-    Stage::Running(Box::pin(async move { broker.partitions.conversions.run(convert).await }))
+    Stage::Running(Box::pin(
+        async move { account.run(&broker.partitions.conversions, convert).await },
+    ))
 }
 
 /// Decompresses at most `unpacked_left` bytes on the current thread, and defers the rest.
@@ -141,7 +145,7 @@ fn validate_and_append(
             true => &broker.partitions.large_conversions,
             false => &broker.partitions.decompressions,
         };
-        queue.run(move || context.append(topics)).await
+        context.account.clone().run(queue, move || context.append(topics)).await
     }))
 }
 
@@ -152,6 +156,7 @@ struct ProduceContext {
     listener: Arc<str>,
     version: i16,
     writer: Writer,
+    account: Account,
     /// `None` if the number in the request is invalid.
     acks: Option<Acks>,
     /// The nodes that have stopped responding, and so cannot acknowledge the records. Only set for `acks=all`.

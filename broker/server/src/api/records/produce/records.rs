@@ -20,7 +20,7 @@ pub(super) const INLINE_UNPACKED_MAX: usize = 16 << 20;
 pub(in crate::api) enum Records {
     /// Valid records, which can be appended.
     Valid(RecordBatch),
-    /// Records that are too large to decompress on the connection's own thread.
+    /// Records that are too large to decompress on the connection's own thread, or that must be recompressed.
     Deferred(Bytes, Rules),
 }
 
@@ -71,8 +71,11 @@ impl Records {
         rules: Rules,
         left: &mut usize,
     ) -> Result<Self, Refused> {
-        if *left == 0 && !is_uncompressed_batch(&bytes) {
+        if *left == 0 && codec_of(&bytes) != Some(Compression::None) {
             // A codec decodes a whole block of up to 4 MiB before it notices the limit, and a request may have many partitions.
+            return Ok(Self::Deferred(bytes, rules));
+        }
+        if needs_slow_codec(&bytes, &rules) {
             return Ok(Self::Deferred(bytes, rules));
         }
         let here = Rules { unpacked_len_max: rules.unpacked_len_max.min(*left), ..rules };
@@ -118,9 +121,17 @@ impl Records {
     }
 }
 
-fn is_uncompressed_batch(bytes: &Bytes) -> bool {
-    let first = batches(bytes.clone()).next().and_then(Result::ok);
-    first.is_some_and(|batch| batch.header().compression() == Compression::None)
+/// Returns the codec of the first batch, or `None` for a message set.
+fn codec_of(bytes: &Bytes) -> Option<Compression> {
+    Some(batches(bytes.clone()).next()?.ok()?.header().compression())
+}
+
+/// Returns whether the topic stores the records with another codec, which may compress only a few megabytes a second.
+fn needs_slow_codec(bytes: &Bytes, rules: &Rules) -> bool {
+    let Some((codec @ (Compression::Gzip | Compression::Zstd), _)) = rules.compression else {
+        return false;
+    };
+    codec_of(bytes) != Some(codec)
 }
 
 #[cfg(test)]

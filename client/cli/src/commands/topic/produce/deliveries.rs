@@ -5,6 +5,7 @@ use std::io::Write;
 
 use client::error::Error;
 use client::producer::{Delivered, Delivery, Producer};
+use client::untrusted::command_line;
 use futures::FutureExt;
 
 use crate::failure::Failure;
@@ -103,7 +104,8 @@ impl Deliveries {
         let id = self.transactional_id.as_ref().filter(|_| self.may_be_committed);
         let Some(id) = id else { return failure };
         failure.so("it is unknown whether the transaction was committed").advise(format!(
-            "check with `sapwood txn describe {id}`; write the records again only if it was not"
+            "check with `{}`; write the records again only if it was not",
+            command_line("sapwood txn describe", id, "")
         ))
     }
 

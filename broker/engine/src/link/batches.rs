@@ -1,0 +1,48 @@
+//! The comparison of the batches that two clusters have at one offset.
+
+use protocol::batch::BatchHeader;
+use protocol::ids::Offset;
+
+/// Returns whether two logs have different records at an offset, given the first batch that each returns for it. Returns `None` if a log
+/// cannot tell, because retention or compaction has removed its batch.
+pub fn have_diverged(
+    at: Offset,
+    one: Option<BatchHeader>,
+    other: Option<BatchHeader>,
+) -> Option<bool> {
+    let [one, other] = [one, other].map(|header| header.filter(|it| it.base_offset <= at));
+    let (one, other) = one.zip(other)?;
+    // Compaction keeps these fields.
+    let origin = |it: &BatchHeader| {
+        (it.base_offset, it.last_offset_delta, it.producer_id, it.producer_epoch, it.base_sequence)
+    };
+    let is_whole = |it: &BatchHeader| it.record_count - 1 == it.last_offset_delta;
+    // Another codec, or a delete horizon, changes the checksum.
+    let has_other_content = one.max_timestamp != other.max_timestamp
+        || (one.attributes == other.attributes && one.crc != other.crc);
+    Some(
+        origin(&one) != origin(&other) || (is_whole(&one) && is_whole(&other) && has_other_content),
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use protocol::batch::{BatchBuilder, BatchOptions};
+    use protocol::ids::TimestampMs;
+
+    use super::*;
+
+    fn header(value: &str) -> Option<BatchHeader> {
+        let mut builder = BatchBuilder::new(BatchOptions::default());
+        builder.append(TimestampMs(0), None, Some(value.as_bytes()), &[]);
+        builder.build(Offset(5)).ok().map(|batch| *batch.header())
+    }
+
+    #[test]
+    fn batches_without_a_producer_id_are_told_apart_by_their_content() {
+        assert_eq!(have_diverged(Offset(5), header("a"), header("a")), Some(false));
+        assert_eq!(have_diverged(Offset(5), header("a"), header("b")), Some(true));
+        assert_eq!(have_diverged(Offset(4), header("a"), header("b")), None);
+        assert_eq!(have_diverged(Offset(5), None, header("b")), None);
+    }
+}

@@ -1,0 +1,168 @@
+//! Access: a link must not let a user do what the source denies.
+//!
+//! Brokers read the source, and forward requests to it, as the link's user. Only this cluster's ACLs then stand between a client and the
+//! source's records. They must be enforced, and for the link's resources they must be the source's. `link.allow.wider.access` leaves all of
+//! that to the operator.
+
+use std::collections::BTreeSet;
+
+use config::BrokerConfig;
+use engine::controller::{ApiError, linked_topics};
+use engine::metadata::{AclEntry, AclFilter, Image, LinkedItem, ResourcePattern};
+use protocol::ErrorCode;
+use protocol::acl::{ANY, Operation, PatternType, Permission, ResourceType};
+use protocol::link::LinkState;
+
+use crate::node::Broker;
+use crate::node::links::{LinkSource, Selection};
+
+/// The authorization of a source.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum SourceAuthorizer {
+    /// It has no authorizer.
+    Absent,
+    /// The link copies its ACLs.
+    Copied,
+    /// The link does not know its ACLs, for this reason.
+    Unknown(String),
+}
+
+impl SourceAuthorizer {
+    /// Returns why a broker with this configuration admits clients that the source rejects, whichever ACLs it has.
+    pub(super) fn why_unenforced(&self, config: &BrokerConfig) -> Option<String> {
+        let rules = &config.authorization;
+        match self {
+            _ if config.links.link_allow_wider_access => None,
+            Self::Absent => None,
+            _ if rules.authorizer_class_name.is_empty() => Some(
+                "the source has an authorizer, but authorizer.class.name is not set here".into(),
+            ),
+            _ if rules.allow_everyone_if_no_acl_found => Some(
+                "the source has an authorizer, but allow.everyone.if.no.acl.found is set here"
+                    .into(),
+            ),
+            Self::Copied => None,
+            Self::Unknown(why) => Some(format!("the ACLs of the source are not copied: {why}")),
+        }
+    }
+}
+
+/// The topics, groups or transactional ids of both clusters, divided by a link's selection.
+#[derive(Debug)]
+pub(super) struct Names<'a> {
+    pub(super) selection: &'a Selection,
+    pub(super) inside: BTreeSet<String>,
+    pub(super) outside: BTreeSet<String>,
+}
+
+impl Names<'_> {
+    /// Returns patterns that match what `pattern` matches inside the link, and nothing outside it.
+    pub(super) fn narrowed(&self, pattern: &ResourcePattern) -> Vec<ResourcePattern> {
+        let is_contained = match is_literal(pattern) {
+            true => self.selection.has(&pattern.name),
+            false => self.selection.is_open_ended(),
+        };
+        if is_contained && !self.outside.iter().any(|name| matches(pattern, name)) {
+            return vec![pattern.clone()];
+        }
+        let inside = self.inside.iter().filter(|name| matches(pattern, name));
+        inside.map(|name| ResourcePattern::literal(pattern.resource, name)).collect()
+    }
+}
+
+fn is_literal(pattern: &ResourcePattern) -> bool {
+    pattern.pattern == PatternType::Literal && *pattern.name != *ANY
+}
+
+fn matches(pattern: &ResourcePattern, name: &str) -> bool {
+    match pattern.pattern {
+        PatternType::Literal => [name, ANY].contains(&&*pattern.name),
+        PatternType::Prefixed => name.starts_with(&*pattern.name),
+    }
+}
+
+/// Returns whether an entry lets its user read or change one of these topics or, in a link that forwards, its groups or transactions.
+pub(super) fn grants_access<'a>(
+    (pattern, entry): (&ResourcePattern, &AclEntry),
+    source: &LinkSource,
+    mut topics: impl Iterator<Item = &'a str>,
+    forwards: bool,
+) -> bool {
+    let only_describes =
+        matches!(entry.operation, Operation::Describe | Operation::DescribeConfigs);
+    entry.permission == Permission::Allow
+        && !only_describes
+        && match pattern.resource {
+            ResourceType::Topic => topics.any(|name| matches(pattern, name)),
+            ResourceType::Group => {
+                forwards && (!is_literal(pattern) || source.groups.has(&pattern.name))
+            }
+            ResourceType::TransactionalId => forwards,
+            _ => false,
+        }
+}
+
+/// Rejects a new ACL entry that grants access to the resources of a link whose source decides on that.
+pub(crate) fn check_new_acl(
+    broker: &Broker,
+    acl: &(ResourcePattern, AclEntry),
+) -> Result<(), ApiError> {
+    let (image, (pattern, entry)) = (broker.image(), acl);
+    if image.acls().of(pattern).is_some_and(|held| held.contains(entry)) {
+        return Ok(());
+    }
+    check_grant(broker, acl, None)
+}
+
+/// Rejects an entry that grants access to the resources of a link whose source decides on that, unless that link is `except`.
+pub(super) fn check_grant(
+    broker: &Broker,
+    (pattern, entry): &(ResourcePattern, AclEntry),
+    except: Option<&str>,
+) -> Result<(), ApiError> {
+    if entry.permission == Permission::Deny {
+        return Ok(());
+    }
+    let image = broker.image();
+    for link in governed_links(broker, &image).filter(|link| Some(*link) != except) {
+        let source = broker.link_source(link)?;
+        let topics = linked_topics(link, &image).map(|(topic, _)| topic.name.as_str());
+        if grants_access(
+            (pattern, entry),
+            &source,
+            topics,
+            image.links().state(link).is_forwarded(),
+        ) {
+            return Err(refusal(link));
+        }
+    }
+    Ok(())
+}
+
+/// Rejects a filter that would delete a denial that a link has copied.
+pub(crate) fn check_deleted_acls(broker: &Broker, filter: &AclFilter) -> Result<(), ApiError> {
+    let image = broker.image();
+    for link in governed_links(broker, &image) {
+        let mut denials = image.acls().matching(filter);
+        denials.retain(|(_, entry)| entry.permission == Permission::Deny);
+        if denials.into_iter().any(|acl| image.links().owner(&LinkedItem::Acl(acl)) == Some(link)) {
+            return Err(refusal(link));
+        }
+    }
+    Ok(())
+}
+
+/// Returns the links whose source decides who has access.
+fn governed_links<'a>(broker: &Broker, image: &'a Image) -> impl Iterator<Item = &'a str> {
+    let (links, is_checked) = (image.links(), !broker.config().links.link_allow_wider_access);
+    links.iter().map(|link| link.spec.name.as_str()).filter(move |link| {
+        is_checked && links.has_acls(link) && links.state(link) != LinkState::Switched
+    })
+}
+
+fn refusal(link: &str) -> ApiError {
+    let message = format!(
+        "the change would allow what the source of link {link:?} denies; make it at the source, or after the switch"
+    );
+    ApiError::new(ErrorCode::PolicyViolation, message)
+}

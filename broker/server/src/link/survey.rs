@@ -1,0 +1,166 @@
+//! A survey: the topics, settings, ACLs and quotas of a source at one moment. The link copies from it, and compares this cluster with it.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use client::cluster::{ClusterView, TopicSelection};
+use engine::controller::{SourceTopic, linked_topics};
+use engine::link::{Check, Obstacle};
+use engine::metadata::{Image, LinkedItem};
+use protocol::link::LinkState;
+
+use super::security::{self, SourceSecurity};
+use super::topics;
+use crate::node::Broker;
+use crate::node::links::LinkSource;
+
+const WIDER_ACCESS: &str = "Change that, or set link.allow.wider.access=true on all brokers.";
+const CHANGED: &str = "Before the switch, wait until the link has noticed that. Afterwards, only `finish --force` ends the link.";
+const NOT_COPIED: &str = "Before the switch, wait until the link has copied them. Otherwise, exclude them from the link.";
+
+/// The metadata of a source.
+#[derive(Debug)]
+pub(super) struct Survey {
+    pub(super) view: Arc<ClusterView>,
+    /// The topics that the link selects, sorted by name.
+    pub(super) topics: Vec<SourceTopic>,
+    /// The selected topics whose configuration is not readable, each with the error.
+    unreadable: Vec<String>,
+    pub(super) security: SourceSecurity,
+}
+
+impl Survey {
+    /// Reads the source. The error says why that has failed.
+    pub(super) async fn take(broker: &Broker, source: &LinkSource) -> Result<Self, String> {
+        let view = source.cluster.refresh(TopicSelection::All).await;
+        let view = view.map_err(|error| format!("cannot read the source's metadata: {error}"))?;
+        // A link that is being created has no source yet to compare with.
+        if broker.image().links().get(&source.spec.name).is_some() {
+            broker.check_source(source, &view)?;
+        }
+        let read = Box::pin(topics::read(broker, source, &view)).await;
+        let (topics, unreadable) =
+            read.map_err(|error| format!("cannot read the source's topics: {error}"))?;
+        let security = Box::pin(security::read(broker, source, &view)).await;
+        let security =
+            security.map_err(|error| format!("cannot read the source's ACLs: {error}"))?;
+        Ok(Self { view, topics, unreadable, security })
+    }
+
+    /// Returns the differences between the source and this cluster. `forwards` is true if the link is about to forward clients.
+    pub(super) fn obstacles(
+        &self,
+        broker: &Broker,
+        source: &LinkSource,
+        forwards: bool,
+    ) -> Vec<Obstacle> {
+        let (image, link) = (broker.image(), source.spec.name.as_str());
+        let unenforced = self.security.authorizer.why_unenforced(&broker.config());
+        let unenforced = unenforced.map(|why| Obstacle::new(Check::Access, why, WIDER_ACCESS));
+        let names = self.topics.iter().map(|topic| topic.name.as_str());
+        let grants = self.security.local_grants(broker, source, &names, forwards);
+        let grants = Obstacle::of(
+            Check::Access,
+            "this cluster allows what the source does not",
+            grants.iter().map(ToString::to_string),
+            "Delete these ACLs, create them at the source too, or set link.allow.wider.access=true on all brokers.",
+        );
+        let found = [unenforced, grants].into_iter().chain(self.of_topics(link, &image));
+        found
+            .chain(self.of_settings(link, &image))
+            .chain([stopped(link, &image)])
+            .flatten()
+            .collect()
+    }
+
+    fn of_topics(&self, link: &str, image: &Image) -> [Option<Obstacle>; 4] {
+        let mut ours: BTreeMap<_, _> = linked_topics(link, image)
+            .map(|(topic, linked)| (&topic.name, (topic, linked)))
+            .collect();
+        let (mut missing, mut taken, mut changed) =
+            (self.unreadable.clone(), Vec::new(), Vec::new());
+        for SourceTopic { name, source_id, partitions, .. } in &self.topics {
+            match ours.remove(name) {
+                None if image.topic(name).is_some() => taken.push(name.to_string()),
+                None => missing.push(name.to_string()),
+                Some((_, linked)) if linked.is_stopped_copy() => {}
+                Some((_, linked)) if linked.is_recreated_as(*source_id) => {
+                    changed.push(format!("{name} (recreated)"));
+                }
+                Some((topic, _)) if usize::try_from(*partitions) != Ok(topic.partitions.len()) => {
+                    changed.push(format!("{name} ({partitions} partitions)"));
+                }
+                Some(_) => {}
+            }
+        }
+        // After the switch, this cluster loses nothing if the source deletes a topic. It only cannot switch back.
+        let vanished =
+            if image.links().state(link).is_copy() { Check::Topics } else { Check::CopyBack };
+        ours.retain(|name, (_, linked)| {
+            linked.stopped.is_none() && !self.view.topics.contains_key(*name)
+        });
+        [
+            Obstacle::of(Check::Topics, "topics of the source have no copy", missing, NOT_COPIED),
+            Obstacle::of(
+                Check::Topics,
+                "topics of the source are not copied, because other topics here have their names",
+                taken,
+                "Delete the topics here, or exclude them from the link.",
+            ),
+            Obstacle::of(Check::Topics, "topics have changed at the source", changed, CHANGED),
+            Obstacle::of(
+                vanished,
+                "the source does not list topics",
+                ours.keys().map(ToString::to_string),
+                "",
+            ),
+        ]
+    }
+
+    fn of_settings(&self, link: &str, image: &Image) -> [Option<Obstacle>; 2] {
+        let is_running = |topic: &&SourceTopic| {
+            let linked = image.topic(&topic.name).and_then(|here| image.links().topic(here.id));
+            linked.is_some_and(|linked| *linked.link == *link && !linked.is_stopped_copy())
+        };
+        let running = self.topics.iter().filter(is_running);
+        let settings = running.flat_map(|topic| topics::differing_keys(topic, image));
+        let is_switched = !image.links().state(link).is_copy();
+        let remedy = match is_switched {
+            true => "Make the same change in both clusters.",
+            false => "Wait until the link has copied them.",
+        };
+        let items = self.security.differing_items(link, image);
+        // A quota that was changed after the switch is no reason to stay.
+        let items = items.filter(|item| !is_switched || matches!(item, LinkedItem::Acl(_)));
+        [
+            Obstacle::of(Check::Settings, "settings differ", settings, remedy),
+            Obstacle::of(
+                Check::Settings,
+                "ACLs or quotas differ",
+                items.map(|it| it.to_string()),
+                remedy,
+            ),
+        ]
+    }
+}
+
+/// Returns the obstacle that the stopped topics of a link are, if it has any.
+pub(super) fn stopped(link: &str, image: &Image) -> Option<Obstacle> {
+    let topics = linked_topics(link, image).filter_map(|(topic, linked)| {
+        Some(format!("{} ({})", topic.name, linked.stopped.as_ref()?))
+    });
+    match image.links().state(link) {
+        LinkState::Switched | LinkState::SwitchingBack => Obstacle::of(
+            Check::CopyBack,
+            "copying back has stopped",
+            topics,
+            "The link cannot switch back.",
+        ),
+        _ => Obstacle::of(
+            Check::Topics,
+            "copies have stopped",
+            topics,
+            "Remove the cause, or delete these copies.",
+        ),
+    }
+}

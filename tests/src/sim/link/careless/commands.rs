@@ -1,0 +1,135 @@
+//! The operator's link commands, and what their success promises.
+
+use client::admin::{LinkAction, LinkChange, LinkSpec};
+use protocol::link::LinkState;
+use rand::RngExt;
+use rand::seq::IndexedRandom;
+
+use super::{LINK, LOCAL, Run, Side, TOPICS};
+use crate::sim::world::PORT;
+
+impl Run {
+    /// Runs the command that the guide has next, or now and then one that goes back.
+    pub(super) async fn next_command(&mut self) {
+        use LinkAction::{Finish, Join, Leave, Switch, SwitchBack};
+        let actions: &[LinkAction] = match self.state() {
+            None => return self.define().await,
+            Some(LinkState::Copying) => &[Join, Join, Join, Switch],
+            Some(LinkState::Joined) => &[Switch, Switch, Switch, Leave],
+            Some(_) => &[SwitchBack, SwitchBack, Finish],
+        };
+        let action = *actions.choose(&mut self.rng).expect("not empty");
+        Box::pin(self.change(action, false)).await;
+    }
+
+    /// Runs any command, with or without `--force`.
+    pub(super) async fn any_command(&mut self) {
+        use LinkAction::{Finish, Join, Leave, Switch, SwitchBack};
+        let action =
+            *[Join, Leave, Switch, SwitchBack, Finish].choose(&mut self.rng).expect("not empty");
+        let force = self.rng.random();
+        Box::pin(self.change(action, force)).await;
+    }
+
+    /// Creates the link, or repeats its definition.
+    pub(super) async fn define(&mut self) {
+        self.source.grant_something().await;
+        let spec = LinkSpec {
+            name: LINK.into(),
+            bootstrap: format!("{}-1:{PORT}", self.source.world.name),
+            exclude_topics: vec![LOCAL.into()],
+            exclude_groups: Vec::from_iter(self.rng.random_bool(0.7).then(|| LOCAL.into())),
+            ..LinkSpec::default()
+        };
+        let (admin, exists) = (self.here.admin(), self.state().is_some());
+        let outcome =
+            if exists { admin.update_link(spec).await } else { admin.create_link(spec).await };
+        self.note(format!("define the link: {outcome:?}"));
+    }
+
+    pub(super) async fn change(&mut self, action: LinkAction, force: bool) {
+        let (before, change) = (
+            self.state(),
+            LinkChange { link: LINK.into(), action, force, ..LinkChange::default() },
+        );
+        let admin = client::admin::Admin::new(self.here.world.cluster(0));
+        let outcome = Box::pin(admin.change_link(change)).await;
+        let shown = outcome.as_ref().map(|checks| {
+            Vec::from_iter(checks.iter().map(|it| &it.text).filter(|it| !it.is_empty()))
+        });
+        self.note(format!(
+            "{action}, force={force}, from {before:?} to {:?}: {shown:?}",
+            self.state()
+        ));
+        let Some(checks) = outcome.ok().filter(|checks| checks.iter().all(|check| check.passed))
+        else {
+            if self.state() != before {
+                self.here.world.broken(format!("{action} has failed, but has changed the link"));
+            }
+            return self.count("refusal");
+        };
+        self.count(match action {
+            LinkAction::Finish if checks.iter().any(|check| check.is_forced) => "forced finish",
+            LinkAction::Finish => "finish",
+            LinkAction::Join => "join",
+            LinkAction::Leave => "leave",
+            LinkAction::Switch => "switch",
+            LinkAction::SwitchBack => "switch back",
+        });
+        match action {
+            LinkAction::Leave => return,
+            LinkAction::Join => {}
+            LinkAction::Switch => self.ledger.move_to(Side::Here, |_| true),
+            LinkAction::SwitchBack => {
+                let linked =
+                    Vec::from_iter(TOPICS.into_iter().filter(|topic| self.is_linked(topic)));
+                self.ledger.move_to(Side::Source, |topic| linked.contains(&topic));
+            }
+            LinkAction::Finish => {
+                self.ledger.accept_losses(&checks);
+                if checks.iter().any(|check| check.text.contains("open transactions will hang")) {
+                    self.ledger.aborted.clear();
+                }
+                self.ledger.move_to(Side::Here, |_| true);
+                return Box::pin(self.after_finish()).await;
+            }
+        }
+        Box::pin(self.verify(Side::Source)).await;
+        Box::pin(self.verify(Side::Here)).await;
+        Box::pin(self.verify_access(TOPICS.into_iter())).await;
+        Box::pin(self.verify_settings()).await;
+    }
+
+    /// Lets new producers write to the former copies, and begins the next link of the chain.
+    async fn after_finish(&mut self) {
+        for topic in TOPICS {
+            Box::pin(self.write(Side::Here, topic, true)).await;
+        }
+        Box::pin(self.verify(Side::Here)).await;
+        Box::pin(self.replace(Side::Source)).await;
+        self.count("chain");
+    }
+
+    /// Gives up the cluster here without ending its link, and tries again with a new one.
+    pub(super) async fn abandon(&mut self) {
+        if self.coordinator() == Side::Source && !self.unused.is_empty() {
+            Box::pin(self.replace(Side::Here)).await;
+            self.count("second attempt");
+        }
+    }
+
+    /// Loses the source for good. Only a forced command can end the link then.
+    pub(super) async fn lose_source(&mut self) {
+        if self.state().is_none() {
+            return;
+        }
+        self.source.kill();
+        self.count("lost source");
+        Box::pin(self.next_command()).await;
+        Box::pin(self.change(LinkAction::Finish, true)).await;
+        if !self.source.runs() && !self.is_over {
+            self.here.world.broken("a link without a source cannot be finished");
+            self.is_over = true;
+        }
+    }
+}

@@ -1,0 +1,177 @@
+//! The ledger: the promises that clients have received, and the checks that the clusters keep them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use client::admin::LinkCheck;
+use client::offsets::Isolation;
+use client::producer::Producer;
+use protocol::ids::Offset;
+use tokio::time::Instant;
+
+use super::site::partition;
+use super::{LOCAL, READERS, Run, Side, TOPICS};
+use crate::sim::workload::read;
+
+/// An acknowledged record.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Entry {
+    pub(super) topic: &'static str,
+    /// The cluster that must have it.
+    pub(super) home: Side,
+    pub(super) offset: Option<Offset>,
+}
+
+/// An instance of the transactional producer.
+pub(super) struct Instance {
+    pub(super) side: Side,
+    pub(super) producer: Producer,
+    /// True once a later instance has started.
+    pub(super) is_fenced: bool,
+}
+
+#[derive(Default)]
+pub(super) struct Ledger {
+    /// The number of records that were sent. Each has its number as its key.
+    pub(super) sent: u64,
+    pub(super) records: BTreeMap<u64, Entry>,
+    /// The records of aborted transactions, with their topics.
+    pub(super) aborted: BTreeMap<u64, &'static str>,
+    /// The committed offsets by topic, each with the cluster that must have it.
+    pub(super) offsets: BTreeMap<&'static str, (Side, Offset)>,
+    pub(super) instances: Vec<Instance>,
+    /// The topics on which the operator has granted access here.
+    pub(super) granted_here: BTreeSet<&'static str>,
+    /// The time of the last change at the source that may have revoked access.
+    pub(super) revoked_at: Option<Instant>,
+    /// The number of records that were sent before the source's backup.
+    pub(super) backed_up: u64,
+}
+
+/// Returns the group that reads a topic.
+pub(super) fn group_of(topic: &str) -> &'static str {
+    if topic == LOCAL { LOCAL } else { READERS }
+}
+
+impl Ledger {
+    /// Gives up the promises for a topic in one cluster.
+    pub(super) fn forget(&mut self, side: Side, topic: &str) {
+        self.records.retain(|_, entry| (entry.home, entry.topic) != (side, topic));
+        self.offsets.retain(|name, (home, _)| (*home, *name) != (side, topic));
+    }
+
+    /// Moves the promises for the selected topics to a cluster.
+    pub(super) fn move_to(&mut self, side: Side, is_moved: impl Fn(&str) -> bool) {
+        let records = self.records.values_mut().map(|entry| (entry.topic, &mut entry.home));
+        let offsets = self.offsets.iter_mut().map(|(topic, (home, _))| (*topic, home));
+        let moved = records.chain(offsets).filter(|(topic, _)| *topic != LOCAL && is_moved(topic));
+        moved.for_each(|(_, home)| *home = side);
+    }
+
+    /// Gives up exactly what a forced command has listed.
+    pub(super) fn accept_losses(&mut self, checks: &[LinkCheck]) {
+        for LinkCheck { check, text, .. } in checks.iter().filter(|check| check.is_forced) {
+            let is_unknown = check == "both clusters respond";
+            for topic in TOPICS.into_iter().filter(|topic| is_unknown || text.contains(topic)) {
+                let rest = text.split_once(&format!("{topic}-0 from offset ")).map(|it| it.1);
+                let from = rest.and_then(|rest| rest.split(',').next()?.parse().ok()).map(Offset);
+                let is_kept =
+                    |entry: &Entry| from.zip(entry.offset).is_some_and(|(from, at)| at < from);
+                self.records
+                    .retain(|_, it| (it.home, it.topic) != (Side::Source, topic) || is_kept(it));
+                self.offsets.retain(|name, (home, _)| (*home, *name) != (Side::Source, topic));
+            }
+        }
+    }
+
+    /// Gives up the promises of a cluster that is retired. If that is the source, the other cluster takes its place.
+    pub(super) fn retire(&mut self, side: Side) {
+        self.records.retain(|_, entry| entry.home != side);
+        self.offsets.retain(|_, (home, _)| *home != side);
+        self.records.values_mut().for_each(|entry| entry.home = Side::Source);
+        self.offsets.values_mut().for_each(|(home, _)| *home = Side::Source);
+        self.instances.clear();
+        self.granted_here.clear();
+    }
+}
+
+impl Run {
+    /// Checks that a cluster has the records and the offsets that it has promised.
+    pub(super) async fn verify(&mut self, side: Side) {
+        if !self.site(side).runs() {
+            return;
+        }
+        let (world, admin) = (self.site(side).world.clone(), self.site(side).admin());
+        for topic in TOPICS.into_iter().chain([LOCAL]) {
+            let records = self.ledger.records.iter();
+            let promised: Vec<_> =
+                records.filter(|(_, it)| (it.home, it.topic) == (side, topic)).collect();
+            if let Some((_, offset)) = self.ledger.offsets.get(topic).filter(|it| it.0 == side) {
+                let offsets = admin.committed_offsets(group_of(topic)).await;
+                let found = offsets
+                    .map(|mut all| all.remove(&partition(topic)).flatten().map(|it| it.offset));
+                if !found.as_ref().is_ok_and(|found| *found == Some(*offset)) {
+                    world.broken(format!(
+                        "{side:?}: the offset {offset} in {topic} has become {found:?}"
+                    ));
+                }
+            }
+            if promised.is_empty() {
+                continue;
+            }
+            let keys = async |isolation| {
+                let logs = Box::pin(read(&world, &admin, vec![partition(topic)], isolation)).await;
+                let keys =
+                    logs.into_iter().flatten().flat_map(|(_, log)| log).filter_map(|it| it.key);
+                Vec::from_iter(
+                    keys.filter_map(|key| std::str::from_utf8(&key).ok()?.parse::<u64>().ok()),
+                )
+            };
+            let all = keys(Isolation::ReadUncommitted).await;
+            for (number, _) in promised {
+                let count = all.iter().filter(|key| *key == number).count();
+                if count != 1 {
+                    world.broken(format!("{side:?}: {topic} has record {number} {count} times"));
+                }
+            }
+            // A transaction that a forced command has left open would block the read.
+            if self.ledger.aborted.values().any(|name| *name == topic) {
+                let committed = keys(Isolation::ReadCommitted).await;
+                if let Some(number) =
+                    committed.iter().find(|it| self.ledger.aborted.contains_key(it))
+                {
+                    world.broken(format!(
+                        "{side:?}: the aborted record {number} is committed in {topic}"
+                    ));
+                }
+            }
+        }
+    }
+
+    /// Checks that the user cannot read a linked topic here that the source denies her.
+    pub(super) async fn verify_access(&mut self, topics: impl Iterator<Item = &'static str>) {
+        for topic in topics {
+            if self.is_linked(topic)
+                && self.source.is_secured
+                && self.source.lets_read(topic).await == Some(false)
+                && self.here.lets_read(topic).await == Some(true)
+            {
+                self.here
+                    .world
+                    .broken(format!("a user reads {topic} through the link without permission"));
+            }
+        }
+    }
+
+    /// Checks that the linked topics have the same retention in both clusters.
+    pub(super) async fn verify_settings(&mut self) {
+        for topic in TOPICS {
+            let (theirs, ours) =
+                (self.source.retention(topic).await, self.here.retention(topic).await);
+            if self.is_linked(topic) && theirs != ours {
+                self.here
+                    .world
+                    .broken(format!("{topic} has retention.ms={ours:?} instead of {theirs:?}"));
+            }
+        }
+    }
+}

@@ -1,0 +1,92 @@
+//! A link never widens access, on either side.
+
+use sapwood_tests::process::Properties;
+
+use super::{Pair, Side};
+
+/// Returns the client settings of a user, each after `flag`.
+fn login(flag: &str, user: &str) -> String {
+    let user = format!("sasl.username={user}");
+    let settings = [
+        "security.protocol=SASL_PLAINTEXT",
+        "sasl.mechanism=SCRAM-SHA-256",
+        &user,
+        "sasl.password=secret",
+    ];
+    settings.map(|setting| format!("{flag} {setting}")).join(" ")
+}
+
+/// Starts a Kafka with ACLs, and returns the command that links it.
+fn secured(ours: impl FnOnce(&mut Properties)) -> (Pair, String) {
+    let pair = Pair::start_with(Properties::enable_scram_and_acls, ours);
+    for words in [
+        "topic create payments -p 1",
+        "user create link --password secret",
+        "acl create --allow link --topic * --operation read,write,describe-configs",
+        "acl create --allow link --group * --operation read",
+        "acl create --allow link --transactional-id * --operation write",
+        "acl create --allow link --cluster --operation describe,describe-configs",
+        "acl create --allow alice --topic orders --topic payments --producer",
+        "acl create --allow alice --cluster --operation alter",
+    ] {
+        pair.source.run(words);
+    }
+    let source = pair.kafka.properties().scram_address();
+    let create =
+        format!("link create kafka --source {source} {}", login("--source-setting", "link"));
+    (pair, create)
+}
+
+#[test]
+#[ignore = "slow: starts Apache Kafka"]
+fn a_cluster_without_an_authorizer_cannot_link_a_source_with_one() {
+    let (pair, create) = secured(|properties| {
+        properties.set("password.encoder.secret", "a long random text");
+    });
+    pair.here.refuses(&create, "authorizer.class.name is not set");
+    // The anonymous user is a super user at the source.
+    pair.here.refuses(
+        &format!("link create kafka --source {}", pair.source.0),
+        "authorizer.class.name is not set",
+    );
+    assert_eq!(pair.here.run("topic list -o name"), "");
+}
+
+#[test]
+#[ignore = "slow: starts Apache Kafka"]
+fn a_revocation_at_the_source_applies_to_every_forwarded_write() {
+    let (pair, create) = secured(Properties::enable_scram_and_acls);
+    pair.here.run("user create alice --password secret");
+    pair.here.run(&create);
+    pair.here.awaits("topic list", "payments");
+    pair.here.awaits("acl list", "alice");
+    pair.here.change("join");
+    pair.here.refuses("link switch kafka --topic payments --wait 1m", "whole");
+    let (alice, topic) = (
+        Side(pair.broker.properties().scram_address().into()),
+        format!("orders {}", login("-X", "alice")),
+    );
+    alice.write(&topic, "allowed");
+    pair.source.run("acl delete --user alice -y");
+    pair.source.run("acl create --allow marker --topic orders --operation describe");
+    pair.here.awaits("acl list", "marker");
+    assert!(!alice.try_write(&topic, "revoked"));
+    pair.here
+        .refuses("acl create --allow alice --topic orders --producer", "make it at the source");
+    assert_eq!(pair.source.read("orders"), "allowed");
+}
+
+#[test]
+#[ignore = "slow: starts Apache Kafka"]
+fn a_link_of_one_topic_brings_no_rights_and_forwards_no_commits_for_others() {
+    let (pair, create) = secured(Properties::enable_scram_and_acls);
+    pair.here.run(&format!("{create} --topic orders"));
+    pair.here.awaits("topic list", "orders");
+    pair.here.awaits("acl list", "alice");
+    let acls = pair.here.run("acl list").to_lowercase();
+    assert!(!acls.contains("payments") && !acls.contains("cluster"), "{acls}");
+    pair.here.change("join");
+    pair.here.run("topic create payments -p 1");
+    assert!(!pair.here.succeeds("group seek billing -t payments --to 0 --execute"));
+    assert_eq!(pair.source.committed("billing", "payments"), None);
+}
