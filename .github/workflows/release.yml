@@ -69,7 +69,9 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:
+      attestations: write
       contents: write
+      id-token: write
       packages: write
     env:
       GH_TOKEN: ${{ github.token }}
@@ -80,6 +82,10 @@ jobs:
           name: release
       - name: Verify the files
         run: sha256sum --check SHA256SUMS
+      - name: Attest the files
+        uses: actions/attest-build-provenance@v2
+        with:
+          subject-checksums: SHA256SUMS
       # Podman only reads the health check from an image in Docker's format.
       - name: Push the image
         run: |

@@ -109,6 +109,15 @@ security:
     # An issuer of cert-manager, such as {name: ours, kind: Issuer}. The chart then creates a Certificate.
     issuerRef: {}
 
+# A NetworkPolicy for the brokers. It reserves the ports between the nodes for the pods of this release.
+networkPolicy:
+  enabled: true
+  # The peers that may reach the client port, and the port of metrics and the console, such as
+  # [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: monitoring}}}].
+  # The default is everyone with security.enabled, and otherwise the pods of the release's namespace.
+  clientsFrom: []
+  httpFrom: []
+
 # Access from outside Kubernetes, with one address for each broker.
 external:
   # none, LoadBalancer, NodePort or TLSRoute

@@ -34,6 +34,9 @@ node.id and broker.rack, and replaces each %{…}. Takes (list $ IS-CONTROLLER).
 {{- end }}
 {{- if $isSecured }}
   {{- $_ := set $config "sasl.enabled.mechanisms" "SCRAM-SHA-512,SCRAM-SHA-256" }}
+{{- else }}
+  {{- $service := printf "%s.%s" $name .Release.Namespace }}
+  {{- $_ := set $config "http.allowed.hosts" (printf "%s,%s,%s.svc,%s.svc.%s" $name $service $service $service .Values.clusterDomain) }}
 {{- end -}}
 process.roles={{ ternary "broker,controller" "broker" $isController }}
 controller.quorum.voters={{ join "," $voters }}

@@ -64,14 +64,14 @@ spec:
             {{- with .Values.rackLabel }}
             - --rack-label={{ . }}
             {{- end }}
-            - --templates=/etc/xdg/sapwood
+            - --templates=/etc/sapwood/templates
             - --output=/run/sapwood/server.properties
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: NODE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
           resources: {{ toJson .Values.resources }}
           volumeMounts:
-            - {name: config, mountPath: /etc/xdg/sapwood, readOnly: true}
+            - {name: templates, mountPath: /etc/sapwood/templates, readOnly: true}
             - {name: prepared, mountPath: /run/sapwood}
             - {name: account, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
       containers:
@@ -120,6 +120,7 @@ spec:
             {{- end }}
       volumes:
         {{- include "sapwood.volumes" (list . false) | nindent 8 }}
+        - {name: templates, secret: {secretName: {{ $name }}-properties}}
         - {name: prepared, emptyDir: {}}
         - name: account
           projected:

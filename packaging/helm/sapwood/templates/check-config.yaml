@@ -6,13 +6,13 @@ The check reads the certificate, so it is left out if this upgrade creates that 
 {{- if and .Values.hooks.preUpgrade (or (not .Values.security.enabled) (lookup "v1" "Secret" .Release.Namespace (include "sapwood.tlsSecret" .))) }}
 {{- $properties := include "sapwood.properties" (list . true) | replace "%{pod}" (printf "%s-0" $name) | replace "%{node-port}" "30000" }}
 apiVersion: v1
-kind: ConfigMap
+kind: Secret
 metadata:
   {{- include "sapwood.metadata" (list . "-check-config") | nindent 2 }}
     helm.sh/hook: pre-upgrade
     helm.sh/hook-weight: "-2"
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
-data:
+stringData:
   server.properties: |
     node.id=0
     {{- regexReplaceAll "%{(load-balancer|node-address)}" $properties "192.0.2.1" | nindent 4 }}
@@ -52,7 +52,7 @@ spec:
       volumes:
         {{- include "sapwood.volumes" (list . false) | nindent 8 }}
         - {name: data, emptyDir: {}}
-        - {name: prepared, configMap: {name: {{ $name }}-check-config}}
+        - {name: prepared, secret: {secretName: {{ $name }}-check-config}}
         {{- with .Values.extraVolumes }}
         {{- toYaml . | nindent 8 }}
         {{- end }}

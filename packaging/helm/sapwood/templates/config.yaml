@@ -1,12 +1,19 @@
+# `config` can have passwords.
+apiVersion: v1
+kind: Secret
+metadata:
+  {{- include "sapwood.metadata" (list . "-properties") | nindent 2 }}
+stringData:
+  controller.properties: |
+    {{- include "sapwood.properties" (list . true) | nindent 4 }}
+  broker.properties: |
+    {{- include "sapwood.properties" (list . false) | nindent 4 }}
+---
 apiVersion: v1
 kind: ConfigMap
 metadata:
   {{- include "sapwood.metadata" (list . "") | nindent 2 }}
 data:
-  controller.properties: |
-    {{- include "sapwood.properties" (list . true) | nindent 4 }}
-  broker.properties: |
-    {{- include "sapwood.properties" (list . false) | nindent 4 }}
   # The profile of `sapwood` in all pods. It uses the brokers' certificate, so it works before any user exists.
   profiles.toml: |
     {{- $servers := list }}

@@ -18,7 +18,7 @@ fn helm_with(command: &str, values: &str) -> (bool, String) {
     (status.success(), output)
 }
 
-/// Returns a file of the rendered ConfigMap.
+/// Returns a file of the rendered Secret.
 fn file_in(rendered: &str, name: &str) -> String {
     let (_, rest) = rendered.split_once(&format!("  {name}: |\n")).expect(name);
     rest.lines().map_while(|line| line.strip_prefix("    ")).flat_map(|line| [line, "\n"]).collect()
@@ -106,6 +106,30 @@ fn the_brokers_get_a_generated_encoder_secret_unless_the_values_name_one() {
         assert!(output.contains(&format!("{{name: \"{name}\", key: secret}}")), "{output}");
         assert_eq!(output.contains("  name: sapwood-encoder\n"), value.is_empty(), "{output}");
     }
+}
+
+#[test]
+fn the_chart_keeps_passwords_in_secrets_and_strangers_from_the_ports() {
+    let values = r"guard.enabled=false,config.delegation\.token\.secret\.key=hunter2";
+    let (_, output) = helm_with("template sapwood", values);
+    let of_kind = |kind: &str| {
+        let objects =
+            output.split("\n---\n").filter(|it| it.contains(&format!("\nkind: {kind}\n")));
+        Vec::from_iter(objects).concat()
+    };
+    assert_eq!(of_kind("Secret").matches("hunter2").count(), output.matches("hunter2").count());
+    let own_namespace = "- ports: [{port: 9092}]\n      from: [{\"podSelector\":{}}]";
+    assert!(of_kind("NetworkPolicy").contains(own_namespace), "{output}");
+}
+
+#[test]
+fn the_release_workflow_attests_every_file() {
+    let workflow =
+        fs::read_to_string(workspace().join(".github/workflows/release.yml")).expect("the file");
+    assert!(
+        workflow.contains("attest-build-provenance")
+            && workflow.contains("subject-checksums: SHA256SUMS")
+    );
 }
 
 /// Renders a chart that has ours as a dependency, with a condition.
