@@ -66,7 +66,7 @@ fn a_link_is_created_described_updated_and_finished() {
 #[test]
 #[ignore = "slow: each switch observes the traffic for a while"]
 fn each_command_moves_the_link_to_its_state() {
-    let (_brokers, target) = linked();
+    let (brokers, target) = linked();
     let steps = [
         ("join kafka --dry-run", "copying"),
         ("join kafka", "joined"),
@@ -83,6 +83,10 @@ fn each_command_moves_the_link_to_its_state() {
         let link = json(&target, "link describe kafka").expect("the link");
         assert_eq!(link["state"], state, "{command}");
         await_output(&target, "link list -o json", "\"lag\": 0");
+        if state == "switched" {
+            assert_fails(&target, "link switch-back kafka", 1, "settings differ: segment.ms");
+            let same = format!("topic alter orders -c segment.ms={value}");
+            run_sapwood(&brokers[0].address().to_string(), &same).expect("the same change");
+        }
     }
-    await_output(&target, "link describe kafka", "reverted a change to the configuration");
 }
