@@ -49,7 +49,7 @@ pub(super) const FAULTS: &[Planted] = &[
         fault: "a link does not copy the revocation of an ACL",
         by: By::Careless,
         file: "broker/server/src/link/security.rs",
-        place: "«is_known» && !self.items.contains_key(*item)",
+        place: "is_known && «!self.items.contains_key(*item)»",
         wrong: "false",
     },
 ];
