@@ -15,6 +15,7 @@ pub mod commands;
 pub mod complete;
 mod confirm;
 pub mod coordinator_topics;
+mod dump_file;
 mod escape;
 mod failure;
 mod filter;

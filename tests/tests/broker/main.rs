@@ -13,6 +13,7 @@ mod configs;
 mod console;
 mod crash;
 mod docs;
+mod dumps;
 mod graphite;
 mod group_protocols;
 mod health;

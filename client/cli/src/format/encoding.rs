@@ -51,7 +51,14 @@ impl Encoding {
             Self::Json if serde_json::from_slice::<serde::de::IgnoredAny>(all).is_ok() => {
                 out.write_all(all)
             }
-            Self::Json => Ok(serde_json::to_writer(out, &String::from_utf8_lossy(all))?),
+            Self::Json => {
+                let binary = |_| {
+                    io::Error::other(
+                        "a record is not UTF-8, so {json} would change it; use {base64} or -J",
+                    )
+                };
+                Ok(serde_json::to_writer(out, str::from_utf8(all).map_err(binary)?)?)
+            }
         }
     }
 

@@ -9,9 +9,11 @@ mod consume;
 mod create;
 mod delete;
 mod describe;
+mod dump;
 mod elect;
 pub(crate) mod facts;
 mod list;
+mod load;
 mod offsets;
 mod produce;
 mod remaining;
@@ -57,6 +59,10 @@ pub enum Topic {
     /// Read records and print them
     #[command(visible_alias = "tail")]
     Consume(consume::Consume),
+    /// Write the records of a topic to a file, with every byte of their keys, values and headers
+    Dump(dump::Dump),
+    /// Append the records of a dump to a topic, with their partitions and timestamps
+    Load(load::Load),
     /// Delete the oldest records of topics, up to an offset or a time
     Trim(trim::Trim),
     /// Show the earliest and latest offsets of partitions, or their offsets at a given time
@@ -69,7 +75,7 @@ pub enum Topic {
 
 impl Topic {
     pub(super) fn prints_records(&self) -> bool {
-        matches!(self, Self::Consume(_))
+        matches!(self, Self::Consume(_) | Self::Dump(_))
     }
 
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
@@ -83,6 +89,8 @@ impl Topic {
             Self::Delete(delete) => delete.run(out).await,
             Self::Produce(produce) => produce.run(out).await,
             Self::Consume(consume) => consume.run(out).await,
+            Self::Dump(dump) => dump.run(out).await,
+            Self::Load(load) => load.run(out).await,
             Self::Trim(trim) => trim.run(out).await,
             Self::Offsets(offsets) => offsets.run(out).await,
             Self::Elect(elect) => elect.run(out).await,

@@ -14,10 +14,10 @@ use crate::failure::Failure;
 const DELIVERIES_MAX: usize = 100_000;
 
 /// The records whose outcome is pending.
-pub(super) struct Deliveries {
+pub(in crate::commands::topic) struct Deliveries {
     pending: VecDeque<Delivery>,
     /// The number of records that have been written.
-    pub(super) count: usize,
+    pub(in crate::commands::topic) count: usize,
     /// The transactional id, if there is a transaction.
     transactional_id: Option<String>,
     /// True if the coordinator may have been asked to commit the transaction, which can then no longer be aborted.
@@ -27,13 +27,13 @@ pub(super) struct Deliveries {
 }
 
 impl Deliveries {
-    pub(super) fn new(transactional_id: Option<String>, verbose: bool) -> Self {
+    pub(in crate::commands::topic) fn new(transactional_id: Option<String>, verbose: bool) -> Self {
         let pending = VecDeque::new();
         Self { pending, count: 0, transactional_id, may_be_committed: false, verbose }
     }
 
     /// Adds a record that was sent. Waits for the oldest ones if there are too many.
-    pub(super) async fn add(
+    pub(in crate::commands::topic) async fn add(
         &mut self,
         delivery: Delivery,
         out: &mut (dyn Write + Send),
@@ -46,7 +46,10 @@ impl Deliveries {
     }
 
     /// Reports all outcomes that are known, without waiting for others.
-    pub(super) fn settle_ready(&mut self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
+    pub(in crate::commands::topic) fn settle_ready(
+        &mut self,
+        out: &mut (dyn Write + Send),
+    ) -> Result<(), Failure> {
         while let Some(first) = self.pending.front_mut() {
             let Some(settled) = first.now_or_never() else { break };
             self.pending.pop_front();
@@ -56,7 +59,7 @@ impl Deliveries {
     }
 
     /// Sends the remaining records, and waits for all outcomes. Returns the first failure.
-    pub(super) async fn finish(
+    pub(in crate::commands::topic) async fn finish(
         &mut self,
         producer: Producer,
         out: &mut (dyn Write + Send),
@@ -72,7 +75,7 @@ impl Deliveries {
 
     /// Finishes a transaction: commits it if `should_commit` is set, and aborts it otherwise. If the coordinator did not respond to a
     /// commit, the transaction is left alone, since it can no longer be aborted.
-    pub(super) async fn finish_transaction(
+    pub(in crate::commands::topic) async fn finish_transaction(
         &mut self,
         producer: Producer,
         should_commit: bool,
@@ -100,7 +103,7 @@ impl Deliveries {
     }
 
     /// Adds details to the failure of a command that ends before all outcomes are known.
-    pub(super) fn cut_short(&self, failure: Failure) -> Failure {
+    pub(in crate::commands::topic) fn cut_short(&self, failure: Failure) -> Failure {
         let id = self.transactional_id.as_ref().filter(|_| self.may_be_committed);
         let Some(id) = id else { return failure };
         failure.so("it is unknown whether the transaction was committed").advise(format!(
@@ -110,12 +113,12 @@ impl Deliveries {
     }
 
     /// Returns whether any outcome is pending.
-    pub(super) fn is_waiting(&self) -> bool {
+    pub(in crate::commands::topic) fn is_waiting(&self) -> bool {
         !self.pending.is_empty()
     }
 
     /// Waits for the outcome of the oldest record. This is cancel safe: the record stays in the queue.
-    pub(super) async fn settle_first(
+    pub(in crate::commands::topic) async fn settle_first(
         &mut self,
         out: &mut (dyn Write + Send),
     ) -> Result<(), Failure> {

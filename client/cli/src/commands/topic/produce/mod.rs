@@ -1,6 +1,6 @@
 //! `sapwood topic produce`: writes each line of standard input, or of a file, as a record.
 
-mod deliveries;
+pub(super) mod deliveries;
 mod input_format;
 
 use std::io::Write;

@@ -1,0 +1,175 @@
+//! `sapwood topic dump`: writes the committed records of a topic to a file.
+
+use std::fs::File;
+use std::io::{self, BufWriter, IsTerminal, Write};
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Args;
+use client::admin::Admin;
+use client::cluster::Topic;
+use client::consumer::{Consumer, ConsumerOptions, Isolation, Record};
+use client::offsets::OffsetAt;
+use protocol::batch::{BatchBuilder, BatchOptions, Compression};
+use protocol::ids::Offset;
+use tokio::time::Instant;
+
+use super::remaining::{Ends, Remaining};
+use super::{name, require};
+use crate::args::Codec;
+use crate::brokers::BrokerArgs;
+use crate::complete;
+use crate::dump_file::DumpWriter;
+use crate::failure::Failure;
+use crate::output::counted;
+use crate::progress::Status;
+use crate::terminal::note;
+
+const POLL: Duration = Duration::from_secs(1);
+/// The size at which a frame ends.
+const FRAME_BYTES: usize = 256 << 10;
+
+/// The arguments.
+#[derive(Debug, Args)]
+pub struct Dump {
+    /// Name of the topic
+    #[arg(add = complete::topics())]
+    topic: String,
+    /// New file to write instead of standard output
+    #[arg(long, value_name = "FILE")]
+    file: Option<PathBuf>,
+    /// Compression of the file [default: none]
+    #[arg(short = 'z', long, value_enum)]
+    compression: Option<Codec>,
+    #[command(flatten)]
+    brokers: BrokerArgs,
+}
+
+impl Dump {
+    pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
+        if self.file.is_none() && io::stdout().is_terminal() {
+            return Err(Failure::usage("a dump is not text")
+                .advise("add --file FILE, or redirect the output"));
+        }
+        let (admin, name) = (self.brokers.admin()?, name(&self.topic)?);
+        let view = require(admin.cluster(), std::slice::from_ref(&name)).await?;
+        let topic = &view.topics[&name];
+        let count = match &self.file {
+            None => self.copy(&admin, topic, out).await?,
+            Some(path) => {
+                let failed = |error| self.unwritable(&error);
+                let file = File::create_new(path).map_err(failed)?;
+                let count = self.copy(&admin, topic, &mut BufWriter::new(&file)).await?;
+                // The topic may be deleted next.
+                file.sync_all().map(|()| count).map_err(failed)?
+            }
+        };
+        note(format!("dumped {} of \"{name}\"", counted(count, "record")));
+        Ok(())
+    }
+
+    /// Writes the records up to the current last stable offsets, and returns their number.
+    async fn copy(
+        &self,
+        admin: &Admin,
+        topic: &Topic,
+        out: &mut (dyn Write + Send),
+    ) -> Result<usize, Failure> {
+        let (starts, ends) = (
+            offsets(admin, topic, OffsetAt::Start).await?,
+            offsets(admin, topic, OffsetAt::End).await?,
+        );
+        let mut options = ConsumerOptions {
+            fetch_bytes_max: 8 << 20,
+            poll_records_max: 10_000,
+            ..ConsumerOptions::default()
+        };
+        self.brokers.settings()?.apply_to_consumer(&mut options);
+        // If retention overtakes the dump, it fails instead of skipping records.
+        (options.group, options.reset, options.isolation) = (None, None, Isolation::ReadCommitted);
+        let mut consumer = Consumer::new(admin.cluster().clone(), options);
+        consumer.assign(starts.keys().cloned());
+        starts.iter().for_each(|(of, start)| consumer.seek(of, *start));
+        let left = |consumer: &Consumer| -> i64 {
+            ends.iter()
+                .map(|(of, end)| {
+                    (end.get() - consumer.position(of).unwrap_or_default().get()).max(0)
+                })
+                .sum()
+        };
+        let remaining = Remaining { count: u64::MAX, ends: Some(ends.clone()), group: None };
+        let mut writer =
+            DumpWriter::new(out, i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX))
+                .map_err(|error| self.unwritable(&error))?;
+        let (total, began, mut status) = (left(&consumer), Instant::now(), Status::new());
+        let (mut before, mut advanced_at) = (total, began);
+        while before > 0 {
+            let mut records = consumer.poll(POLL).await?;
+            records.retain(|record| !remaining.is_beyond_end(record));
+            for some in records.chunk_by(|one, other| one.partition == other.partition) {
+                self.write(some, &mut writer)?;
+            }
+            let now = left(&consumer);
+            if std::mem::replace(&mut before, now) != now {
+                advanced_at = Instant::now();
+            } else if advanced_at.elapsed() > self.brokers.timeout() {
+                let failure = Failure::failed("the dump is incomplete")
+                    .because("no broker returns the remaining records");
+                return Err(failure.advise("`sapwood cluster health` shows what is wrong"));
+            }
+            if began.elapsed() > POLL {
+                status.show(format!("dumped {} of {total} offsets", total - now));
+            }
+        }
+        Ok(usize::try_from(writer.finish().map_err(|error| self.unwritable(&error))?)
+            .unwrap_or(usize::MAX))
+    }
+
+    /// Returns the failure for a write. Even a closed pipe is one, because the dump is incomplete.
+    fn unwritable(&self, error: &io::Error) -> Failure {
+        let target =
+            self.file.as_ref().map_or("the dump".into(), |path| path.display().to_string());
+        Failure::failed(format!("cannot write {target}")).because(error.to_string())
+    }
+
+    /// Writes consecutive records of one partition.
+    fn write(
+        &self,
+        mut records: &[Record],
+        writer: &mut DumpWriter<impl Write>,
+    ) -> Result<(), Failure> {
+        let compression = self.compression.map_or(Compression::None, Into::into);
+        while let Some(first) = records.first() {
+            let mut batch =
+                BatchBuilder::new(BatchOptions { compression, ..BatchOptions::default() });
+            while batch.size_in_bytes() < FRAME_BYTES
+                && let Some(record) = records.split_off_first()
+            {
+                batch.append(
+                    record.timestamp,
+                    record.key.as_deref(),
+                    record.value.as_deref(),
+                    &record.headers,
+                );
+            }
+            let batch = batch
+                .build(Offset::ZERO)
+                .map_err(|error| Failure::other("encode records", &error))?;
+            writer
+                .append(first.partition.partition, &batch)
+                .map_err(|error| self.unwritable(&error))?;
+        }
+        Ok(())
+    }
+}
+
+/// Returns an offset of every partition. Fails if one is unknown, because a dump must not lack a partition.
+async fn offsets(admin: &Admin, topic: &Topic, at: OffsetAt) -> Result<Ends, Failure> {
+    let wanted = topic.topic_partitions().map(|of| (of, at)).collect();
+    let mut listed = admin.list_offsets(&wanted, Isolation::ReadCommitted).await?;
+    let known = topic.topic_partitions().map(|of| {
+        let offset = listed.remove(&of).transpose()?.and_then(|found| found.offset);
+        Ok((of.clone(), offset.ok_or_else(|| Failure::unknown_end(&of))?))
+    });
+    known.collect()
+}

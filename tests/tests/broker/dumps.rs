@@ -1,0 +1,123 @@
+//! `sapwood topic dump` and `sapwood topic load`, and the formats that must not change records either.
+
+use std::fs;
+use std::net::SocketAddr;
+
+use bytes::Bytes;
+use client::admin::NewTopic;
+use client::offsets::Isolation;
+use client::producer::{Header, Record};
+use protocol::ids::{PartitionIndex, TimestampMs, TopicName};
+use sapwood_tests::peers::apache::ApacheKafka;
+use sapwood_tests::process::{CmdOutput, Sapwood, run_sapwood, wait};
+use sapwood_tests::test_client::TestClient;
+
+/// Creates a topic whose records have every combination of null, empty and binary parts. Its last partition has only an aborted record.
+async fn fill(address: SocketAddr) {
+    let client = TestClient::to(address);
+    let topic = client.create(NewTopic::new("original").partitions(3)).await.expect("a topic");
+    let parts =
+        [None, Some(Bytes::new()), Some(Bytes::from_iter(0..=255)), Some(vec![7; 200_000].into())];
+    let pairs =
+        parts.iter().flat_map(|key| parts.iter().map(move |value| (key.clone(), value.clone())));
+    let records = pairs.zip(0..).map(|((key, value), number)| {
+        let headers = vec![
+            Header { key: "twice".into(), value: key.clone() },
+            Header { key: "twice".into(), value: None },
+        ];
+        let (partition, timestamp) = (
+            Some(PartitionIndex(number % 2)),
+            Some(TimestampMs(wait::wall_ms() - 1_000 * i64::from(number))),
+        );
+        Record { topic: topic.clone(), partition, timestamp, key, value, headers }
+    });
+    client.write(records).await.expect("records");
+    let aborted =
+        client.leave_open("t", Record::new(topic, "aborted").partition(PartitionIndex(2))).await;
+    aborted.expect("a transaction").abort_transaction().await.expect("an abort");
+}
+
+async fn content(address: SocketAddr, topic: &str) -> Vec<Record> {
+    let topic = TopicName::new(topic).expect("a name");
+    let read = TestClient::to(address)
+        .read_as(&topic, 3, Isolation::ReadCommitted)
+        .await
+        .expect("records");
+    let records = read.into_values().flatten().map(|it| Record {
+        topic: TopicName::new("any").expect("a name"),
+        partition: Some(it.partition.partition),
+        timestamp: Some(it.timestamp),
+        key: it.key,
+        value: it.value,
+        headers: it.headers,
+    });
+    records.collect()
+}
+
+async fn assert_round_trips(address: SocketAddr) {
+    let (dir, at) = (tempfile::tempdir().expect("a directory"), address.to_string());
+    fill(address).await;
+    let original = content(address, "original").await;
+    assert_eq!(original.len(), 16);
+    for codec in ["none", "gzip", "snappy", "lz4", "zstd"] {
+        let file = dir.path().join(codec).display().to_string();
+        run_sapwood(&at, &format!("topic dump original --file {file} -z {codec}")).expect("a dump");
+        run_sapwood(&at, &format!("topic load {codec} --file {file}")).expect("a load");
+        assert!(content(address, codec).await == original, "{codec}");
+    }
+}
+
+#[tokio::test]
+async fn a_dump_and_a_load_preserve_every_record() {
+    let broker = Sapwood::start().expect("a broker");
+    assert_round_trips(broker.address()).await;
+}
+
+#[tokio::test]
+#[ignore = "slow: starts Apache Kafka"]
+async fn a_dump_and_a_load_preserve_every_record_of_apache_kafka() {
+    let kafka = ApacheKafka::start_with(|_| ()).expect("Apache Kafka");
+    assert_round_trips(kafka.properties().address()).await;
+}
+
+#[tokio::test]
+async fn nothing_is_loaded_or_printed_in_a_changed_form() {
+    let (broker, dir) =
+        (Sapwood::start().expect("a broker"), tempfile::tempdir().expect("a directory"));
+    let (at, file) = (broker.address().to_string(), dir.path().join("dump").display().to_string());
+    let refusal = |words: &str| run_sapwood(&at, words).expect_err(words).to_string();
+    fill(broker.address()).await;
+    let pipe = format!(
+        "\"$0\" topic dump original -b {at} | tee {file} | \"$0\" topic load piped -b {at}"
+    );
+    let mut shell = std::process::Command::new("sh");
+    let piped = CmdOutput::by(
+        shell.args(["-c", &pipe]).arg(sapwood_tests::process::binary().expect("the binary")),
+    );
+    assert!(piped.as_ref().is_ok_and(|it| it.err.contains("wrote 16 records")), "{piped:?}");
+    assert!(refusal(&format!("topic dump original --file {file}")).contains("exists"));
+
+    run_sapwood(&at, "topic create small -p 2").expect("a topic");
+    run_sapwood(&at, "topic create stamped -p 3 -c message.timestamp.type=LogAppendTime")
+        .expect("a topic");
+    assert!(
+        refusal(&format!("topic load small --file {file}")).contains("the dump has 3 partitions")
+    );
+    assert!(
+        refusal(&format!("topic load stamped --file {file}"))
+            .contains("would replace the timestamps")
+    );
+
+    let whole = fs::read(&file).expect("the dump");
+    fs::write(&file, &whole[..whole.len() - 20]).expect("a truncation");
+    let position = format!("at byte {}, after 16 records: the file is truncated", whole.len() - 20);
+    assert!(refusal(&format!("topic load cut --file {file}")).contains(&position));
+    assert!(!run_sapwood(&at, "topic list").expect("the topics").contains("cut"));
+
+    let json = run_sapwood(&at, "topic consume original -p 0 -n 2 -J").expect("records");
+    assert!(
+        json.contains(r#"/w==","value_encoding":"base64""#) && !json.contains('\u{fffd}'),
+        "{json}"
+    );
+    assert!(refusal("topic consume original -p 0 -n 2 -f %v{json}").contains("not UTF-8"));
+}
