@@ -7,6 +7,8 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
+use cli::BrokerArgs;
+
 use super::demo::TOPIC;
 use super::logging::LogFormat;
 
@@ -88,7 +90,7 @@ pub(super) fn banner(
     options: &DevOptions,
 ) -> String {
     let page = http.map_or_else(String::new, |http| format!("page     http://{http}/\n"));
-    let brokers = if address.ends_with(":9092") { String::new() } else { format!(" -b {address}") };
+    let brokers = brokers_flag(address, BrokerArgs::selects_default());
     let topics = match options.no_auto_create {
         false => "Topics are created on first use (--no-auto-create disables this).",
         true => "Unknown topics are refused (--no-auto-create).",
@@ -116,6 +118,15 @@ pub(super) fn banner(
     )
 }
 
+/// Returns the flag that suggested commands need in order to reach this address. Without it, they could run on a profile's cluster.
+pub(super) fn brokers_flag(address: &str, selects_default: bool) -> String {
+    if selects_default && address.ends_with(":9092") {
+        String::new()
+    } else {
+        format!(" -b {address}")
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use clap::Parser;
@@ -133,7 +144,10 @@ mod tests {
         let options = |line: &[&str]| Line::parse_from([&["x"], line].concat()).options;
         let banner_for =
             |address: &str, line: &[&str]| banner(address, None, Path::new("/d"), &options(line));
-        assert!(!banner_for("127.0.0.1:9092", &["--demo"]).contains(" -b "));
+        assert_eq!(
+            [true, false].map(|it| brokers_flag("localhost:9092", it)),
+            ["", " -b localhost:9092"]
+        );
         let other = banner_for("127.0.0.1:19092", &["--demo"]);
         assert!(other.contains("consume apache_logs -o start -b 127.0.0.1:19092"), "{other}");
         assert!(other.contains("consume demo -b 127.0.0.1:19092"), "{other}");

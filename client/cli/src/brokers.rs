@@ -87,6 +87,24 @@ impl BrokerArgs {
         self.settings.splice(0..0, settings);
     }
 
+    /// Returns the bootstrap addresses that the flags, the environment or a profile select.
+    pub(super) fn bootstrap(&self) -> Result<String, Failure> {
+        Ok(self.resolve(&Profiles::load()?, |name| std::env::var_os(name))?.brokers)
+    }
+
+    /// Returns whether a command without flags connects to the default address, and not to that of a profile or of the environment.
+    pub fn selects_default() -> bool {
+        let timeout = DurationArg(Duration::ZERO);
+        let none = Self {
+            brokers: None,
+            profile: None,
+            settings: Vec::new(),
+            command_config: None,
+            timeout,
+        };
+        none.bootstrap().is_ok_and(|bootstrap| bootstrap == DEFAULT_BROKERS)
+    }
+
     /// The time limit for retries.
     pub(super) fn timeout(&self) -> Duration {
         self.timeout.0.max(Duration::from_millis(1))

@@ -5,6 +5,7 @@ use std::io::{self, IsTerminal, Write};
 use clap::Args;
 use client::untrusted::printable_lines;
 
+use crate::brokers::BrokerArgs;
 use crate::failure::Failure;
 
 /// The arguments of a destructive command.
@@ -19,12 +20,18 @@ pub(super) struct ConfirmArgs {
 }
 
 impl ConfirmArgs {
+    /// Returns whether the user will be asked.
+    pub(super) fn asks(self) -> bool {
+        !self.yes
+    }
+
     /// Asks the user to confirm a destructive operation. Without a terminal (in a script, a pipe, or a command over
     /// ssh) there is no way to ask, so `--yes` is required.
-    pub(super) fn ask(self, what: &str) -> Result<(), Failure> {
+    pub(super) fn ask(self, brokers: &BrokerArgs, what: &str) -> Result<(), Failure> {
         if self.yes {
             return Ok(());
         }
+        let what = &format!("{what} (cluster at {})", brokers.bootstrap()?);
         let unchanged = Failure::usage("nothing was changed");
         if !io::stdin().is_terminal() {
             return Err(unchanged

@@ -414,3 +414,23 @@ fn every_transcript_has_a_test() {
         assert!(NAMES.contains(&name), "no test plays {name}");
     }
 }
+
+#[test]
+fn a_deletion_names_the_cluster_the_size_and_the_groups() {
+    let broker = Sapwood::start().expect("a broker");
+    let at = broker.address().to_string();
+    let run = |words: &str| {
+        sapwood_tests::process::run_sapwood(&at, words).unwrap_or_else(|error| error.to_string())
+    };
+    run("topic create logs -p 3");
+    sapwood_tests::process::write_numbers(&at, "logs", 0..30).expect("records");
+    run("group seek behind -t logs --to start --execute");
+    run("group seek done -t logs --to end --execute");
+    for (command, groups) in [
+        ("topic delete logs", " B); 2 groups would lose offsets (behind, done)?"),
+        ("topic trim logs -o 5", " B) in 3 partitions; 1 group would miss some (behind)?"),
+    ] {
+        let question = run(command);
+        assert!(question.contains(&format!("{groups} (cluster at {at})")), "{question}");
+    }
+}

@@ -176,7 +176,7 @@ fn an_export_recreates_the_cluster() {
 fn only_prune_deletes_and_only_in_the_sections_of_the_file() {
     let (_broker, operator, _) = secured();
     operator.converge("", &with_passwords(EXPORTED));
-    operator.run("topic create app-changelog __own", "", 0);
+    operator.run("topic create app-changelog __own _schemas", "", 0);
     operator.run("topic alter orders -c leader.replication.throttled.replicas=*", "", 0);
     let file = "keep_topics: ['.*-changelog']\nacls:\ntopics:\n\
                 - {name: orders, partitions: 3, config: {retention.ms: 6.048e+08, cleanup.policy: null}}";
@@ -190,7 +190,10 @@ fn only_prune_deletes_and_only_in_the_sections_of_the_file() {
     let exported = operator.export();
     let rest = |text: &str| text.split_once("groups:").map(|(_, rest)| rest.to_owned());
     assert_eq!(rest(&exported), rest(EXPORTED));
-    assert!(exported.contains("app-changelog") && exported.contains("__own"), "{exported}");
+    assert!(
+        ["app-changelog", "__own", "_schemas"].iter().all(|kept| exported.contains(kept)),
+        "{exported}"
+    );
     assert!(!exported.contains("007") && !exported.contains("throttled"), "{exported}");
     assert!(operator.run("topic config list orders --own", "", 0).out.contains("throttled"));
 }

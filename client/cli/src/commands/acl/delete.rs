@@ -55,7 +55,7 @@ impl Delete {
         }
         self.output.print(out, &table(&found))?;
         if !self.confirm.dry_run {
-            self.confirm.ask("delete these entries?")?;
+            self.confirm.ask(&self.brokers, "delete these entries?")?;
             admin.delete_acls(&filters).await?;
         }
         Ok(())

@@ -83,6 +83,7 @@ impl Upgrade {
             return Ok(writeln!(out, "would upgrade these features")?);
         }
         self.confirm.ask(
+            &self.brokers,
             "upgrade these features? Older releases will no longer be able to join the cluster",
         )?;
         admin.update_features(&changes, UpgradeType::Upgrade, false).await?;

@@ -177,7 +177,10 @@ impl Cancel {
             return Ok(writeln!(out, "would cancel {count}")?);
         }
         let copied = size(moves.iter().map(Moving::copied).sum());
-        self.confirm.ask(&format!("cancel {count} and discard the {copied} copied so far?"))?;
+        self.confirm.ask(
+            &self.brokers,
+            &format!("cancel {count} and discard the {copied} copied so far?"),
+        )?;
         // Some moves may have finished while the user was deciding. Cancelling a finished move between disks would reverse it.
         let now = Moving::all(&admin).await?;
         moves.retain(|one| {

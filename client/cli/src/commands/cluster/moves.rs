@@ -249,7 +249,7 @@ impl MoveArgs {
             }
             match cordon {
                 Some(cordon) if self.confirm.dry_run => writeln!(out, "would {cordon}")?,
-                Some(cordon) => self.confirm.ask(&format!("{cordon}?"))?,
+                Some(cordon) => self.confirm.ask(&self.brokers, &format!("{cordon}?"))?,
                 None => {}
             }
             return Ok(!self.confirm.dry_run);
@@ -267,7 +267,7 @@ impl MoveArgs {
             true => writeln!(out, "would {action}")?,
             false => {
                 writeln!(out, "the plan is to {action}")?;
-                self.confirm.ask("carry out this plan?")?;
+                self.confirm.ask(&self.brokers, "carry out this plan?")?;
             }
         }
         Ok(!self.confirm.dry_run)
@@ -375,7 +375,7 @@ impl Forget {
         if self.confirm.dry_run {
             return Ok(writeln!(out, "would forget node {node}")?);
         }
-        self.confirm.ask(&format!("permanently forget node {node}?"))?;
+        self.confirm.ask(&self.brokers, &format!("permanently forget node {node}?"))?;
         if let Some(voter) = voter {
             admin.remove_voter(&RaftVoter { node, directory: voter.directory }).await?;
             writeln!(out, "removed node {node} from the controller quorum")?;

@@ -31,8 +31,10 @@ impl Delete {
         if self.confirm.dry_run {
             return preview(&admin, &groups, out).await;
         }
-        self.confirm
-            .ask(&format!("delete {}, including all committed offsets?", groups.join(", ")))?;
+        self.confirm.ask(
+            &self.brokers,
+            &format!("delete {}, including all committed offsets?", groups.join(", ")),
+        )?;
         let mut outcome = Outcome::default();
         for (name, deleted) in admin.delete_groups(&groups).await? {
             match deleted {

@@ -47,7 +47,7 @@ impl DeleteOffsets {
             return Ok(());
         }
         let partitions = counted(selected.len(), "partition");
-        self.confirm.ask(&format!("delete the offsets of {partitions}?"))?;
+        self.confirm.ask(&self.brokers, &format!("delete the offsets of {partitions}?"))?;
         let mut outcome = Outcome::default();
         for (of, deleted) in admin.delete_offsets(&self.group, &selected).await? {
             if outcome.note(deleted).is_some() {

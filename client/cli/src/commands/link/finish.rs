@@ -41,7 +41,7 @@ impl Finish {
             return Ok(writeln!(out, "would finish link \"{name}\": {consequence}")?);
         }
         out.flush()?;
-        self.confirm.ask(&format!("{consequence}; finish link \"{name}\"?"))?;
+        self.confirm.ask(&self.brokers, &format!("{consequence}; finish link \"{name}\"?"))?;
         let mut losses = self.submit(&admin, false).await?;
         losses.retain(|loss| !expected.contains(loss));
         losses.iter().try_for_each(|loss| writeln!(out, "lost in the end: {loss}"))?;

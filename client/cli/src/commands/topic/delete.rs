@@ -11,7 +11,7 @@ use super::{Selection, facts, require, with_nearest};
 use crate::brokers::BrokerArgs;
 use crate::confirm::ConfirmArgs;
 use crate::failure::{Failure, Outcome};
-use crate::output::counted;
+use crate::output::{counted, size};
 
 /// The arguments.
 #[derive(Debug, Args)]
@@ -28,11 +28,15 @@ impl Delete {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let admin = self.brokers.admin()?;
         let topics = self.topics.names(admin.cluster()).await?;
-        if self.confirm.dry_run {
-            return preview(&admin, &topics, out).await;
+        if self.confirm.dry_run || self.confirm.asks() {
+            let losses = losses(&admin, &topics).await?;
+            if self.confirm.dry_run {
+                return Ok(losses
+                    .iter()
+                    .try_for_each(|loss| writeln!(out, "would delete {loss}"))?);
+            }
+            self.confirm.ask(&self.brokers, &format!("delete {}?", losses.join(",\n  and ")))?;
         }
-        let names: Vec<&str> = topics.iter().map(TopicName::as_str).collect();
-        self.confirm.ask(&format!("delete {}, including all records?", names.join(", ")))?;
         let mut outcome = Outcome::default();
         for (name, result) in admin.delete_topics(&topics).await? {
             match result {
@@ -46,24 +50,24 @@ impl Delete {
     }
 }
 
-/// Prints what would be deleted.
-async fn preview(
-    admin: &Admin,
-    topics: &[TopicName],
-    out: &mut (dyn Write + Send),
-) -> Result<(), Failure> {
-    let view = require(admin.cluster(), topics).await?;
+/// Describes each topic, with what its deletion destroys.
+async fn losses(admin: &Admin, topics: &[TopicName]) -> Result<Vec<String>, Failure> {
+    let (view, mut losses) = (require(admin.cluster(), topics).await?, Vec::new());
+    let committed = facts::committed(admin).await;
     for topic in topics.iter().filter_map(|name| view.topics.get(name)) {
         let partitions = counted(topic.partitions.len(), "partition");
         let offsets = offsets_of(admin, topic).await?;
         let records = counted(usize::try_from(offsets).unwrap_or(0), "record");
-        writeln!(
-            out,
-            "would delete topic \"{}\" with {partitions} and up to {records}",
-            topic.name
-        )?;
+        let sizes = facts::sizes_on_leaders(admin, topic).await;
+        let bytes = (!sizes.is_empty())
+            .then(|| format!(" ({})", size(sizes.values().sum::<i64>().unsigned_abs())));
+        let readers = committed.iter().filter(|(_, of, _)| of.topic == topic.name);
+        let groups = facts::affected(readers.map(|(group, ..)| group), "would lose offsets");
+        let (name, bytes) = (&topic.name, bytes.unwrap_or_default());
+        losses
+            .push(format!("topic \"{name}\" with {partitions} and up to {records}{bytes}{groups}"));
     }
-    Ok(())
+    Ok(losses)
 }
 
 /// Returns the number of offsets between start and end, which is at least the number of records.

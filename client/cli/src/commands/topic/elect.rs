@@ -62,9 +62,12 @@ impl Elect {
         }
         if self.unclean {
             let partitions = counted(wanted.len(), "partition");
-            self.confirm.ask(&format!(
-                "elect leaders for {partitions}, and lose any records they have not replicated?"
-            ))?;
+            self.confirm.ask(
+                &self.brokers,
+                &format!(
+                    "elect leaders for {partitions}, and lose any records they have not replicated?"
+                ),
+            )?;
         }
         let election = if self.unclean { Election::Unclean } else { Election::Preferred };
         let mut outcome = Outcome::default();

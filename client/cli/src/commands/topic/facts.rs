@@ -1,16 +1,18 @@
 //! Topic information that several commands need and that the metadata does not include.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use client::admin::{Admin, ConfigEntry, Extent, LogDirPartition, Reassignment, Resource};
 use client::cluster::Topic;
 use client::error::Error;
 use futures::future::join_all;
+use protocol::ids::Offset;
 use protocol::ids::{NodeId, PartitionIndex, TopicName, TopicPartition};
 use tokio::time::timeout;
 
 use crate::failure::Outcome;
+use crate::output::{counted, shortened};
 
 /// The settings of topics.
 #[derive(Debug, Default)]
@@ -82,6 +84,30 @@ pub(crate) async fn sizes_on_leaders(
     }
     let asking = led.iter().map(|(leader, partitions)| admin.sizes_on(*leader, partitions));
     join_all(asking).await.into_iter().filter_map(Result::ok).flatten().collect()
+}
+
+/// Returns the committed offsets of all groups that the user may describe. Groups that cannot be read are left out.
+pub(super) async fn committed(admin: &Admin) -> Vec<(String, TopicPartition, Offset)> {
+    let (groups, mut all) = (admin.list_groups().await.unwrap_or_default(), Vec::new());
+    for groups in groups.chunks(50) {
+        let fetched = join_all(groups.iter().map(|it| admin.committed_offsets(&it.group))).await;
+        for (listed, offsets) in groups.iter().zip(fetched) {
+            let offsets = offsets.unwrap_or_default().into_iter();
+            all.extend(offsets.filter_map(|(of, it)| Some((listed.group.clone(), of, it?.offset))));
+        }
+    }
+    all
+}
+
+/// Returns a clause such as `; 2 groups would lose offsets (a, b)`, or nothing if there are no groups.
+pub(super) fn affected<'a>(groups: impl Iterator<Item = &'a String>, effect: &str) -> String {
+    let names = Vec::from_iter(BTreeSet::from_iter(groups).into_iter().cloned());
+    match names.len() {
+        0 => String::new(),
+        count => {
+            format!("; {} {effect} ({})", counted(count, "group"), shortened(names).join(", "))
+        }
+    }
 }
 
 /// Returns the size of each topic on disk. Records errors from individual brokers and directories in `outcome`.

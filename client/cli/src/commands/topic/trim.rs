@@ -5,15 +5,16 @@ use std::io::Write;
 
 use clap::Args;
 use client::admin::{Admin, Extent, Isolation, OffsetAt};
+use client::cluster::ClusterView;
 use protocol::ids::{Offset, TopicPartition};
 
 use super::selection::chosen;
-use super::{Selection, require};
+use super::{Selection, facts, require};
 use crate::args::OffsetArg;
 use crate::brokers::BrokerArgs;
 use crate::confirm::ConfirmArgs;
 use crate::failure::{Failure, Outcome};
-use crate::output::counted;
+use crate::output::{counted, size};
 
 /// The arguments.
 #[derive(Debug, Args)]
@@ -36,6 +37,8 @@ pub struct Trim {
 struct Cut {
     from: Offset,
     to: Offset,
+    /// The log end offset.
+    end: Offset,
 }
 
 impl Trim {
@@ -52,12 +55,12 @@ impl Trim {
             for (of, cut) in &cuts {
                 writeln!(out, "would trim {of} from {} to {}", cut.from, cut.to)?;
             }
-            return Ok(());
+            return Ok(writeln!(out, "would delete {}", loss(&admin, &view, &cuts).await)?);
         }
-        let offsets: i64 = cuts.values().map(|cut| cut.to.get() - cut.from.get()).sum();
-        let records = counted(usize::try_from(offsets).unwrap_or(0), "record");
-        let partitions = counted(cuts.len(), "partition");
-        self.confirm.ask(&format!("delete up to {records} in {partitions}?"))?;
+        if self.confirm.asks() {
+            self.confirm
+                .ask(&self.brokers, &format!("delete {}?", loss(&admin, &view, &cuts).await))?;
+        }
         let before = cuts.iter().map(|(of, cut)| (of.clone(), Some(cut.to))).collect();
         let mut outcome = Outcome::default();
         for (of, trimmed) in admin.delete_records(&before).await? {
@@ -101,9 +104,30 @@ impl Trim {
                 .advise("`-o end` deletes all records"));
             }
             if to > from {
-                cuts.insert(of, Cut { from, to });
+                cuts.insert(of, Cut { from, to, end });
             }
         }
         Ok(cuts)
     }
+}
+
+/// Describes what the cuts destroy. The size assumes that the records of a partition are equally large.
+async fn loss(admin: &Admin, view: &ClusterView, cuts: &BTreeMap<TopicPartition, Cut>) -> String {
+    let mut sizes = BTreeMap::new();
+    for topic in view.topics.values().filter(|topic| cuts.keys().any(|of| of.topic == topic.name)) {
+        sizes.extend(facts::sizes_on_leaders(admin, topic).await);
+    }
+    let offsets = |cut: &Cut| cut.to.get() - cut.from.get();
+    let share = |cut: &Cut| offsets(cut) as f64 / (cut.end.get() - cut.from.get()) as f64;
+    let bytes: f64 =
+        cuts.iter().filter_map(|(of, cut)| Some(*sizes.get(of)? as f64 * share(cut))).sum();
+    let bytes =
+        if sizes.is_empty() { String::new() } else { format!(" (about {})", size(bytes as u64)) };
+    let committed = facts::committed(admin).await;
+    let behind =
+        committed.iter().filter(|(_, of, at)| cuts.get(of).is_some_and(|cut| *at < cut.to));
+    let groups = facts::affected(behind.map(|(group, ..)| group), "would miss some");
+    let records =
+        counted(usize::try_from(cuts.values().map(offsets).sum::<i64>()).unwrap_or(0), "record");
+    format!("up to {records}{bytes} in {}{groups}", counted(cuts.len(), "partition"))
 }

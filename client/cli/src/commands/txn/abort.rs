@@ -61,7 +61,7 @@ impl Abort {
         if self.confirm.dry_run {
             return Ok(writeln!(out, "would abort {what}")?);
         }
-        self.confirm.ask(&format!("abort {what}?"))?;
+        self.confirm.ask(&self.brokers, &format!("abort {what}?"))?;
         admin.abort_transaction(&of, transaction).await?;
         Ok(writeln!(out, "aborted {what}")?)
     }

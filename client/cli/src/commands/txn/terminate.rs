@@ -40,7 +40,7 @@ impl Terminate {
         if self.confirm.dry_run {
             return Ok(writeln!(out, "would abort {what}")?);
         }
-        self.confirm.ask(&format!("abort {what}?"))?;
+        self.confirm.ask(&self.brokers, &format!("abort {what}?"))?;
         admin.fence_producer(id).await?;
         Ok(writeln!(out, "aborted the transaction of \"{id}\"")?)
     }

@@ -26,7 +26,7 @@ impl Delete {
         let admin = self.brokers.admin()?;
         let names: Vec<&str> = self.users.iter().map(String::as_str).collect();
         if !self.confirm.dry_run {
-            self.confirm.ask(&format!("delete {}?", names.join(", ")))?;
+            self.confirm.ask(&self.brokers, &format!("delete {}?", names.join(", ")))?;
         }
         let mut outcome = Outcome::default();
         for (user, known) in admin.describe_users(&names).await? {

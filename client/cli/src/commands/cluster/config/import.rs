@@ -60,7 +60,7 @@ impl Import {
             note(format!("{changes} would be made"));
             return Ok(());
         }
-        self.confirm.ask(&format!("make {changes}?"))?;
+        self.confirm.ask(&self.brokers, &format!("make {changes}?"))?;
         for (resource, changes) in &plan.changes {
             admin.alter_configs(resource, changes, false).await?;
         }

@@ -52,7 +52,7 @@ impl Apply {
             note(format!("{changes} would be made"));
             return Ok(());
         }
-        self.confirm.ask(&format!("make {changes}{losses}?"))?;
+        self.confirm.ask(&self.diff.brokers, &format!("make {changes}{losses}?"))?;
         for (at, step) in steps.iter().enumerate() {
             executor.take(step).await.map_err(|failure| {
                 let done = step::count(&steps[..at]);

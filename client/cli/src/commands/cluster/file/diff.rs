@@ -28,7 +28,7 @@ pub struct Diff {
     #[command(flatten)]
     output: OutputArgs,
     #[command(flatten)]
-    brokers: BrokerArgs,
+    pub(super) brokers: BrokerArgs,
 }
 
 /// The result of a comparison.

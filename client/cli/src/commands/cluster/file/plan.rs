@@ -142,7 +142,8 @@ impl Planner<'_> {
 
     fn keeps(&self, name: &TopicName, topic: &Topic) -> bool {
         let is_listed = self.wanted.keep_topics.iter().any(|pattern| pattern.is_match(name));
-        topic.is_internal || name.starts_with("__") || self.caller.is_audit_topic(name) || is_listed
+        // Schema registries and other services keep their state in topics such as `_schemas`.
+        topic.is_internal || name.starts_with('_') || self.caller.is_audit_topic(name) || is_listed
     }
 
     fn users(&self) -> UserSteps {
