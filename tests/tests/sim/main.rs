@@ -133,6 +133,15 @@ fn a_careless_operator_loses_only_what_a_forced_command_lists() {
     assert_occurred(counts.as_ref(), &["join", "switch", "refusal", "chain"], 1);
 }
 
+/// Regressions: after `leave`, a copy passed a gap that had held an abort marker (223). While the link was joined, `finish --force` took the
+/// source's offsets for those of the copy, and did not list an open transaction (253).
+#[test]
+fn the_seeds_that_have_found_faults_in_links_pass() {
+    for seed in [223, 253] {
+        assert_eq!(run(seed, Scale::Careless).violations, [], "seed {seed}");
+    }
+}
+
 #[test]
 #[ignore = "soak tier"]
 fn many_careless_migrations_pass() {

@@ -176,7 +176,9 @@ pub(super) fn change_state(
             true => highest_epoch(topic).get().saturating_add(1),
             false => was.epoch_shift,
         };
-        let since = now.wall.max(TimestampMs(was.since.get().saturating_add(1)));
+        // Only a switch has waited for the copy to be complete.
+        let next = TimestampMs(was.since.get().saturating_add(1));
+        let since = if is_reversed || to.is_held() { now.wall.max(next) } else { next };
         let linked = LinkedTopic { state: to, since, epoch_shift, ..was.clone() };
         draft.add(LinkedTopicRecord { topic_id: topic.id, topic: linked });
         reversed.extend(is_reversed.then_some(topic));

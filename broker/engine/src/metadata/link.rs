@@ -28,7 +28,8 @@ pub struct LinkedTopic {
     pub source_id: TopicId,
     /// The state of the link, which all of its topics share.
     pub state: LinkState,
-    /// The time at which the topic entered the state. It increases with every change, so it also identifies the change.
+    /// The time at which the copy began, or at which the last switch found it complete. It increases with every change of the state, so it
+    /// also identifies the change.
     pub since: TimestampMs,
     /// The amount that is added to the leader epoch of each copied batch. It is 0 until the topic is switched back: the log then ends
     /// with this cluster's epochs, which are above the source's, and the epochs in a log must not decrease.

@@ -232,8 +232,8 @@ fn belongs_to_link<A: Coordinated>(broker: &Broker, of: &Coordination, request: 
     }
 }
 
-/// Returns whether a broker has sent the request, to hand over the offsets that are stored here.
-fn is_own(call: &Call<'_>) -> bool {
+/// Returns whether a broker has sent the request, to learn or hand over this cluster's own state.
+pub(super) fn is_own(call: &Call<'_>) -> bool {
     call.client_id() == SWITCH_CLIENT_ID
         && call.permissions.may_see(Operation::ClusterAction, ResourceType::Cluster, CLUSTER_NAME)
 }

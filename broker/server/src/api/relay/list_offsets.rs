@@ -12,6 +12,7 @@ use protocol::link::LinkState;
 use protocol::messages::{ListOffsetsRequest, ListOffsetsResponse};
 use protocol::{ErrorCode, Isolation};
 
+use super::coordinators::is_own;
 use super::{Relayed, response_of};
 use crate::api::call::{Api, Call, Stage};
 use crate::node::Broker;
@@ -32,7 +33,7 @@ impl Relayed for ListOffsetsRequest {
             return Self::handle(call, request);
         };
         let wanted = latest_of_joined(&request, &image);
-        if wanted.is_empty() {
+        if wanted.is_empty() || is_own(&call) {
             return Self::handle(call, request);
         }
         let isolation =

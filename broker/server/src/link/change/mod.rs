@@ -22,6 +22,7 @@ use tracing::{info, warn};
 use self::observe::ends;
 use self::scope::{Scope, own_client, partitions_of};
 use super::peer::{PeerRequest, Report};
+use super::survey;
 use crate::node::Broker;
 
 /// The maximum time to wait until all brokers have seen a change.
@@ -64,6 +65,9 @@ async fn at_once(broker: &Arc<Broker>, change: LinkChange) -> Result<Vec<LinkChe
         Err(refusal) => (vec![Obstacle::new(Check::Clusters, refusal.message, "")], None),
     };
     if transition.to.is_none() && transition.from.is_copy() {
+        // The comparison has found the stopped copies already, unless the source does not respond.
+        let stopped = survey::stopped(link, &broker.image()).filter(|it| !obstacles.contains(it));
+        obstacles.extend(stopped);
         obstacles.extend(Box::pin(abandoned_copies(broker, link)).await);
     }
     let checks = Command::Change(change.action).judge(change.force, &obstacles);

@@ -26,7 +26,7 @@ impl Copier {
         let Some(kept_ms) = self.delete_retention_ms(&hosted.id.topic).await? else {
             return Ok(());
         };
-        // Every record of the copy was fetched after the topic entered its state, or was compared with the source then.
+        // Every record of the copy was fetched after this time, or was compared with the source then.
         let since = self.broker.image().links().topic(hosted.topic_id).map(|it| it.since);
         let known = self.source.progress.lock().get(&hosted.key()).and_then(|it| it.complete_at);
         let complete_at = known.or(since).unwrap_or(TimestampMs(0));

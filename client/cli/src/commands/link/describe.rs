@@ -33,7 +33,7 @@ pub struct Describe {
 const TOPICS: &[Column] = &[
     Column::text("topic"),
     Column::text("state"),
-    Column::text("since").wide(),
+    Column::text("begun_or_switched").wide(),
     Column::number("partitions"),
     Column::number("lag"),
     Column::text("problem"),

@@ -87,9 +87,8 @@ impl Run {
             }
             LinkAction::Finish => {
                 self.ledger.accept_losses(&checks);
-                if checks.iter().any(|check| check.text.contains("open transactions will hang")) {
-                    self.ledger.aborted.clear();
-                }
+                self.ledger.has_hanging |=
+                    checks.iter().any(|check| check.text.contains("open transactions will hang"));
                 self.ledger.move_to(Side::Here, |_| true);
                 return Box::pin(self.after_finish()).await;
             }

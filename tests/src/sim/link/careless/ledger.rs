@@ -38,6 +38,8 @@ pub(super) struct Ledger {
     pub(super) aborted: BTreeMap<u64, &'static str>,
     /// The committed offsets by topic, each with the cluster that must have it.
     pub(super) offsets: BTreeMap<&'static str, (Side, Offset)>,
+    /// True once a forced command has left a transaction open.
+    pub(super) has_hanging: bool,
     pub(super) instances: Vec<Instance>,
     /// The topics on which the operator has granted access here.
     pub(super) granted_here: BTreeSet<&'static str>,
@@ -134,7 +136,7 @@ impl Run {
                 }
             }
             // A transaction that a forced command has left open would block the read.
-            if self.ledger.aborted.values().any(|name| *name == topic) {
+            if !self.ledger.has_hanging && self.ledger.aborted.values().any(|name| *name == topic) {
                 let committed = keys(Isolation::ReadCommitted).await;
                 if let Some(number) =
                     committed.iter().find(|it| self.ledger.aborted.contains_key(it))

@@ -3,11 +3,10 @@
 use std::time::Duration;
 
 use client::admin::{Acl, Admin, Resource};
-use client::consumer::Peek;
 use client::producer::{Producer, ProducerOptions};
 use client::{Cluster, ErrorCode};
 use protocol::acl::{Operation, PatternType, Permission, ResourceType};
-use protocol::ids::{NodeId, Offset, TopicPartition};
+use protocol::ids::{NodeId, TopicPartition};
 use protocol::impersonation::Impersonation;
 use storage::disk::FolderCopy;
 
@@ -112,8 +111,8 @@ impl Site {
         let mut options = self.world.options(self.world.shape.brokers(), 0, Duration::from_secs(1));
         let user = Impersonation { principal: USER.into(), address: [10, 0, 0, 1].into() };
         options.connection.impersonation = self.is_secured.then_some(user);
-        let (cluster, of) = (Cluster::lazily(options), partition(topic));
-        match Box::pin(cluster.retrying(|| Peek::batch_header(&cluster, &of, Offset::ZERO))).await {
+        // She has no permission but READ, which implies DESCRIBE.
+        match Box::pin(Cluster::lazily(options).require(&[partition(topic).topic])).await {
             Ok(_) => Some(true),
             Err(error) => {
                 (error.code() == Some(ErrorCode::TopicAuthorizationFailed)).then_some(false)
