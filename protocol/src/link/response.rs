@@ -52,7 +52,7 @@ messages! {
         name: String,
         /// The state.
         state: LinkState,
-        /// The time at which it entered this state, in milliseconds since 1970.
+        /// The time at which its copy began, or that of the last switch, in milliseconds since 1970.
         since_ms: i64,
         /// The reason why copying, or copying back, has stopped, if it has.
         stopped: Option<String>,
