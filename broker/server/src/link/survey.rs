@@ -130,7 +130,7 @@ impl Survey {
             false => "Wait until the link has copied them.",
         };
         let items = self.security.differing_items(link, image);
-        // A quota that was changed after the switch is no reason to stay.
+        // Quotas that were changed after the switch do not prevent a switch back.
         let items = items.filter(|item| !is_switched || matches!(item, LinkedItem::Acl(_)));
         [
             Obstacle::of(Check::Settings, "settings differ", settings, remedy),

@@ -85,7 +85,7 @@ impl Access {
         self.record(Event { client, operation, resource, name, is_allowed });
     }
 
-    /// Returns whether `principal` may continue as another user. Without an authorizer, nobody is a super user.
+    /// Returns whether `principal` may impersonate other users. Only super users may, and they exist only with an authorizer.
     pub(crate) fn may_impersonate(&self, principal: &str) -> bool {
         self.authorizer.as_ref().is_some_and(|authorizer| authorizer.is_super_user(principal))
     }

@@ -136,7 +136,7 @@ impl Site {
         self.process.start().await;
     }
 
-    /// Copies the disk if there is no copy, and otherwise restores the copy. Returns whether it was restored.
+    /// Restores the backup if there is one, and returns `true`. Otherwise takes a backup.
     pub(super) async fn back_up_or_restore(&mut self) -> bool {
         self.process.stop().await;
         let (dir, backup) = (self.world.shape.dirs().next().expect("one dir"), self.backup.take());
