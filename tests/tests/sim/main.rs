@@ -137,8 +137,8 @@ fn a_careless_operator_loses_only_what_a_forced_command_lists() {
 /// source's offsets for those of the copy, and did not list an open transaction (253).
 #[test]
 fn the_seeds_that_have_found_faults_in_links_pass() {
-    for seed in [223, 253] {
-        assert_eq!(run(seed, Scale::Careless).violations, [], "seed {seed}");
+    for (seed, scale) in [(223, Scale::Careless), (253, Scale::Careless), (18, Scale::Link)] {
+        assert_eq!(run(seed, scale).violations, [], "seed {seed}");
     }
 }
 

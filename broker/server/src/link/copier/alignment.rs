@@ -11,7 +11,6 @@ use client::offsets::{EpochEnd, ReadEpoch, epoch_ends};
 use protocol::ids::{LeaderEpoch, Offset, TopicPartition};
 
 use super::{Copier, Work};
-use crate::link::stop_topic;
 
 impl Copier {
     /// Asks the source where the epoch of each partition's last record ends (KIP-320).
@@ -53,7 +52,9 @@ impl Copier {
 
     async fn compare(&mut self, work: &Work, source: EpochEnd) {
         let (assigned, at) = work;
-        let diverged = assigned.hosted.lock().ok().map(|partition| {
+        // The response may be late. Meanwhile, this broker may have followed another leader beyond the end that it names.
+        let unchanged = assigned.hosted.lock().ok().filter(|it| it.copy_position() == Some(*at));
+        let diverged = unchanged.map(|partition| {
             let offset = partition.diverges_at(assigned.shifted(source.epoch), source.end)?;
             let epoch = partition.log().epochs().epoch_at(offset);
             let is_copied = epoch.is_some_and(|epoch| epoch.get() >= assigned.epoch_shift);
@@ -93,14 +94,14 @@ impl Copier {
         }
     }
 
-    async fn stop(&mut self, (assigned, _): &Work, offset: Offset) {
-        let hosted = &assigned.hosted;
+    async fn stop(&mut self, work: &Work, offset: Offset) {
+        let hosted = &work.0.hosted;
         let reason = format!(
             "the source's log of partition {} does not continue the copy at offset {offset}; the source has lost records, or the topic \
              was recreated",
             hosted.id.partition
         );
-        stop_topic(&self.broker, &self.source, (hosted.topic_id, None), &reason).await;
+        self.stop_if_unchanged(work, &reason).await;
         self.fail(hosted.key(), reason);
     }
 

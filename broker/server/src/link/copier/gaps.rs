@@ -10,13 +10,12 @@ use protocol::batch::batches;
 use protocol::ids::{LeaderEpoch, Offset, TimestampMs};
 
 use super::{Copier, Work};
-use crate::link::stop_topic;
 
 impl Copier {
     /// Checks that these records may follow the copy. Otherwise, stops the topic.
     pub(super) async fn check_gaps(
         &self,
-        (assigned, at): &Work,
+        work @ (assigned, at): &Work,
         records: &Bytes,
     ) -> Result<(), String> {
         let hosted = &assigned.hosted;
@@ -38,7 +37,7 @@ impl Copier {
              copy lacks; raise its delete.retention.ms ({kept_ms}) if this happens again",
             hosted.id.partition, at.end
         );
-        stop_topic(&self.broker, &self.source, (hosted.topic_id, None), &reason).await;
+        self.stop_if_unchanged(work, &reason).await;
         Err(reason)
     }
 

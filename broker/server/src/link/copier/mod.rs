@@ -23,6 +23,7 @@ use protocol::ids::{LeaderEpoch, NodeId, TopicId};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
+use crate::link::stop_topic;
 use crate::node::Broker;
 use crate::node::links::LinkSource;
 use crate::node::partitions::hosted::HostedPartition;
@@ -173,6 +174,14 @@ impl Copier {
             for (key, _) in partitions {
                 self.fail(key, format!("cannot raise the leader epoch: {}", refusal.message));
             }
+        }
+    }
+
+    /// Stops the topic, unless the copy has moved on. A response of the source says nothing about a later position.
+    async fn stop_if_unchanged(&self, (assigned, at): &Work, reason: &str) {
+        let hosted = &assigned.hosted;
+        if hosted.lock().is_ok_and(|partition| partition.copy_position() == Some(*at)) {
+            stop_topic(&self.broker, &self.source, (hosted.topic_id, None), reason).await;
         }
     }
 
