@@ -24,6 +24,8 @@ use super::{AppendError, Leader, Partition, TruncationError, Waiter};
 pub(super) struct Linked {
     /// The leader epoch in which the log was last truncated.
     truncated_in: Option<LeaderEpoch>,
+    /// The lowest high watermark that the source has reported in a leader epoch. No consumer has read beyond it in an earlier one.
+    source_end: Option<(LeaderEpoch, Offset)>,
 }
 
 /// The position of a copy. A response of the source applies only if the position is still the one for which it was requested.
@@ -46,6 +48,8 @@ pub struct SourceRecords {
     pub records: Bytes,
     /// The log start offset at the source.
     pub start: Offset,
+    /// The high watermark at the source.
+    pub end: Offset,
     /// The amount to add to the leader epoch of each batch.
     pub epoch_shift: i32,
 }
@@ -104,6 +108,9 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         if self.copy_position() != Some(at) || at.is_truncated {
             return Err(CopyError::Outdated);
         }
+        let known = self.source_end().unwrap_or(source.end);
+        self.linked.get_or_insert_default().source_end =
+            Some((at.leader_epoch, known.min(source.end)));
         let records =
             with_local_epochs(source.records, source.epoch_shift, self.log.latest_epoch());
         let epochs =
@@ -118,6 +125,17 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         self.log.advance_start(start).expect("the high watermark is within the log");
         self.settle();
         Ok(bytes)
+    }
+
+    /// Returns whether the copy may lack records that consumers have read from it in an earlier leader epoch. It loses unsynced records in
+    /// a power failure, and copies them again.
+    pub fn may_lack_read_records(&self) -> bool {
+        self.is_linked() && self.source_end().is_none_or(|end| self.log.end_offset() < end)
+    }
+
+    fn source_end(&self) -> Option<Offset> {
+        let (epoch, end) = self.linked?.source_end?;
+        (epoch == self.leader().ok()?.epoch()).then_some(end)
     }
 
     /// Returns the offset from which this log differs from a source's log in which `epoch` ends at `end`; `None` if it does not.
@@ -139,7 +157,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         let aligned = if offset > at.end {
             self.log.truncate_fully_and_start_at(offset, lower_checkpoints).map(|()| offset)
         } else {
-            self.linked = Some(Linked { truncated_in: Some(at.leader_epoch) });
+            self.linked = Some(Linked { truncated_in: Some(at.leader_epoch), source_end: None });
             self.log.truncate_to(offset, lower_checkpoints)
         };
         // Needed after a partial failure too: the high watermark must stay within the log.
@@ -216,7 +234,8 @@ mod tests {
     ) -> Result<usize, CopyError> {
         let at = partition.copy_position().expect("the partition is linked");
         let records = batch(offset, epoch).into_bytes();
-        let source = SourceRecords { records, start: Offset::ZERO, epoch_shift: shift };
+        let source =
+            SourceRecords { records, start: Offset::ZERO, end: Offset(2), epoch_shift: shift };
         partition.append_from_source(at, source, TimestampMs(0))
     }
 
@@ -227,6 +246,17 @@ mod tests {
         copy(&mut partition, 7, 4, 0).expect("copied");
         assert_eq!(partition.offsets().high_watermark, Offset(8));
         assert_eq!(partition.end_of_epoch(LeaderEpoch(2)), Some((LeaderEpoch(2), Offset(7))));
+    }
+
+    #[test]
+    fn each_leader_epoch_first_catches_up_with_the_source() {
+        let mut partition = linked(5);
+        for (offset, may_lack) in [(0, true), (1, false)] {
+            copy(&mut partition, offset, 2, 0).expect("copied");
+            assert_eq!(partition.may_lack_read_records(), may_lack);
+        }
+        raise(&mut partition, 6);
+        assert!(partition.may_lack_read_records());
     }
 
     #[test]

@@ -186,14 +186,14 @@ impl Copier {
         let records = SourceRecords {
             records,
             start: Offset(data.log_start_offset),
+            end: Offset(data.high_watermark),
             epoch_shift: assigned.epoch_shift,
         };
         let copied = records.records.clone();
         let Ok(mut partition) = hosted.lock() else { return };
         let start = partition.log().start_offset();
-        let appended = hosted.write(|| {
-            partition.append_from_source(*at, records, self.broker.platform.clock.wall())
-        });
+        let appended =
+            hosted.write(|| partition.append_from_source(*at, records, self.broker.date()));
         let has_new_start = partition.log().start_offset() > start;
         let wants_sync = partition.log().config().wants_flushes();
         let is_complete = at.last_epoch == LeaderEpoch::NONE

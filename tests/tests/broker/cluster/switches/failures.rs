@@ -54,6 +54,44 @@ impl Joined {
     }
 }
 
+/// Regression test: after a power failure, a consumer moved back to the end of the copy, and read records twice.
+#[tokio::test]
+async fn a_joined_copy_reports_its_end_only_once_it_has_caught_up() {
+    use protocol::messages::OffsetForLeaderEpochRequest;
+    use protocol::messages::offset_for_leader_epoch_request::{
+        OffsetForLeaderPartition, OffsetForLeaderTopic,
+    };
+
+    let mut link = Joined::start().await;
+    link.here.write([link.record(0)]).await.expect("a record");
+    link.await_ends(1).await;
+    link.brokers.iter_mut().for_each(|broker| broker.kill());
+    link.brokers[1].restart().expect("a restart");
+    let wanted =
+        OffsetForLeaderPartition::default().with_current_leader_epoch(-1).with_leader_epoch(0);
+    let topic = OffsetForLeaderTopic::default()
+        .with_topic(protocol::StrBytes::from("orders").into())
+        .with_partitions(vec![wanted]);
+    let (request, here) = (
+        OffsetForLeaderEpochRequest::default().with_topics(vec![topic]),
+        TestClient::to(link.brokers[1].address()),
+    );
+    let end = async || {
+        let response = here
+            .cluster()
+            .any()
+            .await
+            .expect("a connection")
+            .call(&request)
+            .await
+            .expect("a response");
+        response.topics[0].partitions[0].end_offset
+    };
+    assert_eq!(end().await, -1);
+    link.brokers[0].restart().expect("a restart");
+    wait::until_async("the end", LIMIT, async || end().await == 1).await.expect("in time");
+}
+
 #[tokio::test]
 #[ignore = "slow: waits until a hold expires"]
 async fn the_hold_of_an_abandoned_switch_expires_and_loses_nothing() {
