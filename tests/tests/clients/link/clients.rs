@@ -80,6 +80,15 @@ fn read_through_switches(libraries: &[Library], round_trips: usize) {
     let [source, target] = brokers.each_ref().map(|broker| broker.address().to_string());
     let run = |at: &str, words: &str| run_sapwood(at, words).expect(words);
     run(&source, &format!("topic create {TOPIC} -p 3"));
+    // An application that has run at the source has created its changelog there. A joined link refuses to create it here.
+    let groups =
+        libraries.iter().filter(|it| matches!(it, Library::Streams(_))).map(|it| it.group());
+    for group in std::collections::BTreeSet::from_iter(groups) {
+        run(
+            &source,
+            &format!("topic create {group}-counts-changelog -p 3 -c cleanup.policy=compact"),
+        );
+    }
     run(&target, &format!("link create old --source {source}"));
     await_output(&target, "topic list", TOPIC);
     run(&target, "link join old");
