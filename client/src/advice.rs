@@ -88,7 +88,7 @@ pub(crate) fn advice(code: ErrorCode) -> Option<&'static str> {
             "an administrator can grant access: `sapwood acl create --allow USER --operation read --group GROUP`"
         }
         E::ClusterAuthorizationFailed => {
-            "an administrator can grant access: `sapwood acl create --allow USER --cluster --operation describe`, or `--operation alter` to make changes"
+            "an administrator can grant access: `sapwood acl create --allow USER --cluster --operation OPERATION`, such as describe, describe-configs or alter"
         }
         E::TransactionalIdAuthorizationFailed => {
             "an administrator can grant access: `sapwood acl create --allow USER --operation write --transactional-id ID`"
@@ -98,7 +98,9 @@ pub(crate) fn advice(code: ErrorCode) -> Option<&'static str> {
         E::IllegalSaslState => {
             "remove security.protocol, or use the port of a listener that uses SASL"
         }
-        E::KafkaStorageError => "check the broker's log: a log directory is offline",
+        E::KafkaStorageError => {
+            "`sapwood doctor` shows failed and full disks, and `sapwood quota list --usage` the storage quotas"
+        }
         _ => return None,
     })
 }

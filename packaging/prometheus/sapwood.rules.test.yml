@@ -411,6 +411,63 @@ tests:
     promql_expr_test:
       - {expr: *fired, eval_time: 56m, exp_samples: []}
 
+  - name: the last consumer of a group crashes
+    interval: 1m
+    input_series:
+      - {series: 'sapwood_group_members{job="sapwood", instance="a", group="g"}', values: 1x19 0x39}
+      - {series: 'sapwood_group_idle_seconds{job="sapwood", instance="a", group="g"}', values: 0x19 0+60x39}
+      - {series: 'sapwood_group_stalled_seconds{job="sapwood", instance="a", group="g", topic="t"}', values: 0x19 0+60x39}
+      - {series: 'sapwood_group_lag_seconds{job="sapwood", instance="a", group="g", topic="t"}', values: 0x19 0+60x39}
+    promql_expr_test:
+      - *silent_at_first
+      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodGroupStopped", group="g"}', value: 1}]}
+
+  - name: a stuck group nears the end of an hour of retention
+    interval: 1m
+    input_series:
+      - {series: 'sapwood_group_members{job="sapwood", instance="a", group="g"}', values: 1x59}
+      - {series: 'sapwood_group_idle_seconds{job="sapwood", instance="a", group="g"}', values: 0x59}
+      - {series: 'sapwood_group_stalled_seconds{job="sapwood", instance="a", group="g", topic="t"}', values: 0x19 0+60x39}
+      - {series: 'sapwood_group_lag_seconds{job="sapwood", instance="a", group="g", topic="t"}', values: 0x19 0+60x39}
+      - {series: 'sapwood_group_unread_expires_seconds{job="sapwood", instance="a", group="g", topic="t"}', values: 3600x19 3600-60x39}
+    promql_expr_test:
+      - *silent_at_first
+      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodUnreadRecordsExpire", group="g", topic="t"}', value: 1}]}
+
+  - name: a group loses unread records
+    interval: 1m
+    input_series:
+      - {series: 'sapwood_group_members{job="sapwood", instance="a", group="g"}', values: 1x59}
+      - {series: 'sapwood_group_idle_seconds{job="sapwood", instance="a", group="g"}', values: 0x59}
+      - {series: 'sapwood_group_stalled_seconds{job="sapwood", instance="a", group="g", topic="t"}', values: 0x19 0+60x39}
+      - {series: 'sapwood_group_lag_seconds{job="sapwood", instance="a", group="g", topic="t"}', values: 0x19 0+60x39}
+      - {series: 'sapwood_group_deleted_unread_records_total{job="sapwood", instance="a", group="g", topic="t"}', values: 0x49 100x9}
+    promql_expr_test:
+      - *silent_at_first
+      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodUnreadRecordsDeleted", group="g", topic="t"}', value: 1}]}
+
+  - name: a group was abandoned long ago
+    interval: 1m
+    input_series:
+      - {series: 'sapwood_group_members{job="sapwood", instance="a", group="g"}', values: 0x59}
+      - {series: 'sapwood_group_idle_seconds{job="sapwood", instance="a", group="g"}', values: 200000+60x59}
+      - {series: 'sapwood_group_stalled_seconds{job="sapwood", instance="a", group="g", topic="t"}', values: 0x19 0+60x39}
+      - {series: 'sapwood_group_lag_seconds{job="sapwood", instance="a", group="g", topic="t"}', values: 0x19 0+60x39}
+      - {series: 'sapwood_group_unread_expires_seconds{job="sapwood", instance="a", group="g", topic="t"}', values: 3600x19 3600-60x39}
+      - {series: 'sapwood_group_deleted_unread_records_total{job="sapwood", instance="a", group="g", topic="t"}', values: 0x49 100x9}
+    promql_expr_test:
+      - *silent_at_first
+      - {expr: *fired, eval_time: 56m, exp_samples: []}
+
+  - name: a tenant nears its storage quota
+    interval: 1m
+    input_series:
+      - {series: 'sapwood_quota_used{job="sapwood", instance="a", quota="storage_bytes", topic="a.*"}', values: 10x19 95x39}
+      - {series: 'sapwood_quota_limit{job="sapwood", instance="a", quota="storage_bytes", topic="a.*"}', values: 100x59}
+    promql_expr_test:
+      - *silent_at_first
+      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodStorageQuotaReached", topic="a.*"}', value: 1}]}
+
   - name: a group is far behind, but catches up
     interval: 1m
     input_series:

@@ -331,6 +331,52 @@ groups:
           description: "Partitions in which it is more than ten minutes behind and not catching up: {{ $value }}."
           runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodgrouplagging{{ end }}'
 
+      # A group that has had no member and no commit for a day counts as abandoned, here and in the next two alerts.
+      - alert: SapwoodGroupStopped
+        expr: |
+          max by (job, namespace, cluster, group) (sapwood_group_stalled_seconds) > 600
+          and on (job, namespace, cluster, group) sapwood_group_idle_seconds < 86400
+          and on (job, namespace, cluster, group) sapwood_group_members == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Consumer group {{ $labels.group }} has no members, and records are waiting
+          description: "It has made no progress for {{ $value | humanizeDuration }}."
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodgroupstopped{{ end }}'
+
+      # Fires once the oldest unread record has used up half of its life, and has less than six hours left.
+      - alert: SapwoodUnreadRecordsExpire
+        expr: |
+          max by (job, namespace, cluster, group, topic) (sapwood_group_unread_expires_seconds) < 21600
+          < max by (job, namespace, cluster, group, topic) (sapwood_group_lag_seconds > 60)
+          and on (job, namespace, cluster, group) sapwood_group_idle_seconds < 86400
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Consumer group {{ $labels.group }} is about to lose records of {{ $labels.topic }}
+          description: "Retention deletes an unread record in about {{ $value | humanizeDuration }}."
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodunreadrecordsexpire{{ end }}'
+
+      - alert: SapwoodUnreadRecordsDeleted
+        expr: |
+          max by (job, namespace, cluster, group, topic) (increase(sapwood_group_deleted_unread_records_total[15m])) > 0
+          and on (job, namespace, cluster, group) sapwood_group_idle_seconds < 86400
+        labels: {severity: critical}
+        annotations:
+          summary: Consumer group {{ $labels.group }} has lost records of {{ $labels.topic }}
+          description: "About {{ $value | humanize }} records were deleted before the group had committed them."
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodunreadrecordsdeleted{{ end }}'
+
+      - alert: SapwoodStorageQuotaReached
+        expr: |
+          max by (job, namespace, cluster, topic) (sapwood_quota_used{quota="storage_bytes"} / sapwood_quota_limit) > 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The storage quota of {{ $labels.topic }} is nearly used up
+          description: "One broker stores {{ $value | humanizePercentage }} of it. At 100%, writes are refused."
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodstoragequotareached{{ end }}'
+
       - alert: SapwoodConnectionsRefused
         expr: sum by (job, namespace, cluster, reason) (increase(sapwood_connections_refused_total[5m])) > 0
         for: 10m

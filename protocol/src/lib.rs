@@ -15,6 +15,7 @@ pub mod crc32c;
 pub mod disk_saturation;
 pub mod enums;
 pub mod error;
+pub mod extension;
 pub mod fields;
 pub mod frame;
 pub mod guard;

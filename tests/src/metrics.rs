@@ -26,6 +26,9 @@ pub const READ: usize = 20;
 /// The connection limit: more than the test needs, but low enough to reach on purpose.
 const CONNECTIONS_MAX: usize = 24;
 
+/// A metric that appears only while the lag of a group falls.
+pub const WHILE_CATCHING_UP: &str = "sapwood_group_catch_up_seconds";
+
 /// A metric that appears only after a disk has lost records.
 pub const AFTER_A_LOSS: &str = "sapwood_partition_lost_records";
 
@@ -109,6 +112,10 @@ impl MetricsFixture {
             client.create(topic.config("retention.bytes", SEGMENT_BYTES.to_string())).await?;
         let ledger = client.create(NewTopic::new("ledger").partitions(1)).await?;
         let undecided = client.leave_open("undecided", Record::new(ledger, "a coin")).await?;
+        crate::process::run_sapwood(
+            &broker.address().to_string(),
+            "quota set --topic told --storage 1TiB",
+        )?;
         let fixture = Self { broker, http, client, topic, undecided };
         fixture.write_and_read().await?;
         fixture.request_unknown_partition().await?;

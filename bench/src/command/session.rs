@@ -71,7 +71,21 @@ impl Session {
         outputs: &Outputs,
         out: &mut (dyn Write + Send),
     ) -> Result<(), Failure> {
-        let environment = self.environment(plan).await?;
+        let (environment, view) = (self.environment(plan).await?, self.cluster.view());
+        let partitions = plan
+            .topics
+            .iter()
+            .filter_map(|name| view.topics.get(name))
+            .flat_map(|topic| &topic.partitions);
+        let leaders: std::collections::BTreeSet<_> =
+            partitions.filter_map(|partition| partition.leader).collect();
+        if leaders.len() < view.brokers.len() {
+            eprintln!(
+                "note: only {} of {} brokers lead a partition of this run; more partitions would load them all",
+                leaders.len(),
+                view.brokers.len()
+            );
+        }
         let mut observer = outputs.observer()?;
         let broker = self.broker.as_ref();
         let outcome = engine::run(plan, broker, &mut self.signals, &mut observer).await?;

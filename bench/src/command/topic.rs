@@ -1,7 +1,7 @@
 //! The topic of a run, which is created if necessary.
 
 use clap::Args;
-use cli::{Failure, complete, key_value};
+use cli::{Failure, complete, setting};
 use client::Cluster;
 use client::admin::{Admin, NewTopic};
 use client::cluster::TopicSelection;
@@ -15,14 +15,14 @@ pub(super) struct TopicArgs {
     /// The topic
     #[arg(short, long, value_name = "TOPIC", add = complete::topics())]
     topic: String,
-    /// Number of partitions if the topic is created [default: the cluster's num.partitions]
+    /// Number of partitions if the topic is created [default: one for each broker, or the cluster's num.partitions if it has one broker]
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(i32).range(1..))]
     partitions: Option<i32>,
     /// Replication factor if the topic is created [default: the cluster's default.replication.factor]
     #[arg(long, visible_alias = "replication-factor", value_name = "N", value_parser = clap::value_parser!(i16).range(1..))]
     replicas: Option<i16>,
     /// Topic configuration if the topic is created; may be given more than once
-    #[arg(long = "topic-config", value_name = "KEY=VALUE", value_parser = key_value)]
+    #[arg(long = "topic-config", value_name = "KEY=VALUE", value_parser = setting)]
     configs: Vec<(String, String)>,
     /// Do not create the topic
     #[arg(long)]
@@ -42,7 +42,9 @@ impl TopicArgs {
             return Err(Failure::missing(missing).advise("omit --no-create to create it"));
         }
         let topic = NewTopic {
-            partitions: self.partitions,
+            partitions: self
+                .partitions
+                .or(i32::try_from(view.brokers.len()).ok().filter(|brokers| *brokers > 1)),
             replicas: self.replicas,
             configs: self.configs.clone(),
             ..NewTopic::new(name.as_str())

@@ -63,6 +63,17 @@ impl DeliveryTracker {
 }
 
 impl Watcher for DeliveryTracker {
+    /// Says once why brokers refuse records. A producer would otherwise retry in silence until its timeout.
+    fn retrying(&self, error: &Error) {
+        static NOTED: std::sync::Once = std::sync::Once::new();
+        if matches!(
+            error.code(),
+            Some(protocol::ErrorCode::KafkaStorageError | protocol::ErrorCode::NotEnoughReplicas)
+        ) {
+            NOTED.call_once(|| eprintln!("note: retrying: {error}"));
+        }
+    }
+
     fn settled(&self, settled: Settled<'_>) {
         let now = self.control.elapsed();
         self.recorder.settled.fetch_add(settled.notes.len() as u64, Ordering::Relaxed);

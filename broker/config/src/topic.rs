@@ -125,6 +125,18 @@ topic_keys! {
     /// The maximum size of a partition before its oldest segments are deleted, in bytes; −1 for no limit. The limit applies to each
     /// partition, not to the whole topic.
     retention_bytes: i64 = "retention.bytes", Check::Any, from("log.retention.bytes", |broker| broker.log.retention_bytes);
+    /// The budget of the whole topic, in bytes; −1 for no limit. It counts one replica of each partition. The oldest segments of the topic
+    /// are deleted as long as the rest fills the budget, whichever partitions they are in. Segments roll at a tenth of a partition's
+    /// share, but not below 1 MiB. Sapwood-specific.
+    retention_topic_bytes: i64 = "retention.topic.bytes", at_least(-1), from("log.retention.topic.bytes", |broker| broker.log.retention_topic_bytes);
+    /// The time for which records are kept even if a disk is under pressure (`log.dir.usage.max.percent`), in milliseconds. Records that
+    /// were written longer ago may then be deleted before `retention.ms` ends. With −1, nothing is deleted early. Sapwood-specific.
+    retention_min_ms: i64 = "retention.min.ms", at_least(-1), from("log.retention.min.ms", |broker| broker.log.retention_min_ms);
+    /// For retention, a timestamp counts as at most this far after the time when its segment was written, in milliseconds; −1 to use
+    /// `message.timestamp.after.max.ms`. Sapwood-specific.
+    retention_timestamp_ahead_max_ms: i64 = "retention.timestamp.ahead.max.ms", at_least(-1), from("log.retention.timestamp.ahead.max.ms", |broker| broker.log.retention_timestamp_ahead_max_ms);
+    /// If true, the topic cannot be deleted until this key is removed. Sapwood-specific.
+    deletion_protection: bool = "deletion.protection", Check::Any, fixed("false");
     /// The maximum size of a segment, in bytes. Retention deletes whole segments, so it is more precise with smaller ones.
     segment_bytes: Count<i32> = "segment.bytes", at_least(1_048_576), from("log.segment.bytes", |broker| broker.log.segment_bytes);
     /// The time after which a new segment is started even if the active one is not full, in milliseconds, so that retention can delete the

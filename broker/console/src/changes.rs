@@ -25,6 +25,7 @@ pub(crate) enum Change {
         replicas: usize,
     },
     TopicDeleted(String),
+    TopicUndeleted(String),
     /// A topic has grown to this number of partitions.
     TopicGrown(String, usize),
     /// The keys have these new values; `None` if they were reset.
@@ -89,6 +90,9 @@ impl Changes {
         match diff {
             TopicDiff::Removed { name, .. } => {
                 self.general.push(Change::TopicDeleted(name.to_string()))
+            }
+            TopicDiff::Added { name, id } if old.trash().get(*id).is_some() => {
+                self.general.push(Change::TopicUndeleted(name.to_string()))
             }
             TopicDiff::Added { name, .. } => {
                 self.general.extend(new.topic(name).map(|topic| Change::TopicCreated {

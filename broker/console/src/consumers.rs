@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 use client::Error;
 use client::admin::{GroupDescription, Isolation, ListedGroup};
 use client::cluster::TopicSelection;
+use futures::future::join;
 use protocol::ErrorCode;
+use protocol::extension::{Backlog, DescribeBacklogs};
 use protocol::ids::{Offset, TopicName, TopicPartition};
 
 use super::query::ClusterQuery;
@@ -19,6 +21,8 @@ pub(crate) struct GroupLag {
     pub(crate) description: GroupDescription,
     /// The committed offsets, sorted by partition.
     pub(crate) positions: Vec<Position>,
+    /// The backlog in each topic, as far as it is known.
+    pub(crate) backlogs: Vec<Backlog>,
 }
 
 /// The committed offset of a group in a partition.
@@ -107,7 +111,7 @@ async fn describe(inquiry: &ClusterQuery, name: &str) -> Result<GroupLag, Error>
     let positions = offsets.filter_map(|(partition, committed)| {
         Some(Position { partition, committed: committed?.offset, extent: None })
     });
-    Ok(GroupLag { description, positions: positions.collect() })
+    Ok(GroupLag { description, positions: positions.collect(), backlogs: Vec::new() })
 }
 
 async fn add_extents(inquiry: &ClusterQuery, groups: &mut [GroupLag]) {
@@ -116,7 +120,24 @@ async fn add_extents(inquiry: &ClusterQuery, groups: &mut [GroupLag]) {
     let mut topics: Vec<TopicName> = partitions.iter().map(|of| of.topic.clone()).collect();
     topics.dedup();
     inquiry.get(inquiry.cluster().refresh(TopicSelection::Topics(topics))).await;
-    let extents = inquiry.extents(&Vec::from_iter(partitions), Isolation::ReadUncommitted).await;
+    let (partitions, names) = (
+        Vec::from_iter(partitions),
+        groups.iter().map(|it| it.description.group.clone()).collect(),
+    );
+    let request = DescribeBacklogs { groups: names };
+    let (extents, backlogs) = join(
+        inquiry.extents(&partitions, Isolation::ReadUncommitted),
+        inquiry.ask_all(&request, "describe the lag of groups"),
+    )
+    .await;
+    for group in &mut *groups {
+        let topics: BTreeSet<&str> = group.topics().into_iter().map(TopicName::as_str).collect();
+        let own = backlogs
+            .iter()
+            .map(|(_, it)| it)
+            .filter(|it| it.group == group.description.group && topics.contains(&*it.topic));
+        group.backlogs = own.cloned().collect();
+    }
     for position in groups.iter_mut().flat_map(|group| &mut group.positions) {
         position.extent = extents.get(&position.partition).copied();
     }

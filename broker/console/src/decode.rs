@@ -10,7 +10,7 @@ use serde::de::IgnoredAny;
 use tokio::time::Instant;
 
 use super::avro::{self, Schema};
-use super::search;
+use super::{filter, search};
 
 /// The maximum number of characters of a key or value that are shown in a list of records.
 pub(crate) const LISTED_CHARS: usize = 2000;
@@ -37,6 +37,8 @@ pub(crate) struct Decoder {
     pub(crate) format: Format,
     /// The number of characters after which a key or value is cut off.
     pub(crate) chars_max: usize,
+    /// The JSON fields and headers that get columns of their own.
+    pub(crate) columns: Vec<String>,
 }
 
 /// A record, formatted for display.
@@ -50,6 +52,8 @@ pub(crate) struct DisplayRecord {
     /// The format in which the value is shown, or the reason why it is not in the chosen one.
     pub(crate) remark: String,
     pub(crate) headers: Vec<(String, Option<String>)>,
+    /// The text for each of the decoder's columns.
+    pub(crate) columns: Vec<String>,
     /// The size of the key, value and headers.
     pub(crate) bytes: usize,
 }
@@ -81,7 +85,12 @@ impl Decoder {
             Some((key, value)) => (Some(key), value, None),
             None => (key, value, remark),
         };
+        let document = std::cell::LazyCell::new(|| filter::document(record));
+        let column = |name: &String| {
+            cut(&filter::texts(name, record, || document.as_ref()).join(", "), self.chars_max / 4)
+        };
         DisplayRecord {
+            columns: self.columns.iter().map(column).collect(),
             partition: record.partition.partition.get(),
             offset: record.offset.get(),
             time: time(record.timestamp),

@@ -9,10 +9,13 @@ use engine::group::{
     OffsetFetchReply,
 };
 use futures::future;
+use protocol::extension::Backlog;
 use protocol::ids::{Offset, PartitionIndex, TopicName};
 use server::node::Broker;
 use server::node::coordinators::groups::in_turn;
 use tokio::time::timeout;
+
+use super::backlog::Tail;
 
 /// The maximum time to wait for a coordinator. A coordinator responds only after its last write has been synced, and a hung disk
 /// must not block the page that would report the problem.
@@ -27,6 +30,8 @@ pub(crate) struct Group {
     /// The number of members.
     pub(crate) members: usize,
     pub(crate) positions: Vec<Position>,
+    /// The backlog in each topic whose leaders have all answered.
+    pub(crate) backlogs: Vec<Backlog>,
 }
 
 impl Group {
@@ -49,6 +54,11 @@ pub(crate) struct Position {
     pub(crate) committed: Offset,
     /// The number of records after the committed offset; `None` unless the partition's leader has reported its extent.
     pub(crate) lag: Option<i64>,
+    /// The time of the commit, in milliseconds since 1970.
+    pub(crate) committed_at: i64,
+    /// The log start offset, if the leader has reported it.
+    pub(crate) start: Option<Offset>,
+    pub(crate) tail: Option<Tail>,
 }
 
 /// Returns all groups of this broker, sorted by name. Groups whose coordinator is loading or does not respond in time are left out.
@@ -80,7 +90,7 @@ fn group(broker: &Broker, id: GroupId) -> impl Future<Output = Option<Group>> {
             (GroupState::Dead, state) => (state.name(), consumers.members.len()),
             (state, _) => (state.name(), classic.members.len()),
         };
-        Some(Group { id, state, members, positions: positions(fetched) })
+        Some(Group { id, state, members, positions: positions(fetched), backlogs: Vec::new() })
     }
 }
 
@@ -92,7 +102,10 @@ fn positions(fetched: OffsetFetchReply) -> Vec<Position> {
             topic: topic.name.clone(),
             partition: kept.partition,
             committed: kept.offset,
+            committed_at: kept.committed.map_or(0, |at| at.get()),
             lag: None,
+            start: None,
+            tail: None,
         }));
     }
     positions.sort_by(|a, b| (&a.topic, a.partition).cmp(&(&b.topic, b.partition)));

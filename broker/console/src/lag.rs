@@ -11,6 +11,7 @@ use protocol::ids::{NodeId, Offset, PartitionIndex};
 use serde::{Deserialize, Serialize};
 use server::node::Broker;
 
+use super::backlog::{self, Tail};
 use super::consumers::between;
 use super::groups::Group;
 
@@ -20,16 +21,22 @@ const GROUPS_MAX: usize = 1_000;
 /// Partitions, by topic.
 pub(crate) type Wanted = BTreeMap<String, BTreeSet<i32>>;
 
+/// Committed offsets, by topic and partition.
+pub(crate) type Committed = BTreeMap<String, BTreeMap<i32, BTreeSet<i64>>>;
+
+/// The records after each committed offset, by topic, partition and offset.
+pub(crate) type Tails = BTreeMap<String, BTreeMap<i32, BTreeMap<i64, Tail>>>;
+
 /// The start offsets and high watermarks of logs, by topic and partition.
 pub(crate) type Extents = BTreeMap<String, BTreeMap<i32, (i64, i64)>>;
 
-/// Returns the partitions in which the groups have offsets, by leader.
-pub(crate) fn by_leader(image: &Image, groups: &[Group]) -> BTreeMap<NodeId, Wanted> {
-    let mut wanted = BTreeMap::<NodeId, Wanted>::new();
+/// Returns the offsets of the groups, by leader.
+pub(crate) fn by_leader(image: &Image, groups: &[Group]) -> BTreeMap<NodeId, Committed> {
+    let mut wanted = BTreeMap::<NodeId, Committed>::new();
     for at in groups.iter().flat_map(|group| &group.positions) {
         if let Some(leader) = image.partition(&at.topic, at.partition).and_then(|one| one.leader) {
             let topic = wanted.entry(leader).or_default().entry(at.topic.to_string());
-            topic.or_default().insert(at.partition.get());
+            topic.or_default().entry(at.partition.get()).or_default().insert(at.committed.get());
         }
     }
     wanted
@@ -51,10 +58,32 @@ pub(crate) fn extents(broker: &Broker, wanted: Wanted) -> Extents {
     wanted.into_iter().map(of_topic).collect()
 }
 
+/// Describes the records after the committed offsets in the partitions that this broker leads. May block on a disk.
+pub(crate) fn tails(broker: &Broker, committed: Committed) -> Tails {
+    let of_topic = |(topic, partitions): (String, BTreeMap<i32, BTreeSet<i64>>)| {
+        let of_partition = |(index, offsets): (i32, BTreeSet<i64>)| {
+            let tail = |offset| {
+                Some((
+                    offset,
+                    backlog::tail(broker, &topic, PartitionIndex(index), Offset(offset))?,
+                ))
+            };
+            (index, offsets.into_iter().filter_map(tail).collect())
+        };
+        (topic.clone(), partitions.into_iter().map(of_partition).collect())
+    };
+    committed.into_iter().map(of_topic).collect()
+}
+
 /// Sets the lag of the groups from the answers of the leaders.
-pub(crate) fn fill(groups: &mut [Group], answers: &[Extents]) {
+pub(crate) fn fill(groups: &mut [Group], answers: &[Extents], tails: &[Tails]) {
     for at in groups.iter_mut().flat_map(|group| &mut group.positions) {
         let extent = answers.iter().find_map(|of| of.get(&*at.topic)?.get(&at.partition.get()));
+        at.tail = tails
+            .iter()
+            .find_map(|of| of.get(&*at.topic)?.get(&at.partition.get())?.get(&at.committed.get()))
+            .copied();
+        at.start = extent.map(|&(start, _)| Offset(start));
         at.lag = extent.map(|&(start, end)| between(at.committed, (Offset(start), Offset(end))));
     }
 }
@@ -76,6 +105,10 @@ pub(crate) struct GroupLag {
     /// The number of unread records, in the partitions whose extents are known.
     pub(crate) lag: i64,
     is_complete: bool,
+    /// The name of its [`Pace`](protocol::extension::Pace); empty if it is unknown.
+    pub(crate) pace: String,
+    /// The age of its oldest unread record.
+    pub(crate) age_ms: Option<i64>,
 }
 
 impl LagReport {
@@ -92,7 +125,10 @@ impl GroupLag {
     }
 
     fn of(group: &Group) -> Self {
+        let worst = protocol::extension::Backlog::worst(&group.backlogs);
         Self {
+            pace: worst.as_ref().map_or("", |it| it.pace().name()).to_owned(),
+            age_ms: worst.and_then(|it| it.age_ms),
             id: group.id.to_string(),
             state: group.state.to_owned(),
             members: group.members,

@@ -5,6 +5,7 @@
 //! It listens on the loopback address by default, because it requires no login unless access control lists are enabled (`guard`).
 
 mod avro;
+mod backlog;
 mod cached;
 mod changes;
 mod condition;
@@ -13,6 +14,7 @@ mod decode;
 mod derived;
 mod events;
 mod exposure;
+mod filter;
 mod graphite;
 mod groups;
 mod guard;

@@ -4,12 +4,14 @@ use axum::extract::State;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use server::link;
-use server::telemetry::rows::DROPPED_SERIES;
+use server::node::Broker;
+use server::telemetry::rows::*;
 use server::telemetry::{Compat, Page};
 use tokio::task::JoinError;
 
 use super::derived::Threads;
-use super::observer::{ANSWER_WAIT, groups_with_lag};
+use super::groups::Group;
+use super::observer::ANSWER_WAIT;
 use super::state::Console;
 use super::{observe, transactions};
 
@@ -32,7 +34,7 @@ pub(crate) async fn text(console: &Console, compat: &[Compat]) -> Result<String,
         observe::process(console, &mut page);
         return Ok(page.finish(&DROPPED_SERIES));
     };
-    let groups = groups_with_lag(broker, ANSWER_WAIT).await;
+    let groups = console.observer.groups_with_lag(broker, ANSWER_WAIT).await;
     let transactions = transactions::coordinated(broker).await;
     let (broker, compat, console) = (broker.clone(), compat.to_vec(), console.clone());
     let threads = Threads::now();
@@ -43,9 +45,45 @@ pub(crate) async fn text(console: &Console, compat: &[Compat]) -> Result<String,
             observe::broker(&broker, page);
             link::metrics::observe(&broker, page);
             observe::groups(&groups, page);
+            pipeline(&broker, &groups, page);
             observe::transactions(&broker, &transactions, page);
             console.derived.observe(&broker, threads, page);
         })
     };
     tokio::task::spawn_blocking(write).await
+}
+
+/// Adds the lag of groups as a time, and the use of quotas.
+fn pipeline(broker: &Broker, groups: &[Group], page: &mut Page) {
+    let seconds = |ms: i64| ms as f64 / 1000.0;
+    for group in groups {
+        group
+            .backlogs
+            .first()
+            .into_iter()
+            .for_each(|it| page.sample(&GROUP_IDLE, &[&it.group], seconds(it.idle_ms)));
+        for it in &group.backlogs {
+            let labels = [&*it.group, &*it.topic];
+            let times = [
+                (&GROUP_LAG_SECONDS, it.age_ms.or(Some(0))),
+                (&GROUP_STALLED, Some(it.stalled_ms)),
+                (&GROUP_CATCH_UP, it.catch_up_ms),
+                (&GROUP_EXPIRES, it.expires_ms),
+            ];
+            times
+                .into_iter()
+                .filter_map(|(row, ms)| Some((row, ms?)))
+                .for_each(|(row, ms)| page.sample(row, &labels, seconds(ms)));
+            page.sample(&GROUP_DELETED_UNREAD, &labels, it.deleted_unread as f64);
+        }
+    }
+    for it in broker.quota_usage() {
+        let (labels, (limit, used)) = (
+            [&it.key, &it.user, &it.client_id, &it.address, &it.topic].map(String::as_str),
+            it.limit_and_use(),
+        );
+        page.sample(&QUOTA_LIMIT, &labels, limit);
+        page.sample(&QUOTA_USED, &labels, used);
+        page.sample(&QUOTA_THROTTLED, &labels, seconds(it.throttled_ms));
+    }
 }

@@ -128,6 +128,12 @@ fn log_dirs(broker: &Broker, page: &mut Page) {
         page.sample(&DIR_HUNG, &[&path], f64::from(is_hung));
         let saturation = f64::from(broker.partitions().saturation(number).percent) / 100.0;
         page.sample(&DIR_SATURATION, &[&path], saturation);
+        page.sample(
+            &DIR_PRESSURE,
+            &[&path],
+            f64::from(broker.disk_space().is_under_pressure(number)),
+        );
+        page.sample(&DIR_TRASH, &[&path], broker.logs().trashed_bytes(number) as f64);
         page.sample(&DIR_JOURNAL, &[&path], broker.logs().journal_bytes(number) as f64);
         if !is_hung && let Ok(space) = space(dir.path()) {
             page.sample(&DISK_FREE, &[&path], space.usable as f64);

@@ -8,6 +8,7 @@ use bytes::Bytes;
 use engine::machine::Instant;
 use futures::future::{BoxFuture, join_all};
 use parking_lot::Mutex;
+use protocol::extension::{Backlog, Pace};
 use protocol::ids::NodeId;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -16,11 +17,12 @@ use server::node::peers::clock_check::Skew;
 use server::node::peers::reports::Reporter;
 use tokio::time::timeout;
 
+use super::backlog::Backlogs;
 use super::cached::Cached;
 use super::events::{Events, EventsCopy};
 use super::groups::{self, Group};
 use super::history::{History, SAMPLE_INTERVAL, Track};
-use super::lag::{self, Extents, LagReport, Wanted};
+use super::lag::{self, Committed, Extents, LagReport, Tails, Wanted};
 use super::lag_history::LagHistory;
 use super::report::{LogDir, Report, Usage};
 
@@ -45,11 +47,13 @@ pub(crate) struct Observer {
     pub(crate) history: Arc<Mutex<History>>,
     pub(crate) events: Mutex<Events>,
     pub(crate) lag_history: Mutex<LagHistory>,
+    backlogs: Mutex<Backlogs>,
     /// The time when the broker began to serve clients.
     pub(crate) since: OnceLock<Instant>,
     http: Option<SocketAddr>,
     usage: Cached<Usage>,
     lag: Cached<LagReport>,
+    measured_backlogs: Cached<Vec<Backlog>>,
 }
 
 /// A question to a broker.
@@ -61,6 +65,10 @@ pub(crate) enum Question {
     Lag,
     /// Asks for the [`Extents`] of these partitions.
     Extents(Wanted),
+    /// Asks for the [`Tails`] after these offsets.
+    Tails(Committed),
+    /// Asks for its notices.
+    Notices,
     /// Asks for its samples of the lag of this group.
     LagHistory(String),
     /// Asks for the traffic of this topic over the last hour.
@@ -112,7 +120,11 @@ async fn query_broker<T: DeserializeOwned>(
     wait: Duration,
 ) -> PeerResponse<T> {
     // Extents have their own connection, because they would otherwise queue behind a `Lag` question that waits for a silent broker.
-    let task = if matches!(question, Question::Extents(_)) { "lag" } else { "console" };
+    let task = match question {
+        Question::Extents(_) => "lag",
+        Question::Tails(_) => "backlog",
+        _ => "console",
+    };
     let question = encode(question).unwrap_or_default();
     let answer = async {
         match id == broker.node_id() {
@@ -128,16 +140,45 @@ async fn query_broker<T: DeserializeOwned>(
     answer.map_or(PeerResponse::Withheld, PeerResponse::Given)
 }
 
-/// Returns the groups that this broker coordinates, with their lag in each partition whose leader answers within `wait`.
-pub(crate) async fn groups_with_lag(broker: &Arc<Broker>, wait: Duration) -> Vec<Group> {
-    let mut groups = groups::snapshot(broker).await;
-    let call_leader = |(id, wanted): (NodeId, Wanted)| async move {
-        query_broker::<Extents>(broker, id, &Question::Extents(wanted), wait).await.given()
-    };
-    let wanted = lag::by_leader(&broker.image(), &groups);
-    let answers = join_all(wanted.into_iter().map(call_leader)).await;
-    lag::fill(&mut groups, &Vec::from_iter(answers.into_iter().flatten()));
-    groups
+impl Observer {
+    /// Returns the groups that this broker coordinates, with their lag in each partition whose leader answers within `wait`.
+    pub(crate) async fn groups_with_lag(&self, broker: &Arc<Broker>, wait: Duration) -> Vec<Group> {
+        let mut groups = groups::snapshot(broker).await;
+        let call_leader = |(id, committed): (NodeId, Committed)| async move {
+            let wanted = committed
+                .iter()
+                .map(|(topic, partitions)| (topic.clone(), partitions.keys().copied().collect()))
+                .collect();
+            let (extents, tails) = (Question::Extents(wanted), Question::Tails(committed));
+            let (extents, tails) = tokio::join!(
+                query_broker::<Extents>(broker, id, &extents, wait),
+                query_broker::<Tails>(broker, id, &tails, wait)
+            );
+            (extents.given().unwrap_or_default(), tails.given().unwrap_or_default())
+        };
+        let committed = lag::by_leader(&broker.image(), &groups);
+        let (extents, tails): (Vec<_>, Vec<_>) =
+            join_all(committed.into_iter().map(call_leader)).await.into_iter().unzip();
+        lag::fill(&mut groups, &extents, &tails);
+        let now = broker.date();
+        self.backlogs.lock().fill(&mut groups, now.get(), |backlog, records| {
+            if backlog.pace() != Pace::Abandoned {
+                let Backlog { group, topic, .. } = backlog;
+                tracing::warn!(
+                    group,
+                    topic,
+                    records,
+                    "records were deleted before a group had committed them"
+                );
+                broker.notices().add(
+                    now,
+                    (topic, Some(group)),
+                    format!("Group {group} has lost {records} unread records of {topic}."),
+                );
+            }
+        });
+        groups
+    }
 }
 
 /// Asks all brokers, and returns the answers that they give.
@@ -162,8 +203,9 @@ impl Reporter for Observer {
             match serde_json::from_slice(&question).ok()? {
                 Question::Report => encode(&self.report(&broker).await),
                 Question::Lag => {
+                    let observer = Arc::clone(&self);
                     let measure = move || async move {
-                        Some(LagReport::of(groups_with_lag(&broker, EXTENTS_WAIT).await))
+                        Some(LagReport::of(observer.groups_with_lag(&broker, EXTENTS_WAIT).await))
                     };
                     encode(&self.lag.get(MEASURE_WAIT, measure).await?)
                 }
@@ -171,6 +213,10 @@ impl Reporter for Observer {
                     let answer = broker.blocking(|broker| encode(&lag::extents(broker, wanted)));
                     answer.await.ok()?
                 }
+                Question::Tails(committed) => {
+                    broker.blocking(|broker| encode(&lag::tails(broker, committed))).await.ok()?
+                }
+                Question::Notices => encode(&broker.notices().all()),
                 Question::LagHistory(group) => encode(&self.lag_history.lock().of(&group)),
                 Question::TopicHistory(topic) => {
                     encode(&self.history.lock().topic(&topic).map(Track::rates).unwrap_or_default())
@@ -186,6 +232,27 @@ impl Reporter for Observer {
                     encode(&aged.collect::<Vec<_>>())
                 }
             }
+        })
+    }
+
+    fn backlogs(self: Arc<Self>, broker: Arc<Broker>) -> BoxFuture<'static, Vec<Backlog>> {
+        Box::pin(async move {
+            let observer = Arc::clone(&self);
+            let measure = move || async move {
+                Some(
+                    observer
+                        .groups_with_lag(&broker, ANSWER_WAIT)
+                        .await
+                        .into_iter()
+                        .flat_map(|group| group.backlogs)
+                        .collect(),
+                )
+            };
+            self.measured_backlogs
+                .get(2 * ANSWER_WAIT, measure)
+                .await
+                .map(Arc::unwrap_or_clone)
+                .unwrap_or_default()
         })
     }
 }

@@ -14,6 +14,7 @@ use engine::metadata::Image;
 use futures::future::{join, join_all};
 use futures::stream::{self, StreamExt};
 use parking_lot::Mutex;
+use protocol::extension::Extension;
 use protocol::ids::{NodeId, Offset, TopicName, TopicPartition};
 use protocol::messages::MetadataRequest;
 use server::node::Broker;
@@ -109,6 +110,23 @@ impl ClusterQuery {
         };
         self.get(step).await;
         answers
+    }
+
+    /// Sends an extension to all brokers that answer, and returns their items, each with its broker.
+    pub(crate) async fn ask_all<T, E: Extension<Response = Vec<T>>>(
+        &self,
+        request: &E,
+        doing: &str,
+    ) -> Vec<(NodeId, T)> {
+        let mut requests = Vec::new();
+        for &id in &self.reachable {
+            requests.push(async move { Ok((id, self.admin.ask(id, request, doing).await?)) });
+        }
+        self.get_all(requests)
+            .await
+            .into_iter()
+            .flat_map(|(id, items)| items.into_iter().map(move |item| (id, item)))
+            .collect()
     }
 
     /// Returns a topic with its current leaders.

@@ -8,7 +8,7 @@ use server::telemetry::{Metrics, TopicMetrics};
 use tokio::time::MissedTickBehavior;
 
 use super::history::{Counts, History, POINT, SAMPLE_INTERVAL};
-use super::observer::{ANSWER_WAIT, Observer, groups_with_lag};
+use super::observer::{ANSWER_WAIT, Observer};
 
 /// Runs until the task is aborted.
 pub(crate) async fn run(broker: Arc<Broker>, history: Arc<Mutex<History>>) {
@@ -33,7 +33,7 @@ pub(crate) async fn run_for_lag(broker: &Arc<Broker>, observer: &Observer) {
     samples.tick().await;
     loop {
         samples.tick().await;
-        let groups = groups_with_lag(broker, ANSWER_WAIT).await;
+        let groups = observer.groups_with_lag(broker, ANSWER_WAIT).await;
         let complete = groups.iter().filter(|group| group.is_complete());
         let lags = complete.map(|group| (group.id.to_string(), group.lag())).collect();
         observer.lag_history.lock().add(broker.date(), lags);

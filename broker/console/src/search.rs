@@ -18,6 +18,7 @@ use protocol::ids::{Offset, TopicPartition};
 use tokio::sync::Semaphore;
 use tokio::time::timeout_at;
 
+use super::filter::{Filter, document, has_text, squeezed};
 use super::query::{ClusterQuery, sentence};
 
 /// The number of bytes after which a search stops.
@@ -42,6 +43,7 @@ pub(crate) struct Search {
     pub(crate) key: Vec<u8>,
     /// The bytes that the value must contain.
     pub(crate) value: Vec<u8>,
+    pub(crate) filter: Filter,
     /// The earliest timestamp. Timestamps need not increase with offsets, so a starting offset alone would let earlier ones through.
     pub(crate) since: Option<i64>,
     pub(crate) newest_first: bool,
@@ -121,9 +123,19 @@ impl Search {
         let contains = |data: &Option<Bytes>, part: &[u8]| {
             part.is_empty() || data.as_ref().is_some_and(|data| memmem::find(data, part).is_some())
         };
+        let is_displayed = || {
+            let is_json = |value: &&Bytes| value.starts_with(b"{") || value.starts_with(b"[");
+            record.value.as_ref().filter(is_json).is_some_and(|value| {
+                let is_spaced = self.value.iter().any(u8::is_ascii_whitespace);
+                (is_spaced && memmem::find(&squeezed(value), &squeezed(&self.value)).is_some())
+                    || (value.contains(&b'\\')
+                        && document(record).is_some_and(|it| has_text(&it, &self.value)))
+            })
+        };
         self.since.is_none_or(|since| record.timestamp.get() >= since)
             && contains(&record.key, &self.key)
-            && contains(&record.value, &self.value)
+            && (contains(&record.value, &self.value) || is_displayed())
+            && self.filter.matches(record)
     }
 
     /// Decodes the fetched records before the offset `until`, and keeps a page of matches.

@@ -24,7 +24,7 @@ use super::startup::{Joining, MissingQuorum};
 use super::submissions::Submissions;
 use super::{events, sampler};
 
-/// The maximum number of browsers that tail topics at once. Each keeps a connection open, and the remaining connections must stay free for
+/// The maximum number of browsers that tail or download topics at once. Each keeps a connection open, and the remaining connections must stay free for
 /// health checks and metrics scrapers.
 const TAILS_MAX: usize = 64;
 

@@ -251,6 +251,10 @@ fn check_folders(log_dir: &Path) -> Result<(), Failure> {
                 "is an unfinished move between log directories",
                 "start the node, and stop it when the move has finished",
             ),
+            Some(Folder::Trash(_)) => (
+                "belongs to a purged topic",
+                "remove it, or start the node and stop it a few seconds later",
+            ),
             None if !OTHER_DIRS.contains(&entry.name.as_str()) => {
                 ("is not a partition, so Kafka would not start", "move it out of the log directory")
             }

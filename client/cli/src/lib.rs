@@ -47,8 +47,10 @@ pub use brokers::BrokerArgs;
 pub use commands::Commands;
 pub use failure::{Exit, Failure};
 pub use leading_flags::move_leading_flags;
-pub use parse::key_value;
+pub use parse::{key_value, setting};
 pub use quantity::scaled;
+pub use quantity::without_unit;
+pub use record_json::print as print_record_as_json;
 pub use signals::Signals;
 
 /// Runs a command on its own runtime, with standard output and standard error.

@@ -20,6 +20,11 @@ pub(super) struct WatchArgs {
 }
 
 impl WatchArgs {
+    /// Returns the arguments of a command that always repeats.
+    pub(super) fn every(interval: DurationArg) -> Self {
+        Self { watch: true, interval }
+    }
+
     /// Returns whether to repeat the command.
     pub(super) fn is_on(self) -> bool {
         self.watch

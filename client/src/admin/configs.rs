@@ -159,20 +159,7 @@ impl Admin {
         changes: &[(String, ConfigChange)],
         validate_only: bool,
     ) -> Result<(), Error> {
-        let configs = changes.iter().map(|(name, change)| {
-            let (operation, value) = change.to_wire();
-            AlterableConfig::default()
-                .with_name(text(name))
-                .with_config_operation(operation.code())
-                .with_value(value.map(text))
-        });
-        let wire = AlterConfigsResource::default()
-            .with_resource_type(resource.kind().code())
-            .with_resource_name(text(&resource.name()))
-            .with_configs(configs.collect());
-        let request = IncrementalAlterConfigsRequest::default()
-            .with_resources(vec![wire])
-            .with_validate_only(validate_only);
+        let request = alteration(std::slice::from_ref(resource), changes, validate_only);
         let request = &request;
         let send = |connection: Connection| async move {
             let response = connection.call(request).await?;
@@ -191,6 +178,28 @@ impl Admin {
             }
             done => done,
         }
+    }
+
+    /// Makes the same changes to several topics or groups with one request. Returns the outcome for each, in their order.
+    pub async fn alter_configs_of(
+        &self,
+        resources: &[Resource],
+        changes: &[(String, ConfigChange)],
+        validate_only: bool,
+    ) -> Result<Vec<Result<(), Error>>, Error> {
+        let request = &alteration(resources, changes, validate_only);
+        let response = self
+            .on_controller(|connection: Connection| async move { connection.call(request).await })
+            .await?;
+        let outcome = |resource: &Resource| {
+            let (name, doing) = (resource.name(), || format!("change the settings of {resource}"));
+            let result = response.responses.iter().find(|result| *result.resource_name == *name);
+            result.map_or_else(
+                || Err(Error::refused(doing(), ErrorCode::UnknownServerError, None)),
+                |it| Error::check(it.error_code, it.error_message.as_deref(), doing),
+            )
+        };
+        Ok(resources.iter().map(outcome).collect())
     }
 
     /// Returns a connection to a broker that can describe a resource's configuration.
@@ -256,4 +265,27 @@ fn synonym(synonym: &DescribeConfigsSynonym) -> ConfigSynonym {
         value: synonym.value.as_ref().map(ToString::to_string),
         source: source(synonym.source),
     }
+}
+
+fn alteration(
+    resources: &[Resource],
+    changes: &[(String, ConfigChange)],
+    validate_only: bool,
+) -> IncrementalAlterConfigsRequest {
+    let config = |(name, change): &(String, ConfigChange)| {
+        let (operation, value) = change.to_wire();
+        AlterableConfig::default()
+            .with_name(text(name))
+            .with_config_operation(operation.code())
+            .with_value(value.map(text))
+    };
+    let wire = |resource: &Resource| {
+        AlterConfigsResource::default()
+            .with_resource_type(resource.kind().code())
+            .with_resource_name(text(&resource.name()))
+            .with_configs(changes.iter().map(config).collect())
+    };
+    IncrementalAlterConfigsRequest::default()
+        .with_resources(resources.iter().map(wire).collect())
+        .with_validate_only(validate_only)
 }

@@ -23,7 +23,7 @@ impl<T> PartialList<T> {
         self.error.map_or(Ok(self.items), Err)
     }
 
-    fn merged(lists: Vec<Result<Vec<T>, Error>>, mut error: Option<Error>) -> Self {
+    pub(super) fn merged(lists: Vec<Result<Vec<T>, Error>>, mut error: Option<Error>) -> Self {
         let mut items = Vec::new();
         for list in lists {
             match list {

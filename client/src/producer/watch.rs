@@ -27,4 +27,7 @@ pub struct Settled<'a> {
 pub trait Watcher: fmt::Debug + Send + Sync {
     /// Called by the producer's sender for each batch. It must return quickly, since it blocks the sender.
     fn settled(&self, settled: Settled<'_>);
+
+    /// Called when a batch has failed, and will be sent again.
+    fn retrying(&self, _error: &Error) {}
 }

@@ -3,8 +3,8 @@
 use bytes::Bytes;
 
 use super::{LinkAction, LinkRequest, LinkResponse, LinkState};
-use crate::StrBytes;
 use crate::fields::{Field, FieldError, Reader, Tags, Writer, text};
+use crate::{StrBytes, extension};
 
 /// The tag of the field in DescribeCluster's request and response. Kafka numbers its own tags from 0.
 pub const TAG: i32 = 10_030;
@@ -12,23 +12,16 @@ pub const TAG: i32 = 10_030;
 /// The maximum size of an encoded request.
 pub const REQUEST_BYTES_MAX: usize = 1 << 20;
 
-/// The version of the encoding.
-const VERSION: i16 = 0;
-
 /// A request or a response that travels in the tagged field.
 pub trait LinkMessage: Field {
     /// Returns the message as tagged fields.
     fn to_fields(&self) -> Tags {
-        Tags::from([(TAG, Writer::versioned(VERSION, true, self))])
+        extension::encode(TAG, self)
     }
 
     /// Decodes the content of the tagged field.
     fn from_field(field: Bytes) -> Result<Self, FieldError> {
-        let mut input = Reader::versioned(field, Some(VERSION))?;
-        match input.version() {
-            VERSION => input.read(),
-            version => Err(FieldError::Version { what: "link message", version, newest: VERSION }),
-        }
+        extension::decode(field)
     }
 }
 
@@ -67,31 +60,6 @@ impl Field for LinkState {
         out.write(&self.code());
     }
 }
-
-/// Declares structs that are encoded field by field, in the order of their declaration.
-macro_rules! messages {
-    ($($(#[$attribute:meta])* $name:ident { $($(#[$doc:meta])* $field:ident: $type:ty,)+ })+) => {$(
-        $(#[$attribute])*
-        #[derive(Clone, Default, PartialEq, Eq)]
-        pub struct $name {
-            $($(#[$doc])* pub $field: $type,)+
-        }
-
-        impl $crate::fields::Field for $name {
-            fn read(input: &mut $crate::fields::Reader) -> Result<Self, $crate::fields::FieldError> {
-                let this = Self { $($field: input.read()?,)+ };
-                input.tags()?;
-                Ok(this)
-            }
-
-            fn write(&self, out: &mut $crate::fields::Writer) {
-                $(out.write(&self.$field);)+
-                out.tags(&$crate::fields::Tags::new());
-            }
-        }
-    )+};
-}
-pub(super) use messages;
 
 #[cfg(test)]
 mod tests {

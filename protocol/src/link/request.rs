@@ -4,8 +4,8 @@ use std::fmt;
 
 use bytes::Bytes;
 
-use super::codec::messages;
 use crate::enums::wire_enum;
+use crate::extension::messages;
 use crate::fields::{Field, FieldError, Reader, Writer};
 
 /// A request about links.

@@ -1,7 +1,7 @@
 //! The responses to link requests. An error is reported in the error code and the message of DescribeCluster.
 
-use super::codec::messages;
 use super::{LinkAction, LinkSpec, LinkState};
+use crate::extension::messages;
 
 messages! {
     /// The response to any link request.

@@ -3,6 +3,8 @@
 use protocol::ids::{PartitionIndex, TopicName, TopicPartition};
 use uuid::Uuid;
 
+use super::TrashedLog;
+
 const DELETE_SUFFIX: &str = "-delete";
 const STRAY_SUFFIX: &str = "-stray";
 const FUTURE_SUFFIX: &str = "-future";
@@ -24,6 +26,8 @@ pub enum Folder {
     Stray(String),
     /// `<topic>-<partition>.<32 digits>-future`: a copy of a partition that is [moving](super::Move) here from another log dir.
     Future(String),
+    /// `<topic>-<partition>.<topic id>_<four numbers>-trash`: its topic was deleted, but [can be undeleted](super::TrashedLog).
+    Trash(String),
 }
 
 impl Folder {
@@ -41,6 +45,9 @@ impl Folder {
         }
         if ends(FUTURE_SUFFIX) {
             return Some(Self::Future(name.into()));
+        }
+        if TrashedLog::parse(name).is_some() {
+            return Some(Self::Trash(name.into()));
         }
         parse_partition(name).map(Self::Partition)
     }
@@ -73,13 +80,15 @@ impl Folder {
     pub fn name(&self) -> String {
         match self {
             Self::Partition(partition) => partition.to_string(),
-            Self::Deleting(name) | Self::Stray(name) | Self::Future(name) => name.clone(),
+            Self::Deleting(name) | Self::Stray(name) | Self::Future(name) | Self::Trash(name) => {
+                name.clone()
+            }
         }
     }
 }
 
 /// Parses `<topic>-<partition>`. Only the canonical form is valid: `a-01` and `a-+1` would be aliases of the same partition.
-fn parse_partition(name: &str) -> Option<TopicPartition> {
+pub(super) fn parse_partition(name: &str) -> Option<TopicPartition> {
     let (topic, digits) = name.rsplit_once('-')?;
     let partition: i32 = digits.parse().ok()?;
     let topic = TopicName::new(topic).ok().filter(|topic| topic.as_str() != CLUSTER_METADATA)?;
@@ -88,7 +97,7 @@ fn parse_partition(name: &str) -> Option<TopicPartition> {
 }
 
 /// Builds the name as Kafka does: if it would be too long, the topic is truncated.
-fn retired_name(partition: &TopicPartition, unique: Uuid, suffix: &str) -> String {
+pub(super) fn retired_name(partition: &TopicPartition, unique: Uuid, suffix: &str) -> String {
     let rest = format!("-{}.{}{suffix}", partition.partition, unique.simple());
     let room = NAME_LENGTH_MAX - rest.len();
     let topic: String = partition.topic.chars().take(room).collect();

@@ -12,6 +12,7 @@
 //! apache_logs-0/                     a partition                        (folder, crate::log)
 //! apache_logs-0.<32 digits>-delete/  a partition that is being deleted
 //! apache_logs-0.<32 digits>-stray/   a partition that no topic claims
+//! apache_logs-0.<id>_…-trash/        a partition that can be undeleted  (trash)
 //! ```
 //!
 //! [`LogDir::open`] performs the startup steps in the only safe order: it refuses a dir of another program before it creates even the
@@ -38,6 +39,7 @@ mod release;
 mod siblings;
 #[cfg(test)]
 mod tests;
+mod trash;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -59,6 +61,7 @@ pub use self::release::{begin_release, finish_release, pending_release, undo_ado
 pub use self::siblings::{
     SIBLINGS_FILE_NAME, SiblingsError, check_siblings, missing_sibling, note_siblings,
 };
+pub use self::trash::TrashedLog;
 use crate::checkpoint::{Checkpoint, Malformed, Offsets, ReadError, lines, replace};
 use crate::disk::{Disk, DiskFile, OpenMode, remove_tree};
 

@@ -9,6 +9,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use protocol::ids::TimestampMs;
 
 use super::{
     DirEntry, DirSync, Disk, DiskFile, DiskMap, FileInfo, Map, MemDisk, MemFile, MemMap, OpenMode,
@@ -113,6 +114,10 @@ impl Disk for AnyDisk {
         either!(self, disk => disk.free_bytes(dir))
     }
 
+    fn used_bytes(&self, dir: &Path) -> io::Result<u64> {
+        either!(self, disk => disk.used_bytes(dir))
+    }
+
     fn is_memory_short(&self) -> bool {
         either!(self, disk => disk.is_memory_short())
     }
@@ -143,6 +148,10 @@ impl DiskFile for AnyFile {
 
     fn set_len(&self, len: u64) -> io::Result<()> {
         either!(self, file => file.set_len(len))
+    }
+
+    fn set_modified(&self, time: TimestampMs) -> io::Result<()> {
+        either!(self, file => file.set_modified(time))
     }
 
     fn zero(&self, range: Range<u64>) -> io::Result<()> {

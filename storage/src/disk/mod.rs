@@ -102,6 +102,8 @@ pub trait Disk: Clone + fmt::Debug + Send + Sync + 'static {
     fn open_dir(&self, dir: &Path) -> io::Result<DirSync>;
     /// Returns the number of bytes that can still be allocated.
     fn free_bytes(&self, dir: &Path) -> io::Result<u64>;
+    /// Returns the number of bytes that are in use on the file system of a directory.
+    fn used_bytes(&self, dir: &Path) -> io::Result<u64>;
     /// Returns whether data that is read from the device displaces other data in the page cache.
     fn is_memory_short(&self) -> bool;
 }
@@ -125,6 +127,8 @@ pub trait DiskFile: fmt::Debug + Send + Sync + 'static {
     /// Truncates or extends the file. New bytes read as zeros, and no space is allocated for them. Never truncate below the end of a
     /// [`Bytes`] slice of a map that a reader still holds.
     fn set_len(&self, len: u64) -> io::Result<()>;
+    /// Sets the modification time.
+    fn set_modified(&self, time: TimestampMs) -> io::Result<()>;
     /// Zeros a range within the file, and keeps it allocated.
     fn zero(&self, range: Range<u64>) -> io::Result<()>;
     /// Makes the content and the length durable. An error is fatal.

@@ -107,6 +107,11 @@ impl Disk for OsDisk {
         Ok(stat.f_bavail.saturating_mul(stat.f_frsize))
     }
 
+    fn used_bytes(&self, dir: &Path) -> io::Result<u64> {
+        let stat = statvfs(dir)?;
+        Ok(stat.f_blocks.saturating_sub(stat.f_bfree).saturating_mul(stat.f_frsize))
+    }
+
     fn is_memory_short(&self) -> bool {
         NATIVE.is_memory_short()
     }
@@ -169,6 +174,11 @@ impl DiskFile for OsFile {
 
     fn set_len(&self, len: u64) -> io::Result<()> {
         self.file.set_len(len)
+    }
+
+    fn set_modified(&self, time: TimestampMs) -> io::Result<()> {
+        let age = std::time::Duration::from_millis(time.get().max(0).unsigned_abs());
+        self.file.set_modified(UNIX_EPOCH + age)
     }
 
     fn zero(&self, range: Range<u64>) -> io::Result<()> {

@@ -328,6 +328,7 @@ impl<D: Disk> Log<D> {
         self.offsets.check();
         self.producers.advance_end(self.offsets.end);
         self.active_since.get_or_insert(now);
+        self.active.segment().note_write(now);
     }
 }
 

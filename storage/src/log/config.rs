@@ -20,6 +20,8 @@ pub struct LogConfig {
     pub retention_ms: i64,
     /// `retention.bytes`: the size above which old segments may be deleted. −1: unlimited.
     pub retention_bytes: i64,
+    /// `retention.timestamp.ahead.max.ms`: for retention, a timestamp counts as at most this far after its segment's write time.
+    pub timestamp_ahead_max_ms: i64,
     /// `index.interval.bytes`: the distance between index entries.
     pub index_interval_bytes: u32,
     /// `segment.index.bytes`: the maximum size of a segment's index. A segment that would need a larger one is rolled.
@@ -51,6 +53,7 @@ impl Default for LogConfig {
             roll_jitter_ms: 0,
             retention_ms: 7 * DAY_MS,
             retention_bytes: -1,
+            timestamp_ahead_max_ms: i64::MAX,
             index_interval_bytes: 4096,
             segment_index_bytes: 10 << 20,
             max_message_bytes: (1 << 20) + 12,

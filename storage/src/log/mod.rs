@@ -30,6 +30,7 @@
 //! The broker's partition, not the log, tracks the high watermark and the last stable offset, and decides which records a client may read.
 
 mod aborted;
+mod ages;
 mod append;
 mod close;
 mod compact;
@@ -71,6 +72,7 @@ use crate::producer::snapshot::Snapshot;
 use crate::segment::writer::Writer;
 use crate::segment::{Segment, View};
 pub use aborted::AbortedSearch;
+pub use ages::{SealedSegment, Unread, UnreadSearch};
 pub use append::{AppendError, Appended, FollowerAppended, LeaderAppend};
 pub use close::CloseError;
 pub use compact::Compaction;

@@ -231,6 +231,8 @@ impl<D: Disk> LogCopy<D> {
             for kind in FileKind::ALL.into_iter().filter(|kind| *kind != FileKind::Log) {
                 copy_file(&self.disk, &segment.path(kind), &kind.path(&self.dir, base))?;
             }
+            let to = self.disk.open(&FileKind::Log.path(&self.dir, base), OpenMode::Write)?;
+            to.set_modified(segment.write_time()?)?;
             copied.is_final = true;
         }
         Ok(())

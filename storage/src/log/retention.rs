@@ -17,7 +17,7 @@ use std::time::Duration;
 use protocol::ids::{Offset, TimestampMs};
 
 use super::append::AppendError;
-use super::{Log, Sealed};
+use super::{Log, LogConfig, Sealed};
 use crate::disk::{Disk, has_run_out, if_exists};
 use crate::segment::name::{FileKind, FileState};
 use crate::segment::{Segment, View};
@@ -157,7 +157,7 @@ impl<D: Disk> Log<D> {
             Reasons::All(_) | Reasons::SizeAndStart => return Ok(false),
         };
         let largest = self.active.largest().map(|largest| largest.timestamp);
-        let youngest = or_last_write(largest, self.active.segment());
+        let youngest = capped(largest, self.active.segment(), &self.config);
         Ok(self.is_expired(youngest.map_err(|error| self.disk_error(error))?, now))
     }
 
@@ -189,7 +189,7 @@ impl<D: Disk> Log<D> {
             Reasons::All(now) if self.config.retention_ms >= 0 => now,
             _ => return Ok(false),
         };
-        match youngest(&self.view(oldest, next)) {
+        match youngest(&self.view(oldest, next), &self.config) {
             Ok(youngest) => Ok(self.is_expired(youngest, now)),
             Err(error) if has_run_out(&error) => Ok(false),
             Err(error) => Err(self.disk_error(error)),
@@ -216,8 +216,8 @@ impl<D: Disk> Log<D> {
     }
 }
 
-/// Returns the largest timestamp of a sealed segment, or a fallback if it has none.
-fn youngest<D: Disk>(view: &View<D>) -> io::Result<TimestampMs> {
+/// Returns the time from which the retention of a sealed segment is counted.
+pub(super) fn youngest<D: Disk>(view: &View<D>, config: &LogConfig) -> io::Result<TimestampMs> {
     let largest = match view.largest().map_err(io::Error::from) {
         Err(error) if has_run_out(&error) => return Err(error),
         Err(error) => {
@@ -227,16 +227,26 @@ fn youngest<D: Disk>(view: &View<D>) -> io::Result<TimestampMs> {
         }
         Ok(largest) => largest.map(|largest| largest.timestamp),
     };
-    or_last_write(largest, &view.segment)
+    capped(largest, &view.segment, config)
 }
 
-/// Records without a timestamp (−1) use the modification time of their segment's file, rather than a date before 1970.
-fn or_last_write<D: Disk>(
+/// The year 2001. An earlier modification time comes from a tool that does not preserve them, and must not make records expire.
+const WRITE_TIME_MIN_MS: i64 = 1_000_000_000_000;
+
+/// Limits the largest timestamp of a segment by its write time, so that one timestamp in the future cannot keep the segment and all later
+/// ones for good. Records without a timestamp (−1) use the write time, rather than a date before 1970.
+pub(super) fn capped<D: Disk>(
     largest: Option<TimestampMs>,
     segment: &Segment<D>,
+    config: &LogConfig,
 ) -> io::Result<TimestampMs> {
-    match largest.filter(|largest| largest.get() >= 0) {
-        Some(largest) => Ok(largest),
-        None => Ok(segment.disk().info(&segment.path(FileKind::Log))?.modified),
+    match (largest.filter(|largest| largest.get() >= 0), config.timestamp_ahead_max_ms) {
+        (None, _) => segment.write_time(),
+        (Some(largest), i64::MAX) => Ok(largest),
+        (Some(largest), ahead) => {
+            let written =
+                Some(segment.write_time()?.get()).filter(|time| *time >= WRITE_TIME_MIN_MS);
+            Ok(written.map_or(largest, |time| largest.min(TimestampMs(time.saturating_add(ahead)))))
+        }
     }
 }

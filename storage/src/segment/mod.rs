@@ -31,6 +31,7 @@ mod txn_checksum;
 pub mod txn_index;
 mod view;
 mod walk;
+mod write_time;
 pub(crate) mod writer;
 
 use std::fmt;
@@ -52,6 +53,7 @@ use sparse::{Entry, Floor, Sparse, read_entries, rewrite, rewrite_or_remove, wri
 use time_index::TimeEntry;
 pub(crate) use view::View;
 pub(crate) use walk::{Access, PositionedHeader, Walk, WalkError};
+use write_time::WriteTime;
 
 /// The state that all users of a segment share.
 pub(crate) struct Segment<D: Disk> {
@@ -64,6 +66,7 @@ pub(crate) struct Segment<D: Disk> {
     /// The largest timestamp of a sealed segment, once it is known.
     largest: Mutex<Option<TimeEntry>>,
     aborted: Mutex<Aborted>,
+    written: WriteTime,
     /// Held while the lengths of the segment's files are changed, or its indexes are written.
     surplus: Mutex<Surplus>,
 }
@@ -104,6 +107,7 @@ impl<D: Disk> Segment<D> {
             times: Mutex::new(Sparse::new(base, time_entries)),
             largest: Mutex::default(),
             aborted: Mutex::default(),
+            written: WriteTime::default(),
             surplus: Mutex::new(Surplus::Growing),
         })
     }
@@ -128,6 +132,7 @@ impl<D: Disk> Segment<D> {
         *copy.offsets() = self.offsets().clone();
         *copy.times() = self.times().clone();
         *lock(&copy.largest) = self.known_largest();
+        self.written.get().into_iter().for_each(|time| copy.note_write(time));
         copy
     }
 
@@ -225,10 +230,12 @@ impl<D: Disk> Segment<D> {
     pub(crate) fn trim(&self) -> io::Result<Option<Arc<D::File>>> {
         let mut surplus = lock(&self.surplus);
         if let Surplus::Uncut(size) = *surplus {
-            let file = self.log.file()?;
+            let (file, written) = (self.log.file()?, self.write_time()?);
             if file.size()? > size {
                 file.set_len(size)?;
             }
+            // Only the file's owner may set the time. Otherwise the file keeps the time of the cut, which is later.
+            drop(file.set_modified(written));
             *surplus = Surplus::Cut(size);
             return Ok(Some(file));
         }

@@ -119,7 +119,7 @@ fn restart(disk: &MemDisk, recovery_point: Offset) -> Log<MemDisk> {
             match folder {
                 Folder::Partition(partition) => paths.push(dir.partition_path(&partition)),
                 Folder::Deleting(_) => dir.remove(&folder).expect("removed"),
-                Folder::Future(_) | Folder::Stray(_) => {}
+                Folder::Future(_) | Folder::Stray(_) | Folder::Trash(_) => {}
             }
         }
     }

@@ -5,6 +5,7 @@
 // tail. Screenshots are saved in DIR.
 "use strict";
 const { chromium } = require("playwright-core");
+const fs = require("node:fs");
 const path = require("node:path");
 const assert = require("node:assert");
 const { SIZES, faultsOf } = require("./console_checks.js");
@@ -14,6 +15,7 @@ const PAGES = {
   overview: "/", topics: "/topics?sort=size&internal=1", topic: `/topics/${encodeURIComponent(topic)}`, groups: "/groups",
   group: `/groups/${encodeURIComponent(group)}`, brokers: "/brokers", transactions: "/transactions",
   broker: "/brokers/1", events: "/events", missing: "/topics/never",
+  clients: "/clients", deleted: "/deleted-topics", columns: "/topics/events/records?where=log.level%3Derror",
 };
 
 async function look(browser, scheme, size, faults) {
@@ -54,6 +56,18 @@ async function follow(browser) {
   await page.close();
 }
 
+// The topic `events` has 300 log events, of which every tenth is an error.
+async function filterAndDownload(browser) {
+  const page = await browser.newPage();
+  await page.goto(`${address}/topics/events/records`);
+  await page.fill("input[name=where]", "log.level=error http.response.status_code>=500");
+  await Promise.all([page.waitForURL(/where=/), page.keyboard.press("Enter")]);
+  assert.equal(await page.locator("table.records tbody tr", { hasText: "timed out" }).count(), 30);
+  const [download] = await Promise.all([page.waitForEvent("download"), page.click("a[href*='/download']")]);
+  assert.equal(fs.readFileSync(await download.path(), "utf8").trimEnd().split("\n").length, 30);
+  await page.close();
+}
+
 // Without JavaScript, everything but the tail works.
 async function withoutScripts(browser) {
   const context = await browser.newContext({ javaScriptEnabled: false });
@@ -72,6 +86,7 @@ async function main() {
     for (const scheme of ["light", "dark"]) for (const size of Object.keys(SIZES)) await look(browser, scheme, size, faults);
     assert.deepEqual(faults, []);
     await withoutScripts(browser);
+    await filterAndDownload(browser);
     await follow(browser);
     console.log("SEEN");
   } finally {

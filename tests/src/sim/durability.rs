@@ -52,6 +52,8 @@ struct State {
     at_risk: BTreeSet<TopicPartition>,
     /// The brokers that have lost a disk, each with its broker epoch at that time.
     excused: BTreeMap<NodeId, i64>,
+    /// True while a deleted topic must keep its records.
+    is_undeleting: bool,
     /// True while all replicas must stay in sync.
     is_calm: bool,
     /// True while a reassignment to a single replica is on its way to the controller.
@@ -181,7 +183,8 @@ impl Durability {
     /// records of the best remaining replica must survive.
     pub(super) fn give_up(&self, world: &World, id: NodeId, only: Option<&str>) -> bool {
         let (image, mut state) = (world.metadata.image(), self.state.lock());
-        if state.is_narrowing {
+        // This check does not follow topics into the trash, and the tenant is about to bring one back.
+        if state.is_narrowing || state.is_undeleting {
             return false;
         }
         let State { partitions, restarted, at_risk, excused, .. } = &mut *state;
@@ -233,6 +236,11 @@ impl Durability {
     /// Sets whether a reassignment to a single replica is in flight. No cluster survives the loss of that replica's disk.
     pub(super) fn set_narrowing(&self, is_narrowing: bool) {
         self.state.lock().is_narrowing = is_narrowing;
+    }
+
+    /// Keeps faults from destroying replicas while a deleted topic is to return.
+    pub(super) fn set_undeleting(&self, is_undeleting: bool) {
+        self.state.lock().is_undeleting = is_undeleting;
     }
 
     /// Sets whether all replicas must stay in sync from now on.

@@ -136,6 +136,14 @@ impl Process {
             let clients = StreamListener::new(&node, "PLAINTEXT");
             network.plug(Address::new(self.host.clone(), PORT), clients);
         }
+        let (broker, disk) = (Arc::downgrade(node.broker()), self.disk.clone());
+        tokio::spawn(async move {
+            while let Some(now) = broker.upgrade().map(|broker| broker.platform().clock.wall()) {
+                // Files get the time of the next tick, so that none seems older than it is.
+                disk.set_time(protocol::ids::TimestampMs(now.get().saturating_add(1_000)));
+                tokio::time::sleep(Duration::from_secs(1)).await;
+            }
+        });
         node.enter().await;
         Ok(node)
     }

@@ -342,7 +342,7 @@ pub(super) async fn drained(admin: &Admin, group: &str, last: &[(TopicPartition,
     }
 }
 
-/// Deletes all topics, and checks that their directories disappear. Stray directories may remain: startup set them aside because
+/// Deletes and purges all topics, and checks that their directories disappear. Stray directories may remain: startup set them aside because
 /// their topic is not in the metadata, and only an operator can tell whether their records are needed.
 async fn give_back(world: &World, admin: &Admin) {
     let topics = [EVENTS, COPIES, SETTINGS, JOURNAL].map(topic);
@@ -352,6 +352,9 @@ async fn give_back(world: &World, admin: &Admin) {
     let patience = Instant::now() + HEALING;
     loop {
         sleep(Duration::from_millis(500)).await;
+        for deleted in admin.deleted_topics().await.unwrap_or_default() {
+            drop(admin.purge_topic(protocol::ids::TopicId(deleted.id)).await);
+        }
         let left = folders_left(world);
         if left.is_empty() {
             return;

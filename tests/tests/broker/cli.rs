@@ -428,7 +428,10 @@ fn a_deletion_names_the_cluster_the_size_and_the_groups() {
     run("group seek done -t logs --to end --execute");
     for (command, groups) in [
         ("topic delete logs", " B); 2 groups would lose offsets (behind, done)?"),
-        ("topic trim logs -o 5", " B) in 3 partitions; 1 group would miss some (behind)?"),
+        (
+            "topic trim logs -o 5",
+            " B) in 3 partitions of \"logs\"; 1 group would miss some (behind)?",
+        ),
     ] {
         let question = run(command);
         assert!(question.contains(&format!("{groups} (cluster at {at})")), "{question}");

@@ -24,6 +24,7 @@ mod kafka_server;
 mod log_files;
 mod logs;
 mod metrics;
+mod pipelines;
 mod retention;
 mod security;
 mod server_config;

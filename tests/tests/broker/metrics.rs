@@ -5,7 +5,9 @@ use client::producer::Record;
 use protocol::StrBytes;
 use protocol::messages::FetchRequest;
 use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
-use sapwood_tests::metrics::{AFTER_A_LOSS, MetricsFixture, OF_LINKS, READ, RECORD_BYTES, Samples};
+use sapwood_tests::metrics::{
+    AFTER_A_LOSS, MetricsFixture, OF_LINKS, READ, RECORD_BYTES, Samples, WHILE_CATCHING_UP,
+};
 use sapwood_tests::process::http::{Response, get, request};
 use sapwood_tests::process::{
     Child, CmdOutput, Properties, Sapwood, binary, free_port, signal, wait,
@@ -35,7 +37,9 @@ async fn every_metric_is_on_the_metrics_page() {
     let samples = Samples::of(fixture.http).expect("the page");
     let absent: Vec<&str> = rows::all()
         .flat_map(names)
-        .filter(|name| *name != AFTER_A_LOSS && !name.starts_with(OF_LINKS))
+        .filter(|name| {
+            ![AFTER_A_LOSS, WHILE_CATCHING_UP].contains(name) && !name.starts_with(OF_LINKS)
+        })
         .filter(|name| samples.of_metric(name).next().is_none())
         .collect();
     assert_eq!(absent, Vec::<&str>::new(), "these metrics have no value");

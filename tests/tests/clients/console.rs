@@ -60,6 +60,7 @@ async fn broker() -> Shown {
 #[tokio::test]
 async fn every_page_works_in_light_and_dark_mode_on_desktop_and_phone() {
     let shown = broker().await;
+    add_log_events(&TestClient::to(shown.broker.address())).await;
     let pictures = target_dir().join("console");
     std::fs::create_dir_all(&pictures).expect("a directory for pictures");
     let mut browser = look(&shown.http, &pictures);
@@ -78,6 +79,30 @@ async fn every_page_works_in_light_and_dark_mode_on_desktop_and_phone() {
         }
     }
     assert!(browser.wait().expect("node exits").success() && seen, "see the output of the browser");
+}
+
+/// Writes events as Logstash does with the Elastic Common Schema, and deletes a topic.
+async fn add_log_events(client: &TestClient) {
+    let topic = client.create(NewTopic::new("events")).await.expect("a topic");
+    let event = |number: usize| {
+        let (level, status, message) = match number % 10 {
+            0 => (
+                "error",
+                504,
+                "upstream timed out (110: Connection timed out) while reading the response header from upstream",
+            ),
+            _ => ("info", 200, "GET /api/orders?page=2 HTTP/1.1"),
+        };
+        let event = serde_json::json!({
+            "@timestamp": "2026-01-31T14:30:00.123Z", "@version": "1", "agent": {"type": "filebeat", "version": "9.1.0"},
+            "host": {"name": format!("web-{}", number % 7)}, "http": {"response": {"status_code": status}},
+            "log": {"level": level, "file": {"path": "/var/log/nginx/error.log"}}, "message": message, "service": {"name": "shop"},
+        });
+        Record::new(topic.clone(), event.to_string())
+    };
+    client.write((0..300).map(event)).await.expect("events are written");
+    let deleted = client.create(NewTopic::new("mistake")).await.expect("a topic");
+    client.admin().delete_topics(&[deleted]).await.expect("it is deleted");
 }
 
 fn look(http: &str, pictures: &Path) -> std::process::Child {

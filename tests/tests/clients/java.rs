@@ -4,11 +4,12 @@ use std::fmt::Write as _;
 use std::fs;
 use std::os::unix::process::ExitStatusExt;
 use std::path::Path;
+use std::time::Duration;
 
 use protocol::ApiKey;
 use sapwood_tests::peers::Scenario::{Later, Must};
 use sapwood_tests::peers::{CODECS, Peer, Scenario, debian};
-use sapwood_tests::process::{Cluster, run_sapwood};
+use sapwood_tests::process::{Cluster, Sapwood, run_sapwood, wait, write_numbers};
 
 const SCENARIOS: &[Scenario] = &[
     Must("threads-range"),
@@ -55,6 +56,33 @@ fn logstash_with_the_java_client_3_4_ships_every_line_in_order_while_a_broker_is
         .unwrap_or_else(|error| panic!("{error:#}"));
     let ended = cluster.brokers.iter_mut().filter_map(|broker| broker.child().ended());
     assert_eq!(ended.map(|status| status.signal()).collect::<Vec<_>>(), [Some(libc::SIGKILL)]);
+}
+
+#[test]
+fn logstash_waits_at_its_storage_quota_and_resumes_without_loss() {
+    let (peer, lines) = (
+        Peer::logstash("4.2.0").expect("the peer"),
+        tempfile::NamedTempFile::new().expect("a file"),
+    );
+    write_access_log(lines.path());
+    let broker = Sapwood::start().expect("a broker");
+    let bootstrap = &broker.address().to_string();
+    let await_text = |words: &str, text: &str| {
+        let has_text = || run_sapwood(bootstrap, words).expect(words).contains(text).then_some(());
+        wait::until_slowly(text, Duration::from_secs(60), has_text).expect("in time");
+    };
+    run_sapwood(bootstrap, "topic create logs-earlier").expect("a topic");
+    write_numbers(bootstrap, "logs-earlier", 0..100).expect("records");
+    run_sapwood(bootstrap, "quota set --topic logs-* --storage 100").expect("a quota");
+    std::thread::scope(|scope| {
+        scope.spawn(|| {
+            await_text("client list --errors --topic logs-acks-all", "KAFKA_STORAGE_ERROR");
+            run_sapwood(bootstrap, "quota set --topic logs-* --storage 1GB")
+                .expect("a higher quota");
+        });
+        peer.run_on(bootstrap, lines.path(), "logs-", &["acks-all".to_owned()])
+            .unwrap_or_else(|error| panic!("{error:#}"));
+    });
 }
 
 /// Writes the access log that Logstalgia ships as its example, with the client's host as the key of each line.

@@ -1,6 +1,6 @@
 //! Partial failures: faults that last, and damaged files.
 
-use sapwood_tests::sim::PartialFailure::{Damage, FullDisks, History, SickNode};
+use sapwood_tests::sim::PartialFailure::{Budgets, Damage, FullDisks, History, SickNode, Undelete};
 use sapwood_tests::sim::Scale::Partial;
 
 use super::judge;
@@ -26,10 +26,22 @@ fn a_returning_broker_costs_no_record() {
 }
 
 #[test]
+fn budgets_bound_topics_and_disks() {
+    judge("budgets_bound", &(0..Budgets.cases()), Partial(Budgets));
+}
+
+#[test]
+fn a_deleted_topic_returns_whole() {
+    judge("deleted_topic", &(0..2 * Undelete.cases()), Partial(Undelete));
+}
+
+#[test]
 #[ignore = "soak tier"]
 fn every_case_passes_with_many_seeds() {
     judge("sick_node", &(0..1_000), Partial(SickNode));
     judge("damaged_file", &(0..8_000), Partial(Damage));
+    judge("budgets_bound", &(0..100), Partial(Budgets));
+    judge("deleted_topic", &(0..1_000), Partial(Undelete));
     judge("full_disks", &(0..500), Partial(FullDisks));
     judge("returning_broker", &(0..500), Partial(History));
 }

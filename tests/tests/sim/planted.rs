@@ -70,6 +70,8 @@ fn test_of(by: By) -> &'static str {
         By::Replicas => "replicas",
         By::Journal => "a_journal",
         By::Careless => "a_careless",
+        By::Budgets => "budgets_bound",
+        By::Undelete => "deleted_topic",
     }
 }
 

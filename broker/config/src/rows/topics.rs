@@ -1,8 +1,8 @@
-//! Topic creation.
+//! The creation and deletion of topics.
 
 use super::reasons::NO_JAVA_CLASSES;
 use crate::check::{Check, at_least};
-use crate::row::{READ_ONLY, section};
+use crate::row::{CLUSTER_WIDE, READ_ONLY, section};
 
 section! {
     /// The creation and deletion of topics.
@@ -17,6 +17,9 @@ section! {
     default_replication_factor: i32 = "default.replication.factor", "1", at_least(1), READ_ONLY;
     /// If true, topics can be deleted.
     delete_topic_enable: bool = "delete.topic.enable", "true", Check::Any, READ_ONLY;
+    /// The time for which a deleted topic can be undeleted, in milliseconds; 0 erases it at once. A disk that is under pressure
+    /// (`log.dir.usage.max.percent`) ends this time early. Sapwood-specific.
+    topic_delete_delay_ms: i64 = "topic.delete.delay.ms", "86400000", at_least(0), CLUSTER_WIDE;
     refused {
         /// A plug-in that can reject the creation of topics.
         "create.topic.policy.class.name": Class = null, Check::Any, READ_ONLY, NO_JAVA_CLASSES;

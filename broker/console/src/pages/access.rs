@@ -46,6 +46,7 @@ pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
         (acl_section(&context, all_acls, part))
         h2 { "Quotas" }
         (section(all_quotas.map(|all| quotas(all, part))))
+        p { "The " a href="/clients" { "Clients page" } " shows how much of each quota is used." }
         h2 { "On the command line" }
         pre.command { "sapwood user create NAME\nsapwood acl create --allow NAME --operation read --topic TOPIC\nsapwood quota --help" }
     };

@@ -43,7 +43,7 @@ impl PageContext {
         let (_, resource, name) = needs;
         let title = format!("Delete this {}", resource.name().to_lowercase());
         let controls = html! {
-            p.whole { (warning) " This cannot be undone." }
+            p.whole { (warning) }
             label { span { "Type " code { (name) } " to confirm" } input name="confirm" required autocomplete="off"; }
             button.danger { (title) }
         };
@@ -114,9 +114,14 @@ pub(super) fn tabs(tabs: &[(String, String)], here: &str) -> Markup {
     }
 }
 
+/// Renders the state of a group. A group that is in trouble shows that instead, because "Stable" only describes its membership.
+pub(super) fn group_badge(state: &str, pace: &str) -> Markup {
+    badge(if matches!(pace, "stuck" | "stopped" | "abandoned") { pace } else { state })
+}
+
 /// Renders a state as a badge: green if it is the normal one, red if it needs attention.
 pub(super) fn badge(state: &str) -> Markup {
-    let is_good = matches!(state, "Stable" | "ALLOW");
-    let is_bad = matches!(state, "hanging" | "DENY");
+    let is_good = matches!(state, "Stable" | "ALLOW" | "caught up");
+    let is_bad = matches!(state, "hanging" | "DENY" | "stuck" | "stopped" | "throttled");
     html! { span.state.good[is_good].poor[is_bad] { (state) } }
 }

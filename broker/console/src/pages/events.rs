@@ -6,12 +6,14 @@ use std::time::Duration;
 use axum::extract::{Query, State};
 use axum::response::{IntoResponse, Response};
 use engine::metadata::{ConfigResource, ResourceKind};
-use maud::html;
+use maud::{Markup, html};
 use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
+use protocol::ids::TimestampMs;
 use serde::Deserialize;
 use server::node::access::requesters::{Action, Requested};
+use server::node::notices::Notice;
 
-use super::layout::{layout, scrolling_table, starting};
+use super::layout::{in_path, layout, scrolling_table, starting};
 use super::viewer::Viewer;
 use super::widgets::badge;
 use super::words::{self, agree, count};
@@ -20,15 +22,12 @@ use crate::events::{EVENTS_MAX, Event};
 use crate::observer::{Question, answers};
 use crate::state::Console;
 
-/// The maximum number of rows. The filter reaches older events.
-const ROWS_MAX: usize = 200;
-
 /// The maximum time between a request and the event that it is taken to have caused.
 const REQUEST_WINDOW: Duration = Duration::from_secs(5);
 
 /// The kinds of events, as the filter offers them.
-const KINDS: [&str; 7] =
-    ["broker", "controller", "leader", "ISR", "topic", "config", "reassignment"];
+const KINDS: [&str; 8] =
+    ["broker", "controller", "leader", "ISR", "topic", "config", "reassignment", "records"];
 
 /// The age and the principal of each request, by its action and the name of its resource.
 type Requests<'a> = BTreeMap<(Action, Option<&'a str>), Vec<(Duration, &'a str)>>;
@@ -39,6 +38,7 @@ type Requests<'a> = BTreeMap<(Action, Option<&'a str>), Vec<(Duration, &'a str)>
 pub(super) struct Params {
     q: String,
     kind: String,
+    page: String,
 }
 
 /// An event in words.
@@ -56,7 +56,11 @@ pub(super) async fn page(
 ) -> Response {
     let Some(broker) = console.broker() else { return starting() };
     let now = broker.date();
-    let requests = answers::<Vec<(u64, Requested)>>(broker, &Question::Requesters).await.concat();
+    let (requests, notices) = tokio::join!(
+        answers::<Vec<(u64, Requested)>>(broker, &Question::Requesters),
+        answers::<Vec<Notice>>(broker, &Question::Notices)
+    );
+    let (requests, notices) = (requests.concat(), notices.concat());
     let requests = index(&requests);
     let (events, since, copied_from) = {
         let events = console.observer.events.lock();
@@ -77,23 +81,21 @@ pub(super) async fn page(
         let has_kind = params.kind.is_empty() || params.kind == described.kind;
         (has_text && has_kind).then_some((event.at, described, by))
     });
-    let rows: Vec<_> = rows.take(ROWS_MAX).collect();
-    let head = html! { th scope="col" { "Time (UTC)" } th.wide scope="col" { "Kind" } th scope="col" { "Event" } };
-    let body = html! {
-        @for (at, described, by) in &rows {
-            tr {
-                td.time { span.wide { (words::utc(*at, "%F ")) } (words::utc(*at, "%T")) }
-                td.wide { (badge(if described.is_bad { "degraded" } else { "planned" }, described.kind)) }
-                td.name { (described.text) @if let Some(by) = by { " " small { "Probably requested by " (by) "." } } }
-            }
-        }
-    };
+    let mut rows: Vec<_> = rows.collect();
+    rows.extend(
+        notices
+            .into_iter()
+            .filter_map(|notice| describe_notice(notice, &params, &viewer))
+            .map(|(at, described)| (at, described, None)),
+    );
+    rows.sort_by_key(|(at, ..)| std::cmp::Reverse(*at));
+    let address = format!("/events?q={}&kind={}&page=", in_path(&params.q), in_path(&params.kind));
+    let (rows, links) = super::paging::page(&rows, &params.page, &address);
     let content = html! {
         h1 { "Events" }
         (filter(&params))
-        @if rows.is_empty() { p { "There are no events to show." } } @else { (scrolling_table("Events", &head, &body)) }
+        @if rows.is_empty() { p { "There are no events to show." } } @else { (table(rows)) (links) }
         p.quiet {
-            @if rows.len() == ROWS_MAX { "These are the newest " (ROWS_MAX) " matches. " }
             "The list reaches back to " (words::time(since, now)) ". Node " (broker.node_id())
             " derives events from the metadata log and keeps the last " (count(EVENTS_MAX, "event")) " in memory. "
             @if let Some(id) = copied_from { "It copied the earlier ones from broker " (id) " when it started. " }
@@ -101,6 +103,37 @@ pub(super) async fn page(
         }
     };
     layout("Events", "/events", &content).into_response()
+}
+
+/// Lists events, each with its time and its probable requester.
+fn table(rows: &[(TimestampMs, Described, Option<&str>)]) -> Markup {
+    let head = html! { th scope="col" { "Time (UTC)" } th.wide scope="col" { "Kind" } th scope="col" { "Event" } };
+    let body = html! {
+        @for (at, described, by) in rows {
+            tr {
+                td.time { span.wide { (words::utc(*at, "%F ")) } (words::utc(*at, "%T")) }
+                td.wide { (badge(if described.is_bad { "degraded" } else { "planned" }, described.kind)) }
+                td.name { (described.text) @if let Some(by) = by { " " small { "Probably requested by " (by) "." } } }
+            }
+        }
+    };
+    scrolling_table("Events", &head, &body)
+}
+
+/// Describes a notice; returns `None` if the viewer may not see it, or the filter excludes it.
+fn describe_notice(
+    notice: Notice,
+    params: &Params,
+    viewer: &Viewer,
+) -> Option<(protocol::ids::TimestampMs, Described)> {
+    let is_visible = viewer.may_name_topic(&notice.topic)
+        && notice.group.is_none_or(|group| viewer.may_name_group(&group));
+    let is_wanted = matches!(&*params.kind, "" | "records")
+        && notice.text.to_lowercase().contains(&params.q.to_lowercase());
+    (is_visible && is_wanted).then_some((
+        protocol::ids::TimestampMs(notice.at),
+        Described { kind: "records", is_bad: true, text: notice.text },
+    ))
 }
 
 fn filter(params: &Params) -> maud::Markup {
@@ -131,6 +164,7 @@ fn describe(event: &Event, viewer: &Viewer) -> Option<Described> {
         }
         Change::TopicCreated { name, .. }
         | Change::TopicDeleted(name)
+        | Change::TopicUndeleted(name)
         | Change::TopicGrown(name, _)
             if !viewer.may_name_topic(name) =>
         {
@@ -138,15 +172,15 @@ fn describe(event: &Event, viewer: &Viewer) -> Option<Described> {
         }
         Change::TopicCreated { name, partitions, replicas } => {
             let partitions = count(*partitions, "partition");
-            (
-                "topic",
-                false,
-                format!(
-                    "Topic {name} was created with {partitions} and replication factor {replicas}."
-                ),
-            )
+            let shape = format!("{partitions} and replication factor {replicas}");
+            ("topic", false, format!("Topic {name} was created with {shape}."))
         }
         Change::TopicDeleted(name) => ("topic", false, format!("Topic {name} was deleted.")),
+        Change::TopicUndeleted(name) => (
+            "topic",
+            false,
+            format!("Topic {name} was undeleted; its replicas compare their logs."),
+        ),
         Change::TopicGrown(name, to) => {
             ("topic", false, format!("Topic {name} grew to {}.", count(*to, "partition")))
         }

@@ -11,19 +11,24 @@ use client::untrusted::command_line;
 use futures::future::join;
 use maud::{Markup, html};
 use protocol::acl::{Operation, ResourceType};
+use protocol::extension::Backlog;
 use protocol::ids::TopicName;
 
 use super::chart::{Line, chart};
 use super::context::{PageContext, PageError, with_notes};
-use super::controls::tabs;
+use super::controls::{badge, tabs};
 use super::form::{Done, Form};
 use super::layout::{in_path, scrolling_table};
+use super::record_query::repeat;
 use super::widgets::title;
-use super::{groups, numbers};
+use super::{groups, numbers, paging};
 use crate::consumers::{self, GroupLag, Position};
 use crate::lag_history::{self, Samples};
 use crate::observer::{Question, answers};
 use crate::query::ClusterQuery;
+
+/// The maximum number of partitions that the row of a member names.
+const ASSIGNED_MAX: usize = 24;
 
 pub(super) async fn page(
     Path(name): Path<String>,
@@ -36,21 +41,46 @@ pub(super) async fn page(
     let group = group?;
     let description = &group.description;
     let needs = (Operation::Delete, ResourceType::Group, name.as_str());
-    let warning = "The group loses its committed offsets. Stop its consumers first.";
+    let warning =
+        "The group loses its committed offsets. Stop its consumers first. This cannot be undone.";
+    let worst = Backlog::worst(&group.backlogs);
+    // Each of the three lists has its own page number.
+    let address = |list: &str| {
+        let others: Vec<_> =
+            ["topics", "offsets", "members"].into_iter().filter(|other| *other != list).collect();
+        format!("/groups/{}?{}{list}=", in_path(&name), repeat(&context.fields, &others))
+    };
+    let mut backlogs = Vec::from_iter(&group.backlogs);
+    backlogs.sort_by_key(|it| std::cmp::Reverse((it.pace(), it.age_ms)));
+    let (backlogs, topic_links) =
+        paging::page(&backlogs, context.fields.text("topics"), &address("topics"));
+    let mut by_lag = Vec::from_iter(&group.positions);
+    by_lag.sort_by_key(|it| std::cmp::Reverse(it.lag()));
+    let (offsets, offset_links) =
+        paging::page(&by_lag, context.fields.text("offsets"), &address("offsets"));
+    let (shown, member_links) =
+        paging::page(&description.members, context.fields.text("members"), &address("members"));
     let content = html! {
         (heading(&name, "Overview"))
         dl.tiles {
             div { dt { "State" } dd { (description.state) } }
             div { dt { "Lag" } dd { (groups::lag(&group)) } }
+            @if let Some(worst) = &worst {
+                div { dt { "Pace" } dd { (badge(worst.pace().name())) } }
+                div { dt { "Oldest unread" } dd { (groups::time(worst.age_ms)) } }
+            }
             div { dt { "Members" } dd { (description.members.len()) } }
             div { dt { "Assignor" } dd { @if description.assignor.is_empty() { "–" } @else { (description.assignor) } } }
             div { dt { "Coordinator" } dd { "Broker\u{a0}" (description.coordinator) } }
         }
         (lag_chart(&context, &group, samples))
+        @if !backlogs.is_empty() { h2 { "Unread records" } (unread(backlogs)) (topic_links) }
         h2 { "Committed offsets" }
-        (positions(&group))
+        (positions(&group, offsets))
+        (offset_links)
         h2 { "Members" }
-        (members(&description.members))
+        (members(shown))
+        (member_links)
         h2 { "On the command line" }
         pre.command { (command_line("sapwood group lag", &name, "--watch")) "\n" (command_line("sapwood group seek", &name, "--to start")) }
         (context.deletion(&format!("/groups/{}/delete", in_path(&name)), needs, warning))
@@ -109,7 +139,31 @@ fn lag_chart(context: &PageContext, group: &GroupLag, samples: Vec<Samples>) -> 
     html! { div.charts { (chart("Lag over time", &lines, |lag| numbers::whole(lag as i64))) } }
 }
 
-fn positions(group: &GroupLag) -> Markup {
+fn unread(backlogs: &[&Backlog]) -> Markup {
+    let head = html! {
+        th scope="col" { "Topic" }
+        th scope="col" { "Pace" }
+        th.number scope="col" { "Oldest unread" }
+        th.number.wide scope="col" { "No progress for" }
+        th.number.wide scope="col" { "Catches up in" }
+        th.number.wide scope="col" { "Deleted in" }
+        th.number.wide scope="col" { "Deleted unread" }
+    };
+    let body = html! {
+        @for it in backlogs {
+            tr {
+                td.name { a href={ "/topics/" (it.topic) } { (it.topic) } }
+                td { (badge(it.pace().name())) }
+                td.number { (groups::time(it.age_ms)) }
+                @for ms in [it.age_ms.map(|_| it.stalled_ms), it.catch_up_ms, it.expires_ms] { td.number.wide { (groups::time(ms)) } }
+                td.number.wide { (numbers::whole(it.deleted_unread)) }
+            }
+        }
+    };
+    scrolling_table("Unread records", &head, &body)
+}
+
+fn positions(group: &GroupLag, shown: &[&Position]) -> Markup {
     if group.positions.is_empty() {
         return html! { p.quiet { "The group has not committed any offsets." } };
     }
@@ -127,7 +181,7 @@ fn positions(group: &GroupLag) -> Markup {
         th.wide scope="col" { "Relative lag" }
     };
     let body = html! {
-        @for position in &group.positions {
+        @for position in shown {
             @let (topic, index) = (&position.partition.topic, position.partition.partition);
             tr {
                 td.name { a href={ "/topics/" (topic) } { (topic) } }
@@ -169,7 +223,8 @@ fn members(members: &[GroupMember]) -> Markup {
                 td { (member.host) }
                 td.wide { code { (member.member_id) } }
                 td {
-                    @for partition in &member.assignment { span.state { (partition) } " " }
+                    @for partition in member.assignment.iter().take(ASSIGNED_MAX) { span.state { (partition) } " " }
+                    @if member.assignment.len() > ASSIGNED_MAX { "and " (member.assignment.len() - ASSIGNED_MAX) " more" }
                     @if member.assignment.is_empty() { "–" }
                 }
             }

@@ -2,12 +2,13 @@
 
 use maud::{Markup, html};
 use protocol::acl::{Operation, ResourceType};
+use protocol::extension::Backlog;
 
 use super::context::{PageContext, PageError, with_notes};
-use super::controls::badge;
+use super::controls::group_badge;
 use super::layout::{in_path, scrolling_table};
-use super::numbers;
 use super::words::NONE_FOUND;
+use super::{numbers, paging};
 use crate::consumers::{self, GroupLag};
 
 /// The maximum number of topics that a row names.
@@ -20,6 +21,11 @@ pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
         group.contains(part) && context.may(Operation::Describe, ResourceType::Group, group)
     };
     let groups = consumers::groups(&inquiry, None, is_wanted).await;
+    let (rows, links) = paging::page(
+        &groups,
+        context.fields.text("page"),
+        &format!("/groups?q={}&page=", in_path(part)),
+    );
     let content = html! {
         h1 { "Consumer groups" }
         form.filter method="get" action="/groups" role="search" {
@@ -27,7 +33,8 @@ pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
             button { "Filter" }
         }
         @if !groups.is_empty() {
-            (table(&groups))
+            (table(rows))
+            (links)
         } @else if !inquiry.is_complete() {
             p.quiet { (NONE_FOUND) }
         } @else if part.is_empty() {
@@ -48,14 +55,16 @@ pub(super) fn table(groups: &[GroupLag]) -> Markup {
         th.number.wide scope="col" { "Members" }
         th.wide scope="col" { "Topics" }
         th.number.wide scope="col" { "Coordinator" }
+        th.number.wide scope="col" { "Oldest unread" }
         th.number scope="col" { "Lag" }
     };
     let body = html! {
         @for group in groups {
             @let (description, topics) = (&group.description, group.topics());
+            @let backlog = Backlog::worst(&group.backlogs);
             tr {
                 td.name { a href={ "/groups/" (in_path(&description.group)) } { (description.group) } }
-                td { (badge(&description.state)) }
+                td { (group_badge(&description.state, backlog.as_ref().map_or("", |it| it.pace().name()))) @if backlog.as_ref().is_some_and(|it| it.deleted_unread > 0) { " " span.state.poor { "lost records" } } }
                 td.number.wide { (description.members.len()) }
                 td.name.wide {
                     @for (at, topic) in topics.iter().take(TOPICS_MAX).enumerate() {
@@ -65,11 +74,17 @@ pub(super) fn table(groups: &[GroupLag]) -> Markup {
                     @if topics.len() > TOPICS_MAX { " and " (topics.len() - TOPICS_MAX) " more" }
                 }
                 td.number.wide { (description.coordinator) }
+                td.number.wide { (time(backlog.and_then(|it| it.age_ms))) }
                 td.number { (lag(group)) }
             }
         }
     };
     scrolling_table("Consumer groups", &head, &body)
+}
+
+/// Formats a time in milliseconds that may be absent.
+pub(super) fn time(ms: Option<i64>) -> String {
+    super::widgets::or_dash(ms.map(numbers::milliseconds))
 }
 
 /// Formats the lag of a group, as a lower bound if it is unknown in some partitions.

@@ -36,6 +36,7 @@ pub(super) fn layout(title: &str, here: &str, content: &Markup) -> Markup {
                         (entry("/", "Overview"))
                         (entry("/topics", "Topics"))
                         (entry("/groups", "Groups"))
+                        (entry("/clients", "Clients"))
                         (entry("/transactions", "Transactions"))
                         (entry("/brokers", "Brokers"))
                         (entry("/events", "Events"))
@@ -59,6 +60,7 @@ fn icon(path: &str) -> Markup {
         "/groups" => {
             "M9 4a3.5 3.5 0 100 7 3.5 3.5 0 000-7zM3 20a6 6 0 0112 0M16 4.5a3.5 3.5 0 010 6M18 15a6 6 0 013 5"
         }
+        "/clients" => "M4 5h16v11H4zM9 20h6M12 16v4",
         "/transactions" => "M4 8h16l-4-4M20 16H4l4 4",
         "/brokers" => "M4 4h16v6H4zM4 14h16v6H4zM8 7h.01M8 17h.01",
         "/events" => "M12 3a9 9 0 100 18 9 9 0 000-18zM12 7v5l3 3",

@@ -7,9 +7,12 @@ mod access;
 mod broker;
 mod brokers;
 mod chart;
+mod clients;
 mod context;
 mod controls;
+mod deleted;
 mod diagnosis;
+mod download;
 mod events;
 mod findings;
 mod form;
@@ -19,6 +22,7 @@ mod layout;
 mod new_topic;
 mod numbers;
 mod overview;
+mod paging;
 mod record_query;
 mod record_row;
 mod records;
@@ -56,9 +60,11 @@ pub(crate) fn router(console: &Console) -> Router<Console> {
         .route("/", get(overview::page))
         .route("/topics", get(topics::page))
         .route("/topics/{topic}", get(topic::page))
+        .route("/topics/{topic}/download", get(download::stream))
         .route("/topics/{topic}/tail", get(tail::stream))
         .route("/brokers", get(brokers::page))
         .route("/brokers/{id}", get(broker::page))
+        .route("/clients", get(clients::page))
         .route("/events", get(events::page))
         .route("/groups", get(groups::page))
         .route("/groups/{group}", get(group::page))
@@ -79,6 +85,7 @@ pub(crate) fn router(console: &Console) -> Router<Console> {
 /// Returns the routes of the pages with forms, and of the changes that they make.
 fn forms() -> Router<Console> {
     Router::new()
+        .route("/deleted-topics", get(deleted::page).post(deleted::undelete))
         .route("/new-topic", get(new_topic::page).post(new_topic::create))
         .route("/topics/{topic}/records", get(records::page))
         .route("/topics/{topic}/records/{partition}/{offset}", get(records::one))

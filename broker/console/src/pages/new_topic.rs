@@ -59,6 +59,7 @@ pub(super) async fn create(form: Form) -> Redirect {
             }
             configs.push((key.to_owned(), chosen.to_owned()));
         }
+        configs.iter_mut().for_each(|(key, value)| *value = cli::without_unit(key, value));
         let topic = NewTopic {
             partitions: form.fields.number("partitions")?,
             replicas: form.fields.number("replicas")?,

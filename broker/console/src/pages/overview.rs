@@ -113,14 +113,16 @@ fn lagging(groups: &[GroupLag]) -> Markup {
         th scope="col" { "Group" }
         th scope="col" { "State" }
         th.number.wide scope="col" { "Members" }
+        th.number.wide scope="col" { "Oldest unread" }
         th.number scope="col" { "Lag" }
     };
     let body = html! {
         @for group in groups {
             tr {
                 td.name { a href={ "/groups/" (in_path(&group.id)) } { (group.id) } }
-                td { (controls::badge(&group.state)) }
+                td { (controls::group_badge(&group.state, &group.pace)) }
                 td.number.wide { (group.members) }
+                td.number.wide { (super::groups::time(group.age_ms)) }
                 td.number {
                     @match (group.is_complete(), group.lag) {
                         (true, lag) => (numbers::whole(lag)),

@@ -3,11 +3,13 @@
 use client::Error;
 use client::admin::{Isolation, OffsetAt};
 use client::cluster::Topic;
+use client::consumer::Record;
 use protocol::ids::{PartitionIndex, TimestampMs, TopicPartition};
 
 use super::layout::in_path;
 use crate::avro::Schema;
 use crate::decode::{Decoder, Format};
+use crate::filter::{self, Filter};
 use crate::query::ClusterQuery;
 use crate::search::{Ranges, Search};
 use crate::submissions::Fields;
@@ -17,11 +19,27 @@ const LIMIT_DEFAULT: usize = 50;
 /// The maximum number of records on a page.
 const LIMIT_MAX: usize = 500;
 
+/// The maximum number of columns for JSON fields.
+const COLUMNS_MAX: usize = 12;
+/// The value of the field `columns` that asks for whole values.
+const NO_COLUMNS: &str = "-";
+
 /// The fields that choose the format.
 pub(super) const FORMAT_FIELDS: &[&str] = &["format", "schema"];
 /// The fields that stay the same from one page of a search to the next.
-pub(super) const SEARCH_FIELDS: &[&str] =
-    &["key", "value", "partition", "order", "offset", "time", "limit", "format", "schema"];
+pub(super) const SEARCH_FIELDS: &[&str] = &[
+    "key",
+    "value",
+    "where",
+    "columns",
+    "partition",
+    "order",
+    "offset",
+    "time",
+    "limit",
+    "format",
+    "schema",
+];
 
 /// Returns a query with those of the named fields that are set. Each one ends with `&`.
 pub(super) fn repeat(fields: &Fields, names: &[&str]) -> String {
@@ -34,6 +52,7 @@ pub(super) fn search(fields: &Fields) -> Result<Search, Error> {
     Ok(Search {
         key: fields.text("key").into(),
         value: fields.text("value").into(),
+        filter: Filter::parse(fields.text("where")).map_err(Error::Invalid)?,
         since: fields.time("time")?.filter(|_| !newest_first),
         newest_first,
         limit: fields.number("limit")?.unwrap_or(LIMIT_DEFAULT).clamp(1, LIMIT_MAX),
@@ -50,7 +69,31 @@ pub(super) fn decoder(fields: &Fields, chars_max: usize) -> Result<Decoder, Erro
         ("avro", None) => Format::Avro(None),
         (_, None) => Format::Auto,
     };
-    Ok(Decoder { format, chars_max })
+    let columns =
+        fields.text("columns").split([',', ' ']).filter(|name| !matches!(*name, "" | NO_COLUMNS));
+    Ok(Decoder {
+        format,
+        chars_max,
+        columns: columns.take(COLUMNS_MAX).map(str::to_owned).collect(),
+    })
+}
+
+/// Chooses columns for log events, if these records are any. Each line lists the names that common formats have for one field.
+pub(super) fn usual_columns(records: &[Record]) -> Vec<String> {
+    const USUAL: [&[&str]; 4] = [
+        &["host.name", "host.hostname", "host", "hostname"],
+        &["service.name", "service", "app"],
+        &["log.level", "level", "severity"],
+        &["message", "msg", "log"],
+    ];
+    let documents: Vec<_> = records.iter().take(10).filter_map(filter::document).collect();
+    let is_present = |name: &&&str| {
+        documents
+            .iter()
+            .any(|document| filter::field(document, name).is_some_and(|value| value.is_string()))
+    };
+    let found = USUAL.map(|names| names.iter().find(is_present));
+    found.iter().flatten().filter(|_| found[3].is_some()).map(ToString::to_string).collect()
 }
 
 /// Returns the committed offsets of the selected partitions, as far as their leaders answer.

@@ -21,9 +21,12 @@ pub(super) fn rows(records: &[DisplayRecord], topic: &str, fields: &Fields) -> M
                 td.number data-label="offset" {
                     a.cell href={ "/topics/" (topic) "/records/" (record.partition) "/" (record.offset) "?" (format) } { (record.offset) }
                 }
-                td.data.key { (data(record.key.as_deref())) }
+                td.data.key.null[record.key.is_none()] { (data(record.key.as_deref())) }
+                @let (last, others) = record.columns.split_last().map_or((None, &[][..]), |(last, others)| (Some(last), others));
+                @for text in others { td.data.field { (text) } }
                 td.data.value {
                     input type="checkbox" aria-label="Expand the record" autocomplete="off" checked[is_expanded];
+                    @if let Some(text) = last.filter(|text| !text.is_empty()) { div.lead { (text) } }
                     div.text { (value(record)) }
                     div.notes {
                         @for (name, value) in &record.headers { span.state { (name) ": " (value.as_deref().unwrap_or("null")) } }

@@ -9,6 +9,7 @@ use protocol::acl::{Operation, ResourceType};
 use protocol::ids::{PartitionIndex, TopicPartition};
 
 use super::context::{PageContext, PageError, with_notes};
+use super::layout::in_path;
 use super::numbers;
 use super::record_query::{self, SEARCH_FIELDS, cursor, repeat};
 use super::record_row::{data, rows, value};
@@ -45,10 +46,18 @@ pub(super) async fn page(
             (context.number("Partition", "partition", 0, "all"))
             (context.select("Order", "order", &[("", "Newest first"), ("oldest", "Oldest first")]))
             (context.select("Show values as", "format", &FORMATS))
-            button.primary { "Search" }
+            div.fields.whole {
+                (context.input("Fields and headers match", "where", "level=error status>=500"))
+                (context.input("Columns", "columns", "host.name, message"))
+                button.primary { "Search" }
+            }
             details.whole open[["offset", "time", "schema"].iter().any(|name| context.fields.get(name).is_some())] {
-                summary { "Starting point, page size and Avro schema" }
+                summary { "Starting point, page size, Avro schema and help" }
                 div.fields {
+                    p.whole.quiet {
+                        "A filter compares with " code { "= != > >= < <=" } ", or looks for a part with " code { "~ !~" } ". A path such as " code { "host.name" }
+                        " names a JSON field, and " code { "header:trace-id" } " a header. The column " code { "-" } " shows whole values."
+                    }
                     (context.number("Start at offset", "offset", 0, ""))
                     (context.time("Start at time", "time"))
                     (context.number("Records on a page", "limit", 1, "50"))
@@ -101,16 +110,27 @@ pub(super) async fn newest(
 
 async fn results(inquiry: &ClusterQuery, topic: &Topic, fields: &Fields) -> Result<Markup, Error> {
     let search = record_query::search(fields)?;
-    let decoder = record_query::decoder(fields, LISTED_CHARS)?;
+    let mut decoder = record_query::decoder(fields, LISTED_CHARS)?;
     let mut ranges = record_query::extents(inquiry, topic, fields).await?;
     let ends = cursor(ranges.iter().map(|(of, range)| (of.partition, range.end)));
     record_query::narrow(inquiry, fields, &search, &mut ranges).await?;
     let mut found = search.run(inquiry, ranges).await;
+    if ["columns", "format", "schema"].iter().all(|name| fields.get(name).is_none()) {
+        decoder.columns = record_query::usual_columns(&found.records);
+    }
+    let columns = decoder.columns.clone();
     let records = decoder.decode_all(std::mem::take(&mut found.records)).await;
     let is_live = search.newest_first
         && ["at", "offset", "time"].iter().all(|name| fields.get(name).is_none());
     let (base, query) = (format!("/topics/{}", topic.name), repeat(fields, SEARCH_FIELDS));
-    let tail = is_live.then(|| format!("{base}/tail?{query}"));
+    let chosen = Some(in_path(&columns.join(",")))
+        .filter(|names| !names.is_empty() && fields.get("columns").is_none());
+    let tail = is_live.then(|| {
+        format!(
+            "{base}/tail?{query}{}",
+            chosen.map_or_else(String::new, |names| format!("columns={names}&"))
+        )
+    });
     let next = format!("{base}/records?{query}at={}", next_page(&search, &found));
     Ok(html! {
         div.bar {
@@ -118,6 +138,7 @@ async fn results(inquiry: &ClusterQuery, topic: &Topic, fields: &Fields) -> Resu
                 button type="button" data-tail hidden aria-pressed="false" { "Follow" }
                 span data-tail-state aria-live="polite" {}
             }
+            a.button href={ (base) "/download?" (query) } title="All records that match, as JSON Lines" { "Download" }
             span.quiet.summary { (summary(&found, records.len())) }
         }
         @if found.is_cut_short {
@@ -132,8 +153,9 @@ async fn results(inquiry: &ClusterQuery, topic: &Topic, fields: &Fields) -> Resu
                     th scope="col" { "Time (UTC)" }
                     th.number scope="col" { "Partition" }
                     th.number scope="col" { "Offset" }
-                    th scope="col" { "Key" }
-                    th scope="col" { "Value" }
+                    th.key scope="col" { "Key" }
+                    @for name in &columns { th scope="col" { (name) } }
+                    @if columns.is_empty() { th scope="col" { "Value" } }
                 } }
                 tbody { (rows(&records, &topic.name, fields)) }
             }

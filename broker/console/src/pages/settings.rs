@@ -56,9 +56,26 @@ pub(super) async fn of_topic(
     let content = html! {
         (heading(&name, "Settings"))
         (sheet.render(entries))
-        (context.deletion(&format!("/topics/{name}/delete"), needs, "All records of the topic are deleted on all brokers."))
+        (context.deletion(&format!("/topics/{name}/delete"), needs, &deletion_warning(&context)))
     };
     Ok(layout(&name, "/topics", &content))
+}
+
+fn deletion_warning(context: &PageContext) -> String {
+    let delay = context.broker.config().topics.topic_delete_delay_ms;
+    let undo = match delay > 0
+        && context.broker.image().features().level(engine::metadata::STORAGE_VERSION) > 0
+    {
+        true => format!(
+            "An administrator can undelete it for {}, unless a disk needs the space.",
+            numbers::milliseconds(delay)
+        ),
+        false => "This cannot be undone.".into(),
+    };
+    format!(
+        "The topic is deleted on all brokers of cluster {}, with the offsets of its groups. {undo}",
+        context.broker.cluster_id()
+    )
 }
 
 pub(super) async fn of_broker(context: PageContext) -> Result<Markup, PageError> {
@@ -261,7 +278,7 @@ async fn change(form: &Form, resource: Resource, page: &str) -> Result<Done, Err
     let key = form.fields.text("key");
     let (verb, change) = match form.fields.get("reset") {
         Some(_) => ("Reset", ConfigChange::Delete),
-        None => ("Changed", ConfigChange::Set(form.fields.text("value").to_owned())),
+        None => ("Changed", ConfigChange::Set(cli::without_unit(key, form.fields.text("value")))),
     };
     form.admin.alter_configs(&resource, &[(key.to_owned(), change)], false).await?;
     Ok(Done { message: format!("{verb} {key} of {resource}."), next: page.to_owned() })

@@ -89,7 +89,7 @@ pub(super) async fn stream(
     Ok(Sse::new(events).keep_alive(KeepAlive::default()).into_response())
 }
 
-fn credential_of(context: &PageContext) -> Option<Arc<ScramCredential>> {
+pub(super) fn credential_of(context: &PageContext) -> Option<Arc<ScramCredential>> {
     let user = context.user.principal.strip_prefix("User:")?;
     context.broker.image().users().newest(user).map(|(_, credential)| Arc::clone(credential))
 }

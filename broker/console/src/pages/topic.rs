@@ -17,13 +17,13 @@ use super::controls::tabs;
 use super::layout::scrolling_table;
 use super::widgets::{tile, title};
 use super::words::NONE_FOUND;
-use super::{groups, numbers, records, topic_changes, words};
+use super::{clients, groups, numbers, records, topic_changes, words};
 use crate::consumers;
 use crate::history::{Rates, Track};
 use crate::observer::{PeerResponse, Question, query_all};
 use crate::query::ClusterQuery;
 
-/// The number of records to show.
+/// The number of records to show, and of clients.
 const RECORDS: usize = 10;
 
 type Extents = BTreeMap<TopicPartition, (Offset, Offset)>;
@@ -46,6 +46,7 @@ pub(super) async fn page(
         query_all(&context.broker, &question),
     ))
     .await;
+    let clients = clients::of_topic(&inquiry, Some(&name)).await;
     let content = html! {
         (heading(&name, "Overview"))
         dl.tiles { (tiles(&topic, &extents, &sizes)) (retention(&context, &topic)) }
@@ -61,6 +62,9 @@ pub(super) async fn page(
         } @else {
             (groups::table(&readers))
         }
+        h2 { "Clients" }
+        (clients::table(&clients[..clients.len().min(RECORDS)]))
+        @if clients.len() > RECORDS { p { a href={ "/clients?topic=" (name) } { "All " (clients.len()) " clients of this topic" } } }
         h2 { "Newest records" }
         (newest)
         h2 { "On the command line" }
@@ -123,6 +127,7 @@ fn retention(context: &PageContext, topic: &Topic) -> Markup {
         @if policy.delete {
             (tile("Retention", time.unwrap_or_else(|| format!("{ms} ms"))))
             @if bytes >= 0 { (tile("Partition size limit", numbers::bytes(bytes as f64))) }
+            @if config.retention_topic_bytes >= 0 { (tile("Topic budget", numbers::bytes(config.retention_topic_bytes as f64))) }
         }
     }
 }

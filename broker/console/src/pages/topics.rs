@@ -5,20 +5,18 @@ use std::collections::BTreeMap;
 use axum::extract::{Query, State};
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
+use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
 use protocol::ids::TopicName;
 use serde::Deserialize;
 
 use super::layout::{in_path, layout, scrolling_table, starting};
 use super::viewer::Viewer;
 use super::widgets::{health, or_dash, overloaded, size};
-use super::{numbers, words};
+use super::{numbers, paging, words};
 use crate::condition::Condition;
 use crate::history::Rates;
 use crate::snapshot::{ClusterSnapshot, Member};
 use crate::state::{Console, SURVEY_WAIT};
-
-/// The maximum number of rows. The filter and the order reach the others.
-const ROWS_MAX: usize = 1_000;
 
 /// A row in the list of topics.
 pub(super) struct TopicRow {
@@ -43,6 +41,8 @@ pub(super) struct Params {
     sort: Sort,
     #[serde(default)]
     internal: Option<String>,
+    #[serde(default)]
+    page: String,
 }
 
 #[derive(Clone, Copy, Debug, Default, Deserialize, PartialEq, Eq)]
@@ -102,8 +102,17 @@ pub(super) async fn page(
     order(&mut shown, params.sort);
     let is_unknown = |of: &&Member| of.report.as_ref().is_none_or(|report| report.usage.is_none());
     let unknown: Vec<_> = snapshot.members.iter().filter(is_unknown).map(|of| of.id).collect();
+    let sort = format!("{:?}", params.sort).to_lowercase();
+    let (rows, links) = paging::page(
+        &shown,
+        &params.page,
+        &format!("/topics?sort={sort}{}&page=", others(&params)),
+    );
     let content = html! {
         div.title { h1 { "Topics" } a.button.primary href="/new-topic" { "Create a topic" } }
+        @if !snapshot.image.trash().is_empty() && viewer.may(Operation::Alter, ResourceType::Cluster, CLUSTER_NAME) {
+            p { a href="/deleted-topics" { "Deleted topics that can be undeleted" } }
+        }
         form.filter method="get" {
             input type="search" name="q" value=(params.q) placeholder="Part of a name" aria-label="Part of a name";
             label { input type="checkbox" name="internal" value="1" checked[wants_internal]; " Show internal topics" }
@@ -112,9 +121,9 @@ pub(super) async fn page(
         @if shown.is_empty() {
             p { "No topic matches. " a href="/topics?internal=1" { "Show all " (all.len()) } }
         } @else {
-            (table(&shown[..shown.len().min(ROWS_MAX)], Some(&params)))
+            (table(rows, Some(&params)))
+            (links)
             p.quiet {
-                @if shown.len() > ROWS_MAX { "The first " (numbers::whole(ROWS_MAX as u64)) " of " }
                 (words::count(shown.len(), "topic")) ". Sizes include all replicas."
                 @if !unknown.is_empty() {
                     " The figures leave out " (words::agree(unknown.len(), "broker ", "brokers "))

@@ -44,13 +44,15 @@ impl ConfigChange {
     }
 }
 
-/// The settings of a topic that decide which replicas may lead.
+/// The settings of a topic on which the controller's decisions depend.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TopicRules {
     /// `unclean.leader.election.enable`: true if a replica that lacks acknowledged records may lead as a last resort.
     pub allows_unclean: bool,
     /// `min.insync.replicas`.
     pub min_insync_replicas: i32,
+    /// `deletion.protection`: true if the topic must not be deleted.
+    pub is_protected: bool,
 }
 
 /// Rules that accept everything, for tests and simulations that are not about configuration.
@@ -75,6 +77,7 @@ impl ConfigRules for AnyConfig {
         TopicRules {
             allows_unclean: is_set("unclean.leader.election.enable"),
             min_insync_replicas: least.unwrap_or(1),
+            is_protected: is_set("deletion.protection"),
         }
     }
 }

@@ -134,7 +134,14 @@ impl Controller {
         resource: &ConfigResource,
         draft: &Draft,
     ) -> Result<(), ApiError> {
-        self.rules.check(resource, &held(resource, draft))
+        let values = held(resource, draft);
+        if values
+            .get("deletion.protection")
+            .is_some_and(|value| value.trim().eq_ignore_ascii_case("true"))
+        {
+            super::quotas::require_storage_version("deletion.protection", draft.image())?;
+        }
+        self.rules.check(resource, &values)
     }
 }
 

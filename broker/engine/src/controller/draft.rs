@@ -62,7 +62,7 @@ impl Draft {
         self.unproven.insert((topic, partition));
     }
 
-    /// Returns the settings of a topic that decide which replicas may lead.
+    /// Returns the settings of a topic on which decisions depend.
     pub(super) fn topic_rules(&self, topic: &TopicName) -> TopicRules {
         let nothing = ConfigValues::new();
         self.rules.topic(self.image.configs().of_topic(topic).map_or(&nothing, |values| values))

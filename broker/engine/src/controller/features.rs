@@ -9,7 +9,8 @@ use super::draft::Draft;
 use super::{AlterCredentials, ApiError, Controller, UserChange};
 use crate::metadata::codec::structs;
 use crate::metadata::{
-    ClusterRecord, FeatureRecord, KnownFeature, LINK_VERSION, METADATA_VERSION, MetadataVersion,
+    ClusterRecord, FeatureRecord, Image, KnownFeature, LINK_VERSION, METADATA_VERSION,
+    MetadataVersion, QuotaKey, STORAGE_VERSION,
 };
 
 /// The first request of a node that starts or rejoins a cluster. The reply is the cluster id.
@@ -153,11 +154,24 @@ impl Controller {
             );
             return Err(ApiError::new(ErrorCode::InvalidUpdateVersion, message));
         }
+        if *name == *STORAGE_VERSION && level == 0 && has_storage_records(image) {
+            let message = format!(
+                "feature {name} cannot be set to level 0 while the cluster has deleted or undeleted topics, or quotas of storage or partitions"
+            );
+            return Err(ApiError::new(ErrorCode::InvalidUpdateVersion, message));
+        }
         if level != held {
             draft.add(FeatureRecord { name, level });
         }
         Ok(())
     }
+}
+
+fn has_storage_records(image: &Image) -> bool {
+    let has_quotas = [QuotaKey::Storage, QuotaKey::Partitions]
+        .into_iter()
+        .any(|key| image.quotas().has_any(key));
+    has_quotas || !image.trash().is_empty() || image.trash().all_restored().next().is_some()
 }
 
 /// Checks that a node supports the level, since it could not run otherwise.

@@ -32,6 +32,7 @@ mod config_rules;
 mod configs;
 mod cordons;
 mod credentials;
+mod deletions;
 mod draft;
 mod duplicates;
 mod elections;
@@ -70,6 +71,7 @@ pub use config_rules::{AnyConfig, ConfigChange, ConfigRules, TopicRules};
 pub use configs::{AlterConfigs, IncrementalAlterConfigs, KeyValue};
 pub use cordons::BrokerCordoned;
 pub use credentials::{AlterCredentials, UserChange};
+pub use deletions::{DeleteTopics, DeletedTopic, PurgeTopics, RestoreTopic, TrashTopics};
 pub use elections::{ElectLeaders, Election, UncleanElection, UncleanElections};
 pub use failures::{Condition, ReplicaConditions, ReplicasLost};
 pub use features::{Bootstrap, BootstrapWithUsers, FeatureUpdate, UpdateFeatures};
@@ -86,7 +88,7 @@ pub use reassignments::{AlterReassignments, BalanceReplicas, Reassign};
 pub use request::{Reply, Request, TypedRequest};
 pub use submit_error::SubmitError;
 pub use tokens::{ChangeToken, TokenChange};
-pub use topics::{CreateTopics, CreatedTopic, DeleteTopics, DeletedTopic, NewTopic};
+pub use topics::{CreateTopics, CreatedTopic, NewTopic};
 
 pub use crate::metadata::TopicRef;
 

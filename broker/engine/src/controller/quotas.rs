@@ -1,12 +1,13 @@
 //! Quotas: limits on the share of a broker that clients may use (KIP-546).
 
 use protocol::ErrorCode;
+use protocol::ids::TopicName;
 
 use super::credentials::check_level;
 use super::draft::Draft;
 use super::{ApiError, Controller};
 use crate::metadata::codec::structs;
-use crate::metadata::{Quota, QuotaEntity, QuotaKey, QuotaRecord};
+use crate::metadata::{Image, Quota, QuotaEntity, QuotaKey, QuotaRecord, STORAGE_VERSION};
 
 /// A request to change quotas.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -43,17 +44,76 @@ impl Controller {
     }
 }
 
+impl QuotaChange {
+    /// Checks that all nodes know these kinds of quota. A broker checks this too, because the controller may run an earlier release.
+    pub fn check_supported(&self, image: &Image) -> Result<(), ApiError> {
+        let is_new = |(key, quota): &(QuotaKey, Option<Quota>)| {
+            key.is_amount() || (quota.is_some() && self.entity.prefix().is_some())
+        };
+        if self.quotas.iter().any(is_new) {
+            require_storage_version("this quota", image)
+        } else {
+            Ok(())
+        }
+    }
+}
+
+/// Refuses something that the nodes of an earlier release would ignore.
+pub(super) fn require_storage_version(what: &str, image: &Image) -> Result<(), ApiError> {
+    let refusal = || {
+        ApiError::new(
+            ErrorCode::UnsupportedVersion,
+            format!("{what} requires the feature {STORAGE_VERSION}; run `sapwood cluster upgrade`"),
+        )
+    };
+    if image.features().level(STORAGE_VERSION) > 0 { Ok(()) } else { Err(refusal()) }
+}
+
 pub(super) fn alter_one(change: QuotaChange, draft: &mut Draft) -> Result<(), ApiError> {
     check_level(draft, "quotas")?;
+    change.check_supported(draft.image())?;
     let QuotaChange { entity, quotas } = change;
     for (key, quota) in quotas {
-        if quota.is_some_and(|quota| !quota.per_second().is_finite() || quota.per_second() <= 0.0) {
+        if quota.is_some_and(|quota| !quota.limit().is_finite() || quota.limit() <= 0.0) {
             let message = format!("{} must be above 0", key.name());
             return Err(ApiError::new(ErrorCode::InvalidRequest, message));
         }
         let held = draft.image().quotas().of(&entity).and_then(|held| held.get(&key)).copied();
         if held != quota {
             draft.add(QuotaRecord { entity: entity.clone(), key, quota });
+        }
+    }
+    Ok(())
+}
+
+/// Checks that the quotas of a topic and of its prefix have room for `more` partitions.
+pub(super) fn check_partitions(
+    name: &TopicName,
+    more: usize,
+    image: &Image,
+) -> Result<(), ApiError> {
+    for (quota, entity) in
+        image.quotas().of_topic(QuotaKey::Partitions, name).filter(|_| !name.is_internal())
+    {
+        let used: usize = match entity.prefix() {
+            Some(prefix) => {
+                let sharing = image
+                    .topics()
+                    .iter_from(prefix)
+                    .take_while(|topic| topic.name.starts_with(prefix));
+                sharing
+                    .filter(|topic| !topic.name.is_internal())
+                    .map(|topic| topic.partitions.len())
+                    .sum()
+            }
+            None => image.topic(name).map_or(0, |topic| topic.partitions.len()),
+        };
+        if (used + more) as f64 > quota.limit() {
+            let message = format!(
+                "the quota of {entity} allows {} partitions; it has {used}, and cannot get {more} more",
+                quota.limit()
+            );
+            return Err(ApiError::new(ErrorCode::PolicyViolation, message));
         }
     }
     Ok(())

@@ -11,8 +11,8 @@ use super::{
     ReplicaConditions, ReplicasLost, UncleanElections, UnregisterBroker, UpdateFeatures,
 };
 use super::{ChangeLinkState, FinishLink, PutLink, RaiseLeaderEpochs, StopLinkedTopic};
-use super::{Controller, Draft, completion, eligible, link_copies, links};
-use super::{CopiedTopics, CopyItems, CopyTopics};
+use super::{Controller, Draft, completion, deletions, eligible, link_copies, links};
+use super::{CopiedTopics, CopyItems, CopyTopics, PurgeTopics, RestoreTopic, TrashTopics};
 use crate::machine::{Now, requests};
 use crate::metadata::codec::enums;
 use crate::metadata::{AclEntry, ResourcePattern};
@@ -38,6 +38,12 @@ numbered! {
     1: CreateTopics => Vec<Result<CreatedTopic, ApiError>>;
     /// DeleteTopics, by name or by id.
     2: DeleteTopics => Vec<Result<DeletedTopic, ApiError>>;
+    /// DeleteTopics, if deleted topics are kept for a while.
+    35: TrashTopics => Vec<Result<DeletedTopic, ApiError>>;
+    /// Brings a deleted topic back.
+    36: RestoreTopic => Result<(), ApiError>;
+    /// Erases deleted topics.
+    37: PurgeTopics => Vec<DeletedTopic>;
     /// CreatePartitions: adds partitions to topics.
     3: CreatePartitions => Vec<Result<(), ApiError>>;
     /// AlterPartition: a leader proposes an ISR (KIP-497).
@@ -105,6 +111,8 @@ impl Request {
     pub(super) fn may_use_headroom(&self) -> bool {
         match self {
             Self::DeleteTopics(_)
+            | Self::TrashTopics(_)
+            | Self::PurgeTopics(_)
             | Self::Bootstrap(_)
             | Self::BootstrapWithUsers(_)
             | Self::RegisterBroker(_)
@@ -125,6 +133,7 @@ impl Request {
             | Self::RaiseLeaderEpochs(_)
             | Self::AllocateProducerIds(_) => true,
             Self::CreateTopics(_)
+            | Self::RestoreTopic(_)
             | Self::AlterReassignments(_)
             | Self::BalanceReplicas(_)
             | Self::CreatePartitions(_)
@@ -161,7 +170,10 @@ impl Controller {
             Bootstrap(request) => self.bootstrap(request, draft),
             BootstrapWithUsers(request) => self.bootstrap_with_users(request, draft),
             CreateTopics(request) => self.create_topics(request, draft),
-            DeleteTopics(request) => self.delete_topics(&request, draft),
+            DeleteTopics(request) => self.delete_topics(&request.topics, None, draft),
+            TrashTopics(request) => self.delete_topics(&request.topics, Some(request.at), draft),
+            RestoreTopic(request) => deletions::restore(&request, draft),
+            PurgeTopics(request) => deletions::purge(&request, draft),
             CreatePartitions(request) => self.create_partitions(request, draft),
             AlterPartition(request) => self.alter_partition(&request, draft),
             ElectLeaders(request) => self.elect_leaders(request, draft),

@@ -1,4 +1,4 @@
-//! Topics: creation and deletion.
+//! The creation of topics.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -8,10 +8,13 @@ use protocol::ids::{NodeId, PartitionIndex, TopicId, TopicName};
 
 use super::config_rules::ConfigChange;
 use super::draft::Draft;
-use super::{ApiError, Controller, Duplicates, KeyValue, assignment, cordons, leaders, placement};
+use super::{
+    ApiError, Controller, Duplicates, KeyValue, assignment, cordons, leaders, placement, quotas,
+};
 use crate::metadata::codec::structs;
 use crate::metadata::{
     Brokers, ConfigResource, PartitionRecord, RemoveTopicRecord, Topic, TopicRecord, TopicRef,
+    Trash,
 };
 
 /// A request to create topics.
@@ -64,30 +67,12 @@ pub struct CreatedTopic {
     pub replication_factor: i16,
 }
 
-/// A request to delete topics.
-#[derive(Clone, Debug, PartialEq)]
-pub struct DeleteTopics {
-    /// The topics. Each succeeds or fails on its own.
-    pub topics: Vec<TopicRef>,
-}
-
-/// A topic that was deleted.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct DeletedTopic {
-    /// The name.
-    pub name: TopicName,
-    /// The topic id.
-    pub id: TopicId,
-}
-
 /// The cluster's own log, which clients may not create.
 const METADATA_TOPIC: &str = "__cluster_metadata";
 
 structs! {
     CreateTopics { topics, validate_only }
     CreatedTopic { name, id, partitions, replication_factor }
-    DeleteTopics { topics }
-    DeletedTopic { name, id }
     NewTopic { name, id, partitions, replication_factor, assignments, configs }
 }
 
@@ -122,6 +107,11 @@ impl Controller {
         let assignments = self.assign(&topic, draft)?;
         let partitions = assignments.len() as i32;
         let replication_factor = assignments.first().map_or(0, |replicas| replicas.len() as i16);
+        quotas::check_partitions(&name, assignments.len(), draft.image())?;
+        if draft.image().trash().get(topic.id).is_some() {
+            // A link copies a topic with its id.
+            draft.add(RemoveTopicRecord { id: topic.id });
+        }
         draft.add(TopicRecord { id: topic.id, name: name.clone() });
         self.set_first_configs(&name, topic.configs, draft)?;
         for (partition, replicas) in (0..).map(PartitionIndex).zip(assignments) {
@@ -207,31 +197,6 @@ impl Controller {
         }
         self.check_configs(&resource, draft)
     }
-
-    pub(super) fn delete_topics(
-        &self,
-        request: &DeleteTopics,
-        draft: &mut Draft,
-    ) -> Vec<Result<DeletedTopic, ApiError>> {
-        let duplicates = Duplicates::among(request.topics.iter());
-        let delete = |topic: &TopicRef| {
-            duplicates.check(topic, || topic.to_string())?;
-            self.delete_topic(topic, draft)
-        };
-        request.topics.iter().map(delete).collect()
-    }
-
-    fn delete_topic(&self, topic: &TopicRef, draft: &mut Draft) -> Result<DeletedTopic, ApiError> {
-        if !self.options.delete_topics {
-            let message = "topic deletion is disabled: delete.topic.enable is false";
-            return Err(ApiError::new(ErrorCode::TopicDeletionDisabled, message));
-        }
-        let topic = find(topic, draft)?;
-        super::links::check_deletable(topic, draft.image())?;
-        let deleted = DeletedTopic { name: topic.name.clone(), id: topic.id };
-        draft.add(RemoveTopicRecord { id: deleted.id });
-        Ok(deleted)
-    }
 }
 
 /// Returns the initial state of a partition. The live replicas are in sync, and the first of them leads.
@@ -262,12 +227,17 @@ pub(super) fn find<'a>(topic: &TopicRef, draft: &'a Draft) -> Result<&'a Arc<Top
     })
 }
 
-fn check_new_name(name: &str, draft: &Draft) -> Result<TopicName, ApiError> {
+pub(super) fn check_new_name(name: &str, draft: &Draft) -> Result<TopicName, ApiError> {
     let name = TopicName::new(name)
         .map_err(|error| ApiError::new(ErrorCode::InvalidTopicException, error.to_string()))?;
     if name.as_str() == METADATA_TOPIC {
         let message = format!("{METADATA_TOPIC} is the cluster's own log and cannot be created");
         return Err(ApiError::new(ErrorCode::InvalidRequest, message));
+    }
+    if name.starts_with(Trash::PREFIX) {
+        let message =
+            format!("names that begin with {} are reserved for deleted topics", Trash::PREFIX);
+        return Err(ApiError::new(ErrorCode::InvalidTopicException, message));
     }
     if draft.image().topic(&name).is_some() {
         let message = format!("Topic '{name}' already exists.");

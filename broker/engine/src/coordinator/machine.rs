@@ -63,6 +63,11 @@ pub trait PartitionMachine:
         None
     }
 
+    /// Returns the input that reports topics that have entered or left the trash, or `None` if the machine ignores them.
+    fn topics_moved(_: Vec<group::TopicMove>) -> Option<Self::Input> {
+        None
+    }
+
     /// Returns the topics that the machine's state refers to. Some of them may have been deleted while there was no coordinator.
     fn topics(&self) -> BTreeSet<&TopicName> {
         BTreeSet::new()
@@ -136,6 +141,10 @@ impl PartitionMachine for group::Coordinator {
         Some(group::Input::TopicsDeleted(topics))
     }
 
+    fn topics_moved(moves: Vec<group::TopicMove>) -> Option<group::Input> {
+        Some(group::Input::TopicsMoved(moves))
+    }
+
     fn topics(&self) -> BTreeSet<&TopicName> {
         self.topics()
     }
@@ -162,7 +171,10 @@ impl PartitionMachine for group::Coordinator {
             group::Input::Request(ticket, request) => {
                 Some(group::Output { ticket, reply: request.refused(error) })
             }
-            group::Input::TopicsDeleted(_) | group::Input::Tick | group::Input::UndatedTick => None,
+            group::Input::TopicsDeleted(_)
+            | group::Input::TopicsMoved(_)
+            | group::Input::Tick
+            | group::Input::UndatedTick => None,
         }
     }
 

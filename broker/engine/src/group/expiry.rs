@@ -12,8 +12,6 @@
 //! An OffsetCommit request older than version 5 may set its own expiry time. That time replaces the retention period, wherever the table
 //! allows the offset to expire at all. An empty group is deleted with its last offset.
 
-use std::collections::BTreeSet;
-
 use protocol::ids::{TimestampMs, TopicName};
 
 use super::classic::ClassicGroup;
@@ -26,6 +24,7 @@ use super::state::GroupState;
 use super::stored::StoredGroup;
 use super::timers::Timer;
 use crate::machine::{Now, Out};
+use crate::metadata::Trash;
 
 impl Coordinator {
     /// Deletes offsets in deleted topics, and those that have expired as of `date`. If `date` is `None`, no offset expires. Tombstones that
@@ -36,7 +35,7 @@ impl Coordinator {
         }
         let mut due = Vec::new();
         for (id, group) in self.stored.groups() {
-            self.due_in_group(date, id, group, &mut due);
+            self.due_in_group((now, date), id, group, &mut due);
         }
         self.staged_in_deleted_topics(&mut due);
         let mut budget = self.config.record_bytes_max / 2;
@@ -48,11 +47,8 @@ impl Coordinator {
                 break;
             }
         }
-        let is_complete = due.peek().is_none();
+        let is_complete = due.peek().is_none() && self.moves.finish_sweep();
         let wait = if is_complete { self.config.sweep_interval() } else { Default::default() };
-        if is_complete {
-            self.deleted_topics = BTreeSet::new();
-        }
         self.timers.set(Timer::Sweep, now.instant.after(wait));
     }
 
@@ -66,7 +62,7 @@ impl Coordinator {
 
     fn due_in_group(
         &self,
-        date: Option<TimestampMs>,
+        (now, date): (Now, Option<TimestampMs>),
         id: &GroupId,
         group: &StoredGroup,
         due: &mut Vec<Record>,
@@ -79,16 +75,33 @@ impl Coordinator {
         for (topic, partitions) in &group.offsets {
             for (partition, commit) in partitions {
                 let since = unneeded_since(group, live, empty_since, topic, commit);
-                let since = since.filter(|_| !is_staged);
-                if self.deleted_topics.contains(topic)
-                    || since
-                        .zip(date)
-                        .is_some_and(|(since, date)| self.is_expired(date, since, commit))
-                {
-                    due.push(offset_tombstone(id, topic, *partition));
-                } else {
-                    is_empty = false;
+                let since = since.filter(|_| !is_staged && !topic.starts_with(Trash::PREFIX));
+                let is_expired = since
+                    .zip(date)
+                    .is_some_and(|(since, date)| self.is_expired(date, since, commit));
+                let place = self
+                    .moves
+                    .place_of(topic, commit)
+                    .filter(|place| *place != topic || !is_expired);
+                is_empty &= place.is_none();
+                if place == Some(topic) {
+                    continue;
                 }
+                let is_returning = topic.starts_with(Trash::PREFIX);
+                // A consumer may have committed under the new name already.
+                if let Some(place) =
+                    place.filter(|place| !is_returning || group.offset(place, *partition).is_none())
+                {
+                    // The new time tells the offset apart from those of earlier topics with this name.
+                    let committed = if is_returning { now.wall } else { commit.committed };
+                    let (group, topic, value) = (
+                        id.clone(),
+                        place.clone(),
+                        Some(CommittedOffset { committed, ..commit.clone() }),
+                    );
+                    due.push(Record::Offset { group, topic, partition: *partition, value });
+                }
+                due.push(offset_tombstone(id, topic, *partition));
             }
         }
         if is_empty && live.is_none() && group.metadata.is_some() && !group.has_members() {
@@ -104,7 +117,7 @@ impl Coordinator {
     fn staged_in_deleted_topics(&self, due: &mut Vec<Record>) {
         for (group, topic, partition) in self.stored.staged() {
             let commit = self.stored.group(group).and_then(|group| group.offset(topic, partition));
-            if self.deleted_topics.contains(topic) && commit.is_none() {
+            if self.moves.is_deleted(topic) && commit.is_none() {
                 due.push(offset_tombstone(group, topic, partition));
             }
         }

@@ -9,6 +9,7 @@ use protocol::ids::TopicName;
 
 use super::ids::GroupId;
 use super::messages::*;
+use super::moves::TopicMove;
 use crate::machine::{Ticket, requests};
 
 /// An input of the coordinator.
@@ -19,6 +20,8 @@ pub enum Input {
     Request(Ticket, Request),
     /// Topics that were deleted from the metadata image. Their offsets are deleted, too.
     TopicsDeleted(Vec<TopicName>),
+    /// Topics that have entered or left the trash. This precedes the deletion of their old names.
+    TopicsMoved(Vec<TopicMove>),
     /// Time has passed; see [`Machine::wake_at`](crate::machine::Machine::wake_at).
     Tick,
     /// Time has passed, but the wall clock cannot be trusted, so nothing expires by age.
@@ -30,7 +33,7 @@ impl Input {
     pub fn ticket(&self) -> Option<Ticket> {
         match self {
             Self::Request(ticket, _) => Some(*ticket),
-            Self::TopicsDeleted(_) | Self::Tick | Self::UndatedTick => None,
+            Self::TopicsDeleted(_) | Self::TopicsMoved(_) | Self::Tick | Self::UndatedTick => None,
         }
     }
 }

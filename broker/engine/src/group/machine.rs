@@ -15,6 +15,7 @@ use super::messages::{
     EndStaged, Heartbeat, JoinGroup, JoinGroupReply, LeaveGroup, LeaveGroupReply, LeftMember,
     StageOffsets, SyncGroup, SyncGroupReply,
 };
+use super::moves::PendingMoves;
 use super::records::Record;
 use super::stored::Stored;
 use super::timers::{Timer, Timers};
@@ -30,8 +31,8 @@ pub struct Coordinator {
     /// Soft: the classic groups with members or pending member ids. A stored classic group that is missing here is empty.
     pub(super) live: BTreeMap<GroupId, ClassicGroup>,
     pub(super) timers: Timers,
-    /// Soft: deleted topics whose offsets are still stored.
-    pub(super) deleted_topics: BTreeSet<TopicName>,
+    /// Soft: the deleted and undeleted topics whose offsets are not in their place yet.
+    pub(super) moves: PendingMoves,
     /// Soft: the metadata that each group of the consumer protocol last saw, and its unconfirmed assignments.
     pub(super) soft_state: BTreeMap<GroupId, SoftState>,
     /// Soft: when a sweep first found a group of the consumer protocol empty. The records do not say when its last member left.
@@ -52,7 +53,11 @@ impl Machine for Coordinator {
         match input {
             Input::Request(ticket, request) => self.handle_request(now, ticket, request, out),
             Input::TopicsDeleted(topics) => {
-                self.deleted_topics.extend(topics);
+                self.moves.delete(topics);
+                self.timers.set(Timer::Sweep, now.instant);
+            }
+            Input::TopicsMoved(moves) => {
+                moves.into_iter().for_each(|one| self.moves.add(one));
                 self.timers.set(Timer::Sweep, now.instant);
             }
             Input::Tick => self.tick(now, Some(now.wall), out),
@@ -125,7 +130,7 @@ impl Coordinator {
             stored: Stored::default(),
             live: BTreeMap::new(),
             timers: Timers::default(),
-            deleted_topics: BTreeSet::new(),
+            moves: PendingMoves::default(),
             soft_state: BTreeMap::new(),
             empty_since: BTreeMap::new(),
             awake: false,

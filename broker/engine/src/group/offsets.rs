@@ -13,6 +13,7 @@ use super::messages::{
 use super::records::{CommittedOffset, Record};
 use super::stored::StoredGroup;
 use crate::machine::Out;
+use crate::metadata::Trash;
 
 impl Coordinator {
     /// Returns the committed offsets of a group. An unknown group has none.
@@ -149,9 +150,17 @@ fn fetched(topic: FetchTopic, group: Option<&StoredGroup>) -> FetchedTopic {
     let is_of_this_topic = |commit: &&CommittedOffset| {
         id == TopicId::ZERO || commit.topic_id == TopicId::ZERO || commit.topic_id == id
     };
+    // The topic may have just returned from the trash.
+    let hidden_name = Some(id).filter(|id| *id != TopicId::ZERO).map(Trash::hidden_name);
     let position = |partition| {
-        let commit =
-            group.and_then(|group| group.offset(&name, partition)).filter(is_of_this_topic);
+        let commit = group
+            .and_then(|group| {
+                group
+                    .offset(&name, partition)
+                    .or_else(|| group.offset(hidden_name.as_ref()?, partition))
+                    .filter(|_| !name.starts_with(Trash::PREFIX))
+            })
+            .filter(is_of_this_topic);
         commit.map_or_else(
             || FetchedPartition::none(partition),
             |commit| fetched_partition(partition, commit),
@@ -162,14 +171,16 @@ fn fetched(topic: FetchTopic, group: Option<&StoredGroup>) -> FetchedTopic {
 }
 
 fn all_offsets(group: &StoredGroup) -> Vec<FetchedTopic> {
-    let topics = group.offsets.iter().map(|(name, partitions)| {
-        let id = partitions.values().next().map_or(TopicId::ZERO, |commit| commit.topic_id);
-        let partitions = partitions
-            .iter()
-            .map(|(partition, commit)| fetched_partition(*partition, commit))
-            .collect();
-        FetchedTopic { name: name.clone(), id, partitions }
-    });
+    let topics = group.offsets.iter().filter(|(name, _)| !name.starts_with(Trash::PREFIX)).map(
+        |(name, partitions)| {
+            let id = partitions.values().next().map_or(TopicId::ZERO, |commit| commit.topic_id);
+            let partitions = partitions
+                .iter()
+                .map(|(partition, commit)| fetched_partition(*partition, commit))
+                .collect();
+            FetchedTopic { name: name.clone(), id, partitions }
+        },
+    );
     topics.collect()
 }
 

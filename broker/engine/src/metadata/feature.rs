@@ -26,6 +26,10 @@ const GROUP_VERSION: &str = "group.version";
 /// rolled back to a release without links. Clients do not see it.
 pub const LINK_VERSION: &str = "sapwood.link.version";
 
+/// Determines whether the metadata may contain deleted topics, and quotas of storage and partitions. Clients see it only while it is off,
+/// so that `sapwood cluster upgrade` finds it.
+pub const STORAGE_VERSION: &str = "sapwood.storage.version";
+
 /// A feature that a release supports.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KnownFeature {
@@ -41,6 +45,7 @@ pub const KNOWN_FEATURES: &[KnownFeature] = &[
     known(TRANSACTION_VERSION, 0, 2),
     known(GROUP_VERSION, 0, 1),
     known(LINK_VERSION, 0, 1),
+    known(STORAGE_VERSION, 0, 1),
 ];
 
 const fn known(name: &'static str, first: i16, last: i16) -> KnownFeature {

@@ -29,6 +29,7 @@ mod image;
 mod link;
 mod map;
 mod quota;
+mod reassignment;
 mod record;
 mod security;
 mod snapshot_schedule;
@@ -39,21 +40,22 @@ pub use config_resource::{ConfigResource, ResourceKind};
 pub use diff::{Diff, TopicDiff};
 pub use feature::{
     Features, KNOWN_FEATURES, KnownFeature, LINK_VERSION, METADATA_VERSION, MetadataVersion,
-    UnknownFeature,
+    STORAGE_VERSION, UnknownFeature,
 };
 pub use image::{
     Acls, Broker, Brokers, ConfigValues, Configs, Credentials, Entries, Image, Links, Partition,
-    ProducerIds, QuotaValues, Quotas, Tokens, Topic, Topics, Users,
+    ProducerIds, QuotaValues, Quotas, Restored, Tokens, Topic, Topics, Trash, TrashedTopic, Users,
 };
 pub use link::{Link, LinkedItem, LinkedTopic};
 pub use map::{Change, ChunkedMap};
 pub use quota::{EntityName, Quota, QuotaClient, QuotaEntity, QuotaKey};
+pub use reassignment::Reassignment;
 pub use record::{
     AclRecord, BrokerChangeRecord, BrokerEpochsRecord, BrokerRecord, ClusterRecord, ConfigRecord,
     DelegationTokenRecord, Endpoint, FeatureRecord, LeaderChange, LinkRecord, LinkedItemRecord,
     LinkedTopicRecord, PartitionChangeRecord, PartitionRecord, ProducerIdsRecord, QuotaRecord,
-    Reassignment, Record, RemoveBrokerRecord, RemoveTopicRecord, ScramCredentialRecord,
-    TopicRecord,
+    Record, RemoveBrokerRecord, RemoveTopicRecord, RestoreTopicRecord, RestoredTopicRecord,
+    ScramCredentialRecord, TopicRecord, TrashTopicRecord,
 };
 pub use security::{AclEntry, DelegationToken, ResourcePattern, ScramCredential};
 pub use snapshot_schedule::SnapshotSchedule;

@@ -18,7 +18,7 @@ pub enum QuotaEntity {
     Client(QuotaClient),
     /// All clients with an IP address (KIP-612).
     Address(EntityName),
-    /// All clients of a topic.
+    /// All clients of a topic. A name that ends with `*` stands for all topics with that prefix together.
     Topic(EntityName),
 }
 
@@ -50,6 +50,12 @@ impl QuotaEntity {
             (None, None, None, Some(topic)) => Ok(Self::Topic(topic)),
             _ => Err("ip and topic cannot be combined with other entity types".into()),
         }
+    }
+
+    /// Returns the prefix of the topics that share the quotas of this entity, if it is one.
+    pub fn prefix(&self) -> Option<&str> {
+        let Self::Topic(EntityName::Name(name)) = self else { return None };
+        name.strip_suffix('*')
     }
 
     /// Returns the type and the name of each part.
@@ -101,7 +107,7 @@ pub enum EntityName {
     Name(Arc<str>),
 }
 
-/// The rate that a quota limits.
+/// The quantity that a quota limits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum QuotaKey {
     /// Bytes produced per second.
@@ -114,14 +120,25 @@ pub enum QuotaKey {
     Mutations,
     /// Connections opened per second (KIP-612).
     Connections,
+    /// The bytes of topics on the disks of a broker.
+    Storage,
+    /// The partitions of topics.
+    Partitions,
 }
 
 impl QuotaKey {
     /// All keys.
-    pub const ALL: [Self; 5] =
-        [Self::Produced, Self::Fetched, Self::RequestTime, Self::Mutations, Self::Connections];
+    pub const ALL: [Self; 7] = [
+        Self::Produced,
+        Self::Fetched,
+        Self::RequestTime,
+        Self::Mutations,
+        Self::Connections,
+        Self::Storage,
+        Self::Partitions,
+    ];
 
-    /// Returns Kafka's name.
+    /// Returns the name, which is Kafka's unless only Sapwood has the quota.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Produced => "producer_byte_rate",
@@ -129,6 +146,8 @@ impl QuotaKey {
             Self::RequestTime => "request_percentage",
             Self::Mutations => "controller_mutation_rate",
             Self::Connections => "connection_creation_rate",
+            Self::Storage => "storage_bytes",
+            Self::Partitions => "partitions",
         }
     }
 
@@ -140,10 +159,17 @@ impl QuotaKey {
     /// Returns whether such an entity can have this quota.
     pub const fn is_for(self, entity: &QuotaEntity) -> bool {
         match entity {
-            QuotaEntity::Client(_) => !matches!(self, Self::Connections),
+            QuotaEntity::Client(_) => !matches!(self, Self::Connections) && !self.is_amount(),
             QuotaEntity::Address(_) => matches!(self, Self::Connections),
-            QuotaEntity::Topic(_) => matches!(self, Self::Produced | Self::Fetched),
+            QuotaEntity::Topic(_) => {
+                matches!(self, Self::Produced | Self::Fetched) || self.is_amount()
+            }
         }
+    }
+
+    /// Returns whether it limits an amount instead of a rate. Such a quota requires the feature `sapwood.storage.version`.
+    pub const fn is_amount(self) -> bool {
+        matches!(self, Self::Storage | Self::Partitions)
     }
 }
 
@@ -152,13 +178,13 @@ impl QuotaKey {
 pub struct Quota(u64);
 
 impl Quota {
-    /// Creates a limit per second.
-    pub fn new(per_second: f64) -> Self {
-        Self(per_second.to_bits())
+    /// Creates a limit.
+    pub fn new(limit: f64) -> Self {
+        Self(limit.to_bits())
     }
 
-    /// Returns the limit per second.
-    pub fn per_second(self) -> f64 {
+    /// Returns the limit. That of a rate is per second.
+    pub fn limit(self) -> f64 {
         f64::from_bits(self.0)
     }
 }
@@ -183,6 +209,8 @@ enums! {
         3 => RequestTime,
         4 => Mutations,
         5 => Connections,
+        6 => Storage,
+        7 => Partitions,
     }
 }
 

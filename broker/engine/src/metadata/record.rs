@@ -9,15 +9,19 @@
 
 use std::sync::Arc;
 
-use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, ProducerId, TopicId, TopicName};
+use protocol::ids::{
+    LeaderEpoch, NodeId, PartitionIndex, ProducerId, TimestampMs, TopicId, TopicName,
+};
 use protocol::sasl::scram::ScramHash;
 use uuid::Uuid;
 
 use super::codec::{CodecError, Field, Reader, structs};
 use super::config_resource::ConfigResource;
 use super::feature::MetadataVersion;
+use super::image::Restored;
 use super::link::{Link, LinkedItem, LinkedTopic};
 use super::quota::{Quota, QuotaEntity, QuotaKey};
+use super::reassignment::Reassignment;
 use super::security::{AclEntry, DelegationToken, ResourcePattern, ScramCredential};
 
 macro_rules! fields {
@@ -115,7 +119,7 @@ records! {
         name: TopicName,
     }
 
-    /// The deletion of a topic, with its partitions and its configuration.
+    /// The final deletion of a topic, with its partitions and its configuration. The topic may be in the trash.
     RemoveTopic(RemoveTopicRecord) = 4, since [30] {
         /// The topic.
         id: TopicId,
@@ -285,6 +289,34 @@ records! {
         /// The link that has copied it; `None` if no link manages it any more.
         link: Option<Arc<str>>,
     }
+
+    /// The move of a topic into the trash, with its partitions and its configuration. This record and the next two also require the
+    /// feature `sapwood.storage.version`.
+    TrashTopic(TrashTopicRecord) = 20, since [30] {
+        /// The topic, which exists.
+        id: TopicId,
+        /// The time of the deletion.
+        deleted_at: TimestampMs,
+    }
+
+    /// The return of a topic from the trash, in one record so that it cannot be half done. Each partition has no leader, and both
+    /// of its epochs are one higher. The topic counts as [restored](RestoredTopicRecord).
+    RestoreTopic(RestoreTopicRecord) = 21, since [30] {
+        /// The topic, which is in the trash.
+        id: TopicId,
+        /// Its name from now on. No other topic has it.
+        name: TopicName,
+        /// The time of its return.
+        restored_at: TimestampMs,
+    }
+
+    /// The history of a topic that has been in the trash. Written only to snapshots.
+    RestoredTopic(RestoredTopicRecord) = 22, since [30] {
+        /// The topic, which exists.
+        id: TopicId,
+        /// Its last deletion and return.
+        restored: Restored,
+    }
 }
 
 impl PartitionRecord {
@@ -316,44 +348,6 @@ fields! {
         leader: Option<NodeId>,
         /// Higher than before.
         epoch: LeaderEpoch,
-    }
-}
-
-/// The replicas that are added and removed by a reassignment (KIP-455). It ends when all added ones are in sync.
-///
-/// In a record it is the last field, and takes no bytes if there is no reassignment.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Reassignment {
-    /// The new replicas, which are still copying the partition.
-    pub adding: Arc<[NodeId]>,
-    /// The old replicas, which are removed once the new replicas are in sync.
-    pub removing: Arc<[NodeId]>,
-}
-
-impl Field for Reassignment {
-    fn put(&self, out: &mut Vec<u8>) {
-        if !self.is_none() {
-            self.adding.put(out);
-            self.removing.put(out);
-        }
-    }
-    fn take(input: &mut Reader<'_>) -> Result<Self, CodecError> {
-        if input.is_empty() {
-            return Ok(Self::none());
-        }
-        Ok(Self { adding: Field::take(input)?, removing: Field::take(input)? })
-    }
-}
-
-impl Reassignment {
-    /// Returns the value for no reassignment.
-    pub fn none() -> Self {
-        Self { adding: [].into(), removing: [].into() }
-    }
-
-    /// Returns whether there is no reassignment.
-    pub fn is_none(&self) -> bool {
-        self.adding.is_empty() && self.removing.is_empty()
     }
 }
 

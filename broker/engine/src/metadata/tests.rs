@@ -104,6 +104,31 @@ fn the_encoding_of_link_records_is_stable() {
 }
 
 #[test]
+fn the_encoding_of_trash_records_is_stable() {
+    use protocol::ids::{TimestampMs, TopicName};
+
+    let (deleted_at, restored_at, name) =
+        (TimestampMs(2), TimestampMs(3), TopicName::new("t").expect("a name"));
+    let restored = Restored { former_name: name.clone(), partitions: 4, deleted_at, restored_at };
+    let records: [Record; 3] = [
+        TrashTopicRecord { id: id(1), deleted_at }.into(),
+        RestoreTopicRecord { id: id(1), name, restored_at }.into(),
+        RestoredTopicRecord { id: id(1), restored }.into(),
+    ];
+    let id1 = "00000000000000000000000000000001";
+    let golden = [
+        format!("1a1400 {id1} 0000000000000002"),
+        format!("1c1500 {id1} 0174 0000000000000003"),
+        format!("281600 {id1} 0174 00000004 0000000000000002 0000000000000003"),
+    ];
+    assert_eq!(
+        records.clone().map(|record| hex(&encoded(&[record]))),
+        golden.map(|line| line.replace(' ', ""))
+    );
+    assert_eq!(framing::decode(&encoded(&records)), Ok(records.to_vec()));
+}
+
+#[test]
 fn records_of_a_newer_release_are_rejected_by_name() {
     let unknown_kind = [3, 200, 0, 1];
     assert_eq!(

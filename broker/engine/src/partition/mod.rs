@@ -10,6 +10,7 @@
 //! `write.caching=true`. A power failure may lose records that consumers have read but that were never acknowledged;
 //! the leader epoch, bumped at every start, lets clients notice (KIP-320).
 
+pub mod budget;
 mod deferred;
 mod deletion;
 mod doubt;

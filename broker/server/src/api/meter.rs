@@ -1,10 +1,11 @@
 //! Request metering: charges a request to the client's quotas, and determines how long the client is throttled.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use engine::controller::ApiError;
 use engine::machine::Instant;
-use engine::metadata::{Image, QuotaEntity, QuotaKey};
+use engine::metadata::{Image, QuotaKey};
 use protocol::ErrorCode;
 use protocol::ids::TopicId;
 use uuid::Uuid;
@@ -14,6 +15,7 @@ use super::peer::Pause;
 use crate::node::Broker;
 use crate::node::access::Tenant;
 use crate::node::access::client_quotas::AppliedQuota;
+use crate::node::access::clients::Activity;
 use crate::node::work_queue::WorkQueue;
 
 /// The client that pays for work which a request causes after its handler has returned.
@@ -45,6 +47,11 @@ impl Account {
         queue.run(&self.tenant, metered).await
     }
 
+    /// See [`Meter::why_full`].
+    pub(super) fn why_full(&self, topic: &str, times: f64) -> Option<String> {
+        self.meter.as_ref()?.why_full(topic, times)
+    }
+
     /// Charges bytes that were read for the client, but not sent, to `consumer_byte_rate`.
     pub(super) fn charge_discarded(&self, bytes: usize) {
         if let Some(meter) = &self.meter {
@@ -60,6 +67,7 @@ pub(super) struct Meter {
     principal: Arc<str>,
     client: String,
     pause: Pause,
+    activity: Option<Arc<Activity>>,
     arrived_at: Instant,
 }
 
@@ -73,11 +81,13 @@ impl Meter {
             principal: call.peer.principal(),
             client: call.client_id().to_owned(),
             pause: call.peer.pause.clone(),
+            activity: call.peer.activity(),
             arrived_at: call.broker.platform.clock.instant(),
         })
     }
 
-    /// Charges the bytes written to or read from these topics, which are given by name or id.
+    /// Charges the bytes written to or read from these topics, which are given by name or id. A topic's quota does not pause a consumer,
+    /// because [fetches leave that topic out](Self::withholds) and serve the others.
     pub(super) fn charge_topics<'a>(
         &self,
         key: QuotaKey,
@@ -88,7 +98,12 @@ impl Meter {
         for (name, id, used) in topics {
             all += used;
             let name = self.image.topics().by_id(TopicId(id)).map_or(name, |topic| &topic.name);
-            self.charge(key, quotas.find_named(key, QuotaEntity::Topic, name), used);
+            for quota in quotas.of_topic(key, name) {
+                let pause = self.record(key, quota, used);
+                if key != QuotaKey::Fetched {
+                    self.pause.at_least(pause);
+                }
+            }
         }
         self.charge(key, self.client_quota(key), all);
     }
@@ -101,9 +116,35 @@ impl Meter {
     }
 
     fn charge(&self, key: QuotaKey, quota: Option<AppliedQuota>, used: usize) {
-        let Some(quota) = quota else { return };
+        quota.into_iter().for_each(|quota| self.pause.at_least(self.record(key, quota, used)));
+    }
+
+    /// Charges a quota, and returns the time until it allows more.
+    fn record(&self, key: QuotaKey, quota: AppliedQuota, used: usize) -> Duration {
         let now = self.broker.platform.clock.instant();
-        self.pause.at_least(self.broker.access.quotas.charge(key, quota, used, now));
+        let pause = self.broker.access.quotas.charge(key, quota, used, now);
+        self.activity.iter().for_each(|activity| activity.note_pause(pause, now));
+        pause
+    }
+
+    /// Returns the time for which the client gets no records of a topic, because it or the topic is over a quota.
+    pub(super) fn withholds(&self, topic: &str) -> Duration {
+        let key = QuotaKey::Fetched;
+        let quotas = self.image.quotas().of_topic(key, topic).chain(self.client_quota(key));
+        quotas.map(|quota| self.record(key, quota, 0)).max().unwrap_or_default()
+    }
+
+    /// Returns why a topic accepts no more records, if it has used up a storage quota this many times on this broker.
+    pub(super) fn why_full(&self, topic: &str, times: f64) -> Option<String> {
+        let (quota, entity) = self
+            .image
+            .quotas()
+            .of_topic(QuotaKey::Storage, topic)
+            .find(|it| self.broker.access.quotas.is_full(it, times))?;
+        let (limit, broker) = (quota.limit(), self.broker.node_id);
+        Some(format!(
+            "{entity} has reached its quota storage_bytes of {limit} bytes on broker {broker}; delete records, or raise the quota"
+        ))
     }
 
     /// Charges the creation or deletion of partitions to the client's quota. A client that is over its quota gets

@@ -12,6 +12,7 @@ use crate::auth::{ListenerAuth, Login, PrincipalCell};
 use crate::node::Broker;
 use crate::node::access::Tenant;
 use crate::node::access::audit::{ANONYMOUS, Client, Interface};
+use crate::node::access::clients::{Activity, ActivityGuard};
 use crate::telemetry::SoftwareGuard;
 
 /// The address and the identity of a client.
@@ -76,6 +77,8 @@ pub(crate) struct ClientConnection {
     pub(crate) endpoint_type: EndpointType,
     /// Counts this connection in the metrics for its client software, if the client named its software in ApiVersions (KIP-511).
     pub(crate) software: Option<SoftwareGuard>,
+    /// Its entry in the list of clients. `None` whenever its name may have changed.
+    pub(super) activity: Option<ActivityGuard>,
     /// The state of its login.
     pub(crate) login: Login,
     /// The time for which it is throttled.
@@ -133,6 +136,7 @@ impl ClientConnection {
             listener,
             endpoint_type,
             software: None,
+            activity: None,
             login,
             pause: Pause::default(),
             is_follower: false,
@@ -171,6 +175,28 @@ impl ClientConnection {
     pub(super) fn impersonate(&mut self, user: &Impersonation) {
         self.impersonated = Some(user.principal.as_str().into());
         self.address.set_ip(user.address);
+        self.activity = None;
+    }
+
+    /// Returns its entry in the list of clients. A client that has not logged in has none.
+    pub(super) fn track(&mut self, broker: &Broker, client_id: &str) -> Option<Arc<Activity>> {
+        if self.activity.as_ref().is_none_or(|known| *known.client_id != *client_id)
+            && self.login.is_accepted()
+        {
+            let software = self.software.as_ref().map(SoftwareGuard::name).unwrap_or_default();
+            let now = broker.platform.clock.instant();
+            self.activity = Some(broker.access.clients.track(
+                self.address.ip(),
+                [&self.principal(), client_id, &software],
+                now,
+            ));
+        }
+        self.activity()
+    }
+
+    /// Returns the entry of the current request.
+    pub(super) fn activity(&self) -> Option<Arc<Activity>> {
+        self.activity.as_ref().map(|guard| Arc::clone(&guard.activity))
     }
 
     /// Returns the peer as the sender of a request, for authorization and the audit log.

@@ -24,6 +24,7 @@ use super::shape::Rejection;
 use crate::node::Broker;
 use crate::node::access::LoginThrottle;
 use crate::node::access::audit::Interface;
+use crate::node::access::clients::Activity;
 use crate::node::access::permissions::{Denial, Permissions};
 use crate::telemetry::Metrics;
 
@@ -176,7 +177,12 @@ fn process<A: Api>(
     let (version, correlation_id) = (call.version(), call.head.correlation_id);
     let items = checked.elements();
     let mut request = checked.decode()?;
-    let stopwatch = Stopwatch::start(call.broker, A::KEY);
+    // The first ApiVersions request precedes the name of the client's software.
+    let is_named =
+        A::KEY != ApiKey::ApiVersions && call.peer.endpoint_type == EndpointType::Brokers;
+    let client_id = call.head.client_id.as_deref().unwrap_or_default();
+    let activity = if is_named { call.peer.track(call.broker, client_id) } else { None };
+    let stopwatch = Stopwatch::start(call.broker, A::KEY, activity);
     let within_limits = check_limit(&call, A::KEY, items, A::ITEMS_MAX)
         .and_then(|()| check_limit(&call, A::KEY, request.descriptions(), DESCRIPTIONS_MAX));
     let admitted = within_limits.and_then(|()| {
@@ -250,13 +256,16 @@ struct Stopwatch {
     metrics: Arc<Metrics>,
     key: ApiKey,
     started: Instant,
+    activity: Option<Arc<Activity>>,
 }
 
 impl Stopwatch {
-    fn start(broker: &Broker, key: ApiKey) -> Self {
+    fn start(broker: &Broker, key: ApiKey, activity: Option<Arc<Activity>>) -> Self {
         let (clock, metrics) = (broker.platform.clock, Arc::clone(&broker.metrics));
         metrics.totals.requests.of(key).increment();
-        Self { clock, metrics, key, started: clock.instant() }
+        let started = clock.instant();
+        activity.iter().for_each(|activity| activity.note_request(started));
+        Self { clock, metrics, key, started, activity }
     }
 
     fn stop(&self) {
@@ -267,6 +276,7 @@ impl Stopwatch {
     fn count_error(&self, code: i16) {
         if let Some(code) = ErrorCode::from_code(code).filter(|code| !code.is_none()) {
             self.metrics.totals.errors.of(code).increment();
+            self.activity.iter().for_each(|activity| activity.note_error(self.key, code, None));
         }
     }
 }

@@ -124,7 +124,7 @@ impl Flusher {
                     tasks.push((Arc::downgrade(hosted), task));
                     taken.push(request);
                 }
-                None => self.queue().request_flush(request),
+                None => self.queue().request_flush(request, &self.broker.image()),
             }
         }
         if tasks.is_empty() {
@@ -148,7 +148,7 @@ impl Flusher {
             });
             let Some((wakers, following)) = noted else {
                 self.broker.metrics.totals.journal_misses.increment();
-                self.queue().request_flush(request);
+                self.queue().request_flush(request, &self.broker.image());
                 continue;
             };
             released.extend(wakers);

@@ -1,7 +1,8 @@
 //! Housekeeping: the background work of a broker.
 //!
 //! [`flush`] syncs records, [`cleaner`] compacts logs, and [`mover`] moves them between log dirs. [`scrubber`] looks for damage,
-//! [`disk_probe`] for hung disks, and [`clock`] for a wrong clock. This file runs the remaining tasks, each at its own interval. It
+//! [`disk_probe`] for hung disks, and [`clock`] for a wrong clock. [`budgets`] and [`pressure`] bound the size of topics and disks.
+//! This file runs the remaining tasks, each at its own interval. It
 //! deletes old segments, writes the checkpoints for the next start, and monitors free space. It also syncs records that no
 //! producer waits for, so that a power failure loses only seconds of them (a minute with `write.caching`). Left to itself, the kernel may
 //! take half a minute to write them to disk.
@@ -9,17 +10,20 @@
 //! Each log dir has its own loop, so that a hung disk does not delay the others.
 
 pub(crate) mod audit;
+mod budgets;
 pub(crate) mod cleaner;
 pub(crate) mod clock;
 pub(crate) mod disk_probe;
 pub(crate) mod flush;
 pub(crate) mod mover;
+mod pressure;
 mod retention;
 pub(crate) mod scrubber;
 
 use std::sync::Arc;
 use std::time::Duration;
 
+use engine::metadata::QuotaKey;
 use futures::future::join_all;
 use storage::producer::Limits as ProducerLimits;
 use tracing::warn;
@@ -42,6 +46,12 @@ const GENERATION: Duration = Duration::from_secs(5);
 
 /// The interval at which the free space is checked.
 const SPACE_CHECK: Duration = Duration::from_secs(1);
+
+/// The number of those checks after which a disk that stays under pressure is relieved again, unless its records are being deleted early.
+const PRESSURE_ROUNDS: u64 = 5;
+
+/// The interval at which topics are compared with their storage quotas.
+const STORAGE_CHECK: Duration = Duration::from_millis(500);
 
 impl Broker {
     /// Releases the memory and files that quiet logs do not need, and forgets expired producers and old traffic.
@@ -108,7 +118,15 @@ async fn blocking(broker: &Arc<Broker>, work: impl FnOnce(&Broker) + Send + 'sta
 pub(crate) async fn run(broker: Arc<Broker>, cleaner: Arc<Cleaner>) {
     let log_dirs =
         (0..broker.partitions.disk_space.len()).map(|log_dir| maintain(&broker, &cleaner, log_dir));
-    tokio::join!(sync_noted(&broker), join_all(log_dirs));
+    let trash =
+        (0..broker.partitions.disk_space.len()).map(|log_dir| relieve_pressure(&broker, log_dir));
+    tokio::join!(
+        sync_noted(&broker),
+        join_all(log_dirs),
+        join_all(trash),
+        budgets::run(&broker),
+        measure_storage(&broker)
+    );
 }
 
 async fn sync_noted(broker: &Broker) {
@@ -116,6 +134,64 @@ async fn sync_noted(broker: &Broker) {
     loop {
         lazy_sync.tick().await;
         broker.partitions.flush_queue.request_lazy_syncs();
+    }
+}
+
+/// Measures the topics that have a storage quota.
+async fn measure_storage(broker: &Arc<Broker>) {
+    loop {
+        tokio::time::sleep(STORAGE_CHECK).await;
+        if broker.image().quotas().has_any(QuotaKey::Storage) {
+            blocking(broker, Broker::measure_storage).await;
+        }
+    }
+}
+
+/// Empties the trash of a log dir, and frees more space while it is under pressure.
+async fn relieve_pressure(broker: &Arc<Broker>, log_dir: usize) {
+    let Broker { partitions, platform, .. } = &**broker;
+    for round in 0_u64.. {
+        tokio::time::sleep(SPACE_CHECK).await;
+        if partitions.has_failed(log_dir) {
+            return;
+        }
+        if !broker.needless_trash(log_dir).is_empty() {
+            blocking(broker, move |broker| broker.erase_trash(log_dir)).await;
+        }
+        if round % PRESSURE_ROUNDS == 0 || partitions.disk_space.is_squeezed(log_dir) {
+            blocking(broker, move |broker| broker.roll_expendable(log_dir)).await;
+        }
+        let measure = || {
+            let percent_max = broker.config().log.dir_usage_max_percent.unsigned_abs().into();
+            partitions.monitor.write(log_dir, || {
+                partitions.disk_space.measure_excess(
+                    log_dir,
+                    &platform.disk,
+                    percent_max,
+                    partitions.free_bytes_min(),
+                )
+            })
+        };
+        let has_begun = !partitions.disk_space.is_under_pressure(log_dir);
+        let is_urgent = has_begun
+            || partitions.disk_space.is_squeezed(log_dir)
+            || !partitions.disk_space.has_space(log_dir);
+        if measure() == 0 || !(is_urgent || round % PRESSURE_ROUNDS == 0) {
+            continue;
+        }
+        blocking(broker, move |broker| {
+            if has_begun {
+                broker.give_back_space(log_dir);
+            }
+            broker.delete_old_segments(log_dir);
+            Broker::remove_files(broker.partitions.removals.due(
+                log_dir,
+                broker.platform.clock.instant(),
+                true,
+            ));
+        })
+        .await;
+        pressure::relieve(broker, log_dir, measure()).await;
     }
 }
 

@@ -49,7 +49,9 @@ impl Broker {
         }
         partition.log_mut().roll_if_due(now.wall)?;
         let high_watermark = partition.offsets().high_watermark;
-        let leads = partition.leader().is_ok() && !partition.is_linked();
+        let leads = partition.leader().is_ok()
+            && !partition.is_linked()
+            && !self.image().trash().pauses_retention(hosted.topic_id, now.wall);
         let is_stalled = partition.leader().is_ok_and(|leader| leader.is_high_watermark_stalled());
         let log = partition.log_mut();
         let retained = match leads {

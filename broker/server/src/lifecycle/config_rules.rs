@@ -52,6 +52,7 @@ impl ConfigRules for Rows {
         TopicRules {
             allows_unclean: config.unclean_leader_election_enable,
             min_insync_replicas: config.min_insync_replicas,
+            is_protected: config.deletion_protection,
         }
     }
 }

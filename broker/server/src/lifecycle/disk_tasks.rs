@@ -1,10 +1,11 @@
 //! The reconciler's work on disks. It runs in the background, so that no change of leader waits for a slow or hung disk.
 
 use std::io;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
-use protocol::ids::{TopicId, TopicPartition};
-use storage::dir::Retire;
+use engine::partition::Offsets;
+use protocol::ids::{Offset, TimestampMs, TopicId, TopicPartition};
+use storage::dir::{Retire, TrashedLog};
 use storage::disk::AnyDisk;
 use storage::log::{Log, LogConfig};
 use tokio::sync::Semaphore;
@@ -12,6 +13,7 @@ use tracing::warn;
 
 use crate::node::Broker;
 use crate::node::partitions::hosted::HostedPartition;
+use crate::node::partitions::logs::TrashedCopy;
 
 /// One step for one partition.
 #[derive(Debug)]
@@ -23,6 +25,28 @@ pub(super) enum DiskTask {
     List,
     /// Deletes the directory or sets it aside. The partition, if it was open, is already retired.
     Remove(Option<Arc<HostedPartition>>, Retire),
+    /// Closes the log, and moves it into the trash.
+    Trash(Trashing),
+    /// Takes a log out of the trash, and opens it.
+    Restore(TrashedCopy, LogConfig),
+}
+
+/// A log on its way to the trash.
+#[derive(Debug)]
+pub(super) struct Trashing {
+    /// The retired partition, if it was open.
+    pub(super) hosted: Option<Arc<HostedPartition>>,
+    pub(super) topic_id: TopicId,
+    pub(super) deleted_at: TimestampMs,
+    /// The log as it was closed. A repeated attempt could not close it again.
+    pub(super) closed: OnceLock<TrashedLog>,
+}
+
+impl DiskTask {
+    /// Returns whether the task frees the name of a directory.
+    pub(super) fn is_removal(&self) -> bool {
+        matches!(self, Self::Remove(..) | Self::Trash(_))
+    }
 }
 
 /// A task that has ended.
@@ -42,7 +66,9 @@ pub(super) async fn run(
 ) -> Vec<Finished> {
     let _thread = threads.acquire().await;
     for (_, task) in &tasks {
-        if let DiskTask::Remove(Some(hosted), _) = task {
+        if let DiskTask::Remove(Some(hosted), _)
+        | DiskTask::Trash(Trashing { hosted: Some(hosted), .. }) = task
+        {
             // A sync in progress would fail, or write into the directory of a new topic with the same name.
             drop(hosted.pause_syncs().await);
         }
@@ -73,6 +99,11 @@ fn perform(
                 let created = logs.create(&id, *topic_id, *config, now, log_dir);
                 created.map(Some).map_err(io::Error::other)
             }
+            (DiskTask::Restore(copy, config), _) => {
+                let restored = logs.restore(copy, &id, (*config, broker.platform.clock.wall()));
+                restored.map(|log| Some((copy.log_dir, log))).map_err(io::Error::other)
+            }
+            (DiskTask::Trash(trashing), _) => trash(broker, log_dir, &id, trashing).map(|()| None),
             (DiskTask::List, Some(error)) => Err(io::Error::other(error.to_string())),
             (DiskTask::List, None) => Ok(None),
             (DiskTask::Remove(hosted, how), _) => {
@@ -94,6 +125,37 @@ fn settle(broker: &Broker, hosted: &Arc<HostedPartition>) -> usize {
     hosted.log_dir()
 }
 
+fn trash(broker: &Broker, log_dir: usize, id: &TopicPartition, task: &Trashing) -> io::Result<()> {
+    let log_dir = task.hosted.as_ref().map_or(log_dir, |hosted| settle(broker, hosted));
+    let log = task.closed.get_or_init(|| {
+        let closed = task.hosted.as_ref().and_then(|hosted| hosted.close_retired());
+        let offset = |get: fn(&Offsets) -> Offset| {
+            closed.as_ref().map_or(Offset::ZERO, |(offsets, _)| get(offsets))
+        };
+        TrashedLog {
+            partition: id.clone(),
+            topic_id: task.topic_id,
+            complete_at: closed.is_some_and(|(_, is_intact)| is_intact).then_some(task.deleted_at),
+            start: offset(|it| it.start),
+            high_watermark: offset(|it| it.high_watermark),
+            end: offset(|it| it.flushed),
+        }
+    });
+    match broker.partitions.logs.move_to_trash(log_dir, log.clone()) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
+        _ => release_name(broker, log_dir, id),
+    }
+    Ok(())
+}
+
+/// Forgets a log whose directory was renamed.
+fn release_name(broker: &Broker, log_dir: usize, id: &TopicPartition) {
+    broker.partitions.logs.forget_unopened(id);
+    broker.partitions.retired.lock().remove(id);
+    // As long as the checkpoints list this partition, a new one with the same name would count as lost after a crash.
+    broker.partitions.logs.want_checkpoints(log_dir);
+}
+
 fn remove(broker: &Broker, log_dir: usize, id: &TopicPartition, how: Retire) -> io::Result<()> {
     let logs = &broker.partitions.logs;
     let dir = logs.dir(log_dir);
@@ -101,10 +163,7 @@ fn remove(broker: &Broker, log_dir: usize, id: &TopicPartition, how: Retire) -> 
         Err(error) if error.kind() == io::ErrorKind::NotFound => None,
         renamed => Some(renamed?),
     };
-    logs.forget_unopened(id);
-    broker.partitions.retired.lock().remove(id);
-    // As long as the checkpoints list this partition, a new one with the same name would count as lost after a crash.
-    logs.want_checkpoints(log_dir);
+    release_name(broker, log_dir, id);
     match folder {
         Some(folder) if how == Retire::Delete => {
             dir.remove(&folder)?;

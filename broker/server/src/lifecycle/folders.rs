@@ -4,19 +4,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use config::TopicConfig;
 use engine::metadata::Image;
 use engine::partition::Doubt;
 use engine::reconcile::{LocalPartition, LocalTopic, Origin, Role};
-use protocol::ids::{LeaderEpoch, TopicId, TopicPartition};
+use protocol::ids::{LeaderEpoch, Offset, TopicId, TopicPartition};
 use storage::dir::Retire;
-use storage::disk::AnyDisk;
-use storage::log::Log;
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tracing::error;
 
 use super::disk_tasks::{self, DiskTask, Finished};
 use super::reconciler::Reconciler;
+use super::restoration::doubt_about;
+use crate::node::partitions::Partitions;
 use crate::node::partitions::conditions::PendingFolder;
 use crate::node::partitions::hosted::{HostedPartition, Partition};
 use crate::node::partitions::topic::log_config;
@@ -50,7 +51,7 @@ impl Reconciler {
         let has_failed = pending.get(id).is_some_and(|folder| folder.has_failed);
         pending.insert(id.clone(), PendingFolder { log_dir, has_failed });
         self.folders.busy.insert(id.clone());
-        let lane = (log_dir, matches!(task, DiskTask::Remove(..)));
+        let lane = (log_dir, task.is_removal());
         self.folders.queued.entry(lane).or_default().push((id.clone(), task));
     }
 
@@ -67,12 +68,14 @@ impl Reconciler {
         self.broker.partitions.pending_folders.lock().retain(|id, _| busy.contains(id));
     }
 
-    /// Repeats the failed removals. The next plan contains the other failed tasks, if they are still needed.
+    /// Repeats the failed removals and restorations. The next plan contains the other failed tasks, if they are still needed.
     pub(super) fn retry_tasks(&mut self) {
         for (id, task) in std::mem::take(&mut self.folders.failed) {
             self.folders.busy.remove(&id);
             let folder = self.broker.partitions.pending_folders.lock().get(&id).copied();
-            if let (DiskTask::Remove(..), Some(folder)) = (&task, folder) {
+            if let Some(folder) =
+                folder.filter(|_| task.is_removal() || matches!(task, DiskTask::Restore(..)))
+            {
                 self.queue(&id, folder.log_dir, task);
             }
         }
@@ -81,6 +84,9 @@ impl Reconciler {
     /// Prefers the dirs that accept records, and then those that are not cordoned. Among these, chooses the requested dir, or else the
     /// one with the fewest partitions. A cordon is no reason to fail, because the replica is already assigned to this broker.
     pub(super) fn create(&mut self, image: &Image, id: &TopicPartition, topic_id: TopicId) {
+        if self.restore(image, id, topic_id) {
+            return;
+        }
         let (partitions, loads) = (&self.broker.partitions, &mut self.folders.loads);
         if loads.is_empty() {
             loads.resize(partitions.disk_space.len(), 0);
@@ -101,20 +107,29 @@ impl Reconciler {
         };
         let log_dir = (0..loads.len()).min_by_key(rank).expect("a broker has a log dir");
         loads[log_dir] += 1;
-        let config = log_config(&self.broker.resolve_topic(image, &id.topic), id);
+        let config = log_config(&self.broker.resolve_topic(image, &id.topic), id, image);
         self.queue(id, log_dir, DiskTask::Create(topic_id, config));
     }
 
     /// Takes a partition out of service, and queues the removal of its directory.
-    pub(super) fn remove(&mut self, id: &TopicPartition, topic_id: TopicId, how: Retire) {
+    pub(super) fn remove(
+        &mut self,
+        image: &Image,
+        id: &TopicPartition,
+        topic_id: TopicId,
+        how: Retire,
+    ) {
         if let Some(hosted) = self.hosted_of(id, topic_id) {
             hosted.retire();
             self.broker.replication.following.forget(&hosted);
             self.folders.retired.push(Arc::clone(&hosted));
             self.broker.partitions.retired.lock().insert(id.clone(), Arc::clone(&hosted));
-            self.queue(id, hosted.log_dir(), DiskTask::Remove(Some(hosted), how));
+            let (log_dir, task) =
+                (hosted.log_dir(), self.removal(image, (id, topic_id), Some(hosted), how));
+            self.queue(id, log_dir, task);
         } else if let Some(log_dir) = self.broker.partitions.logs.dir_of_unopened(id) {
-            self.queue(id, log_dir, DiskTask::Remove(None, how));
+            let task = self.removal(image, (id, topic_id), None, how);
+            self.queue(id, log_dir, task);
         }
         self.folders.unlisted.remove(id);
         if let Some(topic) = self.local.topics.get_mut(&id.topic) {
@@ -136,22 +151,47 @@ impl Reconciler {
             };
             self.folders.busy.remove(&id);
             self.folders.unlisted.remove(&id);
-            let (DiskTask::Create(topic_id, _), Some((log_dir, mut log))) = (task, log) else {
-                continue;
+            let (topic_id, restored) = match task {
+                DiskTask::Create(topic_id, _) => (topic_id, None),
+                DiskTask::Restore(copy, _) => (copy.log.topic_id, Some(copy.log)),
+                DiskTask::Trash(trashing) => {
+                    self.restoration.trashing.remove(&(trashing.topic_id, id.partition));
+                    continue;
+                }
+                DiskTask::List | DiskTask::Remove(..) => continue,
             };
-            if image.topics().by_id(topic_id).is_none() {
+            let Some((log_dir, mut log)) = log else { continue };
+            // If the topic has gone to the trash meanwhile, the next plan moves the log there.
+            if image.topics().by_id(topic_id).is_none() && image.trash().get(topic_id).is_none() {
                 self.queue(&id, log_dir, DiskTask::Remove(None, Retire::Delete));
                 continue;
             }
             let config = self.broker.resolve_topic(image, &id.topic);
-            log.set_config(log_config(&config, &id));
-            created.push((self.host(image, &id, topic_id, (log_dir, log)), config));
+            log.set_config(log_config(&config, &id, image));
+            let doubt = restored.as_ref().map(|_| doubt_about(&log));
+            let partition = Partition::new(id, topic_id, log);
+            let partition = partition
+                .with_high_watermark(restored.map_or(Offset::ZERO, |log| log.high_watermark));
+            created.push((self.host(image, partition, log_dir, doubt), config));
         }
-        if !created.is_empty() {
-            self.broker.partitions.registry.add(&created);
+        self.add_to_registry(&created);
+    }
+
+    /// Adds open logs to the registry, all at once.
+    pub(super) fn add_to_registry(&self, hosted: &[(Arc<HostedPartition>, Arc<TopicConfig>)]) {
+        let Partitions { logs, registry, doubt_began, .. } = &self.broker.partitions;
+        // A checkpoint must always see a log as either hosted or unopened. For an unopened log, it keeps the previous offsets.
+        let unopened = || {
+            hosted.iter().map(|(hosted, _)| hosted).filter(|hosted| logs.is_unopened(&hosted.id))
+        };
+        let dirs: BTreeSet<usize> = unopened().map(|hosted| hosted.log_dir()).collect();
+        let _guards: Vec<_> = dirs.into_iter().map(|dir| logs.lock_checkpoints(dir)).collect();
+        if !hosted.is_empty() {
+            registry.add(hosted);
         }
-        if created.iter().any(|(hosted, _)| hosted.doubt().is_some()) {
-            self.broker.partitions.doubt_began.notify_one();
+        unopened().for_each(|hosted| logs.forget_unopened(&hosted.id));
+        if hosted.iter().any(|(hosted, _)| hosted.doubt().is_some()) {
+            doubt_began.notify_one();
         }
     }
 
@@ -168,10 +208,11 @@ impl Reconciler {
     fn host(
         &mut self,
         image: &Image,
-        id: &TopicPartition,
-        topic_id: TopicId,
-        (log_dir, log): (usize, Log<AnyDisk>),
+        partition: Partition,
+        log_dir: usize,
+        doubt: Option<Doubt>,
     ) -> Arc<HostedPartition> {
+        let (id, topic_id) = (partition.id().clone(), partition.topic_id());
         self.folders.unlisted.insert(id.clone());
         let topic = self.local.topics.entry(id.topic.clone()).or_insert_with(|| LocalTopic {
             config: image.configs().of_topic(&id.topic).cloned().unwrap_or_default(),
@@ -180,10 +221,11 @@ impl Reconciler {
         let (role, origin) = (Role::Idle { epoch: LeaderEpoch::NONE }, Origin::Assigned);
         topic.partitions.insert(id.partition, LocalPartition { topic_id, role, origin });
         let partitions = &self.broker.partitions;
-        let hosted = partitions.host(Partition::new(id.clone(), topic_id, log), log_dir);
+        let hosted = partitions.host(partition, log_dir);
         // A log that is missing at a start may have been mistaken for a deleted topic's, because its topic id was damaged.
-        if !image.brokers().is_active(self.broker.node_id) {
-            partitions.set_doubt(&hosted, Some(Doubt::Crash));
+        let is_starting = !image.brokers().is_active(self.broker.node_id);
+        if let Some(doubt) = doubt.or(is_starting.then_some(Doubt::Crash)) {
+            partitions.set_doubt(&hosted, Some(doubt));
         }
         hosted
     }

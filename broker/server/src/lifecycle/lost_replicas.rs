@@ -50,6 +50,16 @@ impl Reconciler {
         let local = self.local.topics.get(&id.topic);
         let local = local.and_then(|local| local.partitions.get(&index));
         if local.is_none_or(|local| local.topic_id != topic) {
+            // The log may be in the trash. If it is not, the loss is reported before another log is created.
+            if self
+                .broker
+                .image()
+                .trash()
+                .restored(topic)
+                .is_some_and(|it| index.get() < it.partitions)
+            {
+                return false;
+            }
             // A log can only have had records if a checkpoint lists it. If the directory is left over from a deleted topic
             // with the same name, the checkpoint entry refers to that topic.
             let is_listed = (0..logs.dirs().len()).any(|log_dir| logs.lists(log_dir, id));

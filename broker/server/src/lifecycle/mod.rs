@@ -23,6 +23,7 @@ mod reachability;
 mod reconciler;
 mod reconfigure;
 pub mod registration;
+mod restoration;
 
 pub use bootstrap::BootstrapMetadata;
 pub use certificates::{certificate_validity, load_checked};

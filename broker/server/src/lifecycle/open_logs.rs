@@ -1,6 +1,5 @@
 //! Opens the logs that exist in the log dirs, in parallel, when the broker starts.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use engine::metadata::Image;
@@ -13,6 +12,7 @@ use storage::log::Log;
 use tracing::{error, warn};
 
 use super::reconciler::Reconciler;
+use super::restoration::doubt_about;
 use crate::node::Broker;
 use crate::node::partitions::hosted::Partition;
 use crate::node::partitions::logs::FoundLog;
@@ -39,12 +39,18 @@ fn open_all(broker: &Arc<Broker>, image: &Image, found: &[FoundLog]) -> Vec<Open
 
 fn open_one(broker: &Broker, image: &Image, found: &FoundLog) -> Opened {
     let partition = &found.partition;
-    let config = log_config(&broker.resolve_topic(image, &partition.topic), partition);
+    let config = log_config(&broker.resolve_topic(image, &partition.topic), partition, image);
+    // If the log's directory has no topic id, look the topic up by name.
+    let by_name = || image.topic(&partition.topic).map_or(TopicId::ZERO, |topic| topic.id);
+    let topic_id = broker.partitions.logs.topic_id(found).unwrap_or_else(by_name);
     let is_logged = broker.partitions.logs.is_unopened(partition);
     let log = match broker.partitions.logs.open_found(found, config, broker.platform.clock.wall()) {
         Ok(mut log) => {
             // No checksum covers a batch's epoch. The batch is its own evidence, so this need not be durable.
-            let known = image.partition(&partition.topic, partition.partition);
+            let known = image
+                .topics()
+                .by_id(topic_id)
+                .and_then(|topic| topic.partition(partition.partition));
             let is_future = |epoch| known.is_some_and(|known| epoch > known.leader_epoch);
             if let Some(last) = log.epochs().latest().filter(|last| is_future(last.epoch)) {
                 let is_alone = known.is_some_and(|known| known.replicas.len() == 1);
@@ -53,6 +59,13 @@ fn open_one(broker: &Broker, image: &Image, found: &FoundLog) -> Opened {
                 } else {
                     drop(log.mark_suspect(last.start_offset));
                 }
+            }
+            // The controller hears only of the losses in topics that exist, so a log that goes to the trash must remember its own.
+            let is_deleted = image.trash().deleted_at(topic_id).is_some() && by_name() != topic_id;
+            if is_deleted
+                && (log.lost().is_some() || broker.partitions.logs.is_outdated(found.log_dir))
+            {
+                drop(log.mark_suspect(log.end_offset()));
             }
             Some(log)
         }
@@ -64,9 +77,6 @@ fn open_one(broker: &Broker, image: &Image, found: &FoundLog) -> Opened {
             None
         }
     };
-    // If the log's directory has no topic id, look the topic up by name.
-    let by_name = || image.topic(&partition.topic).map_or(TopicId::ZERO, |topic| topic.id);
-    let topic_id = broker.partitions.logs.topic_id(found).unwrap_or_else(by_name);
     Opened { found: found.clone(), topic_id, log }
 }
 
@@ -90,11 +100,9 @@ impl Reconciler {
             let config = self.broker.resolve_topic(image, &partition.topic);
             let logs = &self.broker.partitions.logs;
             let was_closed = logs.dir(log_dir).last_shutdown().is_clean();
-            let doubt = match log.suspect_from() {
-                Some(_) => Some(Doubt::Damage),
-                None if was_closed => logs.are_starts_damaged(log_dir).then_some(Doubt::Crash),
-                None if log.config().write_caching => Some(Doubt::Unsynced),
-                None => Some(Doubt::Crash),
+            let doubt = match was_closed && log.suspect_from().is_none() {
+                true => logs.are_starts_damaged(log_dir).then_some(Doubt::Crash),
+                false => Some(doubt_about(&log)),
             };
             let opened = Partition::new(partition, topic_id, log);
             let opened = opened.with_high_watermark(high_watermark);
@@ -102,15 +110,7 @@ impl Reconciler {
             self.broker.partitions.set_doubt(&opened, doubt);
             hosted.push((opened, config));
         }
-        // A checkpoint must always see a log as either hosted or unopened. For an unopened log, it keeps the previous offsets.
-        let dirs: BTreeSet<usize> = hosted.iter().map(|(hosted, _)| hosted.log_dir()).collect();
-        let _guards: Vec<_> =
-            dirs.into_iter().map(|dir| self.broker.partitions.logs.lock_checkpoints(dir)).collect();
-        self.broker.partitions.registry.add(&hosted);
-        self.broker.partitions.doubt_began.notify_one();
-        hosted
-            .iter()
-            .for_each(|(hosted, _)| self.broker.partitions.logs.forget_unopened(&hosted.id));
+        self.add_to_registry(&hosted);
     }
 
     /// Sets aside the damaged logs on which their partitions no longer depend. The next plan creates them anew.
@@ -124,7 +124,7 @@ impl Reconciler {
                 && self.broker.partitions.logs.is_damaged(&id)
                 && !self.folders.busy.contains(&id)
             {
-                self.remove(&id, TopicId::ZERO, Retire::Stray);
+                self.remove(image, &id, TopicId::ZERO, Retire::Stray);
             }
         }
     }

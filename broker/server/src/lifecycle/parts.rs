@@ -71,6 +71,7 @@ impl Parts {
             replication: Replication::default(),
             peers,
             sources,
+            notices: crate::node::notices::Notices::default(),
             switching: Switching::default(),
             access: Arc::new(Access::new(config, platform.clock)),
             platform,

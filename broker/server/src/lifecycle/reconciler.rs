@@ -8,6 +8,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use engine::group::TopicMove;
 use engine::machine::Instant;
 use engine::metadata::{Diff, Image, TopicDiff};
 use engine::partition::Leadership;
@@ -22,6 +23,7 @@ use tracing::error;
 use super::disk_tasks::{DiskTask, Finished};
 use super::folders::Folders;
 use super::leaderships;
+use super::restoration::{self, Restoration};
 use crate::node::Broker;
 use crate::node::partitions::hosted::{HostedPartition, PartitionGuard};
 
@@ -37,6 +39,7 @@ pub(super) struct Reconciler {
     /// The failures of the last pass. Each is logged once, however often it is retried.
     failures: HashSet<String>,
     pub(super) folders: Folders,
+    pub(super) restoration: Restoration,
     /// The earliest time at which to retry the logs that could not be opened.
     pub(super) open_again_at: Instant,
 }
@@ -59,6 +62,7 @@ impl Reconciler {
             image: Arc::default(),
             failures: HashSet::new(),
             folders: Folders::default(),
+            restoration: Restoration::default(),
             open_again_at: Instant::default(),
         };
         reconciler.open_logs(&reconciler.broker.image(), &found.logs);
@@ -82,7 +86,9 @@ impl Reconciler {
 
     /// Applies each new metadata image until the broker stops.
     pub(super) async fn run(self) {
-        if let Err(failure) = self.follow_images().await {
+        let reports =
+            restoration::report_lost(Arc::clone(&self.broker), self.restoration.lost.subscribe());
+        if let (Err(failure), ()) = tokio::join!(self.follow_images(), reports) {
             pass_on(failure);
         }
     }
@@ -117,7 +123,10 @@ impl Reconciler {
         leaderships::count(broker.node_id, &self.image, &image, &diff, &broker.metrics);
         let now = broker.platform.clock.instant();
         broker.peers.recently_failed.follow(&diff.brokers, &self.image, &image, now);
-        broker.coordinators.groups.forget_topics(diff.removed().cloned().collect());
+        broker.coordinators.groups.follow_topics(
+            &TopicMove::between(&self.image, &image),
+            &Vec::from_iter(diff.removed().cloned()),
+        );
         let have_brokers_changed = !diff.brokers.is_empty();
         let work = move |broker: &Arc<Broker>| {
             let may_change = broker.partitions.may_change.read();
@@ -138,30 +147,61 @@ impl Reconciler {
 
     fn plan(&mut self, image: &Image, mut diff: Diff, cause: Cause) -> Vec<Action> {
         let is_review = matches!(cause, Cause::Review) || !self.failures.is_empty();
+        let resized = self.resized(image, &diff);
         match cause {
             Cause::Review => self.retry_tasks(),
             Cause::Progress(finished) => {
-                diff.topics.extend(finished.iter().map(|Finished { id, .. }| TopicDiff::Changed {
-                    name: id.topic.clone(),
-                    id: TopicId::ZERO,
-                    partitions: vec![id.partition],
-                }));
+                for Finished { id, task, .. } in &finished {
+                    // An undeleted topic may be waiting for this log under another name.
+                    let renamed = match task {
+                        DiskTask::Trash(trashing) => image.topics().by_id(trashing.topic_id),
+                        _ => None,
+                    };
+                    diff.topics.extend(
+                        renamed.map(|topic| &topic.name).into_iter().chain([&id.topic]).map(
+                            |name| TopicDiff::Changed {
+                                name: name.clone(),
+                                id: TopicId::ZERO,
+                                partitions: vec![id.partition],
+                            },
+                        ),
+                    );
+                }
                 self.finish_tasks(image, finished);
             }
         }
         if !self.failures.is_empty() {
             self.open_again(image);
         }
-        match is_review {
+        let mut actions = match is_review {
             true => reconcile::plan(self.broker.node_id, &self.local, image),
             false => reconcile::plan_changed(self.broker.node_id, &self.local, image, &diff),
-        }
+        };
+        actions.extend(resized);
+        actions
+    }
+
+    /// Configures the topics that have got more partitions, because the size of their segments may depend on that number.
+    fn resized(&self, image: &Image, diff: &Diff) -> Vec<Action> {
+        let resized = |diff: &TopicDiff| {
+            let TopicDiff::Changed { name, .. } = diff else { return None };
+            let has_grown =
+                image.topic(name)?.partitions.len() > self.image.topic(name)?.partitions.len();
+            has_grown.then(|| Action::Configure {
+                topic: name.clone(),
+                values: image.configs().of_topic(name).cloned().unwrap_or_default(),
+            })
+        };
+        diff.topics.iter().filter_map(resized).collect()
     }
 
     fn perform(&mut self, image: &Image, actions: Vec<Action>) {
         let logged = std::mem::take(&mut self.failures);
+        self.restoration.waiting.clear();
         for action in actions {
-            if action.partition().is_some_and(|id| self.folders.busy.contains(&id)) {
+            if action.partition().is_some_and(|id| {
+                self.folders.busy.contains(&id) || self.restoration.waiting.contains(&id)
+            }) {
                 continue;
             }
             if let Err(why) = self.perform_one(image, &action) {
@@ -182,10 +222,10 @@ impl Reconciler {
                 self.unload_coordinator(*kind, *partition)
             }
             Action::Delete { partition, topic_id } => {
-                self.remove(partition, *topic_id, Retire::Delete)
+                self.remove(image, partition, *topic_id, Retire::Delete)
             }
             Action::SetAside { partition, topic_id } => {
-                self.remove(partition, *topic_id, Retire::Stray)
+                self.remove(image, partition, *topic_id, Retire::Stray)
             }
             Action::ConfigureBroker { all, own } => self.configure_broker(all, own)?,
             Action::Configure { topic, values } => self.configure_topic(topic, values)?,

@@ -37,6 +37,7 @@ impl Reconciler {
         values: &Arc<ConfigValues>,
     ) -> Result<(), String> {
         let config = Arc::new(self.broker.settings().topic(&**values));
+        let image = self.broker.image();
         let topic = self.broker.partitions.registry.topics().by_name(name).cloned();
         if let Some(topic) = topic {
             self.broker.partitions.registry.configure(topic.id, &config);
@@ -45,7 +46,7 @@ impl Reconciler {
                 match lock(hosted) {
                     Ok(mut partition) => {
                         let (old, new) =
-                            (partition.log().config(), log_config(&config, &hosted.id));
+                            (partition.log().config(), log_config(&config, &hosted.id, &image));
                         if (old.retention_ms, old.retention_bytes)
                             != (new.retention_ms, new.retention_bytes)
                         {

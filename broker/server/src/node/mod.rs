@@ -10,6 +10,7 @@ pub mod coordinators;
 mod creation;
 pub(crate) mod descriptors;
 pub(crate) mod links;
+pub mod notices;
 pub mod partitions;
 pub mod peers;
 pub(crate) mod replication;
@@ -48,6 +49,7 @@ pub struct Broker {
     pub(crate) settings: Arc<ArcSwap<Settings>>,
     pub(crate) controller: Arc<RaftHost>,
     pub(crate) metrics: Arc<Metrics>,
+    pub(crate) notices: notices::Notices,
 
     pub(crate) platform: Platform,
     pub(crate) partitions: Partitions,

@@ -48,9 +48,19 @@ impl Broker {
         &self.metrics
     }
 
+    /// Returns the recent losses of records that the metadata does not show.
+    pub fn notices(&self) -> &super::notices::Notices {
+        &self.notices
+    }
+
     /// Returns the hosted partitions.
     pub fn registry(&self) -> &Registry {
         &self.partitions.registry
+    }
+
+    /// Returns the recent rate at which producers write to a partition that this broker leads, in bytes per second.
+    pub fn write_rate(&self, hosted: &super::partitions::hosted::HostedPartition) -> u64 {
+        hosted.traffic.rates(self.platform.clock.instant()).map_or(0, |rates| rates.bytes_in)
     }
 
     /// Returns the log dirs.

@@ -1,4 +1,4 @@
-//! A queue for work that keeps a processor busy for too long to run on a connection's thread.
+//! A queue for work that takes too long to run on a connection's thread.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -22,7 +22,14 @@ pub(crate) struct WorkQueue {
 
 impl WorkQueue {
     pub(super) fn new(workers: &Workers) -> Self {
-        let width = std::thread::available_parallelism().map_or(1, usize::from).div_ceil(2);
+        Self::with_width(
+            workers,
+            std::thread::available_parallelism().map_or(1, usize::from).div_ceil(2),
+        )
+    }
+
+    /// Creates a queue for jobs that wait for a device, of which `width` may run at once.
+    pub(super) fn with_width(workers: &Workers, width: usize) -> Self {
         let permits = Arc::new(Semaphore::new(width));
         Self { width, permits, tenants: Mutex::default(), workers: workers.clone() }
     }

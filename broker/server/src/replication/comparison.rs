@@ -67,8 +67,15 @@ impl Comparer {
     }
 
     fn in_doubt(&self) -> Vec<Arc<HostedPartition>> {
-        let mut all = self.broker.partitions.registry.partitions();
-        all.retain(|hosted| hosted.doubt().is_some());
+        let (mut all, image) = (self.broker.partitions.registry.partitions(), self.broker.image());
+        // A log on its way to the trash has no peers to ask, and must keep the evidence of any damage.
+        let is_live = |hosted: &HostedPartition| {
+            image.topic(&hosted.id.topic).is_some_and(|topic| topic.id == hosted.topic_id)
+        };
+        all.retain(|hosted| {
+            hosted.doubt().is_some()
+                && (is_live(hosted) || image.trash().deleted_at(hosted.topic_id).is_none())
+        });
         all
     }
 

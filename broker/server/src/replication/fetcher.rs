@@ -260,7 +260,7 @@ impl Fetcher {
         if let Some(truncation) = truncation {
             return self.truncate(hosted, epoch, truncation).await.map(|()| None);
         }
-        let (bytes, now, mut resume_at) = (records.len(), self.broker.platform.clock.wall(), None);
+        let (bytes, now, mut resume_at) = (records.len(), self.broker.date(), None);
         let mut partition = lock()?;
         let start = partition.log().start_offset();
         let copied = hosted.write(|| partition.append_copied(epoch, records, leader, now));

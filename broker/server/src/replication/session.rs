@@ -62,8 +62,8 @@ pub(super) struct Session {
     /// The keys of the paused partitions. Their progress is not reported either.
     paused_keys: HashSet<Key>,
     forgotten: Vec<Key>,
-    /// True if the log dir had free space at the last fetch.
-    had_space: bool,
+    /// The state of the log dir at the last fetch: whether it had free space, and whether it was deleting records early.
+    had_space: (bool, bool),
     /// The number of consecutive errors of each partition.
     pub(super) errors: HashMap<Key, u32>,
 }
@@ -84,7 +84,7 @@ impl Session {
             paused: BTreeSet::new(),
             paused_keys: HashSet::new(),
             forgotten: Vec::new(),
-            had_space: true,
+            had_space: (true, false),
             errors: HashMap::new(),
         }
     }
@@ -148,7 +148,9 @@ impl Session {
         broker: &Broker,
         source: &Source,
     ) -> (IndexMap<Key, PartitionRequest>, Vec<Key>) {
-        let has_space = broker.partitions.disk_space.has_space(source.log_dir);
+        let disk = &broker.partitions.disk_space;
+        let is_squeezed = disk.is_squeezed(source.log_dir);
+        let has_space = (disk.has_space(source.log_dir), is_squeezed);
         if std::mem::replace(&mut self.had_space, has_space) != has_space {
             source.note_all();
         }
@@ -157,7 +159,10 @@ impl Session {
         let mut wanted = IndexMap::new();
         for hosted in changed.iter().filter(|hosted| !self.paused_keys.contains(&hosted.key())) {
             // A follower on a full disk still needs the log start offset, which lets it free space.
-            let bytes_max = if broker.partitions.may_copy(hosted) { bytes_max } else { 0 };
+            // A move onto a disk under pressure would push out the records of other topics.
+            let is_paused = is_squeezed && broker.is_adding_replica(&hosted.id, broker.node_id);
+            let bytes_max =
+                if broker.partitions.may_copy(hosted) && !is_paused { bytes_max } else { 0 };
             match hosted.lock_blocking().ok().and_then(|held| held.wants(bytes_max)) {
                 Some(wants) => wanted.extend([(hosted.key(), wants)]),
                 None => {

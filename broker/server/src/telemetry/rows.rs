@@ -118,6 +118,12 @@ counted! {
     cold_reads: Counter = "sapwood_reads_cold_total";
     /// Produce requests that were rejected because less than `storage.min.free.bytes` was free.
     disk_full_refusals: Counter = "sapwood_disk_full_refusals_total";
+    /// Produce requests that were rejected because a topic has reached its quota `storage_bytes`, counted once per partition.
+    storage_quota_refusals: Counter = "sapwood_storage_quota_refusals_total";
+    /// Records that this leader has deleted before their retention time, because a replica's disk was under pressure.
+    records_deleted_early: Counter = "sapwood_records_deleted_early_total";
+    /// Deleted topics that this broker has purged before `topic.delete.delay.ms`, because a disk was under pressure.
+    topics_purged_early: Counter = "sapwood_topics_purged_early_total";
     /// Segments deleted by retention.
     segments_deleted: Counter = "sapwood_segments_deleted_total";
     /// Segments that were found damaged on disk. A segment counts again in each round of verification until it is repaired.
@@ -273,6 +279,29 @@ observed! {
     GROUP_OFFSET_SUM: Gauge ["group", "topic"] = "sapwood_group_topic_committed_offset", exporter_as("kafka_consumergroup_current_offset_sum", &["consumergroup", "topic"]);
     /// The total lag of a consumer group in a topic. Omitted while the lag in one of the partitions is unknown.
     GROUP_LAG_SUM: Gauge ["group", "topic"] = "sapwood_group_topic_lag", exporter_as("kafka_consumergroup_lag_sum", &["consumergroup", "topic"]);
+    /// The age of the oldest record that a consumer group has not committed in a topic, by its timestamp; 0 if there is none.
+    GROUP_LAG_SECONDS: Gauge ["group", "topic"] = "sapwood_group_lag_seconds";
+    /// The longest time for which one of a group's offsets in a topic has not advanced although records were waiting.
+    GROUP_STALLED: Gauge ["group", "topic"] = "sapwood_group_stalled_seconds";
+    /// The time until a group has read all records of a topic, at the pace of the last minute. Omitted unless its lag is falling.
+    GROUP_CATCH_UP: Gauge ["group", "topic"] = "sapwood_group_catch_up_seconds";
+    /// The estimated time until retention deletes a record that a group has not committed. Omitted if there is none, or no limit.
+    GROUP_EXPIRES: Gauge ["group", "topic"] = "sapwood_group_unread_expires_seconds";
+    /// Records that were deleted before a group had committed them.
+    GROUP_DELETED_UNREAD: Counter ["group", "topic"] = "sapwood_group_deleted_unread_records_total";
+    /// The time since a group last had a member or committed an offset.
+    GROUP_IDLE: Gauge ["group"] = "sapwood_group_idle_seconds";
+
+    /// The limit of a quota on this broker, in the quota's unit. Only the 500 quotas that are closest to their limits are reported.
+    QUOTA_LIMIT: Gauge ["quota", "user", "client_id", "address", "topic"] = "sapwood_quota_limit";
+    /// The use of a quota, in the same unit. A rate covers the last 10 to 15 seconds.
+    QUOTA_USED: Gauge ["quota", "user", "client_id", "address", "topic"] = "sapwood_quota_used";
+    /// The time for which a quota has held its clients back.
+    QUOTA_THROTTLED: Counter ["quota", "user", "client_id", "address", "topic"] = "sapwood_quota_throttled_seconds_total";
+    /// 1 if the file system of a log directory is fuller than `log.dir.usage.max.percent` allows.
+    DIR_PRESSURE: Gauge ["directory"] = "sapwood_log_dir_under_pressure";
+    /// The size of the deleted topics in a log directory that can still be undeleted.
+    DIR_TRASH: Gauge ["directory"] = "sapwood_log_dir_trash_bytes";
 
     /// Transactional IDs coordinated by this broker, by the state of their last transaction.
     TRANSACTIONS: Gauge ["state"] = "sapwood_transactions";

@@ -68,6 +68,13 @@ impl Software {
     }
 }
 
+impl SoftwareGuard {
+    /// Returns the name and version of the software.
+    pub fn name(&self) -> String {
+        format!("{} {}", self.client.name, self.client.version)
+    }
+}
+
 impl Drop for SoftwareGuard {
     fn drop(&mut self) {
         let mut clients = self.software.0.lock();

@@ -18,8 +18,8 @@ pub(super) struct ClusterSettings<'a> {
     pub(super) http_port: u16,
     /// The administrator's password.
     pub(super) admin: String,
-    /// The password that brokers use among themselves.
-    pub(super) broker: String,
+    /// The user that brokers use among themselves, and its password.
+    pub(super) broker: (String, String),
     /// The key that encrypts the secrets of links. The files of earlier releases have none, and all brokers must have the same.
     pub(super) encoder_secret: Option<String>,
 }
@@ -36,8 +36,8 @@ impl<'a> ClusterSettings<'a> {
     pub(super) fn parse(dir: &'a Path, admin: &Properties, brokers: &[Properties]) -> Option<Self> {
         let addresses = Address::parse_list(admin.get("bootstrap.servers")?).ok()?;
         let broker = brokers.iter().find(|file| file.get(JAAS).is_some())?;
-        let password = |user: &str| {
-            let (_, rest) = broker.get(JAAS)?.split_once(&format!("user_{user}=\""))?;
+        let option = |name: &str| {
+            let (_, rest) = broker.get(JAAS)?.split_once(&format!(" {name}=\""))?;
             rest.split('"').next().map(str::to_owned)
         };
         // The files of earlier releases have no HTTP listener.
@@ -48,8 +48,8 @@ impl<'a> ClusterSettings<'a> {
             http_port: http_port().unwrap_or(HTTP_PORT),
             port: addresses.first()?.port,
             hosts: addresses.into_iter().map(|address| address.host).collect(),
-            admin: password("admin")?,
-            broker: password("broker")?,
+            admin: option("user_admin")?,
+            broker: (option("username")?, option("password")?),
             encoder_secret: brokers
                 .iter()
                 .find_map(|file| file.get(ENCODER_SECRET))
@@ -59,7 +59,7 @@ impl<'a> ClusterSettings<'a> {
 
     /// Returns `server.properties` for the node on this host.
     pub(super) fn broker(&self, host: &str, node: usize) -> String {
-        let Self { broker_dir, hosts, port, http_port, admin, broker, .. } = self;
+        let Self { broker_dir, hosts, port, http_port, admin, broker: (user, password), .. } = self;
         let (dir, network) = (broker_dir.display(), self.network(host, node));
         let all = if host.contains(':') { "[::]" } else { "0.0.0.0" };
         let replicas = hosts.len().min(3);
@@ -90,10 +90,10 @@ impl<'a> ClusterSettings<'a> {
              \n\
              sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512\n\
              sasl.mechanism.inter.broker.protocol=PLAIN\n\
-             {JAAS}={MODULE} username=\"broker\" password=\"{broker}\" user_broker=\"{broker}\" user_admin=\"{admin}\";\n\
+             {JAAS}={MODULE} username=\"{user}\" password=\"{password}\" user_{user}=\"{password}\" user_admin=\"{admin}\";\n\
              \n\
              authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n\
-             super.users=User:admin;User:broker{nodes}\n\
+             super.users=User:admin;User:{user}{nodes}\n\
              {encoder}"
         )
     }

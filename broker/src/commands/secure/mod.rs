@@ -95,7 +95,7 @@ impl Secure {
             port: self.port,
             http_port: self.http_port,
             admin: random.text(),
-            broker: random.text(),
+            broker: ("broker".into(), random.text()),
             encoder_secret: Some(random.text()),
         };
         files.create("ca.pem", &authority.certificate(), Readers::Everyone)?;

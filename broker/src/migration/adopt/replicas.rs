@@ -1,6 +1,6 @@
 //! The replicas in the node's log dirs, compared with Kafka's metadata.
 //!
-//! Apart from `__consumer_offsets`, only the first batch header of each segment is read, so that the downtime does not grow with the data.
+//! Apart from `__consumer_offsets`, only the first batch header and the last time index entry of each segment are read, so that the downtime does not grow with the data.
 
 use std::collections::BTreeSet;
 use std::fmt::Display;
@@ -12,11 +12,11 @@ use cli::output::{counted, size};
 use config::{Problem, Severity};
 use engine::metadata::Image;
 use protocol::batch::{BatchError, HEADER_LEN};
-use protocol::ids::{NodeId, Offset, TopicName, TopicPartition};
+use protocol::ids::{NodeId, Offset, TimestampMs, TopicName, TopicPartition};
 use storage::checkpoint::{Checkpoint, partition_metadata};
 use storage::compact::swap;
 use storage::dir::{Folder, KafkaDir};
-use storage::disk::{Disk, OpenMode, OsDisk, OsFile};
+use storage::disk::{Disk, DiskFile, OpenMode, OsDisk, OsFile, read_exact_at};
 use storage::segment::name::{FileKind, FileName, FileState};
 use storage::segment::{Batches, Piece};
 
@@ -25,6 +25,9 @@ use super::groups::GroupKeys;
 
 /// The maximum number of names in one problem.
 const NAMED_MAX: usize = 20;
+
+/// The default of `retention.timestamp.ahead.max.ms`.
+const AHEAD_MAX_MS: i64 = 3_600_000;
 
 /// The result of comparing the replicas on the node's disks with Kafka's metadata.
 #[derive(Debug, Default)]
@@ -39,6 +42,8 @@ pub(super) struct Replicas {
     pub(super) recovery_bytes: Option<u64>,
     unsupported_groups: usize,
     old_formats: BTreeSet<TopicName>,
+    /// The topics with timestamps that lie far after the time when they were written.
+    future_timestamps: BTreeSet<TopicName>,
     /// All partitions on the disks, including unassigned ones.
     seen: BTreeSet<TopicPartition>,
     duplicates: Vec<TopicPartition>,
@@ -51,6 +56,7 @@ struct Segment {
     path: PathBuf,
     base: Offset,
     bytes: u64,
+    modified: TimestampMs,
 }
 
 impl Replicas {
@@ -126,6 +132,10 @@ impl Replicas {
             if matches!(first, Some(Piece::Damage { problem: BatchError::Magic(0 | 1), .. })) {
                 self.old_formats.insert(topic.clone());
             }
+            let limit = segment.modified.get().saturating_add(AHEAD_MAX_MS);
+            if !topic.is_internal() && segment.largest_timestamp().is_ok_and(|it| it > limit) {
+                self.future_timestamps.insert(topic.clone());
+            }
             if topic.as_str() == TopicName::CONSUMER_OFFSETS {
                 keys.read(segment.batches(u64::MAX)?)?;
             }
@@ -184,7 +194,17 @@ impl Replicas {
                 "Use consumer groups instead, and group.protocol=classic in Kafka Streams",
             )
         });
-        [unclean, groups].into_iter().flatten().map(|one| one.with_severity(Severity::Warning))
+        let future = named(&self.future_timestamps).map(|topics| {
+            Problem::error(
+                format!("topics with timestamps in the future: {topics}"),
+                "Kafka keeps these records until their timestamps expire. Sapwood counts retention from the time when they were written, so it may delete them at once",
+                "To keep them, set a large log.retention.timestamp.ahead.max.ms in the configuration file of every broker",
+            )
+        });
+        [unclean, groups, future]
+            .into_iter()
+            .flatten()
+            .map(|one| one.with_severity(Severity::Warning))
     }
 
     /// Checks that each partition has a replica that may lead it. The other nodes check their own disks.
@@ -240,10 +260,20 @@ impl Segment {
                 FileName::parse(&entry.name)
             {
                 let path = dir.join(entry.name);
-                segments.push(Self { bytes: OsDisk.info(&path)?.len, path, base });
+                let info = OsDisk.info(&path)?;
+                segments.push(Self { path, base, bytes: info.len, modified: info.modified });
             }
         }
         Ok(segments)
+    }
+
+    /// Returns the timestamp in the last entry of the time index, where Kafka stores the largest one when it closes a segment.
+    fn largest_timestamp(&self) -> io::Result<i64> {
+        const ENTRY_BYTES: u64 = 12;
+        let (index, mut timestamp) =
+            (OsDisk.open(&self.path.with_extension("timeindex"), OpenMode::Read)?, [0; 8]);
+        read_exact_at(&index, &mut timestamp, index.size()?.saturating_sub(ENTRY_BYTES))?;
+        Ok(i64::from_be_bytes(timestamp))
     }
 
     /// Returns a reader for the start of the segment.

@@ -84,6 +84,11 @@ pub enum ExportError {
         "Kafka {0} has only static quorums. List the voters in controller.quorum.voters, or use Kafka 3.9 or later"
     )]
     DynamicQuorum(&'static str),
+    /// The cluster has deleted topics that can be undeleted.
+    #[error(
+        "the cluster has deleted topics that Kafka cannot undelete. Start it, and erase them with `sapwood topic purge --all`"
+    )]
+    Trash,
     /// The cluster has links.
     #[error("the cluster has links. Start it, and end them with `sapwood link finish`")]
     Links,
@@ -108,6 +113,9 @@ impl Export {
         }
         if !voters.is_empty() && level < DYNAMIC_QUORUM_LEVEL {
             return Err(ExportError::DynamicQuorum(name));
+        }
+        if !image.trash().is_empty() {
+            return Err(ExportError::Trash);
         }
         if !image.links().is_empty() {
             return Err(ExportError::Links);
@@ -233,7 +241,7 @@ impl Export {
         Some(MetadataRecord::ClientQuota(kafka::ClientQuotaRecord {
             entity: parts.collect(),
             key: text(key.name()),
-            value: Float64::new(limit.per_second()),
+            value: Float64::new(limit.limit()),
             remove: false,
         }))
     }

@@ -14,6 +14,7 @@
 //! | 10 | the cluster responded, but has a problem (`cluster health`, `doctor`, `group lag --max`) |
 
 mod acl;
+mod client;
 mod cluster;
 mod configs;
 mod debug;
@@ -23,6 +24,7 @@ mod link;
 pub(crate) mod placement;
 mod profile;
 mod quota;
+mod top;
 pub(crate) mod topic;
 mod txn;
 mod user;
@@ -45,6 +47,11 @@ pub enum Commands {
     /// List, describe, rewind and delete consumer groups
     #[command(subcommand)]
     Group(group::Group),
+    /// List the clients, with their traffic, their throttle times and their errors
+    #[command(subcommand)]
+    Client(client::Client),
+    /// Watch the busiest topics and clients, and the groups that are furthest behind
+    Top(top::Top),
     /// List transactions and abort them
     #[command(subcommand)]
     Txn(txn::Txn),
@@ -79,6 +86,8 @@ impl Commands {
         match self {
             Self::Topic(topic) => topic.run(out).await,
             Self::Group(group) => group.run(out).await,
+            Self::Client(client) => client.run(out).await,
+            Self::Top(top) => top.run(out).await,
             Self::Txn(txn) => txn.run(out).await,
             Self::User(user) => user.run(out).await,
             Self::Acl(acl) => acl.run(out).await,

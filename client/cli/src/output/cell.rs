@@ -31,8 +31,12 @@ impl Cell {
 
     /// Creates a cell for a duration: milliseconds for programs; hours, minutes and seconds for users.
     pub fn span(ms: Option<i64>) -> Self {
-        let shown = ms.map(|ms| format!("{:#}", SignedDuration::from_secs(ms / 1000)));
-        Self { value: ms.into(), shown }
+        const DAY: i64 = 86_400;
+        let show = |seconds: i64| match seconds / DAY {
+            ..2 => format!("{:#}", SignedDuration::from_secs(seconds)),
+            days => format!("{days}d {}h", seconds % DAY / 3_600),
+        };
+        Self { value: ms.into(), shown: ms.map(|ms| show(ms / 1000)) }
     }
 
     /// Creates a value with separate text for users.

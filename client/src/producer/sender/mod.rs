@@ -310,6 +310,7 @@ impl Sender {
         if !is_over && (sequence_error || error.is_retriable()) {
             let sequence = batch.stamp.map(|stamp| stamp.sequence);
             tracing::debug!(partition = %batch.partition, ?sequence, %error, "retrying a batch");
+            self.shared.watcher.iter().for_each(|watcher| watcher.retrying(&error));
             queue.requeue(now, batch, error, lost_track, &limits);
         } else {
             state.fail_batch(&batch, matches!(error, Error::Refused { .. }), &error);

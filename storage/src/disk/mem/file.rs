@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
+use protocol::ids::TimestampMs;
 
 use super::tree::Inode;
 use super::{Fault, MemDisk, Work, World, eio};
@@ -126,6 +127,13 @@ impl DiskFile for MemFile {
         self.with(|world, inode| {
             world.change();
             lock(inode).content.resize(len, world.tree.changes);
+            Ok(())
+        })
+    }
+
+    fn set_modified(&self, time: TimestampMs) -> io::Result<()> {
+        self.with(|_, inode| {
+            lock(inode).content.written_at(time);
             Ok(())
         })
     }

@@ -368,6 +368,10 @@ impl Disk for MemDisk {
         Ok(world.free(world.volume_of(dir)))
     }
 
+    fn used_bytes(&self, dir: &Path) -> io::Result<u64> {
+        Ok(self.powered()?.used(dir))
+    }
+
     /// Always true, so that simulations exercise the code that handles memory pressure.
     fn is_memory_short(&self) -> bool {
         true

@@ -90,6 +90,12 @@ impl World {
         volume.is_some_and(|number| self.volumes[number].is_broken)
     }
 
+    /// Returns the size of all files on the device of a path.
+    pub(super) fn used(&self, path: &Path) -> u64 {
+        self.tree
+            .bytes(self.volume_of(path).map_or(Path::new(""), |number| &self.volumes[number].at))
+    }
+
     /// Returns the number of bytes that can still be allocated on a device.
     pub(super) fn free(&self, volume: Option<usize>) -> u64 {
         let left = |capacity: Option<u64>, at: &Path| {

@@ -1,14 +1,14 @@
-//! A tenant: creates a topic, uses it, deletes it, and creates it again under the same name.
+//! A tenant: creates a topic, uses it, deletes it, and creates it again under the same name. Every other topic is undeleted first.
 
 use std::time::Duration;
 
 use client::Error;
 use client::admin::{Admin, NewTopic};
 use client::consumer::{Consumer, ConsumerOptions};
-use client::offsets::OffsetAt;
+use client::offsets::{CommittedOffset, OffsetAt};
 use client::producer::{Producer, ProducerOptions, Record};
 use protocol::ErrorCode;
-use protocol::ids::{PartitionIndex, TopicName, TopicPartition};
+use protocol::ids::{Offset, PartitionIndex, TopicName, TopicPartition};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::sim::history::{Event, Mark};
@@ -52,14 +52,69 @@ async fn run_round(world: &World, admin: &Admin, round: u32) -> Result<bool, Err
     }
     producer.close().await;
     check_content(world, admin, &topic, round).await;
+    if round % 2 == 1
+        && created_at_once
+        && !delete_and_undelete(world, admin, &topic, round).await?
+    {
+        return Ok(false);
+    }
     let deleted_at_once =
         persist(&[ErrorCode::UnknownTopicOrPartition], || delete(admin.clone())).await?;
     world.note(Event::Struck(format!("topic {round} is deleted")));
     Ok(created_at_once && deleted_at_once)
 }
 
+/// Checks that the topic returns with its records and its offsets. Returns whether each request was answered.
+async fn delete_and_undelete(
+    world: &World,
+    admin: &Admin,
+    topic: &TopicName,
+    round: u32,
+) -> Result<bool, Error> {
+    let of = TopicPartition { topic: topic.clone(), partition: PartitionIndex(0) };
+    let offsets = [(of.clone(), CommittedOffset::at(Offset(round.into())))].into();
+    let Some(id) = world.metadata.image().topic(NAME).map(|known| known.id) else {
+        return Ok(false);
+    };
+    persist(&[], || admin.commit_offsets(NAME, &offsets)).await?;
+    world.durability.set_undeleting(true);
+    let returned = async {
+        if !persist(&[ErrorCode::UnknownTopicOrPartition], || delete(admin.clone())).await? {
+            return Ok(false);
+        }
+        sleep(Duration::from_millis(u64::from(round) * 300)).await;
+        // A full disk may have purged the topic.
+        if !persist(&[ErrorCode::UnknownTopicId], || admin.undelete_topic(id, NAME)).await?
+            || world.metadata.image().topic(NAME).is_none()
+        {
+            return Ok(false);
+        }
+        world.note(Event::Struck(format!("topic {round} is undeleted")));
+        check_content(world, admin, topic, round).await;
+        Ok::<_, Error>(true)
+    };
+    let returned = returned.await;
+    world.durability.set_undeleting(false);
+    if !returned? {
+        return Ok(false);
+    }
+    let committed = async || admin.committed_offsets(NAME).await.ok()?.remove(&of)?;
+    while committed().await.map(|it| it.offset) != Some(Offset(round.into())) {
+        sleep(Duration::from_millis(500)).await;
+    }
+    Ok(true)
+}
+
 async fn create(admin: Admin) -> Result<(), Error> {
-    let created = admin.create_topics(&[NewTopic::new(NAME).partitions(1)], false).await?;
+    let created = admin
+        .create_topics(
+            &[NewTopic::new(NAME)
+                .partitions(1)
+                .config("retention.topic.bytes", "1000000")
+                .config("retention.min.ms", "2000000000000")],
+            false,
+        )
+        .await?;
     created.into_iter().try_for_each(|(_, created)| created.map(drop))
 }
 

@@ -3,11 +3,13 @@
 //! The other simulations heal every fault before they require progress. These require it while the fault lasts, like the liveness mode
 //! of TigerBeetle's simulator. Their brokers use the default timeouts and intervals.
 
+mod budgets;
 mod damage;
 mod full;
 mod histories;
 mod sickness;
 mod stage;
+mod undelete;
 
 use std::time::Duration;
 
@@ -32,6 +34,10 @@ pub enum PartialFailure {
     FullDisks,
     /// A replica returns with a log that has misled the cluster before.
     History,
+    /// A topic exceeds its budget, or fills a disk.
+    Budgets,
+    /// A topic is deleted and undeleted, and something goes wrong meanwhile.
+    Undelete,
 }
 
 impl PartialFailure {
@@ -42,6 +48,8 @@ impl PartialFailure {
             Self::Damage => damage::cases(),
             Self::FullDisks => full::CASES,
             Self::History => histories::CASES,
+            Self::Budgets => budgets::CASES.len(),
+            Self::Undelete => undelete::CASES.len(),
         };
         cases as u64
     }
@@ -51,6 +59,7 @@ impl PartialFailure {
             Self::SickNode => "healthy replicas serve while a fault lasts",
             Self::Damage | Self::History => "one replica never costs the others a record",
             Self::FullDisks => "full disks drain and recover",
+            Self::Budgets | Self::Undelete => "no record is deleted before its promise ends",
         }
     }
 }
@@ -64,6 +73,12 @@ pub(super) async fn simulate(seed: u64, failure: PartialFailure) -> Outcome {
             PartialFailure::Damage => damage::run(&mut stage, case).await,
             PartialFailure::FullDisks => full::run(&mut stage, case).await,
             PartialFailure::History => histories::run(&mut stage, case).await,
+            PartialFailure::Budgets => {
+                Box::pin(budgets::run(&mut stage, budgets::CASES[case])).await
+            }
+            PartialFailure::Undelete => {
+                Box::pin(undelete::run(&mut stage, undelete::CASES[case])).await
+            }
         }
     };
     match timeout(TIMEOUT, run).await {

@@ -6,6 +6,7 @@ mod broker;
 mod cluster;
 mod journal;
 mod link;
+mod pipelines;
 
 /// The environment variable with the number of the active fault.
 pub const SWITCH: &str = "SAPWOOD_PLANTED";
@@ -23,6 +24,10 @@ pub enum By {
     Journal,
     /// Links with a careless operator.
     Careless,
+    /// Budgets of topics and disks.
+    Budgets,
+    /// The deletion and return of a topic.
+    Undelete,
 }
 
 /// A planted fault: an expression or statement in the production code, and the faulty version that replaces it.
@@ -59,5 +64,7 @@ impl Planted {
 
 /// Returns all planted faults. The descriptions say which of them were real bugs once.
 pub fn planted_faults() -> impl Iterator<Item = &'static Planted> {
-    broker::FAULTS.iter().chain(cluster::FAULTS).chain(journal::FAULTS).chain(link::FAULTS)
+    [broker::FAULTS, cluster::FAULTS, journal::FAULTS, link::FAULTS, pipelines::FAULTS]
+        .into_iter()
+        .flatten()
 }

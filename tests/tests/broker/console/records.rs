@@ -139,3 +139,63 @@ async fn a_search_says_when_it_stops_and_skips_only_oversized_batches() {
     let page = visitor.sees("/topics/t/records?limit=2", "n=99;");
     assert!(page.contains("n=101;") && page.contains("The batch is left out."), "{}", text(&page));
 }
+
+#[tokio::test]
+async fn log_events_get_columns_and_can_be_filtered_and_downloaded() {
+    let (_broker, client, topic, visitor) = start(2).await;
+    let event = |n: i32| {
+        let (level, status) = if n % 10 == 0 { ("error", 500 + n) } else { ("info", 200) };
+        let json = format!(
+            r#"{{"host":{{"name":"web-{}"}},"log.level":"{level}","status":{status},"tags":["a","t{n}"],"message":"n={n}; done \"M\u00fcller {n}\""}}"#,
+            n % 3
+        );
+        let header =
+            client::producer::Header { key: "trace".into(), value: Some(format!("id-{n}").into()) };
+        Record {
+            headers: vec![header],
+            ..Record::new(topic.clone(), json)
+                .partition(PartitionIndex(n % 2))
+                .timestamp(TimestampMs(n.into()))
+        }
+    };
+    client.write((0..5_000).map(event)).await.expect("records are written");
+    let headings = between(&visitor.complete("/topics/t/records"), "<th scope=\"col\">", "</th>");
+    assert_eq!(headings[1..], ["host.name", "log.level", "message"]);
+
+    let found = |field: &str, text: &str| {
+        search(&visitor, &format!("order=oldest&{field}={}", escape(text))).0
+    };
+    assert_eq!(found("where", "log.level=error status<540 host.name!=web-1"), [0, 20, 30]);
+    assert_eq!(found("where", "tags=t7 message~\"; DONE\""), [7]);
+    assert_eq!(found("where", "header:trace=id-42"), [42]);
+    assert_eq!(
+        found("value", "\"status\": 510, \"tags\": [ \"a\""),
+        [10],
+        "the text as it is displayed"
+    );
+    assert_eq!(found("value", "\"Müller 12\""), [12], "the text without its escapes");
+    visitor.sees("/topics/t/records?where=oops", "is not a filter");
+
+    let file = visitor.get("/topics/t/download?where=status%3D200").body;
+    assert_eq!(file.matches("\"topic\":\"t\"").count(), 4_500);
+}
+
+#[tokio::test]
+async fn long_lists_have_pages_and_a_deleted_topic_can_be_undeleted() {
+    let (broker, client, _, visitor) = start(1).await;
+    let run = |words: &str| {
+        sapwood_tests::process::run_sapwood(&broker.address().to_string(), words).expect(words)
+    };
+    run("cluster config set log.dir.usage.max.percent=100");
+    let topics: Vec<_> = (0..250).map(|number| NewTopic::new(format!("a-{number:03}"))).collect();
+    client.admin().create_topics(&topics, false).await.expect("topics");
+    visitor.sees("/topics?page=3", "201 to 251 of 251");
+    visitor
+        .submit("/topics/t/settings", &[("key", "retention.ms"), ("value", "3 d")])
+        .expect("units are accepted");
+    run("topic delete t -y");
+    let id = between(&visitor.complete("/deleted-topics"), "name=\"id\" value=\"", "\"").remove(0);
+    visitor.submit("/deleted-topics", &[("id", &id), ("name", "back")]).expect("it is undeleted");
+    visitor.sees("/events", "Topic back was undeleted");
+    assert!(run("topic config list back").contains("259200000"));
+}

@@ -54,8 +54,11 @@ async fn deleting_a_topic_removes_the_copy_of_its_replica_even_if_the_move_is_st
         .delete_topics(std::slice::from_ref(&of.topic))
         .await
         .expect("the topic is deleted");
-    let is_gone = || disks.folders(&of).is_empty().then_some(());
-    wait::until("both directories to be removed", LIMIT, is_gone).expect("in time");
+    let is_trash = |path: &std::path::PathBuf| path.to_string_lossy().ends_with("-trash");
+    let is_gone =
+        || (disks.folders(&of).len() <= 1 && disks.folders(&of).iter().all(is_trash)).then_some(());
+    wait::until("the copy to be removed, and the replica to be in the trash", LIMIT, is_gone)
+        .expect("in time");
 }
 
 #[tokio::test]

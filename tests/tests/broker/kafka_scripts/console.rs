@@ -68,7 +68,7 @@ impl Shell {
     /// The number of records that a group has not read yet.
     fn lag(&self, group: &str) -> String {
         let output = self.ran(&format!("sapwood group lag {group} -o csv --no-headers"));
-        output.trim_end().rsplit(',').next().unwrap_or_default().to_owned()
+        output.split(',').nth(4).unwrap_or_default().to_owned()
     }
 }
 
@@ -102,7 +102,8 @@ fn a_consumer_exits_when_its_output_is_closed_even_without_new_records() {
     ] {
         let output =
             shell.ran(&format!("sh -c '{{ timeout 50 {line}; echo code $? >&2; }} | head -n 2'"));
-        assert!(output.contains("1\n2\n") && output.ends_with("code 0\n"), "{line}: {output}");
+        // `head` closes its input before it flushes its output, so the two may come in either order.
+        assert!(output.contains("1\n2\n") && output.contains("code 0\n"), "{line}: {output}");
     }
 }
 

@@ -68,6 +68,68 @@ fn three_hosts_replicate_their_topics_and_a_fourth_can_join() {
 }
 
 #[test]
+fn the_brokers_change_their_own_password_and_doctor_names_a_step_that_was_skipped() {
+    const HOSTS: [&str; 3] = ["127.0.0.12", "127.0.0.13", "127.0.0.14"];
+    const JAAS: &str = "listener.name.sasl_ssl.plain.sasl.jaas.config";
+    let dir = tempfile::tempdir().expect("a directory");
+    let (folder, port) = (&dir.path().join("safe"), free_port());
+    sapwood(&format!(
+        "server secure {} --port {port} --host {}",
+        text(folder),
+        HOSTS.join(" --host ")
+    ));
+    let mut brokers = std::thread::scope(|scope| {
+        HOSTS
+            .map(|host| scope.spawn(move || start(folder, host, port)))
+            .map(|thread| thread.join().expect("the broker serves"))
+    });
+    let admin = format!("--command-config {}/admin.properties", text(folder));
+    sapwood(&format!("{admin} topic create logs"));
+    let old = brokers[0].properties().get(JAAS).split('"').nth(3).expect("a password").to_owned();
+    let step = |broker: &mut Sapwood, changes: &[(&str, &str)]| {
+        broker.stop().expect("it stops");
+        let change = |properties: &mut Properties| {
+            for (key, (from, to)) in [JAAS, "super.users"].into_iter().zip(changes) {
+                let value = properties.get(key).replace(from, to);
+                properties.set(key, &value);
+            }
+        };
+        broker.restart_with(change).expect("it starts");
+    };
+    let (login, entry) =
+        (format!(r#"username="broker" password="{old}""#), format!(r#" user_broker="{old}""#));
+    let new_login = r#"username="broker2" password="new""#;
+
+    step(&mut brokers[2], &[(&login, new_login)]);
+    let doctor = || {
+        CmdOutput::by_sapwood(&Vec::from_iter(admin.split(' ').chain(["doctor"])))
+            .expect("output")
+            .out
+    };
+    let named = wait::until_slowly("the cause", LIMIT, || {
+        doctor().contains("refuses the login of broker 3").then_some(())
+    });
+    assert!(named.is_ok(), "{}", doctor());
+    step(&mut brokers[2], &[(new_login, &login)]);
+
+    let steps: [&[_]; 3] = [
+        &[
+            (" user_admin", r#" user_broker2="new" user_admin"#),
+            ("User:admin;", "User:admin;User:broker2;"),
+        ],
+        &[(&*login, new_login)],
+        &[(&*entry, ""), ("User:broker;", "")],
+    ];
+    for changes in steps {
+        for broker in &mut brokers {
+            sapwood(&format!("{admin} cluster health -w -e"));
+            step(broker, changes);
+        }
+    }
+    sapwood(&format!("{admin} cluster health -w -e"));
+}
+
+#[test]
 fn a_single_host_can_be_joined_by_another() {
     let dir = tempfile::tempdir().expect("a directory");
     let (folder, port) = (&dir.path().join("safe"), free_port());

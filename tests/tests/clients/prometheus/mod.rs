@@ -4,7 +4,7 @@ mod situations;
 mod targets;
 
 use regex::Regex;
-use sapwood_tests::metrics::{AFTER_A_LOSS, MetricsFixture, OF_LINKS};
+use sapwood_tests::metrics::{AFTER_A_LOSS, MetricsFixture, OF_LINKS, WHILE_CATCHING_UP};
 use sapwood_tests::peers::go_program;
 use sapwood_tests::peers::prometheus::{Prometheus, lint, promtool};
 use sapwood_tests::process::http::get;
@@ -168,7 +168,9 @@ async fn every_expression_of_dashboards_and_alerts_has_data() {
     let all = all.filter(|query| !needs_link(query));
     // This broker has no certificate. The tests of `situations` cover the panels that need one.
     let needs_tls = |query: &str| query.contains("certificate_expiry") && query.contains("> 0");
-    let all: Vec<String> = all.filter(|query| query != AFTER_A_LOSS && !needs_tls(query)).collect();
+    let all: Vec<String> = all
+        .filter(|query| ![AFTER_A_LOSS, WHILE_CATCHING_UP].contains(&&**query) && !needs_tls(query))
+        .collect();
     let empty: Vec<&String> = all
         .iter()
         .filter(|expression| {

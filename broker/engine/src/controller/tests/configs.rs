@@ -11,7 +11,7 @@ struct Rules;
 
 impl ConfigRules for Rules {
     fn topic(&self, _: &ConfigValues) -> TopicRules {
-        TopicRules { allows_unclean: false, min_insync_replicas: 1 }
+        TopicRules { allows_unclean: false, min_insync_replicas: 1, is_protected: false }
     }
 
     fn apply(

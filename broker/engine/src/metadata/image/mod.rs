@@ -19,11 +19,12 @@ mod producer_ids;
 mod quotas;
 mod tokens;
 mod topics;
+mod trash;
 mod users;
 
 use std::sync::Arc;
 
-use protocol::ids::{NodeId, PartitionIndex, TopicPartition};
+use protocol::ids::{NodeId, PartitionIndex, TopicId, TopicPartition};
 
 use super::feature::Features;
 use super::record::{ClusterRecord, FeatureRecord, ProducerIdsRecord, Record};
@@ -37,6 +38,7 @@ pub use producer_ids::ProducerIds;
 pub use quotas::{QuotaValues, Quotas};
 pub use tokens::Tokens;
 pub use topics::{Partition, Topic, Topics};
+pub use trash::{Restored, Trash, TrashedTopic};
 pub use users::{Credentials, Users};
 
 /// The state of the cluster after all records so far. Cheap to clone.
@@ -53,6 +55,7 @@ pub struct Image {
     quotas: Quotas,
     tokens: Tokens,
     links: Links,
+    trash: Trash,
 }
 
 impl Image {
@@ -76,9 +79,9 @@ impl Image {
             Record::Feature(record) => Arc::make_mut(&mut self.features).fold(record),
             Record::Topic(record) => self.topics.add(record),
             Record::RemoveTopic(record) => {
-                let topic = self.topics.remove(record.id);
-                self.configs.forget_topic(&topic.name);
-                self.links.forget_topic(record.id);
+                if !self.trash.forget(record.id) {
+                    self.remove_topic(record.id);
+                }
             }
             Record::Partition(record) => self.topics.add_partition(record),
             Record::PartitionChange(record) => self.topics.change_partition(record),
@@ -95,7 +98,17 @@ impl Image {
             Record::Link(record) => self.links.fold_link(record),
             Record::LinkedTopic(record) => self.links.fold_topic(record),
             Record::LinkedItem(record) => self.links.fold_item(record),
+            Record::TrashTopic(record) => self.trash_topic(record),
+            Record::RestoreTopic(record) => self.restore_topic(record),
+            Record::RestoredTopic(record) => self.trash.note_restored(record),
         }
+    }
+
+    fn remove_topic(&mut self, id: TopicId) -> Arc<Topic> {
+        let topic = self.topics.remove(id);
+        self.configs.forget_topic(&topic.name);
+        self.links.forget_topic(id);
+        topic
     }
 
     /// Returns the shortest list of records that creates this image from an empty one: the content of a snapshot.
@@ -106,7 +119,9 @@ impl Image {
         }
         self.features.list(&mut records);
         self.brokers.list(&mut records);
+        self.trash.list_deleted(&mut records);
         self.topics.list(&mut records);
+        self.trash.list_restored(&mut records);
         self.configs.list(&mut records);
         records.extend(self.producer_ids.steps().map(|next| ProducerIdsRecord { next }.into()));
         self.users.list(&mut records);
@@ -195,6 +210,11 @@ impl Image {
     /// Returns the links to other clusters.
     pub fn links(&self) -> &Links {
         &self.links
+    }
+
+    /// Returns the deleted topics that can be undeleted.
+    pub fn trash(&self) -> &Trash {
+        &self.trash
     }
 
     /// Returns the quotas of clients.

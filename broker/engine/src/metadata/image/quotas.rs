@@ -12,22 +12,26 @@ pub type QuotaValues = BTreeMap<QuotaKey, Quota>;
 
 /// All quotas, by entity.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Quotas(ChunkedMap<QuotaEntity, Arc<QuotaValues>>);
+pub struct Quotas {
+    by_entity: ChunkedMap<QuotaEntity, Arc<QuotaValues>>,
+    /// The entities that are prefixes of topics, by prefix.
+    prefixes: ChunkedMap<Arc<str>, QuotaEntity>,
+}
 
 impl Quotas {
     /// Returns whether there are no quotas.
     pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.by_entity.is_empty()
     }
 
     /// Returns the quotas of one entity.
     pub fn of(&self, entity: &QuotaEntity) -> Option<&Arc<QuotaValues>> {
-        self.0.get(entity)
+        self.by_entity.get(entity)
     }
 
     /// Returns all quotas.
     pub fn iter(&self) -> impl Iterator<Item = (&QuotaEntity, &Arc<QuotaValues>)> {
-        self.0.iter()
+        self.by_entity.iter()
     }
 
     /// Returns the quota for a user and client id, and the entity whose clients share it. The most specific quota
@@ -76,15 +80,45 @@ impl Quotas {
         Some((quota, one))
     }
 
+    /// Returns the quotas that apply to a topic: its own or the default, and that of its longest prefix with such a quota.
+    pub fn of_topic(
+        &self,
+        key: QuotaKey,
+        topic: &str,
+    ) -> impl Iterator<Item = (Quota, QuotaEntity)> + use<> {
+        let shared = self
+            .prefixes_of(topic)
+            .find_map(|entity| Some((self.get(key, entity)?, entity.clone())));
+        self.find_named(key, QuotaEntity::Topic, topic).into_iter().chain(shared)
+    }
+
+    /// Returns the prefixes of a topic that have quotas, longest first.
+    pub fn prefixes_of(&self, topic: &str) -> impl Iterator<Item = &QuotaEntity> {
+        let longest = if self.prefixes.is_empty() { 0 } else { topic.len() };
+        (0..=longest).rev().filter_map(move |length| self.prefixes.get(topic.get(..length)?))
+    }
+
+    /// Returns whether any entity has a quota with this key.
+    pub fn has_any(&self, key: QuotaKey) -> bool {
+        self.iter().any(|(_, values)| values.contains_key(&key))
+    }
+
     fn get(&self, key: QuotaKey, entity: &QuotaEntity) -> Option<Quota> {
         self.of(entity)?.get(&key).copied()
     }
 
     pub(super) fn fold(&mut self, record: &QuotaRecord) {
-        self.0.update(&record.entity, |values| match record.quota {
+        self.by_entity.update(&record.entity, |values| match record.quota {
             Some(quota) => values.insert(record.key, quota),
             None => values.remove(&record.key),
         });
+        match (record.entity.prefix(), self.of(&record.entity)) {
+            (Some(prefix), Some(_)) => {
+                drop(self.prefixes.insert(prefix.into(), record.entity.clone()))
+            }
+            (Some(prefix), None) => drop(self.prefixes.remove(prefix)),
+            (None, _) => {}
+        }
     }
 
     pub(super) fn list(&self, records: &mut Vec<Record>) {
@@ -130,7 +164,7 @@ mod tests {
             assert_eq!(Image::default().apply(&image.to_records()), image);
             image.quotas().find(QuotaKey::Produced, user, client).map(|(quota, of)| match of {
                 QuotaEntity::Client(of) => {
-                    (quota.per_second(), of.user.is_some(), of.client_id.is_some())
+                    (quota.limit(), of.user.is_some(), of.client_id.is_some())
                 }
                 other => panic!("{other:?} is not a client"),
             })
@@ -155,7 +189,7 @@ mod tests {
         let image = Image::default().apply(&[own, record(EntityName::Default, 2.0)]);
         let find = |kind, name| {
             let found = image.quotas().find_named(QuotaKey::Connections, kind, name);
-            found.map(|(quota, _)| quota.per_second())
+            found.map(|(quota, _)| quota.limit())
         };
         assert_eq!(find(QuotaEntity::Address, "10.0.0.1"), Some(1.0));
         assert_eq!(find(QuotaEntity::Address, "10.0.0.2"), Some(2.0));

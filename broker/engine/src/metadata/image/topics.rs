@@ -8,11 +8,10 @@ use std::sync::Arc;
 
 use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicId, TopicName};
 
+use crate::metadata::Reassignment;
 use crate::metadata::TopicRef;
 use crate::metadata::map::ChunkedMap;
-use crate::metadata::record::{
-    PartitionChangeRecord, PartitionRecord, Reassignment, Record, TopicRecord,
-};
+use crate::metadata::record::{PartitionChangeRecord, PartitionRecord, Record, TopicRecord};
 
 /// All topics, by name and by id.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -151,7 +150,7 @@ impl Topic {
         Arc::make_mut(held.expect("records refer to existing partitions"))
     }
 
-    fn list(&self, records: &mut Vec<Record>) {
+    pub(super) fn list(&self, records: &mut Vec<Record>) {
         records.push(TopicRecord { id: self.id, name: self.name.clone() }.into());
         let rows = self.numbered().map(|(index, partition)| partition.record(self.id, index));
         records.extend(rows.map(Record::from));

@@ -9,7 +9,7 @@
 //! The web console adds a tagged field with which a super user's connection continues as another user
 //! (docs/decisions/console-acts-as-the-user.md).
 
-use engine::metadata::{KNOWN_FEATURES, LINK_VERSION};
+use engine::metadata::{KNOWN_FEATURES, LINK_VERSION, STORAGE_VERSION};
 use protocol::ApiKey;
 use protocol::ids::NodeId;
 use protocol::impersonation::Impersonation;
@@ -50,6 +50,7 @@ impl Api for ApiVersionsRequest {
             }
             let software = &call.broker.metrics.software;
             call.peer.software = Some(software.track(&call.peer.listener, name, version));
+            call.peer.activity = None;
         }
         let mut response = ApiVersionsResponse::default()
             .with_api_keys(advertised(call.peer.endpoint_type).collect());
@@ -90,15 +91,18 @@ fn refused(code: ErrorCode) -> Stage<ApiVersionsResponse> {
 /// Adds the features that this node supports, and the cluster's finalized levels (KIP-584). Clients
 /// use the response with the highest epoch.
 fn with_features(response: ApiVersionsResponse, controller: &RaftHost) -> ApiVersionsResponse {
-    let supported = KNOWN_FEATURES.iter().filter(|known| known.name != LINK_VERSION).map(|known| {
+    let image = controller.image();
+    let is_listed = |name: &str| {
+        name != LINK_VERSION && (name != STORAGE_VERSION || image.features().level(name) == 0)
+    };
+    let supported = KNOWN_FEATURES.iter().filter(|known| is_listed(&known.name)).map(|known| {
         SupportedFeatureKey::default()
             .with_name(StrBytes::from_string(known.name.to_string()))
             .with_min_version(*known.levels.start())
             .with_max_version(*known.levels.end())
     });
     let epoch = i64::try_from(controller.applied()).unwrap_or(i64::MAX);
-    let image = controller.image();
-    let finalized = image.features().iter().filter(|(name, _)| ***name != *LINK_VERSION);
+    let finalized = image.features().iter().filter(|(name, _)| is_listed(name));
     let finalized = finalized.map(|(name, level)| {
         FinalizedFeatureKey::default()
             .with_name(StrBytes::from_string(name.to_string()))

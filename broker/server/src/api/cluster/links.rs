@@ -7,7 +7,7 @@ use engine::controller::ApiError;
 use protocol::ApiKey;
 use protocol::acl::CLUSTER_NAME;
 use protocol::link::{LinkMessage, LinkRequest, LinkResponse, REQUEST_BYTES_MAX};
-use protocol::messages::{BrokerId, DescribeClusterResponse};
+use protocol::messages::DescribeClusterResponse;
 
 use crate::api::prelude::*;
 use crate::link;
@@ -98,11 +98,5 @@ fn denied(denial: Denial) -> ApiError {
 }
 
 fn respond(outcome: Result<LinkResponse, ApiError>) -> DescribeClusterResponse {
-    let response = DescribeClusterResponse::default().with_controller_id(BrokerId(-1));
-    match outcome {
-        Ok(answer) => response.with_unknown_tagged_fields(answer.to_fields()),
-        Err(refusal) => response
-            .with_error_code(refusal.code.code())
-            .with_error_message(Some(StrBytes::from_string(refusal.message))),
-    }
+    super::extensions::respond(outcome.map(|answer| answer.to_fields()))
 }

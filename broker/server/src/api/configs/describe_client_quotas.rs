@@ -70,7 +70,7 @@ fn entry(entity: &QuotaEntity, values: &QuotaValues) -> EntryData {
     });
     let values = values.iter().map(|(key, quota)| {
         let key = StrBytes::from_static_str(key.name());
-        ValueData::default().with_key(key).with_value(quota.per_second())
+        ValueData::default().with_key(key).with_value(quota.limit())
     });
     EntryData::default().with_entity(entity.collect()).with_values(values.collect())
 }

@@ -157,6 +157,17 @@ fn delete(
         return Err(ErrorCode::PolicyViolation);
     }
     let hosted = broker.find(&topics, topic, index)?;
-    let deletion = hosted.lock()?.delete_records(before)?;
+    let mut partition = hosted.lock()?;
+    let (from, deletion, to) =
+        (partition.offsets().start, partition.delete_records(before)?, partition.offsets().start);
+    drop(partition);
+    // Kafka Streams trims its repartition topics all the time.
+    if to > from && !hosted.id.topic.ends_with("-repartition") {
+        let (principal, address) = (call.peer.principal(), call.peer.address.ip());
+        tracing::info!(partition = %hosted.id, %from, %to, %principal, %address, "deleted records on request");
+        let text =
+            format!("Deleted the offsets {from} to {} of {} on request.", to.get() - 1, hosted.id);
+        broker.notices.add(broker.date(), (&hosted.id.topic, None), text);
+    }
     Ok((Arc::clone(hosted), deletion))
 }

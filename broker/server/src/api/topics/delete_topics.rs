@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use engine::controller::{self, ApiError, DeletedTopic, TopicRef};
+use engine::metadata::STORAGE_VERSION;
 use protocol::ids::TopicId;
 use protocol::messages::delete_topics_request::DeleteTopicsRequest;
 use protocol::messages::delete_topics_response::DeletableTopicResult;
@@ -66,7 +67,8 @@ impl Api for DeleteTopicsRequest {
     fn handle(call: Call<'_>, request: Self) -> Stage<DeleteTopicsResponse> {
         let (broker, version) = (Arc::clone(call.broker), call.version());
         let topics = requested(request, version);
-        let meter = Meter::of(&call);
+        let (meter, principal, address) =
+            (Meter::of(&call), call.peer.principal(), call.peer.address.ip());
         Stage::running(async move {
             let image = broker.image();
             let admitted = topics.iter().map(|topic| {
@@ -78,8 +80,21 @@ impl Api for DeleteTopicsRequest {
                 Meter::admit_mutations(meter.as_ref(), partitions, version >= QUOTA_ERROR_SINCE)
                     .map(|()| topic.clone())
             });
-            let delete = |topics| controller::DeleteTopics { topics };
-            let outcomes = decide(&broker, admitted.collect(), delete).await;
+            let is_kept = broker.config().topics.topic_delete_delay_ms > 0
+                && image.features().level(STORAGE_VERSION) > 0;
+            let (admitted, at) = (admitted.collect(), broker.date());
+            let outcomes = match is_kept {
+                true => {
+                    decide(&broker, admitted, |topics| controller::TrashTopics { topics, at }).await
+                }
+                false => {
+                    decide(&broker, admitted, |topics| controller::DeleteTopics { topics }).await
+                }
+            };
+            for DeletedTopic { name, id } in outcomes.iter().flatten() {
+                let can_be_undeleted = broker.image().trash().get(*id).is_some();
+                tracing::info!(topic = %name, %id, %principal, %address, can_be_undeleted, "deleted a topic");
+            }
             let named = once(|(topic, _): &(TopicRef, _)| topic.clone());
             let responses = topics.into_iter().zip(outcomes).filter(named);
             let responses =

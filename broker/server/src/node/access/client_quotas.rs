@@ -9,15 +9,20 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use arc_swap::ArcSwap;
 use config::BrokerConfig;
 use engine::machine::Instant;
 use engine::metadata::{Image, Quota, QuotaEntity, QuotaKey};
 use parking_lot::Mutex;
 
+use super::usage::{Pauses, RecentRate};
 use crate::node::throttle::Throttle;
 
-/// The maximum throttle time per response, as in Kafka. Any remaining excess counts toward the next response.
+/// The maximum throttle time per response. Any remaining excess counts toward the next response.
 const PAUSE_MAX: Duration = Duration::from_secs(11);
+
+/// The same for producers. Their records cannot be held back in any other way, so the pause must cover even a large batch.
+const PRODUCER_PAUSE_MAX: Duration = Duration::from_secs(300);
 
 /// The maximum throttle time for the `request_percentage` quota. It is short so that throttled clients can still send heartbeats.
 const PAUSE_FOR_TIME_MAX: Duration = Duration::from_secs(1);
@@ -36,12 +41,49 @@ pub(crate) struct ClientQuotas {
     tracked: Mutex<Tracked>,
     /// Limits all new connections together.
     connections: Throttle,
+    /// The bytes on this broker's disks, for each entity with a storage quota.
+    pub(crate) stored: ArcSwap<BTreeMap<QuotaEntity, u64>>,
+}
+
+/// The state of one quota, which the clients of one entity share.
+#[derive(Debug, Default)]
+struct Shared {
+    throttle: Throttle,
+    usage: Mutex<Usage>,
+}
+
+/// The recent use of a quota.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Usage {
+    pub(super) since: Instant,
+    pub(super) rate: RecentRate,
+    pub(super) pauses: Pauses,
+}
+
+impl Shared {
+    fn count(&self, used: usize, pause: Duration, now: Instant) {
+        let mut usage = self.usage.lock();
+        usage.rate.add(used as u64, now);
+        usage.pauses.add(pause, now);
+    }
+
+    fn admit(
+        &self,
+        used: usize,
+        rate: f64,
+        most: Duration,
+        now: Instant,
+    ) -> Result<Duration, Duration> {
+        let admitted = self.throttle.admit(used, rate, most, now);
+        self.count(admitted.map_or(0, |_| used), admitted.unwrap_or_else(|wait| wait), now);
+        admitted
+    }
 }
 
 /// The throttles of the clients that have used their quotas recently.
 #[derive(Debug, Default)]
 struct Tracked {
-    throttles: BTreeMap<(QuotaKey, QuotaEntity), Arc<Throttle>>,
+    throttles: BTreeMap<(QuotaKey, QuotaEntity), Arc<Shared>>,
     /// The number of throttles that the last sweep kept.
     kept: usize,
 }
@@ -51,7 +93,8 @@ impl Tracked {
     fn sweep(&mut self, now: Instant) {
         if self.throttles.len() >= SWEEP_FROM.max(2 * self.kept) {
             // Another thread may be about to charge a throttle that it holds.
-            let is_needed = |one: &Arc<Throttle>| Arc::strong_count(one) > 1 || !one.is_idle(now);
+            let is_needed =
+                |one: &Arc<Shared>| Arc::strong_count(one) > 1 || !one.throttle.is_idle(now);
             self.throttles.retain(|_, throttle| is_needed(throttle));
             self.kept = self.throttles.len();
         }
@@ -70,13 +113,31 @@ impl ClientQuotas {
         used: usize,
         now: Instant,
     ) -> Duration {
-        let (throttle, rate) = self.throttle(key, quota, now);
-        throttle.note(used, rate, now);
+        let (shared, rate) = self.throttle(key, quota, now);
+        shared.throttle.note(used, rate, now);
         let most = match key {
             QuotaKey::RequestTime => PAUSE_FOR_TIME_MAX,
+            QuotaKey::Produced => PRODUCER_PAUSE_MAX,
             _ => PAUSE_MAX,
         };
-        throttle.wait(rate, now).min(most)
+        let pause = shared.throttle.wait(rate, now).min(most);
+        shared.count(used, pause, now);
+        pause
+    }
+
+    /// Returns whether this broker stores at least `times` as much as a storage quota allows.
+    pub(crate) fn is_full(&self, (quota, entity): &AppliedQuota, times: f64) -> bool {
+        self.stored.load().get(entity).is_some_and(|bytes| *bytes as f64 >= times * quota.limit())
+    }
+
+    /// Returns the recent use of all quotas that limit a rate.
+    pub(super) fn usage(&self) -> Vec<(QuotaKey, QuotaEntity, Usage)> {
+        self.tracked
+            .lock()
+            .throttles
+            .iter()
+            .map(|((key, entity), it)| (*key, entity.clone(), *it.usage.lock()))
+            .collect()
     }
 
     /// Admits the creation or deletion of partitions. The `Err` value is the time to wait before a retry.
@@ -90,16 +151,22 @@ impl ClientQuotas {
         throttle.admit(partitions, rate, MUTATIONS_AHEAD, now).map(drop)
     }
 
-    fn throttle(&self, key: QuotaKey, quota: AppliedQuota, now: Instant) -> (Arc<Throttle>, f64) {
+    fn throttle(&self, key: QuotaKey, quota: AppliedQuota, now: Instant) -> (Arc<Shared>, f64) {
         let (quota, sharing) = quota;
         let mut tracked = self.tracked.lock();
         tracked.sweep(now);
         let rate = match key {
             // The quota is a percentage of a processor; the rate is in microseconds per second.
-            QuotaKey::RequestTime => quota.per_second() * 10_000.0,
-            _ => quota.per_second(),
+            QuotaKey::RequestTime => quota.limit() * 10_000.0,
+            _ => quota.limit(),
         };
-        (Arc::clone(tracked.throttles.entry((key, sharing)).or_default()), rate)
+        let new = || {
+            Arc::new(Shared {
+                usage: Mutex::new(Usage { since: now, ..Usage::default() }),
+                ..Shared::default()
+            })
+        };
+        (Arc::clone(tracked.throttles.entry((key, sharing)).or_insert_with(new)), rate)
     }
 
     /// Returns how long a new connection waits, according to `max.connection.creation.rate` and the quota of
@@ -150,7 +217,8 @@ mod tests {
         assert_eq!(charge("web", 3_000, 100), 3);
         assert_eq!(charge("app", 1_000, 100), 0, "each client has its own quota");
         assert_eq!(charge("web", 0, 103), 0);
-        assert_eq!(charge("web", 1_000_000, 103), 11, "the maximum pause");
+        assert_eq!(charge("web", 100_000, 103), 100, "a large batch is paid for in full");
+        assert_eq!(charge("web", 1_000_000, 103), 300, "the maximum pause");
         let time = |micros, now| charge_for(QuotaKey::RequestTime, "web", micros, now);
         assert_eq!(time(500_000, 200), 0, "half a processor");
         assert_eq!((time(500_000, 200), time(5_000_000, 201)), (1, 1), "for heartbeats");
@@ -185,7 +253,7 @@ mod tests {
                 assert_eq!(charge("modest", 500, millis), Duration::ZERO, "after {millis} ms");
             }
         }
-        assert_eq!(charge("greedy", 0, 3 * SWEEP_FROM as u64), PAUSE_MAX);
+        assert_eq!(charge("greedy", 0, 3 * SWEEP_FROM as u64), PRODUCER_PAUSE_MAX);
         assert!(clients.tracked.lock().throttles.len() <= SWEEP_FROM);
     }
 }

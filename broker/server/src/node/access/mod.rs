@@ -5,11 +5,14 @@
 
 pub mod audit;
 pub(crate) mod client_quotas;
+pub(crate) mod clients;
 mod log_limit;
 mod login_throttle;
 pub mod permissions;
+mod quota_usage;
 pub mod requesters;
 mod tenant;
+mod usage;
 
 use std::collections::HashSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -25,6 +28,7 @@ use tracing::info;
 
 use self::audit::{Audit, Client, Event, IMPERSONATE, Interface, LOGIN, SUBMIT};
 use self::client_quotas::ClientQuotas;
+use self::clients::Clients;
 use self::log_limit::LogLimit;
 pub use self::login_throttle::LoginThrottle;
 use self::requesters::Requesters;
@@ -46,6 +50,8 @@ pub struct Access {
     pub(crate) audit: Option<Audit>,
     /// Tracks how far clients have exceeded their quotas.
     pub(crate) quotas: ClientQuotas,
+    /// The activity of each client.
+    pub(crate) clients: Clients,
     /// Slows down clients that guess passwords.
     pub logins: LoginThrottle,
     /// The delegation tokens, by their secrets.
@@ -62,6 +68,7 @@ impl Access {
             authorizer: Authorizer::of(&config.authorization),
             audit: Audit::of(&config.audit),
             quotas: ClientQuotas::default(),
+            clients: Clients::default(),
             logins: LoginThrottle::new(config),
             tokens: Mutex::default(),
             requesters: Requesters::default(),

@@ -10,6 +10,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::task::{Wake, Waker};
 
 use engine::coordinator::{CoordinatorTerm, Loader, Next, PartitionMachine};
+use engine::group::TopicMove;
 use engine::machine::{Now, Ticket};
 use engine::partition::{WaiterId, Watch};
 use futures::future;
@@ -167,7 +168,7 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
         let (sender, receiver) = oneshot::channel();
         let input = input(ticket);
         match coordinator {
-            Some(coordinator) => coordinator.handle(self.clock, input, Some((ticket, sender))),
+            Some(coordinator) => coordinator.handle(self.clock, input, (ticket, sender)),
             None => {
                 let refusal = M::refusal(input, ErrorCode::NotCoordinator);
                 let _ = sender.send(refusal.expect("every request has a response"));
@@ -176,14 +177,12 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
         receiver
     }
 
-    /// Makes the coordinators forget topics that were deleted from the cluster. This includes topics that had no
-    /// replica here, but not topics that have only moved to other brokers.
-    pub(crate) fn forget_topics(&self, names: Vec<TopicName>) {
-        let deletion = Some(names).filter(|names| !names.is_empty()).and_then(M::topics_deleted);
-        let Some(input) = deletion else { return };
-        self.all()
-            .iter()
-            .for_each(|coordinator| coordinator.handle(self.clock, input.clone(), None));
+    /// Tells the coordinators of the topics that were deleted from the cluster, or have returned from the trash. This includes topics
+    /// that had no replica here, but not topics that have only moved to other brokers.
+    pub(crate) fn follow_topics(&self, moves: &[TopicMove], deleted: &[TopicName]) {
+        if !(moves.is_empty() && deleted.is_empty()) {
+            self.all().iter().for_each(|coordinator| coordinator.follow_topics(moves, deleted));
+        }
     }
 
     /// Starts a coordinator for a partition that this broker now leads. It is loaded in the
@@ -260,14 +259,10 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
             return coordinator.give_up();
         };
         // Topics in the loaded records may have been deleted while there was no coordinator.
-        let image = self.controller.image();
-        let topics = loaded.iter().flat_map(Loader::topics);
-        let gone: Vec<_> = topics.filter(|name| image.topic(name).is_none()).cloned().collect();
+        let topics = loaded.iter().flat_map(Loader::topics).collect();
+        let (moves, gone) = TopicMove::after_loading(&self.controller.image(), &topics);
         coordinator.lock().term.loaded(self.clock.now(), loaded);
-        if let Some(input) = Some(gone).filter(|gone| !gone.is_empty()).and_then(M::topics_deleted)
-        {
-            coordinator.handle(self.clock, input, None);
-        }
+        coordinator.follow_topics(&moves, &gone);
     }
 }
 
@@ -282,17 +277,26 @@ impl<M: PartitionMachine + 'static> RunningCoordinator<M> {
         self.hosted.monitor.lock(self.hosted.log_dir(), &self.state, patience)
     }
 
-    /// Passes the coordinator either a request, with its reply channel, or a notification.
+    /// Adds both notifications to the inbox at once, because the deletion alone would drop the offsets that are to move.
+    fn follow_topics(&self, moves: &[TopicMove], deleted: &[TopicName]) {
+        let moved = (!moves.is_empty()).then(|| M::topics_moved(moves.to_vec()));
+        let deleted = (!deleted.is_empty()).then(|| M::topics_deleted(deleted.to_vec()));
+        self.notify_of([moved, deleted].into_iter().flatten().flatten());
+    }
+
+    /// Passes the coordinator notifications, without waiting for its disk.
+    pub(super) fn notify_of(&self, inputs: impl IntoIterator<Item = M::Input>) {
+        self.inbox.lock().extend(inputs);
+        self.notify.notify_one();
+    }
+
+    /// Passes the coordinator a request, with its reply channel.
     pub(super) fn handle(
         self: &Arc<Self>,
         clock: Clock,
         input: M::Input,
-        reply_sender: Option<(Ticket, oneshot::Sender<M::Output>)>,
+        (ticket, sender): (Ticket, oneshot::Sender<M::Output>),
     ) {
-        let Some((ticket, sender)) = reply_sender else {
-            self.inbox.lock().push(input);
-            return self.notify.notify_one();
-        };
         let is_hung = self.hosted.monitor.is_hung(self.hosted.log_dir());
         let Some(mut state) = self.lock_with(Patience::UntilHung).filter(|_| !is_hung) else {
             let refusal = M::refusal(input, ErrorCode::CoordinatorNotAvailable);
@@ -460,7 +464,7 @@ mod tests {
         };
         let (reply_sender, mut answer) = oneshot::channel();
         let input = Input::Request(Ticket(1), begins.into());
-        coordinator.handle(clock, input, Some((Ticket(1), reply_sender)));
+        coordinator.handle(clock, input, (Ticket(1), reply_sender));
         assert!(is_called(), "it may have to wait for another offset");
 
         lead(2, true);

@@ -50,7 +50,7 @@ impl Transactions {
     pub(crate) fn written(&self, partition: PartitionIndex, markers: Markers) {
         if let Some(coordinator) = self.at(partition) {
             let written = Input::Written(markers.id, markers.decision);
-            coordinator.handle(self.clock, written, None);
+            coordinator.notify_of([written]);
         }
     }
 }

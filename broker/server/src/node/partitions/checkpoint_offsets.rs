@@ -45,6 +45,24 @@ impl CheckpointOffsets {
         all.filter(|checkpoint| self.of(*checkpoint).remove(id).is_some()).collect()
     }
 
+    /// Records the offsets of a log that leaves the trash. Returns the checkpoints that may have changed.
+    pub(crate) fn restore(
+        &mut self,
+        id: &TopicPartition,
+        log: &storage::dir::TrashedLog,
+    ) -> Vec<Checkpoint> {
+        let mut changed = self.forget(id);
+        self.recovery.insert(id.clone(), log.end);
+        self.high_watermark.insert(id.clone(), log.high_watermark);
+        self.start.extend((log.start > Offset::ZERO).then(|| (id.clone(), log.start)));
+        changed.extend([
+            Checkpoint::LogStart,
+            Checkpoint::RecoveryPoint,
+            Checkpoint::HighWatermark,
+        ]);
+        changed
+    }
+
     /// Records the offsets of a partition.
     pub(crate) fn note(&mut self, id: &TopicPartition, offsets: &engine::partition::Offsets) {
         debug_assert!(

@@ -26,7 +26,8 @@ impl Broker {
         }
         // The next start keeps such a replica if it has been assigned to this broker again.
         for hosted in std::mem::take(&mut *self.partitions.retired.lock()).values() {
-            all_closed &= hosted.doubt().is_none() && hosted.close_retired();
+            all_closed &= hosted.doubt().is_none()
+                && hosted.close_retired().is_some_and(|(_, is_intact)| is_intact);
         }
         all_closed &= self.write_checkpoints();
         self.partitions.logs.outdate_copies();

@@ -58,8 +58,17 @@ impl Broker {
         let hosted = topics.all().flat_map(|topic| topic.partitions.iter().flatten());
         let open = hosted.map(|hosted| (hosted.key(), condition(hosted)));
 
+        let pending = partitions.pending_folders.lock();
+        // A log that is leaving the trash has not failed. If it left the ISR, the other replicas would not compare their logs with it.
+        let is_returning = |id: &TopicPartition| {
+            pending.contains_key(id)
+                && image
+                    .topic(&id.topic)
+                    .is_some_and(|topic| image.trash().restored(topic.id).is_some())
+        };
         let mut closed = partitions.logs.unopened();
-        for (id, folder) in &*partitions.pending_folders.lock() {
+        closed.retain(|id| !is_returning(id));
+        for (id, folder) in &*pending {
             if folder.has_failed || dirs[folder.log_dir] == Condition::Failed {
                 closed.push(id.clone());
             }

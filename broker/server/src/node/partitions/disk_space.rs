@@ -15,6 +15,9 @@ use tracing::{info, warn};
 
 use super::growth::Growth;
 
+/// The number of percentage points by which the usage must fall to end the pressure on a disk.
+const RELIEF_PERCENT: u64 = 5;
+
 /// All log dirs, in the order of the configuration.
 #[derive(Debug)]
 pub struct DiskSpace {
@@ -25,6 +28,10 @@ pub struct DiskSpace {
 struct LogDir {
     path: PathBuf,
     enough: AtomicBool,
+    /// True if its file system is fuller than `log.dir.usage.max.percent`, or has not recovered from that yet.
+    is_under_pressure: AtomicBool,
+    /// True if that pressure deletes the records of topics with `retention.min.ms`.
+    is_squeezed: AtomicBool,
     growth: Mutex<Growth>,
 }
 
@@ -33,6 +40,8 @@ impl DiskSpace {
         let dir = |path: &PathBuf| LogDir {
             path: path.clone(),
             enough: AtomicBool::new(true),
+            is_under_pressure: AtomicBool::new(false),
+            is_squeezed: AtomicBool::new(false),
             growth: Mutex::default(),
         };
         Self { dirs: log_dirs.iter().map(dir).collect() }
@@ -56,6 +65,59 @@ impl DiskSpace {
     /// Returns whether a log dir has free space for records.
     pub fn has_space(&self, log_dir: usize) -> bool {
         self.dirs.get(log_dir).is_some_and(|dir| dir.enough.load(Ordering::Relaxed))
+    }
+
+    /// Returns whether the file system of a log dir is fuller than `log.dir.usage.max.percent` allows.
+    pub fn is_under_pressure(&self, log_dir: usize) -> bool {
+        self.dirs[log_dir].is_under_pressure.load(Ordering::Relaxed)
+    }
+
+    /// Returns whether the pressure on a log dir is deleting records early.
+    pub fn is_squeezed(&self, log_dir: usize) -> bool {
+        self.dirs[log_dir].is_squeezed.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn set_squeezed(&self, log_dir: usize, is_squeezed: bool) {
+        self.dirs[log_dir].is_squeezed.store(is_squeezed, Ordering::Relaxed);
+    }
+
+    /// Returns the number of bytes that must be freed to end the pressure on a log dir, and logs when it begins and ends. The usage is
+    /// calculated as `df` does. Free space close to `free_bytes_min` is pressure too, whatever the percentage.
+    pub(crate) fn measure_excess(
+        &self,
+        log_dir: usize,
+        disk: &AnyDisk,
+        percent_max: u64,
+        free_bytes_min: u64,
+    ) -> u64 {
+        let dir = &self.dirs[log_dir];
+        let (Ok(used), Ok(free)) = (disk.used_bytes(&dir.path), disk.free_bytes(&dir.path)) else {
+            return 0;
+        };
+        let was = dir.is_under_pressure.load(Ordering::Relaxed);
+        let allowed =
+            |percent: u64| (u128::from(used) + u128::from(free)) * u128::from(percent) / 100;
+        let is_above = u128::from(used) > allowed(percent_max) || (was && percent_max < 100);
+        let above = if is_above {
+            u128::from(used).saturating_sub(allowed(percent_max - RELIEF_PERCENT)) as u64
+        } else {
+            0
+        };
+        let lacking = if self.has_space(log_dir) {
+            0
+        } else {
+            free_bytes_min.saturating_mul(2).saturating_sub(free)
+        };
+        let is = above.max(lacking) > 0;
+        dir.is_under_pressure.store(is, Ordering::Relaxed);
+        dir.is_squeezed.fetch_and(is, Ordering::Relaxed);
+        let path = dir.path.display();
+        if is && !was {
+            info!(log_dir = %path, free_bytes = free, "a disk is under pressure: deleted topics are purged, and topics with retention.min.ms lose their oldest records");
+        } else if was && !is {
+            tracing::debug!(log_dir = %path, free_bytes = free, "a disk is no longer under pressure");
+        }
+        above.max(lacking)
     }
 
     /// Checks whether a log dir has `free_bytes_min` left, and logs when space runs low and when

@@ -1,10 +1,10 @@
 //! The flush queue: the partitions that have unsynced data, each queued only once. Every log dir
 //! has its own queue and flushers, so that a hung disk does not delay the others.
 
-use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
+use engine::metadata::{EntityName, Image, QuotaEntity};
 use parking_lot::Mutex;
 use platform::watch;
 use protocol::disk_saturation::DiskSaturation;
@@ -13,6 +13,7 @@ use tokio::time::{Instant, timeout};
 
 use super::hosted::HostedPartition;
 use super::saturation::Saturation;
+use super::turns::{Turn, Turns};
 use super::wake_queue::WakeQueue;
 
 /// The work that is queued for the flushers.
@@ -46,7 +47,7 @@ pub(crate) struct SyncRequest {
 
 #[derive(Debug)]
 struct Lane {
-    waiting: Mutex<VecDeque<SyncRequest>>,
+    waiting: Mutex<Turns<SyncRequest>>,
     /// Has one permit for each request. Closed with the queue.
     count: Semaphore,
 }
@@ -58,8 +59,8 @@ impl Default for Lane {
 }
 
 impl Lane {
-    fn push(&self, request: SyncRequest) {
-        self.waiting.lock().push_back(request);
+    fn push(&self, turn: Turn, request: SyncRequest) {
+        self.waiting.lock().push(turn, request);
         self.count.add_permits(1);
     }
 
@@ -69,7 +70,8 @@ impl Lane {
         let more = self.count.try_acquire_many(self.count.available_permits().min(max - 1) as u32);
         let count = 1 + more.as_ref().map_or(0, |more| more.num_permits());
         more.into_iter().for_each(|more| more.forget());
-        Some(self.waiting.lock().drain(..count).collect())
+        let mut waiting = self.waiting.lock();
+        Some(std::iter::from_fn(|| waiting.pop()).take(count).collect())
     }
 }
 
@@ -125,7 +127,9 @@ impl FlushQueue {
 
     /// Adds a partition that is already marked as queued.
     fn push(&self, hosted: Arc<HostedPartition>) {
-        self.queues[hosted.log_dir()].new.push(SyncRequest { hosted, since: Instant::now() });
+        self.queues[hosted.log_dir()]
+            .new
+            .push(Turn::First, SyncRequest { hosted, since: Instant::now() });
     }
 
     /// Waits for new requests in a log dir, and takes all of them. Returns `None` once the queue is closed.
@@ -138,9 +142,16 @@ impl FlushQueue {
         self.queues[log_dir].new.count.available_permits() > 0
     }
 
-    /// Passes a request to the segment flushers.
-    pub(crate) fn request_flush(&self, request: SyncRequest) {
-        self.queues[request.hosted.log_dir()].flushes.push(request);
+    /// Passes a request to the segment flushers. The coordinators' partitions come first. Other topics take turns, and those that share
+    /// the quotas of a prefix count as one.
+    pub(crate) fn request_flush(&self, request: SyncRequest, image: &Image) {
+        let topic = &request.hosted.id.topic;
+        let turn = match image.quotas().prefixes_of(topic).next() {
+            _ if topic.is_internal() => Turn::First,
+            Some(prefix) => Turn::Of(prefix.clone()),
+            None => Turn::Of(QuotaEntity::Topic(EntityName::Name(topic.as_str().into()))),
+        };
+        self.queues[request.hosted.log_dir()].flushes.push(turn, request);
     }
 
     /// Waits for such a request. Returns `None` once the queue is closed.

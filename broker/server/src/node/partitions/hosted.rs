@@ -196,10 +196,13 @@ impl HostedPartition {
         self.release_waiters(Patience::Endless);
     }
 
-    /// Closes the log of a retired partition, whose directory outlasts the process. Returns whether it was closed cleanly.
-    pub(crate) fn close_retired(&self) -> bool {
+    /// Closes the log of a retired partition, whose directory outlasts the process. Returns its offsets, and whether it was closed
+    /// cleanly and shows no sign of damage.
+    pub(crate) fn close_retired(&self) -> Option<(partition::Offsets, bool)> {
         let partition = self.monitor.lock(self.log_dir(), &self.partition, Patience::Endless);
-        partition.filter(|_| !self.is_poisoned()).is_some_and(|mut it| it.close().is_ok())
+        let mut partition = partition.filter(|_| !self.is_poisoned())?;
+        let is_intact = partition.close().is_ok() && partition.log().suspect_from().is_none();
+        Some((partition.offsets(), is_intact))
     }
 
     fn release_waiters(&self, patience: Patience) {

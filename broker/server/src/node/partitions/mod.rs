@@ -1,5 +1,6 @@
 //! The partitions that this broker hosts, and the log dirs that contain them.
 
+pub mod budgets;
 pub(crate) mod checkpoint_offsets;
 mod checkpoints;
 pub(crate) mod conditions;
@@ -22,6 +23,7 @@ pub(crate) mod signal;
 pub(crate) mod topic;
 mod traffic;
 mod truncation;
+mod turns;
 pub(crate) mod wake_queue;
 
 use std::collections::BTreeMap;
@@ -54,6 +56,9 @@ use self::response_memory::ResponseMemory;
 use self::wake_queue::WakeQueue;
 use super::work_queue::WorkQueue;
 use crate::telemetry::Metrics;
+
+/// The number of reads that may wait for one disk at once. Further ones take turns by tenant.
+const COLD_READS_MAX: usize = 32;
 
 /// The part of a broker that holds its partitions and log dirs.
 #[derive(Debug)]
@@ -90,6 +95,8 @@ pub struct Partitions {
     pub(crate) large_conversions: WorkQueue,
     /// Searches logs by timestamp.
     pub(crate) searches: WorkQueue,
+    /// Reads records that are not in memory, for each log dir.
+    pub(crate) cold_reads: Vec<WorkQueue>,
     /// The unsent responses to those clients. Their budget is as large as that for requests.
     pub(crate) converted: Arc<ResponseMemory>,
     /// The unsent records of other consumers, with another such budget.
@@ -135,6 +142,10 @@ impl Partitions {
             conversions: WorkQueue::new(&platform.workers),
             large_conversions: WorkQueue::new(&platform.workers),
             searches: WorkQueue::new(&platform.workers),
+            cold_reads: log_dirs
+                .iter()
+                .map(|_| WorkQueue::with_width(&platform.workers, COLD_READS_MAX))
+                .collect(),
             converted: ResponseMemory::new(budget, metrics, |all, by| {
                 all.totals.converted_bytes.add(by)
             }),

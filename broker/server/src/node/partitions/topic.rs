@@ -3,6 +3,7 @@
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use config::{CompressionType, MessageTimestampType, TopicConfig};
+use engine::metadata::Image;
 use protocol::batch::validate::Rules;
 use protocol::batch::{Compression, RecordBatch, TimestampType};
 use protocol::ids::{TimestampMs, TopicPartition};
@@ -31,21 +32,36 @@ pub(crate) fn produce_rules(topic: &TopicConfig, produce_version: i16, now: Time
 /// The maximum decompressed size of a batch in a compacted topic, in bytes: compaction has to hold all of it in memory.
 pub(crate) const COMPACTED_BATCH_MAX: usize = 256 << 20;
 
+/// The size below which a budget does not shrink segments.
+pub(crate) const BUDGET_SEGMENT_BYTES_MIN: usize = 1 << 20;
+
 /// Returns the configuration for the log of a partition.
-pub(crate) fn log_config(topic: &TopicConfig, id: &TopicPartition) -> LogConfig {
+pub(crate) fn log_config(topic: &TopicConfig, id: &TopicPartition, image: &Image) -> LogConfig {
     let size = |bytes: usize| u32::try_from(bytes).expect("Kafka's limit fits in 31 bits");
     // A record is not compacted until its segment has been rolled.
     let segment_ms = match topic.cleanup_policy.compact {
         true => topic.segment_ms.min(topic.max_compaction_lag_ms),
         false => topic.segment_ms,
     };
+    let partitions = image.topic(&id.topic).map_or(1, |known| known.partitions.len().max(1));
+    let budget = usize::try_from(topic.retention_topic_bytes)
+        .ok()
+        .filter(|_| topic.cleanup_policy.delete && !id.topic.is_internal());
+    // A batch must fit into a segment.
+    let least = BUDGET_SEGMENT_BYTES_MIN.max(topic.max_message_bytes);
+    let share = budget.map_or(usize::MAX, |budget| (budget / 10 / partitions).max(least));
     LogConfig {
-        segment_bytes: size(topic.segment_bytes),
+        segment_bytes: size(topic.segment_bytes.min(share)),
         segment_ms,
         // Without this cap, the roll time could be negative, and every record would start a new segment.
         roll_jitter_ms: jitter(topic.segment_jitter_ms.min(segment_ms), id),
         retention_ms: topic.retention_ms,
         retention_bytes: topic.retention_bytes,
+        timestamp_ahead_max_ms: match topic.retention_timestamp_ahead_max_ms {
+            _ if id.topic.is_internal() => i64::MAX,
+            -1 => topic.message_timestamp_after_max_ms,
+            ahead => ahead,
+        },
         index_interval_bytes: size(topic.index_interval_bytes),
         segment_index_bytes: size(topic.segment_index_bytes),
         max_message_bytes: size(topic.max_message_bytes),
@@ -105,7 +121,7 @@ mod tests {
             let jitters = (0..100).map(|partition| {
                 let name = TopicName::new("t").expect("a legal name");
                 let id = TopicPartition { topic: name, partition: PartitionIndex(partition) };
-                log_config(&topic, &id).roll_jitter_ms
+                log_config(&topic, &id, &Image::default()).roll_jitter_ms
             });
             let jitters: Vec<_> = jitters.collect();
             assert!(jitters.iter().all(|jitter| (0..most).contains(jitter)), "{jitters:?}");

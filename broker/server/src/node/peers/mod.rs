@@ -58,6 +58,8 @@ pub struct Peers {
     connections: Mutex<BTreeMap<ConnectionKey, Arc<Connection>>>,
     /// The brokers that this node reached on its latest connection attempt, each with its broker epoch.
     reached: Mutex<BTreeMap<NodeId, i64>>,
+    /// The brokers that have refused the last login of this one.
+    pub(crate) refusing: Mutex<std::collections::BTreeSet<NodeId>>,
     node_id: NodeId,
     clock: Clock,
     connector: Arc<dyn Connector>,
@@ -78,6 +80,7 @@ impl Peers {
             reporter: OnceLock::new(),
             connections: Mutex::default(),
             reached: Mutex::default(),
+            refusing: Mutex::default(),
             node_id: settings.load().broker().cluster.node_id,
             clock: platform.clock,
             connector: Arc::clone(&platform.connector),
@@ -138,6 +141,10 @@ impl Peers {
         match connection {
             Ok(_) => self.reached.lock().insert(to, other.epoch),
             Err(_) => self.reached.lock().remove(&to),
+        };
+        match connection.as_ref().is_err_and(|error| error.kind() == client::error::Kind::Denied) {
+            true => self.refusing.lock().insert(to),
+            false => self.refusing.lock().remove(&to),
         };
         Some(connection)
     }

@@ -18,6 +18,7 @@ use super::move_progress::{Estimator, Moving, summary};
 use super::move_settings::{MoveSettings, Throttle};
 use crate::brokers::BrokerArgs;
 use crate::commands::placement;
+use crate::commands::topic::deleted::warn_of_trash;
 use crate::confirm::ConfirmArgs;
 use crate::failure::Failure;
 use crate::output::counted;
@@ -102,6 +103,9 @@ impl Drain {
                     stuck.topic
                 ))
         })?;
+        for (id, _) in leaving.iter().filter(|(_, is_up)| **is_up) {
+            warn_of_trash(&admin, *id, out).await?;
+        }
         let nothing = format!("{named} {has} no partitions");
         if !self.moving.approve(&admin, &plan, &nothing, Some(named.clone()), out).await? {
             return Ok(());

@@ -9,7 +9,7 @@ use client::settings::Settings;
 
 use crate::failure::Failure;
 use crate::output::{Cell, Column, Listing};
-use crate::parse::key_value;
+use crate::parse::setting;
 
 pub(super) use verbs::{Config, Owner};
 
@@ -102,6 +102,16 @@ pub(super) async fn change(
     out: &mut (dyn Write + Send),
 ) -> Result<(), Failure> {
     admin.alter_configs(resource, changes, dry_run).await?;
+    print_changes(resource, changes, dry_run, out)
+}
+
+/// Prints changes that were made, or would be.
+pub(super) fn print_changes(
+    resource: &Resource,
+    changes: &[Change],
+    dry_run: bool,
+    out: &mut (dyn Write + Send),
+) -> Result<(), Failure> {
     for (key, change) in changes {
         let would = if dry_run { "would " } else { "" };
         match change {
@@ -124,7 +134,7 @@ pub(super) async fn change(
 /// Parses the `KEY=VALUE` arguments at the end of a command.
 pub(super) fn pairs(texts: &[String]) -> Result<Vec<(String, String)>, Failure> {
     let pair = |text: &String| {
-        key_value(text).map_err(|advice| {
+        setting(text).map_err(|advice| {
             Failure::usage(format!("{text:?} is not a valid setting")).advise(advice)
         })
     };

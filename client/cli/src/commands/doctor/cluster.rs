@@ -1,7 +1,9 @@
 //! Checks the advertised addresses of the brokers and the health of the cluster.
 
+use client::admin::Admin;
 use client::cluster::{Broker, Cluster, Lane};
 use client::error::Kind;
+use protocol::extension::ListRefusedLogins;
 use protocol::messages::ApiKey;
 
 use super::finding::Finding;
@@ -30,7 +32,7 @@ pub(super) async fn all(cluster: &Cluster) -> (Option<Finding>, Vec<Finding>) {
     };
     let cause = Cause::of(&survey)
         .map(|Cause { detail, advice }| Finding::error("cause", detail, Some(advice)));
-    let mut findings = Vec::new();
+    let (cause, mut findings) = (refused_login(&admin, &survey).await.or(cause), Vec::new());
     for broker in survey.view.brokers.values() {
         findings.push(advertised(admin.cluster(), &survey, broker).await);
     }
@@ -55,6 +57,22 @@ pub(super) async fn all(cluster: &Cluster) -> (Option<Finding>, Vec<Finding>) {
     findings.extend(risks::of_brokers(&admin, &survey).await);
     findings.push(transactions::hanging(&admin, &survey, is_served).await);
     (cause, findings)
+}
+
+/// Finds a broker whose own login the others refuse, which looks like a broken network to all other checks.
+async fn refused_login(admin: &Admin, survey: &Survey) -> Option<Finding> {
+    for id in survey.view.brokers.keys().filter(|id| !survey.unreachable.contains_key(id)) {
+        if let Some(other) =
+            admin.ask(*id, &ListRefusedLogins {}, "list refused logins").await.ok()?.first()
+        {
+            let detail = format!(
+                "broker {other} refuses the login of broker {id}: the brokers' own password or user has changed"
+            );
+            let advice = "restore it with `sapwood user passwd`, or update sasl.jaas.config and restart each broker; docs/security.md shows how to change it without an outage";
+            return Some(Finding::error("cause", detail, Some(advice.into())));
+        }
+    }
+    None
 }
 
 fn finding(Check { name, problems }: Check) -> Finding {

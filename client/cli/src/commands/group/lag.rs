@@ -6,14 +6,17 @@ use std::ops::ControlFlow;
 
 use clap::Args;
 use client::admin::Admin;
+use protocol::extension::Backlog;
 use protocol::ids::TopicName;
 
+use super::backlog::{BACKLOG_COLUMNS, backlog_cells, backlogs};
 use super::progress::{Progress, unanswered};
 use super::with_nearest;
+use crate::args::DurationArg;
 use crate::brokers::BrokerArgs;
 use crate::complete;
 use crate::failure::{Failure, Outcome};
-use crate::output::{Column, Listing, OutputArgs, counted};
+use crate::output::{Cell, Column, Listing, OutputArgs, counted};
 use crate::watch::WatchArgs;
 
 /// The arguments.
@@ -30,27 +33,57 @@ pub struct Lag {
     /// Fail (exit code 10) if the lag of a group exceeds this number of records, or is unknown
     #[arg(long, value_name = "RECORDS", conflicts_with = "watch")]
     max: Option<i64>,
+    /// Fail (exit code 10) if the oldest unread record of a group is older than this, such as 5m, or if its age is unknown
+    #[arg(long, value_name = "TIME", conflicts_with = "watch")]
+    max_age: Option<DurationArg>,
     #[command(flatten)]
     output: OutputArgs,
     #[command(flatten)]
     brokers: BrokerArgs,
 }
 
-const GROUPS: &[Column] = &[
-    Column::text("group"),
-    Column::text("state"),
-    Column::number("members"),
-    Column::number("partitions"),
-    Column::number("lag"),
-    Column::number("worst_partition_lag").wide(),
-];
-const TOPICS: &[Column] = &[
-    Column::text("group"),
-    Column::text("topic"),
-    Column::number("partitions"),
-    Column::number("lag"),
-    Column::number("worst_partition_lag").wide(),
-];
+const GROUPS: &[Column] = &{
+    let [pace, age, stalled, catch_up, expires, deleted] = BACKLOG_COLUMNS;
+    let [group, state] = [Column::text("group"), Column::text("state")];
+    let [members, partitions, lag] =
+        [Column::number("members"), Column::number("partitions"), Column::number("lag")];
+    [
+        group,
+        state,
+        members,
+        partitions,
+        lag,
+        Column::number("worst_partition_lag").wide(),
+        pace,
+        age,
+        stalled,
+        catch_up,
+        expires,
+        deleted,
+    ]
+};
+const TOPICS: &[Column] = &{
+    let [pace, age, stalled, catch_up, expires, deleted] = BACKLOG_COLUMNS;
+    let [group, topic, partitions, lag] = [
+        Column::text("group"),
+        Column::text("topic"),
+        Column::number("partitions"),
+        Column::number("lag"),
+    ];
+    [
+        group,
+        topic,
+        partitions,
+        lag,
+        Column::number("worst_partition_lag").wide(),
+        pace,
+        age,
+        stalled,
+        catch_up,
+        expires,
+        deleted,
+    ]
+};
 
 /// The total lag of several partitions.
 #[derive(Clone, Copy, Debug, Default)]
@@ -97,6 +130,27 @@ impl Sum {
     }
 }
 
+/// Returns a failure if a group's oldest unread record is older than `max`, or if that is unknown.
+fn too_old(
+    group: &str,
+    backlog: Option<&Backlog>,
+    DurationArg(max): DurationArg,
+) -> Option<Failure> {
+    let Some(backlog) = backlog else {
+        let unknown = Failure::unhealthy(format!(
+            "the age of the oldest unread record of group \"{group}\" is unknown"
+        ));
+        return Some(unknown.because(
+            "the group has no offsets, a broker does not respond, or the cluster is not Sapwood",
+        ));
+    };
+    let age = backlog.age_ms.filter(|age| *age as u128 > max.as_millis())?;
+    Some(Failure::unhealthy(format!(
+        "group \"{group}\" has not read a record that is {} s old",
+        age / 1000
+    )))
+}
+
 impl Lag {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let admin = self.brokers.admin()?;
@@ -118,6 +172,7 @@ impl Lag {
             names.extend(known.into_iter().map(|one| one.group));
         }
         let names: Vec<&str> = names.iter().map(String::as_str).collect();
+        let backlogs = backlogs(admin, &self.groups).await;
         let mut listing = Listing::new(if self.topics { TOPICS } else { GROUPS });
         for (name, described) in admin.describe_groups(&names).await? {
             let group = match described {
@@ -134,27 +189,31 @@ impl Lag {
                 all.add(line);
                 topics.entry(line.partition.topic.clone()).or_default().add(line);
             }
+            let own: Vec<&Backlog> = backlogs.iter().filter(|it| it.group == name).collect();
+            let (worst, sums) = (Backlog::worst(own.iter().copied()), |sum: &Sum| {
+                [sum.partitions.into(), sum.of_all(sum.lag).into(), sum.of_all(sum.worst).into()]
+            });
             if self.topics {
                 for (topic, sum) in topics {
-                    listing.row([
-                        name.as_str().into(),
-                        (&topic).into(),
-                        sum.partitions.into(),
-                        sum.of_all(sum.lag).into(),
-                        sum.of_all(sum.worst).into(),
-                    ]);
+                    let backlog = backlog_cells(own.iter().copied().find(|it| it.topic == *topic));
+                    listing.row(
+                        [Cell::from(name.as_str()), (&topic).into()]
+                            .into_iter()
+                            .chain(sums(&sum))
+                            .chain(backlog),
+                    );
                 }
             } else {
-                listing.row([
-                    name.as_str().into(),
+                let first = [
+                    Cell::from(name.as_str()),
                     group.state.as_str().into(),
                     group.members.len().into(),
-                    all.partitions.into(),
-                    all.of_all(all.lag).into(),
-                    all.of_all(all.worst).into(),
-                ]);
+                ];
+                listing
+                    .row(first.into_iter().chain(sums(&all)).chain(backlog_cells(worst.as_ref())));
             }
             let excess = self.max.and_then(|max| all.excess(&name, max));
+            let excess = excess.or_else(|| too_old(&name, worst.as_ref(), self.max_age?));
             if let Some(failure) = excess.or_else(|| unanswered(admin, &lines)) {
                 outcome.failed(failure);
             }

@@ -1,5 +1,6 @@
 //! `sapwood group …`
 
+mod backlog;
 mod delete;
 mod delete_offsets;
 mod describe;
@@ -15,6 +16,7 @@ use clap::Subcommand;
 use client::admin::Admin;
 use client::error::Error;
 
+pub(super) use self::backlog::{BACKLOG_COLUMNS, backlog_cells};
 use crate::complete;
 use crate::failure::Failure;
 

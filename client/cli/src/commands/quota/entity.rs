@@ -17,7 +17,7 @@ pub(super) struct EntityArgs {
     /// Clients from this IP address; * for addresses without their own limit. Supports only the --connections limit
     #[arg(long, value_name = "IP", conflicts_with_all = ["user", "client", "topic"])]
     address: Option<String>,
-    /// Clients of this topic; * for topics without their own limit
+    /// Clients of this topic; * for topics without their own limit; a prefix such as 'team-a.*' for all its topics together
     #[arg(long, value_name = "TOPIC", conflicts_with_all = ["user", "client"])]
     topic: Option<String>,
 }

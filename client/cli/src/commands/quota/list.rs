@@ -3,15 +3,19 @@
 use std::io::Write;
 
 use clap::Args;
+use protocol::extension::DescribeQuotaUsage;
 
-use super::{CONNECTIONS, FETCHED, MUTATIONS, PRODUCED, REQUEST_TIME};
+use super::{CONNECTIONS, FETCHED, MUTATIONS, PARTITIONS, PRODUCED, REQUEST_TIME, STORAGE};
 use crate::brokers::BrokerArgs;
-use crate::failure::Failure;
+use crate::failure::{Failure, Outcome};
 use crate::output::{Cell, Column, Listing, OutputArgs};
 
 /// The arguments.
 #[derive(Debug, Args)]
 pub struct List {
+    /// Show how much of each quota is used on each broker, and for how long it has held clients back
+    #[arg(long)]
+    usage: bool,
     #[command(flatten)]
     output: OutputArgs,
     #[command(flatten)]
@@ -28,10 +32,25 @@ const COLUMNS: &[Column] = &[
     Column::number("request_time_percent"),
     Column::number("mutations_s"),
     Column::number("connections_s"),
+    Column::number("storage_bytes"),
+    Column::number("partitions"),
+];
+
+const USAGE: &[Column] = &[
+    Column::text("entity"),
+    Column::text("quota"),
+    Column::number("broker"),
+    Column::number("limit"),
+    Column::number("used"),
+    Column::number("used_percent"),
+    Column::number("throttled_ms"),
 ];
 
 impl List {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
+        if self.usage {
+            return self.list_usage(out).await;
+        }
         let mut listing = Listing::new(COLUMNS);
         for (entity, values) in self.brokers.admin()?.describe_quotas(&[]).await? {
             let named = |kind: &str| {
@@ -53,8 +72,43 @@ impl List {
                 number(REQUEST_TIME),
                 number(MUTATIONS),
                 number(CONNECTIONS),
+                bytes(STORAGE),
+                number(PARTITIONS),
             ]);
         }
         Ok(self.output.print(out, &listing)?)
+    }
+
+    async fn list_usage(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
+        let (mut listing, mut outcome) = (Listing::new(USAGE), Outcome::default());
+        let mut all = outcome.known(
+            self.brokers
+                .admin()?
+                .ask_all(&DescribeQuotaUsage {}, "describe the use of quotas")
+                .await?,
+        );
+        all.sort_by_cached_key(|(broker, it)| (it.entity(), it.key.clone(), *broker));
+        for (broker, it) in all {
+            let (limit, used) = it.limit_and_use();
+            let amount = |value: f64| {
+                if it.key.contains("byte") {
+                    Cell::bytes(Some(value as i64))
+                } else {
+                    Cell::shown(value, value.to_string())
+                }
+            };
+            let percent = ((100.0 * used / limit).round() as i64).into();
+            listing.row([
+                it.entity().into(),
+                it.key.as_str().into(),
+                broker.into(),
+                amount(limit),
+                amount(used),
+                percent,
+                Cell::span(Some(it.throttled_ms)),
+            ]);
+        }
+        self.output.print(out, &listing)?;
+        outcome.done()
     }
 }

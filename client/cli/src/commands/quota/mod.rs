@@ -39,4 +39,8 @@ const FETCHED: &str = "consumer_byte_rate";
 const REQUEST_TIME: &str = "request_percentage";
 const MUTATIONS: &str = "controller_mutation_rate";
 const CONNECTIONS: &str = "connection_creation_rate";
-pub(super) const KEYS: [&str; 5] = [PRODUCED, FETCHED, REQUEST_TIME, MUTATIONS, CONNECTIONS];
+/// The quotas that only Sapwood has.
+const STORAGE: &str = "storage_bytes";
+const PARTITIONS: &str = "partitions";
+pub(super) const KEYS: [&str; 7] =
+    [PRODUCED, FETCHED, REQUEST_TIME, MUTATIONS, CONNECTIONS, STORAGE, PARTITIONS];

@@ -5,7 +5,7 @@ use std::io::Write;
 use clap::Args;
 
 use super::entity::EntityArgs;
-use super::{CONNECTIONS, FETCHED, MUTATIONS, PRODUCED, REQUEST_TIME};
+use super::{CONNECTIONS, FETCHED, MUTATIONS, PARTITIONS, PRODUCED, REQUEST_TIME, STORAGE};
 use crate::brokers::BrokerArgs;
 use crate::failure::Failure;
 use crate::quantity::bytes;
@@ -30,6 +30,12 @@ pub struct Set {
     /// Connections per second that may be opened from an --address
     #[arg(long, value_name = "RATE", value_parser = number)]
     connections: Option<f64>,
+    /// Bytes that a --topic may store on each broker, such as 200GiB; above it, writes are refused and retried
+    #[arg(long, value_name = "BYTES", value_parser = bytes, requires = "topic")]
+    storage: Option<u64>,
+    /// Number of partitions that a --topic may have
+    #[arg(long, value_name = "N", requires = "topic", value_parser = clap::value_parser!(u32).range(1..))]
+    partitions: Option<u32>,
     #[command(flatten)]
     brokers: BrokerArgs,
 }
@@ -42,6 +48,8 @@ impl Set {
             (REQUEST_TIME, self.request_time),
             (MUTATIONS, self.mutations),
             (CONNECTIONS, self.connections),
+            (STORAGE, self.storage.map(|bytes| bytes as f64)),
+            (PARTITIONS, self.partitions.map(f64::from)),
         ];
         let changes: Vec<_> = limits
             .into_iter()
@@ -49,7 +57,7 @@ impl Set {
             .collect();
         if changes.is_empty() {
             return Err(Failure::usage("no limit was given")
-                .advise("use --produce, --fetch, --request-time, --mutations or --connections"));
+                .advise("use --produce, --fetch, --request-time, --mutations, --connections, --storage or --partitions"));
         }
         self.brokers.admin()?.alter_quotas(&self.entity.entity()?, &changes).await?;
         Ok(writeln!(out, "set")?)

@@ -11,15 +11,18 @@ use super::{Selection, require};
 use crate::brokers::BrokerArgs;
 use crate::commands::configs;
 use crate::failure::{Failure, Outcome};
-use crate::parse::key_value;
+use crate::parse::setting;
+
+/// The maximum number of topics whose settings one request changes.
+const TOPICS_PER_REQUEST: usize = 500;
 
 /// The arguments.
 #[derive(Debug, Args)]
 pub struct Alter {
     #[command(flatten)]
     topics: Selection,
-    /// Setting to change, such as retention.ms=86400000; may be given more than once
-    #[arg(short, long = "config", value_name = "KEY=VALUE", value_parser = key_value)]
+    /// Setting to change, such as retention.ms=3d; may be given more than once
+    #[arg(short, long = "config", value_name = "KEY=VALUE", value_parser = setting)]
     configs: Vec<(String, String)>,
     /// Setting to remove, so that the cluster's default applies; may be given more than once
     #[arg(short, long = "unset", visible_alias = "delete-config", value_name = "KEY")]
@@ -48,19 +51,26 @@ impl Alter {
         let topics = self.topics.names(admin.cluster()).await?;
         let view = require(admin.cluster(), &topics).await?;
         let mut outcome = Outcome::default();
-        for topic in topics.iter().filter_map(|name| view.topics.get(name)) {
-            if !changes.is_empty() {
-                let resource = Resource::Topic(topic.name.to_string());
-                let changed = configs::change(&admin, &resource, &changes, self.dry_run, out);
-                outcome.note(changed.await);
+        for names in topics.chunks(TOPICS_PER_REQUEST).filter(|_| !changes.is_empty()) {
+            let resources: Vec<_> =
+                names.iter().map(|name| Resource::Topic(name.to_string())).collect();
+            for (resource, changed) in resources
+                .iter()
+                .zip(admin.alter_configs_of(&resources, &changes, self.dry_run).await?)
+            {
+                if outcome.note(changed).is_some() {
+                    configs::print_changes(resource, &changes, self.dry_run, out)?;
+                }
             }
-            if let Some(partitions) = self.partitions {
+        }
+        if let Some(partitions) = self.partitions {
+            for topic in topics.iter().filter_map(|name| view.topics.get(name)) {
                 outcome.note(grow(&admin, topic, partitions, self.dry_run, out).await);
             }
-            if let Some(replicas) = self.replicas {
-                let factor = usize::from(replicas);
-                outcome.note(replicate(&admin, &topic.name, factor, self.dry_run, out).await);
-            }
+        }
+        if let Some(replicas) = self.replicas {
+            outcome
+                .note(replicate(&admin, &topics, usize::from(replicas), self.dry_run, out).await);
         }
         outcome.done()
     }

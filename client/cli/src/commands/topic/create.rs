@@ -11,7 +11,7 @@ use super::assignment::Assignment;
 use crate::brokers::BrokerArgs;
 use crate::failure::{Failure, Outcome};
 use crate::output::counted;
-use crate::parse::key_value;
+use crate::parse::setting;
 
 /// The arguments.
 #[derive(Debug, Args)]
@@ -29,7 +29,7 @@ pub struct Create {
     #[arg(long, value_name = "ID:ID,…", conflicts_with_all = ["partitions", "replicas"])]
     replica_assignment: Option<Assignment>,
     /// Setting, such as retention.ms=86400000; may be given more than once
-    #[arg(short, long = "config", value_name = "KEY=VALUE", value_parser = key_value)]
+    #[arg(short, long = "config", value_name = "KEY=VALUE", value_parser = setting)]
     configs: Vec<(String, String)>,
     /// Succeed if a topic already exists
     #[arg(long)]

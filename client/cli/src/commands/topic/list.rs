@@ -23,6 +23,9 @@ pub struct List {
     /// Include internal topics, which hold the cluster's own state
     #[arg(short, long)]
     internal: bool,
+    /// List the deleted topics that can be undeleted instead
+    #[arg(long, conflicts_with_all = ["internal", "sizes", "with_overrides", "under_replicated", "unavailable", "under_min_isr", "at_min_isr"])]
+    deleted: bool,
     /// Show the size of each topic on disk, over all replicas
     #[arg(long)]
     sizes: bool,
@@ -66,6 +69,13 @@ const WITH_SIZES: &[Column] = &[
 impl List {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let admin = self.brokers.admin()?;
+        if self.deleted {
+            let mut topics = admin.deleted_topics().await?;
+            topics.retain(|topic| {
+                self.pattern.as_ref().is_none_or(|pattern| pattern.is_match(&topic.name))
+            });
+            return Ok(self.output.print(out, &super::deleted::listing(topics))?);
+        }
         let view = admin.cluster().refresh(TopicSelection::All).await?;
         let named = |topic: &&Topic| {
             (self.internal || !topic.internal)

@@ -7,7 +7,8 @@ mod candidates;
 mod config;
 mod consume;
 mod create;
-mod delete;
+pub(super) mod delete;
+pub(super) mod deleted;
 mod describe;
 mod dump;
 mod elect;
@@ -54,6 +55,10 @@ pub enum Topic {
     /// Delete topics and all their records
     #[command(visible_alias = "rm")]
     Delete(delete::Delete),
+    /// Bring back a deleted topic, with its records, its settings and the offsets of its groups
+    Undelete(deleted::Undelete),
+    /// Erase deleted topics now, so that they can no longer be undeleted
+    Purge(deleted::Purge),
     /// Write each line of standard input as a record
     Produce(produce::Produce),
     /// Read records and print them
@@ -87,6 +92,8 @@ impl Topic {
             Self::Config(config) => config.run(out).await,
             Self::AddPartitions(add) => add.run(out).await,
             Self::Delete(delete) => delete.run(out).await,
+            Self::Undelete(undelete) => undelete.run(out).await,
+            Self::Purge(purge) => purge.run(out).await,
             Self::Produce(produce) => produce.run(out).await,
             Self::Consume(consume) => consume.run(out).await,
             Self::Dump(dump) => dump.run(out).await,

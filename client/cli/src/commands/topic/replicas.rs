@@ -1,5 +1,6 @@
 //! Changing the number of replicas of a topic.
 
+use std::collections::BTreeSet;
 use std::io::Write;
 
 use client::admin::Admin;
@@ -9,36 +10,47 @@ use protocol::ids::TopicName;
 use crate::commands::placement;
 use crate::failure::Failure;
 
-/// Changes the number of replicas of each partition of the topic.
+/// The maximum number of partitions in one request.
+const MOVES_PER_REQUEST: usize = 1_000;
+
+/// Changes the number of replicas of each partition of these topics, with one survey of the cluster for all of them.
 pub(crate) async fn replicate(
     admin: &Admin,
-    name: &TopicName,
+    names: &[TopicName],
     factor: usize,
     dry_run: bool,
     out: &mut (dyn Write + Send),
 ) -> Result<(), Failure> {
     let view = admin.cluster().refresh(TopicSelection::All).await?;
-    if !view.topics.contains_key(name) {
-        return Err(Failure::usage(format!("topic \"{name}\" was deleted in the meantime")));
-    }
     let mut planner = placement::survey(admin).await?.planner();
-    planner.replicate(name, factor).map_err(|stuck| {
-        let why = match view.brokers.len() {
-            live if live < factor => format!("each needs its own broker; live brokers: {live}"),
-            _ => format!("no other live broker that is not cordoned has room for {stuck}"),
-        };
-        Failure::usage(format!("topic \"{name}\" cannot have {}", counted(factor))).because(why)
-    })?;
+    for name in names {
+        if !view.topics.contains_key(name) {
+            return Err(Failure::usage(format!("topic \"{name}\" was deleted in the meantime")));
+        }
+        planner.replicate(name, factor).map_err(|stuck| {
+            let why = match view.brokers.len() {
+                live if live < factor => format!("each needs its own broker; live brokers: {live}"),
+                _ => format!("no other live broker that is not cordoned has room for {stuck}"),
+            };
+            Failure::usage(format!("topic \"{name}\" cannot have {}", counted(factor))).because(why)
+        })?;
+    }
     let moves = planner.moves();
-    if moves.is_empty() {
-        return Ok(writeln!(out, "topic \"{name}\" already has {}", counted(factor))?);
+    let changed: BTreeSet<_> =
+        placement::targets(&moves).into_iter().map(|(of, _)| of.topic).collect();
+    for moves in moves.chunks(MOVES_PER_REQUEST).filter(|_| !dry_run) {
+        admin.reassign(&placement::targets(moves)).await?;
     }
-    if dry_run {
-        return Ok(writeln!(out, "would change topic \"{name}\" to {}", counted(factor))?);
+    for name in names {
+        match (changed.contains(name), dry_run) {
+            (false, _) => writeln!(out, "topic \"{name}\" already has {}", counted(factor))?,
+            (true, true) => writeln!(out, "would change topic \"{name}\" to {}", counted(factor))?,
+            (true, false) => writeln!(out, "changed topic \"{name}\" to {}", counted(factor))?,
+        }
     }
-    admin.reassign(&placement::targets(&moves)).await?;
-    writeln!(out, "changed topic \"{name}\" to {}", counted(factor))?;
-    if moves.iter().any(|one| one.added().next().is_some()) {
+    if let Some(name) =
+        changed.first().filter(|_| !dry_run && moves.iter().any(|one| one.added().next().is_some()))
+    {
         writeln!(
             out,
             "new replicas are catching up; `sapwood topic describe {name}` shows the ISR"

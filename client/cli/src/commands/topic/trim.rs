@@ -129,5 +129,8 @@ async fn loss(admin: &Admin, view: &ClusterView, cuts: &BTreeMap<TopicPartition,
     let groups = facts::affected(behind.map(|(group, ..)| group), "would miss some");
     let records =
         counted(usize::try_from(cuts.values().map(offsets).sum::<i64>()).unwrap_or(0), "record");
-    format!("up to {records}{bytes} in {}{groups}", counted(cuts.len(), "partition"))
+    let mut topics: Vec<_> = cuts.keys().map(|of| format!("\"{}\"", of.topic)).collect();
+    topics.dedup();
+    let topics = crate::output::shortened(topics).join(", ");
+    format!("up to {records}{bytes} in {} of {topics}{groups}", counted(cuts.len(), "partition"))
 }

@@ -97,12 +97,13 @@ impl FetchContext {
         if !self.broker.partitions.is_responsive(log_dir) {
             return Err(ErrorKind::TimedOut.into());
         }
-        let load = move |broker: &Arc<Broker>| {
-            let _reading = broker.partitions.monitor.begin(log_dir);
+        let monitor = Arc::clone(&self.broker.partitions.monitor);
+        let load = move || {
+            let _reading = monitor.begin(log_dir);
             plan.load()
         };
         let limit = self.broker.config().node.broker_session_timeout;
-        timeout(limit, self.broker.blocking(load)).await??
+        timeout(limit, self.broker.partitions.cold_reads[log_dir].run(&self.tenant, load)).await?
     }
 
     /// Withholds suspicious records while another replica may have intact ones. The reader then retries.

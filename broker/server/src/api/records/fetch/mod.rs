@@ -9,6 +9,7 @@
 //! need a [`conversion`].
 
 mod conversion;
+mod counting;
 mod loading;
 mod readable;
 mod reader;
@@ -16,6 +17,7 @@ mod request;
 mod response;
 mod results;
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -41,6 +43,8 @@ use super::leader_hints;
 use crate::api::meter::{Account, Meter};
 use crate::api::prelude::*;
 use crate::node::Broker;
+use crate::node::access::Tenant;
+use crate::node::access::clients::Activity;
 use crate::node::partitions::hosted::{HostedPartition, Partition, Topics};
 use crate::node::partitions::signal::Signal;
 
@@ -100,18 +104,16 @@ impl Api for FetchRequest {
             Ok(opened) => opened,
             Err(code) => return Stage::Ready(response::failed(code)),
         };
-        let meter = match reader {
-            Reader::Consumer(_) => Meter::of(&call),
-            Reader::Replica { .. } => {
-                call.peer.is_follower = true;
-                None
-            }
-        };
+        let is_consumer = matches!(reader, Reader::Consumer(_));
+        if !is_consumer {
+            call.peer.is_follower = true;
+            call.peer.activity().inspect(|activity| activity.mark_follower());
+        }
+        let meter = if is_consumer { Meter::of(&call) } else { None };
         let responder = Responder::new(version, opened);
         let listener = Arc::clone(&call.peer.listener);
         let broker = Arc::clone(call.broker);
-        let redirects_clients =
-            matches!(reader, Reader::Consumer(_)) && broker.peers.redirects_clients();
+        let redirects_clients = is_consumer && broker.peers.redirects_clients();
         let fetch = FetchContext {
             broker,
             readable,
@@ -123,6 +125,9 @@ impl Api for FetchRequest {
             redirects_clients,
             wait,
             responder,
+            meter: meter.clone(),
+            tenant: call.peer.tenant(),
+            activity: call.peer.activity(),
         };
         let stage = match Format::of_fetch(version) {
             None => fetch.first_attempt(),
@@ -154,6 +159,9 @@ struct FetchContext {
     /// The maximum time to wait for `min_bytes`.
     wait: Duration,
     responder: Responder,
+    meter: Option<Meter>,
+    tenant: Tenant,
+    activity: Option<Arc<Activity>>,
 }
 
 /// The result of one pass over the partitions.
@@ -163,6 +171,8 @@ struct Attempt {
     additions: u64,
     /// True if there is enough data for a response.
     is_enough: bool,
+    /// The time after which a quota that has withheld records allows more.
+    resumes_in: Option<Duration>,
 }
 
 impl FetchContext {
@@ -194,17 +204,32 @@ impl FetchContext {
         let (topics, image) = (self.broker.partitions.registry.topics(), self.broker.image());
         let mut pass = FetchPass::new(self.affordable_limits());
         let (wanted, additions) = self.responder.wanted();
+        let mut pauses = BTreeMap::new();
         let results = wanted.into_iter().map(|(key, wanted)| {
             let hosted = self
                 .readable
                 .check(&key.0)
                 .and_then(|()| self.broker.find(&topics, key.0.as_ref(), key.1))
                 .and_then(|hosted| self.check_current(&image, hosted, &wanted).map(|()| hosted));
-            let outcome = self.read(&topics, hosted, &wanted, &mut pass).map(Box::new);
+            let is_withheld =
+                self.meter.as_ref().zip(hosted.ok()).is_some_and(|(meter, hosted)| {
+                    !pauses
+                        .entry(hosted.topic_id)
+                        .or_insert_with(|| meter.withholds(&hosted.id.topic))
+                        .is_zero()
+                });
+            let outcome =
+                self.read(&topics, hosted, (&wanted, is_withheld), &mut pass).map(Box::new);
             PartitionResult { key, outcome }
         });
         let results = results.collect();
-        Attempt { results, additions, is_enough: self.wait.is_zero() || pass.is_enough() }
+        let resumes_in = pauses.into_values().filter(|pause| !pause.is_zero()).min();
+        Attempt {
+            results,
+            additions,
+            is_enough: self.wait.is_zero() || pass.is_enough(),
+            resumes_in,
+        }
     }
 
     /// Keeps consumers from mistaking a copy that a link has stopped for its original. Until the link is joined, they can still read the
@@ -229,7 +254,7 @@ impl FetchContext {
         &self,
         topics: &Topics,
         hosted: Result<&Arc<HostedPartition>, ErrorCode>,
-        wanted: &PartitionRequest,
+        (wanted, is_withheld): (&PartitionRequest, bool),
         pass: &mut FetchPass,
     ) -> Result<Records, ErrorCode> {
         let throttled_follower =
@@ -250,6 +275,7 @@ impl FetchContext {
                 return Ok(elsewhere);
             }
             match throttled_follower {
+                _ if is_withheld => fetch_nothing(&partition, fetch),
                 Some(follower) if !partition.has_in_sync(follower) => {
                     self.fetch_throttled(&partition, fetch)
                 }
@@ -299,8 +325,7 @@ impl FetchContext {
             (&self.broker.replication.throttles.sent, self.broker.platform.clock.instant());
         let rate = self.broker.config().replication.leader_replication_throttled_rate as f64;
         if !sent.wait(rate, now).is_zero() {
-            let wanted = PartitionRequest { bytes_max: 0, ..fetch.wanted };
-            return partition.fetch(&partition::Fetch { wanted, at_least_one: false, ..*fetch });
+            return fetch_nothing(partition, fetch);
         }
         let fetched = partition.fetch(fetch)?;
         let bytes = fetched.plan.as_ref().map_or(0, ReadPlan::bytes_len);
@@ -327,7 +352,12 @@ impl FetchContext {
                 Err(_) => signal.count_down(),
             }
         }
-        tokio::time::timeout_at(deadline, signal.fired()).await.is_ok()
+        let resumes = attempt
+            .resumes_in
+            .map(|pause| tokio::time::Instant::now() + pause)
+            .filter(|at| *at < deadline);
+        tokio::time::timeout_at(resumes.unwrap_or(deadline), signal.fired()).await.is_ok()
+            || resumes.is_some()
     }
 
     fn respond(&mut self, mut attempt: Attempt) -> FetchResponse {
@@ -337,39 +367,15 @@ impl FetchContext {
         leader_hints::in_fetch(&self.broker, &self.listener, self.version, &mut response);
         response
     }
+}
 
-    /// Counts the bytes sent, not the bytes read: a waiting fetch reads its partitions again whenever one of them advances.
-    fn count(&self, attempt: &Attempt) {
-        if let Reader::Replica { id, .. } = self.limits.reader {
-            return self.count_replicated(id, attempt);
-        }
-        for PartitionResult { key, outcome } in &attempt.results {
-            match outcome {
-                Ok(records) => {
-                    records.hosted.metrics.fetch_requests.increment();
-                    records.hosted.metrics.bytes_out.add(records.bytes.len() as u64);
-                    records.hosted.traffic.bytes_out.add(records.bytes.len() as u64);
-                }
-                Err(_) => {
-                    let topics = self.broker.partitions.registry.topics();
-                    let Some(topic) = topics.topic(key.0.as_ref()) else { continue };
-                    topic.metrics.fetch_requests.increment();
-                    topic.metrics.failed_fetch_requests.increment();
-                }
-            }
-        }
-    }
-
-    fn count_replicated(&self, follower: NodeId, attempt: &Attempt) {
-        let totals = &self.broker.metrics.totals;
-        let sent = attempt.results.iter().filter_map(|result| result.outcome.as_deref().ok());
-        for Records { hosted, bytes, .. } in sent.filter(|records| !records.bytes.is_empty()) {
-            totals.replication_bytes_out.add(bytes.len() as u64);
-            if self.broker.is_adding_replica(&hosted.id, follower) {
-                totals.reassignment_bytes_out.add(bytes.len() as u64);
-            }
-        }
-    }
+/// Returns a partition's offsets, but none of its records.
+fn fetch_nothing(
+    partition: &Partition,
+    fetch: &partition::Fetch,
+) -> Result<Fetched<AnyDisk>, ErrorCode> {
+    let wanted = PartitionRequest { bytes_max: 0, ..fetch.wanted };
+    partition.fetch(&partition::Fetch { wanted, at_least_one: false, ..*fetch })
 }
 
 /// The partitions that a fetch is parked on. Dropping this unparks the fetch, either when the wait

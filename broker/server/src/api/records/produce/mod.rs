@@ -6,6 +6,7 @@
 //! Incoming records are copied only once, into the log's memory map. Only producers from before Kafka 0.11 need a conversion, which
 //! runs on the blocking pool.
 
+mod append;
 pub(in crate::api) mod pending_acks;
 pub(in crate::api) mod records;
 mod response;
@@ -17,27 +18,25 @@ use std::time::Duration;
 use bytes::Bytes;
 use engine::machine::MarkerCursor;
 use engine::metadata::{QuotaKey, TopicRef};
-use engine::partition::{AllReplicas, ProduceError, Produced, Silence};
+use engine::partition::Silence;
 use engine::txn::TransactionalId;
 use protocol::Acks;
 use protocol::batch::message_set::{PRODUCE_BATCHES_SINCE, SMALL_LEN_MAX};
 use protocol::ids::{PartitionIndex, TopicId, TopicName};
 use protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
-use protocol::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
 use protocol::messages::{ProduceRequest, ProduceResponse, TopicName as WireTopicName};
-use storage::log::Appended;
-use storage::producer::Origin;
 use tokio::time::Instant;
 use uuid::Uuid;
 
 use self::pending_acks::PendingAcks;
 use self::records::{INLINE_UNPACKED_MAX, Records, Refused};
-use self::response::{close_with, refusal, without_response};
+use self::response::{close_with, without_response};
 use super::leader_hints;
 use super::writer::Writer;
 use crate::api::meter::{Account, Meter};
 use crate::api::prelude::*;
 use crate::node::Broker;
+use crate::node::access::clients::Activity;
 use crate::node::access::permissions::Permissions;
 use crate::node::partitions::hosted::{HostedPartition, HostedTopic};
 use crate::node::partitions::topic::produce_rules;
@@ -104,6 +103,7 @@ fn produce(
         version: call.version(),
         writer: Writer::of(call),
         account: Account::new(call, meter.cloned()),
+        activity: call.peer.activity(),
         acks,
         silence: (acks == Some(Acks::All)).then(|| call.broker.peers.silence()),
         timeout: duration(request.timeout_ms),
@@ -157,6 +157,7 @@ struct ProduceContext {
     version: i16,
     writer: Writer,
     account: Account,
+    activity: Option<Arc<Activity>>,
     /// `None` if the number in the request is invalid.
     acks: Option<Acks>,
     /// The nodes that have stopped responding, and so cannot acknowledge the records. Only set for `acks=all`.
@@ -272,91 +273,5 @@ impl ProduceContext {
                 })
             }
         }
-    }
-
-    fn append_topic(
-        &self,
-        topic_place: usize,
-        topic: AcceptedTopic,
-        pending: &mut PendingAcks,
-    ) -> TopicProduceResponse {
-        let AcceptedTopic { name, id, hosted, partitions } = topic;
-        let partitions = partitions.into_iter().enumerate().map(|(place, (index, accepted))| {
-            let min_insync_replicas =
-                hosted.as_ref().map_or(1, |one| one.config.min_insync_replicas);
-            let appended = accepted.and_then(|accepted| {
-                self.append_records(accepted, min_insync_replicas, pending, (topic_place, place))
-            });
-            match appended {
-                Ok(appended) => PartitionProduceResponse::default()
-                    .with_index(index)
-                    .with_base_offset(appended.base_offset.get())
-                    .with_log_append_time_ms(appended.log_append_time.map_or(-1, |time| time.get()))
-                    .with_log_start_offset(appended.log_start_offset.get()),
-                Err(refused) => {
-                    if let Some(topic) = &hosted {
-                        topic.metrics.failed_produce_requests.increment();
-                    }
-                    refusal(self.version, index, refused.explain(&self.broker, hosted.as_deref()))
-                }
-            }
-        });
-        let partitions = partitions.collect();
-        TopicProduceResponse::default()
-            .with_name(name)
-            .with_topic_id(id)
-            .with_partition_responses(partitions)
-    }
-
-    fn append_records(
-        &self,
-        Accepted { hosted, records, verified_at }: Accepted,
-        min_insync_replicas: i32,
-        pending: &mut PendingAcks,
-        place: (usize, usize),
-    ) -> Result<Appended, Refused> {
-        let (broker, batch) = (&self.broker, records.into_batch()?);
-        let bytes = batch.size_in_bytes() as u64;
-        let records = u64::from(batch.header().record_count.unsigned_abs());
-        let (silence, waiter) = (self.silence.clone(), pending.waker());
-        let all = silence.map(|silence| AllReplicas { min_insync_replicas, silence, waiter });
-        let origin = Origin::Client { verified: verified_at.is_some() };
-        let now = broker.date();
-        let mut partition = hosted.lock()?;
-        let is_open = verified_at.map_or(Ok(()), |verified_at| {
-            self.check_open(&partition, verified_at?, batch.header().producer_id)
-        });
-        if let Err(code) = is_open.and_then(|()| broker.partitions.check_space(hosted.log_dir())) {
-            if code.is_retriable() {
-                partition.defer(&[batch], now);
-            }
-            return Err(code.into());
-        }
-        let produced = hosted.write(|| partition.produce(vec![batch], now, origin, all));
-        drop(partition);
-        // A disk that fails takes all partitions of its log dir offline, including this one.
-        let Produced { appended, awaited, wants_sync } = produced.map_err(|error| match error {
-            ProduceError::NotEnoughReplicas => ErrorCode::NotEnoughReplicas,
-            ProduceError::Append(error) => {
-                let code = broker.partitions.append_failed(&hosted, &error);
-                if code == ErrorCode::MessageTooLarge {
-                    hosted.metrics.bytes_rejected.add(bytes);
-                }
-                code
-            }
-        })?;
-        hosted.metrics.bytes_in.add(bytes);
-        hosted.traffic.bytes_in.add(bytes);
-        hosted.metrics.records_in.add(records);
-        if self.version < PRODUCE_BATCHES_SINCE {
-            hosted.metrics.produce_conversions.add(records);
-        }
-        if wants_sync && !awaited.is_some_and(|awaited| awaited.needs_sync) {
-            broker.partitions.flush_queue.note(&hosted);
-        }
-        if let Some(awaited) = awaited {
-            pending.push(hosted, awaited, place);
-        }
-        Ok(appended)
     }
 }

@@ -3,6 +3,7 @@
 mod checkpoints;
 mod journals;
 mod losses;
+mod trash;
 mod unopened;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -15,6 +16,7 @@ use protocol::ids::{Offset, TimestampMs, TopicId, TopicPartition};
 use storage::checkpoint::{Checkpoint, Offsets, start_checksum};
 use storage::dir::{
     self, ClusterId, DirectoryId, Folder, Freshness, Generations, LogDir, Move, Owner, Retire,
+    TrashedLog,
 };
 use storage::disk::{AnyDisk, Disk};
 use storage::files::OpenFiles;
@@ -23,9 +25,11 @@ use storage::log::{Log, LogConfig, Lost, OpenError, Opening};
 use tokio::sync::Notify;
 
 pub(crate) use self::journals::Journal;
+pub(crate) use self::trash::TrashedCopy;
 use self::unopened::Unopened;
 use super::checkpoint_offsets::CheckpointOffsets;
 use crate::node::descriptors::budget;
+use crate::node::replication::following::Key;
 
 /// The log dirs, which are locked, and the offsets in their checkpoints.
 #[derive(Debug)]
@@ -40,6 +44,8 @@ pub struct Logs {
     /// The logs that were found but could not be opened. Their files and checkpoints are left alone until a
     /// retry succeeds: a new log in their place would start at 0, and its readers would lose their positions.
     unopened: Mutex<BTreeMap<TopicPartition, Unopened>>,
+    /// The logs of deleted topics, by partition and log dir.
+    trash: Mutex<BTreeMap<(Key, usize), TrashedCopy>>,
 }
 
 #[derive(Debug)]
@@ -117,6 +123,7 @@ impl Logs {
             dir_freshness,
             generations: Mutex::default(),
             unopened: Mutex::default(),
+            trash: Mutex::default(),
         })
     }
 
@@ -177,6 +184,8 @@ impl Logs {
                     }
                     Folder::Deleting(_) => dir.remove(&folder)?,
                     Folder::Future(_) => moves.extend(Move::of(&folder).map(|one| (one, log_dir))),
+                    Folder::Trash(name) => TrashedLog::parse(&name)
+                        .map_or(Ok(()), |log| self.found_in_trash(log_dir, log))?,
                     Folder::Stray(_) => {}
                 }
             }

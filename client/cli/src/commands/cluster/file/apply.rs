@@ -7,6 +7,7 @@ use clap::Args;
 use super::diff::{Comparison, Diff};
 use super::executor::Executor;
 use super::step::{self, Step};
+use crate::commands::topic::delete;
 use crate::confirm::ConfirmArgs;
 use crate::failure::Failure;
 use crate::output::counted;
@@ -26,6 +27,9 @@ pub struct Apply {
     #[command(flatten)]
     diff: Diff,
 }
+
+/// The maximum number of deleted topics whose sizes and groups are shown before the question.
+const DESCRIBED_MAX: usize = 20;
 
 impl Apply {
     pub(crate) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
@@ -51,6 +55,16 @@ impl Apply {
         if self.confirm.dry_run {
             note(format!("{changes} would be made"));
             return Ok(());
+        }
+        for step in steps.iter().filter(|_| self.confirm.asks()) {
+            if let Step::DeleteTopics(topics) = step {
+                let described =
+                    delete::losses(&admin, &topics[..topics.len().min(DESCRIBED_MAX)]).await;
+                described
+                    .into_iter()
+                    .flatten()
+                    .for_each(|loss| note(format!("this deletes {loss}")));
+            }
         }
         self.confirm.ask(&self.diff.brokers, &format!("make {changes}{losses}?"))?;
         for (at, step) in steps.iter().enumerate() {

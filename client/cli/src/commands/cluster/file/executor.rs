@@ -15,7 +15,7 @@ use protocol::ids::TopicName;
 use super::state::Password;
 use super::step::{Edit, Step};
 use crate::commands::configs::Change;
-use crate::commands::topic::{add_partitions, replicas};
+use crate::commands::topic::{add_partitions, delete, replicas};
 use crate::commands::user::password;
 use crate::failure::{Failure, Outcome};
 
@@ -64,11 +64,9 @@ impl<'a> Executor<'a> {
                     read.map_err(|why| why.so(format!("cannot set the password of user {user:?}")));
                 self.passwords.insert(user.clone(), read?);
             }
+            Step::DeleteTopics(topics) => delete::check_unprotected(admin, topics).await?,
             // The protocol cannot validate these steps.
-            Step::CreateAcls(_)
-            | Step::DeleteAcls(_)
-            | Step::DeleteTopics(_)
-            | Step::DeleteCredentials { .. } => {}
+            Step::CreateAcls(_) | Step::DeleteAcls(_) | Step::DeleteCredentials { .. } => {}
         }
         Ok(())
     }
@@ -151,8 +149,14 @@ impl<'a> Executor<'a> {
     }
 
     async fn replicate(&self, topic: &TopicName, to: i16, dry_run: bool) -> Result<(), Failure> {
-        replicas::replicate(self.admin, topic, to.unsigned_abs().into(), dry_run, &mut io::sink())
-            .await
+        replicas::replicate(
+            self.admin,
+            std::slice::from_ref(topic),
+            to.unsigned_abs().into(),
+            dry_run,
+            &mut io::sink(),
+        )
+        .await
     }
 
     /// Waits until new replicas have caught up if `min.insync.replicas` is about to need them. Otherwise, writes would fail meanwhile.

@@ -124,7 +124,8 @@ impl<'a> Node<'a> {
             return Ok(Values::new());
         }
         let setting = |(key, value): (&String, &Value)| {
-            Ok((key.clone(), document::value(key, value).map_err(|why| self.invalid(why))?))
+            let value = document::value(key, value).map_err(|why| self.invalid(why))?;
+            Ok((key.clone(), value.map(|value| crate::without_unit(key, &value))))
         };
         self.map()?.iter().map(setting).collect()
     }

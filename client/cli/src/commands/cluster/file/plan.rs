@@ -99,7 +99,9 @@ impl Planner<'_> {
                 (Some(Some(after)), Some(Some(before))) => !is_same(before, after),
                 (Some(Some(_)), Some(None)) => self.update_passwords,
                 (Some(Some(_)), None) | (Some(None), Some(_)) => true,
-                (None, Some(Some(_))) => self.prune && !is_temporary(key),
+                (None, Some(Some(_))) => {
+                    self.prune && !is_temporary(key) && key != "deletion.protection"
+                }
                 // A secret is never exported, so its absence from the file means nothing.
                 (None, Some(None)) | (None | Some(None), None) => false,
             };

@@ -37,6 +37,9 @@ pub struct Produce {
     /// Format of the input, with %k %v %p %d and the text between them, such as '%k\\t%v\\n' [default: %v\\n]
     #[arg(short, long, value_name = "FORMAT", conflicts_with = "key_delimiter")]
     format: Option<String>,
+    /// Read the output of `consume -J`, with keys, values, headers and timestamps
+    #[arg(short = 'J', long, conflicts_with_all = ["key_delimiter", "format", "null"])]
+    json: bool,
     /// Split the input at zero bytes instead of line breaks, as find -print0 writes them
     #[arg(short = '0', long, conflicts_with = "format")]
     null: bool,
@@ -88,7 +91,12 @@ impl Produce {
             producer.init_transactions().await?;
             producer.begin_transaction()?;
         }
-        let input = Input { format: &format, delimiter: delimiter.as_deref(), template: &template };
+        let input = Input {
+            format: &format,
+            delimiter: delimiter.as_deref(),
+            is_json: self.json,
+            template: &template,
+        };
         let mut signals = Signals::new();
         let (sent, ended) = tokio::select! {
             sent = self.send_all(&producer, &input, &mut deliveries, out) => (sent, Ok(())),
@@ -211,6 +219,7 @@ struct Input<'a> {
     format: &'a InputFormat,
     /// The delimiter between key and value, with `-k`.
     delimiter: Option<&'a [u8]>,
+    is_json: bool,
     /// The properties that all records share.
     template: &'a Record,
 }
@@ -219,6 +228,13 @@ impl Input<'_> {
     fn record(&self, text: Bytes) -> Result<Record, Failure> {
         match self.delimiter {
             Some(delimiter) => Ok(split(self.template, delimiter, text)),
+            None if self.is_json => {
+                crate::record_json::parse(&text, self.template).map_err(|why| {
+                    let start: String = String::from_utf8_lossy(&text).chars().take(60).collect();
+                    Failure::failed(format!("the line that begins with {start:?} is not a record"))
+                        .because(why)
+                })
+            }
             None => self.format.record(self.template, &text),
         }
     }

@@ -1,0 +1,126 @@
+//! `/clients`: who writes and reads how much, and how the quotas are used.
+
+use client::admin::merge_clients;
+use maud::{Markup, html};
+use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
+use protocol::extension::{ClientActivity, DescribeQuotaUsage, ListClients, QuotaUsage};
+use protocol::ids::NodeId;
+
+use super::context::{PageContext, PageError, with_notes};
+use super::controls::badge;
+use super::layout::scrolling_table;
+use super::record_query::repeat;
+use super::{numbers, paging};
+use crate::query::ClusterQuery;
+
+/// The maximum number of topics that a row names.
+const TOPICS_MAX: usize = 3;
+
+pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
+    let (inquiry, fields) = (context.inquire().await?, &context.fields);
+    let (part, wants_all) = (fields.text("q").trim(), fields.get("all").is_some());
+    let mut all = of_topic(&inquiry, fields.get("topic").map(str::trim)).await;
+    all.retain(|it| {
+        (wants_all || it.is_notable())
+            && [&it.client_id, &it.principal, &it.address, &it.software]
+                .iter()
+                .any(|name| name.contains(part))
+    });
+    let mut usage =
+        match context.may(Operation::DescribeConfigs, ResourceType::Cluster, CLUSTER_NAME) {
+            true => inquiry.ask_all(&DescribeQuotaUsage {}, "describe the use of quotas").await,
+            false => Vec::new(),
+        };
+    usage.sort_by(|(_, one), (_, other)| share(other).total_cmp(&share(one)));
+    let address = |list| format!("/clients?{}{list}=", repeat(fields, &["q", "topic", "all"]));
+    let (clients, client_links) = paging::page(&all, fields.text("page"), &address("page"));
+    let (usage, quota_links) = paging::page(&usage, fields.text("quotas"), &address("quotas"));
+    let content = html! {
+        h1 { "Clients" }
+        form.filter method="get" role="search" {
+            input type="search" name="q" value=(part) placeholder="Client id, user or address" aria-label="Part of a client id, a user or an address";
+            input type="search" name="topic" value=(fields.text("topic")) placeholder="Topic" aria-label="Topic";
+            label { input type="checkbox" name="all" value="1" checked[wants_all]; " Show clients without records" }
+            button { "Filter" }
+        }
+        (table(clients))
+        (client_links)
+        p.quiet { "Rates cover the last 10 to 15 seconds. A client stays in the list for ten minutes after its last request." }
+        @if !usage.is_empty() { h2 { "Quotas" } (quotas(usage)) (quota_links) }
+    };
+    Ok(with_notes(&inquiry, "Clients", "/clients", &content))
+}
+
+/// Returns the clients of a topic, or all clients, the busiest first.
+pub(super) async fn of_topic(inquiry: &ClusterQuery, topic: Option<&str>) -> Vec<ClientActivity> {
+    merge_clients(
+        inquiry
+            .ask_all(&ListClients {}, "list the clients")
+            .await
+            .into_iter()
+            .map(|(_, client)| client),
+        topic,
+    )
+}
+
+pub(super) fn table(clients: &[ClientActivity]) -> Markup {
+    if clients.is_empty() {
+        return html! { p.quiet { "There are no clients to show." } };
+    }
+    let head = html! {
+        th scope="col" { "Client" }
+        th scope="col" { "User and address" }
+        th.wide scope="col" { "Topics" }
+        th.number scope="col" { "In" }
+        th.number scope="col" { "Out" }
+        th.number.wide scope="col" { "Throttled" }
+        th.wide scope="col" { "Last error" }
+    };
+    let body = html! {
+        @for it in clients {
+            tr {
+                td.name { (it.client_id) @if it.is_throttled { " " (badge("throttled")) } div.quiet { (it.software) } }
+                td.name { (it.principal) div.quiet { (it.address) } }
+                td.name.wide {
+                    (it.topics.iter().take(TOPICS_MAX).map(|topic| topic.name()).collect::<Vec<_>>().join(", "))
+                    @if it.topics.len() > TOPICS_MAX { " and " (it.topics.len() - TOPICS_MAX) " more" }
+                }
+                @for rate in <[i64; 2]>::from(it.bytes()) { td.number { (numbers::bytes_per_second(rate as f32)) } }
+                td.number.wide { (super::groups::time(Some(it.throttled_ms).filter(|ms| *ms > 0))) }
+                td.name.wide { @match &it.last_error { Some(error) => { (error) div.quiet { (numbers::milliseconds(error.age_ms)) " ago" } } None => "–" } }
+            }
+        }
+    };
+    scrolling_table("Clients", &head, &body)
+}
+
+fn share(usage: &QuotaUsage) -> f64 {
+    let (limit, used) = usage.limit_and_use();
+    used / limit
+}
+
+fn quotas(usage: &[(NodeId, QuotaUsage)]) -> Markup {
+    let head = html! {
+        th scope="col" { "Applies to" }
+        th scope="col" { "Quota" }
+        th.number.wide scope="col" { "Broker" }
+        th.number scope="col" { "Used" }
+        th.number scope="col" { "Limit" }
+        th.wide scope="col" { "Share" }
+        th.number.wide scope="col" { "Throttled" }
+    };
+    let body = html! {
+        @for (broker, it) in usage {
+            @let (limit, used) = it.limit_and_use();
+            tr {
+                td.name { (it.entity()) }
+                td { code { (it.key) } }
+                td.number.wide { (broker) }
+                @for value in [used, limit] { td.number { @if it.key.contains("byte") { (numbers::bytes(value)) } @else { (value) } } }
+                td.wide { meter min="0" max="1" low="0.8" high="0.95" optimum="0" value=(share(it)) { ((100.0 * share(it)).round()) " %" } }
+                td.number.wide { (super::groups::time(Some(it.throttled_ms).filter(|ms| *ms > 0))) }
+            }
+        }
+    };
+    scrolling_table("Quotas", &head, &body)
+}

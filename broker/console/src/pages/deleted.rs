@@ -1,0 +1,85 @@
+//! `/deleted-topics`: the topics that can be undeleted.
+
+use axum::response::Redirect;
+use maud::{Markup, html};
+use protocol::acl::Operation;
+use protocol::ids::{TimestampMs, TopicId};
+
+use super::context::{PageContext, PageError, with_notes};
+use super::controls::on_cluster;
+use super::form::{Done, Form};
+use super::layout::{in_path, scrolling_table};
+use super::widgets::title;
+use super::{numbers, paging, words};
+
+pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
+    let inquiry = context.inquire().await?;
+    let mut all = inquiry.call(inquiry.admin.deleted_topics()).await?;
+    let part = context.fields.text("q").trim();
+    all.retain(|topic| topic.name.contains(part));
+    all.sort_by(|one, other| (other.deleted_at, &one.name).cmp(&(one.deleted_at, &other.name)));
+    let (topics, links) = paging::page(
+        &all,
+        context.fields.text("page"),
+        &format!("/deleted-topics?q={}&page=", in_path(part)),
+    );
+    let head = html! {
+        th scope="col" { "Topic" }
+        th.number.wide scope="col" { "Partitions" }
+        th.number scope="col" { "Size" }
+        th.wide scope="col" { "Deleted (UTC)" }
+        th.wide scope="col" { "Kept until (UTC)" }
+        th scope="col" { "Undelete as" }
+    };
+    let body = html! {
+        @for topic in topics {
+            tr {
+                td.name { (topic.name) }
+                td.number.wide { (topic.partitions) }
+                td.number { (numbers::bytes(topic.bytes as f64)) }
+                @for at in [topic.deleted_at, topic.purged_at] { td.time.wide { (words::utc(TimestampMs(at), "%F %T")) } }
+                td { (context.form("/deleted-topics", Some(on_cluster(Operation::Alter)), &html! {
+                    input type="hidden" name="id" value=(TopicId(topic.id));
+                    input name="name" value=(topic.name) aria-label="Name" required;
+                    button { "Undelete" }
+                })) }
+            }
+        }
+    };
+    let content = html! {
+        (title("/topics", "Topics", "Deleted topics"))
+        form.filter method="get" role="search" {
+            input type="search" name="q" value=(part) placeholder="Part of a name" aria-label="Part of a name";
+            button { "Filter" }
+        }
+        @if topics.is_empty() { p.quiet { "There are no deleted topics to show." } } @else { (scrolling_table("Deleted topics", &head, &body)) (links) }
+        p.quiet { "A topic returns with its records, its settings and the offsets of its groups. A disk that is under pressure purges it early." }
+    };
+    Ok(with_notes(&inquiry, "Deleted topics", "/topics", &content))
+}
+
+pub(super) async fn undelete(form: Form) -> Redirect {
+    let change = async {
+        let (name, wanted) = (form.fields.text("name").trim(), form.fields.text("id"));
+        let id = form
+            .admin
+            .deleted_topics()
+            .await?
+            .into_iter()
+            .map(|topic| TopicId(topic.id))
+            .find(|id| id.to_string() == wanted);
+        form.admin
+            .undelete_topic(
+                id.ok_or_else(|| {
+                    client::Error::Invalid("this topic can no longer be undeleted".into())
+                })?,
+                name,
+            )
+            .await?;
+        let message = format!(
+            "Undeleted topic {name}. Retention resumes in an hour. The Transactions page shows any that were left open."
+        );
+        Ok(Done { message, next: format!("/topics?q={}", in_path(name)) })
+    };
+    form.finish("/deleted-topics", change).await
+}

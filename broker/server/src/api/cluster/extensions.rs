@@ -1,0 +1,190 @@
+//! The requests that only Sapwood has. They travel in tagged fields of DescribeCluster; see [`protocol::extension`].
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use engine::controller::{ApiError, PurgeTopics, RestoreTopic};
+use protocol::acl::CLUSTER_NAME;
+use protocol::extension::{self, *};
+use protocol::fields::Tags;
+use protocol::ids::TopicId;
+use protocol::messages::{BrokerId, DescribeClusterResponse};
+
+use crate::api::prelude::*;
+use crate::node::Broker;
+use crate::node::access::permissions::Permissions;
+
+/// The sender of a request.
+struct Sender {
+    broker: Arc<Broker>,
+    principal: Arc<str>,
+    permissions: Permissions,
+}
+
+impl Sender {
+    fn may_describe(&self, resource: ResourceType, name: &str) -> bool {
+        self.permissions.may_see(Operation::Describe, resource, name)
+    }
+}
+
+/// Handles a request, if its tagged fields contain an extension. Each line names the permission that it needs on the cluster.
+pub(super) fn handle(call: &Call<'_>, fields: &Tags) -> Option<Stage<DescribeClusterResponse>> {
+    use Operation::{Alter, ClusterAction, Describe, DescribeConfigs};
+    let of_tag = |(&tag, field): (&i32, &Bytes)| {
+        Some(match tag {
+            ListClients::TAG => serve(call, field, None, list_clients),
+            DescribeBacklogs::TAG => serve(call, field, None, describe_backlogs),
+            DescribeQuotaUsage::TAG => {
+                serve(call, field, Some(DescribeConfigs), describe_quota_usage)
+            }
+            ListRefusedLogins::TAG => serve(call, field, Some(Describe), list_refused_logins),
+            ListDeletedTopics::TAG => serve(call, field, Some(Alter), list_deleted_topics),
+            UndeleteTopic::TAG => serve(call, field, Some(Alter), undelete_topic),
+            PurgeTopic::TAG => serve(call, field, Some(Alter), purge_topic),
+            DescribeSegments::TAG => {
+                serve(call, field, Some(ClusterAction), |from, DescribeSegments {}| {
+                    blocking(from, Broker::describe_segments)
+                })
+            }
+            TrimToBudget::TAG => {
+                serve(call, field, Some(ClusterAction), |from, it: TrimToBudget| {
+                    blocking(from, move |broker| broker.trim_to_budget(&it))
+                })
+            }
+            FreeSpace::TAG => serve(call, field, Some(ClusterAction), |from, it: FreeSpace| {
+                blocking(from, move |broker| broker.free_space(&it))
+            }),
+            _ => return None,
+        })
+    };
+    fields.iter().find_map(of_tag)
+}
+
+fn serve<E: Extension, F: Future<Output = Result<E::Response, ApiError>> + Send + 'static>(
+    call: &Call<'_>,
+    field: &Bytes,
+    needs: Option<Operation>,
+    handle: impl FnOnce(Sender, E) -> F,
+) -> Stage<DescribeClusterResponse> {
+    let allowed = needs.map_or(Ok(()), |operation| {
+        call.permissions.require(operation, ResourceType::Cluster, CLUSTER_NAME)
+    });
+    let invalid = |message| ApiError::new(ErrorCode::InvalidRequest, message);
+    let request = match allowed {
+        Err(denial) => Err(ApiError::new(denial.code(), denial.to_string())),
+        Ok(()) if field.len() > REQUEST_BYTES_MAX => {
+            Err(invalid(format!("the request exceeds {REQUEST_BYTES_MAX} bytes")))
+        }
+        Ok(()) => extension::decode(field.clone())
+            .map_err(|error| invalid(format!("invalid request: {error}"))),
+    };
+    let sender = Sender {
+        broker: Arc::clone(call.broker),
+        principal: call.peer.principal(),
+        permissions: call.permissions.clone(),
+    };
+    let handling = request.map(|request| handle(sender, request));
+    Stage::running(async move {
+        respond(async { Ok(extension::encode(E::TAG, &handling?.await?)) }.await)
+    })
+}
+
+/// Returns the response that carries these tagged fields, or the error.
+pub(super) fn respond(outcome: Result<Tags, ApiError>) -> DescribeClusterResponse {
+    let response = DescribeClusterResponse::default().with_controller_id(BrokerId(-1));
+    match outcome {
+        Ok(fields) => response.with_unknown_tagged_fields(fields),
+        Err(refusal) => response
+            .with_error_code(refusal.code.code())
+            .with_error_message(Some(StrBytes::from_string(refusal.message))),
+    }
+}
+
+async fn blocking<T: Send + 'static>(
+    from: Sender,
+    work: impl FnOnce(&Broker) -> T + Send + 'static,
+) -> Result<T, ApiError> {
+    let done = from.broker.blocking(|broker| work(broker)).await;
+    done.map_err(|error| ApiError::new(ErrorCode::UnknownServerError, error.to_string()))
+}
+
+/// Lists all clients to a user who may describe the cluster, and the user's own clients to anyone else.
+async fn list_clients(from: Sender, _: ListClients) -> Result<Vec<ClientActivity>, ApiError> {
+    let Sender { principal, permissions, .. } = &from;
+    let (principal, permissions) = (Arc::clone(principal), permissions.clone());
+    let sees_all = from.may_describe(ResourceType::Cluster, CLUSTER_NAME);
+    let list = move |broker: &Broker| {
+        let may_name =
+            |topic: &str| permissions.may_see(Operation::Describe, ResourceType::Topic, topic);
+        broker.access.clients.list(
+            broker.platform.clock.instant(),
+            |other| sees_all || *other == *principal,
+            may_name,
+        )
+    };
+    blocking(from, list).await
+}
+
+async fn describe_quota_usage(
+    from: Sender,
+    _: DescribeQuotaUsage,
+) -> Result<Vec<QuotaUsage>, ApiError> {
+    blocking(from, Broker::quota_usage).await
+}
+
+async fn describe_backlogs(
+    from: Sender,
+    request: DescribeBacklogs,
+) -> Result<Vec<Backlog>, ApiError> {
+    let Some(reporter) = from.broker.peers.reporter.get() else { return Ok(Vec::new()) };
+    let mut backlogs = Arc::clone(reporter).backlogs(Arc::clone(&from.broker)).await;
+    let wanted = std::collections::BTreeSet::from_iter(&request.groups);
+    backlogs.retain(|it| {
+        (wanted.is_empty() || wanted.contains(&it.group))
+            && from.may_describe(ResourceType::Group, &it.group)
+            && from.may_describe(ResourceType::Topic, &it.topic)
+    });
+    Ok(backlogs)
+}
+
+async fn list_refused_logins(from: Sender, _: ListRefusedLogins) -> Result<Vec<i32>, ApiError> {
+    let (refusing, image) = (from.broker.peers.refusing.lock(), from.broker.image());
+    Ok(refusing
+        .iter()
+        .filter(|id| image.brokers().get(**id).is_some())
+        .map(|id| id.get())
+        .collect())
+}
+
+async fn list_deleted_topics(
+    from: Sender,
+    _: ListDeletedTopics,
+) -> Result<Vec<DeletedTopic>, ApiError> {
+    Ok(from.broker.deleted_topics())
+}
+
+async fn undelete_topic(
+    Sender { broker, principal, .. }: Sender,
+    request: UndeleteTopic,
+) -> Result<(), ApiError> {
+    let (id, name) = (TopicId(request.id), request.name);
+    broker.controller.submit(RestoreTopic { id, name: name.clone(), at: broker.date() }).await??;
+    tracing::info!(topic = name, %id, %principal, "undeleted a topic");
+    Ok(())
+}
+
+async fn purge_topic(
+    Sender { broker, principal, .. }: Sender,
+    request: PurgeTopic,
+) -> Result<(), ApiError> {
+    let id = TopicId(request.id);
+    let topics = Vec::from_iter(broker.image().trash().get(id).map(|it| (id, it.deleted_at)));
+    let Some(purged) = broker.controller.submit(PurgeTopics { topics }).await?.pop() else {
+        return Err(ApiError::new(
+            ErrorCode::UnknownTopicId,
+            format!("no deleted topic has the id {id}"),
+        ));
+    };
+    tracing::info!(topic = %purged.name, %id, %principal, "purged a deleted topic");
+    Ok(())
+}

@@ -1,0 +1,139 @@
+//! Appends the validated records of a produce request to their partitions.
+
+use engine::partition::{AllReplicas, ProduceError, Produced};
+use protocol::batch::RecordBatch;
+use protocol::batch::message_set::PRODUCE_BATCHES_SINCE;
+use protocol::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
+use protocol::{ApiKey, ErrorCode};
+use storage::log::Appended;
+use storage::producer::Origin;
+
+use super::pending_acks::PendingAcks;
+use super::records::{INLINE_UNPACKED_MAX, Refused};
+use super::response::refusal;
+use super::{Accepted, AcceptedTopic, ProduceContext};
+use crate::node::access::clients::Direction;
+
+impl ProduceContext {
+    pub(super) fn append_topic(
+        &self,
+        topic_place: usize,
+        topic: AcceptedTopic,
+        pending: &mut PendingAcks,
+    ) -> TopicProduceResponse {
+        let AcceptedTopic { name, id, hosted, partitions } = topic;
+        let partitions = partitions.into_iter().enumerate().map(|(place, (index, accepted))| {
+            let min_insync_replicas =
+                hosted.as_ref().map_or(1, |one| one.config.min_insync_replicas);
+            let appended = accepted.and_then(|accepted| {
+                self.append_records(accepted, min_insync_replicas, pending, (topic_place, place))
+            });
+            match appended {
+                Ok(appended) => PartitionProduceResponse::default()
+                    .with_index(index)
+                    .with_base_offset(appended.base_offset.get())
+                    .with_log_append_time_ms(appended.log_append_time.map_or(-1, |time| time.get()))
+                    .with_log_start_offset(appended.log_start_offset.get()),
+                Err(refused) => {
+                    if let Some(topic) = &hosted {
+                        topic.metrics.failed_produce_requests.increment();
+                    }
+                    if let Some(activity) = &self.activity {
+                        activity.note_error(
+                            ApiKey::Produce,
+                            refused.code,
+                            hosted.as_ref().map(|topic| &topic.name),
+                        );
+                    }
+                    refusal(self.version, index, refused.explain(&self.broker, hosted.as_deref()))
+                }
+            }
+        });
+        let partitions = partitions.collect();
+        TopicProduceResponse::default()
+            .with_name(name)
+            .with_topic_id(id)
+            .with_partition_responses(partitions)
+    }
+
+    fn append_records(
+        &self,
+        Accepted { hosted, records, verified_at }: Accepted,
+        min_insync_replicas: i32,
+        pending: &mut PendingAcks,
+        place: (usize, usize),
+    ) -> Result<Appended, Refused> {
+        let (broker, batch) = (&self.broker, records.into_batch()?);
+        let bytes = batch.size_in_bytes() as u64;
+        let records = u64::from(batch.header().record_count.unsigned_abs());
+        let (silence, waiter) = (self.silence.clone(), pending.waker());
+        let all = silence.map(|silence| AllReplicas { min_insync_replicas, silence, waiter });
+        let origin = Origin::Client { verified: verified_at.is_some() };
+        let now = broker.date();
+        let over_quota = self.account.why_full(&hosted.id.topic, 1.0);
+        // Tombstones can carry any amount of data in their keys and headers.
+        let only_deletes = over_quota.is_some()
+            && self.account.why_full(&hosted.id.topic, 2.0).is_none()
+            && has_only_tombstones(&batch);
+        let mut partition = hosted.lock()?;
+        if over_quota.is_some()
+            && partition.leader().is_ok()
+            && !(only_deletes && partition.log().config().compact)
+        {
+            partition.defer(&[batch], now);
+            broker.metrics.totals.storage_quota_refusals.increment();
+            return Err(Refused { message: over_quota, ..ErrorCode::KafkaStorageError.into() });
+        }
+        let is_open = verified_at.map_or(Ok(()), |verified_at| {
+            self.check_open(&partition, verified_at?, batch.header().producer_id)
+        });
+        if let Err(code) = is_open.and_then(|()| broker.partitions.check_space(hosted.log_dir())) {
+            if code.is_retriable() {
+                partition.defer(&[batch], now);
+            }
+            let is_full = code == ErrorCode::KafkaStorageError
+                && !broker.partitions.disk_space.has_space(hosted.log_dir());
+            let message = is_full.then(|| {
+                format!("the disk of broker {} is full (storage.min.free.bytes)", broker.node_id)
+            });
+            return Err(Refused { message, ..code.into() });
+        }
+        let produced = hosted.write(|| partition.produce(vec![batch], now, origin, all));
+        drop(partition);
+        // A disk that fails takes all partitions of its log dir offline, including this one.
+        let Produced { appended, awaited, wants_sync } = produced.map_err(|error| match error {
+            ProduceError::NotEnoughReplicas => ErrorCode::NotEnoughReplicas,
+            ProduceError::Append(error) => {
+                let code = broker.partitions.append_failed(&hosted, &error);
+                if code == ErrorCode::MessageTooLarge {
+                    hosted.metrics.bytes_rejected.add(bytes);
+                }
+                code
+            }
+        })?;
+        hosted.metrics.bytes_in.add(bytes);
+        hosted.traffic.bytes_in.add(bytes);
+        hosted.metrics.records_in.add(records);
+        self.activity.iter().for_each(|activity| {
+            activity.note_bytes(&hosted.id.topic, Direction::In, bytes as usize)
+        });
+        if self.version < PRODUCE_BATCHES_SINCE {
+            hosted.metrics.produce_conversions.add(records);
+        }
+        if wants_sync && !awaited.is_some_and(|awaited| awaited.needs_sync) {
+            broker.partitions.flush_queue.note(&hosted);
+        }
+        if let Some(awaited) = awaited {
+            pending.push(hosted, awaited, place);
+        }
+        Ok(appended)
+    }
+}
+
+/// Returns whether a batch only deletes keys, which lets compaction free space.
+fn has_only_tombstones(batch: &RecordBatch) -> bool {
+    let records = batch.records_within(INLINE_UNPACKED_MAX);
+    records.is_ok_and(|mut records| {
+        records.all(|record| record.is_ok_and(|record| record.value.is_none()))
+    })
+}

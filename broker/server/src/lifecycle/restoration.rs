@@ -1,0 +1,139 @@
+//! The part of the reconciler that moves logs into the trash, and brings them back when their topic is undeleted.
+//!
+//! The controller assumes that every in-sync or eligible replica of an undeleted partition has all its records. A broker without a
+//! complete copy from the last deletion therefore has no log at all until the controller has taken it out of those sets.
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use engine::controller::ReplicasLost;
+use engine::metadata::Image;
+use engine::partition::Doubt;
+use platform::watch;
+use protocol::ids::{TopicId, TopicPartition};
+use storage::dir::Retire;
+use storage::disk::AnyDisk;
+use storage::log::Log;
+use tracing::error;
+
+use super::disk_tasks::{DiskTask, Trashing};
+use super::reconciler::Reconciler;
+use crate::node::Broker;
+use crate::node::partitions::hosted::HostedPartition;
+use crate::node::partitions::topic::log_config;
+use crate::node::replication::following::Key;
+
+/// The interval at which lost copies are reported, until the metadata shows them.
+const REPORT_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The state of the logs that enter or leave the trash.
+#[derive(Debug)]
+pub(super) struct Restoration {
+    /// The logs that have not reached the trash yet.
+    pub(super) trashing: BTreeSet<Key>,
+    /// The partitions that cannot get a log in this pass.
+    pub(super) waiting: BTreeSet<TopicPartition>,
+    /// The replicas that the controller must no longer count on.
+    pub(super) lost: watch::Sender<BTreeSet<Key>>,
+}
+
+impl Default for Restoration {
+    fn default() -> Self {
+        Self {
+            trashing: BTreeSet::new(),
+            waiting: BTreeSet::new(),
+            lost: watch::Sender::new(BTreeSet::new()),
+        }
+    }
+}
+
+impl Reconciler {
+    /// Returns the task that takes a log out of the way. It goes to the trash if its topic is there, or has returned under another name.
+    pub(super) fn removal(
+        &mut self,
+        image: &Image,
+        (id, topic_id): (&TopicPartition, TopicId),
+        hosted: Option<Arc<HostedPartition>>,
+        how: Retire,
+    ) -> DiskTask {
+        let is_live = image.topic(&id.topic).is_some_and(|topic| topic.id == topic_id);
+        match image.trash().deleted_at(topic_id).filter(|_| !is_live) {
+            Some(deleted_at) => {
+                self.restoration.trashing.insert((topic_id, id.partition));
+                DiskTask::Trash(Trashing { hosted, topic_id, deleted_at, closed: OnceLock::new() })
+            }
+            None => DiskTask::Remove(hosted, how),
+        }
+    }
+
+    /// Deals with an undeleted partition that has no log. Returns `false` if it needs an empty one.
+    pub(super) fn restore(
+        &mut self,
+        image: &Image,
+        id: &TopicPartition,
+        topic_id: TopicId,
+    ) -> bool {
+        let Some(restored) =
+            image.trash().restored(topic_id).filter(|it| id.partition.get() < it.partitions)
+        else {
+            return false;
+        };
+        let key = (topic_id, id.partition);
+        let copy = self.broker.partitions.logs.trashed_copy(key);
+        let is_complete =
+            copy.as_ref().is_some_and(|copy| copy.log.complete_at == Some(restored.deleted_at));
+        // In a single-node cluster, the controller has no other broker to elect.
+        let is_lost = !is_complete
+            && is_counted_on(&self.broker, image, key)
+            && !self.broker.controller.is_alone();
+        let is_trashing = self.restoration.trashing.contains(&key);
+        let must_report = is_lost && !is_trashing;
+        let is_news = self.restoration.lost.send_if_modified(|lost| {
+            if must_report { lost.insert(key) } else { lost.remove(&key) }
+        });
+        if must_report && is_news {
+            error!(partition = %id, "this broker has no complete copy of an undeleted partition; it is copied from other replicas, if those have it");
+        }
+        if is_lost || is_trashing {
+            self.restoration.waiting.insert(id.clone());
+            return true;
+        }
+        let Some(copy) = copy else { return false };
+        let config = log_config(&self.broker.resolve_topic(image, &id.topic), id, image);
+        self.queue(id, copy.log_dir, DiskTask::Restore(copy, config));
+        true
+    }
+}
+
+/// Returns the doubt about a log that may have been damaged while no process had it open.
+pub(super) fn doubt_about(log: &Log<AnyDisk>) -> Doubt {
+    match log.suspect_from() {
+        Some(_) => Doubt::Damage,
+        None if log.config().write_caching => Doubt::Unsynced,
+        None => Doubt::Crash,
+    }
+}
+
+fn is_counted_on(broker: &Broker, image: &Image, (topic, index): Key) -> bool {
+    let known = image.topics().by_id(topic).and_then(|topic| topic.partition(index));
+    known.is_some_and(|known| {
+        known.isr.contains(&broker.node_id) || known.eligible.contains(&broker.node_id)
+    })
+}
+
+/// Reports lost copies to the controller, until the reconciler ends.
+pub(super) async fn report_lost(broker: Arc<Broker>, mut lost: watch::Receiver<BTreeSet<Key>>) {
+    loop {
+        let (mut partitions, image) =
+            (Vec::from_iter(lost.borrow_and_update().iter().copied()), broker.image());
+        partitions.retain(|key| is_counted_on(&broker, &image, *key));
+        if !partitions.is_empty() {
+            let report = ReplicasLost { id: broker.node_id, epoch: broker.epoch(), partitions };
+            drop(broker.controller.submit(report).await);
+            tokio::time::sleep(REPORT_INTERVAL).await;
+        } else if lost.changed().await.is_err() {
+            return;
+        }
+    }
+}

@@ -1,0 +1,292 @@
+//! The activity of clients: who writes and reads how much, who is throttled, and who gets errors.
+//!
+//! Clients invent their own names, so every table here has a limit. Whatever exceeds it is counted under a shared entry. A connection
+//! keeps its entry, so a request costs no lookup.
+
+use std::collections::BTreeMap;
+use std::net::{IpAddr, Ipv4Addr};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
+use std::time::Duration;
+
+use engine::machine::Instant;
+use parking_lot::Mutex;
+use protocol::extension::{ClientActivity, ClientError, TopicActivity};
+use protocol::ids::TopicName;
+use protocol::{ApiKey, ErrorCode};
+
+use super::usage::{Pauses, RecentRate};
+
+/// The maximum number of entries.
+const CLIENTS_MAX: usize = 4_096;
+/// The maximum number of entries for one address, so that one client cannot hide all others.
+const CLIENTS_PER_ADDRESS_MAX: usize = 256;
+/// The maximum number of topics in an entry.
+const TOPICS_MAX: usize = 64;
+/// The length after which a name is cut off, in bytes.
+const NAME_BYTES_MAX: usize = 128;
+/// The time for which a client without connections stays in the list, if there is room.
+const KEPT_FOR: Duration = Duration::from_secs(600);
+/// The name of the shared entries.
+const OTHERS: &str = "(others)";
+
+/// The clients of this broker.
+#[derive(Debug, Default)]
+pub(crate) struct Clients(Mutex<Table>);
+
+#[derive(Debug, Default)]
+struct Table {
+    by_address: BTreeMap<IpAddr, BTreeMap<Name, Arc<Activity>>>,
+    len: usize,
+    swept_at: Option<Instant>,
+}
+
+/// A principal, a client id, and the name and version of the software.
+type Name = [Box<str>; 3];
+
+/// The activity of all connections with the same address and name.
+#[derive(Debug, Default)]
+pub(crate) struct Activity {
+    connections: AtomicI32,
+    is_follower: AtomicBool,
+    counts: Mutex<Counts>,
+}
+
+#[derive(Debug, Default)]
+struct Counts {
+    since: Instant,
+    last_request: Instant,
+    requests: RecentRate,
+    /// The bytes written to and read from each topic.
+    topics: Vec<(TopicName, [RecentRate; 2])>,
+    other_topics: [RecentRate; 2],
+    pauses: Pauses,
+    last_error: Option<(ApiKey, ErrorCode, Option<TopicName>, Instant)>,
+}
+
+/// The direction of traffic.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Direction {
+    In,
+    Out,
+}
+
+/// Counts a connection in its client's entry until it is dropped.
+#[derive(Debug)]
+pub(crate) struct ActivityGuard {
+    pub(crate) activity: Arc<Activity>,
+    /// The client id that the entry was chosen for.
+    pub(crate) client_id: Box<str>,
+}
+
+impl Drop for ActivityGuard {
+    fn drop(&mut self) {
+        self.activity.connections.fetch_sub(1, Ordering::Relaxed);
+    }
+}
+
+impl Clients {
+    /// Returns the entry for a connection.
+    pub(crate) fn track(
+        &self,
+        address: IpAddr,
+        [principal, client_id, software]: [&str; 3],
+        now: Instant,
+    ) -> ActivityGuard {
+        let name = |parts: [&str; 3]| {
+            parts.map(|part| Box::from(&part[..part.floor_char_boundary(NAME_BYTES_MAX)]))
+        };
+        let (mut table, mut key) =
+            (self.0.lock(), (address.to_canonical(), name([principal, client_id, software])));
+        table.sweep(now);
+        let known = table.by_address.get(&key.0);
+        if known.is_none_or(|known| !known.contains_key(&key.1)) {
+            if table.len >= CLIENTS_MAX {
+                key = (Ipv4Addr::UNSPECIFIED.into(), name([OTHERS; 3]));
+            } else if known.is_some_and(|known| known.len() >= CLIENTS_PER_ADDRESS_MAX) {
+                key.1 = name([principal, OTHERS, OTHERS]);
+            }
+        }
+        let Table { by_address, len, .. } = &mut *table;
+        let activity = by_address.entry(key.0).or_default().entry(key.1).or_insert_with(|| {
+            *len += 1;
+            Arc::new(Activity {
+                counts: Mutex::new(Counts { since: now, last_request: now, ..Counts::default() }),
+                ..Activity::default()
+            })
+        });
+        activity.connections.fetch_add(1, Ordering::Relaxed);
+        ActivityGuard { activity: Arc::clone(activity), client_id: client_id.into() }
+    }
+
+    /// Lists the clients whose principals `is_visible` accepts. Topics that `may_name` rejects are counted without their names.
+    pub(crate) fn list(
+        &self,
+        now: Instant,
+        is_visible: impl Fn(&str) -> bool,
+        may_name: impl Fn(&str) -> bool,
+    ) -> Vec<ClientActivity> {
+        let mut table = self.0.lock();
+        table.sweep(now);
+        let all = table
+            .by_address
+            .iter()
+            .flat_map(|(address, named)| named.iter().map(move |(name, it)| (*address, name, it)));
+        let all = all.filter(|(_, [principal, ..], it)| {
+            is_visible(principal) && !it.is_follower.load(Ordering::Relaxed)
+        });
+        let all: Vec<_> =
+            all.map(|(address, name, it)| (address, name.clone(), Arc::clone(it))).collect();
+        drop(table);
+        let describe = |(address, name, it): (IpAddr, Name, Arc<Activity>)| {
+            let [principal, client_id, software] = name.map(String::from);
+            ClientActivity {
+                principal,
+                address: address.to_string(),
+                client_id,
+                software,
+                ..it.describe(now, &may_name)
+            }
+        };
+        all.into_iter().map(describe).collect()
+    }
+}
+
+impl Table {
+    /// Drops the clients that have left, at most once per second. While room is scarce, they are dropped as soon as they have no rate.
+    fn sweep(&mut self, now: Instant) {
+        if self.swept_at.is_some_and(|at| now.since(at) < Duration::from_secs(1)) {
+            return;
+        }
+        let is_crowded = self.len > CLIENTS_MAX / 2;
+        self.by_address.retain(|_, named| {
+            let is_crowded = is_crowded || named.len() > CLIENTS_PER_ADDRESS_MAX / 2;
+            named.retain(|_, it| {
+                let counts = it.counts.lock();
+                let is_recent = if is_crowded {
+                    !counts.requests.is_idle(now)
+                } else {
+                    now.since(counts.last_request) < KEPT_FOR
+                };
+                it.connections.load(Ordering::Relaxed) > 0 || (is_recent && counts.has_worked())
+            });
+            !named.is_empty()
+        });
+        (self.len, self.swept_at) = (self.by_address.values().map(BTreeMap::len).sum(), Some(now));
+    }
+}
+
+impl Counts {
+    /// Returns whether the client has done anything that is worth listing after it has left.
+    fn has_worked(&self) -> bool {
+        !self.topics.is_empty() || self.last_error.is_some() || self.pauses.total_ms() > 0
+    }
+}
+
+impl Activity {
+    pub(crate) fn note_request(&self, now: Instant) {
+        let mut counts = self.counts.lock();
+        counts.last_request = now;
+        counts.requests.add(1, now);
+    }
+
+    /// Hides the entry, because it belongs to another broker's replication.
+    pub(crate) fn mark_follower(&self) {
+        self.is_follower.store(true, Ordering::Relaxed);
+    }
+
+    /// Counts the bytes of a topic at the time of the latest request, which saves reading the clock.
+    pub(crate) fn note_bytes(&self, topic: &TopicName, direction: Direction, bytes: usize) {
+        let Counts { topics, other_topics, last_request: now, .. } = &mut *self.counts.lock();
+        let index = topics.iter().position(|(name, _)| name == topic).or_else(|| {
+            if topics.len() == TOPICS_MAX {
+                topics.swap_remove(
+                    topics
+                        .iter()
+                        .position(|(_, rates)| rates.iter().all(|rate| rate.is_idle(*now)))?,
+                );
+            }
+            topics.push((topic.clone(), Default::default()));
+            Some(topics.len() - 1)
+        });
+        index.map_or(other_topics, |index| &mut topics[index].1)[direction as usize]
+            .add(bytes as u64, *now);
+    }
+
+    pub(crate) fn note_pause(&self, pause: Duration, now: Instant) {
+        if !pause.is_zero() {
+            self.counts.lock().pauses.add(pause, now);
+        }
+    }
+
+    /// Records an error. If it has no topic, it keeps the topic of an equal error before it.
+    pub(crate) fn note_error(&self, api: ApiKey, code: ErrorCode, topic: Option<&TopicName>) {
+        // These are steps of the group protocol, and would displace real errors.
+        if matches!(code, ErrorCode::MemberIdRequired | ErrorCode::RebalanceInProgress) {
+            return;
+        }
+        let mut counts = self.counts.lock();
+        let earlier = counts
+            .last_error
+            .take()
+            .filter(|(its_api, its_code, ..)| (*its_api, *its_code) == (api, code));
+        counts.last_error =
+            Some((api, code, topic.cloned().or_else(|| earlier?.2), counts.last_request));
+    }
+
+    fn describe(&self, now: Instant, may_name: impl Fn(&str) -> bool) -> ClientActivity {
+        let counts = self.counts.lock();
+        let (rate, ms) = (
+            |rate: RecentRate| rate.per_second(counts.since, now).ceil() as i64,
+            |at| now.since(at).as_millis() as i64,
+        );
+        let name = |topic: Option<&TopicName>| {
+            topic.filter(|topic| may_name(topic)).map(ToString::to_string).unwrap_or_default()
+        };
+        let others = Some((None, counts.other_topics))
+            .filter(|(_, rates)| !rates.iter().all(|rate| rate.is_idle(now)));
+        let topics = counts.topics.iter().map(|(topic, rates)| (Some(topic), *rates)).chain(others);
+        let topics = topics.map(|(topic, [written, read])| TopicActivity {
+            topic: name(topic),
+            bytes_in: rate(written),
+            bytes_out: rate(read),
+        });
+        ClientActivity {
+            connections: self.connections.load(Ordering::Relaxed),
+            requests: rate(counts.requests),
+            idle_ms: ms(counts.last_request),
+            throttled_ms: counts.pauses.total_ms(),
+            is_throttled: counts.pauses.is_recent(now),
+            topics: topics.collect(),
+            last_error: counts.last_error.as_ref().map(|(api, code, topic, at)| ClientError {
+                api: *api as i16,
+                code: code.code(),
+                topic: name(topic.as_ref()),
+                age_ms: ms(*at),
+            }),
+            ..ClientActivity::default()
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn invented_names_share_an_entry_and_do_not_hide_other_addresses() {
+        let (clients, now) = (Clients::default(), Instant::default());
+        let track = |address: u32, id: &str| {
+            clients.track(Ipv4Addr::from(address).into(), ["User:ada", id, ""], now)
+        };
+        let mut guards: Vec<_> =
+            (0..10_000).map(|number| track(1, &format!("{number}{}", "x".repeat(200)))).collect();
+        guards.push(track(2, "honest"));
+        let list = || clients.list(now, |_| true, |_| true);
+        assert_eq!(list().len(), CLIENTS_PER_ADDRESS_MAX + 2);
+        assert!(list().iter().any(|it| it.client_id == "honest"));
+        guards.extend((3..10_000).map(|address| track(address, "x")));
+        assert_eq!(list().len(), CLIENTS_MAX + 1);
+        assert_eq!(list().iter().map(|it| it.connections as usize).sum::<usize>(), guards.len());
+    }
+}

@@ -1,0 +1,116 @@
+//! The logs in the [trash](storage::dir::TrashedLog) of the log dirs.
+
+use std::io;
+
+use protocol::ids::{TimestampMs, TopicPartition};
+use storage::dir::TrashedLog;
+use storage::disk::AnyDisk;
+use storage::log::{Log, LogConfig, OpenError, Opening};
+
+use super::Logs;
+use crate::node::replication::following::Key;
+
+/// A log in the trash of a log dir.
+#[derive(Clone, Debug)]
+pub(crate) struct TrashedCopy {
+    pub(crate) log_dir: usize,
+    pub(crate) log: TrashedLog,
+    /// The size of its files.
+    pub(crate) bytes: u64,
+}
+
+impl Logs {
+    /// Returns all logs in the trash.
+    pub(crate) fn trashed(&self) -> Vec<TrashedCopy> {
+        self.trash.lock().values().cloned().collect()
+    }
+
+    /// Returns the size of the logs in the trash of a log dir.
+    pub fn trashed_bytes(&self, log_dir: usize) -> u64 {
+        self.trash
+            .lock()
+            .values()
+            .filter(|copy| copy.log_dir == log_dir)
+            .map(|copy| copy.bytes)
+            .sum()
+    }
+
+    /// Returns the best copy of a partition in the trash.
+    pub(crate) fn trashed_copy(&self, key: Key) -> Option<TrashedCopy> {
+        let trash = self.trash.lock();
+        trash
+            .range((key, 0)..=(key, usize::MAX))
+            .map(|(_, copy)| copy)
+            .max_by_key(|copy| copy.log.complete_at)
+            .cloned()
+    }
+
+    /// Adds a log that was found at startup. In a dir that was restored from a backup, it may be an earlier state of the log.
+    pub(super) fn found_in_trash(&self, log_dir: usize, mut log: TrashedLog) -> io::Result<()> {
+        if self.is_outdated(log_dir) && log.complete_at.is_some() {
+            log = self.dir(log_dir).distrust(&log)?;
+        }
+        self.note_trashed(log_dir, log);
+        Ok(())
+    }
+
+    /// Moves a closed log into the trash. Blocks.
+    pub(crate) fn move_to_trash(&self, log_dir: usize, log: TrashedLog) -> io::Result<()> {
+        self.erase(log_dir, log.key())?;
+        let moved = self.dir(log_dir).trash(&log);
+        // The rename may have succeeded although its sync has failed.
+        if self.dir(log_dir).trashed_bytes(&log).is_ok() {
+            self.note_trashed(log_dir, log);
+        }
+        moved
+    }
+
+    fn note_trashed(&self, log_dir: usize, log: TrashedLog) {
+        let bytes = self.dir(log_dir).trashed_bytes(&log).unwrap_or(0);
+        self.trash.lock().insert((log.key(), log_dir), TrashedCopy { log_dir, log, bytes });
+    }
+
+    /// Deletes a partition's log in the trash of a log dir, if there is one. Blocks.
+    pub(crate) fn erase(&self, log_dir: usize, key: Key) -> io::Result<()> {
+        let Some(copy) = self.trash.lock().remove(&(key, log_dir)) else { return Ok(()) };
+        let erased = self.dir(log_dir).erase(&copy.log, self.random.uuid());
+        if erased.is_err() && self.dir(log_dir).trashed_bytes(&copy.log).is_ok() {
+            self.trash.lock().insert((key, log_dir), copy);
+        }
+        erased
+    }
+
+    /// Takes a log out of the trash as `partition`, and opens it. This can be repeated after a failure. Blocks.
+    pub(crate) fn restore(
+        &self,
+        TrashedCopy { log_dir, log, .. }: &TrashedCopy,
+        partition: &TopicPartition,
+        (config, now): (LogConfig, TimestampMs),
+    ) -> Result<Log<AnyDisk>, OpenError> {
+        let dir = &self.dirs[*log_dir];
+        // Held throughout, because a regular checkpoint would drop the offsets of a log that is neither hosted nor unopened.
+        let guard = self.lock_checkpoints(*log_dir);
+        let changed = dir.points.lock().restore(partition, log);
+        self.save(&guard, changed)?;
+        match self.begun(partition) {
+            None => dir.dir.restore(log, partition)?,
+            Some(number) if number == *log_dir && dir.dir.trashed_bytes(log).is_err() => {}
+            Some(_) => return Err(io::Error::other("another directory has its name").into()),
+        }
+        self.mark_unopened(partition, *log_dir);
+        drop(guard);
+        let opening = Opening {
+            topic_id: None,
+            clean_shutdown: false,
+            recovery_point: log.end,
+            log_start_offset: log.start,
+            now,
+        };
+        let opened = self.open_log(dir, config, opening, partition)?;
+        if opened.end_offset() < log.end {
+            self.lower(&self.lock_checkpoints(*log_dir), partition, opened.end_offset())?;
+        }
+        self.trash.lock().remove(&(log.key(), *log_dir));
+        Ok(opened)
+    }
+}

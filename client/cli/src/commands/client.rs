@@ -1,0 +1,120 @@
+//! `sapwood client list`: shows who uses the cluster, and how much.
+
+use std::io::Write;
+
+use clap::{Args, Subcommand};
+use client::admin::{Admin, merge_clients};
+use protocol::extension::{ClientActivity, ListClients};
+
+use crate::brokers::BrokerArgs;
+use crate::complete;
+use crate::failure::{Failure, Outcome};
+use crate::output::{Cell, Column, Listing, OutputArgs, shortened};
+
+/// Inspect clients.
+#[derive(Debug, Subcommand)]
+pub enum Client {
+    /// List the clients of all brokers, the busiest first; rates cover the last 10 to 15 seconds
+    #[command(visible_alias = "ls")]
+    List(List),
+}
+
+/// The arguments.
+#[derive(Debug, Args)]
+pub struct List {
+    /// Only the clients of this topic, and their traffic with it
+    #[arg(short, long, value_name = "TOPIC", add = complete::topics())]
+    topic: Option<String>,
+    /// Only the clients of this user
+    #[arg(long, value_name = "USER")]
+    user: Option<String>,
+    /// Only clients that a quota is holding back
+    #[arg(long)]
+    throttled: bool,
+    /// Only clients that were sent an error
+    #[arg(long)]
+    errors: bool,
+    /// Include clients that have neither written nor read records, such as the brokers and admin tools
+    #[arg(short, long)]
+    all: bool,
+    #[command(flatten)]
+    output: OutputArgs,
+    #[command(flatten)]
+    brokers: BrokerArgs,
+}
+
+const COLUMNS: &[Column] = &[
+    Column::text("client"),
+    Column::text("user"),
+    Column::text("address"),
+    Column::text("software"),
+    Column::number("in_bytes_s"),
+    Column::number("out_bytes_s"),
+    Column::number("requests_s").wide(),
+    Column::number("connections").wide(),
+    Column::number("idle_ms").wide(),
+    Column::number("throttled_ms"),
+    Column::text("topics"),
+    Column::text("last_error"),
+];
+
+impl Client {
+    pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
+        let Self::List(list) = self;
+        let mut outcome = Outcome::default();
+        let mut clients =
+            clients(&list.brokers.admin()?, list.topic.as_deref(), &mut outcome).await?;
+        clients.retain(|it| {
+            (list.all || it.is_notable())
+                && list
+                    .user
+                    .as_ref()
+                    .is_none_or(|user| [&*it.principal, user_of(it)].contains(&user.as_str()))
+                && (it.is_throttled || !list.throttled)
+                && (it.last_error.is_some() || !list.errors)
+        });
+        list.output.print(out, &listing(&clients))?;
+        outcome.done()
+    }
+}
+
+/// Returns the clients of all brokers, the busiest first.
+pub(super) async fn clients(
+    admin: &Admin,
+    topic: Option<&str>,
+    outcome: &mut Outcome,
+) -> Result<Vec<ClientActivity>, Failure> {
+    let reports = outcome.known(admin.ask_all(&ListClients {}, "list the clients").await?);
+    Ok(merge_clients(reports.into_iter().map(|(_, client)| client), topic))
+}
+
+fn user_of(client: &ClientActivity) -> &str {
+    client.principal.strip_prefix("User:").unwrap_or(&client.principal)
+}
+
+pub(super) fn listing(clients: &[ClientActivity]) -> Listing {
+    let mut listing = Listing::new(COLUMNS);
+    for it in clients {
+        let topics: Vec<String> = it.topics.iter().map(|topic| topic.name().to_owned()).collect();
+        let shown =
+            if topics.is_empty() { "-".into() } else { shortened(topics.clone()).join(",") };
+        let error = it.last_error.as_ref().map(|error| {
+            Cell::shown(error.to_string(), format!("{error}, {} s ago", error.age_ms / 1000))
+        });
+        listing.row([
+            it.client_id.as_str().into(),
+            user_of(it).into(),
+            it.address.as_str().into(),
+            Some(it.software.as_str()).filter(|software| !software.is_empty()).into(),
+            Cell::bytes(Some(it.bytes().0)),
+            Cell::bytes(Some(it.bytes().1)),
+            it.requests.into(),
+            it.connections.into(),
+            Cell::span(Some(it.idle_ms)),
+            Cell::span(Some(it.throttled_ms).filter(|ms| *ms > 0)),
+            Cell::shown(topics, shown),
+            error.into(),
+        ]);
+    }
+    listing
+}

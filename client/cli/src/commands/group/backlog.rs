@@ -1,0 +1,46 @@
+//! The lag of groups as a time, which only Sapwood reports.
+
+use client::admin::Admin;
+use protocol::extension::{Backlog, DescribeBacklogs};
+
+use crate::output::{Cell, Column};
+
+/// The time for which a broker reuses its last measurement, which lacks a group that has only just committed.
+const REUSED_FOR: std::time::Duration = std::time::Duration::from_secs(1);
+
+/// The columns of [`backlog_cells`].
+pub(crate) const BACKLOG_COLUMNS: [Column; 6] = [
+    Column::text("pace"),
+    Column::number("oldest_unread_ms"),
+    Column::number("stalled_ms"),
+    Column::number("catch_up_ms"),
+    Column::number("expires_ms"),
+    Column::number("deleted_unread"),
+];
+
+/// Returns the backlogs of these groups, or of all groups, as far as they are known.
+pub(super) async fn backlogs(admin: &Admin, groups: &[String]) -> Vec<Backlog> {
+    let request = DescribeBacklogs { groups: groups.to_vec() };
+    let ask = async || {
+        let known = admin.ask_all(&request, "describe the lag of groups").await.ok()?;
+        Some(Vec::from_iter(known.items.into_iter().map(|(_, backlog)| backlog)))
+    };
+    let Some(known) = ask().await else { return Vec::new() };
+    if groups.iter().all(|group| known.iter().any(|it| it.group == *group)) {
+        return known;
+    }
+    tokio::time::sleep(REUSED_FOR).await;
+    ask().await.unwrap_or(known)
+}
+
+pub(crate) fn backlog_cells(backlog: Option<&Backlog>) -> [Cell; 6] {
+    let time = |get: fn(&Backlog) -> Option<i64>| Cell::span(backlog.and_then(get));
+    [
+        backlog.map(|it| it.pace().name()).into(),
+        time(|it| it.age_ms),
+        time(|it| it.age_ms.map(|_| it.stalled_ms)),
+        time(|it| it.catch_up_ms),
+        time(|it| it.expires_ms),
+        backlog.map(|it| it.deleted_unread).into(),
+    ]
+}

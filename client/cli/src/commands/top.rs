@@ -1,0 +1,111 @@
+//! `sapwood top`: a live view of the busiest topics and clients, and of the groups that are furthest behind.
+
+use std::collections::BTreeMap;
+use std::io::Write;
+use std::ops::ControlFlow;
+
+use clap::Args;
+use client::admin::{Admin, merge_topics};
+use protocol::extension::{Backlog, DescribeBacklogs};
+
+use super::client::{clients, listing};
+use super::group::{BACKLOG_COLUMNS, backlog_cells};
+use crate::args::DurationArg;
+use crate::brokers::BrokerArgs;
+use crate::failure::{Failure, Outcome};
+use crate::output::{Cell, Column, Listing, OutputArgs, counted, size};
+use crate::watch::WatchArgs;
+
+/// The arguments.
+#[derive(Debug, Args)]
+pub struct Top {
+    /// Number of rows in each list
+    #[arg(short = 'n', long, value_name = "N", default_value_t = 10)]
+    rows: usize,
+    /// Time between updates
+    #[arg(long, value_name = "TIME", default_value = "2s")]
+    interval: DurationArg,
+    /// Print once, and exit
+    #[arg(long)]
+    once: bool,
+    #[command(flatten)]
+    brokers: BrokerArgs,
+}
+
+const TOPICS: &[Column] = &[
+    Column::text("topic"),
+    Column::number("in_bytes_s"),
+    Column::number("out_bytes_s"),
+    Column::number("clients"),
+];
+
+const GROUPS: &[Column] = &{
+    let [pace, age, stalled, catch_up, expires, deleted] = BACKLOG_COLUMNS;
+    [Column::text("group"), pace, age, stalled, catch_up, expires, deleted]
+};
+
+impl Top {
+    pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
+        let admin = self.brokers.admin()?;
+        if self.once {
+            return self.print(&admin, out).await;
+        }
+        let print = async |out: &mut (dyn Write + Send)| {
+            self.print(&admin, out).await.map(ControlFlow::Continue)
+        };
+        WatchArgs::every(self.interval).repeat(out, print).await
+    }
+
+    async fn print(&self, admin: &Admin, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
+        let mut outcome = Outcome::default();
+        let mut clients = clients(admin, None, &mut outcome).await?;
+        clients.retain(|client| {
+            client.is_notable() && client.connections > 0 || client.bytes() != (0, 0)
+        });
+        let backlogs = outcome.known(
+            admin.ask_all(&DescribeBacklogs::default(), "describe the lag of groups").await?,
+        );
+        let mut by_group = BTreeMap::<&str, Vec<&Backlog>>::new();
+        backlogs.iter().for_each(|(_, it)| by_group.entry(&it.group).or_default().push(it));
+        let mut worst: Vec<_> = by_group.into_values().filter_map(Backlog::worst).collect();
+        worst.sort_by_key(|it| std::cmp::Reverse((it.pace(), it.age_ms)));
+
+        let traffic = merge_topics(clients.iter().flat_map(|client| client.topics.clone()));
+        let (mut topics, mut groups) = (Listing::new(TOPICS), Listing::new(GROUPS));
+        for it in traffic.iter().take(self.rows) {
+            let users = clients
+                .iter()
+                .filter(|client| client.topics.iter().any(|its| its.topic == it.topic))
+                .count();
+            topics.row([
+                it.name().into(),
+                Cell::bytes(Some(it.bytes_in)),
+                Cell::bytes(Some(it.bytes_out)),
+                users.into(),
+            ]);
+        }
+        for it in worst.iter().take(self.rows) {
+            groups.row([it.group.as_str().into()].into_iter().chain(backlog_cells(Some(it))));
+        }
+        let [written, read] = [
+            traffic.iter().map(|it| it.bytes_in).sum::<i64>(),
+            traffic.iter().map(|it| it.bytes_out).sum(),
+        ]
+        .map(|rate| size(rate.unsigned_abs()));
+        let throttled = clients.iter().filter(|client| client.is_throttled).count();
+        writeln!(
+            out,
+            "{}: {written}/s in, {read}/s out; {}, {throttled} throttled",
+            self.brokers.bootstrap()?,
+            counted(clients.len(), "client")
+        )?;
+        clients.truncate(self.rows);
+        for listing in
+            [topics, listing(&clients), groups].iter().filter(|listing| !listing.is_empty())
+        {
+            writeln!(out)?;
+            OutputArgs::default().print(out, listing)?;
+        }
+        outcome.done()
+    }
+}

@@ -1,0 +1,254 @@
+//! `sapwood topic undelete`, `topic purge` and `topic list --deleted`: the topics that were deleted, but are still on disk.
+
+use std::io::Write;
+
+use clap::Args;
+use client::admin::{Admin, open_transactions};
+use protocol::extension::{DeletedTopic, ListDeletedTopics};
+use protocol::ids::{NodeId, TimestampMs, TopicId, TopicName};
+
+use super::name;
+use crate::brokers::BrokerArgs;
+use crate::confirm::ConfirmArgs;
+use crate::failure::Failure;
+use crate::output::{Cell, Column, Listing, counted, shortened, size};
+
+/// The arguments of `undelete`.
+#[derive(Debug, Args)]
+pub struct Undelete {
+    /// Name of the deleted topic
+    topic: String,
+    /// Id of the topic, if several deleted topics had this name
+    #[arg(long, value_name = "ID", allow_hyphen_values = true)]
+    id: Option<String>,
+    /// New name, for example because a producer has recreated the old one
+    #[arg(long = "as", value_name = "NAME")]
+    new_name: Option<String>,
+    #[command(flatten)]
+    confirm: ConfirmArgs,
+    #[command(flatten)]
+    brokers: BrokerArgs,
+}
+
+/// The arguments of `purge`.
+#[derive(Debug, Args)]
+pub struct Purge {
+    /// Names of the deleted topics
+    #[arg(value_name = "TOPIC", required_unless_present_any = ["all", "id"])]
+    topics: Vec<String>,
+    /// Only the deleted topic with this id
+    #[arg(long, value_name = "ID", allow_hyphen_values = true)]
+    id: Option<String>,
+    /// Purge all deleted topics
+    #[arg(long, conflicts_with_all = ["topics", "id"])]
+    all: bool,
+    #[command(flatten)]
+    confirm: ConfirmArgs,
+    #[command(flatten)]
+    brokers: BrokerArgs,
+}
+
+const COLUMNS: &[Column] = &[
+    Column::text("name"),
+    Column::number("partitions"),
+    Column::number("size_bytes"),
+    Column::text("deleted"),
+    Column::text("kept_until"),
+    Column::text("id"),
+];
+
+/// Lists deleted topics.
+pub(super) fn listing(topics: impl IntoIterator<Item = DeletedTopic>) -> Listing {
+    let mut listing = Listing::new(COLUMNS);
+    for it in topics {
+        let [deleted, purged] =
+            [it.deleted_at, it.purged_at].map(|at| Cell::time(Some(TimestampMs(at))));
+        listing.row([
+            it.name.into(),
+            it.partitions.into(),
+            Cell::bytes(Some(it.bytes)),
+            deleted,
+            purged,
+            TopicId(it.id).to_string().into(),
+        ]);
+    }
+    listing
+}
+
+/// Returns the deleted topics with this name and id. Fails if there is none.
+fn find<'a>(
+    all: &'a [DeletedTopic],
+    name: Option<&str>,
+    id: Option<&str>,
+) -> Result<Vec<&'a DeletedTopic>, Failure> {
+    let matches = |it: &&DeletedTopic| {
+        name.is_none_or(|name| it.name == name)
+            && id.is_none_or(|id| TopicId(it.id).to_string() == id)
+    };
+    let found: Vec<_> = all.iter().filter(matches).collect();
+    if found.is_empty() {
+        let wanted = name
+            .map(|name| format!("the name \"{name}\""))
+            .into_iter()
+            .chain(id.map(|id| format!("the id {id}")));
+        return Err(Failure::missing(format!("no deleted topic has {}", wanted.collect::<Vec<_>>().join(" and ")))
+            .because("it was never deleted, or it has been purged: on request, after topic.delete.delay.ms, or because a disk was under pressure")
+            .advise("`sapwood topic list --deleted` lists the topics that can be undeleted"));
+    }
+    Ok(found)
+}
+
+fn describe(topic: &DeletedTopic) -> String {
+    let partitions = counted(topic.partitions.unsigned_abs() as usize, "partition");
+    format!(
+        "topic \"{}\" with {partitions} ({} on all brokers)",
+        topic.name,
+        size(topic.bytes.unsigned_abs())
+    )
+}
+
+impl Undelete {
+    pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
+        let (admin, name) =
+            (self.brokers.admin()?, name(self.new_name.as_ref().unwrap_or(&self.topic))?);
+        let all = admin.deleted_topics().await?;
+        let [topic] = find(&all, Some(&self.topic), self.id.as_deref())?[..] else {
+            return Err(Failure::usage(format!(
+                "several deleted topics had the name \"{}\"",
+                self.topic
+            ))
+            .advise("choose one with --id; `sapwood topic list --deleted` shows their ids"));
+        };
+        let renamed = if *name == *topic.name { String::new() } else { format!(" as \"{name}\"") };
+        if self.confirm.dry_run {
+            return Ok(writeln!(out, "would undelete {}{renamed}", describe(topic))?);
+        }
+        admin.undelete_topic(TopicId(topic.id), &name).await.map_err(|error| {
+            match error.code() {
+                Some(protocol::ErrorCode::TopicAlreadyExists) => Failure::from(error).advise(
+                    "choose another name with --as NAME, or delete the topic that has this one",
+                ),
+                _ => error.into(),
+            }
+        })?;
+        writeln!(out, "undeleted {}{renamed}; retention resumes in an hour", describe(topic))?;
+        out.flush()?;
+        self.abort_hanging(&admin, &name, out).await
+    }
+
+    /// Waits for the leaders, and aborts the transactions whose markers were sent while the topic was deleted.
+    async fn abort_hanging(
+        &self,
+        admin: &Admin,
+        name: &TopicName,
+        out: &mut (dyn Write + Send),
+    ) -> Result<(), Failure> {
+        let unavailable = |error| {
+            Failure::from(error).so(format!("topic \"{name}\" is back, but not all of its partitions are available")).advise(format!(
+                "start any brokers that are down. If no broker has a complete copy, accept the loss with `sapwood topic elect --unclean {name}`"
+            ))
+        };
+        let cluster = admin.cluster();
+        let view = soon(cluster, name).await.map_err(unavailable)?;
+        let mut open = Vec::new();
+        for (of, producers) in admin
+            .describe_producers(
+                view.topics.get(name).into_iter().flat_map(|it| it.topic_partitions()),
+            )
+            .await
+            .map_err(unavailable)?
+        {
+            open.extend(open_transactions(
+                [(of, producers.map_err(unavailable)?)],
+                TimestampMs(i64::MAX),
+            ));
+        }
+        let ids = admin.transactional_ids(open.iter().map(|one| one.producer.id)).await?;
+        let hanging = admin.hanging(open, &ids).await?;
+        if hanging.is_empty() {
+            return Ok(());
+        }
+        for one in &hanging {
+            writeln!(
+                out,
+                "the transaction of producer {} that begins at offset {} of {} will get no marker: it has ended while the topic was deleted, or knows only its former name",
+                one.producer.id, one.since, one.partition
+            )?;
+        }
+        out.flush()?;
+        let question = format!(
+            "abort {}? Until then, consumers with read_committed stop there",
+            counted(hanging.len(), "transaction")
+        );
+        self.confirm.ask(&self.brokers, &question).map_err(|failure| {
+            failure
+                .so(format!("topic \"{name}\" is back, but its open transactions were not aborted"))
+                .advise(format!("run `sapwood txn find-hanging {name} --open-for 0s`"))
+        })?;
+        for one in &hanging {
+            admin.abort_transaction(&one.partition, one.producer.transaction()).await?;
+        }
+        Ok(writeln!(out, "aborted {}", counted(hanging.len(), "transaction"))?)
+    }
+}
+
+impl Purge {
+    pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
+        let admin = self.brokers.admin()?;
+        let all = admin.deleted_topics().await?;
+        let mut topics = match (self.all, self.topics.is_empty()) {
+            (true, _) => all.iter().collect(),
+            (false, true) => find(&all, None, self.id.as_deref())?,
+            (false, false) => self
+                .topics
+                .iter()
+                .map(|name| find(&all, Some(name), self.id.as_deref()))
+                .collect::<Result<Vec<_>, _>>()?
+                .concat(),
+        };
+        topics.sort_by_key(|topic| (topic.deleted_at, topic.id));
+        topics.dedup();
+        let described: Vec<_> = topics.iter().map(|topic| describe(topic)).collect();
+        if topics.is_empty() {
+            return Ok(writeln!(out, "there are no deleted topics")?);
+        } else if self.confirm.dry_run {
+            return Ok(described
+                .iter()
+                .try_for_each(|topic| writeln!(out, "would purge {topic}"))?);
+        }
+        self.confirm
+            .ask(&self.brokers, &format!("erase {} for good?", described.join(",\n  and ")))?;
+        for topic in topics {
+            admin.purge_topic(TopicId(topic.id)).await?;
+            writeln!(out, "purged topic \"{}\"", topic.name)?;
+        }
+        Ok(())
+    }
+}
+
+/// Returns the metadata of a topic that another broker may not know yet.
+async fn soon(
+    cluster: &client::Cluster,
+    name: &TopicName,
+) -> Result<std::sync::Arc<client::cluster::ClusterView>, client::Error> {
+    cluster.retrying(|| cluster.require(std::slice::from_ref(name))).await
+}
+
+/// Warns of the deleted topics that have records on a broker that is being drained.
+pub(crate) async fn warn_of_trash(
+    admin: &Admin,
+    id: NodeId,
+    out: &mut (dyn Write + Send),
+) -> Result<(), Failure> {
+    let listed = admin.ask(id, &ListDeletedTopics {}, "list the deleted topics").await;
+    let names: Vec<_> =
+        listed.into_iter().flatten().filter(|it| it.bytes > 0).map(|it| it.name).collect();
+    if !names.is_empty() {
+        writeln!(
+            out,
+            "warning: deleted topics do not move off broker {id}; first undelete any that you need: {}",
+            shortened(names).join(", ")
+        )?;
+    }
+    Ok(())
+}

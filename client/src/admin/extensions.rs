@@ -1,0 +1,159 @@
+//! The requests that only Sapwood has: clients, the use of quotas, the lag of groups as a time, and deleted topics.
+
+use std::collections::BTreeMap;
+
+use futures::future::join_all;
+use protocol::extension::{
+    self, ClientActivity, DeletedTopic, Extension, ListDeletedTopics, PurgeTopic, TopicActivity,
+    UndeleteTopic,
+};
+use protocol::ids::{NodeId, TopicId};
+use protocol::messages::DescribeClusterRequest;
+use protocol::{ApiKey, ErrorCode};
+
+use super::{Admin, PartialList};
+use crate::cluster::{Lane, TopicSelection};
+use crate::connection::Connection;
+use crate::error::Error;
+
+impl Admin {
+    /// Sends an extension to one broker. `doing` completes "cannot …" in an error.
+    pub async fn ask<E: Extension>(
+        &self,
+        broker: NodeId,
+        request: &E,
+        doing: &str,
+    ) -> Result<E::Response, Error> {
+        call(&self.cluster.node(broker, Lane::Ordinary).await?, request, doing).await
+    }
+
+    /// Sends an extension to all live brokers, and returns each item with its broker. Fails if none of them responds.
+    pub async fn ask_all<T, E: Extension<Response = Vec<T>>>(
+        &self,
+        request: &E,
+        doing: &str,
+    ) -> Result<PartialList<(NodeId, T)>, Error> {
+        let view = self.cluster.refresh(TopicSelection::Brokers).await?;
+        let ask = async |id: NodeId| {
+            Ok(self.ask(id, request, doing).await?.into_iter().map(|item| (id, item)).collect())
+        };
+        let lists: Vec<Result<Vec<_>, Error>> =
+            join_all(view.brokers.keys().copied().map(ask)).await;
+        let is_any_known = lists.iter().any(Result::is_ok);
+        match PartialList::merged(lists, None) {
+            PartialList { error: Some(error), .. } if !is_any_known => Err(error),
+            known => Ok(known),
+        }
+    }
+
+    /// Lists the topics that can be undeleted, oldest deletion first. Their sizes include the replicas on all brokers that respond.
+    pub async fn deleted_topics(&self) -> Result<Vec<DeletedTopic>, Error> {
+        let mut topics = BTreeMap::new();
+        for (_, topic) in
+            self.ask_all(&ListDeletedTopics {}, "list the deleted topics").await?.items
+        {
+            let bytes = topic.bytes;
+            let known = topics
+                .entry((topic.deleted_at, topic.id))
+                .or_insert(DeletedTopic { bytes: 0, ..topic });
+            known.bytes = known.bytes.saturating_add(bytes);
+        }
+        Ok(topics.into_values().collect())
+    }
+
+    /// Brings a deleted topic back under this name.
+    pub async fn undelete_topic(&self, id: TopicId, name: &str) -> Result<(), Error> {
+        let request = UndeleteTopic { id: id.0, name: name.to_owned() };
+        call(&self.cluster.any().await?, &request, &format!("undelete topic \"{name}\"")).await
+    }
+
+    /// Erases a deleted topic, so that it can no longer be undeleted.
+    pub async fn purge_topic(&self, id: TopicId) -> Result<(), Error> {
+        call(&self.cluster.any().await?, &PurgeTopic { id: id.0 }, "purge a deleted topic").await
+    }
+}
+
+async fn call<E: Extension>(
+    connection: &Connection,
+    request: &E,
+    doing: &str,
+) -> Result<E::Response, Error> {
+    let address = connection.address().clone();
+    let why = format!("{address} does not support this; it needs a current release of Sapwood");
+    let unsupported = || Error::refused(doing, ErrorCode::UnsupportedVersion, Some(&why));
+    connection.versions().pick(ApiKey::DescribeCluster, &address).map_err(|_| unsupported())?;
+    let request = DescribeClusterRequest::default()
+        .with_unknown_tagged_fields(extension::encode(E::TAG, request));
+    let mut response = connection.call(&request).await?;
+    Error::check(response.error_code, response.error_message.as_deref(), || doing.to_owned())?;
+    let field = response.unknown_tagged_fields.remove(&E::TAG).ok_or_else(unsupported)?;
+    extension::decode(field).map_err(|error| Error::Malformed { address, cause: error.to_string() })
+}
+
+/// Adds up what several brokers report about the same clients, and keeps only their traffic with `topic`, if it is given. The busiest
+/// client comes first, as does each client's busiest topic.
+pub fn merge_clients(
+    reports: impl IntoIterator<Item = ClientActivity>,
+    topic: Option<&str>,
+) -> Vec<ClientActivity> {
+    let mut by_name = BTreeMap::<_, Vec<ClientActivity>>::new();
+    for it in reports {
+        by_name
+            .entry([&it.principal, &it.address, &it.client_id, &it.software].map(String::clone))
+            .or_default()
+            .push(it);
+    }
+    let mut clients: Vec<_> =
+        by_name.into_values().filter_map(|reports| reports.into_iter().reduce(add)).collect();
+    clients.retain_mut(|client| {
+        let wanted = std::mem::take(&mut client.topics)
+            .into_iter()
+            .filter(|it| topic.is_none_or(|topic| it.topic == topic));
+        client.topics = merge_topics(wanted);
+        topic.is_none()
+            || !client.topics.is_empty()
+            || client.last_error.as_ref().map(|it| it.topic.as_str()) == topic
+    });
+    clients.sort_by_key(|it| {
+        std::cmp::Reverse((
+            it.bytes().0.saturating_add(it.bytes().1),
+            it.last_error.is_some(),
+            !it.topics.is_empty(),
+        ))
+    });
+    clients
+}
+
+/// Adds up the traffic of each topic. The busiest one comes first.
+pub fn merge_topics(all: impl IntoIterator<Item = TopicActivity>) -> Vec<TopicActivity> {
+    let mut rates = BTreeMap::<String, (i64, i64)>::new();
+    for it in all {
+        let (written, read) = rates.entry(it.topic).or_default();
+        (*written, *read) =
+            (written.saturating_add(it.bytes_in), read.saturating_add(it.bytes_out));
+    }
+    let mut topics: Vec<_> = rates
+        .into_iter()
+        .map(|(topic, (bytes_in, bytes_out))| TopicActivity { topic, bytes_in, bytes_out })
+        .collect();
+    topics.sort_by_key(|it| std::cmp::Reverse(it.bytes_in.saturating_add(it.bytes_out)));
+    topics
+}
+
+fn add(mut one: ClientActivity, other: ClientActivity) -> ClientActivity {
+    one.topics.extend(other.topics);
+    ClientActivity {
+        connections: one.connections.saturating_add(other.connections),
+        requests: one.requests.saturating_add(other.requests),
+        idle_ms: one.idle_ms.min(other.idle_ms),
+        throttled_ms: one.throttled_ms.max(other.throttled_ms),
+        is_throttled: one.is_throttled || other.is_throttled,
+        last_error: one
+            .last_error
+            .take()
+            .into_iter()
+            .chain(other.last_error)
+            .min_by_key(|error| error.age_ms),
+        ..one
+    }
+}

@@ -1,0 +1,99 @@
+//! The lag of consumer groups, as a time. All durations are in milliseconds.
+
+use super::messages;
+
+/// The time without progress after which a group counts as stuck.
+const STUCK_AFTER_MS: i64 = 60_000;
+
+/// The time without members and commits after which a group counts as abandoned.
+const ABANDONED_AFTER_MS: i64 = 24 * 3_600_000;
+
+messages! {
+    /// Asks a broker for the backlogs of the groups that it coordinates.
+    #[derive(Debug)]
+    DescribeBacklogs {
+        /// The groups; empty for all.
+        groups: Vec<String>,
+    }
+
+    /// The unread records of a group in a topic.
+    #[derive(Debug)]
+    Backlog {
+        /// The group.
+        group: String,
+        /// The topic.
+        topic: String,
+        /// The number of the group's members.
+        members: i32,
+        /// The time since the group last had a member or committed an offset.
+        idle_ms: i64,
+        /// The age of the oldest unread record, by its timestamp; `None` if everything was read.
+        age_ms: Option<i64>,
+        /// The longest time for which an offset has not advanced although records were waiting.
+        stalled_ms: i64,
+        /// The time until the group has read everything, at the pace of the last minute; `None` unless the lag is falling.
+        catch_up_ms: Option<i64>,
+        /// The estimated time until retention deletes an unread record; `None` if it never does.
+        expires_ms: Option<i64>,
+        /// The number of records that were deleted before the group had committed them, since its coordinator began to watch.
+        deleted_unread: i64,
+    }
+}
+
+/// The way in which a group deals with its unread records, from best to worst.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Pace {
+    /// It has read everything.
+    CaughtUp,
+    /// It has had no member and no commit for a day.
+    Abandoned,
+    /// Its offsets advance.
+    Reading,
+    /// Records are waiting, but it has no members.
+    Stopped,
+    /// It has members, but an offset has not advanced for a minute.
+    Stuck,
+}
+
+impl Pace {
+    /// Returns the name that users see.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::CaughtUp => "caught up",
+            Self::Abandoned => "abandoned",
+            Self::Reading => "reading",
+            Self::Stopped => "stopped",
+            Self::Stuck => "stuck",
+        }
+    }
+}
+
+impl Backlog {
+    /// Judges the group's progress.
+    pub fn pace(&self) -> Pace {
+        match (self.members, self.stalled_ms >= STUCK_AFTER_MS) {
+            _ if self.age_ms.is_none() => Pace::CaughtUp,
+            _ if self.idle_ms >= ABANDONED_AFTER_MS => Pace::Abandoned,
+            // A consumer that assigns its own partitions commits without being a member.
+            (_, false) => Pace::Reading,
+            (0, true) => Pace::Stopped,
+            (_, true) => Pace::Stuck,
+        }
+    }
+
+    /// Combines the backlogs of one group into one, with the worst value of each field. Returns `None` if there are none.
+    pub fn worst<'a>(all: impl IntoIterator<Item = &'a Self>) -> Option<Self> {
+        all.into_iter().cloned().reduce(|one, other| Self {
+            topic: String::new(),
+            stalled_ms: one.stalled_ms.max(other.stalled_ms),
+            catch_up_ms: match (one.age_ms, other.age_ms) {
+                (Some(_), Some(_)) => one.catch_up_ms.zip(other.catch_up_ms).map(|(a, b)| a.max(b)),
+                _ => one.catch_up_ms.or(other.catch_up_ms),
+            },
+            age_ms: one.age_ms.max(other.age_ms),
+            expires_ms: one.expires_ms.into_iter().chain(other.expires_ms).min(),
+            deleted_unread: one.deleted_unread.saturating_add(other.deleted_unread),
+            ..one
+        })
+    }
+}

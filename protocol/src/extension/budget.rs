@@ -1,0 +1,69 @@
+//! The requests with which brokers keep topics and disks within their budgets.
+
+use uuid::Uuid;
+
+use super::messages;
+
+messages! {
+    /// Asks a broker for the partitions that it leads in topics with a budget (`retention.topic.bytes`).
+    #[derive(Debug)]
+    DescribeSegments {}
+
+    /// The segments of a partition on its leader.
+    #[derive(Debug)]
+    PartitionSegments {
+        /// The topic.
+        topic_id: Uuid,
+        /// The partition's index.
+        partition: i32,
+        /// The leader epoch.
+        leader_epoch: i32,
+        /// The size of all records from the log start offset on.
+        bytes: i64,
+        /// The segments that may be deleted, oldest first.
+        segments: Vec<SegmentSize>,
+    }
+
+    /// A segment that may be deleted.
+    #[derive(Debug)]
+    SegmentSize {
+        /// The offset after its last record.
+        end: i64,
+        /// The size of its records.
+        bytes: i64,
+        /// The time of its last append, in milliseconds since 1970.
+        written_at: i64,
+    }
+
+    /// Asks a leader to delete the records that exceed the budget of their topic. A repeated request is harmless.
+    #[derive(Debug)]
+    TrimToBudget {
+        /// The budget for which the deletion was planned, in bytes. A leader that knows another one ignores the request.
+        budget: i64,
+        /// The partitions.
+        partitions: Vec<NewStart>,
+    }
+
+    /// Asks a leader to delete records early, because the disk of a replica is under pressure. The leader deletes only what
+    /// `retention.min.ms` allows.
+    #[derive(Debug)]
+    FreeSpace {
+        /// The broker with that disk.
+        replica: i32,
+        /// The partitions.
+        partitions: Vec<NewStart>,
+    }
+
+    /// A log start offset that a leader is asked for.
+    #[derive(Debug)]
+    NewStart {
+        /// The topic.
+        topic_id: Uuid,
+        /// The partition's index.
+        partition: i32,
+        /// The leader epoch in which the offset was chosen.
+        leader_epoch: i32,
+        /// The first offset to keep.
+        start: i64,
+    }
+}

@@ -1,0 +1,44 @@
+//! Deleted topics, which can be undeleted until they are purged.
+
+use uuid::Uuid;
+
+use super::messages;
+
+messages! {
+    /// Asks a broker for the deleted topics.
+    #[derive(Debug)]
+    ListDeletedTopics {}
+
+    /// A deleted topic.
+    #[derive(Debug)]
+    DeletedTopic {
+        /// Its id.
+        id: Uuid,
+        /// Its last name, which another topic may have by now.
+        name: String,
+        /// The number of its partitions.
+        partitions: i32,
+        /// The time of the deletion, in milliseconds since 1970.
+        deleted_at: i64,
+        /// The time at which it is purged, unless a disk needs its space earlier.
+        purged_at: i64,
+        /// The size of its replicas on the broker that responds.
+        bytes: i64,
+    }
+
+    /// Brings a deleted topic back.
+    #[derive(Debug)]
+    UndeleteTopic {
+        /// Its id.
+        id: Uuid,
+        /// Its name from now on.
+        name: String,
+    }
+
+    /// Erases a deleted topic.
+    #[derive(Debug)]
+    PurgeTopic {
+        /// Its id.
+        id: Uuid,
+    }
+}

@@ -1,0 +1,172 @@
+//! Budgets bound topics and disks while leaders change, planners take over and clocks jump. No record goes before its promise ends.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use client::admin::{Election, NewTopic};
+use client::producer::{Producer, ProducerOptions, Record};
+use protocol::ids::{NodeId, Offset, PartitionIndex, TopicPartition};
+use rand::RngExt;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::stage::{PATIENCE, Stage};
+use crate::sim::process::Crash;
+use crate::sim::shape::Role::Both;
+use crate::sim::topics::topic;
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Case {
+    /// Nine records in ten go to one of twelve partitions.
+    SkewedTopic,
+    /// A topic that has opted in writes ten times the free space of these brokers.
+    Pressure(&'static [i32]),
+    /// Its records are promised for longer than the disk can hold them, and clocks jump.
+    LongPromise,
+}
+
+pub(super) const CASES: [Case; 4] =
+    [Case::SkewedTopic, Case::Pressure(&[3]), Case::Pressure(&[1, 2, 3]), Case::LongPromise];
+
+const RECORD_BYTES: usize = 100 << 10;
+const PAUSE: Duration = Duration::from_millis(250);
+const BUDGET: usize = 16 << 20;
+/// The free space of a small disk.
+const ROOM: usize = 24 << 20;
+
+/// The time at which each record was sent, by partition and offset.
+type Sent = BTreeMap<TopicPartition, BTreeMap<Offset, Instant>>;
+
+pub(super) async fn run(stage: &mut Stage, case: Case) -> Result<()> {
+    stage
+        .start(
+            case,
+            (&[Both; 3], 1),
+            &["storage.min.free.bytes=1000000", "log.dir.usage.max.percent=70"],
+        )
+        .await?;
+    match case {
+        Case::SkewedTopic => skewed_topic(stage).await,
+        Case::Pressure(victims) => pressure(stage, victims, Duration::from_secs(3)).await,
+        Case::LongPromise => pressure(stage, &[1, 2, 3], Duration::from_secs(3_600)).await,
+    }
+}
+
+async fn skewed_topic(stage: &mut Stage) -> Result<()> {
+    let new =
+        NewTopic::new("logs").partitions(12).config("retention.topic.bytes", BUDGET.to_string());
+    stage
+        .admin()
+        .create_topics(&[NewTopic { replicas: Some(3), ..new }], false)
+        .await?
+        .into_iter()
+        .try_for_each(|(_, it)| it.map(drop))?;
+    let (producer, mut sent) = (stage.producer(ProducerOptions::default())?, Sent::new());
+    let mut planned_since = Instant::now();
+    for number in 1..=4 * BUDGET / RECORD_BYTES {
+        let index = if stage.rng.random_bool(0.9) { 0 } else { stage.rng.random_range(1..12) };
+        write(&producer, index, &mut sent, PATIENCE).await?;
+        if number % 150 == 0 {
+            disturb(stage).await?;
+            planned_since = Instant::now();
+        } else if number % 10 == 0 {
+            let kept =
+                kept(stage, &sent).await?.values().map(BTreeMap::len).sum::<usize>() * RECORD_BYTES;
+            // The size of a segment that has lost its first records is an estimate, and batches have headers.
+            ensure!(
+                kept * 100 >= BUDGET.min(number * RECORD_BYTES) * 99,
+                "the topic has only {kept} bytes after {number} records"
+            );
+            let most = BUDGET * 11 / 10 + RECORD_BYTES * (20_000 / PAUSE.as_millis()) as usize;
+            ensure!(
+                kept <= most || planned_since.elapsed() < Duration::from_secs(15),
+                "the topic has {kept} bytes after {number} records"
+            );
+        }
+    }
+    Ok(())
+}
+
+/// Restarts a broker, perhaps the one that plans, and sets a clock wrong.
+async fn disturb(stage: &mut Stage) -> Result<()> {
+    // Two wrong clocks are a majority, even if one of them was corrected a moment ago.
+    (1..=3).for_each(|id| _ = stage.node(NodeId(id)).set_clock(0));
+    sleep(Duration::from_secs(20)).await;
+    let (id, error) =
+        (NodeId(stage.rng.random_range(1..=3)), stage.rng.random_range(-2..=2) * 86_400_000);
+    stage.note(format!("node {id} restarts, and its clock is wrong by {error} ms"));
+    stage.node(id).set_clock(error);
+    match stage.rng.random() {
+        true => stage.node(id).die(Crash::PowerCut),
+        false => stage.node(id).stop().await,
+    }
+    sleep(Duration::from_secs(stage.rng.random_range(0..12))).await;
+    stage.start_stopped().await?;
+    sleep(Duration::from_secs(3)).await;
+    drop(stage.admin().elect_leaders(Election::Preferred, None).await);
+    Ok(())
+}
+
+async fn pressure(stage: &mut Stage, victims: &[i32], promise: Duration) -> Result<()> {
+    let brokers = stage.world.shape.brokers();
+    let other = stage.create(NewTopic::new("other"), &brokers).await?;
+    stage.write(&other, (10, RECORD_BYTES), PATIENCE).await?;
+    let new = NewTopic::new("logs").config("retention.min.ms", promise.as_millis().to_string());
+    let logs = stage.create(new, &brokers).await?;
+    for disk in victims.iter().map(|id| stage.world.disk(NodeId(*id))) {
+        disk.set_capacity(Some(disk.bytes() + ROOM as u64));
+    }
+    let (producer, mut sent) = (stage.producer(ProducerOptions::default())?, Sent::new());
+    let is_short = promise < PATIENCE;
+    for number in 0..ROOM / RECORD_BYTES * if is_short { 10 } else { 1 } {
+        match write(&producer, 0, &mut sent, Duration::from_secs(2)).await {
+            Err(error) if is_short => {
+                return Err(error.context(format!("writes stop after {number} records")));
+            }
+            Err(_) => break,
+            Ok(()) if number % 10 == 0 => check_promise(stage, &sent, promise).await?,
+            Ok(()) => ensure!(
+                !is_short || stage.partition(&logs).isr.len() == 3,
+                "a replica falls behind after {number} records"
+            ),
+        }
+    }
+    for _ in 0..if is_short { 0 } else { 3 } {
+        disturb(stage).await?;
+        sleep(Duration::from_secs(20)).await;
+        check_promise(stage, &sent, promise).await?;
+    }
+    stage.read(&other).await.map(drop)
+}
+
+async fn write(producer: &Producer, index: i32, sent: &mut Sent, limit: Duration) -> Result<()> {
+    let (of, at) =
+        (TopicPartition { topic: topic("logs"), partition: PartitionIndex(index) }, Instant::now());
+    let record = Record::new(of.topic.clone(), vec![0; RECORD_BYTES]).partition(of.partition);
+    let written = timeout(limit, producer.write(record)).await??;
+    sent.entry(of).or_default().insert(written.offset.context("no offset")?, at);
+    sleep(PAUSE).await;
+    Ok(())
+}
+
+/// Returns the records that have not been deleted.
+async fn kept(stage: &Stage, sent: &Sent) -> Result<Sent> {
+    let extents = stage.admin().extents(sent.keys()).await?;
+    let from_start = |(of, records): (&TopicPartition, &BTreeMap<Offset, Instant>)| {
+        let start = extents.get(of).and_then(|extent| extent.start).unwrap_or_default();
+        (of.clone(), records.clone().split_off(&start))
+    };
+    Ok(sent.iter().map(from_start).collect())
+}
+
+async fn check_promise(stage: &Stage, sent: &Sent, promise: Duration) -> Result<()> {
+    for (of, kept) in kept(stage, sent).await? {
+        let deleted = sent[&of].iter().rev().find(|(offset, _)| !kept.contains_key(offset));
+        ensure!(
+            deleted.is_none_or(|(_, at)| at.elapsed() >= promise),
+            "{of} has lost a young record: {:?}",
+            deleted.map(|(offset, at)| (offset, at.elapsed()))
+        );
+    }
+    Ok(())
+}

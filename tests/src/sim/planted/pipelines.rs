@@ -1,0 +1,34 @@
+//! The planted faults of budgets and of the trash (docs/decisions/budgets-and-trash.md).
+
+use super::{By, Planted};
+
+pub(super) const FAULTS: &[Planted] = &[
+    Planted {
+        fault: "a disk under pressure takes records that are younger than retention.min.ms",
+        by: By::Budgets,
+        file: "broker/server/src/node/partitions/budgets.rs",
+        place: "now.wall.get().saturating_sub(it.written_at.get()) >= «kept_ms»",
+        wrong: "0",
+    },
+    Planted {
+        fault: "a disk under pressure goes by a clock that is in doubt",
+        by: By::Budgets,
+        file: "broker/server/src/node/partitions/budgets.rs",
+        place: ".filter(|_| «self.peers.clock_check.is_trusted(now)»)",
+        wrong: "true",
+    },
+    Planted {
+        fault: "a budget takes the segment that the topic needs to fill it",
+        by: By::Budgets,
+        file: "broker/server/src/housekeeping/budgets.rs",
+        place: "«Excess::AtMost(excess)»",
+        wrong: "Excess::AtLeast(excess)",
+    },
+    Planted {
+        fault: "a replica without its copy of an undeleted partition stays in sync",
+        by: By::Undelete,
+        file: "broker/server/src/lifecycle/restoration.rs",
+        place: "        let is_lost = «!is_complete»",
+        wrong: "false",
+    },
+];
