@@ -80,7 +80,7 @@ pub(super) fn table(clients: &[ClientActivity]) -> Markup {
         @for it in clients {
             tr {
                 td.name { (it.client_id) @if it.is_throttled { " " (badge("throttled")) } div.quiet { (it.software) } }
-                td.name { (it.principal) div.quiet { (it.address) } }
+                td.name.user { (it.principal) div.quiet { (it.address) } }
                 td.name.wide {
                     (it.topics.iter().take(TOPICS_MAX).map(|topic| topic.name()).collect::<Vec<_>>().join(", "))
                     @if it.topics.len() > TOPICS_MAX { " and " (it.topics.len() - TOPICS_MAX) " more" }

@@ -6,6 +6,7 @@ use axum::extract::Path;
 use axum::response::Redirect;
 use client::Error;
 use client::admin::{ConfigChange, ConfigEntry, ConfigSource, Resource};
+use client::cluster::Topic;
 use config::catalogue::{self, Owner, Page};
 use config::{Class, Update};
 use futures::future::join;
@@ -17,11 +18,15 @@ use super::context::{PageContext, PageError};
 use super::controls::{Permission, on_cluster, tabs};
 use super::form::{Done, Form};
 use super::layout::{in_path, layout, scrolling_table};
-use super::numbers;
-use super::topic::heading;
+use super::topic::{heading, sizes};
+use super::{numbers, words};
+use crate::consumers;
 use crate::guard::Mode;
 use crate::query::{ClusterQuery, sentence};
 use crate::submissions::Fields;
+
+/// The number of groups that the form for deleting a topic names.
+const GROUPS_NAMED: usize = 10;
 
 /// The page of one resource's settings.
 struct Sheet<'a> {
@@ -42,9 +47,11 @@ pub(super) async fn of_topic(
     context: PageContext,
 ) -> Result<Markup, PageError> {
     let inquiry = context.inquire().await?;
-    inquiry.topic(&name).await?;
+    let topic = inquiry.topic(&name).await?;
     let resource = Resource::Topic(name.clone());
-    let entries = inquiry.call(inquiry.admin.describe_configs_with_synonyms(&resource)).await;
+    let entries = inquiry.call(inquiry.admin.describe_configs_with_synonyms(&resource));
+    let (entries, warning) =
+        Box::pin(join(entries, deletion_warning(&context, &inquiry, &topic))).await;
     let sheet = Sheet {
         context: &context,
         path: format!("/topics/{name}/settings"),
@@ -56,12 +63,29 @@ pub(super) async fn of_topic(
     let content = html! {
         (heading(&name, "Settings"))
         (sheet.render(entries))
-        (context.deletion(&format!("/topics/{name}/delete"), needs, &deletion_warning(&context)))
+        (context.deletion(&format!("/topics/{name}/delete"), needs, &warning))
     };
     Ok(layout(&name, "/topics", &content))
 }
 
-fn deletion_warning(context: &PageContext) -> String {
+/// Names the cluster, the size and the groups that deleting `topic` affects, and says whether it can be undone.
+async fn deletion_warning(context: &PageContext, inquiry: &ClusterQuery, topic: &Topic) -> String {
+    let all: Vec<_> = topic.topic_partitions().collect();
+    let may_see = |group: &str| context.may(Operation::Describe, ResourceType::Group, group);
+    let (sizes, groups) =
+        join(sizes(inquiry, &all), consumers::groups(inquiry, Some(&topic.name), may_see)).await;
+    let size = match sizes.len() == all.len() {
+        true => numbers::bytes(sizes.values().sum::<i64>() as f64),
+        false => "an unknown size".into(),
+    };
+    let mut names: Vec<_> = groups.iter().map(|it| it.description.group.clone()).collect();
+    if names.len() > GROUPS_NAMED {
+        names.splice(GROUPS_NAMED.., [format!("{} more", names.len() - GROUPS_NAMED)]);
+    }
+    let offsets = match names.is_empty() {
+        true => "its groups".into(),
+        false => words::list(names, "and"),
+    };
     let delay = context.broker.config().topics.topic_delete_delay_ms;
     let undo = match delay > 0
         && context.broker.image().features().level(engine::metadata::STORAGE_VERSION) > 0
@@ -73,7 +97,7 @@ fn deletion_warning(context: &PageContext) -> String {
         false => "This cannot be undone.".into(),
     };
     format!(
-        "The topic is deleted on all brokers of cluster {}, with the offsets of its groups. {undo}",
+        "The topic has {size}. It is deleted on all brokers of cluster {}, with the offsets of {offsets}. {undo}",
         context.broker.cluster_id()
     )
 }

@@ -88,7 +88,7 @@ pub(super) fn heading(name: &str, here: &str) -> Markup {
 }
 
 /// Returns the size of each partition on its leader.
-async fn sizes(inquiry: &ClusterQuery, all: &[TopicPartition]) -> Sizes {
+pub(super) async fn sizes(inquiry: &ClusterQuery, all: &[TopicPartition]) -> Sizes {
     let led = inquiry.by_leader(all);
     let requests = led.iter().map(|(leader, led)| inquiry.admin.sizes_on(*leader, led)).collect();
     inquiry.get_all(requests).await.into_iter().flatten().collect()

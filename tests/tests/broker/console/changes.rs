@@ -40,6 +40,7 @@ async fn any_broker_shows_and_changes_the_whole_cluster() {
     }
     let visitor = &visitors[0];
     visitor.sees("/topics/orders", "py Empty 0 orders");
+    visitor.sees("/topics/orders/settings", "with the offsets of py.");
     change_a_topic(visitor);
     change_broker_settings(visitor);
     reset_and_delete_a_group(visitor, &client, &topic).await;

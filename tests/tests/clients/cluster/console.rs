@@ -69,7 +69,7 @@ async fn outages(mut browser: Browser) {
     watched.run("topic consume old-audit -g py -n 4");
     watched.shows(1, "/", "topics with a single replica are lost .*: old-audit");
     for id in 1..=3 {
-        watched.shows(id, "/", &first(&format!("{HEALTHY} .* py Empty 0 26 ")));
+        watched.shows(id, "/", &first(&format!(r"{HEALTHY} .* py Empty 0 \d+ \w+ 26 ")));
         watched.shows(id, "/topics", r"old-audit healthy 3 1 30 .* orders healthy 2 3 20 ");
         watched.shows(id, "/groups/py", "State Empty Lag 26 ");
     }
