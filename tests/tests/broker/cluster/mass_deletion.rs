@@ -42,10 +42,11 @@ fn create(broker: &Sapwood, names: &[TopicName]) {
     }
 }
 
-/// The number of directories of the old topics, including those that were renamed for deletion.
+/// The number of directories of the old topics, including those that were renamed for deletion, but not those in the trash.
 fn directories(broker: &Sapwood) -> usize {
     let entries = std::fs::read_dir(broker.properties().log_dir()).expect("the log dir").flatten();
-    entries.filter(|entry| entry.file_name().to_string_lossy().starts_with("old-")).count()
+    let names = entries.map(|entry| entry.file_name().to_string_lossy().into_owned());
+    names.filter(|name| name.starts_with("old-") && !name.ends_with("-trash")).count()
 }
 
 fn await_write(leader: &Sapwood) {
@@ -61,7 +62,19 @@ fn await_write(leader: &Sapwood) {
 #[test]
 #[ignore = "soak tier"]
 fn a_failover_does_not_wait_for_the_directories_of_deleted_topics() {
-    let mut cluster = Cluster::start(3).expect("three brokers");
+    let without_trash = Cluster::start_with(3, |_, properties| {
+        properties.set("topic.delete.delay.ms", "0");
+    });
+    fail_over_during_deletion(without_trash.expect("three brokers"));
+}
+
+#[test]
+#[ignore = "soak tier"]
+fn a_failover_does_not_wait_for_directories_to_reach_the_trash() {
+    fail_over_during_deletion(Cluster::start(3).expect("three brokers"));
+}
+
+fn fail_over_during_deletion(mut cluster: Cluster) {
     let name = |number: usize| TopicName(StrBytes::from_string(format!("old-{number}")));
     let names: Vec<TopicName> = (0..TOPICS).map(name).collect();
     create(&cluster.brokers[0], &names);

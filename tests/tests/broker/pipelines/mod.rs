@@ -1,4 +1,4 @@
-//! The tasks of somebody who runs a log pipeline, done through the command line.
+//! The tasks of a log pipeline's operator, done through the command line.
 
 mod clients;
 mod lag;
