@@ -99,7 +99,7 @@ impl Controller {
         let (topic, image) = (topics::find(topic, draft)?, draft.image());
         let (name, id) = (topic.name.clone(), topic.id);
         links::check_deletable(topic, image)?;
-        // The source of a link decides on the settings of a copy, so nobody could lift its protection here.
+        // A copy gets its settings from the link's source, so an operator could not remove its protection here.
         if draft.topic_rules(&name).is_protected && !image.links().is_copy(id) {
             let message = format!(
                 "topic {name} has deletion.protection=true; remove that setting before you delete it"
