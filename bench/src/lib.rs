@@ -31,6 +31,7 @@ pub mod openmessaging;
 pub mod pace;
 pub mod payload;
 pub mod quantity;
+mod queue;
 pub mod report;
 pub mod result;
 mod screen;

@@ -35,7 +35,7 @@
 //!
 //! - [`connection`]: one TCP stream with many requests in flight.
 //! - [`cluster`]: the connections to the brokers of a cluster, its metadata, and retries.
-//! - [`producer`], [`consumer`], [`admin`]: the clients for applications.
+//! - [`producer`], [`consumer`], [`share`], [`admin`]: the clients for applications.
 //! - [`settings`]: configuration of these clients, with the property names of the Java client and librdkafka.
 //!
 //! This crate depends on tokio. Sockets, wall-clock time and randomness come from its [`platform`], so that a
@@ -58,6 +58,7 @@ pub mod properties;
 pub mod retry;
 pub mod sasl;
 pub mod settings;
+pub mod share;
 pub mod tls;
 pub mod untrusted;
 pub mod url;

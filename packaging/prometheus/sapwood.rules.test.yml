@@ -446,6 +446,23 @@ tests:
       - *silent_at_first
       - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodUnreadRecordsDeleted", group="g", topic="t"}', value: 1}]}
 
+  - name: a dead letter topic is offline
+    interval: 1m
+    input_series:
+      - {series: 'sapwood_share_dead_letter_failures_total{job="sapwood", instance="a", group="g", topic="t"}', values: 0x49 2+2x9}
+    promql_expr_test:
+      - *silent_at_first
+      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodDeadLettersFail", group="g", topic="t"}', value: 1}]}
+
+  - name: records of a share group reach the delivery limit, while others expire all the time
+    interval: 1m
+    input_series:
+      - {series: 'sapwood_share_abandoned_records_total{job="sapwood", instance="a", group="g", topic="t", reason="expired"}', values: 0+5x59}
+      - {series: 'sapwood_share_abandoned_records_total{job="sapwood", instance="a", group="g", topic="t", reason="delivery_limit"}', values: 0x49 1x9}
+    promql_expr_test:
+      - *silent_at_first
+      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodRecordsAbandoned", group="g", topic="t"}', value: 1}]}
+
   - name: a group was abandoned long ago
     interval: 1m
     input_series:

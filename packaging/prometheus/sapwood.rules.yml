@@ -367,6 +367,26 @@ groups:
           description: "About {{ $value | humanize }} records were deleted before the group had committed them."
           runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodunreadrecordsdeleted{{ end }}'
 
+      - alert: SapwoodDeadLettersFail
+        expr: |
+          sum by (job, namespace, cluster, group, topic) (increase(sapwood_share_dead_letter_failures_total[5m])) > 2
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Share group {{ $labels.group }} cannot write the dead letters of {{ $labels.topic }}
+          description: "About {{ $value | humanize }} attempts have failed in five minutes."
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwooddeadlettersfail{{ end }}'
+
+      # Records that expire by share.record.ttl.ms are meant to be skipped.
+      - alert: SapwoodRecordsAbandoned
+        expr: |
+          sum by (job, namespace, cluster, group, topic) (increase(sapwood_share_abandoned_records_total{reason!="expired"}[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: Share group {{ $labels.group }} has given up records of {{ $labels.topic }}
+          description: "About {{ $value | humanize }} records will not be delivered again, although no member has accepted or rejected them."
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodrecordsabandoned{{ end }}'
+
       - alert: SapwoodStorageQuotaReached
         expr: |
           max by (job, namespace, cluster, topic) (sapwood_quota_used{quota="storage_bytes"} / sapwood_quota_limit) > 0.9

@@ -199,8 +199,8 @@ impl TopicName {
     pub const CONSUMER_OFFSETS: &'static str = "__consumer_offsets";
     /// The topic in which transaction coordinators store their state.
     pub const TRANSACTION_STATE: &'static str = "__transaction_state";
-    /// The topic in which Kafka stores the state of share groups. Sapwood does not use it, but Kafka would after a move back.
-    const SHARE_GROUP_STATE: &'static str = "__share_group_state";
+    /// The topic that stores the state of share groups.
+    pub const SHARE_GROUP_STATE: &'static str = "__share_group_state";
 }
 
 impl std::ops::Deref for TopicName {

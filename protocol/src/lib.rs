@@ -3,6 +3,7 @@
 //! This crate is in the innermost layer (ring 1 in docs/architecture.md): it uses no IO, no clock, no randomness and no async.
 
 pub mod acl;
+mod api_key;
 pub mod batch;
 pub mod clock_skew;
 pub mod codec;
@@ -37,7 +38,7 @@ pub mod varint;
 pub mod versions;
 pub mod zookeeper;
 
-pub use kafka_protocol::messages::ApiKey;
+pub use api_key::ApiKey;
 pub use kafka_protocol::protocol::StrBytes;
 
 pub use enums::{Acks, ConfigOperation, ConfigResourceKind, ConfigSource, Isolation};

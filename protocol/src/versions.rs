@@ -5,8 +5,8 @@
 //! which its own list of APIs defines.
 //!
 //! The `kafka-protocol` crate has a similar table, but that table lists the versions of responses, so it is wrong where the versions of
-//! requests differ. Rows marked `own` include versions that the crate's codec lacks: their bodies are in `message/own`. A test encodes and
-//! decodes every version of every row.
+//! requests differ. Rows marked `own` include versions that the crate's codec lacks: their bodies are in `message/own`. Rows marked `layout` have
+//! structs of our own, with a derived codec. A test encodes and decodes every version of every row.
 //!
 //! After changing a row, run `protocol/generate-schemas` to update the guard.
 
@@ -80,8 +80,22 @@ macro_rules! with_apis {
             PushTelemetry: PushTelemetryRequest => PushTelemetryResponse, 0..=0, flexible from 0, plain;
             ListConfigResources: ListConfigResourcesRequest => ListConfigResourcesResponse, 0..=1, flexible from 0, plain;
             DescribeTopicPartitions: DescribeTopicPartitionsRequest => DescribeTopicPartitionsResponse, 0..=0, flexible from 0, plain;
+            ShareGroupHeartbeat: ShareGroupHeartbeatRequest => ShareGroupHeartbeatResponse, 1..=1, flexible from 0, layout;
+            ShareGroupDescribe: ShareGroupDescribeRequest => ShareGroupDescribeResponse, 1..=1, flexible from 0, layout;
+            ShareFetch: ShareFetchRequest => ShareFetchResponse, 1..=2, flexible from 0, shared;
+            ShareAcknowledge: ShareAcknowledgeRequest => ShareAcknowledgeResponse, 1..=2, flexible from 0, layout;
             AddRaftVoter: AddRaftVoterRequest => AddRaftVoterResponse, 0..=0, flexible from 0, plain;
             RemoveRaftVoter: RemoveRaftVoterRequest => RemoveRaftVoterResponse, 0..=0, flexible from 0, plain;
+            InitializeShareGroupState: InitializeShareGroupStateRequest => InitializeShareGroupStateResponse, 0..=0, flexible from 0, layout;
+            ReadShareGroupState: ReadShareGroupStateRequest => ReadShareGroupStateResponse, 0..=0, flexible from 0, layout;
+            WriteShareGroupState: WriteShareGroupStateRequest => WriteShareGroupStateResponse, 0..=1, flexible from 0, layout;
+            DeleteShareGroupState: DeleteShareGroupStateRequest => DeleteShareGroupStateResponse, 0..=0, flexible from 0, layout;
+            ReadShareGroupStateSummary: ReadShareGroupStateSummaryRequest => ReadShareGroupStateSummaryResponse, 0..=1, flexible from 0, layout;
+            StreamsGroupHeartbeat: StreamsGroupHeartbeatRequest => StreamsGroupHeartbeatResponse, 0..=1, flexible from 0, layout;
+            StreamsGroupDescribe: StreamsGroupDescribeRequest => StreamsGroupDescribeResponse, 0..=1, flexible from 0, layout;
+            DescribeShareGroupOffsets: DescribeShareGroupOffsetsRequest => DescribeShareGroupOffsetsResponse, 0..=1, flexible from 0, layout;
+            AlterShareGroupOffsets: AlterShareGroupOffsetsRequest => AlterShareGroupOffsetsResponse, 0..=0, flexible from 0, layout;
+            DeleteShareGroupOffsets: DeleteShareGroupOffsetsRequest => DeleteShareGroupOffsetsResponse, 0..=0, flexible from 0, layout;
         }
     };
 }
@@ -174,14 +188,17 @@ mod tests {
     #[test]
     fn header_versions_match_those_of_the_crate() {
         for (key, versions) in SUPPORTED {
+            let Ok(theirs) = kafka_protocol::messages::ApiKey::try_from(*key as i16) else {
+                continue;
+            };
             for version in versions.clone() {
                 assert_eq!(
-                    key.request_header_version(version),
+                    theirs.request_header_version(version),
                     request_header_version(*key, version),
                     "{key:?} {version}"
                 );
                 assert_eq!(
-                    key.response_header_version(version),
+                    theirs.response_header_version(version),
                     response_header_version(*key, version),
                     "{key:?} {version}"
                 );

@@ -34,6 +34,8 @@ pub const AFTER_A_LOSS: &str = "sapwood_partition_lost_records";
 
 /// The prefix of the metrics that appear only while a link exists.
 pub const OF_LINKS: &str = "sapwood_link_";
+/// The prefix of the metrics that need a share group with members.
+pub const OF_QUEUES: &str = "sapwood_share_";
 
 /// The samples of a page, by name and labels.
 #[derive(Debug, Clone, Default)]

@@ -10,6 +10,7 @@ mod e2e;
 mod max;
 mod outputs;
 mod produce;
+mod queue;
 mod report;
 mod run;
 mod search;
@@ -29,6 +30,8 @@ pub enum Bench {
     Produce(produce::Produce),
     /// Read records as fast as possible, and check those marked by `--verify`
     Consume(consume::Consume),
+    /// Drain a topic with the members of a share group, and measure the rate
+    Queue(queue::Queue),
     /// Write and read at the same time, measure end-to-end latencies, and check for lost records
     E2e(e2e::EndToEnd),
     /// Run an unmodified workload file of OpenMessaging's benchmark
@@ -51,6 +54,7 @@ impl Bench {
         match self {
             Self::Produce(produce) => produce.run(out).await,
             Self::Consume(consume) => consume.run(out).await,
+            Self::Queue(queue) => queue.run(out).await,
             Self::E2e(both) => both.run(out).await,
             Self::Run(run) => run.run(out).await,
             Self::Max(max) => max.run(out).await,

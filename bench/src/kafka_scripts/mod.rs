@@ -19,6 +19,7 @@ use protocol::ids::TopicName;
 pub const SCRIPTS: &[Script] = &[
     producer_perf::SCRIPT,
     consumer_perf::SCRIPT,
+    consumer_perf::share::SCRIPT,
     latency_test::SCRIPT,
     verifiable_producer::SCRIPT,
     verifiable_consumer::SCRIPT,

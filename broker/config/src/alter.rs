@@ -3,19 +3,20 @@
 //! These are pure functions from the old overrides to the new ones. The controller stores their result.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
 use protocol::error::ErrorCode;
 use protocol::{ConfigOperation, ConfigSource};
 
+use super::broker::BrokerConfig;
 use super::classify::{broker_keys, topic_keys};
 use super::describe::inherited_text;
+use super::group::{GROUP_ROWS, GroupSettings};
 use super::layers::{Layers, Overrides};
 use super::problem::{Problem, Severity};
 use super::removed::REMOVED_TOPIC_KEYS;
-use super::resources::{CLIENT_METRICS_ROWS, GROUP_ROWS};
+use super::resources::CLIENT_METRICS_ROWS;
 use super::row::{Class, Row, Update};
-use super::rows::{Groups, broker_rows};
+use super::rows::broker_rows;
 use super::suggest;
 use super::synonyms;
 use super::target::Target;
@@ -130,20 +131,13 @@ pub fn check_together(overrides: &impl Overrides) -> Result<(), AlterError> {
     Ok(())
 }
 
-/// Checks the overrides of a consumer group (KIP-848) for contradictions. Keys without an override take their value from `all`.
-pub fn check_group_together(overrides: &impl Overrides, all: &Groups) -> Result<(), AlterError> {
-    let time = |key: &str, of_all: Duration| {
-        let own = overrides.value(key).and_then(|text| text.trim().parse().ok());
-        own.unwrap_or(of_all.as_millis())
-    };
-    let heartbeat = time("consumer.heartbeat.interval.ms", all.group_consumer_heartbeat_interval);
-    let session = time("consumer.session.timeout.ms", all.group_consumer_session_timeout);
-    if heartbeat >= session {
-        return Err(AlterError::Contradiction(format!(
-            "consumer.session.timeout.ms={session} must be greater than consumer.heartbeat.interval.ms={heartbeat}, or members would be removed between heartbeats"
-        )));
-    }
-    Ok(())
+/// Checks the overrides of a group against each other, and against the broker's values and limits.
+pub fn check_group_together(
+    overrides: &impl Overrides,
+    all: &BrokerConfig,
+) -> Result<(), AlterError> {
+    GroupSettings::contradiction(all, overrides)
+        .map_or(Ok(()), |why| Err(AlterError::Contradiction(why)))
 }
 
 /// Applies an operation to a key. Returns the new override, or `None` if there is none.
@@ -321,7 +315,7 @@ mod tests {
 
     #[test]
     fn the_session_timeout_must_exceed_the_heartbeat_interval() {
-        let all = crate::BrokerConfig::default().groups;
+        let all = BrokerConfig::default();
         let with = |key: &str, value: &str| {
             let overrides = BTreeMap::from([(key.to_owned(), value.to_owned())]);
             check_group_together(&overrides, &all)

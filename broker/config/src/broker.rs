@@ -1,6 +1,6 @@
 //! The typed configuration of a broker.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use client::sasl::Jaas;
@@ -8,14 +8,15 @@ use client::warnings::Advertised;
 use protocol::cordon;
 
 use super::cluster::Cluster;
+use super::group::GroupSettings;
 use super::layers::Layers;
 use super::listener_tls::{HTTP, check_controllers};
 use super::listeners::ListenerName;
 use super::problem::{ConfigError, Problem, Severity};
 use super::reader::Reader;
 use super::rows::{
-    Audit, Authorization, Controller, Delegation, Groups, Links, Log, Network, Node, Replication,
-    Telemetry, Tls, Topics, Transactions, Zookeeper,
+    Audit, Authorization, Controller, Delegation, Groups, Links, Log, Network, Node, Queues,
+    Replication, Telemetry, Tls, Topics, Transactions, Zookeeper,
 };
 
 /// The class name of Kafka's own authorizer, which Sapwood's authorizer replaces.
@@ -44,6 +45,8 @@ pub struct BrokerConfig {
     pub controller: Controller,
     /// Consumer groups and their offsets.
     pub groups: Groups,
+    /// Share groups and streams groups.
+    pub queues: Queues,
     /// Transactions.
     pub transactions: Transactions,
     /// The authorizer.
@@ -84,6 +87,7 @@ impl BrokerConfig {
         let replication = Replication::read(&mut reader);
         let controller = Controller::read(&mut reader);
         let groups = Groups::read(&mut reader);
+        let queues = Queues::read(&mut reader);
         let transactions = Transactions::read(&mut reader);
         let authorization = Authorization::read(&mut reader);
         let delegation = Delegation::read(&mut reader);
@@ -105,6 +109,7 @@ impl BrokerConfig {
             replication,
             controller,
             groups,
+            queues,
             transactions,
             authorization,
             delegation,
@@ -188,6 +193,19 @@ impl BrokerConfig {
         }
     }
 
+    fn check_heartbeats(&self, reader: &mut Reader<'_>) {
+        let defaults = GroupSettings::resolve(self, &BTreeMap::<String, String>::new());
+        for (kind, heartbeat, session) in defaults.expiring_sessions() {
+            reader.report(Problem::error(
+                format!("group.{kind}.session.timeout.ms={session}"),
+                format!(
+                    "members would be removed between heartbeats: group.{kind}.heartbeat.interval.ms={heartbeat}"
+                ),
+                "Set it to several heartbeat intervals",
+            ));
+        }
+    }
+
     /// Checks rules that involve keys from different sections of the configuration.
     fn check_together(&self, reader: &mut Reader<'_>) {
         self.check_authorizer(reader);
@@ -219,20 +237,7 @@ impl BrokerConfig {
                 "Lower it, or raise group.max.session.timeout.ms",
             ));
         }
-        let (heartbeat, session) = (
-            self.groups.group_consumer_heartbeat_interval,
-            self.groups.group_consumer_session_timeout,
-        );
-        if heartbeat >= session {
-            let (heartbeat, session) = (heartbeat.as_millis(), session.as_millis());
-            reader.report(Problem::error(
-                format!("group.consumer.session.timeout.ms={session}"),
-                format!(
-                    "members would be removed between heartbeats: group.consumer.heartbeat.interval.ms={heartbeat}"
-                ),
-                "Set it to several heartbeat intervals",
-            ));
-        }
+        self.check_heartbeats(reader);
         let (heartbeat, session) =
             (self.node.broker_heartbeat_interval, self.node.broker_session_timeout);
         if heartbeat * 2 > session {

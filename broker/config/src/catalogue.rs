@@ -4,7 +4,8 @@
 //! row; [`RemovedKey`] says what to write instead.
 
 use super::classify::{KeyKind, broker_keys, classify};
-use super::resources::{CLIENT_METRICS_ROWS, GROUP_ROWS};
+use super::group::GROUP_ROWS;
+use super::resources::CLIENT_METRICS_ROWS;
 use super::row::{Row, Update};
 use super::rows::SECTIONS;
 use super::suggest;

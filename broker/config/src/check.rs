@@ -2,6 +2,7 @@
 //!
 //! A check is data, not a closure, so that one row can both reject an invalid value and describe the valid ones in `docs/configuration.md`.
 
+use super::offset_reset::OffsetReset;
 use super::value::{Kind, Value, members};
 
 /// The valid values of a key.
@@ -29,6 +30,8 @@ pub enum Check {
     NotEmpty,
     /// Comma-separated `partition:broker` pairs, `*` for all, or nothing.
     Replicas,
+    /// An [`OffsetReset`].
+    OffsetReset,
 }
 
 /// Accepts numbers that are at least `low`.
@@ -68,6 +71,7 @@ impl Check {
             }
             Self::NotEmpty => !text.trim().is_empty(),
             Self::Replicas => is_replica_list(text),
+            Self::OffsetReset => OffsetReset::parse(text).is_ok(),
         }
     }
 
@@ -85,6 +89,7 @@ impl Check {
             Self::Including(texts) => format!("a list with {}, or empty", texts.join(" or ")),
             Self::NotEmpty => "not empty".into(),
             Self::Replicas => "empty, *, or a comma-separated list of partition:broker".into(),
+            Self::OffsetReset => "latest, earliest, or by_duration:PnDTnHnMn.nS".into(),
         }
     }
 }

@@ -1,7 +1,8 @@
 //! Classifies the keys in a broker's configuration.
 
+use super::group::GROUP_ROWS;
 use super::removed::{RemovedKey, removed};
-use super::resources::{CLIENT_METRICS_ROWS, GROUP_ROWS, QUOTA_KEYS};
+use super::resources::{CLIENT_METRICS_ROWS, QUOTA_KEYS};
 use super::row::Row;
 use super::rows::broker_rows;
 use super::topic::{TOPIC_ROWS, TopicConfig};

@@ -8,8 +8,9 @@
 
 use protocol::ConfigSource;
 
+use super::group::GROUP_ROWS;
 use super::layers::{Layers, Overrides};
-use super::resources::{CLIENT_METRICS_ROWS, GROUP_ROWS};
+use super::resources::CLIENT_METRICS_ROWS;
 use super::row::{InheritedRow, Row, Update};
 use super::rows::{SECTIONS, broker_rows};
 use super::synonyms::{self, Synonym};

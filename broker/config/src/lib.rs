@@ -18,7 +18,9 @@ mod cluster;
 pub mod describe;
 pub mod document;
 mod environment;
+mod group;
 mod images;
+mod inherited;
 mod layers;
 mod listener;
 mod listener_tls;
@@ -29,6 +31,7 @@ mod load_tests;
 #[cfg(any(test, feature = "gssapi"))]
 mod local_names;
 mod logins;
+mod offset_reset;
 mod per_address;
 mod problem;
 mod provided;
@@ -53,6 +56,7 @@ pub use balance::BalanceMode;
 pub use broker::BrokerConfig;
 pub use check::Check;
 pub use cluster::Cluster;
+pub use group::GroupSettings;
 pub use layers::{Layers, Origin, Overrides, StaticValue};
 pub use listener::Listener;
 pub use listeners::{
@@ -65,6 +69,7 @@ pub use local_names::LocalNames;
 #[cfg(feature = "gssapi")]
 pub use logins::Kerberos;
 pub use logins::Logins;
+pub use offset_reset::OffsetReset;
 pub use per_address::PerAddress;
 pub use problem::{ConfigError, Problem, Severity};
 pub use quorum::{BootstrapServers, InitialControllers, Voter, Voters};

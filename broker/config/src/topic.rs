@@ -5,118 +5,16 @@
 
 use super::broker::BrokerConfig;
 use super::check::{Check, at_least, between};
-use super::layers::Overrides;
-use super::row::{CLUSTER_WIDE, Class, InheritedRow, Row, default_text};
+use super::inherited::inherited_keys;
+use super::row::InheritedRow;
 use super::rows::reasons::NO_TIERS;
 use super::throttled::ThrottledReplicas;
-use super::value::{CleanupPolicy, CompressionType, Count, MessageTimestampType, Value};
+use super::value::{CleanupPolicy, CompressionType, Count, MessageTimestampType};
 
-macro_rules! inherited {
-    ($broker:ident, $type:ty, from($key:literal, $value:expr)) => {{
-        let value: fn(&BrokerConfig) -> $type = $value;
-        value($broker)
-    }};
-    ($broker:ident, $type:ty, fixed($text:literal)) => {
-        <$type as Value>::parse($text).expect("the default is valid")
-    };
-}
+inherited_keys! {
+    /// The supported keys of a topic, typed: the topic's overrides, or else the broker's values.
+    TopicConfig, pub TOPIC_ROWS;
 
-macro_rules! broker_key {
-    (from($key:literal, $value:expr)) => {
-        Some($key)
-    };
-    (fixed($text:tt)) => {
-        None
-    };
-}
-
-macro_rules! fixed_text {
-    (from($key:literal, $value:expr)) => {
-        None
-    };
-    (fixed($text:tt)) => {
-        default_text!($text)
-    };
-}
-
-macro_rules! topic_keys {
-    (
-        $(
-            $(#[doc = $doc:expr])+
-            $field:ident: $type:ty = $key:literal, $check:expr, $inherit:ident $arguments:tt;
-        )*
-        no_effect {$(
-            $(#[doc = $idle_doc:expr])+
-            $idle_key:literal: $idle_kind:ident = $idle_check:expr, $idle_inherit:ident $idle_arguments:tt, $idle_why:expr;
-        )*}
-        refused {$(
-            $(#[doc = $refused_doc:expr])+
-            $refused_key:literal: $refused_kind:ident = $refused_check:expr, $refused_inherit:ident $refused_arguments:tt, $refused_why:expr;
-        )*}
-    ) => {
-        /// The supported keys of a topic, typed: the topic's overrides, or else the broker's values.
-        #[derive(Clone, Debug, PartialEq)]
-        pub struct TopicConfig { $( $(#[doc = $doc])+ pub $field: <$type as Value>::Read, )* }
-
-        impl TopicConfig {
-            /// Applies the overrides to the broker's values. Never fails, because the overrides have already been accepted.
-            /// An override that this release cannot parse is ignored.
-            pub fn resolve(broker: &BrokerConfig, overrides: &impl Overrides) -> Self {
-                Self {$(
-                    $field: overrides
-                        .value($key)
-                        .and_then(|text| <$type as Value>::parse(text).ok())
-                        .unwrap_or_else(|| inherited!(broker, <$type as Value>::Read, $inherit $arguments)),
-                )*}
-            }
-        }
-
-        /// All topic keys, in the order of `docs/configuration.md`.
-        pub const TOPIC_ROWS: &[InheritedRow] = &[
-            $(InheritedRow {
-                row: Row {
-                    key: $key,
-                    kind: <$type as Value>::KIND,
-                    default: fixed_text!($inherit $arguments),
-                    check: $check,
-                    update: CLUSTER_WIDE,
-                    class: Class::Supported,
-                    doc: concat!($($doc),+),
-                    field: Some(stringify!($field)),
-                },
-                broker_key: broker_key!($inherit $arguments),
-            },)*
-            $(InheritedRow {
-                row: Row {
-                    key: $idle_key,
-                    kind: crate::value::Kind::$idle_kind,
-                    default: fixed_text!($idle_inherit $idle_arguments),
-                    check: $idle_check,
-                    update: CLUSTER_WIDE,
-                    class: Class::NoEffect($idle_why),
-                    doc: concat!($($idle_doc),+),
-                    field: None,
-                },
-                broker_key: broker_key!($idle_inherit $idle_arguments),
-            },)*
-            $(InheritedRow {
-                row: Row {
-                    key: $refused_key,
-                    kind: crate::value::Kind::$refused_kind,
-                    default: fixed_text!($refused_inherit $refused_arguments),
-                    check: $refused_check,
-                    update: CLUSTER_WIDE,
-                    class: Class::Refused($refused_why),
-                    doc: concat!($($refused_doc),+),
-                    field: None,
-                },
-                broker_key: broker_key!($refused_inherit $refused_arguments),
-            },)*
-        ];
-    };
-}
-
-topic_keys! {
     /// The cleanup policy for old records. `delete` deletes segments that exceed the retention time or size; `compact` keeps the latest
     /// record of each key. Both can be combined. If the list is empty, all records are kept.
     cleanup_policy: CleanupPolicy = "cleanup.policy", Check::Among(CleanupPolicy::TEXTS), from("log.cleanup.policy", |broker| broker.log.cleanup_policy);
@@ -206,6 +104,8 @@ topic_keys! {
     /// The replicas that `follower.replication.throttled.rate` applies to while they are not in sync: `partition:broker` pairs, or `*` for
     /// all.
     follower_replication_throttled_replicas: ThrottledReplicas = "follower.replication.throttled.replicas", Check::Replicas, fixed("");
+    /// If true, share groups can send records that they cannot process to this topic.
+    accepts_dead_letters: bool = "errors.deadletterqueue.group.enable", Check::Any, fixed("false");
 
     no_effect {
         /// If true, segment files are created with their full size.
@@ -227,8 +127,6 @@ topic_keys! {
     refused {
         /// If true, old segments are moved to remote storage.
         "remote.storage.enable": Boolean = Check::Any, fixed("false"), NO_TIERS;
-        /// If true, share groups can send records that they cannot process to this topic.
-        "errors.deadletterqueue.group.enable": Boolean = Check::Any, fixed("false"), "share groups are not implemented yet";
     }
 }
 

@@ -98,7 +98,8 @@ struct TopicMemory {
 
 #[derive(Clone, Copy, Debug)]
 struct PartitionMemory {
-    committed: Offset,
+    /// The committed offset, and the number of later records that are finished.
+    progress: (Offset, i64),
     /// The time since which records have been waiting at this offset.
     waiting_since: Option<i64>,
     /// The offset below which deleted records have been counted.
@@ -115,9 +116,16 @@ impl Backlogs {
     ) {
         for group in groups {
             let memory = self.0.entry(group.id.to_string()).or_default();
+            // A share group stores no time of its last progress, so this coordinator can only count from its first sample.
+            if group.is_share() && memory.topics.is_empty() {
+                group.positions.iter_mut().for_each(|it| it.committed_at = now);
+            }
             let committed_at = group.positions.iter().map(|it| it.committed_at).max().unwrap_or(0);
             (memory.seen_at, memory.active_at) =
                 (now, if group.members > 0 { now } else { memory.active_at.max(committed_at) });
+            if !group.has_all_positions {
+                continue;
+            }
             let mut known = std::mem::take(&mut memory.topics);
             for positions in group.positions.chunk_by(|one, other| one.topic == other.topic) {
                 let name = &positions[0].topic;
@@ -152,15 +160,17 @@ impl TopicMemory {
         for (at, start, _, tail) in &known {
             let first = tail.first.map(|first| first.timestamp.max(at.committed_at).min(now));
             let memory = self.partitions.entry(at.partition).or_insert(PartitionMemory {
-                committed: at.committed,
+                progress: (at.committed, at.finished),
                 waiting_since: first,
                 counted_to: at.committed,
             });
             self.deleted_unread += (start.get() - at.committed.max(memory.counted_to).get()).max(0);
-            let since =
-                memory.waiting_since.filter(|_| memory.committed == at.committed).unwrap_or(now);
+            let since = memory
+                .waiting_since
+                .filter(|_| memory.progress == (at.committed, at.finished))
+                .unwrap_or(now);
             *memory = PartitionMemory {
-                committed: at.committed,
+                progress: (at.committed, at.finished),
                 waiting_since: first.map(|_| since),
                 counted_to: *start,
             };
@@ -229,6 +239,7 @@ mod tests {
             topic: TopicName::new("logs").expect("a name"),
             partition: PartitionIndex(0),
             committed: Offset(committed),
+            finished: 0,
             committed_at: committed_at * 1000,
             start: Some(Offset(start)),
             lag: Some(end - from),
@@ -236,6 +247,8 @@ mod tests {
         };
         let mut groups = [Group {
             id: GroupId::new("g"),
+            kind: "classic",
+            has_all_positions: true,
             state: "Stable",
             members,
             positions: vec![position],

@@ -1,19 +1,23 @@
-//! The consumer groups of the whole cluster and their lag, as far as the visitor may see them.
+//! The groups of the whole cluster and their lag, as far as the visitor may see them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use client::Error;
-use client::admin::{GroupDescription, Isolation, ListedGroup};
+use client::admin::{GroupDescription, Isolation, ListedGroup, ShareOffset};
 use client::cluster::TopicSelection;
 use futures::future::join;
 use protocol::ErrorCode;
 use protocol::extension::{Backlog, DescribeBacklogs};
 use protocol::ids::{Offset, TopicName, TopicPartition};
+use tokio::time::timeout;
 
 use super::query::ClusterQuery;
 
 /// The maximum number of groups that a page describes.
 const GROUPS_MAX: usize = 1000;
+/// The maximum time to wait for the start offsets of a share group.
+const STARTS_WAIT: Duration = Duration::from_secs(1);
 
 /// A group with its committed offsets.
 #[derive(Debug)]
@@ -21,15 +25,19 @@ pub(crate) struct GroupLag {
     pub(crate) description: GroupDescription,
     /// The committed offsets, sorted by partition.
     pub(crate) positions: Vec<Position>,
+    /// The progress of a share group.
+    pub(crate) starts: Result<BTreeMap<TopicPartition, ShareOffset>, Error>,
     /// The backlog in each topic, as far as it is known.
     pub(crate) backlogs: Vec<Backlog>,
 }
 
-/// The committed offset of a group in a partition.
+/// The committed offset of a group in a partition, or the start offset of a share group.
 #[derive(Debug)]
 pub(crate) struct Position {
     pub(crate) partition: TopicPartition,
     pub(crate) committed: Offset,
+    /// The lag of a share group.
+    unfinished: Option<i64>,
     /// The start and end offset of the partition; `None` if its leader has not answered.
     pub(crate) extent: Option<(Offset, Offset)>,
 }
@@ -37,7 +45,8 @@ pub(crate) struct Position {
 impl Position {
     /// Returns the number of records after the committed offset.
     pub(crate) fn lag(&self) -> Option<i64> {
-        self.extent.map(|extent| between(self.committed, extent))
+        self.extent
+            .map(|extent| between(self.committed, extent).min(self.unfinished.unwrap_or(i64::MAX)))
     }
 }
 
@@ -54,7 +63,7 @@ impl GroupLag {
 
     /// Returns whether the lag is known in every partition.
     pub(crate) fn is_complete(&self) -> bool {
-        self.positions.iter().all(|position| position.extent.is_some())
+        self.starts.is_ok() && self.positions.iter().all(|position| position.extent.is_some())
     }
 
     /// Returns the topics in which the group has offsets.
@@ -102,16 +111,43 @@ pub(crate) async fn group(inquiry: &ClusterQuery, name: &str) -> Result<GroupLag
 }
 
 async fn describe(inquiry: &ClusterQuery, name: &str) -> Result<GroupLag, Error> {
-    let missing =
-        || Error::refused(format!("describe group \"{name}\""), ErrorCode::GroupIdNotFound, None);
-    let (_, description) =
-        inquiry.admin.describe_groups(&[name]).await?.pop().ok_or_else(missing)?;
-    let description = description?;
-    let offsets = inquiry.admin.committed_offsets(name).await?.into_iter();
-    let positions = offsets.filter_map(|(partition, committed)| {
-        Some(Position { partition, committed: committed?.offset, extent: None })
-    });
-    Ok(GroupLag { description, positions: positions.collect(), backlogs: Vec::new() })
+    let description = inquiry.admin.describe_any_group(name).await?;
+    let mut group = GroupLag {
+        description,
+        positions: Vec::new(),
+        starts: Ok(BTreeMap::new()),
+        backlogs: Vec::new(),
+    };
+    if group.description.is_share() {
+        // The group is shown even if a share coordinator is down, because its leaders can explain that.
+        let late =
+            || Error::refused("read the start offsets", ErrorCode::CoordinatorNotAvailable, None);
+        group.starts = timeout(STARTS_WAIT, inquiry.admin.share_offsets(name))
+            .await
+            .unwrap_or_else(|_| Err(late()));
+        let positions = group.starts.iter().flatten().filter_map(|(of, offset)| {
+            Some(Position {
+                partition: of.clone(),
+                committed: offset.start?,
+                unfinished: offset.lag,
+                extent: None,
+            })
+        });
+        group.positions = positions.collect();
+    } else {
+        let positions = inquiry.admin.committed_offsets(name).await?.into_iter().filter_map(
+            |(partition, committed)| {
+                Some(Position {
+                    partition,
+                    committed: committed?.offset,
+                    unfinished: None,
+                    extent: None,
+                })
+            },
+        );
+        group.positions = positions.collect();
+    }
+    Ok(group)
 }
 
 async fn add_extents(inquiry: &ClusterQuery, groups: &mut [GroupLag]) {

@@ -1,12 +1,13 @@
-//! The consumer groups that this broker coordinates, with their offsets.
+//! The groups that this broker coordinates, with their offsets.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use engine::group::consumer::ConsumerGroupState;
+use engine::group::share::ShareGroup;
 use engine::group::{
-    DescribeConsumers, DescribeGroup, GroupId, GroupState, ListGroups, OffsetFetch,
-    OffsetFetchReply,
+    DescribeConsumers, DescribeGroup, DescribeRoster, DescribedRoster, GroupId, GroupState,
+    ListGroups, ListedGroup, OffsetFetch, OffsetFetchReply,
 };
 use futures::future;
 use protocol::extension::Backlog;
@@ -25,16 +26,24 @@ pub(crate) const COORDINATOR_TIMEOUT: Duration = Duration::from_secs(1);
 #[derive(Debug)]
 pub(crate) struct Group {
     pub(crate) id: GroupId,
+    /// Kafka's name of the type.
+    pub(crate) kind: &'static str,
     /// Kafka's name of the state.
     pub(crate) state: &'static str,
     /// The number of members.
     pub(crate) members: usize,
     pub(crate) positions: Vec<Position>,
+    /// False if a share coordinator has not responded.
+    pub(crate) has_all_positions: bool,
     /// The backlog in each topic whose leaders have all answered.
     pub(crate) backlogs: Vec<Backlog>,
 }
 
 impl Group {
+    pub(crate) fn is_share(&self) -> bool {
+        self.kind == "share"
+    }
+
     /// Returns the number of records that the group has yet to read, summed over the partitions whose lag is known.
     pub(crate) fn lag(&self) -> i64 {
         self.positions.iter().filter_map(|position| position.lag).sum()
@@ -42,17 +51,19 @@ impl Group {
 
     /// Returns whether the lag is known in every partition.
     pub(crate) fn is_complete(&self) -> bool {
-        self.positions.iter().all(|position| position.lag.is_some())
+        self.has_all_positions && self.positions.iter().all(|position| position.lag.is_some())
     }
 }
 
-/// The committed offset of a group in a partition.
+/// The committed offset of a group in a partition, or the start offset of a share group.
 #[derive(Debug)]
 pub(crate) struct Position {
     pub(crate) topic: TopicName,
     pub(crate) partition: PartitionIndex,
     pub(crate) committed: Offset,
-    /// The number of records after the committed offset; `None` unless the partition's leader has reported its extent.
+    /// The number of later records that a share group has finished.
+    pub(crate) finished: i64,
+    /// The number of unfinished records after the committed offset; `None` unless the partition's leader has reported its extent.
     pub(crate) lag: Option<i64>,
     /// The time of the commit, in milliseconds since 1970.
     pub(crate) committed_at: i64,
@@ -66,32 +77,82 @@ pub(crate) async fn snapshot(broker: &Arc<Broker>) -> Vec<Group> {
     let listed = broker.groups().call_all(&ListGroups::default()).into_iter();
     let listed = in_turn(listed.map(|reply| timeout(COORDINATOR_TIMEOUT, reply))).await;
     let groups = listed.into_iter().flatten().flat_map(|reply| reply.groups);
-    let mut ids: Vec<_> = groups.map(|group| group.group).collect();
-    ids.sort();
+    let mut listed: Vec<_> = groups.collect();
+    listed.sort_by(|a, b| a.group.cmp(&b.group));
     // Send all requests before waiting for a reply, so that they all wait for the same sync.
-    let groups: Vec<_> = ids.into_iter().map(|id| group(broker, id)).collect();
-    let groups = in_turn(groups).await;
-    groups.into_iter().flatten().collect()
+    let groups: Vec<_> = listed.into_iter().map(|listed| group(broker, listed)).collect();
+    let (mut groups, rosters): (Vec<_>, Vec<_>) =
+        in_turn(groups).await.into_iter().flatten().unzip();
+    let shares = groups.iter_mut().zip(&rosters).filter_map(|(group, roster)| match roster {
+        DescribedRoster::Share(share) => Some(add_starts(broker, group, share)),
+        _ => None,
+    });
+    future::join_all(shares.collect::<Vec<_>>()).await;
+    groups
 }
 
 /// Returns a group; `None` if it does not exist, or if its coordinator is gone or does not respond in time.
-fn group(broker: &Broker, id: GroupId) -> impl Future<Output = Option<Group>> {
-    let groups = broker.groups();
+fn group(
+    broker: &Broker,
+    listed: ListedGroup,
+) -> impl Future<Output = Option<(Group, DescribedRoster)>> {
+    let (groups, ListedGroup { group: id, kind, .. }) = (broker.groups(), listed);
     let classic = groups.call(DescribeGroup { group: id.clone() });
     let consumers = groups.call(DescribeConsumers { group: id.clone() });
+    let roster = groups.call(DescribeRoster { group: id.clone() });
     let fetch =
         OffsetFetch { group: id.clone(), member: None, topics: None, require_stable: false };
     let replies =
-        timeout(COORDINATOR_TIMEOUT, future::join3(classic, consumers, groups.call(fetch)));
+        timeout(COORDINATOR_TIMEOUT, future::join4(classic, consumers, roster, groups.call(fetch)));
     async move {
-        let (classic, consumers, fetched) = replies.await.ok()?;
-        let (state, members) = match (classic.state, consumers.state) {
-            (GroupState::Dead, ConsumerGroupState::Dead) => return None,
-            (GroupState::Dead, state) => (state.name(), consumers.members.len()),
-            (state, _) => (state.name(), classic.members.len()),
+        let (classic, consumers, roster, fetched) = replies.await.ok()?;
+        let roster = roster.ok()?;
+        let (state, members) = match (&roster, classic.state, consumers.state) {
+            (DescribedRoster::Share(group), ..) => (group.state(), group.members.len()),
+            (DescribedRoster::Streams(group, _), ..) => (group.state(), group.members.len()),
+            (_, GroupState::Dead, ConsumerGroupState::Dead) => return None,
+            (_, GroupState::Dead, state) => (state.name(), consumers.members.len()),
+            (_, state, _) => (state.name(), classic.members.len()),
         };
-        Some(Group { id, state, members, positions: positions(fetched), backlogs: Vec::new() })
+        let positions = positions(fetched);
+        Some((
+            Group {
+                id,
+                kind,
+                state,
+                members,
+                positions,
+                has_all_positions: true,
+                backlogs: Vec::new(),
+            },
+            roster,
+        ))
     }
+}
+
+/// Adds the start offsets of a share group. It has none in a partition from which no member has fetched.
+async fn add_starts(broker: &Broker, group: &mut Group, share: &ShareGroup) {
+    let (image, mut names, mut places) = (broker.image(), Vec::new(), Vec::new());
+    for (id, indexes) in share.partitions() {
+        let Some(topic) = image.topics().by_id(id) else { continue };
+        names.extend(indexes.iter().map(|index| (topic.name.clone(), PartitionIndex(*index))));
+        places.extend(indexes.iter().map(|index| (id, *index)));
+    }
+    let states = broker.share_progress(&group.id, &places, COORDINATOR_TIMEOUT).await;
+    group.has_all_positions = states.is_some();
+    let started =
+        names.into_iter().zip(states.unwrap_or_default()).filter(|(_, state)| state.start >= 0);
+    group.positions.extend(started.map(|((topic, partition), state)| Position {
+        topic,
+        partition,
+        committed: Offset(state.start),
+        finished: state.finished.max(0).into(),
+        committed_at: 0,
+        lag: None,
+        start: None,
+        tail: None,
+    }));
+    group.positions.sort_by(|a, b| (&a.topic, a.partition).cmp(&(&b.topic, b.partition)));
 }
 
 fn positions(fetched: OffsetFetchReply) -> Vec<Position> {
@@ -102,6 +163,7 @@ fn positions(fetched: OffsetFetchReply) -> Vec<Position> {
             topic: topic.name.clone(),
             partition: kept.partition,
             committed: kept.offset,
+            finished: 0,
             committed_at: kept.committed.map_or(0, |at| at.get()),
             lag: None,
             start: None,

@@ -84,7 +84,9 @@ pub(crate) fn fill(groups: &mut [Group], answers: &[Extents], tails: &[Tails]) {
             .find_map(|of| of.get(&*at.topic)?.get(&at.partition.get())?.get(&at.committed.get()))
             .copied();
         at.start = extent.map(|&(start, _)| Offset(start));
-        at.lag = extent.map(|&(start, end)| between(at.committed, (Offset(start), Offset(end))));
+        at.lag = extent.map(|&(start, end)| {
+            (between(at.committed, (Offset(start), Offset(end))) - at.finished).max(0)
+        });
     }
 }
 

@@ -13,6 +13,9 @@ use server::node::partitions::disk_space::space;
 use server::node::partitions::hosted::HostedPartition;
 use server::node::peers::clock_check::Skew;
 use server::telemetry::foreign::*;
+use server::telemetry::queues::{
+    SHARE_ARCHIVING, SHARE_BLOCKED, SHARE_HELD, SHARE_SESSIONS, SHARE_WAITING,
+};
 use server::telemetry::rows::*;
 use server::telemetry::{MetricRow, Page, observe_process};
 
@@ -33,6 +36,7 @@ pub(crate) fn broker(broker: &Broker, page: &mut Page) {
     hosted(broker, &image, page);
     log_dirs(broker, page);
     clock(broker, page);
+    queues(broker, page);
     cluster(broker, &image, page);
     for topic in image.topics().iter() {
         page.sample(&TOPIC_PARTITIONS, &[&topic.name], topic.partitions.len() as f64);
@@ -143,6 +147,23 @@ fn log_dirs(broker: &Broker, page: &mut Page) {
     page.sample(&DIRS_OFFLINE, &[], f64::from(all_offline));
 }
 
+/// Adds the unfinished records of share groups in the partitions that this broker leads.
+fn queues(broker: &Broker, page: &mut Page) {
+    page.sample(&SHARE_SESSIONS, &[], broker.share_sessions() as f64);
+    let mut sums = BTreeMap::<_, [i64; 4]>::new();
+    for (group, it) in broker.queues(None) {
+        let sum = sums.entry((group, it.topic)).or_default();
+        *sum = [sum[0] + it.held, sum[1] + it.waiting, sum[2] + it.blocked, sum[3] + it.archiving];
+    }
+    for ((group, topic), sum) in sums {
+        for (row, count) in
+            [&SHARE_HELD, &SHARE_WAITING, &SHARE_BLOCKED, &SHARE_ARCHIVING].into_iter().zip(sum)
+        {
+            page.sample(row, &[&group, &topic], count as f64);
+        }
+    }
+}
+
 fn clock(broker: &Broker, page: &mut Page) {
     let now = broker.platform().clock.now();
     let ahead_ms = broker.clock_check().skew(now).map_or(0, Skew::ahead_ms);
@@ -225,7 +246,7 @@ const STATES: [(GroupState, &MetricRow); 5] = [
     (GroupState::Dead, &GROUPS_DEAD),
 ];
 
-/// Adds the metrics of consumer groups: their states, members and offsets.
+/// Adds the metrics of groups: their states, members and offsets.
 pub(crate) fn groups(groups: &[Group], page: &mut Page) {
     let mut states: BTreeMap<&str, usize> = BTreeMap::new();
     for group in groups {
@@ -234,7 +255,10 @@ pub(crate) fn groups(groups: &[Group], page: &mut Page) {
         let mut by_topic: BTreeMap<&str, (i64, Option<i64>)> = BTreeMap::new();
         for position in &group.positions {
             let labels = [&*group.id, &*position.topic, &*position.partition.to_string()];
-            page.sample(&GROUP_OFFSET, &labels, position.committed.get() as f64);
+            // The start offset of a share group says little about its progress: one slow record holds it back.
+            if !group.is_share() {
+                page.sample(&GROUP_OFFSET, &labels, position.committed.get() as f64);
+            }
             let (committed, lag) = by_topic.entry(&position.topic).or_insert((0, Some(0)));
             *committed += position.committed.get();
             if let Some(behind) = position.lag {
@@ -243,15 +267,25 @@ pub(crate) fn groups(groups: &[Group], page: &mut Page) {
             *lag = lag.zip(position.lag).map(|(sum, behind)| sum + behind);
         }
         for (topic, (committed, lag)) in by_topic {
-            page.sample(&GROUP_OFFSET_SUM, &[&group.id, topic], committed as f64);
+            if !group.is_share() {
+                page.sample(&GROUP_OFFSET_SUM, &[&group.id, topic], committed as f64);
+            }
             if let Some(lag) = lag {
                 page.sample(&GROUP_LAG_SUM, &[&group.id, topic], lag as f64);
             }
         }
     }
-    for state in [ConsumerGroupState::Assigning, ConsumerGroupState::Reconciling] {
-        let count = states.get(state.name()).copied().unwrap_or_default();
-        page.sample(&GROUPS, &[state.name()], count as f64);
+    for state in
+        [ConsumerGroupState::Assigning.name(), ConsumerGroupState::Reconciling.name(), "NotReady"]
+    {
+        page.sample(&GROUPS, &[state], states.get(state).copied().unwrap_or_default() as f64);
+    }
+    for kind in ["classic", "consumer", "share", "streams"] {
+        page.sample(
+            &GROUPS_BY_TYPE,
+            &[kind],
+            groups.iter().filter(|group| group.kind == kind).count() as f64,
+        );
     }
     for (state, row) in STATES {
         let count = states.get(state.name()).copied().unwrap_or_default() as f64;

@@ -14,5 +14,6 @@ pub mod machine;
 pub mod metadata;
 pub mod partition;
 pub mod reconcile;
+pub mod share;
 pub mod switch;
 pub mod txn;

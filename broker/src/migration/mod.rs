@@ -1,9 +1,12 @@
 //! Moving between Apache Kafka and Sapwood: planning, adopting Kafka's data, and giving it back.
 
 mod adopt;
+mod groups;
 pub mod kraft;
 mod migrate;
+mod queues;
 mod release;
+mod segment;
 
 pub use adopt::Adopt;
 pub use migrate::Migrate;

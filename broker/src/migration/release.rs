@@ -34,8 +34,10 @@ including the one whose snapshot name sorts last. Start the others once these ha
 /// The partitions are already in Kafka's format. This command converts the metadata: topics, settings, users, ACLs, quotas and voters.
 /// It lists the settings that Kafka does not have, and keeps Sapwood's metadata log in a subdirectory.
 ///
-/// Stop all nodes, and run the command on each one, with the arguments that the node is started with. Then start Kafka with the same
-/// configuration. If the command is interrupted, run it again.
+/// Stop all nodes, and run the command on each one, with the arguments that the node is started with: first with --dry-run on all of
+/// them, and then without. Then start Kafka with the same configuration.
+///
+/// If the command is interrupted, run it again.
 #[derive(Debug, clap::Args)]
 pub struct Release {
     #[command(flatten)]
@@ -90,6 +92,7 @@ impl Release {
         let image = log.replay().map_err(unreadable)?;
         let export = Export::new(&image, voters(config, log)?, target)
             .map_err(|error| Failure::other("convert the metadata", &error))?;
+        super::queues::check(&node.paths, &image, target)?;
         let position = position(node.home.identity.node_id, log)?;
         let name = position.snapshot_name();
         writeln!(out, "metadata.version  {}", target.0)?;
@@ -101,6 +104,9 @@ impl Release {
         writeln!(out, "kept              {}", summary(&image))?;
         for setting in &export.omitted {
             writeln!(out, "omitted           {setting}")?;
+        }
+        for warning in &export.warnings {
+            writeln!(out, "warning           {warning}")?;
         }
         if export.voters.is_empty() && config.cluster.voters.is_empty() {
             writeln!(

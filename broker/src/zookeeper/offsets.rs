@@ -25,14 +25,22 @@ pub(super) async fn view(peer: &Peer, names: &[&str]) -> Result<Option<View>, Fa
     let (group, below) = match *names {
         ["consumers"] => {
             let groups = peer.admin.list_groups().await.map_err(failure)?;
+            // Old consumers cannot join share groups or streams groups.
+            let is_old = |it: &client::admin::ListedGroup| !it.is_share() && !it.is_streams();
             // Kafka allows a slash in a group id, but a path cannot name such a group.
-            let groups = groups.into_iter().map(|listed| listed.group);
+            let groups = groups.into_iter().filter(is_old).map(|listed| listed.group);
             return Ok(Some(View::parent(groups.filter(|id| !id.is_empty() && !id.contains('/')))));
         }
         ["consumers", group] | ["consumers", group, "offsets", ..] => (group, &names[2..]),
         _ => return Ok(None),
     };
-    let (fetched, times) = peer.admin.timed_offsets(group).await.map_err(failure)?;
+    let (fetched, times) = match peer.admin.timed_offsets(group).await {
+        // A share group has no committed offsets.
+        Err(error) if error.code() == Some(protocol::ErrorCode::GroupIdNotFound) => {
+            return Ok(None);
+        }
+        fetched => fetched.map_err(failure)?,
+    };
     peer.charge(OFFSET_BYTES * fetched.len());
     let offsets: BTreeMap<TopicPartition, Offset> =
         fetched.into_iter().filter_map(|(of, committed)| Some((of, committed?.offset))).collect();

@@ -1,4 +1,4 @@
-//! Decoding records of `__consumer_offsets` and `__transaction_state` to JSON with Kafka's field names.
+//! Decoding records of the coordinators' topics to JSON with Kafka's field names.
 //!
 //! The output matches that of Kafka's tools. [`protocol::coordinator`] defines the record schemas.
 
@@ -6,12 +6,18 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use protocol::consumer::{self, AssignmentLayout, SubscriptionLayout};
+use protocol::coordinator::queues::{
+    ShareCurrentValue, ShareGroupValue, ShareMemberValue, SharePartitionsValue, ShareSnapshotValue,
+    ShareTargetEpochValue, ShareTargetValue, ShareUpdateValue, StreamsCurrentValue,
+    StreamsGroupValue, StreamsMemberValue, StreamsTargetEpochValue,
+};
 use protocol::coordinator::{
     ClassicGroupValue, CurrentValue, GroupEpochValue, MemberValue, OLD_OFFSET_COMMIT,
     OffsetCommitValue, PatternValue, RecordValue, TargetEpochValue, TargetValue, TransactionValue,
 };
 use protocol::fields::{Field, FieldError, Reader, ToJson};
 use protocol::ids::TopicName;
+use protocol::messages::streams::{Assignment, Topology};
 use serde_json::{Value, json};
 
 /// The names of the transaction states, indexed by state code.
@@ -33,6 +39,8 @@ pub enum CoordinatorTopic {
     Offsets,
     /// `__transaction_state`: transactional ids.
     Transactions,
+    /// `__share_group_state`: the progress of share groups.
+    ShareStates,
 }
 
 /// The decoded key and value of a record.
@@ -71,6 +79,7 @@ impl CoordinatorTopic {
         match name.as_str() {
             TopicName::CONSUMER_OFFSETS => Some(Self::Offsets),
             TopicName::TRANSACTION_STATE => Some(Self::Transactions),
+            TopicName::SHARE_GROUP_STATE => Some(Self::ShareStates),
             _ => None,
         }
     }
@@ -89,6 +98,20 @@ impl CoordinatorTopic {
             (Self::Offsets, TargetValue::KIND) => decode::<TargetValue>,
             (Self::Offsets, CurrentValue::KIND) => decode::<CurrentValue>,
             (Self::Offsets, PatternValue::KIND) => decode::<PatternValue>,
+            (Self::Offsets, ShareMemberValue::KIND) => decode::<ShareMemberValue>,
+            (Self::Offsets, ShareGroupValue::KIND) => decode::<ShareGroupValue>,
+            (Self::Offsets, ShareTargetEpochValue::KIND) => decode::<ShareTargetEpochValue>,
+            (Self::Offsets, ShareTargetValue::KIND) => decode::<ShareTargetValue>,
+            (Self::Offsets, ShareCurrentValue::KIND) => decode::<ShareCurrentValue>,
+            (Self::Offsets, SharePartitionsValue::KIND) => decode::<SharePartitionsValue>,
+            (Self::Offsets, StreamsGroupValue::KIND) => decode::<StreamsGroupValue>,
+            (Self::Offsets, StreamsMemberValue::KIND) => decode::<StreamsMemberValue>,
+            (Self::Offsets, StreamsTargetEpochValue::KIND) => decode::<StreamsTargetEpochValue>,
+            (Self::Offsets, Assignment::KIND) => decode::<Assignment>,
+            (Self::Offsets, StreamsCurrentValue::KIND) => decode::<StreamsCurrentValue>,
+            (Self::Offsets, Topology::KIND) => decode::<Topology>,
+            (Self::ShareStates, ShareSnapshotValue::KIND) => decode::<ShareSnapshotValue>,
+            (Self::ShareStates, ShareUpdateValue::KIND) => decode::<ShareUpdateValue>,
             (Self::Transactions, TransactionValue::KIND) => decode::<TransactionValue>,
             (_, kind) => return Err(Undecodable::Kind(kind)),
         };
@@ -200,7 +223,7 @@ mod tests {
 
     #[test]
     fn unknown_and_truncated_records_are_different_errors() {
-        assert_eq!(Offsets.decode(b"\0\x0a\0\0", None), Err(Undecodable::Kind(10)));
+        assert_eq!(Offsets.decode(b"\0\x63\0\0", None), Err(Undecodable::Kind(99)));
         assert_eq!(Transactions.decode(b"\0\x01\0\0", None), Err(Undecodable::Kind(1)));
         assert_eq!(Offsets.decode(b"\0\x02\0\x05g", None), Err(FieldError::Truncated.into()));
         let later = Err(Undecodable::Layout { layout: 9, kind: 2 });

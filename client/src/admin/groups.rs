@@ -5,11 +5,11 @@ use protocol::ids::{NodeId, PartitionIndex, TopicName, TopicPartition};
 use protocol::messages::describe_groups_response::{DescribedGroup, DescribedGroupMember};
 use protocol::messages::{
     ConsumerGroupDescribeRequest, DeleteGroupsRequest, DescribeGroupsRequest, ListGroupsRequest,
-    consumer_group_describe_response,
+    consumer_group_describe_response, streams,
 };
 use protocol::{ErrorCode, StrBytes};
 
-use super::{Admin, Each, text};
+use super::{Admin, Each, share_groups, streams_groups, text};
 use crate::cluster::{CoordinatorType, Lane};
 use crate::connection::Connection;
 use crate::error::Error;
@@ -34,6 +34,8 @@ pub struct ListedGroup {
 pub struct GroupDescription {
     /// The group's id.
     pub group: String,
+    /// The protocol of its members.
+    pub group_type: GroupType,
     /// Kafka's name for its state.
     pub state: String,
     /// `consumer` for groups of consumers.
@@ -42,10 +44,54 @@ pub struct GroupDescription {
     pub assignor: String,
     /// Its coordinator.
     pub coordinator: NodeId,
-    /// The group epoch and the assignment epoch, if its members use the consumer protocol (KIP-848).
+    /// The group epoch and the assignment epoch, unless it is a classic group.
     pub epochs: Option<(i32, i32)>,
     /// Its members. An empty group keeps its committed offsets.
     pub members: Vec<GroupMember>,
+}
+
+/// The protocol by which a group assigns its work.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum GroupType {
+    /// A member assigns the partitions.
+    Classic,
+    /// The coordinator assigns the partitions (KIP-848).
+    Consumer,
+    /// The members share partitions, and acknowledge each record (KIP-932).
+    Share,
+    /// The coordinator assigns the tasks of a topology (KIP-1071).
+    Streams(Box<streams::DescribedGroup>),
+}
+
+impl GroupType {
+    /// Returns Kafka's name for the type.
+    pub fn name(&self) -> &'static str {
+        match self {
+            Self::Classic => "classic",
+            Self::Consumer => "consumer",
+            Self::Share => "share",
+            Self::Streams(_) => "streams",
+        }
+    }
+}
+
+impl GroupDescription {
+    /// Returns whether this is a share group, which has start offsets instead of committed ones.
+    pub fn is_share(&self) -> bool {
+        self.group_type == GroupType::Share
+    }
+}
+
+impl ListedGroup {
+    /// Returns whether this is a share group, which has start offsets instead of committed ones.
+    pub fn is_share(&self) -> bool {
+        self.group_type.as_deref().is_some_and(|name| name.eq_ignore_ascii_case("share"))
+    }
+
+    /// Returns whether this is a streams group.
+    pub fn is_streams(&self) -> bool {
+        self.group_type.as_deref().is_some_and(|name| name.eq_ignore_ascii_case("streams"))
+    }
 }
 
 /// One member of a group.
@@ -61,7 +107,7 @@ pub struct GroupMember {
     pub host: String,
     /// The partitions that are assigned to it.
     pub assignment: Vec<TopicPartition>,
-    /// Its epoch and its target assignment, if it uses the consumer protocol.
+    /// Its epoch and its target assignment, unless its group is a classic one.
     pub target: Option<(i32, Vec<TopicPartition>)>,
 }
 
@@ -92,7 +138,7 @@ impl Admin {
             .await
     }
 
-    /// Describes groups. A group that does not exist fails with GROUP_ID_NOT_FOUND, even with brokers older than 4.0,
+    /// Describes classic and consumer groups. Any other group, or one that does not exist, fails with GROUP_ID_NOT_FOUND, even with brokers older than 4.0,
     /// which describe it as `Dead`.
     pub async fn describe_groups(
         &self,
@@ -113,6 +159,32 @@ impl Admin {
             each.push(((*group).to_owned(), described));
         }
         Ok(each)
+    }
+
+    /// Describes a group of any type.
+    pub async fn describe_any_group(&self, group: &str) -> Result<GroupDescription, Error> {
+        let is_absent = |result: &Result<_, Error>| {
+            result.as_ref().is_err_and(|error| {
+                matches!(error, Error::Unsupported { .. })
+                    || matches!(
+                        error.code(),
+                        Some(ErrorCode::GroupIdNotFound | ErrorCode::UnsupportedVersion)
+                    )
+            })
+        };
+        self.cluster
+            .on_coordinator(CoordinatorType::Group, group, |coordinator, connection| async move {
+                let consumers = describe_group(&connection, group, coordinator).await;
+                if !is_absent(&consumers) {
+                    return consumers;
+                }
+                let mut other = share_groups::describe(&connection, group, coordinator).await;
+                if is_absent(&other) {
+                    other = streams_groups::describe(&connection, group, coordinator).await;
+                }
+                if is_absent(&other) { consumers } else { other }
+            })
+            .await
     }
 
     /// Deletes groups and their offsets. A group with members is refused (NON_EMPTY_GROUP).
@@ -140,6 +212,19 @@ impl Admin {
     }
 }
 
+pub(super) fn not_found(group: &str) -> Error {
+    Error::refused(format!("describe group \"{group}\""), ErrorCode::GroupIdNotFound, None)
+}
+
+/// Returns these partitions of a topic, or none if the name is invalid.
+pub(super) fn partitions_of(topic: &str, indexes: &[i32]) -> Vec<TopicPartition> {
+    let Ok(topic) = TopicName::new(topic) else { return Vec::new() };
+    indexes
+        .iter()
+        .map(|index| TopicPartition { topic: topic.clone(), partition: PartitionIndex(*index) })
+        .collect()
+}
+
 async fn describe_group(
     connection: &Connection,
     group: &str,
@@ -147,9 +232,7 @@ async fn describe_group(
 ) -> Result<GroupDescription, Error> {
     let request = DescribeGroupsRequest::default().with_groups(vec![text(group).into()]);
     let response = connection.call(&request).await?;
-    let doing = || format!("describe group \"{group}\"");
-    let nothing = || Error::refused(doing(), ErrorCode::GroupIdNotFound, None);
-    match description(response.groups.first().ok_or_else(nothing)?, coordinator) {
+    match description(response.groups.first().ok_or_else(|| not_found(group))?, coordinator) {
         // No classic group has this id, but the group may use the consumer protocol (KIP-848).
         Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => {
             describe_consumers(connection, group, coordinator).await?.ok_or(error)
@@ -179,6 +262,7 @@ async fn describe_consumers(
     Error::check(found.error_code, found.error_message.as_deref(), doing)?;
     Ok(Some(GroupDescription {
         group: group.to_owned(),
+        group_type: GroupType::Consumer,
         state: found.group_state.to_string(),
         protocol_type: "consumer".to_owned(),
         assignor: found.assignor_name.to_string(),
@@ -190,17 +274,8 @@ async fn describe_consumers(
 
 fn consumer(member: &consumer_group_describe_response::Member) -> GroupMember {
     let partitions = |assignment: &consumer_group_describe_response::Assignment| {
-        let topics = assignment
-            .topic_partitions
-            .iter()
-            .filter_map(|topic| Some((TopicName::new(&topic.topic_name).ok()?, &topic.partitions)));
-        let partitions = topics.flat_map(|(topic, partitions)| {
-            partitions.iter().map(move |index| TopicPartition {
-                topic: topic.clone(),
-                partition: PartitionIndex(*index),
-            })
-        });
-        partitions.collect()
+        let topics = assignment.topic_partitions.iter();
+        topics.flat_map(|topic| partitions_of(&topic.topic_name, &topic.partitions)).collect()
     };
     GroupMember {
         member_id: member.member_id.to_string(),
@@ -217,9 +292,10 @@ fn description(group: &DescribedGroup, coordinator: NodeId) -> Result<GroupDescr
     let doing = || format!("describe group \"{name}\"");
     Error::check(group.error_code, group.error_message.as_deref(), doing)?;
     if group.group_state.as_str() == "Dead" {
-        return Err(Error::refused(doing(), ErrorCode::GroupIdNotFound, None));
+        return Err(not_found(&name));
     }
     Ok(GroupDescription {
+        group_type: GroupType::Classic,
         state: group.group_state.to_string(),
         protocol_type: group.protocol_type.to_string(),
         assignor: group.protocol_data.to_string(),

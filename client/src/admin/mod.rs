@@ -18,10 +18,13 @@ mod log_dirs;
 mod offsets;
 mod partial;
 mod producers;
+mod queues;
 mod quorum;
 mod quotas;
 mod reassignments;
 mod records;
+mod share_groups;
+mod streams_groups;
 mod survey;
 mod tokens;
 mod topics;
@@ -52,7 +55,7 @@ pub use describe_topics::{PartitionDescription, TopicDescription};
 pub use elections::Election;
 pub use extensions::{merge_clients, merge_topics};
 pub use features::{Feature, FeatureChange, Features, UpgradeType};
-pub use groups::{GroupDescription, GroupMember, ListedGroup};
+pub use groups::{GroupDescription, GroupMember, GroupType, ListedGroup};
 pub use hanging::{OpenTransaction, open_transactions};
 pub use log_dirs::{LogDir, LogDirPartition};
 pub use offsets::Extent;
@@ -62,9 +65,11 @@ pub use protocol::link::{
     LinkAction, LinkChange, LinkCheck, LinkDescription, LinkSetting, LinkSpec, LinkState, LinkUser,
     LinkedPartitionDescription, LinkedTopicDescription,
 };
+pub use queues::{QueueState, Queues};
 pub use quorum::{Quorum, QuorumReplica, RaftVoter};
 pub use quotas::{QuotaEntity, QuotaValues};
 pub use reassignments::{Reassignment, ReplicationFactor, Target};
+pub use share_groups::ShareOffset;
 pub use survey::{Survey, SurveyedBroker};
 pub use tokens::DelegationToken;
 pub use topics::{CreatedTopic, NewTopic};

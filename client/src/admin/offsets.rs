@@ -14,7 +14,7 @@ use super::{Admin, Each, text};
 use crate::cluster::CoordinatorType;
 use crate::error::Error;
 use crate::offsets::{
-    self, CommitTimes, Committed, GroupOffsets, Isolation, ListedOffset, OffsetAt,
+    self, CommitTimes, Committed, CommittedOffset, GroupOffsets, Isolation, ListedOffset, OffsetAt,
 };
 use crate::wire::by_topic;
 
@@ -72,6 +72,32 @@ impl Admin {
                 offsets::fetch_all(&connection, group).await
             })
             .await
+    }
+
+    /// Returns the committed offsets of a group, or the start offsets of a share group.
+    pub async fn positions(&self, group: &str, is_share: bool) -> Result<GroupOffsets, Error> {
+        if !is_share {
+            return self.committed_offsets(group).await;
+        }
+        let offsets = self.share_offsets(group).await?.into_iter();
+        Ok(offsets.map(|(of, offset)| (of, offset.start.map(CommittedOffset::at))).collect())
+    }
+
+    /// Sets the offsets that [`Admin::positions`] returns.
+    pub async fn set_positions(
+        &self,
+        group: &str,
+        is_share: bool,
+        offsets: &Committed,
+    ) -> Result<(), Error> {
+        if !is_share {
+            return self.commit_offsets(group, offsets).await;
+        }
+        let starts = offsets.iter().map(|(of, at)| (of.clone(), at.offset)).collect();
+        self.alter_share_offsets(group, &starts)
+            .await?
+            .into_iter()
+            .try_for_each(|(_, altered)| altered)
     }
 
     /// Like [`Admin::committed_offsets`], with the times of the commits. It needs Sapwood, or Kafka 3.0, which reports no times.

@@ -31,6 +31,7 @@ pub use error::{BatchError, RecordProblem};
 pub use header::{Attributes, BatchHeader, HEADER_LEN, LOG_OVERHEAD, MAGIC, TimestampType};
 pub use patch::{Stamp, StampedBatch};
 pub use records::{Header, RawRecord, Record, Records};
+pub use walk::Preview;
 
 use crate::crc32c::crc32c;
 

@@ -8,7 +8,8 @@ use std::io::Read;
 
 use super::compression::{self, Compression, CompressionError};
 use super::error::{BatchError, RecordProblem};
-use super::{HEADER_LEN, RawRecord, RecordBatch};
+use super::{HEADER_LEN, RawRecord, RecordBatch, TimestampType};
+use crate::ids::{Offset, TimestampMs};
 use crate::varint;
 
 /// The number of bytes to decompress at a time.
@@ -29,7 +30,68 @@ pub struct Step {
     pub unpacked_len: usize,
 }
 
+/// The number of bytes of a field that a [`Preview`] has.
+const PREVIEW_LEN: usize = 4 * 1024;
+
+/// A record without its value. Each field has its full length, and its first 4 KiB.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Preview<'a> {
+    /// The offset.
+    pub offset: Offset,
+    /// The timestamp.
+    pub timestamp: TimestampMs,
+    /// The key, or null.
+    pub key: Option<(usize, &'a [u8])>,
+    /// The value of the last header with the wanted name; empty if it is null.
+    pub header: Option<&'a [u8]>,
+}
+
+/// A field that has a length.
+#[derive(Clone, Copy)]
+enum Field {
+    Key,
+    HeaderName,
+    HeaderValue,
+}
+
 impl RecordBatch {
+    /// Passes a preview of each record to `visit`, with the header that has this name. Like a walk, it needs little memory.
+    pub fn preview(
+        &self,
+        wanted: Option<&[u8]>,
+        mut visit: impl FnMut(Preview<'_>),
+    ) -> Result<(), BatchError> {
+        let (stored, batch) = (self.bytes().get(HEADER_LEN..).unwrap_or_default(), self.header());
+        let mut input = Unpacked::new(batch.compression(), stored, Self::UNPACKED_LEN_MAX)?;
+        let [mut key, mut name, mut header] = [const { Vec::new() }; 3];
+        for at in 0..batch.record_count {
+            let (mut key_len, mut has_header) = (None, false);
+            let read = |field, body: &mut Body<'_, _>| match field {
+                Field::Key => body
+                    .read_nullable(&mut key)
+                    .inspect(|len| key_len = *len)
+                    .map(|len| len.is_some()),
+                Field::HeaderName => body.read_nullable(&mut name).map(|len| len.is_some()),
+                Field::HeaderValue if wanted == Some(&name) => {
+                    has_header = true;
+                    body.read_nullable(&mut header).map(|len| len.is_some())
+                }
+                Field::HeaderValue => body.skip_nullable(),
+            };
+            let step = walk_record(&mut input, at, read).map_err(|stop| stop.at(at))?;
+            visit(Preview {
+                offset: Offset(batch.base_offset.get().wrapping_add(step.offset_delta.into())),
+                timestamp: match batch.timestamp_type() {
+                    TimestampType::LogAppendTime => batch.max_timestamp,
+                    _ => TimestampMs(batch.base_timestamp.get().wrapping_add(step.timestamp_delta)),
+                },
+                key: key_len.map(|len| (len, &key[..])),
+                header: has_header.then_some(&header),
+            });
+        }
+        Ok(())
+    }
+
     /// Reads all records and passes each to `visit`. Fails if the number of valid records differs from the header's count, or if
     /// they decompress to more than `limit` bytes. Returns the number of decompressed bytes.
     pub fn walk(&self, limit: usize, visit: impl FnMut(Step)) -> Result<usize, BatchError> {
@@ -101,7 +163,7 @@ fn walk<I: Input>(
         return Err(Stop::Record(RecordProblem::Count).at(0));
     }
     for at in 0..count {
-        visit(walk_record(input, at).map_err(|stop| stop.at(at))?);
+        visit(walk_record(input, at, |_, body| body.skip_nullable()).map_err(|stop| stop.at(at))?);
     }
     match input.at_end().map_err(|stop| stop.at(count))? {
         true => Ok(()),
@@ -109,7 +171,12 @@ fn walk<I: Input>(
     }
 }
 
-fn walk_record<I: Input>(input: &mut I, at: i32) -> Result<Step, Stop> {
+/// Reads a record. `read` takes a field, and returns false for null.
+fn walk_record<I: Input>(
+    input: &mut I,
+    at: i32,
+    mut read: impl FnMut(Field, &mut Body<'_, I>) -> Result<bool, Stop>,
+) -> Result<Step, Stop> {
     let len = input.varint()?;
     let unpacked_len = usize::try_from(len).map_err(|_| RecordProblem::Length)?;
     let mut left = unpacked_len;
@@ -117,17 +184,17 @@ fn walk_record<I: Input>(input: &mut I, at: i32) -> Result<Step, Stop> {
     body.byte()?;
     let timestamp_delta = body.varlong()?;
     let offset_delta = body.varint()?;
-    let has_key = body.skip_nullable()?;
+    let has_key = read(Field::Key, body)?;
     body.skip_nullable()?;
     let headers = body.varint()?;
     if headers < 0 {
         return Err(RecordProblem::Length.into());
     }
     for _ in 0..headers {
-        if !body.skip_nullable()? {
+        if !read(Field::HeaderName, body)? {
             return Err(RecordProblem::Length.into());
         }
-        body.skip_nullable()?;
+        read(Field::HeaderValue, body)?;
     }
     match left {
         0 => Ok(Step { at, timestamp_delta, offset_delta, has_key, unpacked_len }),
@@ -201,6 +268,19 @@ struct Body<'a, I> {
 }
 
 impl<I: Input> Body<'_, I> {
+    /// Reads a length and that many bytes, and keeps the first ones. Returns the length, or `None` for null.
+    fn read_nullable(&mut self, first: &mut Vec<u8>) -> Result<Option<usize>, Stop> {
+        first.clear();
+        let len = match self.varint()? {
+            -1 => return Ok(None),
+            len => usize::try_from(len).map_err(|_| RecordProblem::Length)?,
+        };
+        for _ in 0..len.min(PREVIEW_LEN) {
+            first.push(self.byte()?);
+        }
+        self.skip(len - first.len()).map(|()| Some(len))
+    }
+
     /// Skips a length and that many bytes. Returns false for null.
     #[inline]
     fn skip_nullable(&mut self) -> Result<bool, Stop> {

@@ -96,6 +96,24 @@ macro_rules! crate_codec {
 }
 pub(crate) use crate_codec;
 
+/// Implements [`Wire::read`] and [`Wire::write`] for a struct that [`layouts`](crate::layout::layouts) has declared.
+macro_rules! layout_codec {
+    () => {
+        fn read(body: &mut Bytes, version: i16) -> Result<Self, String> {
+            let mut input = crate::fields::Reader::new(std::mem::take(body), version, true);
+            let read = input.read().map_err(|error| error.to_string());
+            *body = input.into_rest();
+            read
+        }
+
+        fn write(&self, out: &mut ChunkWriter, version: i16) -> Result<(), String> {
+            out.put_shared(&crate::fields::Writer::encode(version, true, |out| out.write(self)));
+            Ok(())
+        }
+    };
+}
+use layout_codec;
+
 macro_rules! wire_by_crate {
     ($($key:ident: $request:ident => $response:ident, $versions:expr, flexible from $flexible:expr, $kind:ident;)*) => {
         $(wire_by_crate!(@$kind $request $response);)*
@@ -107,6 +125,14 @@ macro_rules! wire_by_crate {
     (@one $body:ident) => {
         impl Wire for crate::messages::$body {
             crate_codec!();
+        }
+    };
+    (@layout $request:ident $response:ident) => {
+        impl Wire for crate::messages::$request {
+            layout_codec!();
+        }
+        impl Wire for crate::messages::$response {
+            layout_codec!();
         }
     };
     (@shared $request:ident $response:ident) => {};

@@ -1,9 +1,12 @@
-//! The two messages that carry records. Encoding keeps the records as slices instead of copying them.
+//! The messages that carry records. Encoding keeps the records as slices instead of copying them.
 
 use bytes::Bytes;
 
-use super::{ChunkWriter, Wire, crate_codec, read_by_crate, write_by_crate};
-use crate::messages::{FetchRequest, FetchResponse, ProduceRequest, ProduceResponse};
+use super::{ChunkWriter, Wire, crate_codec, layout_codec, read_by_crate, write_by_crate};
+use crate::messages::{
+    FetchRequest, FetchResponse, ProduceRequest, ProduceResponse, ShareFetchRequest,
+    ShareFetchResponse,
+};
 
 impl Wire for ProduceRequest {
     crate_codec!();
@@ -29,4 +32,17 @@ impl Wire for ProduceResponse {
 
 impl Wire for FetchRequest {
     crate_codec!();
+}
+
+impl Wire for ShareFetchRequest {
+    layout_codec!();
+}
+
+impl Wire for ShareFetchResponse {
+    crate_codec!(up to 1);
+
+    fn shared(&self) -> Vec<Bytes> {
+        let partitions = self.responses.iter().flat_map(|topic| &topic.partitions);
+        partitions.filter_map(|partition| partition.records.clone()).collect()
+    }
 }

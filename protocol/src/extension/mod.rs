@@ -6,6 +6,7 @@
 mod backlog;
 mod budget;
 mod clients;
+mod queue;
 mod trash;
 
 use bytes::Bytes;
@@ -18,6 +19,7 @@ pub use self::clients::{
     ClientActivity, ClientError, DescribeQuotaUsage, ListClients, ListRefusedLogins, QuotaUsage,
     TopicActivity,
 };
+pub use self::queue::{DescribeQueues, Queue};
 pub use self::trash::{DeletedTopic, ListDeletedTopics, PurgeTopic, UndeleteTopic};
 use crate::fields::{Field, FieldError, Reader, Tags, Writer};
 
@@ -56,6 +58,7 @@ extensions! {
     10_057: TrimToBudget => ();
     10_058: FreeSpace => ();
     10_059: ListRefusedLogins => Vec<i32>;
+    10_060: DescribeQueues => Vec<Queue>;
 }
 
 /// Returns a request or a response as tagged fields.

@@ -410,6 +410,9 @@ func main() {
 		serve(os.Args[2], os.Args[3], os.Args[4], os.Args[5])
 		return
 	}
+	if os.Args[1] == "share" {
+		share(os.Args[2:])
+	}
 	p := peer{bootstrap: os.Args[1]}
 	file, err := os.Open(os.Args[2])
 	if err != nil {

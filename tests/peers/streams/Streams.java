@@ -29,21 +29,24 @@ public final class Streams {
     public static void main(String[] arguments) throws Exception {
         String bootstrap = arguments[1];
         switch (arguments[0]) {
-            case "process" -> process(bootstrap, arguments[2]);
+            case "process" -> process(bootstrap, arguments[2], arguments[3]);
             case "drive" -> drive(bootstrap, Duration.ofSeconds(Long.parseLong(arguments[2])));
             default -> throw new IllegalArgumentException(arguments[0]);
         }
     }
 
-    private static void process(String bootstrap, String name) {
+    private static void process(String bootstrap, String name, String protocol) {
         Properties settings = new Properties();
         settings.put("bootstrap.servers", bootstrap);
         settings.put("processing.guarantee", "exactly_once_v2");
         settings.put("replication.factor", "3");
         settings.put("commit.interval.ms", "100");
-        // Another process soon takes over the work of a killed one.
-        settings.put("session.timeout.ms", "6000");
-        settings.put("heartbeat.interval.ms", "1000");
+        settings.put("group.protocol", protocol);
+        if (protocol.equals("classic")) {
+            // Another process soon takes over the work of a killed one. For a streams group, the brokers have these settings.
+            settings.put("session.timeout.ms", "6000");
+            settings.put("heartbeat.interval.ms", "1000");
+        }
         new SmokeTestClient(name).start(settings);
     }
 

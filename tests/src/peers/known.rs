@@ -1,6 +1,7 @@
 //! Clients that several suites use, each defined once: two suites with different package lists would overwrite each other's installation.
 
 use super::Peer;
+use super::commands::{JAVA_LOGGER, maven};
 use anyhow::Result;
 
 const CONFLUENT_KAFKA: &str = "confluent-kafka==2.16.1";
@@ -14,6 +15,18 @@ impl Peer {
     /// librdkafka's Python client, as the counterpart of old clients.
     pub fn current_client() -> Result<Self> {
         Self::python("confluent-kafka", "exchange_current.py", &[CONFLUENT_KAFKA])
+    }
+
+    /// Members of a share group, with librdkafka's Python client.
+    pub fn python_share_worker() -> Result<Self> {
+        Self::python("confluent-kafka", "share_worker.py", &[CONFLUENT_KAFKA])
+    }
+
+    /// Runs the program `class` of `tests/peers/groups` with this version of Kafka Streams, which includes the Java client.
+    pub fn with_streams(version: &str, class: &str) -> Result<Self> {
+        let name = &format!("streams-service-{version}");
+        let streams = format!("org.apache.kafka:kafka-streams:{version}");
+        Self::jvm(name, "groups", class, &maven(name, &[&streams, JAVA_LOGGER])?)
     }
 
     /// This version of kafka-python, with the packages for codecs that it does not include.

@@ -167,7 +167,8 @@ impl Peer {
     ) -> Result<()> {
         let mut command = self.new_command();
         command.arg(bootstrap).arg(lines).arg(prefix).args(scenarios);
-        let (_, output) = run(&self.name, &mut command, LIMIT)?;
+        let dir = TempDir::new().context("a directory for the peer")?;
+        let (_, output) = run(&self.name, command.current_dir(dir.path()), LIMIT)?;
         let must: Vec<&str> = scenarios.iter().map(String::as_str).collect();
         Report::parse(&output).check(&must, &[]).with_context(|| format!("{}\n{output}", self.name))
     }

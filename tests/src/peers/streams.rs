@@ -29,22 +29,22 @@ impl Streams {
         Ok(Self { jars: commands::maven(&format!("streams-{version}"), &artifacts)?, bootstrap })
     }
 
-    /// Starts a process of the application.
-    pub fn process(&self, name: &str, dir: &Path) -> Result<Child> {
-        self.start("process", name, dir)
+    /// Starts a process of the application, with this `group.protocol`.
+    pub fn process(&self, name: &str, protocol: &str, dir: &Path) -> Result<Child> {
+        self.start("process", &[name, protocol], dir)
     }
 
     /// Starts the driver, which writes records for this many seconds, and succeeds if the application's results are right.
     pub fn driver(&self, seconds: u32, dir: &Path) -> Result<Child> {
-        self.start("drive", &seconds.to_string(), dir)
+        self.start("drive", &[&seconds.to_string()], dir)
     }
 
-    fn start(&self, act: &str, argument: &str, dir: &Path) -> Result<Child> {
+    fn start(&self, act: &str, arguments: &[&str], dir: &Path) -> Result<Child> {
         let mut java = Command::new("java");
         java.args(["-Xmx512m", "-XX:+UseSerialGC", "-cp"]);
         java.arg(format!("{}/*", self.jars.display()));
         java.arg(commands::sources("streams").join("Streams.java"));
-        java.args([act, &self.bootstrap, argument]);
-        Child::start(act, &mut java, &dir.join(format!("{act}-{argument}.log")))
+        java.args([act, &self.bootstrap]).args(arguments);
+        Child::start(act, &mut java, &dir.join(format!("{act}-{}.log", arguments[0])))
     }
 }

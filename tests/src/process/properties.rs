@@ -42,6 +42,7 @@ impl Properties {
             .set("transaction.state.log.num.partitions", "4")
             .set("transaction.state.log.replication.factor", "1")
             .set("transaction.state.log.min.isr", "1")
+            .set("share.coordinator.state.topic.num.partitions", "4")
             .set("group.initial.rebalance.delay.ms", "0");
         properties
     }

@@ -72,7 +72,7 @@ struct Watched {
 
 impl Durability {
     pub(super) fn new() -> Self {
-        let partitions = used_partitions(true).into_iter().map(|of| (of, Watched::default()));
+        let partitions = used_partitions(true, true).into_iter().map(|of| (of, Watched::default()));
         let state = State { partitions: partitions.collect(), ..State::default() };
         Self { state: Arc::new(Mutex::new(state)), changed: Arc::default() }
     }

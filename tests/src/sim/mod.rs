@@ -38,6 +38,7 @@ mod plan;
 mod planted;
 mod process;
 mod promised;
+mod queue;
 mod replicas;
 mod replication;
 mod run;

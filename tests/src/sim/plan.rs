@@ -101,6 +101,8 @@ pub(super) struct Plan {
     pub(super) conduct: Conduct,
     /// The number of clients that copy all records of the `events` topic in transactions.
     pub(super) copiers: u32,
+    /// The share group, if the run has one.
+    pub(super) queue: Option<QueuePlan>,
     /// The `transaction.version`. In version 1, all transactions of a producer share an epoch, so a delayed request may become part of a
     /// later transaction.
     pub(super) transaction_version: i16,
@@ -119,6 +121,8 @@ pub(super) struct Plan {
 pub(super) const EVENTS: &str = "events";
 /// The number of its partitions.
 pub(super) const EVENTS_PARTITIONS: i32 = 3;
+/// The dead letter topic of the share group.
+pub(super) const DEAD_LETTERS: &str = "dlq.events";
 /// The topic that copiers write to.
 pub(super) const COPIES: &str = "copies";
 /// The compacted topic.
@@ -152,6 +156,7 @@ impl Plan {
             subscribers: [0, 0, 0, 1, 2][rng.random_range(0..5)],
             conduct: Conduct::Careless,
             copiers,
+            queue: None,
             transaction_version: rng.random_range(1..3),
             operator: OperatorPlan::draw(&mut rng, is_cluster),
             faults: faults(&mut rng, &shape, length),
@@ -163,6 +168,10 @@ impl Plan {
         if plan.shape.log_dirs > 1 && rng.random_bool(0.6) {
             plan.operator.actions.push(Action::MoveDisks);
         }
+        // It has random numbers of its own, because the plans of links are derived from this one.
+        plan.queue = seed
+            .is_multiple_of(3)
+            .then(|| QueuePlan::draw(&mut SmallRng::seed_from_u64(!seed), &mut plan.settings));
         plan
     }
 
@@ -221,6 +230,42 @@ impl Plan {
             self.shape.in_sync_min = 1;
         }
         self.faults.sort_by_key(|fault| fault.at);
+    }
+}
+
+/// A share group that reads the `events` topic.
+#[derive(Clone, Debug)]
+pub(super) struct QueuePlan {
+    pub(super) workers: u32,
+    pub(super) has_key_order: bool,
+    pub(super) backoff_ms: u32,
+    /// True if dead letters have the contents of their records.
+    pub(super) copies_records: bool,
+}
+
+impl QueuePlan {
+    fn draw(rng: &mut SmallRng, settings: &mut Vec<String>) -> Self {
+        settings.extend([
+            "group.share.session.timeout.ms=6000".into(),
+            "group.share.heartbeat.interval.ms=1500".into(),
+            "group.share.record.lock.duration.ms=8000".into(),
+            // Lost responses count as deliveries, but no record should reach the limit.
+            "group.share.max.delivery.count.limit=25".into(),
+            format!(
+                "share.coordinator.snapshot.update.records.per.snapshot={}",
+                rng.random_range(0..20)
+            ),
+            format!(
+                "share.coordinator.state.topic.prune.interval.ms={}",
+                rng.random_range(1..8) * 1_000
+            ),
+        ]);
+        Self {
+            workers: rng.random_range(1..5),
+            has_key_order: rng.random_ratio(1, 3),
+            backoff_ms: rng.random_range(0..2) * 300,
+            copies_records: rng.random(),
+        }
     }
 }
 

@@ -181,6 +181,7 @@ impl Process {
             "group.initial.rebalance.delay.ms=0".to_owned(),
             format!("offsets.topic.num.partitions={COORDINATORS}"),
             format!("transaction.state.log.num.partitions={COORDINATORS}"),
+            format!("share.coordinator.state.topic.num.partitions={COORDINATORS}"),
         ];
         let clients = format!("PLAINTEXT://{}:{PORT}", self.host);
         let controllers = format!("CONTROLLER://{}:{CONTROLLER_PORT}", self.host);
@@ -202,6 +203,7 @@ impl Process {
                 format!("default.replication.factor={}", shape.replicas()),
                 format!("offsets.topic.replication.factor={}", shape.replicas()),
                 format!("transaction.state.log.replication.factor={}", shape.replicas()),
+                format!("share.coordinator.state.topic.replication.factor={}", shape.replicas()),
                 format!("min.insync.replicas={}", shape.in_sync_min),
             ]);
         }

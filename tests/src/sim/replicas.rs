@@ -60,7 +60,7 @@ pub(super) async fn sync(world: &World) {
 }
 
 fn unsynced(world: &World) -> Option<String> {
-    used_partitions(true).iter().find_map(|of| {
+    used_partitions(true, true).iter().find_map(|of| {
         let mut saved = SavedLogs::default();
         let mut brokers = world.shape.brokers().into_iter();
         let id = brokers.find(|id| {

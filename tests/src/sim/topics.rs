@@ -35,11 +35,12 @@ pub(super) fn partitions_of(
 }
 
 /// Returns all partitions that the operator may change, including those of the coordinators.
-pub(super) fn used_partitions(has_transactions: bool) -> Vec<TopicPartition> {
+pub(super) fn used_partitions(has_transactions: bool, has_queue: bool) -> Vec<TopicPartition> {
     let journal = partitions_of(JOURNAL, JOURNAL_PARTITIONS);
     let offsets = partitions_of(TopicName::CONSUMER_OFFSETS, COORDINATORS);
     let transactions = partitions_of(TopicName::TRANSACTION_STATE, COORDINATORS);
-    let all = partitions().chain(journal).chain(offsets);
+    let shares = partitions_of(TopicName::SHARE_GROUP_STATE, COORDINATORS).filter(|_| has_queue);
+    let all = partitions().chain(journal).chain(offsets).chain(shares);
     all.chain(transactions.chain(events(COPIES)).filter(|_| has_transactions)).collect()
 }
 

@@ -7,6 +7,7 @@ use client::Error;
 use client::admin::{Admin, FeatureChange, UpgradeType};
 use client::consumer::{Consumer, ConsumerOptions, Record};
 use client::offsets::{Isolation, OffsetAt};
+use futures::future::OptionFuture;
 use protocol::ids::TopicPartition;
 use storage::disk::Disk;
 use tokio::sync::watch;
@@ -20,6 +21,7 @@ use super::clients::{
 };
 use super::history::{Event, Mark};
 use super::plan::{COPIES, EVENTS, JOURNAL, Plan, SETTINGS};
+use super::queue::Queue;
 use super::replicas;
 use super::topics::{events, make_topics, partitions, topic, used_partitions};
 use super::world::World;
@@ -92,6 +94,7 @@ pub(super) struct Workload {
     reader: JoinHandle<Reader>,
     members: JoinSet<()>,
     groups: Vec<Group>,
+    queue: Option<Queue>,
     /// Reads the committed copies, if the run has copiers.
     reader_of_copies: Option<JoinHandle<()>>,
     watcher: JoinHandle<()>,
@@ -106,23 +109,20 @@ impl Workload {
         if let Err(error) = make_topics(&admin, plan.retention).await {
             world.broken(format!("cannot create the topics: {error}"));
         }
-        if plan.copiers > 0 {
-            let level = plan.transaction_version;
-            let level = FeatureChange { name: "transaction.version".into(), level };
-            if let Err(error) =
-                admin.update_features(&[level], UpgradeType::SafeDowngrade, false).await
-            {
-                world.broken(format!("cannot set transaction.version: {error}"));
-            }
-        }
+        set_transaction_version(world, &admin, plan).await;
         let until = Instant::now() + plan.length;
         let mut writers = JoinSet::new();
         for writer in &plan.writers {
             writers.spawn(write(world.clone(), writer.clone(), until));
         }
         let done = watch::Sender::new(false);
-        let members = begin_members(world, plan, &done);
-        let used = used_partitions(plan.copiers > 0);
+        let mut members = begin_members(world, plan, &done);
+        let queue =
+            plan.queue.as_ref().map(|it| Queue::begin(world, &admin, it, &mut members, &done));
+        let (queue, used) = (
+            OptionFuture::from(queue).await,
+            used_partitions(plan.copiers > 0, plan.queue.is_some()),
+        );
         let operator = tokio::spawn(operate(world.clone(), plan.operator.clone(), used, until));
         let length = plan.length;
         let reader_of_copies = (plan.copiers > 0).then(|| {
@@ -134,6 +134,7 @@ impl Workload {
         Self {
             writers,
             members,
+            queue,
             reader_of_copies,
             tenant: tokio::spawn(churn_topics(
                 world.clone(),
@@ -196,6 +197,8 @@ impl Workload {
                 world.broken(format!("group {} does not commit the ends of the logs", group.name));
             }
         }
+        OptionFuture::from(self.queue.as_ref().map(|it| it.finish(world, &self.admin, &logs)))
+            .await;
         let copied = match self.reader_of_copies.take() {
             Some(reader) => {
                 if timeout(TIMEOUT, reader).await.is_err() {
@@ -224,6 +227,16 @@ impl Workload {
         events(COPIES).for_each(|of| world.note(Event::Struck(replicas::describe(world, &of))));
         let all = events(COPIES).collect();
         read(world, &self.admin, all, Isolation::ReadCommitted).await.unwrap_or_default()
+    }
+}
+
+async fn set_transaction_version(world: &World, admin: &Admin, plan: &Plan) {
+    let level =
+        FeatureChange { name: "transaction.version".into(), level: plan.transaction_version };
+    if plan.copiers > 0
+        && let Err(error) = admin.update_features(&[level], UpgradeType::SafeDowngrade, false).await
+    {
+        world.broken(format!("cannot set transaction.version: {error}"));
     }
 }
 

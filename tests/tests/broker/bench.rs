@@ -9,7 +9,7 @@ use bench::verify::Seal;
 use client::producer::{Producer, ProducerOptions, Record};
 use client::{Address, Cluster, ClusterOptions};
 use protocol::ids::{PartitionIndex, TopicName};
-use sapwood_tests::process::{CmdOutput, Sapwood, sapwood_command, signal, wait};
+use sapwood_tests::process::{CmdOutput, Sapwood, run_sapwood, sapwood_command, signal, wait};
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -52,6 +52,24 @@ fn records_written_with_verify_are_read_back_without_loss() {
             .map(|name| verified[name].as_u64());
         assert_eq!(counts, [5000, 0, 0, 0, 0, 0].map(Some), "{how:?}");
     }
+}
+
+#[test]
+fn a_queue_is_drained_by_all_members_and_its_group_is_deleted() {
+    let (broker, dir) = stage();
+    let run = |line: &str| bench(&broker, dir.path(), &Vec::from_iter(line.split(' ')));
+    assert_eq!(run("produce -t jobs -p 1 -n 600 -s 100 --key random:500").code, Some(0));
+    let printed = run(
+        "queue -t jobs -n 600 -c 3 --take 5 --work 1ms --group-config share.key.order=true --json q.json",
+    );
+    assert_eq!(printed.code, Some(0), "{}", printed.err);
+    let counts = ["records", "busyMembers", "repeatedRecords", "unconfirmedRecords"]
+        .map(|name| result(dir.path(), "q.json")[name].as_u64());
+    assert_eq!(counts, [600, 3, 0, 0].map(Some), "{}", printed.out);
+    let groups = run_sapwood(&broker.address().to_string(), "group list").expect("the groups");
+    assert!(!groups.contains("sapwood-bench"), "{groups}");
+    let late = run("queue -t jobs -g late --idle-timeout 1s");
+    assert!(late.code != Some(0) && late.err.contains("the group got no records"), "{late:?}");
 }
 
 /// Writes records with these sequence numbers, as if the records with the missing numbers had been lost.

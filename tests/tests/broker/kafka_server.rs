@@ -179,7 +179,7 @@ fn feature_levels_that_cannot_be_used_are_refused_before_anything_is_formatted()
         ("-f nonsense=7 -f group.version=1", "Unsupported feature: nonsense"),
         ("-f group.version", "Invalid feature format"),
         ("-f group.version=7", "level 7 is not supported"),
-        ("-f share.version=1", "level 1 is not supported"),
+        ("-f share.version=3", "level 3 is not supported"),
         ("-f metadata.version=34", "4.5-IV0 is not supported"),
         ("-r 3.9", "3.9-IV0 is not supported: use 4.3-IV0 to 4.4-IV2"),
         ("-r 4.3 -f metadata.version=30", "to avoid ambiguity"),

@@ -24,13 +24,16 @@ mod kafka_server;
 mod log_files;
 mod logs;
 mod metrics;
+mod moving_groups;
 mod pipelines;
+mod queues;
 mod retention;
 mod security;
 mod server_config;
 mod signals;
 #[cfg(target_os = "linux")]
 mod stalled_consumers;
+mod streams_groups;
 mod systemd;
 mod tidy;
 mod transactions;

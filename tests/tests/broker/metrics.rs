@@ -6,7 +6,8 @@ use protocol::StrBytes;
 use protocol::messages::FetchRequest;
 use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use sapwood_tests::metrics::{
-    AFTER_A_LOSS, MetricsFixture, OF_LINKS, READ, RECORD_BYTES, Samples, WHILE_CATCHING_UP,
+    AFTER_A_LOSS, MetricsFixture, OF_LINKS, OF_QUEUES, READ, RECORD_BYTES, Samples,
+    WHILE_CATCHING_UP,
 };
 use sapwood_tests::process::http::{Response, get, request};
 use sapwood_tests::process::{
@@ -38,7 +39,9 @@ async fn every_metric_is_on_the_metrics_page() {
     let absent: Vec<&str> = rows::all()
         .flat_map(names)
         .filter(|name| {
-            ![AFTER_A_LOSS, WHILE_CATCHING_UP].contains(name) && !name.starts_with(OF_LINKS)
+            ![AFTER_A_LOSS, WHILE_CATCHING_UP].contains(name)
+                && !name.starts_with(OF_LINKS)
+                && !name.starts_with(OF_QUEUES)
         })
         .filter(|name| samples.of_metric(name).next().is_none())
         .collect();

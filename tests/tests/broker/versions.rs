@@ -75,11 +75,30 @@ fn every_advertised_version_is_served() {
     let id = known.topic_id;
     data(&mut fixture, id);
     groups(&mut fixture, id);
+    share_and_streams_groups(&mut fixture);
     replicas(&mut fixture);
     tokens(&mut fixture);
     administration(&mut fixture);
     controllers(&mut fixture);
     assert_eq!(fixture.advertised.rest(), [0_i16; 0], "these APIs are advertised but not tested");
+}
+
+fn share_and_streams_groups(fixture: &mut Fixture) {
+    let group_ids = || vec![group().0];
+    fixture.every(|_| ShareGroupDescribeRequest { group_ids: group_ids(), ..Default::default() });
+    fixture.every(|_| StreamsGroupDescribeRequest { group_ids: group_ids(), ..Default::default() });
+    fixture.every(|_| ShareGroupHeartbeatRequest::default());
+    fixture.every(|_| ShareFetchRequest::default());
+    fixture.every(|_| ShareAcknowledgeRequest::default());
+    fixture.every(|_| DescribeShareGroupOffsetsRequest::default());
+    fixture.every(|_| AlterShareGroupOffsetsRequest::default());
+    fixture.every(|_| DeleteShareGroupOffsetsRequest::default());
+    fixture.every(|_| InitializeShareGroupStateRequest::default());
+    fixture.every(|_| ReadShareGroupStateRequest::default());
+    fixture.every(|_| WriteShareGroupStateRequest::default());
+    fixture.every(|_| DeleteShareGroupStateRequest::default());
+    fixture.every(|_| ReadShareGroupStateSummaryRequest::default());
+    fixture.every(|_| StreamsGroupHeartbeatRequest::default());
 }
 
 /// Java clients 3.3 to 3.7 cannot parse a response that has a feature with the minimum level 0 (KAFKA-17011).

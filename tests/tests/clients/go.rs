@@ -3,6 +3,7 @@
 use protocol::ApiKey;
 use sapwood_tests::peers::Scenario::{Later, Must};
 use sapwood_tests::peers::{Broker, CODECS, Peer, franz_go_tests};
+use sapwood_tests::process::Cluster;
 
 #[test]
 fn franz_go_produces_consumes_in_groups_and_administers() {
@@ -25,7 +26,15 @@ fn franz_go_produces_consumes_in_groups_and_administers() {
 fn franz_gos_own_tests_of_groups_and_transactions_pass() {
     let broker = Broker::start().expect("a broker");
     let tests = ["TestGroupSimple", "TestGroupETL", "TestTxnEtl"];
-    franz_go_tests(&broker, &tests).expect("all pass");
+    franz_go_tests(&broker.bootstrap(), &tests).expect("all pass");
+}
+
+#[test]
+#[ignore = "soak tier"]
+fn franz_gos_own_tests_of_share_groups_pass_on_three_brokers() {
+    let cluster = Cluster::start(3).expect("three brokers");
+    let tests = ["TestShareGroupETL", "TestShareGroupAckOnClose", "TestShareGroupOffsetsAdmin"];
+    franz_go_tests(&cluster.bootstrap(), &tests).expect("all pass");
 }
 
 #[test]

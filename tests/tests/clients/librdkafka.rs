@@ -1,6 +1,6 @@
 //! librdkafka's own test suite, run against our broker, with links to our binary in place of Kafka's scripts.
 //!
-//! This skips tests of features that the broker lacks (share groups), tests of authentication and TLS, and those that need another program.
+//! This skips tests of authentication and TLS, and those that need another program. Share groups have [their own tests](super::share_groups).
 
 use sapwood_tests::peers::{Broker, Suite};
 use sapwood_tests::process::Cluster;

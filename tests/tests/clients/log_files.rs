@@ -1,11 +1,18 @@
 //! `kafka-dump-log` prints the same as Kafka's own tool, for intact and for damaged files.
 
+use client::admin::NewTopic;
+use client::producer::Record;
+use client::share::{ShareConsumer, ShareOptions, Verdict};
 use sapwood_tests::fixtures::log_files::{FIRST, StoppedLog, overwrite, second_batch};
+use sapwood_tests::fixtures::streams_member::StreamsMember;
 use sapwood_tests::peers::KafkaTools;
 use sapwood_tests::process::binary;
+use sapwood_tests::process::{Sapwood, run_sapwood};
+use sapwood_tests::test_client::TestClient;
 use std::fs;
 use std::path::Path;
 use std::process::Command;
+use std::time::Duration;
 
 const DUMP_LOG: &str = "org.apache.kafka.tools.DumpLogSegments";
 
@@ -77,4 +84,42 @@ async fn kafka_dump_log_prints_the_same_as_kafkas_own_tool() {
     after_damage(&times, 0, &[0; 8], &times, &[]);
     after_damage(&times, 8, &[0, 0, 7, 7], &times, &[]);
     after_damage(&times, 0, &[0x7f], &times, &["--index-sanity-check"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_records_of_share_groups_and_streams_groups_are_decoded_as_by_kafkas_own_tool() {
+    let broker = Sapwood::start_with(|properties| {
+        properties
+            .set("offsets.topic.num.partitions", "1")
+            .set("share.coordinator.state.topic.num.partitions", "1")
+            .set("group.streams.initial.rebalance.delay.ms", "0");
+    });
+    let mut broker = broker.expect("a broker");
+    let client = TestClient::to(broker.address());
+    let jobs = client.create(NewTopic::new("jobs")).await.expect("a topic");
+    client.write([(); 2].map(|()| Record::new(jobs.clone(), "job"))).await.expect("two records");
+    run_sapwood(
+        &broker.address().to_string(),
+        "group config set workers share.auto.offset.reset=earliest",
+    )
+    .expect("a setting");
+    let mut member =
+        ShareConsumer::new(&client.cluster(), ShareOptions::in_group("workers"), vec![jobs]);
+    let taken = member.poll(Duration::from_secs(60)).await.expect("records");
+    member.acknowledge(&taken[0], Verdict::Release);
+    member.close().await.expect("the member leaves");
+    StreamsMember::join(broker.address(), "app", "jobs")
+        .and_then(StreamsMember::leave)
+        .expect("a streams group");
+    broker.stop().expect("the broker stops");
+    let (mut kafka, dir) = (
+        KafkaTools::start().expect("Kafka's tools"),
+        broker.properties().get("log.dirs").to_owned(),
+    );
+    for (folder, decoder) in [
+        ("__consumer_offsets-0", "--offsets-decoder"),
+        ("__share_group_state-0", "--share-group-state-decoder"),
+    ] {
+        compare(&mut kafka, &Path::new(&dir).join(folder), &format!("{FIRST}.log"), &[decoder]);
+    }
 }

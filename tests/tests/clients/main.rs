@@ -30,6 +30,7 @@ mod releases;
 mod responses;
 mod rust;
 mod security;
+mod share_groups;
 mod streams;
 mod transactions;
 mod unauthorized;

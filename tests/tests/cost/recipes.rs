@@ -21,6 +21,9 @@ pub(crate) trait Sender {
 pub(crate) fn all(sender: &mut impl Sender) {
     data(sender);
     groups(sender);
+    share_groups(sender);
+    share_states(sender);
+    streams_groups(sender);
     administration(sender);
 }
 
@@ -536,5 +539,118 @@ fn administration(sender: &mut impl Sender) {
                 request.with_topics(items.topics(topic))
             }
         }
+    });
+}
+
+fn share_groups(sender: &mut impl Sender) {
+    use messages::share::*;
+    let (group_id, member_id) = (|| text("queue"), || text("AAAAAAAAAAAAAAAAAAAABw"));
+    sender.every(|_, items| ShareGroupHeartbeatRequest {
+        group_id: group_id(),
+        member_id: member_id(),
+        subscribed_topic_names: Some(items.things(|name| name)),
+        ..Default::default()
+    });
+    sender.every(|_, items| ShareGroupDescribeRequest {
+        group_ids: items.things(|name| name),
+        include_authorized_operations: true,
+    });
+    let topics = |items: Items<'_>, batches: usize| {
+        let batch = AcknowledgementBatch { acknowledge_types: vec![1], ..Default::default() };
+        let partition = |partition_index| AcknowledgePartition {
+            partition_index,
+            acknowledgement_batches: vec![batch.clone(); batches],
+        };
+        items.things(|name| AcknowledgeTopic {
+            topic_id: items.id(&name),
+            partitions: items.parts(partition),
+        })
+    };
+    let (group, member) = (|| Some(group_id()), || Some(member_id()));
+    sender.every(|_, items| ShareFetchRequest {
+        group_id: group(),
+        member_id: member(),
+        max_records: 1,
+        topics: topics(items, 0),
+        ..Default::default()
+    });
+    sender.every(|_, items| ShareAcknowledgeRequest {
+        group_id: group(),
+        member_id: member(),
+        share_session_epoch: 1,
+        is_renew_ack: false,
+        topics: topics(items, 1),
+    });
+    sender.every(|_, items| {
+        let topics = items.things(|topic_name| WantedTopic {
+            topic_name,
+            partitions: items.parts(|index| index),
+        });
+        DescribeShareGroupOffsetsRequest {
+            groups: vec![WantedGroup { group_id: group_id(), topics: Some(topics) }],
+        }
+    });
+    sender.every(|_, items| {
+        let partition = |partition_index| AlterPartition { partition_index, start_offset: 0 };
+        let topics = items
+            .things(|topic_name| AlterTopic { topic_name, partitions: items.parts(partition) });
+        AlterShareGroupOffsetsRequest { group_id: text("empty"), topics }
+    });
+    sender.every(|_, items| DeleteShareGroupOffsetsRequest {
+        group_id: text("empty"),
+        topics: items.things(|topic_name| DeleteTopic { topic_name }),
+    });
+}
+
+fn share_states(sender: &mut impl Sender) {
+    use messages::share_state::*;
+    macro_rules! every {
+        ($($request:ident: $topic:ident, $partition:ident;)*) => {$(
+            sender.every(|_, items| {
+                let mut request = $request::default();
+                request.group_id = text("state");
+                request.topics = items.things(|name| {
+                    let partitions = items.parts(|partition| {
+                        let mut one = $partition::default();
+                        one.partition = partition;
+                        one
+                    });
+                    $topic { topic_id: items.id(&name), partitions }
+                });
+                request
+            });
+        )*};
+    }
+    every! {
+        InitializeShareGroupStateRequest: InitializeStateData, InitialState;
+        ReadShareGroupStateRequest: ReadStateData, Reading;
+        WriteShareGroupStateRequest: WriteStateData, StateChange;
+        ReadShareGroupStateSummaryRequest: ReadStateData, Reading;
+        DeleteShareGroupStateRequest: DeleteStateData, Deleting;
+    }
+}
+
+fn streams_groups(sender: &mut impl Sender) {
+    use messages::streams::*;
+    sender.every(|_, items| {
+        let source_topics = items.things(|name| name);
+        let part = Subtopology { source_topics, ..Default::default() };
+        StreamsGroupHeartbeatRequest {
+            group_id: text("app"),
+            member_id: text("one"),
+            rebalance_timeout_ms: 60_000,
+            topology: Some(Topology { epoch: 0, subtopologies: vec![part] }),
+            active_tasks: Some(Vec::new()),
+            standby_tasks: Some(Vec::new()),
+            warmup_tasks: Some(Vec::new()),
+            task_offsets: Some(
+                items.parts(|partition| TaskOffset { partition, ..Default::default() }),
+            ),
+            ..Default::default()
+        }
+    });
+    sender.every(|_, items| StreamsGroupDescribeRequest {
+        group_ids: items.things(|name| name),
+        ..Default::default()
     });
 }

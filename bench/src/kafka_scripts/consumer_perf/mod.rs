@@ -1,6 +1,7 @@
 //! `kafka-consumer-perf-test`: measures how fast a consumer reads.
 
 mod options;
+pub(super) mod share;
 
 use std::process::ExitCode;
 use std::sync::Arc;
@@ -42,7 +43,8 @@ async fn perform(args: &[String], output: &mut Output) -> u8 {
     done.map_or_else(|stop| exit_code(stop, &PARSER, output), |()| 0)
 }
 
-fn properties(parsed: &Parsed) -> Result<Properties, JavaException> {
+/// Returns the properties that the user has given.
+fn given_properties(parsed: &Parsed) -> Result<Properties, JavaException> {
     let file = match parsed.value(options::COMMAND_CONFIG)? {
         Some(file) => Some(file),
         None => parsed.value(options::CONSUMER_CONFIG)?,
@@ -51,12 +53,17 @@ fn properties(parsed: &Parsed) -> Result<Properties, JavaException> {
     for (key, value) in key_values(&parsed.texts(options::COMMAND_PROPERTY)) {
         config.set(&key, value);
     }
+    config.set("bootstrap.servers", parsed.value(options::BOOTSTRAP_SERVER)?.unwrap_or_default());
+    Ok(config)
+}
+
+fn properties(parsed: &Parsed) -> Result<Properties, JavaException> {
+    let mut config = given_properties(parsed)?;
     let group = match parsed.has(options::GROUP) {
         true => parsed.value(options::GROUP)?.unwrap_or_default(),
         false => format!("perf-consumer-{}", rand::random_range(0..100_000)),
     };
     config.set("group.id", group);
-    config.set("bootstrap.servers", parsed.value(options::BOOTSTRAP_SERVER)?.unwrap_or_default());
     let fetch = parsed.value(options::FETCH_SIZE)?.unwrap_or_default();
     config.set("max.partition.fetch.bytes", fetch);
     let reset = if parsed.has(options::FROM_LATEST) { "latest" } else { "earliest" };
@@ -158,6 +165,13 @@ impl Run {
         })
     }
 
+    fn timeout_warning(&self) -> String {
+        format!(
+            "WARNING: Exiting before consuming the expected number of records: timeout ({} ms) exceeded. You can use the --timeout option to increase the timeout.",
+            self.timeout_ms
+        )
+    }
+
     /// Reads until there are enough records, or no more arrive.
     async fn read(
         &self,
@@ -205,10 +219,7 @@ async fn consume(parsed: &Parsed, output: &mut Output) -> Result<(), Stop> {
     let (started, started_ms) = (clock::now(), clock::wall_ms());
     let done = run.read(&mut consumer, &joins, output).await?;
     if done.count < run.wanted {
-        output.line(format!(
-            "WARNING: Exiting before consuming the expected number of records: timeout ({} ms) exceeded. You can use the --timeout option to increase the timeout.",
-            run.timeout_ms
-        ));
+        output.line(run.timeout_warning());
     }
     let (took, ended_ms) = (started.elapsed(), clock::wall_ms());
     let joined = joins.0.lock().total;

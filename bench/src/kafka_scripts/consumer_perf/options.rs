@@ -102,6 +102,11 @@ pub(super) fn parse(args: &[String], output: &mut Output) -> Result<Parsed, Stop
     parsed.help_or_version(PURPOSE)?;
     parsed.require(&[BOOTSTRAP_SERVER])?;
     parsed.one_of(&[TOPIC, INCLUDE])?;
+    check_deprecated(&parsed, output).map(|()| parsed)
+}
+
+/// Checks the options that have a deprecated form.
+pub(super) fn check_deprecated(parsed: &Parsed, output: &mut Output) -> Result<(), Stop> {
     parsed.one_of(&[MESSAGES, NUM_RECORDS])?;
     parsed.forbid(CONSUMER_CONFIG, &[COMMAND_CONFIG])?;
     if parsed.has(MESSAGES) {
@@ -110,5 +115,5 @@ pub(super) fn parse(args: &[String], output: &mut Output) -> Result<Parsed, Stop
     if parsed.has(CONSUMER_CONFIG) {
         output.line("Warning: --consumer.config is deprecated. Use --command-config instead.");
     }
-    Ok(parsed)
+    Ok(())
 }

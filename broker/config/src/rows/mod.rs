@@ -45,6 +45,7 @@ pub use node::Node;
 pub use oauth::Oauth;
 pub use replication::Replication;
 pub use sasl::Sasl;
+pub use share::Queues;
 pub use telemetry::Telemetry;
 pub use tls::{ClientAuth, Tls};
 pub use topics::Topics;
@@ -62,6 +63,7 @@ pub const SECTIONS: &[Section] = &[
     Replication::SECTION,
     Controller::SECTION,
     Groups::SECTION,
+    Queues::SECTION,
     Transactions::SECTION,
     Tls::SECTION,
     Sasl::SECTION,
@@ -75,7 +77,6 @@ pub const SECTIONS: &[Section] = &[
     Links::SECTION,
     Zookeeper::SECTION,
     tiers::SECTION,
-    share::SECTION,
 ];
 
 /// Returns the rows of all broker keys, by key.

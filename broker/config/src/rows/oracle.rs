@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use super::super::classify::{KeyKind, classify};
 use super::super::describe;
+use super::super::group::GROUP_ROWS;
 use super::super::layers::Layers;
-use super::super::resources::GROUP_ROWS;
 use super::super::row::{Row, Update};
 use super::super::topic::TopicConfig;
 use super::broker_rows;
@@ -134,8 +134,9 @@ fn group_keys_have_the_same_type_and_default_as_in_kafka() {
     for kafka in of("group") {
         let group = GROUP_ROWS.iter().find(|group| group.row.key == kafka.key);
         let row = group.unwrap_or_else(|| panic!("{} has no row", kafka.key)).row;
+        let default = describe::inherited_text(&Layers::default(), crate::Target::Group, row.key);
         assert_eq!(
-            (row.kind.name(), default_text(&row)),
+            (row.kind.name(), default.as_deref().unwrap_or("null")),
             (kafka.kind, kafka.default),
             "{}",
             kafka.key

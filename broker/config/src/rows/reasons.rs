@@ -2,10 +2,12 @@
 
 pub(super) const BUILT_IN_LOGIN: &str =
     "the broker always gets its own tokens from sasl.oauthbearer.token.endpoint.url";
+pub(super) const BUILT_IN_QUEUES: &str =
+    "the broker itself stores the state of share groups, and writes their dead letters";
 pub(super) const BUILT_IN_VALIDATOR: &str =
     "tokens are always validated with their provider's keys";
 pub(super) const BY_FEATURE: &str =
-    "both protocols are enabled; the consumer protocol requires the feature group.version";
+    "the features group.version, share.version and streams.version enable the protocols";
 pub(super) const CLEANER_BUFFERS: &str =
     "compaction uses buffers of 1 MB, and fills a key map to 90%";
 pub(super) const DIR_FAILURE: &str = "a failed log directory does not stop the broker";
@@ -14,6 +16,7 @@ pub(super) const FORMAT_DETECTED: &str =
     "the format is detected from the file, and a changed file is always accepted";
 pub(super) const IMMEDIATE_ELECTION: &str =
     "if enabled, an unclean election happens as soon as no other replica can lead";
+pub(super) const INITIALIZED_BY_HEARTBEAT: &str = "each heartbeat continues the initialization";
 pub(crate) const INLINE_ASSIGNMENT: &str =
     "assignments are computed immediately, in the heartbeat that requires them";
 pub(super) const INLINE_COORDINATOR: &str =
@@ -39,13 +42,13 @@ pub(crate) const NO_PUSH: &str = "clients are not asked for metrics";
 pub(super) const NO_QUOTAS: &str =
     "rates are not sampled: a client above its quota is paused until it has made up for the excess";
 pub(super) const NO_SASL: &str = "this part of SASL is not implemented yet";
-pub(crate) const NO_SHARE: &str = "share groups are not implemented yet";
 pub(super) const NO_STARTUP_TIMEOUT: &str =
     "the broker reports its progress while it starts, and takes as long as the recovery needs";
-pub(crate) const NO_STREAMS: &str = "streams groups (KIP-1071) are not implemented yet; without them, Kafka Streams uses classic groups";
+pub(crate) const NO_TAGS: &str = "standby replicas go to other processes, whatever their tags are";
 pub(super) const NO_TASK_DELAY: &str = "background tasks run as soon as there is work";
 pub(crate) const NO_TIERS: &str = "tiered storage is not implemented: all segments are local";
 pub(super) const NO_TXN: &str = "two-phase commits (KIP-939) are not implemented yet";
+pub(crate) const ONE_ASSIGNOR: &str = "this type of group has only its default assignor";
 pub(super) const ONE_FETCHER: &str =
     "a follower uses one connection to each leader for all partitions of a log dir";
 pub(super) const PATTERNS: &str =
@@ -62,6 +65,8 @@ pub(super) const SNAPSHOTS: &str =
     "the metadata log is truncated at each snapshot, and only contains later records";
 pub(super) const SNAPSHOTS_BY_SIZE: &str =
     "snapshots only depend on metadata.log.max.record.bytes.between.snapshots";
+pub(super) const SNAPSHOTS_TO_PRUNE: &str =
+    "snapshots are written at share.coordinator.state.topic.prune.interval.ms";
 pub(super) const UNCOMPRESSED: &str = "group records are small and are not compressed";
 pub(super) const UNSTABLE: &str = "there are no unstable versions to enable";
 pub(super) const WITH_RECOVERY_POINTS: &str =

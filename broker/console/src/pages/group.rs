@@ -21,7 +21,7 @@ use super::form::{Done, Form};
 use super::layout::{in_path, scrolling_table};
 use super::record_query::repeat;
 use super::widgets::title;
-use super::{groups, numbers, paging};
+use super::{groups, numbers, paging, queue, topology};
 use crate::consumers::{self, GroupLag, Position};
 use crate::lag_history::{self, Samples};
 use crate::observer::{Question, answers};
@@ -43,7 +43,6 @@ pub(super) async fn page(
     let needs = (Operation::Delete, ResourceType::Group, name.as_str());
     let warning =
         "The group loses its committed offsets. Stop its consumers first. This cannot be undone.";
-    let worst = Backlog::worst(&group.backlogs);
     // Each of the three lists has its own page number.
     let address = |list: &str| {
         let others: Vec<_> =
@@ -60,24 +59,26 @@ pub(super) async fn page(
         paging::page(&by_lag, context.fields.text("offsets"), &address("offsets"));
     let (shown, member_links) =
         paging::page(&description.members, context.fields.text("members"), &address("members"));
+    let queue = match description.is_share() {
+        true => Some(
+            Box::pin(queue::section(
+                &inquiry,
+                &group,
+                context.fields.text("offsets"),
+                &address("offsets"),
+            ))
+            .await,
+        ),
+        false => None,
+    };
     let content = html! {
         (heading(&name, "Overview"))
-        dl.tiles {
-            div { dt { "State" } dd { (description.state) } }
-            div { dt { "Lag" } dd { (groups::lag(&group)) } }
-            @if let Some(worst) = &worst {
-                div { dt { "Pace" } dd { (badge(worst.pace().name())) } }
-                div { dt { "Oldest unread" } dd { (groups::time(worst.age_ms)) } }
-            }
-            div { dt { "Members" } dd { (description.members.len()) } }
-            div { dt { "Assignor" } dd { @if description.assignor.is_empty() { "–" } @else { (description.assignor) } } }
-            div { dt { "Coordinator" } dd { "Broker\u{a0}" (description.coordinator) } }
-        }
+        (tiles(&group))
+        @if let Some(queue) = &queue { (queue) }
         (lag_chart(&context, &group, samples))
         @if !backlogs.is_empty() { h2 { "Unread records" } (unread(backlogs)) (topic_links) }
-        h2 { "Committed offsets" }
-        (positions(&group, offsets))
-        (offset_links)
+        @if queue.is_none() { h2 { "Committed offsets" } (positions(&group, offsets)) (offset_links) }
+        (topology::section(&context, description, shown))
         h2 { "Members" }
         (members(shown))
         (member_links)
@@ -86,6 +87,24 @@ pub(super) async fn page(
         (context.deletion(&format!("/groups/{}/delete", in_path(&name)), needs, warning))
     };
     Ok(with_notes(&inquiry, &name, "/groups", &content))
+}
+
+fn tiles(group: &GroupLag) -> Markup {
+    let description = &group.description;
+    html! {
+        dl.tiles {
+            div { dt { "State" } dd { (description.state) } }
+            div { dt { "Lag" } dd { (groups::lag(group)) } }
+            @if let Some(worst) = Backlog::worst(&group.backlogs) {
+                div { dt { "Pace" } dd { (badge(worst.pace().name())) } }
+                div { dt { "Oldest unread" } dd { (groups::time(worst.age_ms)) } }
+            }
+            div { dt { "Members" } dd { (description.members.len()) } }
+            div { dt { "Type" } dd { (description.group_type.name()) } }
+            div { dt { "Assignor" } dd { @if description.assignor.is_empty() { "–" } @else { (description.assignor) } } }
+            div { dt { "Coordinator" } dd { "Broker\u{a0}" (description.coordinator) } }
+        }
+    }
 }
 
 /// Returns a group, or the reason why it cannot be shown.

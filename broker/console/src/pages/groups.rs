@@ -1,4 +1,4 @@
-//! `/groups`: the consumer groups of the cluster.
+//! `/groups`: the groups of the cluster.
 
 use maud::{Markup, html};
 use protocol::acl::{Operation, ResourceType};
@@ -63,7 +63,7 @@ pub(super) fn table(groups: &[GroupLag]) -> Markup {
             @let (description, topics) = (&group.description, group.topics());
             @let backlog = Backlog::worst(&group.backlogs);
             tr {
-                td.name { a href={ "/groups/" (in_path(&description.group)) } { (description.group) } }
+                td.name { a href={ "/groups/" (in_path(&description.group)) } { (description.group) } @if description.is_share() || description.protocol_type == "streams" { " " span.state { (description.group_type.name()) } } }
                 td { (group_badge(&description.state, backlog.as_ref().map_or("", |it| it.pace().name()))) @if backlog.as_ref().is_some_and(|it| it.deleted_unread > 0) { " " span.state.poor { "lost records" } } }
                 td.number.wide { (description.members.len()) }
                 td.name.wide {

@@ -173,9 +173,15 @@ pub(super) async fn apply(Path(name): Path<String>, form: Form) -> Redirect {
         let offsets: Option<Committed> =
             form.fields.text("offsets").split(',').map(entry).collect();
         let offsets = offsets.ok_or(Error::Invalid("the list of offsets is invalid".into()))?;
-        form.admin.commit_offsets(&name, &offsets).await.map_err(|error| match error.code() {
-            Some(ErrorCode::UnknownMemberId) => Error::Invalid(ACTIVE.into()),
-            _ => error,
+        let is_share =
+            form.admin.describe_any_group(&name).await.is_ok_and(|group| group.is_share());
+        form.admin.set_positions(&name, is_share, &offsets).await.map_err(|error| {
+            match error.code() {
+                Some(ErrorCode::UnknownMemberId | ErrorCode::NonEmptyGroup) => {
+                    Error::Invalid(ACTIVE.into())
+                }
+                _ => error,
+            }
         })?;
         Ok(Done { message: format!("Reset the offsets of group {name}."), next: page.clone() })
     };

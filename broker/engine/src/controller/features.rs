@@ -3,14 +3,14 @@
 use std::sync::Arc;
 
 use protocol::ErrorCode;
-use protocol::ids::NodeId;
+use protocol::ids::{NodeId, TopicName};
 
 use super::draft::Draft;
 use super::{AlterCredentials, ApiError, Controller, UserChange};
 use crate::metadata::codec::structs;
 use crate::metadata::{
     ClusterRecord, FeatureRecord, Image, KnownFeature, LINK_VERSION, METADATA_VERSION,
-    MetadataVersion, QuotaKey, STORAGE_VERSION,
+    MetadataVersion, QuotaKey, ResourceKind, SHARE_VERSION, STORAGE_VERSION,
 };
 
 /// The first request of a node that starts or rejoins a cluster. The reply is the cluster id.
@@ -160,11 +160,45 @@ impl Controller {
             );
             return Err(ApiError::new(ErrorCode::InvalidUpdateVersion, message));
         }
+        if *name == *SHARE_VERSION {
+            check_share_version(image, held, level)?;
+        }
         if level != held {
             draft.add(FeatureRecord { name, level });
         }
         Ok(())
     }
+}
+
+/// Returns whether `__share_group_state` exists with settings under which it would lose states. A client may have created it.
+pub fn has_foreign_state_topic(image: &Image) -> bool {
+    image.topic(TopicName::SHARE_GROUP_STATE).is_some_and(|topic| {
+        let value = |key| Some(image.configs().of_topic(&topic.name)?.get(key)?.trim());
+        value("cleanup.policy") != Some("delete")
+            || value("retention.ms") != Some("-1")
+            || value("retention.bytes").is_some_and(|bytes| bytes != "-1")
+    })
+}
+
+/// Refuses a change of `share.version` that would lose the progress of share groups, or their dead letters.
+fn check_share_version(image: &Image, held: i16, level: i16) -> Result<(), ApiError> {
+    const DEAD_LETTERS: &str = "errors.deadletterqueue.topic.name";
+    let sender = image.configs().iter().find(|(resource, values)| {
+        resource.kind == ResourceKind::Group
+            && values.get(DEAD_LETTERS).is_some_and(|topic| !topic.is_empty())
+    });
+    let why = match sender {
+        _ if held == 0 && level > 0 && has_foreign_state_topic(image) => format!(
+            "topic {} exists without cleanup.policy=delete and unlimited retention; delete it first",
+            TopicName::SHARE_GROUP_STATE
+        ),
+        Some((group, _)) if level < held && image.features().has_dead_letters() => {
+            format!("group {:?} has {DEAD_LETTERS}; delete that setting first", group.name)
+        }
+        _ => return Ok(()),
+    };
+    let message = format!("feature {SHARE_VERSION} cannot be set to level {level}: {why}");
+    Err(ApiError::new(ErrorCode::InvalidUpdateVersion, message))
 }
 
 fn has_storage_records(image: &Image) -> bool {

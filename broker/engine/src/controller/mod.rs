@@ -74,7 +74,9 @@ pub use credentials::{AlterCredentials, UserChange};
 pub use deletions::{DeleteTopics, DeletedTopic, PurgeTopics, RestoreTopic, TrashTopics};
 pub use elections::{ElectLeaders, Election, UncleanElection, UncleanElections};
 pub use failures::{Condition, ReplicaConditions, ReplicasLost};
-pub use features::{Bootstrap, BootstrapWithUsers, FeatureUpdate, UpdateFeatures};
+pub use features::{
+    Bootstrap, BootstrapWithUsers, FeatureUpdate, UpdateFeatures, has_foreign_state_topic,
+};
 pub use link_copies::{CopiedTopics, CopyItems, CopyTopics, ItemChange, SourceTopic, is_local_key};
 pub use links::{
     ChangeLinkState, FinishLink, LinkVersion, NOT_ENFORCED, NOT_SELECTED, PutLink,
@@ -111,6 +113,8 @@ pub struct Options {
     pub offsets_replication_factor: i16,
     /// The same for `__transaction_state`: `transaction.state.log.replication.factor`.
     pub transactions_replication_factor: i16,
+    /// The same for `__share_group_state`: `share.coordinator.state.topic.replication.factor`.
+    pub share_state_replication_factor: i16,
     /// `delete.topic.enable`.
     pub delete_topics: bool,
     /// The maximum number of partitions that one request may create; 10,000 in Kafka.
@@ -135,6 +139,7 @@ impl Default for Options {
             replication_factor_default: 1,
             offsets_replication_factor: 1,
             transactions_replication_factor: 1,
+            share_state_replication_factor: 1,
             delete_topics: true,
             partitions_per_request_max: 10_000,
             tokens_per_owner_max: 1_000,

@@ -111,13 +111,13 @@ impl Controller {
     /// started with one broker would lose all committed offsets and transactions if it lost that broker.
     pub(super) fn grow_internal_topics(&self, draft: &mut Draft) {
         let (options, cordoned) = (&self.options, self.cordoned(draft));
-        grow(TopicName::CONSUMER_OFFSETS, options.offsets_replication_factor, &cordoned, draft);
-        grow(
-            TopicName::TRANSACTION_STATE,
-            options.transactions_replication_factor,
-            &cordoned,
-            draft,
-        );
+        for (topic, factor) in [
+            (TopicName::CONSUMER_OFFSETS, options.offsets_replication_factor),
+            (TopicName::TRANSACTION_STATE, options.transactions_replication_factor),
+            (TopicName::SHARE_GROUP_STATE, options.share_state_replication_factor),
+        ] {
+            grow(topic, factor, &cordoned, draft);
+        }
     }
 }
 

@@ -13,7 +13,7 @@ use protocol::ids::TopicName;
 use crate::group;
 use crate::machine::fields::Encoded;
 use crate::machine::{BatchKind, Machine, MarkerCursor, Producer, Ticket};
-use crate::txn;
+use crate::{share, txn};
 
 /// The interface that is needed to run a state machine on a partition, in addition to [`Machine`].
 pub trait PartitionMachine:
@@ -252,5 +252,57 @@ impl PartitionMachine for txn::Coordinator {
 
     fn abandon(self, error: ErrorCode) -> Vec<txn::Output> {
         self.abandon(error)
+    }
+}
+
+impl PartitionMachine for share::Coordinator {
+    type Config = share::ShareConfig;
+
+    const NAME: &'static str = "share coordinator";
+    const TOPIC: &'static str = TopicName::SHARE_GROUP_STATE;
+
+    fn new(config: Self::Config) -> Self {
+        Self::new(config)
+    }
+
+    fn reply_timeout(config: &Self::Config) -> Duration {
+        config.reply_timeout
+    }
+
+    fn encode(record: &share::Record) -> Encoded {
+        record.encode()
+    }
+
+    fn decode(key: Bytes, value: Option<Bytes>) -> Result<Option<share::Record>, FieldError> {
+        share::Record::decode(key, value)
+    }
+
+    fn tick(_: bool) -> share::Input {
+        share::Input::Tick
+    }
+
+    fn request_ticket(input: &share::Input) -> Option<Ticket> {
+        match input {
+            share::Input::Request(ticket, ..) | share::Input::Checkpoint(ticket, ..) => {
+                Some(*ticket)
+            }
+            share::Input::Tick => None,
+        }
+    }
+
+    fn reply_ticket(output: &share::Output) -> Option<Ticket> {
+        Some(output.0)
+    }
+
+    fn refusal(input: share::Input, error: ErrorCode) -> Option<share::Output> {
+        Self::request_ticket(&input).map(|ticket| share::Output(ticket, Err(error)))
+    }
+
+    fn refused(output: share::Output, error: ErrorCode) -> Option<share::Output> {
+        Some(share::Output(output.0, Err(error)))
+    }
+
+    fn abandon(self, _: ErrorCode) -> Vec<share::Output> {
+        Vec::new()
     }
 }

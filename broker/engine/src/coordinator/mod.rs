@@ -1,4 +1,4 @@
-//! Runs coordinators: state machines whose log is a partition of `__consumer_offsets` or `__transaction_state`.
+//! Runs coordinators: state machines whose log is a partition of an internal topic, such as `__consumer_offsets`.
 //!
 //! A [`CoordinatorTerm`] is the coordinator of such a partition during one leader epoch. It loads the partition into a machine
 //! ([`Loader`]), and then serves requests (`host`). The records for each input are appended and applied at once, so that the next

@@ -52,6 +52,9 @@ impl Coordinator {
         if let Some(group) = stored.and_then(|group| group.consumer.as_ref()) {
             return group.validate_commit(request, is_staged);
         }
+        if let Some(group) = stored.and_then(|group| group.streams()) {
+            return group.validate_commit(request, is_staged);
+        }
         match (self.live.get(&request.group), stored) {
             (Some(group), _) => group.validate_commit(request, is_staged),
             (None, _) if !request.generation.is_some() => Ok(()),

@@ -16,6 +16,8 @@ pub struct GroupConfig {
     /// `group.consumer.session.timeout.ms`: the session timeout that applies to a member until this
     /// coordinator receives its first heartbeat.
     pub consumer_session_timeout: Duration,
+    /// `group.share.session.timeout.ms` and `group.streams.session.timeout.ms`, which apply in the same way.
+    pub roster_session_timeouts: [Duration; 2],
     /// `group.consumer.max.size`: the maximum number of members of a group of the consumer protocol.
     pub consumer_size_max: usize,
     /// `group.consumer.assignors`: the default assignor of the consumer protocol; see `known_assignor`.
@@ -50,6 +52,7 @@ impl Default for GroupConfig {
             size_max: i32::MAX as usize,
             initial_rebalance_delay: Duration::from_secs(3),
             consumer_session_timeout: Duration::from_secs(45),
+            roster_session_timeouts: [Duration::from_secs(45); 2],
             consumer_size_max: i32::MAX as usize,
             consumer_assignor: "uniform",
             new_member_join_timeout: Duration::from_secs(5 * 60),

@@ -7,6 +7,7 @@
 //! | is stable, and we can read its subscriptions | in topics that no member subscribes to | the commit |
 //! | uses the consumer protocol | in topics that no member subscribes to | the commit |
 //! | used the consumer protocol, and is empty | all | the first sweep that found it empty, or the commit if that was later |
+//! | is a streams group | as with the consumer protocol | |
 //! | any other | none | |
 //!
 //! An OffsetCommit request older than version 5 may set its own expiry time. That time replaces the retention period, wherever the table
@@ -54,7 +55,11 @@ impl Coordinator {
 
     /// Tracks when groups of the consumer protocol became empty. A failover resets this time, which only delays the expiry of offsets.
     fn track_empty_groups(&mut self, wall: TimestampMs) {
-        let is_empty = |group: &StoredGroup| group.consumer.is_some() && !group.has_consumers();
+        let is_empty = |group: &StoredGroup| {
+            (group.consumer.is_some() || group.streams().is_some())
+                && !group.has_consumers()
+                && !group.has_roster_members()
+        };
         let empty_since = self.stored.groups().filter(|(_, group)| is_empty(group));
         let since = |id| self.empty_since.get(id).copied().unwrap_or(wall);
         self.empty_since = empty_since.map(|(id, _)| (id.clone(), since(id))).collect();
@@ -107,6 +112,12 @@ impl Coordinator {
         if is_empty && live.is_none() && group.metadata.is_some() && !group.has_members() {
             due.push(Record::Group { group: id.clone(), value: None });
         }
+        // A share group never expires. Records that another type of group has displaced go at once.
+        if group.share().is_none()
+            && group.streams().is_none_or(|streams| is_empty && streams.members.is_empty())
+        {
+            due.extend(group.roster_tombstones(id));
+        }
         if is_empty && !group.has_consumers() {
             let facts = group.consumer.iter().flat_map(ConsumerGroup::tombstones);
             due.extend(facts.map(|fact| Record::Consumer { group: id.clone(), fact: fact.into() }));
@@ -150,6 +161,10 @@ fn unneeded_since(
     if let Some(group) = &group.consumer {
         let since = empty_since.map_or(commit.committed, |since| commit.committed.max(since));
         return (!group.wants(topic)).then_some(since);
+    }
+    if let Some(group) = group.streams() {
+        return (!group.wants(topic))
+            .then(|| empty_since.map_or(commit.committed, |since| commit.committed.max(since)));
     }
     match &group.metadata {
         // A group with members is always live; see `Coordinator::wake`.

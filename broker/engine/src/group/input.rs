@@ -10,6 +10,8 @@ use protocol::ids::TopicName;
 use super::ids::GroupId;
 use super::messages::*;
 use super::moves::TopicMove;
+use super::share::{ShareAdmin, ShareHeartbeat, ShareHeartbeatReply, StateWork};
+use super::streams::{StreamsHeartbeat, StreamsHeartbeatReply};
 use crate::machine::{Ticket, requests};
 
 /// An input of the coordinator.
@@ -61,6 +63,14 @@ requests! {
     ConsumerHeartbeat => Result<ConsumerHeartbeatReply, ApiError>;
     /// Describes a group of the consumer protocol.
     DescribeConsumers => DescribedConsumerGroup;
+    /// Joins a share group, stays in it, or leaves it.
+    ShareHeartbeat => Result<ShareHeartbeatReply, ApiError>;
+    /// Changes the partitions in which a share group has a state.
+    ShareAdmin => Result<StateWork, ApiError>;
+    /// Joins a streams group, stays in it, or leaves it.
+    StreamsHeartbeat => Result<StreamsHeartbeatReply, ApiError>;
+    /// Describes a share group or a streams group.
+    DescribeRoster => Result<DescribedRoster, ApiError>;
     /// Commits offsets.
     OffsetCommit => OffsetCommitReply;
     /// Commits offsets as part of a transaction.
@@ -89,6 +99,10 @@ impl Request {
             Self::LeaveGroup(request) => Some(&request.group),
             Self::ConsumerHeartbeat(request) => Some(&request.group),
             Self::DescribeConsumers(request) => Some(&request.group),
+            Self::ShareHeartbeat(ShareHeartbeat { caller, .. })
+            | Self::StreamsHeartbeat(StreamsHeartbeat { caller, .. }) => Some(&caller.group),
+            Self::ShareAdmin(ShareAdmin { group, .. })
+            | Self::DescribeRoster(DescribeRoster { group }) => Some(group),
             Self::OffsetCommit(request) => Some(&request.group),
             Self::StageOffsets(request) => Some(&request.commit.group),
             Self::OffsetFetch(request) => Some(&request.group),
@@ -117,6 +131,10 @@ impl Request {
                 Reply::LeaveGroup(LeaveGroupReply { error, members: Vec::new() })
             }
             Self::ConsumerHeartbeat(_) => Reply::ConsumerHeartbeat(Err(without_message(error))),
+            Self::ShareHeartbeat(_) => Reply::ShareHeartbeat(Err(without_message(error))),
+            Self::ShareAdmin(_) => Reply::ShareAdmin(Err(without_message(error))),
+            Self::StreamsHeartbeat(_) => Reply::StreamsHeartbeat(Err(without_message(error))),
+            Self::DescribeRoster(_) => Reply::DescribeRoster(Err(without_message(error))),
             Self::DescribeConsumers(request) => {
                 Reply::DescribeConsumers(DescribedConsumerGroup::failed(error, request.group))
             }
@@ -167,6 +185,10 @@ impl Reply {
             Self::Heartbeat(_) => Self::Heartbeat(error),
             Self::LeaveGroup(_) => Self::LeaveGroup(LeaveGroupReply { error, members: Vec::new() }),
             Self::ConsumerHeartbeat(_) => Self::ConsumerHeartbeat(Err(without_message(error))),
+            Self::ShareHeartbeat(_) => Self::ShareHeartbeat(Err(without_message(error))),
+            Self::ShareAdmin(_) => Self::ShareAdmin(Err(without_message(error))),
+            Self::StreamsHeartbeat(_) => Self::StreamsHeartbeat(Err(without_message(error))),
+            Self::DescribeRoster(_) => Self::DescribeRoster(Err(without_message(error))),
             Self::DescribeConsumers(reply) => {
                 Self::DescribeConsumers(DescribedConsumerGroup::failed(error, reply.group))
             }

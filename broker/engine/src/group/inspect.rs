@@ -6,7 +6,7 @@ use protocol::ErrorCode;
 
 use super::ids::GroupId;
 use super::machine::Coordinator;
-use super::messages::{DescribedGroup, ListGroups, ListGroupsReply, ListedGroup};
+use super::messages::{DescribedGroup, DescribedRoster, ListGroups, ListGroupsReply, ListedGroup};
 use super::state::GroupState;
 use super::subscription;
 
@@ -43,14 +43,30 @@ impl Coordinator {
         ListGroupsReply { error: ErrorCode::None, groups: groups.collect() }
     }
 
+    pub(super) fn describe_roster(&self, id: &GroupId) -> DescribedRoster {
+        match self.stored.group(id).map(|group| (group.share(), group.streams())) {
+            Some((Some(share), _)) => DescribedRoster::Share(share.clone().into()),
+            Some((_, Some(streams))) => DescribedRoster::Streams(
+                streams.clone().into(),
+                self.streams.get(id).cloned().unwrap_or_default(),
+            ),
+            _ => DescribedRoster::Other,
+        }
+    }
+
     fn summary(&self, id: &GroupId) -> Option<ListedGroup> {
-        let (protocol_type, state, kind) = match self.stored.consumer_group(id) {
-            Some(group) => (subscription::CONSUMER.into(), group.state().name(), "consumer"),
-            None => {
-                let (protocol_type, state) = self.classic(id)?;
-                (protocol_type, state.name(), "classic")
-            }
-        };
+        let (protocol_type, state, kind) =
+            match self.stored.group(id).map(|it| (&it.consumer, it.share(), it.streams())) {
+                Some((Some(group), ..)) => {
+                    (subscription::CONSUMER.into(), group.state().name(), "consumer")
+                }
+                Some((_, Some(group), _)) => ("share".into(), group.state(), "share"),
+                Some((.., Some(group))) => ("streams".into(), group.state(), "streams"),
+                _ => {
+                    let (protocol_type, state) = self.classic(id)?;
+                    (protocol_type, state.name(), "classic")
+                }
+            };
         Some(ListedGroup { group: id.clone(), protocol_type, state, kind })
     }
 
@@ -58,7 +74,11 @@ impl Coordinator {
     fn classic(&self, id: &GroupId) -> Option<(Arc<str>, GroupState)> {
         let (protocol_type, state) = match (self.live.get(id), self.stored.group(id)) {
             (Some(live), _) => (live.protocol_type.clone(), live.state),
-            (None, Some(stored)) if stored.consumer.is_none() => {
+            (None, Some(stored))
+                if stored.consumer.is_none()
+                    && stored.share().is_none()
+                    && stored.streams().is_none() =>
+            {
                 let metadata = stored.metadata.as_ref();
                 (metadata.and_then(|metadata| metadata.protocol_type.clone()), GroupState::Empty)
             }

@@ -11,6 +11,7 @@ use super::consumer::{ConsumerGroup, SoftState};
 use super::context::Context;
 use super::ids::{GroupId, MemberId};
 use super::input::{Input, Output, Reply, Request};
+use super::kinds::unknown_member_of;
 use super::messages::{
     EndStaged, Heartbeat, JoinGroup, JoinGroupReply, LeaveGroup, LeaveGroupReply, LeftMember,
     StageOffsets, SyncGroup, SyncGroupReply,
@@ -18,6 +19,7 @@ use super::messages::{
 use super::moves::PendingMoves;
 use super::records::Record;
 use super::stored::Stored;
+use super::streams::StreamsMemory;
 use super::timers::{Timer, Timers};
 use crate::machine::fields::TEXT_BYTES_MAX;
 use crate::machine::{Instant, Machine, Now, Out, Ticket};
@@ -37,6 +39,8 @@ pub struct Coordinator {
     pub(super) soft_state: BTreeMap<GroupId, SoftState>,
     /// Soft: when a sweep first found a group of the consumer protocol empty. The records do not say when its last member left.
     pub(super) empty_since: BTreeMap<GroupId, TimestampMs>,
+    /// Soft: the state of the streams groups that have members.
+    pub(super) streams: BTreeMap<GroupId, StreamsMemory>,
     /// Soft: true after the first input, which loads the stored groups that have members into `live`.
     awake: bool,
     /// Soft: the number of generations that were started since this machine was created.
@@ -81,6 +85,9 @@ impl Machine for Coordinator {
 impl Coordinator {
     /// Handles a request. The replies that are sent here reveal stored state, so they wait for the log.
     fn handle_request(&mut self, now: Now, ticket: Ticket, request: Request, out: &mut Out<Self>) {
+        if let Err(error) = self.check_type(&request, out) {
+            return out.commit_then(Output { ticket, reply: request.refused(error) });
+        }
         let reply = match request {
             Request::JoinGroup(request) => return self.join(now, ticket, request, out),
             Request::SyncGroup(request) => return self.sync(now, ticket, request, out),
@@ -91,6 +98,16 @@ impl Coordinator {
             }
             Request::DescribeConsumers(request) => {
                 Reply::DescribeConsumers(self.describe_consumers(request.group))
+            }
+            Request::ShareHeartbeat(it) => {
+                Reply::ShareHeartbeat(self.share_heartbeat(now, it, out))
+            }
+            Request::ShareAdmin(request) => Reply::ShareAdmin(self.administer_share(request, out)),
+            Request::StreamsHeartbeat(request) => {
+                Reply::StreamsHeartbeat(self.streams_heartbeat(now, request, out))
+            }
+            Request::DescribeRoster(it) => {
+                Reply::DescribeRoster(Ok(self.describe_roster(&it.group)))
             }
             Request::OffsetCommit(request) => {
                 let reply = self.commit(now, &request, None, out);
@@ -133,6 +150,7 @@ impl Coordinator {
             moves: PendingMoves::default(),
             soft_state: BTreeMap::new(),
             empty_since: BTreeMap::new(),
+            streams: BTreeMap::new(),
             awake: false,
             generations: 0,
         }
@@ -210,6 +228,7 @@ impl Coordinator {
             self.live.insert(id.clone(), ClassicGroup::loaded(id.clone(), metadata));
         }
         self.expect_consumers(now);
+        self.expect_rosters(now);
         for id in self.live.keys().cloned().collect::<Vec<_>>() {
             self.with_group(now, &id, out, |group, context| {
                 for member in group.members.ids() {
@@ -341,7 +360,10 @@ impl Coordinator {
         {
             match timer {
                 Timer::Session(id, member) => {
-                    if !self.expire_consumer(&id, &member, "its session expired", out) {
+                    let why = "its session expired";
+                    if !self.expire_consumer(&id, &member, why, out)
+                        && !self.remove_from_roster(&id, &member, why, out)
+                    {
                         self.with_group(now, &id, out, |group, context| {
                             group.handle_session_timeout(context, &member)
                         });
@@ -349,6 +371,7 @@ impl Coordinator {
                 }
                 Timer::Revoke(id, member) => {
                     self.expire_consumer(&id, &member, "it did not revoke its partitions", out);
+                    self.remove_from_roster(&id, &member, "it did not revoke its tasks", out);
                 }
                 Timer::Join(id) => {
                     self.with_group(now, &id, out, ClassicGroup::handle_join_timeout);
@@ -373,9 +396,4 @@ fn send_reply<T>(
         Ok(reply) => out.commit_then(Output { ticket, reply: wrap(reply) }),
         Err(reply) => out.now(Output { ticket, reply: wrap(reply) }),
     }
-}
-
-/// Returns the error for a member of an unknown group. An empty group id has an error of its own.
-fn unknown_member_of(group: &GroupId) -> ErrorCode {
-    if group.is_empty() { ErrorCode::InvalidGroupId } else { ErrorCode::UnknownMemberId }
 }

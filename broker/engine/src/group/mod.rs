@@ -60,7 +60,7 @@
 //!
 //! # Omissions
 //!
-//! This module ignores the records of share groups and streams groups. Authorization is left to the host, which
+//! [Share groups](share) and [streams groups](streams) have their own modules. Authorization is left to the host, which
 //! filters requests and responses.
 
 mod classic;
@@ -73,6 +73,7 @@ mod ids;
 mod input;
 mod inspect;
 mod join;
+mod kinds;
 mod leave;
 mod machine;
 mod member;
@@ -83,10 +84,13 @@ mod offsets;
 mod protocols;
 mod rebalance;
 pub mod records;
+pub mod roster;
 mod session;
+pub mod share;
 mod staged;
 mod state;
 mod stored;
+pub mod streams;
 mod subscription;
 mod sync;
 #[cfg(test)]
@@ -96,6 +100,7 @@ mod timers;
 pub use config::GroupConfig;
 pub use ids::{Generation, GroupId, InstanceId, MemberId};
 pub use input::{Input, Output, Reply, Request, TypedRequest};
+pub use kinds::Caller;
 pub use machine::Coordinator;
 pub use messages::*;
 pub use moves::TopicMove;

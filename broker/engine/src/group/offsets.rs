@@ -67,7 +67,8 @@ impl Coordinator {
         for FetchTopic { name, partitions, .. } in request.topics {
             let consumer = stored.and_then(|group| group.consumer.as_ref());
             let is_consumed = live.is_some_and(|group| group.wants(&name))
-                || consumer.is_some_and(|group| group.wants(&name));
+                || consumer.is_some_and(|group| group.wants(&name))
+                || stored.and_then(StoredGroup::streams).is_some_and(|group| group.wants(&name));
             let error =
                 if is_consumed { ErrorCode::GroupSubscribedToTopic } else { ErrorCode::None };
             let is_stored =
@@ -109,8 +110,14 @@ impl Coordinator {
         match self.live.get(id) {
             _ if self.stored.has_staged(id) => return Err(ErrorCode::NonEmptyGroup),
             None if stored.is_none() => return Err(ErrorCode::GroupIdNotFound),
-            None if stored.is_some_and(StoredGroup::has_consumers) => {
+            None if stored
+                .is_some_and(|group| group.has_consumers() || group.has_roster_members()) =>
+            {
                 return Err(ErrorCode::NonEmptyGroup);
+            }
+            // The host first deletes the state at the share coordinators.
+            None if stored.and_then(StoredGroup::share).is_some_and(|group| group.has_state()) => {
+                return Err(ErrorCode::GroupDeletionFailed);
             }
             Some(group) if group.state != super::state::GroupState::Empty => {
                 return Err(ErrorCode::NonEmptyGroup);
@@ -126,6 +133,7 @@ impl Coordinator {
             if stored.metadata.is_some() {
                 out.record(Record::Group { group: id.clone(), value: None });
             }
+            stored.roster_tombstones(id).for_each(|record| out.record(record));
             for fact in stored.consumer.iter().flat_map(ConsumerGroup::tombstones) {
                 out.record(Record::Consumer { group: id.clone(), fact: fact.into() });
             }

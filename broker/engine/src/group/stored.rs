@@ -8,7 +8,10 @@ use protocol::ids::{PartitionIndex, ProducerEpoch, ProducerId, TopicName};
 use super::consumer::ConsumerGroup;
 use super::ids::GroupId;
 use super::records::{CommittedOffset, GroupMetadata, Record};
+use super::roster::Roster;
+use super::share::ShareGroup;
 use super::staged::Staged;
+use super::streams::StreamsGroup;
 
 /// The committed offsets of one group.
 pub type Offsets = BTreeMap<TopicName, BTreeMap<PartitionIndex, CommittedOffset>>;
@@ -28,6 +31,8 @@ pub struct StoredGroup {
     pub metadata: Option<GroupMetadata>,
     /// Set if the members use the consumer protocol (KIP-848); then there is no metadata.
     pub consumer: Option<ConsumerGroup>,
+    pub(super) share: Option<Box<ShareGroup>>,
+    pub(super) streams: Option<Box<StreamsGroup>>,
     /// The committed offsets. Every topic in the map has at least one.
     pub offsets: Offsets,
 }
@@ -60,6 +65,12 @@ impl Stored {
                     group.consumer = None;
                 }
             }),
+            Record::Share(group, entry) => {
+                self.change(group, |group| Roster::apply_to(&mut group.share, entry))
+            }
+            Record::Streams(group, entry) => {
+                self.change(group, |group| Roster::apply_to(&mut group.streams, entry))
+            }
             Record::Offset { group, topic, partition, value } => {
                 // Offsets that were staged earlier must not override this one.
                 self.staged.supersede(&(group.clone(), topic.clone(), *partition), u64::MAX);
@@ -84,7 +95,7 @@ impl Stored {
     fn change(&mut self, id: &GroupId, change: impl FnOnce(&mut StoredGroup)) {
         let group = self.groups.entry(id.clone()).or_default();
         change(group);
-        if group.metadata.is_none() && group.consumer.is_none() && group.offsets.is_empty() {
+        if *group == StoredGroup::default() {
             self.groups.remove(id);
         }
     }
@@ -140,6 +151,12 @@ impl StoredGroup {
     /// Returns whether there are members that use the consumer protocol.
     pub fn has_consumers(&self) -> bool {
         self.consumer.as_ref().is_some_and(|group| !group.members.is_empty())
+    }
+
+    /// Returns whether it is a share group or a streams group with members.
+    pub fn has_roster_members(&self) -> bool {
+        self.share().is_some_and(|it| !it.members.is_empty())
+            || self.streams().is_some_and(|it| !it.members.is_empty())
     }
 
     fn forget(&mut self, topic: &TopicName, partition: PartitionIndex) {

@@ -22,6 +22,12 @@ const TRANSACTION_VERSION: &str = "transaction.version";
 /// Determines whether groups may use the consumer protocol (KIP-848).
 const GROUP_VERSION: &str = "group.version";
 
+/// Determines whether there may be share groups (KIP-932) and, from level 2, dead letter topics (KIP-1191).
+pub const SHARE_VERSION: &str = "share.version";
+
+/// Determines whether there may be streams groups (KIP-1071).
+const STREAMS_VERSION: &str = "streams.version";
+
 /// Determines whether the metadata may contain links. The first link enables it, so a cluster that has never had one can still be
 /// rolled back to a release without links. Clients do not see it.
 pub const LINK_VERSION: &str = "sapwood.link.version";
@@ -44,6 +50,8 @@ pub const KNOWN_FEATURES: &[KnownFeature] = &[
     known(METADATA_VERSION, 30, 33),
     known(TRANSACTION_VERSION, 0, 2),
     known(GROUP_VERSION, 0, 1),
+    known(SHARE_VERSION, 0, 2),
+    known(STREAMS_VERSION, 0, 1),
     known(LINK_VERSION, 0, 1),
     known(STORAGE_VERSION, 0, 1),
 ];
@@ -139,6 +147,21 @@ impl Features {
     /// Returns whether members may use the consumer protocol.
     pub fn has_consumer_groups(&self) -> bool {
         self.level(GROUP_VERSION) > 0
+    }
+
+    /// Returns whether there may be share groups.
+    pub fn has_share_groups(&self) -> bool {
+        self.level(SHARE_VERSION) > 0
+    }
+
+    /// Returns whether share groups may have dead letter topics.
+    pub fn has_dead_letters(&self) -> bool {
+        self.level(SHARE_VERSION) > 1
+    }
+
+    /// Returns whether there may be streams groups.
+    pub fn has_streams_groups(&self) -> bool {
+        self.level(STREAMS_VERSION) > 0
     }
 
     /// Checks that a release with these features can join the cluster.

@@ -40,7 +40,7 @@ pub use config_resource::{ConfigResource, ResourceKind};
 pub use diff::{Diff, TopicDiff};
 pub use feature::{
     Features, KNOWN_FEATURES, KnownFeature, LINK_VERSION, METADATA_VERSION, MetadataVersion,
-    STORAGE_VERSION, UnknownFeature,
+    SHARE_VERSION, STORAGE_VERSION, UnknownFeature,
 };
 pub use image::{
     Acls, Broker, Brokers, ConfigValues, Configs, Credentials, Entries, Image, Links, Partition,

@@ -94,6 +94,8 @@ pub enum CoordinatorKind {
     Group,
     /// Transactions, in `__transaction_state`.
     Transaction,
+    /// The state of share-partitions, in `__share_group_state`.
+    Share,
 }
 
 impl CoordinatorKind {
@@ -102,6 +104,7 @@ impl CoordinatorKind {
         let name = match self {
             Self::Group => TopicName::CONSUMER_OFFSETS,
             Self::Transaction => TopicName::TRANSACTION_STATE,
+            Self::Share => TopicName::SHARE_GROUP_STATE,
         };
         TopicName::new(name).expect("a valid topic name")
     }
@@ -111,6 +114,7 @@ impl CoordinatorKind {
         match topic {
             TopicName::CONSUMER_OFFSETS => Some(Self::Group),
             TopicName::TRANSACTION_STATE => Some(Self::Transaction),
+            TopicName::SHARE_GROUP_STATE => Some(Self::Share),
             _ => None,
         }
     }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use engine::metadata::Features;
 use futures::future::BoxFuture;
 use protocol::codec::RequestBody;
 use protocol::header::RequestHead;
@@ -33,6 +34,8 @@ pub(super) trait Api:
     const BEFORE_AUTHENTICATION: bool = false;
     /// The required permissions, as `docs/protocol.md` lists them.
     const NEEDS: &str;
+    /// The feature that the cluster must have enabled, and the function that checks this.
+    const FEATURE: Option<Feature> = None;
 
     /// Counts the items that are limited to [`DESCRIPTIONS_MAX`], in a request whose other items are much cheaper.
     fn descriptions(&self) -> usize {
@@ -68,6 +71,13 @@ pub(super) trait Api:
     /// Runs the ordered part of an authorized request: the work done on the connection's task, in order of arrival. It must not block.
     fn handle(call: Call<'_>, request: Self) -> Stage<Self::Response>;
 }
+
+/// The name of a feature, and the function that says whether it is enabled.
+pub(super) type Feature = (&'static str, fn(&Features) -> bool);
+pub(super) const SHARE_GROUPS: Option<Feature> =
+    Some(("share.version", Features::has_share_groups));
+pub(super) const STREAMS_GROUPS: Option<Feature> =
+    Some(("streams.version", Features::has_streams_groups));
 
 /// The maximum number of items in a request to the controller, which handles them in one step while all other requests wait.
 pub(super) const CHANGES_MAX: usize = 20_000;
@@ -113,6 +123,20 @@ impl<R: Send + 'static> Stage<R> {
             tokio::time::sleep(delay).await;
             self
         }))
+    }
+
+    /// Continues with more work once the response is complete. That work may overlap with later requests.
+    pub(super) fn then<T: Send + 'static, F: Future<Output = T> + Send + 'static>(
+        self,
+        next: impl FnOnce(R) -> F + Send + 'static,
+    ) -> Stage<T> {
+        match self {
+            Self::Ready(answer) => Stage::waiting(next(answer)),
+            Self::Waiting(work) => Stage::waiting(async move { next(work.await).await }),
+            Self::Running(work) => Stage::Running(Box::pin(async move { work.await.then(next) })),
+            Self::Nothing => Stage::Nothing,
+            Self::Close(why) => Stage::Close(why),
+        }
     }
 
     /// Converts the response, now or when it is complete.

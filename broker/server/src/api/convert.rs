@@ -11,6 +11,11 @@ pub(super) fn wire(text: &str) -> StrBytes {
     StrBytes::from_string(text[..text.floor_char_boundary(TEXT_BYTES_MAX)].to_owned())
 }
 
+/// Converts a duration to the milliseconds of a message.
+pub(super) fn millis(duration: Duration) -> i32 {
+    i32::try_from(duration.as_millis()).unwrap_or(i32::MAX)
+}
+
 /// Converts a timeout. A negative one expires at once.
 pub(super) fn duration(millis: i32) -> Duration {
     Duration::from_millis(u64::try_from(millis).unwrap_or(0))

@@ -42,6 +42,8 @@ where
 pub(super) fn code_and_message(outcome: Result<(), ApiError>) -> (i16, Option<StrBytes>) {
     match outcome {
         Ok(()) => (0, None),
-        Err(refusal) => (refusal.code.code(), Some(StrBytes::from_string(refusal.message))),
+        Err(ApiError { code, message }) => {
+            (code.code(), (!message.is_empty()).then(|| StrBytes::from_string(message)))
+        }
     }
 }

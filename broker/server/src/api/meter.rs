@@ -21,7 +21,7 @@ use crate::node::work_queue::WorkQueue;
 /// The client that pays for work which a request causes after its handler has returned.
 #[derive(Clone, Debug)]
 pub(super) struct Account {
-    tenant: Tenant,
+    pub(super) tenant: Tenant,
     meter: Option<Meter>,
 }
 
@@ -125,6 +125,11 @@ impl Meter {
         let pause = self.broker.access.quotas.charge(key, quota, used, now);
         self.activity.iter().for_each(|activity| activity.note_pause(pause, now));
         pause
+    }
+
+    /// Shortens the pause of a client whose locks would otherwise expire. It still gets no records until it is within its quota.
+    pub(super) fn pause_at_most(&self, limit: Duration) {
+        self.pause.take().into_iter().for_each(|pause| self.pause.at_least(pause.min(limit)));
     }
 
     /// Returns the time for which the client gets no records of a topic, because it or the topic is over a quota.

@@ -25,6 +25,7 @@ mod records;
 mod relay;
 mod security;
 mod shape;
+mod share;
 #[cfg(test)]
 mod table;
 mod topics;
@@ -47,18 +48,19 @@ mod prelude {
     pub(super) use protocol::{ErrorCode, StrBytes};
 
     pub(super) use super::access::{Gate, needs};
-    pub(super) use super::call::{Api, Call, Stage};
-    pub(super) use super::convert::{duration, wire};
+    pub(super) use super::call::{Api, Call, Feature, SHARE_GROUPS, STREAMS_GROUPS, Stage};
+    pub(super) use super::convert::{duration, millis, wire};
     pub(super) use super::shape::{Rejection, errors, shape, unique_partitions, with_outcome};
     pub(super) use crate::node::access::permissions::Denial;
 }
 
 /// Returns the APIs that are served on listeners of this type.
 fn served(on: EndpointType) -> impl Iterator<Item = &'static Row> {
-    const ALL: [&[Row]; 7] = [
+    const ALL: [&[Row]; 8] = [
         records::APIS,
         topics::APIS,
         groups::APIS,
+        share::APIS,
         transactions::APIS,
         cluster::APIS,
         configs::APIS,

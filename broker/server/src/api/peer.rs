@@ -13,6 +13,7 @@ use crate::node::Broker;
 use crate::node::access::Tenant;
 use crate::node::access::audit::{ANONYMOUS, Client, Interface};
 use crate::node::access::clients::{Activity, ActivityGuard};
+use crate::node::shares::sessions::SessionGuard;
 use crate::telemetry::SoftwareGuard;
 
 /// The address and the identity of a client.
@@ -97,6 +98,8 @@ pub(crate) struct ClientConnection {
     pub(super) upstream: Option<Upstream>,
     /// True if ApiVersions has told it to use the older transaction protocol of a link's source.
     pub(super) has_narrowed_transactions: bool,
+    /// The share sessions that it has opened, which end with it.
+    pub(super) share_sessions: Vec<SessionGuard>,
 }
 
 /// The part of a peer that a request keeps while a link delays it.
@@ -146,6 +149,7 @@ impl ClientConnection {
             impersonated: None,
             upstream: None,
             has_narrowed_transactions: false,
+            share_sessions: Vec::new(),
         }
     }
 

@@ -184,7 +184,8 @@ fn process<A: Api>(
     let activity = if is_named { call.peer.track(call.broker, client_id) } else { None };
     let stopwatch = Stopwatch::start(call.broker, A::KEY, activity);
     let within_limits = check_limit(&call, A::KEY, items, A::ITEMS_MAX)
-        .and_then(|()| check_limit(&call, A::KEY, request.descriptions(), DESCRIPTIONS_MAX));
+        .and_then(|()| check_limit(&call, A::KEY, request.descriptions(), DESCRIPTIONS_MAX))
+        .and_then(|()| check_feature::<A>(&call));
     let admitted = within_limits.and_then(|()| {
         request.deduplicate();
         let authorized = authorize(&mut request, version, &call.permissions);
@@ -230,6 +231,18 @@ fn amend<A: Api>(amendments: Amendments<A>, version: i16, response: &mut A::Resp
     }
     for (denial, items) in amendments.denied {
         items.refuse_items(&Rejection::new(version, denial.code(), &denial), response);
+    }
+}
+
+fn check_feature<A: Api>(call: &Call<'_>) -> Result<(), Rejection> {
+    match A::FEATURE {
+        Some((name, is_enabled)) if !is_enabled(call.broker.image().features()) => {
+            let why = format!(
+                "The cluster has not enabled the feature {name}; `sapwood cluster upgrade` enables it."
+            );
+            Err(Rejection::new(call.version(), ErrorCode::UnsupportedVersion, &why))
+        }
+        _ => Ok(()),
     }
 }
 

@@ -59,8 +59,9 @@ macro_rules! shape {
         errors!(error_code $(, $($also)+)?);
 
         fn refuse(self, rejection: &Rejection) -> Stage<Self::Response> {
-            let response = Self::Response::default().with_error_code(rejection.code.code());
-            $(let response = { let mut response = response; response.$message = rejection.message.clone(); response };)?
+            let mut response = Self::Response::default();
+            response.error_code = rejection.code.code();
+            $(response.$message = rejection.message.clone();)?
             Stage::Ready(response)
         }
     };

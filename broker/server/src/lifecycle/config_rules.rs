@@ -41,7 +41,7 @@ impl ConfigRules for Rows {
     fn check(&self, resource: &ConfigResource, values: &ConfigValues) -> Result<(), ApiError> {
         let checked = match target(resource) {
             Target::Topic => alter::check_together(values),
-            Target::Group => alter::check_group_together(values, &self.0.load().broker().groups),
+            Target::Group => alter::check_group_together(values, self.0.load().broker()),
             _ => Ok(()),
         };
         checked.map_err(|error| refusal(&error))

@@ -259,6 +259,7 @@ impl Node {
         let _ = broker.blocking(|broker| *broker.partitions.may_change.write() = false).await;
         broker.coordinators.groups.unload_all();
         broker.coordinators.transactions.unload_all();
+        broker.coordinators.share_states.unload_all();
         broker.partitions.flush_queue.close();
         for flusher in self.flushers {
             let _ = flusher.await;
@@ -321,6 +322,7 @@ async fn open_controller(
         replication_factor_default: i16::try_from(config.topics.default_replication_factor)
             .unwrap_or(i16::MAX),
         offsets_replication_factor: config.groups.offsets_topic_replication_factor,
+        share_state_replication_factor: config.queues.state_topic_replication_factor,
         transactions_replication_factor: config
             .transactions
             .transaction_state_log_replication_factor,

@@ -19,6 +19,7 @@ use crate::node::partitions::logs::Logs;
 use crate::node::partitions::wake_queue::WakeQueue;
 use crate::node::peers::Peers;
 use crate::node::replication::Replication;
+use crate::node::shares::Shares;
 use crate::telemetry::Metrics;
 
 pub(super) struct Parts {
@@ -69,6 +70,7 @@ impl Parts {
             partitions,
             coordinators: Coordinators::new(config, services),
             replication: Replication::default(),
+            shares: Shares::default(),
             peers,
             sources,
             notices: crate::node::notices::Notices::default(),

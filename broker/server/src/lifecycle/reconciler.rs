@@ -314,6 +314,7 @@ impl Reconciler {
             CoordinatorKind::Transaction => {
                 self.broker.coordinators.transactions.load(&hosted, epoch)
             }
+            CoordinatorKind::Share => self.broker.coordinators.share_states.load(&hosted, epoch),
         }
         self.local.coordinators.insert((kind, partition), epoch);
         Ok(())
@@ -323,6 +324,7 @@ impl Reconciler {
         match kind {
             CoordinatorKind::Group => self.broker.coordinators.groups.unload(partition),
             CoordinatorKind::Transaction => self.broker.coordinators.transactions.unload(partition),
+            CoordinatorKind::Share => self.broker.coordinators.share_states.unload(partition),
         }
         self.local.coordinators.remove(&(kind, partition));
     }

@@ -1,11 +1,12 @@
 //! Links: copying topics, settings and group offsets from another cluster, which is called the source.
 //!
-//! The metadata says which links exist, which topics belong to them, and in which state they are. Each broker runs three tasks per link:
+//! The metadata says which links exist, which topics belong to them, and in which state they are. Each broker runs four tasks per link:
 //!
 //! | task | copies | on |
 //! |---|---|---|
 //! | `router`, with a `copier` per broker of the source | records | the leader of each partition |
 //! | `offsets` | committed offsets | the coordinator of each group |
+//! | `queues` | start offsets of share groups, and group settings | the active broker with the lowest id |
 //! | `settings` | `topics`, their configurations, and `security` settings | the active broker with the lowest id |
 //!
 //! The tasks keep only soft state, so any of them may be aborted and restarted at any time. Without links, none of them runs.
@@ -22,6 +23,7 @@ mod describe;
 pub mod metrics;
 mod offsets;
 pub(crate) mod peer;
+mod queues;
 mod router;
 mod security;
 mod settings;
@@ -77,6 +79,7 @@ async fn supervise(broker: Arc<Broker>, link: String) {
                 let mut tasks = JoinSet::new();
                 tasks.spawn(router::run(Arc::clone(&broker), Arc::clone(&source)));
                 tasks.spawn(offsets::run(Arc::clone(&broker), Arc::clone(&source)));
+                tasks.spawn(queues::run(Arc::clone(&broker), Arc::clone(&source)));
                 tasks.spawn(settings::run(Arc::clone(&broker), source));
                 tasks.join_next().await;
                 error!(link = link.as_str(), "a task of a link has failed; restarting the link");

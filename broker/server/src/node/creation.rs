@@ -29,6 +29,7 @@ impl Broker {
         let new_topic = |name: &TopicName| match &**name {
             TopicName::CONSUMER_OFFSETS => self.offsets_topic(),
             TopicName::TRANSACTION_STATE => self.transactions_topic(),
+            TopicName::SHARE_GROUP_STATE => self.share_state_topic(),
             _ => self.plain_topic(name),
         };
         self.create(names.iter().map(new_topic).collect()).await;
@@ -58,7 +59,7 @@ impl Broker {
     }
 
     /// Creates topics, and logs one line for each kind of outcome: a client may ask for thousands at once.
-    async fn create(&self, topics: Vec<NewTopic>) {
+    pub(crate) async fn create(&self, topics: Vec<NewTopic>) {
         let names: Vec<String> = topics.iter().map(|topic| topic.name.clone()).collect();
         let outcomes =
             match self.controller.submit(CreateTopics { topics, validate_only: false }).await {
@@ -105,16 +106,31 @@ impl Broker {
     /// commit or abort decision, so it must be replicated if the cluster has several brokers.
     fn transactions_topic(&self) -> NewTopic {
         let transactions = &self.config().transactions;
-        let mut topic = self.coordinators_topic(
+        let topic = self.coordinators_topic(
             TopicName::TRANSACTION_STATE,
             transactions.transaction_state_log_num_partitions,
             transactions.transaction_state_log_replication_factor,
             transactions.transaction_state_log_segment_bytes,
         );
-        let min_isr = transactions.transaction_state_log_min_isr;
-        let min_isr = min_isr.min(topic.replication_factor.into()).to_string();
-        topic.configs.push((Arc::from("min.insync.replicas"), Some(min_isr.into())));
-        topic
+        with_min_isr(topic, transactions.transaction_state_log_min_isr)
+    }
+
+    /// Returns the topic for the state of share groups. Its records are changes, so it is never compacted: its coordinators prune it.
+    fn share_state_topic(&self) -> NewTopic {
+        let queues = &self.config().queues;
+        let mut topic = self.coordinators_topic(
+            TopicName::SHARE_GROUP_STATE,
+            queues.state_topic_num_partitions,
+            queues.state_topic_replication_factor,
+            queues.state_topic_segment_bytes,
+        );
+        topic.configs.retain(|(key, _)| **key != *"cleanup.policy");
+        topic.configs.extend([
+            set("cleanup.policy", "delete"),
+            set("retention.ms", "-1"),
+            set("retention.bytes", "-1"),
+        ]);
+        with_min_isr(topic, queues.state_topic_min_isr.into())
     }
 
     fn coordinators_topic(
@@ -125,7 +141,6 @@ impl Broker {
         segment_bytes: usize,
     ) -> NewTopic {
         let brokers = i16::try_from(self.image().brokers().active().count()).unwrap_or(i16::MAX);
-        let set = |key: &str, value: &str| (Arc::from(key), Some(Arc::from(value)));
         // 1 MiB is the smallest valid `segment.bytes`, and creating an internal topic must not fail.
         let segment_bytes = segment_bytes.max(1 << 20);
         NewTopic {
@@ -140,7 +155,7 @@ impl Broker {
         }
     }
 
-    fn plain_topic(&self, name: &str) -> NewTopic {
+    pub(crate) fn plain_topic(&self, name: &str) -> NewTopic {
         NewTopic {
             name: name.to_owned(),
             id: TopicId(self.platform.random.uuid()),
@@ -150,6 +165,17 @@ impl Broker {
             configs: Vec::new(),
         }
     }
+}
+
+fn set(key: &str, value: &str) -> (Arc<str>, Option<Arc<str>>) {
+    (key.into(), Some(value.into()))
+}
+
+/// Sets `min.insync.replicas`, but not above the replication factor.
+fn with_min_isr(mut topic: NewTopic, min_isr: i32) -> NewTopic {
+    let min_isr = min_isr.min(topic.replication_factor.into());
+    topic.configs.push(set("min.insync.replicas", &min_isr.to_string()));
+    topic
 }
 
 /// Formats topics for a log line: the first few names, and a count of the rest.

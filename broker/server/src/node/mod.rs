@@ -1,7 +1,7 @@
 //! A node: the state of a running broker, which all its tasks share.
 //!
 //! Request handlers, housekeeping and the reconciler work on a [`Broker`]. It has the node's identity, configuration and metadata,
-//! and eight parts that do not depend on each other. Its own methods are those that need several parts.
+//! and nine parts that do not depend on each other. Its own methods are those that need several parts.
 
 pub mod access;
 pub(crate) mod blocking;
@@ -14,6 +14,7 @@ pub mod notices;
 pub mod partitions;
 pub mod peers;
 pub(crate) mod replication;
+pub(crate) mod shares;
 pub(crate) mod throttle;
 mod view;
 pub(crate) mod work_queue;
@@ -22,8 +23,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 
 use arc_swap::ArcSwap;
-use config::{BrokerConfig, Problem, Settings, TopicConfig};
-use engine::metadata::{ConfigValues, Image};
+use config::{BrokerConfig, GroupSettings, Problem, Settings, TopicConfig};
+use engine::metadata::{ConfigResource, ConfigValues, Image};
 use platform::Platform;
 use protocol::ids::{NodeId, PartitionIndex, TimestampMs, TopicName};
 use raft::RaftHost;
@@ -36,6 +37,7 @@ use self::links::switching::Switching;
 use self::partitions::Partitions;
 use self::peers::Peers;
 use self::replication::Replication;
+use self::shares::Shares;
 use crate::telemetry::Metrics;
 
 /// A running broker, as shared by all its tasks.
@@ -55,6 +57,7 @@ pub struct Broker {
     pub(crate) partitions: Partitions,
     pub(crate) coordinators: Coordinators,
     pub(crate) replication: Replication,
+    pub(crate) shares: Shares,
     pub(crate) peers: Peers,
     pub(crate) sources: LinkSources,
     pub(crate) switching: Switching,
@@ -92,6 +95,11 @@ impl Broker {
         self.peers.clock_check.correct(self.platform.clock.now()).wall
     }
 
+    /// Like [`Self::date`], but returns `None` while the wall clock cannot be trusted.
+    pub(crate) fn trusted_date(&self) -> Option<TimestampMs> {
+        self.peers.clock_check.is_trusted(self.platform.clock.now()).then(|| self.date())
+    }
+
     /// Returns the broker epoch of this process, or −1 until it has registered.
     pub(crate) fn epoch(&self) -> i64 {
         self.epoch.load(Ordering::Acquire)
@@ -102,6 +110,14 @@ impl Broker {
         let nothing = ConfigValues::new();
         let values = image.configs().of_topic(name).map_or(&nothing, |values| values);
         Arc::new(self.settings().topic(values))
+    }
+
+    /// Returns a group's configuration, according to the image and this broker's settings.
+    pub fn resolve_group(&self, image: &Image, group: &str) -> GroupSettings {
+        let nothing = ConfigValues::new();
+        let values =
+            image.configs().of(&ConfigResource::group(group)).map_or(&nothing, |values| values);
+        GroupSettings::within_limits(&self.config(), values)
     }
 
     /// Returns the partitions of a topic that this broker leads, but whose coordinators are not

@@ -13,6 +13,7 @@
 //! dir, [`in_sync`], and [`markers`], which tells partitions how transactions have ended. [`unclean`] elects the
 //! best available leader when no in-sync or eligible replica is alive. [`repair()`] restores a segment that is corrupt on disk.
 //! [`balancer`] moves replicas if `cluster.balance=auto`. [`comparison`] checks replicas after a crash or damage.
+//! [`shares`] keeps the state of share groups at their coordinators.
 
 mod balancer;
 mod comparison;
@@ -20,8 +21,10 @@ mod fetcher;
 mod in_sync;
 mod markers;
 mod peer;
+pub(crate) mod reads;
 mod repair;
 mod session;
+pub(crate) mod shares;
 mod unclean;
 
 use std::collections::BTreeSet;
@@ -51,6 +54,7 @@ pub(crate) async fn run(broker: Arc<Broker>) {
     tasks.spawn(Comparer::new(&broker).run());
     tasks.spawn(unclean::run(Arc::clone(&broker)));
     tasks.spawn(balancer::run(Arc::clone(&broker)));
+    tasks.spawn(shares::run(Arc::clone(&broker)));
     let outbox = broker.coordinators.markers.lock().take();
     outbox.map(|outbox| tasks.spawn(markers::run(Arc::clone(&broker), outbox)));
     let mut count = broker.replication.following.subscribe();

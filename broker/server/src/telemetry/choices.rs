@@ -62,6 +62,34 @@ choices! {
 }
 
 choices! {
+    /// The type of an acknowledgement, in the order of Kafka's numbers.
+    Acknowledgement "type" {
+        /// The offset has no record.
+        Gap = "gap",
+        /// The record was processed.
+        Accept = "accept",
+        /// The record should be delivered again.
+        Release = "release",
+        /// The record cannot be processed.
+        Reject = "reject",
+        /// The member needs more time.
+        Renew = "renew",
+    }
+}
+
+choices! {
+    /// The reason why a record ended without a member's decision.
+    AbandonReason "reason" {
+        /// It was delivered `share.delivery.count.limit` times.
+        DeliveryLimit = "delivery_limit",
+        /// It was older than `share.record.ttl.ms`.
+        Expired = "expired",
+        /// Retention deleted it.
+        Deleted = "deleted",
+    }
+}
+
+choices! {
     /// The work of a link.
     LinkTask "task" {
         /// Copying records from the source.

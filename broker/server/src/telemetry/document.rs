@@ -5,6 +5,7 @@
 use std::fmt::Write;
 
 use super::foreign::FOREIGN;
+use super::queues::{self, QueueMetrics};
 use super::row::MetricRow;
 use super::rows::{LinkMetrics, ListenerMetrics, OBSERVED, TopicMetrics, Totals};
 
@@ -46,6 +47,8 @@ pub fn document() -> String {
     table(&mut text, "The broker", Totals::ROWS);
     table(&mut text, "Listeners", ListenerMetrics::ROWS);
     table(&mut text, "Topics", TopicMetrics::ROWS);
+    table(&mut text, "Share groups", QueueMetrics::ROWS);
+    table(&mut text, "State of share groups", queues::OBSERVED);
     table(&mut text, "Links", LinkMetrics::ROWS);
     table(&mut text, "State at the time of the request", OBSERVED);
     table(&mut text, "Metrics that only have a JMX exporter name", FOREIGN);

@@ -42,6 +42,7 @@ pub const LOGGERS: &[&str] = &[
     "broker::reconcile",
     "broker::replication",
     "broker::server",
+    "broker::share",
     "broker::switch",
     "broker::telemetry",
     "broker::txn",

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::page::Page;
+use super::queues::QueueMetrics;
 use super::registry::Registry;
 use super::row::Compat;
 use super::rows::{
@@ -19,6 +20,8 @@ pub struct Metrics {
     pub topics: Registry<TopicMetrics>,
     /// The metrics of each listener. A connection gets its listener's handle once and keeps it.
     pub listeners: Registry<ListenerMetrics>,
+    /// The metrics of each share group in each topic, by `topic:group`.
+    queues: Registry<QueueMetrics>,
     /// The number of connections by client software.
     pub software: Arc<Software>,
 }
@@ -27,6 +30,21 @@ impl Metrics {
     /// Removes a deleted topic. Its counts stay in the totals.
     pub fn forget_topic(&self, name: &str) {
         self.topics.remove(name, |unnamed, gone| unnamed.absorb(gone));
+        self.forget_queues(|_, topic| topic == name);
+    }
+
+    /// Returns the metrics of a share group in a topic.
+    pub fn of_queue(&self, group: &str, topic: &str) -> Arc<QueueMetrics> {
+        self.queues.of(&format!("{topic}:{group}"))
+    }
+
+    /// Removes the metrics for whose group and topic `is_gone` holds.
+    pub fn forget_queues(&self, is_gone: impl Fn(&str, &str) -> bool) {
+        for (name, _) in self.queues.all() {
+            if name.split_once(':').is_some_and(|(topic, group)| is_gone(group, topic)) {
+                self.queues.remove(&name, |_, _| ());
+            }
+        }
     }
 
     /// Returns the page of `/metrics`. `observe` adds the observed metrics.
@@ -35,6 +53,11 @@ impl Metrics {
         self.totals.write(&[], &mut page);
         for (listener, metrics) in self.listeners.all() {
             metrics.write(&[&listener], &mut page);
+        }
+        for (name, metrics) in self.queues.all() {
+            name.split_once(':')
+                .into_iter()
+                .for_each(|(topic, group)| metrics.write(&[group, topic], &mut page));
         }
         let sum = TopicMetrics::default();
         sum.absorb(self.topics.unnamed());

@@ -9,6 +9,7 @@ use super::family::{ByApi, ByChoice, ByError, Metric};
 use super::foreign::FOREIGN;
 use super::histogram::Histogram;
 use super::page::Page;
+use super::queues::{self, QueueMetrics};
 use super::row::{
     MetricKind, MetricRow, counted, exporter, exporter_as, jmx, jmx_as, jmx_untyped, observed,
 };
@@ -33,6 +34,14 @@ counted! {
     failed_produce_requests: Counter = "sapwood_topic_failed_produce_requests_total", jmx("kafka_server_brokertopicmetrics_failedproducerequests_total");
     /// Fetch requests from consumers that failed, counted once per partition.
     failed_fetch_requests: Counter = "sapwood_topic_failed_fetch_requests_total", jmx("kafka_server_brokertopicmetrics_failedfetchrequests_total");
+    /// Fetch requests from share groups, counted once for each partition with records, acknowledgements or an error.
+    share_fetch_requests: Counter = "sapwood_topic_share_fetch_requests_total", jmx("kafka_server_brokertopicmetrics_totalsharefetchrequests_total");
+    /// Requests with acknowledgements from share groups, counted once per partition.
+    share_acknowledge_requests: Counter = "sapwood_topic_share_acknowledge_requests_total", jmx("kafka_server_brokertopicmetrics_totalshareacknowledgementrequests_total");
+    /// Fetch requests from share groups that failed, counted once per partition.
+    failed_share_fetch_requests: Counter = "sapwood_topic_failed_share_fetch_requests_total", jmx("kafka_server_brokertopicmetrics_failedsharefetchrequests_total");
+    /// Requests whose acknowledgements failed, counted once per partition.
+    failed_share_acknowledge_requests: Counter = "sapwood_topic_failed_share_acknowledge_requests_total", jmx("kafka_server_brokertopicmetrics_failedshareacknowledgementrequests_total");
     /// Records from producers before Kafka 0.11, which were converted to record batches.
     produce_conversions: Counter = "sapwood_topic_produce_conversions_total", jmx("kafka_server_brokertopicmetrics_producemessageconversions_total");
     /// Records that were converted for consumers before Kafka 0.11.
@@ -268,18 +277,21 @@ observed! {
     GROUPS: Gauge ["state"] = "sapwood_groups";
     /// Consumer groups coordinated by this broker, in all states.
     GROUPS_ALL: Gauge [] = "sapwood_groups_coordinated", jmx("kafka_coordinator_group_groupmetadatamanager_numgroups");
-    /// Members of a consumer group.
+    /// Groups coordinated by this broker, by type: classic, consumer, share or streams.
+    GROUPS_BY_TYPE: Gauge ["type"] = "sapwood_groups_by_type";
+    /// Members of a group.
     GROUP_MEMBERS: Gauge ["group"] = "sapwood_group_members", exporter_as("kafka_consumergroup_members", &["consumergroup"]);
     /// The committed offset of a consumer group in a partition.
     GROUP_OFFSET: Gauge ["group", "topic", "partition"] = "sapwood_group_committed_offset", exporter_as("kafka_consumergroup_current_offset", &["consumergroup", "topic", "partition"]);
     /// The lag of a consumer group in a partition: the number of records from its committed offset to the high watermark, excluding those
-    /// that retention has deleted. The group's coordinator reports it, unless the partition's leader does not respond.
+    /// that retention has deleted. For a share group, the number of unfinished records. The group's coordinator reports it, unless the partition's leader does not respond.
     GROUP_LAG: Gauge ["group", "topic", "partition"] = "sapwood_group_lag", exporter_as("kafka_consumergroup_lag", &["consumergroup", "topic", "partition"]);
     /// The sum of a consumer group's committed offsets in the partitions of a topic.
     GROUP_OFFSET_SUM: Gauge ["group", "topic"] = "sapwood_group_topic_committed_offset", exporter_as("kafka_consumergroup_current_offset_sum", &["consumergroup", "topic"]);
     /// The total lag of a consumer group in a topic. Omitted while the lag in one of the partitions is unknown.
     GROUP_LAG_SUM: Gauge ["group", "topic"] = "sapwood_group_topic_lag", exporter_as("kafka_consumergroup_lag_sum", &["consumergroup", "topic"]);
-    /// The age of the oldest record that a consumer group has not committed in a topic, by its timestamp; 0 if there is none.
+    /// The age of the oldest record that a consumer group has not committed in a topic, by its timestamp; 0 if there is none. For
+    /// a share group, the age of the oldest unfinished record.
     GROUP_LAG_SECONDS: Gauge ["group", "topic"] = "sapwood_group_lag_seconds";
     /// The longest time for which one of a group's offsets in a topic has not advanced although records were waiting.
     GROUP_STALLED: Gauge ["group", "topic"] = "sapwood_group_stalled_seconds";
@@ -354,6 +366,8 @@ pub fn all() -> impl Iterator<Item = &'static MetricRow> {
         .iter()
         .chain(ListenerMetrics::ROWS)
         .chain(TopicMetrics::ROWS)
+        .chain(QueueMetrics::ROWS)
+        .chain(queues::OBSERVED)
         .chain(LinkMetrics::ROWS)
         .chain(OBSERVED)
         .chain(FOREIGN)

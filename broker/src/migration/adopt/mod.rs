@@ -6,7 +6,6 @@
 
 mod cluster;
 mod dirs;
-mod groups;
 mod replicas;
 mod report;
 mod settings;
@@ -107,6 +106,7 @@ impl Adopt {
         problems.extend(cluster::check(config, &kafka, &voters, &dirs));
         let mut changes = settings::check_dynamic(&kafka.image, &self.local_only, problems);
         let replicas = Replicas::scan(&dirs, &kafka.image, config.cluster.node_id, problems)?;
+        changes.extend(cluster::disable_share_groups(&kafka.image, problems));
         let cluster_id = dirs.cluster_id().into();
         changes.push(Record::from(ClusterRecord { cluster_id }));
         let end = LogEnd { epoch: LeaderEpoch(kafka.end.epoch), offset: kafka.end.offset };

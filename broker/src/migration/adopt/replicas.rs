@@ -5,23 +5,22 @@
 use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::io;
-use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::path::Path;
 
-use cli::output::{counted, size};
+use cli::output::size;
 use config::{Problem, Severity};
 use engine::metadata::Image;
 use protocol::batch::{BatchError, HEADER_LEN};
-use protocol::ids::{NodeId, Offset, TimestampMs, TopicName, TopicPartition};
+use protocol::ids::{NodeId, Offset, TopicName, TopicPartition};
 use storage::checkpoint::{Checkpoint, partition_metadata};
 use storage::compact::swap;
 use storage::dir::{Folder, KafkaDir};
-use storage::disk::{Disk, DiskFile, OpenMode, OsDisk, OsFile, read_exact_at};
-use storage::segment::name::{FileKind, FileName, FileState};
-use storage::segment::{Batches, Piece};
+use storage::disk::{Disk, OsDisk};
+use storage::segment::Piece;
 
 use super::dirs::{Dirs, unreadable};
-use super::groups::GroupKeys;
+use crate::migration::groups::GroupKeys;
+use crate::migration::segment::Segment;
 
 /// The maximum number of names in one problem.
 const NAMED_MAX: usize = 20;
@@ -36,11 +35,10 @@ pub(super) struct Replicas {
     pub(super) present: BTreeSet<TopicPartition>,
     /// The size of their segments.
     pub(super) bytes: u64,
-    /// The number of consumer groups in them.
+    /// The number of groups in them.
     pub(super) groups: usize,
     /// The size of the segments that recovery reads. `None` if every dir with partitions was closed cleanly.
     pub(super) recovery_bytes: Option<u64>,
-    unsupported_groups: usize,
     old_formats: BTreeSet<TopicName>,
     /// The topics with timestamps that lie far after the time when they were written.
     future_timestamps: BTreeSet<TopicName>,
@@ -49,14 +47,6 @@ pub(super) struct Replicas {
     duplicates: Vec<TopicPartition>,
     unfinished_swaps: Vec<TopicPartition>,
     leftovers: Vec<String>,
-}
-
-/// A segment's `.log` file.
-struct Segment {
-    path: PathBuf,
-    base: Offset,
-    bytes: u64,
-    modified: TimestampMs,
 }
 
 impl Replicas {
@@ -137,12 +127,10 @@ impl Replicas {
                 self.future_timestamps.insert(topic.clone());
             }
             if topic.as_str() == TopicName::CONSUMER_OFFSETS {
-                keys.read(segment.batches(u64::MAX)?)?;
+                keys.read(segment)?;
             }
         }
-        let (groups, unsupported) = keys.count();
-        self.groups += groups;
-        self.unsupported_groups += unsupported;
+        self.groups += keys.count();
         Ok(())
     }
 
@@ -187,13 +175,6 @@ impl Replicas {
                 "To be safe, start Kafka, wait until all replicas are in sync, and stop it cleanly",
             )
         });
-        let groups = (self.unsupported_groups > 0).then(|| {
-            Problem::error(
-                counted(self.unsupported_groups, "share or streams group"),
-                "their state stays on disk, but Sapwood does not serve these groups",
-                "Use consumer groups instead, and group.protocol=classic in Kafka Streams",
-            )
-        });
         let future = named(&self.future_timestamps).map(|topics| {
             Problem::error(
                 format!("topics with timestamps in the future: {topics}"),
@@ -201,10 +182,7 @@ impl Replicas {
                 "To keep them, set a large log.retention.timestamp.ahead.max.ms in the configuration file of every broker",
             )
         });
-        [unclean, groups, future]
-            .into_iter()
-            .flatten()
-            .map(|one| one.with_severity(Severity::Warning))
+        [unclean, future].into_iter().flatten().map(|one| one.with_severity(Severity::Warning))
     }
 
     /// Checks that each partition has a replica that may lead it. The other nodes check their own disks.
@@ -248,38 +226,6 @@ impl Replicas {
         });
         let warnings = [missing, offline].into_iter().flatten();
         lost.into_iter().chain(warnings.map(|one| one.with_severity(Severity::Warning)))
-    }
-}
-
-impl Segment {
-    /// Lists the segments of a log, oldest first.
-    fn list(dir: &Path) -> io::Result<Vec<Self>> {
-        let mut segments = Vec::new();
-        for entry in OsDisk.list(dir)? {
-            if let Some(FileName { base, kind: FileKind::Log, state: FileState::Live }) =
-                FileName::parse(&entry.name)
-            {
-                let path = dir.join(entry.name);
-                let info = OsDisk.info(&path)?;
-                segments.push(Self { path, base, bytes: info.len, modified: info.modified });
-            }
-        }
-        Ok(segments)
-    }
-
-    /// Returns the timestamp in the last entry of the time index, where Kafka stores the largest one when it closes a segment.
-    fn largest_timestamp(&self) -> io::Result<i64> {
-        const ENTRY_BYTES: u64 = 12;
-        let (index, mut timestamp) =
-            (OsDisk.open(&self.path.with_extension("timeindex"), OpenMode::Read)?, [0; 8]);
-        read_exact_at(&index, &mut timestamp, index.size()?.saturating_sub(ENTRY_BYTES))?;
-        Ok(i64::from_be_bytes(timestamp))
-    }
-
-    /// Returns a reader for the start of the segment.
-    fn batches(&self, bytes_max: u64) -> io::Result<Batches<OsFile>> {
-        let file = OsDisk.open(&self.path, OpenMode::Read)?;
-        Ok(Batches::new(Arc::new(file), 0, self.bytes.min(bytes_max)))
     }
 }
 

@@ -38,14 +38,31 @@ const TWO_PHASE_COMMIT_LEVEL: i16 = 26;
 /// The first level with address ranges in ACLs (KIP-1276): 4.4-IV1.
 const ADDRESS_RANGE_LEVEL: i16 = 32;
 
-/// The topic keys that are newer than [`OLDEST_TARGET`], each with the first level whose release has it. Kafka rejects every change to the
-/// configuration of a topic that has an unknown key.
-const NEWER_TOPIC_KEYS: [(&str, i16); 4] = [
+/// The topic keys that are newer than [`OLDEST_TARGET`], and the group keys for dead letters, each with the first level whose release has
+/// it. Kafka rejects every change to a configuration that has an unknown key.
+const NEWER_KEYS: [(&str, i16); 7] = [
     ("compression.gzip.level", 20),
     ("compression.lz4.level", 20),
     ("compression.zstd.level", 20),
     ("max.decompressed.message.bytes", 31),
+    ("errors.deadletterqueue.group.enable", 31),
+    ("errors.deadletterqueue.topic.name", 31),
+    ("errors.deadletterqueue.copy.record.enable", 31),
 ];
+
+/// The prefixes of group keys, each with the consequence of omitting such a key.
+const CONSEQUENCES: [(&str, &str); 6] = [
+    ("share.redelivery.", "retry delays end: Kafka delivers a released record again at once"),
+    ("share.delivery.delay.ms", DELAYS_END),
+    ("share.delivery.time.", DELAYS_END),
+    ("share.record.ttl.", "expiry ends: Kafka delivers records of any age"),
+    ("share.key.", "key order ends: Kafka delivers records with the same key at the same time"),
+    (
+        "errors.deadletterqueue.topic.",
+        "dead letters end: Kafka drops the records that a group gives up",
+    ),
+];
+const DELAYS_END: &str = "delayed delivery ends: Kafka delivers the waiting records at once";
 
 /// An image in Kafka's records.
 #[derive(Debug)]
@@ -56,6 +73,8 @@ pub struct Export {
     pub voters: Vec<Voter>,
     /// A description of each setting that Kafka does not have, and that is therefore left out.
     pub omitted: Vec<String>,
+    /// The changes that share groups will notice, because their settings are left out.
+    pub warnings: BTreeSet<&'static str>,
     /// The level of `metadata.version`.
     pub(super) level: i16,
     /// The configuration keys that only Sapwood has.
@@ -132,8 +151,14 @@ impl Export {
         });
         let own = catalogue::pages().filter(|page| page.row.is_sapwood_specific());
         let own_keys = own.map(|page| page.row.key).collect();
-        let mut export =
-            Self { records: records.collect(), voters, omitted: Vec::new(), level, own_keys };
+        let mut export = Self {
+            records: records.collect(),
+            voters,
+            omitted: Vec::new(),
+            warnings: BTreeSet::new(),
+            level,
+            own_keys,
+        };
         for record in image.to_records() {
             let converted = export.convert(record)?;
             export.records.extend(converted);
@@ -172,11 +197,11 @@ impl Export {
 
     fn config(&mut self, record: &ConfigRecord) -> Option<MetadataRecord> {
         let ConfigRecord { resource, key, value } = record;
-        let newer = NEWER_TOPIC_KEYS.into_iter().find(|(newer, _)| *newer == &**key);
+        let newer = NEWER_KEYS.into_iter().find(|(newer, _)| *newer == &**key);
         let since = match resource.kind {
             ResourceKind::Topic => newer.map_or(OLDEST_LEVEL, |(_, level)| level),
             ResourceKind::Broker => OLDEST_LEVEL,
-            ResourceKind::Group => GROUP_CONFIG_LEVEL,
+            ResourceKind::Group => newer.map_or(GROUP_CONFIG_LEVEL, |(_, level)| level),
             ResourceKind::ClientMetrics => CLIENT_METRICS_LEVEL,
         };
         if self.level < since || self.own_keys.contains(&**key) {
@@ -187,6 +212,8 @@ impl Export {
                 (ResourceKind::Group, name) => format!("group {name:?}"),
                 (ResourceKind::ClientMetrics, name) => format!("subscription {name:?}"),
             };
+            let consequence = CONSEQUENCES.into_iter().find(|(prefix, _)| key.starts_with(prefix));
+            self.warnings.extend(consequence.map(|(_, warning)| warning));
             return self.omit(format!("{key} of {owner}"));
         }
         Some(MetadataRecord::Config(kafka::ConfigRecord {

@@ -277,7 +277,9 @@ fn a_written_snapshot_has_the_image_and_the_voters() {
     let bytes = write_snapshot(&dynamic("4.3").expect("possible"), 3);
     let back = read_snapshot(bytes.into()).expect("valid");
     assert_eq!((back.release_name(), back.voters.get(&NodeId(7))), ("4.3-IV0", Some(&TOPIC_ID)));
-    assert!(back.features.keys().eq(["group.version", METADATA_VERSION, "transaction.version"]));
+    let features = ["group", "metadata", "share", "streams", "transaction"];
+    assert!(back.features.keys().cloned().eq(features.map(|name| format!("{name}.version"))));
+    assert_eq!(back.features["share.version"], 1, "dead letters need Kafka 4.4");
     let first = back.image.partition("orders", PartitionIndex(0)).expect("the partition");
     assert_eq!(*first.isr, [NodeId(1)], "the eligible replica stands in for the empty ISR");
     let rest = |image: &Image| {

@@ -65,6 +65,7 @@ pub(super) fn of(source: &Source, method: Method) -> Vec<Finding> {
             switch_back(source),
             inherited_settings(source),
             coordinator_settings(source),
+            groups(source),
         ]
         .concat(),
     };
@@ -73,7 +74,6 @@ pub(super) fn of(source: &Source, method: Method) -> Vec<Finding> {
     findings.extend(broker_settings(source));
     findings.extend(kerberos(source));
     findings.extend(topic_settings(source, method));
-    findings.extend(groups(source));
     findings.extend(source.unchecked.iter().map(|(subject, error)| {
         let finding = Finding::new(Impact::Unchecked, *subject, error.to_string());
         match error.kind() {
@@ -171,10 +171,11 @@ fn inherited_settings(source: &Source) -> Vec<Finding> {
 
 /// Returns the broker settings that clients notice, but that no topic shows. A link does not copy them either.
 fn coordinator_settings(source: &Source) -> Vec<Finding> {
-    const PREFIXES: [&str; 9] = [
+    const PREFIXES: [&str; 10] = [
         "auto.create.",
         "default.replication.",
         "delete.topic.",
+        "errors.deadletterqueue.",
         "group.",
         "num.partitions",
         "offset.",
@@ -288,20 +289,28 @@ fn topic_settings(source: &Source, method: Method) -> Vec<Finding> {
     findings.collect()
 }
 
+/// Returns the groups whose members a link cannot move.
 fn groups(source: &Source) -> Vec<Finding> {
-    let unsupported = [
-        ("share", "Move their applications to consumer groups"),
-        ("streams", "Restart their applications with group.protocol=classic"),
+    let kinds = [
+        (
+            "share",
+            "Leave their applications with Kafka, stop them for the switch, and start them with the new address. They may get some records again",
+        ),
+        ("streams", "Stop their applications for the switch, and start them with the new address"),
     ];
-    let findings = unsupported.into_iter().filter_map(|(kind, advice)| {
+    let findings = kinds.into_iter().filter_map(|(kind, advice)| {
         let names = source.groups.iter().flatten().filter(|listed| {
             listed.group_type.as_deref().is_some_and(|name| name.eq_ignore_ascii_case(kind))
         });
         let names: Vec<String> = names.map(|listed| listed.group.clone()).collect();
         (!names.is_empty()).then(|| {
             let subject = named(&format!("{kind} group"), &names);
-            Finding::new(Impact::Action, subject, format!("Sapwood has no {kind} groups yet"))
-                .advise(advice)
+            Finding::new(
+                Impact::Action,
+                subject,
+                "a link copies their progress, but cannot move their members",
+            )
+            .advise(advice)
         })
     });
     findings.collect()

@@ -102,13 +102,20 @@ fn link(source: &Source, endpoints: &Endpoints) -> Vec<Step> {
         Step::run("Wait until the lag is small.", command("describe", " --watch")),
         Step::run("Let clients use either cluster.", command("join", "")),
         Step::manual(format!("Restart the clients one by one with bootstrap.servers={target}.")),
+    ]);
+    let must_stop = source.groups.iter().flatten().any(|it| it.is_share() || it.is_streams());
+    let stop = "Stop the applications of share groups and streams groups. Members of share groups must use Kafka until then.";
+    steps.extend(must_stop.then(|| Step::manual(stop)));
+    steps.extend([
         Step::run("Check that no client still uses Kafka.", command("switch", " --dry-run")),
         Step::run(
             "Switch. New records are copied back, so `sapwood link switch-back` can undo this.",
             command("switch", ""),
         ),
-        Step::run("When you no longer need Kafka, end the link.", command("finish", "")),
     ]);
+    let start = format!("Start the stopped applications with bootstrap.servers={target}.");
+    steps.extend(must_stop.then(|| Step::manual(start)));
+    steps.push(Step::run("When you no longer need Kafka, end the link.", command("finish", "")));
     steps
 }
 

@@ -44,7 +44,7 @@ pub enum Commands {
     /// Create, list, describe and delete topics; write and read their records
     #[command(subcommand)]
     Topic(topic::Topic),
-    /// List, describe, rewind and delete consumer groups
+    /// List, describe, configure, rewind and delete groups
     #[command(subcommand)]
     Group(group::Group),
     /// List the clients, with their traffic, their throttle times and their errors

@@ -4,6 +4,7 @@
 
 mod copies;
 mod groups;
+pub(super) mod queues;
 mod reading;
 mod records;
 #[cfg(test)]

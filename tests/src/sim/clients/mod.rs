@@ -6,6 +6,7 @@ mod operator;
 mod reader;
 mod subscriber;
 mod tenant;
+mod worker;
 mod writer;
 
 pub(super) use copier::{COPIERS, copy};
@@ -14,4 +15,5 @@ pub(super) use operator::{ACTIONS, Action, elect_uncleanly, operate};
 pub(super) use reader::Reader;
 pub(super) use subscriber::{SUBSCRIBERS, subscribe};
 pub(super) use tenant::churn_topics;
+pub(super) use worker::{WORKERS, configure_queue, work};
 pub(super) use writer::{write, write_while};

@@ -7,6 +7,7 @@ mod cluster;
 mod journal;
 mod link;
 mod pipelines;
+mod queues;
 
 /// The environment variable with the number of the active fault.
 pub const SWITCH: &str = "SAPWOOD_PLANTED";
@@ -64,7 +65,14 @@ impl Planted {
 
 /// Returns all planted faults. The descriptions say which of them were real bugs once.
 pub fn planted_faults() -> impl Iterator<Item = &'static Planted> {
-    [broker::FAULTS, cluster::FAULTS, journal::FAULTS, link::FAULTS, pipelines::FAULTS]
-        .into_iter()
-        .flatten()
+    [
+        broker::FAULTS,
+        cluster::FAULTS,
+        journal::FAULTS,
+        link::FAULTS,
+        pipelines::FAULTS,
+        queues::FAULTS,
+    ]
+    .into_iter()
+    .flatten()
 }

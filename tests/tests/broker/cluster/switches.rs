@@ -4,10 +4,12 @@ mod failures;
 mod handover;
 mod members;
 mod old_clients;
+mod queues;
 mod relay;
 mod rights;
 
 use std::cell::Cell;
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use client::admin::{
@@ -26,8 +28,8 @@ struct Joined {
     source: TestClient,
     here: TestClient,
     topic: TopicName,
-    /// The source, and the broker with the link.
-    brokers: [Sapwood; 2],
+    /// The source, unless it is Apache Kafka, and the broker with the link.
+    brokers: Vec<Sapwood>,
 }
 
 impl Joined {
@@ -42,13 +44,17 @@ impl Joined {
 
     /// Creates the topic at `old`, and joins it at `new`.
     async fn of(old: Sapwood, new: Sapwood, count: i32) -> Self {
-        let (source, here) = (TestClient::to(old.address()), TestClient::to(new.address()));
+        Self::between([old.address(), new.address()], vec![old, new], count).await
+    }
+
+    async fn between([old, new]: [SocketAddr; 2], brokers: Vec<Sapwood>, count: i32) -> Self {
+        let (source, here) = (TestClient::to(old), TestClient::to(new));
         let topic =
             source.create(NewTopic::new("orders").partitions(count)).await.expect("a topic");
-        let bootstrap = old.address().to_string();
+        let bootstrap = old.to_string();
         let spec = LinkSpec { name: "old".into(), bootstrap, ..LinkSpec::default() };
         here.admin().create_link(spec).await.expect("the link is created");
-        let joined = Self { source, here, topic, brokers: [old, new] };
+        let joined = Self { source, here, topic, brokers };
         joined.await_ends(0).await;
         joined.change(LinkAction::Join).await;
         joined

@@ -2,6 +2,7 @@
 
 mod changes;
 mod exposure;
+mod queues;
 mod records;
 mod rights;
 mod secured;

@@ -7,7 +7,7 @@ use sapwood_tests::process::Cluster;
 /// The number of records copied in transactions before the features are upgraded, and again afterwards.
 const COPIED: u32 = 10_000;
 
-/// Returns whether the cluster has enabled transaction version 2 and the consumer protocol.
+/// Returns whether the cluster has enabled transaction version 2 and all types of groups.
 fn has_features(cluster: &Cluster) -> bool {
     let output = run_cli(cluster, &["cluster", "features", "-o", "json"]);
     let features: serde_json::Value = serde_json::from_str(&output.out).expect("JSON");
@@ -15,7 +15,10 @@ fn has_features(cluster: &Cluster) -> bool {
         let all = features.as_array().into_iter().flatten();
         all.into_iter().any(|one| one["feature"] == name && one["level"] == level)
     };
-    is_at("transaction.version", 2) && is_at("group.version", 1)
+    is_at("transaction.version", 2)
+        && is_at("group.version", 1)
+        && is_at("share.version", 2)
+        && is_at("streams.version", 1)
 }
 
 #[test]

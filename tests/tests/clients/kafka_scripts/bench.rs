@@ -4,6 +4,7 @@ use super::normal;
 use super::row::{Row, row};
 use anyhow::{Context, Result, ensure};
 use sapwood_tests::fixtures::command_line::words;
+use sapwood_tests::fixtures::streams_member::StreamsMember;
 use sapwood_tests::peers::{Broker, KafkaTools, ToolOutput};
 use sapwood_tests::process::{Child, binary, run, wait, workspace};
 use std::cell::RefCell;
@@ -19,6 +20,8 @@ const AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorize
 /// The tools with which the bench cleans up.
 const TOPICS: &str = "org.apache.kafka.tools.TopicCommand";
 const GROUPS: &str = "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand";
+const SHARE_GROUPS: &str = "org.apache.kafka.tools.consumer.group.ShareGroupCommand";
+const STREAMS_GROUPS: &str = "org.apache.kafka.tools.streams.StreamsGroupCommand";
 
 /// Everything needed to run a file of rows.
 pub(super) struct Bench {
@@ -87,13 +90,18 @@ impl Bench {
         rows: &[Row],
         tool: impl Fn(&str, &[String]) -> Result<ToolOutput>,
     ) -> Result<Vec<(String, ToolOutput)>> {
-        let (mut ran, mut members) = (Vec::new(), Vec::new());
+        let (mut ran, mut members, mut instances) = (Vec::new(), Vec::new(), Vec::new());
         self.empty_files()?;
         for row in rows {
             match row {
                 Row::File(name, text) => fs::write(self.files().join(name), self.fill(text))?,
                 Row::Member(words) => members.push(self.member(&self.filled(words))?),
-                Row::Leave => leave(&mut members)?,
+                Row::Streams(group, topic) => instances.push(StreamsMember::join(
+                    self.broker.bootstrap().parse()?,
+                    group,
+                    topic,
+                )?),
+                Row::Leave => leave(&mut members, &mut instances)?,
                 Row::Set(words, input) => self.sapwood(&self.filled(words), input)?,
                 Row::Command(words) => {
                     let filled = self.filled(words);
@@ -103,7 +111,7 @@ impl Bench {
                 }
             }
         }
-        leave(&mut members)?;
+        leave(&mut members, &mut instances)?;
         self.clean()?;
         Ok(ran)
     }
@@ -174,9 +182,10 @@ impl Bench {
             let deleted = run(TOPICS, &format!("{{b}} --delete --topic {}", topics.join("|")))?;
             ensure!(deleted.code == 0, "cannot delete topics: {deleted:?}");
         }
-        let groups = run(GROUPS, "{b} --list")?.out;
-        if groups.lines().any(|group| !group.is_empty()) {
-            run(GROUPS, "{b} --delete --all-groups")?;
+        for tool in [GROUPS, SHARE_GROUPS, STREAMS_GROUPS] {
+            if run(tool, "{b} --list")?.out.lines().any(|group| !group.is_empty()) {
+                run(tool, "{b} --delete --all-groups")?;
+            }
         }
         Ok(())
     }
@@ -206,6 +215,7 @@ impl Bench {
 }
 
 /// Stops the members cleanly, so that their group becomes empty immediately.
-fn leave(members: &mut Vec<Child>) -> Result<()> {
+fn leave(members: &mut Vec<Child>, instances: &mut Vec<StreamsMember>) -> Result<()> {
+    instances.drain(..).try_for_each(StreamsMember::leave)?;
     members.drain(..).try_for_each(|mut member| member.stop(LIMIT).map(drop))
 }

@@ -9,6 +9,7 @@
 //!                                starts with {dir} empty
 //! set sapwood … [<< TEXT]        prepares something with our own command line
 //! member kafka-console-consumer …  starts our consumer as a group member, and waits for its first record
+//! streams GROUP TOPIC            lets a member join a streams group, and waits for its tasks
 //! leave                          stops all members; this also happens at the end of the file
 //! kafka-topics {b} --list        a command to compare; {b} stands for --bootstrap-server ADDRESS, {a} for ADDRESS, {c} and
 //!                                {ac} for those of the broker's controller

@@ -14,6 +14,8 @@ pub(super) fn of(ran: &ToolOutput) -> ToolOutput {
         (r"(?ms)^([a-z0-9_]+\.)+[A-Z][A-Za-z$]*(Exception|Error)(: .*?|\n\tat .*?)?\n\n", ""),
         // A member id: the client id and a UUID.
         (r"-[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}", "-UUID"),
+        // The id of a member of a share group, before its host.
+        (r" [A-Za-z0-9_-]{22,24} /", " ID /"),
         (r"directory\.id=[A-Za-z0-9_-]{22}, ", "directory.id=ID, "),
         // The measurements that the load tools print. The layout and the counts are still compared.
         (
@@ -23,6 +25,10 @@ pub(super) fn of(ran: &ToolOutput) -> ToolOutput {
         (
             r"(?m)^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d:\d{3}, \d{4}-\d\d-\d\d \d\d:\d\d:\d\d:\d{3}, (\d+\.\d{4}), \d+\.\d{4}, (\d+), \d+\.\d{4}, \d+, \d+, (?:\d+\.\d{4}|Infinity), (?:\d+\.\d{4}|Infinity)$",
             "FROM, TO, $1, RATE, $2, RATES",
+        ),
+        (
+            r"(?m)^[-\d: ]{23}, [-\d: ]{23}, (\d+\.\d{4}), \d+\.\d{4}, \d+\.\d{4}, (\d+), \d+$",
+            "FROM, TO, $1, RATES, $2, DURATION",
         ),
         (r"(?m)^(\d+)\t\d+\.\d+$", "$1\tLATENCY"),
         (r"Avg latency: \d+\.\d{4} ms", "Avg latency: LATENCY ms"),

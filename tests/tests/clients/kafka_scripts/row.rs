@@ -10,6 +10,8 @@ pub(super) enum Row {
     Set(Vec<String>, String),
     /// Starts a group member.
     Member(Vec<String>),
+    /// Lets a member join this streams group, with this source topic.
+    Streams(String, String),
     /// Stops all group members.
     Leave,
     /// Runs a command whose results are compared.
@@ -33,6 +35,11 @@ pub(super) fn row(line: &str) -> Option<Row> {
     }
     if let Some(command) = line.strip_prefix("member ") {
         return Some(Row::Member(words(command)));
+    }
+    if let Some((group, topic)) =
+        line.strip_prefix("streams ").and_then(|rest| rest.split_once(' '))
+    {
+        return Some(Row::Streams(group.into(), topic.into()));
     }
     Some(if line == "leave" { Row::Leave } else { Row::Command(words(line)) })
 }

@@ -4,7 +4,9 @@ mod situations;
 mod targets;
 
 use regex::Regex;
-use sapwood_tests::metrics::{AFTER_A_LOSS, MetricsFixture, OF_LINKS, WHILE_CATCHING_UP};
+use sapwood_tests::metrics::{
+    AFTER_A_LOSS, MetricsFixture, OF_LINKS, OF_QUEUES, WHILE_CATCHING_UP,
+};
 use sapwood_tests::peers::go_program;
 use sapwood_tests::peers::prometheus::{Prometheus, lint, promtool};
 use sapwood_tests::process::http::get;
@@ -165,7 +167,12 @@ async fn every_expression_of_dashboards_and_alerts_has_data() {
     // This broker has no link. A test in metrics.rs covers the metrics of links.
     let needs_link =
         |query: &str| query.starts_with(OF_LINKS) && rows::all().any(|row| row.name == query);
-    let all = all.filter(|query| !needs_link(query));
+    // Nor has it a share group. A test of the console covers their metrics.
+    let needs_queue = |query: &str| {
+        rows::all()
+            .any(|row| row.name.starts_with(OF_QUEUES) && query.split('{').next() == Some(row.name))
+    };
+    let all = all.filter(|query| !needs_link(query) && !needs_queue(query));
     // This broker has no certificate. The tests of `situations` cover the panels that need one.
     let needs_tls = |query: &str| query.contains("certificate_expiry") && query.contains("> 0");
     let all: Vec<String> = all

@@ -127,7 +127,11 @@ fn comparable(name: &str, value: &str) -> String {
         _ if GENERATED.contains(&name) || (name == "session_id" && value != "0") => {
             "generated".into()
         }
-        _ if name.ends_with("error_message") || name == "documentation" => "text".into(),
+        _ if name.ends_with("error_message")
+            || ["documentation", "status_detail"].contains(&name) =>
+        {
+            "text".into()
+        }
         Ok(ms) if (-HOUR_MS..1000 * HOUR_MS).contains(&ms) => {
             format!("in {} hours", (ms + HOUR_MS / 2) / HOUR_MS)
         }

@@ -35,11 +35,10 @@ const KNOWN: &[(&str, &[Row])] = &[
     ("Sapwood still serves the versions that Kafka 4.0 has dropped.", &[
         (ApiVersions, 0..=5, ["", "api_keys[{1,2,8,9,19,20,23,29,30,31,32,34,35,38,39,40,41}].min_version", "0", "{1,2,4}"]),
     ]),
-    ("Sapwood lacks share groups, streams groups, and a few additions to Kafka's newest releases. Clients do not use what is not advertised.", &[
-        (ApiVersions, 0..=5, ["", "api_keys[{76,77,78,79,83,84,85,86,87,88,89,90,91,92,93,94}]", "absent", "present"]),
+    ("Sapwood lacks a few additions to Kafka's newest releases. Clients do not use what is not advertised.", &[
+        (ApiVersions, 0..=5, ["", "api_keys[{93,94}]", "absent", "present"]),
         (ApiVersions, 0..=5, ["", "api_keys[28].max_version", "5", "6"]),
         (ApiVersions, 0..=5, ["", "api_keys[80].max_version", "0", "1"]),
-        (ApiVersions, 3..=5, ["", "{supported,finalized}_features[{share,streams}.version]", "absent", "present"]),
     ]),
     ("Sapwood always has eligible leader replicas and a dynamic quorum, so it needs no feature to enable them.", &[
         (ApiVersions, 3..=5, ["", "{supported,finalized}_features[{eligible.leader.replicas,kraft}.version]", "absent", "present"]),
@@ -68,12 +67,39 @@ const KNOWN: &[(&str, &[Row])] = &[
     ("Sapwood also lists a synonym that has a different unit.", &[
         (DescribeConfigs, 1..=4, ["synonyms", "*.synonyms[log.retention.hours]", "present", "absent"]),
     ]),
-    ("Sapwood's tools read the log end and the traffic of a replica from tagged fields. Other clients skip unknown tags.", &[
-        (DescribeLogDirs, 2..=5, ["", "*.unknown_tagged_fields.{10002,10004}", "*", "absent"]),
+    ("Sapwood's tools read the log end and the traffic of a replica, and the saturation of a busy disk, from tagged fields. Other clients skip unknown tags.", &[
+        (DescribeLogDirs, 2..=5, ["", "*.unknown_tagged_fields.{10002,10004,10011}", "*", "absent"]),
     ]),
     ("Kafka 4.4 starts a group at epoch 1, and gives an empty group a new assignment epoch. Members only repeat the epoch that they get.", &[
         (ConsumerGroupHeartbeat, 0..=1, ["{,owns,without an id}", "member_epoch", "1", "2"]),
         (ConsumerGroupDescribe, 0..=1, ["", "*.{assignment,group,member}_epoch", "{1,2}", "{2,3}"]),
+    ]),
+    ("Sapwood raises the epoch of a share group when its offsets are set, and that of an empty group's assignment only when a member joins.", &[
+        (ShareGroupHeartbeat, 1..=1, ["{,stays}", "member_epoch", "3", "2"]),
+        (ShareGroupDescribe, 1..=1, ["", "*.{assignment,group,member}_epoch", "{2,3}", "{1,2}"]),
+        (StreamsGroupDescribe, 0..=1, ["", "*.assignment_epoch", "2", "3"]),
+    ]),
+    ("A member whose group was deleted joins it again. Kafka's error is fatal for clients.", &[
+        (ShareGroupHeartbeat, 1..=1, ["unknown group", "error_code", "25", "69"]),
+        (StreamsGroupHeartbeat, 0..=1, ["unknown group", "error_code", "25", "69"]),
+    ]),
+    ("Kafka stores a new start offset only with the next write.", &[
+        (DescribeShareGroupOffsets, 0..=1, ["{all topics,has members}", "*.start_offset", "2", "0"]),
+    ]),
+    ("No leader has read this state yet.", &[
+        (DescribeShareGroupOffsets, 0..=1, ["{,all topics}", "*.leader_epoch", "-1", "0"]),
+        (ReadShareGroupStateSummary, 0..=1, ["no state", "*.leader_epoch", "-1", "0"]),
+    ]),
+    ("Clients read this field only if the error says that the leader has changed.", &[
+        (ShareFetch, 1..=2, ["*", "*.current_leader.leader_{epoch,id}", "-1", "0"]),
+        (ShareAcknowledge, 1..=2, ["*", "*.current_leader.leader_{epoch,id}", "-1", "0"]),
+    ]),
+    ("Sapwood derives this epoch from the endpoints, so that it stays valid when the coordinator moves.", &[
+        (StreamsGroupHeartbeat, 0..=1, ["endpoint", "endpoint_information_epoch", "*", "0"]),
+    ]),
+    ("While Sapwood creates the internal topics of a new streams group, it asks for faster heartbeats, and shows their partition counts.", &[
+        (StreamsGroupHeartbeat, 0..=1, ["missing changelog", "heartbeat_interval_ms", "200", "5000"]),
+        (StreamsGroupDescribe, 0..=1, ["not ready", "*.state_changelog_topics[changelog].partitions", "2", "0"]),
     ]),
     ("Kafka needs ZooKeeper for version 0. Sapwood serves it for [old clients](clients/old.md), and reports a missing offset as Kafka did with ZooKeeper.", &[
         (OffsetCommit, 0..=0, ["in ZooKeeper", "*.error_code", "0", "35"]),
@@ -102,10 +128,17 @@ const KNOWN: &[(&str, &[Row])] = &[
     ]),
     ("The error code is the same, and its message is optional.", &[
         (AlterPartitionReassignments, 0..=1, ["nothing to cancel", "*.error_message", "text", "null"]),
+        (AlterShareGroupOffsets, 0..=0, ["unknown topic", "*.error_message", "null", "text"]),
         (CreatePartitions, 0..=3, ["unknown topic", "*.error_message", "text", "null"]),
         (DescribeConfigs, 0..=4, ["unknown topic", "*.error_message", "text", "\"\""]),
         (DescribeProducers, 0..=0, ["unknown topic", "*.error_message", "null", "text"]),
+        (FindCoordinator, 6..=6, ["malformed share key", "*.error_message", "text", "\"\""]),
+        (InitializeShareGroupState, 0..=0, ["fenced", "*.error_message", "null", "text"]),
         (Produce, 8..=10, ["not added", "*.error_message", "null", "text"]),
+        (ReadShareGroupState, 0..=0, ["{fenced leader,no state}", "*.error_message", "null", "text"]),
+        (ShareAcknowledge, 1..=2, ["{descending,no session,opens,unknown type,wrong epoch}", "*error_message", "{text,\"\"}", "null"]),
+        (ShareFetch, 1..=2, ["{no session,opens and acknowledges,wrong epoch}", "error_message", "{text,\"\"}", "null"]),
+        (WriteShareGroupState, 0..=1, ["{fenced *,no state}", "*.error_message", "null", "text"]),
     ]),
     ("The error code is the same, and the field has no meaning with this error.", &[
         (CreateDelegationToken, 0..=3, ["without a login", "*_timestamp_ms", "0", "-1"]),
@@ -113,6 +146,7 @@ const KNOWN: &[(&str, &[Row])] = &[
         (DescribeCluster, 0..=2, ["{on a controller,wrong endpoint}", "cluster_id", "generated", "\"\""]),
         (Fetch, 4..=18, ["unknown topic", "*.aborted_transactions", "null", "empty"]),
         (Produce, 5..=13, ["invalid record", "*.log_start_offset", "-1", "0"]),
+        (ReadShareGroupState, 0..=0, ["{fenced leader,no state}", "*.start_offset", "-1", "0"]),
     ]),
 ];
 

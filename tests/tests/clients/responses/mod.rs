@@ -22,6 +22,8 @@ mod old_versions;
 mod records;
 mod security;
 mod session;
+mod share_groups;
+mod streams_groups;
 mod topics;
 mod transactions;
 
@@ -81,8 +83,14 @@ fn configure(properties: &mut Properties) {
         .set("listener.name.sasl.plain.sasl.jaas.config", plain)
         .set("delegation.token.secret.key", "the key for delegation tokens")
         .set("auto.create.topics.enable", "false")
-        .set("group.consumer.assignment.interval.ms", "0")
-        .set("group.consumer.assignor.offload.enable", "false");
+        .set("share.coordinator.state.topic.replication.factor", "1")
+        .set("share.coordinator.state.topic.min.isr", "1")
+        .set("group.streams.initial.rebalance.delay.ms", "0");
+    for kind in ["consumer", "share", "streams"] {
+        properties
+            .set(&format!("group.{kind}.assignment.interval.ms"), "0")
+            .set(&format!("group.{kind}.assignor.offload.enable"), "false");
+    }
 }
 
 fn run(mut session: Session) -> Session {
@@ -90,6 +98,8 @@ fn run(mut session: Session) -> Session {
     topics::all(&mut session);
     records::all(&mut session);
     groups::all(&mut session);
+    share_groups::all(&mut session);
+    streams_groups::all(&mut session);
     transactions::all(&mut session);
     security::all(&mut session);
     cluster::change(&mut session);

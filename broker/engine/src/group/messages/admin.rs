@@ -6,7 +6,9 @@ use bytes::Bytes;
 use protocol::ErrorCode;
 
 use crate::group::ids::{GroupId, InstanceId, MemberId};
+use crate::group::share::ShareGroup;
 use crate::group::state::GroupState;
+use crate::group::streams::{StreamsGroup, StreamsMemory};
 
 /// One group of a DeleteGroups request.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -79,6 +81,24 @@ pub struct DescribedMember {
     pub assignment: Bytes,
 }
 
+/// One group of a ShareGroupDescribe or a StreamsGroupDescribe request.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DescribeRoster {
+    /// The group.
+    pub group: GroupId,
+}
+
+/// The state of such a group.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum DescribedRoster {
+    /// A share group.
+    Share(Box<ShareGroup>),
+    /// A streams group, with the offsets that its members have reported.
+    Streams(Box<StreamsGroup>, StreamsMemory),
+    /// The group does not exist, or has another type.
+    Other,
+}
+
 /// ListGroups, versions 0 to 5.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub struct ListGroups {
@@ -106,6 +126,6 @@ pub struct ListedGroup {
     pub protocol_type: Arc<str>,
     /// Kafka's name for the group's state.
     pub state: &'static str,
-    /// The type of the group, as in ListGroups: `classic` or `consumer`.
+    /// The type of the group, as in ListGroups: `classic`, `consumer`, `share` or `streams`.
     pub kind: &'static str,
 }

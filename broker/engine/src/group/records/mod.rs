@@ -1,7 +1,7 @@
 //! The records of a `__consumer_offsets` partition, in Kafka's own layout.
 //!
 //! Kafka's tools, Burrow, and Kafka brokers that take over our data can read the records. This module converts between the coordinator's
-//! types and the layouts in [`protocol::coordinator`]. Records of share and streams groups are skipped.
+//! types and the layouts in [`protocol::coordinator`].
 //!
 //! A null value is a tombstone. Unknown records are ignored, and never rewritten: if a newer release wrote them before a downgrade, they
 //! must still be there after the next upgrade.
@@ -24,6 +24,9 @@ pub use group_metadata::{GroupMetadata, MemberMetadata};
 pub use offset_commit::CommittedOffset;
 
 use super::ids::GroupId;
+use super::roster::Entry;
+use super::share::Share;
+use super::streams::Streams;
 use crate::machine::fields::{Encoded, decode};
 use crate::machine::{BatchKind, Producer};
 
@@ -55,6 +58,10 @@ pub enum Record {
         /// The fact. It is boxed because it is larger than an offset, and one request may contain very many offsets.
         fact: Box<Fact>,
     },
+    /// A record of a share group.
+    Share(GroupId, Box<Entry<Share>>),
+    /// A record of a streams group.
+    Streams(GroupId, Box<Entry<Streams>>),
     /// An offset that takes effect when this producer's transaction commits (KIP-98).
     Staged {
         /// The producer of the transaction.
@@ -81,7 +88,11 @@ impl Record {
     /// Returns the kind of batch that the record is written in: plain, transactional or control.
     pub fn batch_kind(&self) -> BatchKind {
         match self {
-            Self::Offset { .. } | Self::Group { .. } | Self::Consumer { .. } => BatchKind::Plain,
+            Self::Offset { .. }
+            | Self::Group { .. }
+            | Self::Consumer { .. }
+            | Self::Share(..)
+            | Self::Streams(..) => BatchKind::Plain,
             Self::Staged { producer, .. } => BatchKind::Transaction(*producer),
             Self::Ended { producer, marker } => BatchKind::Marker(*producer, *marker),
         }
@@ -111,6 +122,8 @@ impl Record {
                 group.len() + value.as_ref().map_or(0, GroupMetadata::size_max)
             }
             Self::Consumer { group, fact } => group.len() + fact.size_max(),
+            Self::Share(group, entry) => group.len() + entry.size(),
+            Self::Streams(group, entry) => group.len() + entry.size(),
             Self::Ended { .. } => 0,
         };
         AROUND + length
@@ -131,6 +144,8 @@ impl Record {
                 offset(group, topic, partition, Some(value))
             }
             Self::Consumer { group, fact } => fact.encode(group),
+            Self::Share(group, entry) => entry.encode(group),
+            Self::Streams(group, entry) => entry.encode(group),
             // A marker needs no key or value here: its control batch carries all the information.
             Self::Ended { .. } => Encoded { key: Bytes::new(), value: None },
             Self::Group { group, value } => {
@@ -143,6 +158,11 @@ impl Record {
     /// Decodes a record. Returns `None` if its kind is not supported.
     pub fn decode(key: Bytes, value: Option<Bytes>) -> Result<Option<Self>, FieldError> {
         let mut key = Reader::versioned(key, None)?;
+        if let Some((group, entry)) = Entry::decode(&mut key, value.as_ref())? {
+            return Ok(Some(Self::Share(group, entry.into())));
+        } else if let Some((group, entry)) = Entry::decode(&mut key, value.as_ref())? {
+            return Ok(Some(Self::Streams(group, entry.into())));
+        }
         Ok(Some(match key.version() {
             OLD_OFFSET_COMMIT | OffsetCommitValue::KIND => {
                 let OffsetCommitKey { group, topic, partition } = key.read()?;

@@ -153,8 +153,8 @@ fn the_oldest_key_of_an_offset_commit_is_read() {
 
 #[test]
 fn records_of_unsupported_kinds_are_skipped() {
-    // The key of a share group.
-    let key = Bytes::from_static(&[0, 11, 0, 1, b'g']);
+    // No release of Kafka has this kind.
+    let key = Bytes::from_static(&[0, 99, 0, 1, b'g']);
     assert_eq!(Record::decode(key, None), Ok(None));
 }
 

@@ -159,6 +159,12 @@ impl Image {
         Some((TopicPartition { topic: topic.name.clone(), partition }, leader))
     }
 
+    /// Returns the number of partitions of a topic, even if it is in the trash. `None` if it is gone for good.
+    pub fn partition_count(&self, id: TopicId) -> Option<usize> {
+        let deleted = || Some(self.trash().get(id)?.topic.partitions.len());
+        self.topics().by_id(id).map(|topic| topic.partitions.len()).or_else(deleted)
+    }
+
     /// Returns a partition of a topic by name.
     pub fn partition(&self, topic: &str, partition: PartitionIndex) -> Option<&Arc<Partition>> {
         self.topic(topic)?.partition(partition)

@@ -429,6 +429,8 @@ fn the_generated_plans_cover_every_state_and_record_type() {
                 Record::Staged { .. } => "staged",
                 Record::Ended { .. } => "ended",
                 Record::Consumer { .. } => "consumer protocol",
+                Record::Share(..) => "share",
+                Record::Streams(..) => "streams",
             });
         }
     }

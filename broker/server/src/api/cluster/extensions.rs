@@ -34,6 +34,7 @@ pub(super) fn handle(call: &Call<'_>, fields: &Tags) -> Option<Stage<DescribeClu
         Some(match tag {
             ListClients::TAG => serve(call, field, None, list_clients),
             DescribeBacklogs::TAG => serve(call, field, None, describe_backlogs),
+            DescribeQueues::TAG => serve(call, field, None, describe_queues),
             DescribeQuotaUsage::TAG => {
                 serve(call, field, Some(DescribeConfigs), describe_quota_usage)
             }
@@ -145,6 +146,14 @@ async fn describe_backlogs(
             && from.may_describe(ResourceType::Topic, &it.topic)
     });
     Ok(backlogs)
+}
+
+async fn describe_queues(from: Sender, request: DescribeQueues) -> Result<Vec<Queue>, ApiError> {
+    let allowed =
+        from.permissions.require(Operation::Describe, ResourceType::Group, &request.group);
+    allowed.map_err(|denial| ApiError::new(denial.code(), denial.to_string()))?;
+    let queues = from.broker.queues(Some(&request.group)).into_iter().map(|(_, queue)| queue);
+    Ok(queues.filter(|it| from.may_describe(ResourceType::Topic, &it.topic)).collect())
 }
 
 async fn list_refused_logins(from: Sender, _: ListRefusedLogins) -> Result<Vec<i32>, ApiError> {

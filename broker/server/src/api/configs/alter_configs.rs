@@ -6,17 +6,21 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use config::{Target, alter};
-use engine::controller;
+use engine::controller::{self, ApiError};
+use engine::metadata::ConfigResource;
 use protocol::messages::alter_configs_request::AlterConfigsResource;
 use protocol::messages::alter_configs_response::AlterConfigsResourceResponse;
 use protocol::messages::{AlterConfigsRequest, AlterConfigsResponse};
 use tracing::warn;
 
+use super::dead_letters;
 use super::resources::{is_topic, needs_on_each_resource, resource};
 use crate::api::call::CHANGES_MAX;
 use crate::api::forward::decide;
 use crate::api::prelude::*;
 use crate::api::shape::once;
+use crate::node::Broker;
+use crate::node::access::permissions::Permissions;
 
 impl Api for AlterConfigsRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=2;
@@ -26,24 +30,18 @@ impl Api for AlterConfigsRequest {
     needs_on_each_resource!(AlterConfigs);
 
     fn handle(call: Call<'_>, request: Self) -> Stage<AlterConfigsResponse> {
-        let broker = Arc::clone(call.broker);
+        let (broker, permissions) = (Arc::clone(call.broker), call.permissions.clone());
         let topics = request.resources.iter().filter(|one| is_topic(one.resource_type));
         let set = topics.flat_map(|topic| &topic.configs);
         warn_of_removed_keys(set.map(|config| &*config.name));
         Stage::running(async move {
-            let requested = request.resources.iter().map(|one| {
-                let values = one.configs.iter().map(|config| {
-                    (
-                        Arc::from(config.name.as_str()),
-                        config.value.as_ref().map(|value| Arc::from(value.as_str())),
-                    )
-                });
-                let resource = resource(one.resource_type, &one.resource_name)?;
-                Ok((resource, values.collect()))
-            });
+            let mut requested = Vec::new();
+            for one in &request.resources {
+                requested.push(values(&broker, &permissions, one).await);
+            }
             let validate_only = request.validate_only;
             let alter = |resources| controller::AlterConfigs { resources, validate_only };
-            let outcomes = decide(&broker, requested.collect(), alter).await;
+            let outcomes = decide(&broker, requested, alter).await;
             let named = once(|(one, _): &(AlterConfigsResource, _)| {
                 (one.resource_type, one.resource_name.clone())
             });
@@ -56,6 +54,18 @@ impl Api for AlterConfigsRequest {
             AlterConfigsResponse::default().with_responses(responses.collect())
         })
     }
+}
+
+async fn values(
+    broker: &Broker,
+    permissions: &Permissions,
+    requested: &AlterConfigsResource,
+) -> Result<(ConfigResource, Vec<(Arc<str>, Option<Arc<str>>)>), ApiError> {
+    let resource = resource(requested.resource_type, &requested.resource_name)?;
+    let values = requested.configs.iter().map(|it| (it.name.as_str(), it.value.as_deref()));
+    let set = values.clone().filter_map(|(key, value)| Some((key, value?))).collect();
+    Box::pin(dead_letters::authorize(broker, permissions, &resource, set)).await?;
+    Ok((resource, values.map(|(key, value)| (key.into(), value.map(Arc::from))).collect()))
 }
 
 /// Warns, once per request, about obsolete topic keys: they are accepted but not stored.

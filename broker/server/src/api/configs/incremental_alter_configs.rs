@@ -12,12 +12,14 @@ use protocol::messages::{IncrementalAlterConfigsRequest, IncrementalAlterConfigs
 use protocol::{ConfigOperation, ConfigResourceKind};
 
 use super::alter_configs::warn_of_removed_keys;
-use super::broker_loggers;
 use super::resources::{is_topic, needs_on_each_resource, resource};
+use super::{broker_loggers, dead_letters};
 use crate::api::call::CHANGES_MAX;
 use crate::api::forward::decide;
 use crate::api::prelude::*;
 use crate::api::shape::once;
+use crate::node::Broker;
+use crate::node::access::permissions::Permissions;
 
 impl Api for IncrementalAlterConfigsRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=1;
@@ -28,7 +30,7 @@ impl Api for IncrementalAlterConfigsRequest {
     needs_on_each_resource!(AlterConfigs);
 
     fn handle(call: Call<'_>, request: Self) -> Stage<IncrementalAlterConfigsResponse> {
-        let broker = Arc::clone(call.broker);
+        let (broker, permissions) = (Arc::clone(call.broker), call.permissions.clone());
         let topics = request.resources.iter().filter(|one| is_topic(one.resource_type));
         let set = topics.flat_map(|topic| &topic.configs);
         warn_of_removed_keys(set.map(|config| &*config.name));
@@ -36,12 +38,14 @@ impl Api for IncrementalAlterConfigsRequest {
             let is_logger = |one: &AlterConfigsResource| {
                 one.resource_type == ConfigResourceKind::BrokerLogger.code()
             };
-            let stored = request.resources.iter().filter(|one| !is_logger(one));
+            let mut stored = Vec::new();
+            for one in request.resources.iter().filter(|one| !is_logger(one)) {
+                stored.push(changes(&broker, &permissions, one).await);
+            }
             let validate_only = request.validate_only;
             let alter =
                 |resources| controller::IncrementalAlterConfigs { resources, validate_only };
-            let mut outcomes =
-                decide(&broker, stored.map(changes).collect(), alter).await.into_iter();
+            let mut outcomes = decide(&broker, stored, alter).await.into_iter();
             let outcome = |one: AlterConfigsResource| {
                 let outcome = match is_logger(&one) {
                     true => broker_loggers::alter(&broker, &one, request.validate_only),
@@ -63,10 +67,16 @@ impl Api for IncrementalAlterConfigsRequest {
     }
 }
 
-fn changes(
+async fn changes(
+    broker: &Broker,
+    permissions: &Permissions,
     requested: &AlterConfigsResource,
 ) -> Result<(ConfigResource, Vec<ConfigChange>), ApiError> {
     let resource = resource(requested.resource_type, &requested.resource_name)?;
+    let set =
+        requested.configs.iter().filter(|it| it.config_operation == ConfigOperation::Set.code());
+    let set = set.filter_map(|it| Some((it.name.as_str(), it.value.as_deref()?))).collect();
+    Box::pin(dead_letters::authorize(broker, permissions, &resource, set)).await?;
     let changes: Result<Vec<_>, ApiError> = requested.configs.iter().map(change).collect();
     Ok((resource, changes?))
 }

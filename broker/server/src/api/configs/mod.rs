@@ -3,6 +3,7 @@
 mod alter_client_quotas;
 pub(super) mod alter_configs;
 mod broker_loggers;
+mod dead_letters;
 mod describe_client_quotas;
 mod describe_configs;
 mod incremental_alter_configs;

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use engine::group::consumer::{PartitionSet, PatternMatch};
 use engine::group::{ApiError, ConsumerHeartbeat, ConsumerHeartbeatReply, GroupId};
-use engine::metadata::{ConfigResource, Image};
+use engine::metadata::Image;
 use protocol::ids::{PartitionIndex, TopicId, TopicName};
 use protocol::messages::consumer_group_heartbeat_response::{Assignment, TopicPartitions};
 use protocol::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
@@ -37,12 +37,13 @@ impl Api for ConsumerGroupHeartbeatRequest {
 
     fn handle(call: Call<'_>, request: Self) -> Stage<ConsumerGroupHeartbeatResponse> {
         let (broker, permissions) = (Arc::clone(call.broker), call.permissions.clone());
-        let heartbeat = match heartbeat(&call, &permissions, &request) {
+        let settings = broker.resolve_group(&broker.image(), &request.group_id);
+        let (interval, session_timeout) =
+            (settings.consumer_heartbeat_interval, settings.consumer_session_timeout);
+        let heartbeat = match heartbeat(&call, &permissions, &request, session_timeout) {
             Ok(heartbeat) => heartbeat,
             Err(refused) => return Stage::Ready(refusal(&refused)),
         };
-        let interval = group_duration(&broker, &heartbeat.group, "consumer.heartbeat.interval.ms");
-        let interval = interval.unwrap_or(broker.config().groups.group_consumer_heartbeat_interval);
         let pending = broker.coordinators.groups.call(heartbeat.clone());
         Stage::waiting(async move {
             let mut reply = pending.await;
@@ -80,6 +81,7 @@ fn heartbeat(
     call: &Call<'_>,
     permissions: &Permissions,
     request: &ConsumerGroupHeartbeatRequest,
+    session_timeout: Duration,
 ) -> Result<ConsumerHeartbeat, ApiError> {
     let (broker, image) = (call.broker, call.broker.image());
     if !image.features().has_consumer_groups() {
@@ -99,7 +101,6 @@ fn heartbeat(
     let resolve = |pattern| resolve_pattern(pattern, &image, permissions);
     let matched = pattern.as_ref().and_then(Option::as_ref).map(resolve).transpose()?;
     let group: GroupId = copied(&request.group_id);
-    let session_timeout = group_duration(broker, &group, "consumer.session.timeout.ms");
     let member_id = match request.member_id.is_empty() {
         // Only in version 0 may the broker choose the id (KIP-1082).
         true if call.version() >= 1 => {
@@ -129,19 +130,11 @@ fn heartbeat(
             });
             places.collect::<PartitionSet>()
         }),
-        session_timeout: session_timeout
-            .unwrap_or(broker.config().groups.group_consumer_session_timeout),
+        session_timeout,
         image,
         classic: None,
         group,
     })
-}
-
-/// Returns a duration from the group's own configuration, if it is set.
-fn group_duration(broker: &Broker, group: &str, key: &str) -> Option<Duration> {
-    let image = broker.image();
-    let value = image.configs().value(&ConfigResource::group(group), key)?;
-    value.parse().ok().map(Duration::from_millis)
 }
 
 /// Returns the topics that match a pattern.
@@ -181,6 +174,6 @@ fn response(reply: ConsumerHeartbeatReply, interval: Duration) -> ConsumerGroupH
     ConsumerGroupHeartbeatResponse::default()
         .with_member_id(Some(wire(&reply.member_id)))
         .with_member_epoch(reply.epoch)
-        .with_heartbeat_interval_ms(i32::try_from(interval.as_millis()).unwrap_or(i32::MAX))
+        .with_heartbeat_interval_ms(millis(interval))
         .with_assignment(assignment)
 }

@@ -1,4 +1,6 @@
-//! DeleteGroups (key 42): deletes groups that have no members, with their committed offsets.
+//! DeleteGroups (key 42): deletes groups that have no members, with their committed offsets or their share state.
+
+use std::sync::Arc;
 
 use engine::group::{DeleteGroup, DeleteGroupReply};
 use protocol::messages::delete_groups_response::DeletableGroupResult;
@@ -6,6 +8,7 @@ use protocol::messages::{DeleteGroupsRequest, DeleteGroupsResponse, GroupId};
 
 use super::{call_coordinators, copied};
 use crate::api::prelude::*;
+use crate::api::share;
 
 impl Api for DeleteGroupsRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=3;
@@ -15,7 +18,22 @@ impl Api for DeleteGroupsRequest {
 
     fn handle(call: Call<'_>, request: Self) -> Stage<DeleteGroupsResponse> {
         let groups = request.groups_names.iter().map(|group| DeleteGroup { group: copied(group) });
-        call_coordinators(&call, groups, |replies| response(&replies))
+        let broker = Arc::clone(call.broker);
+        call_coordinators(&call, groups, |replies| replies).then(|mut replies| async move {
+            // A share group is deleted after its states at the share coordinators.
+            for reply in replies.iter_mut().filter(|it| it.error == ErrorCode::GroupDeletionFailed)
+            {
+                let group = reply.group.clone();
+                reply.error = match share::delete_states(&broker, &group, None).await {
+                    Ok(()) => broker.coordinators.groups.call(DeleteGroup { group }).await.error,
+                    Err(error) => error.code,
+                };
+                if reply.error == ErrorCode::GroupDeletionFailed {
+                    reply.error = ErrorCode::CoordinatorNotAvailable;
+                }
+            }
+            response(&replies)
+        })
     }
 }
 

@@ -1,4 +1,4 @@
-//! FindCoordinator (key 10): returns the broker that coordinates a group or a transactional id.
+//! FindCoordinator (key 10): returns the broker that coordinates a group, a transactional id or a share-partition.
 //!
 //! The name of a group hashes to a partition of `__consumer_offsets`, whose leader is the group's coordinator.
 //! Transactional ids and `__transaction_state` work the same way. The first request creates the topic. A broker names itself
@@ -8,6 +8,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use engine::reconcile::CoordinatorKind;
+use engine::share::Key;
+use protocol::acl::CLUSTER_NAME;
 use protocol::messages::find_coordinator_response::Coordinator;
 use protocol::messages::{BrokerId, FindCoordinatorRequest, FindCoordinatorResponse};
 use tokio::time::timeout;
@@ -18,10 +20,13 @@ use crate::node::Broker;
 
 const KEY_TYPE_GROUP: i8 = 0;
 const KEY_TYPE_TRANSACTION: i8 = 1;
+const KEY_TYPE_SHARE: i8 = 2;
+/// The first version that can ask for share coordinators.
+const SHARE_SINCE: i16 = 6;
 
 impl Api for FindCoordinatorRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=6;
-    const NEEDS: &str = "Describe on each Group or TransactionalId";
+    const NEEDS: &str = "Describe on each Group or TransactionalId; ClusterAction on Cluster for share coordinators";
 
     errors!(error_code, coordinators.error_code);
 
@@ -41,8 +46,15 @@ impl Api for FindCoordinatorRequest {
     }
 
     fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
-        let resource = match kind(self.key_type) {
+        let resource = match kind(gate.version, self.key_type) {
             Some(CoordinatorKind::Transaction) => ResourceType::TransactionalId,
+            Some(CoordinatorKind::Share) => {
+                return gate.permissions.require(
+                    Operation::ClusterAction,
+                    ResourceType::Cluster,
+                    CLUSTER_NAME,
+                );
+            }
             _ => ResourceType::Group,
         };
         if gate.version < 4 {
@@ -59,8 +71,9 @@ impl Api for FindCoordinatorRequest {
     fn handle(call: Call<'_>, request: Self) -> Stage<FindCoordinatorResponse> {
         let (version, broker) = (call.version(), Arc::clone(call.broker));
         let listener = Arc::clone(&call.peer.listener);
-        if let Some(kind) = kind(request.key_type)
+        if let Some(kind) = kind(version, request.key_type)
             && broker.image().topic(&kind.topic()).is_none()
+            && (kind != CoordinatorKind::Share || broker.image().features().has_share_groups())
         {
             return Stage::running(async move {
                 broker.auto_create(vec![kind.topic()]).await;
@@ -72,6 +85,9 @@ impl Api for FindCoordinatorRequest {
                         }
                         CoordinatorKind::Transaction => {
                             broker.coordinators.transactions.await_available(&names).await;
+                        }
+                        CoordinatorKind::Share => {
+                            broker.coordinators.share_states.await_available(&names).await
                         }
                     }
                 };
@@ -94,10 +110,11 @@ fn names(version: i16, request: &FindCoordinatorRequest) -> Vec<String> {
     }
 }
 
-fn kind(key_type: i8) -> Option<CoordinatorKind> {
+fn kind(version: i16, key_type: i8) -> Option<CoordinatorKind> {
     match key_type {
         KEY_TYPE_GROUP => Some(CoordinatorKind::Group),
         KEY_TYPE_TRANSACTION => Some(CoordinatorKind::Transaction),
+        KEY_TYPE_SHARE if version >= SHARE_SINCE => Some(CoordinatorKind::Share),
         _ => None,
     }
 }
@@ -108,12 +125,13 @@ fn build_response(
     version: i16,
     request: FindCoordinatorRequest,
 ) -> FindCoordinatorResponse {
+    let kind = kind(version, request.key_type);
     if version >= 4 {
-        let find = |key: StrBytes| coordinator(broker, listener, request.key_type, key);
+        let find = |key: StrBytes| coordinator(broker, listener, kind, key);
         let coordinators = request.coordinator_keys.iter().cloned().map(find);
         return FindCoordinatorResponse::default().with_coordinators(coordinators.collect());
     }
-    let found = coordinator(broker, listener, request.key_type, request.key);
+    let found = coordinator(broker, listener, kind, request.key);
     FindCoordinatorResponse::default()
         .with_error_code(found.error_code)
         .with_error_message(found.error_message)
@@ -122,7 +140,12 @@ fn build_response(
         .with_port(found.port)
 }
 
-fn coordinator(broker: &Broker, listener: &str, key_type: i8, key: StrBytes) -> Coordinator {
+fn coordinator(
+    broker: &Broker,
+    listener: &str,
+    kind: Option<CoordinatorKind>,
+    key: StrBytes,
+) -> Coordinator {
     let failed = |code: ErrorCode, why: &'static str| {
         Coordinator::default()
             .with_key(key.clone())
@@ -131,14 +154,21 @@ fn coordinator(broker: &Broker, listener: &str, key_type: i8, key: StrBytes) -> 
             .with_error_code(code.code())
             .with_error_message(Some(StrBytes::from_static_str(why)))
     };
-    let Some(kind) = kind(key_type) else {
+    let Some(kind) = kind else {
         return failed(ErrorCode::InvalidRequest, "Unsupported coordinator type.");
     };
+    if kind == CoordinatorKind::Share && Key::parse(&key).is_none() {
+        return failed(
+            ErrorCode::InvalidRequest,
+            "The key of a share-partition is group:topicId:partition.",
+        );
+    }
     let image = broker.image();
     let leader_id = image.coordinator(&kind.topic(), &key).and_then(|(_, leader)| leader);
     let is_available = || match kind {
         CoordinatorKind::Group => broker.coordinators.groups.is_available(&key),
         CoordinatorKind::Transaction => broker.coordinators.transactions.is_available(&key),
+        CoordinatorKind::Share => broker.coordinators.share_states.is_available(&key),
     };
     if leader_id == Some(broker.node_id) && !is_available() {
         return failed(

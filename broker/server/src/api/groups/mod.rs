@@ -1,4 +1,4 @@
-//! The consumer group APIs, one file each.
+//! The APIs of consumer groups and streams groups, one file each.
 //!
 //! Each file converts the client's request to a [`Request`](engine::group::Request), passes it to the group's coordinator, and
 //! converts the reply to the client's version. The group logic is in the state machine (`group`); the differences
@@ -17,13 +17,16 @@ mod list_groups;
 mod offset_commit;
 mod offset_delete;
 mod offset_fetch;
+mod streams_group_describe;
+mod streams_group_heartbeat;
 mod sync_group;
 #[cfg(test)]
 mod versions;
 
 use std::sync::Arc;
+use std::time::Duration;
 
-use engine::group::{InstanceId, TypedRequest};
+use engine::group::{Caller, InstanceId, TypedRequest};
 use engine::metadata::{Image, Topic, TopicRef};
 use protocol::{ErrorCode, StrBytes, messages};
 
@@ -45,6 +48,8 @@ pub(super) const APIS: &[Row] = &[
     relayed::<messages::OffsetCommitRequest>(),
     relayed::<messages::OffsetDeleteRequest>(),
     relayed::<messages::OffsetFetchRequest>(),
+    relayed::<messages::StreamsGroupDescribeRequest>(),
+    relayed::<messages::StreamsGroupHeartbeatRequest>(),
     relayed::<messages::SyncGroupRequest>(),
 ];
 
@@ -63,7 +68,7 @@ const IN_FLIGHT_MAX: usize = 1_000;
 
 /// Sends the requests for many groups to their coordinators at once, so that their writes share one disk sync. `respond` gets the replies
 /// in request order.
-fn call_coordinators<A: TypedRequest + Send + 'static, R: Send + 'static>(
+pub(super) fn call_coordinators<A: TypedRequest + Send + 'static, R: Send + 'static>(
     call: &Call<'_>,
     requests: impl Iterator<Item = A>,
     respond: impl FnOnce(Vec<A::Reply>) -> R + Send + 'static,
@@ -88,6 +93,24 @@ where
     };
     // The client's next request must not overtake the group requests that have not been sent yet.
     if are_all_asked { Stage::waiting(work) } else { Stage::running(work) }
+}
+
+/// Returns the sender of a heartbeat to a share group or a streams group.
+pub(super) fn caller(
+    call: &Call<'_>,
+    [group, member]: [&StrBytes; 2],
+    session_timeout: Duration,
+    size_max: usize,
+) -> Caller {
+    Caller {
+        group: copied(group),
+        member: copied(member),
+        client_id: call.client_id().into(),
+        client_host: format!("/{}", call.peer.address.ip()).into(),
+        session_timeout,
+        size_max,
+        image: call.broker.image(),
+    }
 }
 
 /// Returns the topic with this name or, since version 10 of the offset APIs, with this id (KIP-848).

@@ -7,9 +7,11 @@ use std::sync::Arc;
 use engine::metadata::{Endpoint, Image};
 use protocol::ErrorCode;
 use protocol::ids::{NodeId, PartitionIndex, TopicId};
+use protocol::messages::share::NodeEndpoint;
 use protocol::messages::{
     BrokerId, FetchResponse, ProduceResponse, fetch_response, produce_response,
 };
+use uuid::Uuid;
 
 use crate::api::convert::wire;
 use crate::node::Broker;
@@ -58,6 +60,28 @@ impl LeaderHints {
         self.endpoints.insert(leader, endpoint.clone());
         Some((BrokerId(leader.get()), partition.leader_epoch.get()))
     }
+}
+
+/// Finds the leaders for a response to a member of a share group. `fill` passes the error, the topic and the index of each partition to
+/// the function that it gets. Returns the endpoints of the leaders.
+pub(in crate::api) fn in_share(
+    broker: &Broker,
+    listener: &Arc<str>,
+    fill: impl FnOnce(&mut dyn FnMut(i16, Uuid, i32) -> (i32, i32)),
+) -> Vec<NodeEndpoint> {
+    let mut hints = LeaderHints::new(broker, listener, i16::MAX);
+    fill(&mut |code, topic, index| {
+        hints
+            .leader_of(code, ("", TopicId(topic)), index)
+            .map_or((-1, -1), |(id, epoch)| (id.0, epoch))
+    });
+    let endpoint = |(id, at): (&NodeId, &Endpoint)| NodeEndpoint {
+        node_id: id.get(),
+        host: wire(&at.host),
+        port: at.port.into(),
+        rack: None,
+    };
+    hints.endpoints.iter().map(endpoint).collect()
 }
 
 /// Adds leader hints to a Produce response, since version 10.

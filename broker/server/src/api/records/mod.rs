@@ -3,7 +3,7 @@
 mod delete_records;
 mod describe_producers;
 mod fetch;
-mod leader_hints;
+pub(super) mod leader_hints;
 mod list_offsets;
 mod offset_for_leader_epoch;
 pub(super) mod produce;

@@ -10,7 +10,8 @@ use protocol::messages::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, DeleteGroupsRequest,
     DescribeGroupsRequest, EndTxnRequest, HeartbeatRequest, InitProducerIdRequest,
     JoinGroupRequest, LeaveGroupRequest, OffsetCommitRequest, OffsetDeleteRequest,
-    OffsetFetchRequest, OffsetFetchResponse, SyncGroupRequest, TxnOffsetCommitRequest,
+    OffsetFetchRequest, OffsetFetchResponse, StreamsGroupDescribeRequest,
+    StreamsGroupHeartbeatRequest, SyncGroupRequest, TxnOffsetCommitRequest,
 };
 
 use super::arrival::{self, Arrival};
@@ -216,6 +217,21 @@ impl Coordinated for ConsumerGroupHeartbeatRequest {
     ) -> Arrival<Self::Response> {
         arrival::consumer_heartbeat(self, group, now)
     }
+}
+
+/// A switch waits until streams groups have no members, so none arrives.
+impl Coordinated for StreamsGroupHeartbeatRequest {
+    const IS_HELD: bool = true;
+
+    id!(group_id);
+
+    fn topics(&self) -> Vec<String> {
+        self.topology.iter().flat_map(|it| it.topics()).map(ToString::to_string).collect()
+    }
+}
+
+impl Coordinated for StreamsGroupDescribeRequest {
+    groups!(group_ids => groups);
 }
 
 impl Coordinated for OffsetCommitRequest {

@@ -1,10 +1,11 @@
 //! Reads the groups and transactional ids of either cluster.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use client::Error;
 use client::admin::{
-    Admin, GroupDescription, ListedTransaction, TransactionDescription, TransactionFilter,
+    Admin, GroupDescription, ListedGroup, ListedTransaction, TransactionDescription,
+    TransactionFilter,
 };
 use futures::future::join_all;
 use protocol::ErrorCode;
@@ -14,31 +15,54 @@ use crate::node::links::LinkSource;
 /// The number of groups or transactional ids that are handled concurrently.
 pub(in crate::link) const CONCURRENT_MAX: usize = 32;
 
+/// Returns the link's groups of all types, by name.
+pub(in crate::link) async fn listed_groups(
+    admin: &Admin,
+    source: &LinkSource,
+) -> Result<BTreeMap<String, ListedGroup>, Error> {
+    let listed = admin.list_groups().await?.into_iter().filter(|it| source.groups.has(&it.group));
+    Ok(listed.map(|it| (it.group.clone(), it)).collect())
+}
+
 /// Returns the link's groups. Share groups are left out, because they have no committed offsets.
 pub(in crate::link) async fn link_groups(
     admin: &Admin,
     source: &LinkSource,
 ) -> Result<BTreeSet<String>, Error> {
-    let listed = admin.list_groups().await?.into_iter();
-    let names = listed.filter(|it| it.group_type.as_deref() != Some("share")).map(|it| it.group);
-    Ok(names.filter(|name| source.groups.has(name)).collect())
+    let listed = listed_groups(admin, source).await?.into_values();
+    Ok(listed.filter(|it| !it.is_share()).map(|it| it.group).collect())
 }
 
-/// Returns the link's groups that have members.
+/// Returns the link's groups that have members. Share groups are left out, because their requests are never forwarded.
 pub(in crate::link) async fn active_groups(
     admin: &Admin,
     source: &LinkSource,
 ) -> Result<Vec<GroupDescription>, Error> {
-    let mut listed = admin.list_groups().await?;
-    listed.retain(|it| source.groups.has(&it.group) && it.state.as_deref() != Some("Empty"));
-    let names: Vec<[&str; 1]> = listed.iter().map(|it| [it.group.as_str()]).collect();
+    described_groups(admin, source, |it| !it.is_share()).await
+}
+
+/// Returns the link's groups whose members a switch can move.
+pub(in crate::link) async fn movable_groups(
+    admin: &Admin,
+    source: &LinkSource,
+) -> Result<Vec<GroupDescription>, Error> {
+    described_groups(admin, source, |it| !it.is_share() && !it.is_streams()).await
+}
+
+/// Returns the link's groups that have members, and that `is_wanted` selects.
+pub(in crate::link) async fn described_groups(
+    admin: &Admin,
+    source: &LinkSource,
+    is_wanted: fn(&ListedGroup) -> bool,
+) -> Result<Vec<GroupDescription>, Error> {
+    let mut listed = Vec::from_iter(listed_groups(admin, source).await?.into_values());
+    listed.retain(|it| is_wanted(it) && it.state.as_deref() != Some("Empty"));
     let mut groups = Vec::new();
-    for names in names.chunks(CONCURRENT_MAX) {
-        let describing: Vec<_> = names.iter().map(|name| admin.describe_groups(name)).collect();
+    for listed in listed.chunks(CONCURRENT_MAX) {
+        let describing: Vec<_> =
+            listed.iter().map(|it| Box::pin(admin.describe_any_group(&it.group))).collect();
         for described in join_all(describing).await {
-            for (_, group) in described? {
-                groups.extend(existing(group, ErrorCode::GroupIdNotFound)?);
-            }
+            groups.extend(existing(described, ErrorCode::GroupIdNotFound)?);
         }
     }
     groups.retain(|group| !group.members.is_empty());

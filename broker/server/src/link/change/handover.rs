@@ -16,6 +16,7 @@ use super::groups::{CONCURRENT_MAX, link_groups, transactions};
 use super::observe::ends;
 use super::scope::Scope;
 use crate::link::peer::{self, ImportedProducer, PeerRequest};
+use crate::link::queues::{Pass, QueueCopier};
 use crate::node::links::LinkSource;
 
 /// The maximum number of transactional ids in one request to another broker.
@@ -54,11 +55,29 @@ impl Scope {
         if let Some(error) = failures.iter().find(|error| moves || !has_members(error)) {
             return Err(format!("cannot hand over the group offsets: {error}"));
         }
+        let pass = if matches!(mode, Mode::Mirror) { Pass::Mirror } else { Pass::Final };
+        let failures = Box::pin(self.copy_queues(direction, pass)).await;
+        let failures = failures.map_err(|error| format!("cannot hand over the groups: {error}"))?;
+        if let Some(failure) = failures.first() {
+            return Err(format!("cannot hand over group {failure}"));
+        }
         if moves && direction == Direction::Forward {
             let imported = Box::pin(self.import_producers(coordinator_epoch)).await;
             imported.map_err(|why| format!("cannot hand over the transactional ids: {why}"))?;
         }
         Ok(())
+    }
+
+    /// Makes a pass over the share groups and streams groups. Returns those that have failed.
+    pub(in crate::link) async fn copy_queues(
+        &self,
+        direction: Direction,
+        pass: Pass,
+    ) -> Result<Vec<String>, Error> {
+        let ((from, to), partitions) = (self.sides(direction), &self.partitions());
+        QueueCopier { from, to, here: &self.here, source: &self.source, partitions, pass }
+            .copy()
+            .await
     }
 
     async fn import_producers(&self, coordinator_epoch: i32) -> Result<(), String> {

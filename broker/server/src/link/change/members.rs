@@ -12,7 +12,7 @@ use protocol::ApiKey;
 use protocol::fields::text;
 use protocol::messages::{ConsumerGroupHeartbeatRequest, LeaveGroupRequest};
 
-use super::groups::{CONCURRENT_MAX, active_groups};
+use super::groups::{CONCURRENT_MAX, movable_groups};
 use super::observe::is_relayed;
 use super::scope::Scope;
 use crate::link::peer::PeerRequest;
@@ -31,7 +31,7 @@ impl Scope {
         if !self.transition.moves_coordinators() {
             return Ok(Vec::new());
         }
-        let groups = active_groups(self.sides(direction).0, &self.source).await;
+        let groups = movable_groups(self.sides(direction).0, &self.source).await;
         let mut groups = groups.map_err(|error| format!("cannot describe the groups: {error}"))?;
         let to_source = direction == Direction::Back;
         groups.retain(|group| to_source || group.members.iter().all(is_relayed));

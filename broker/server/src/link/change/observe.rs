@@ -11,7 +11,7 @@ use engine::switch::{DirectMember, Direction, Observation, Progress, SourceEnd};
 use protocol::Isolation;
 use protocol::ids::{Offset, TopicPartition};
 
-use super::groups::{active_groups, transactions};
+use super::groups::{movable_groups, transactions};
 use super::scope::Scope;
 use crate::link::peer::{PeerRequest, Report};
 use crate::node::links::switching::RELAY_PREFIX;
@@ -107,7 +107,7 @@ impl Scope {
         let mut seen = Observation::default();
         let (handing_over, taking_over) = self.sides(direction);
         if self.transition.moves_coordinators() {
-            let mut groups = active_groups(taking_over, &self.source).await?;
+            let mut groups = movable_groups(taking_over, &self.source).await?;
             groups.retain(|group| self.is_affected(group));
             seen.occupied_groups = groups.into_iter().map(|it| it.group).collect();
         }
@@ -135,7 +135,7 @@ impl Scope {
     /// Returns the members that read the link's topics at the source.
     pub(in crate::link) async fn direct_members(&self) -> Result<Vec<DirectMember>, Error> {
         let mut found = Vec::new();
-        for group in active_groups(&self.there, &self.source).await? {
+        for group in movable_groups(&self.there, &self.source).await? {
             if self.is_affected(&group) {
                 let direct = group.members.into_iter().filter(|member| !is_relayed(member));
                 found.extend(direct.map(|GroupMember { client_id, host, .. }| DirectMember {
@@ -156,7 +156,7 @@ impl Scope {
     }
 }
 
-pub(super) fn is_relayed(member: &GroupMember) -> bool {
+pub(in crate::link) fn is_relayed(member: &GroupMember) -> bool {
     member.client_id.starts_with(RELAY_PREFIX)
 }
 

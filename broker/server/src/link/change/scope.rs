@@ -108,7 +108,8 @@ impl Scope {
         self.topics.iter().map(|(topic, _)| topic.name.clone()).collect()
     }
 
-    pub(super) fn partitions(&self) -> Vec<TopicPartition> {
+    /// Returns the link's partitions, sorted.
+    pub(in crate::link) fn partitions(&self) -> Vec<TopicPartition> {
         self.topics.iter().flat_map(|(topic, _)| partitions_of(topic)).collect()
     }
 }

@@ -42,6 +42,9 @@ impl Scope {
 
     /// Returns the ways in which the command would make a group lose its offsets.
     pub(super) async fn of_groups(&self) -> Result<Vec<Obstacle>, Error> {
+        if let Some(conflict) = self.of_group_types().await? {
+            return Ok(vec![conflict]);
+        }
         let mut found = match (self.change.action, self.transition.from) {
             (LinkAction::Finish, _) => vec![connected_members(&self.direct_members().await?)],
             // The offsets here are only copies, and the handover replaces them.
@@ -51,6 +54,7 @@ impl Scope {
         if matches!(self.change.action, LinkAction::Finish | LinkAction::SwitchBack) {
             found.push(Box::pin(self.ahead_at_source()).await?);
         }
+        found.extend(Box::pin(self.of_queues()).await?);
         Ok(found.into_iter().flatten().collect())
     }
 

@@ -3,6 +3,7 @@
 
 mod clients;
 pub(super) mod logs;
+mod queues;
 
 use std::time::Duration;
 

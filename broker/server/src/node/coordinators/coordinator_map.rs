@@ -67,8 +67,8 @@ pub(crate) type Outbox<O> = mpsc::UnboundedReceiver<Outgoing<O>>;
 /// A coordinator that is driven by a task.
 #[derive(Debug)]
 pub(super) struct RunningCoordinator<M: PartitionMachine> {
-    hosted: Arc<HostedPartition>,
-    epoch: LeaderEpoch,
+    pub(super) hosted: Arc<HostedPartition>,
+    pub(super) epoch: LeaderEpoch,
     clock_check: Arc<ClockCheck>,
     flush_queue: Arc<FlushQueue>,
     metrics: Arc<Metrics>,

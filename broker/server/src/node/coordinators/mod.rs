@@ -1,9 +1,10 @@
-//! The group and transaction coordinators of this broker.
+//! The group, transaction and share coordinators of this broker.
 
 pub(crate) mod coordinator_map;
 pub mod groups;
 mod loading;
 pub(crate) mod producer_ids;
+mod share_states;
 mod transaction_verification;
 pub(crate) mod transactions;
 
@@ -12,6 +13,7 @@ use std::sync::Arc;
 use config::BrokerConfig;
 use engine::group::GroupConfig;
 use engine::group::consumer::known_assignor;
+use engine::share::ShareConfig;
 use engine::txn::{self, TransactionConfig};
 use parking_lot::Mutex;
 use protocol::ids::{PartitionIndex, TopicName};
@@ -19,6 +21,7 @@ use protocol::ids::{PartitionIndex, TopicName};
 use self::coordinator_map::{Outbox, Services};
 use self::groups::Groups;
 use self::producer_ids::ProducerIds;
+use self::share_states::ShareStates;
 use self::transactions::Transactions;
 
 /// The part of a broker that coordinates groups and transactions.
@@ -26,6 +29,7 @@ use self::transactions::Transactions;
 pub(crate) struct Coordinators {
     pub(crate) groups: Arc<Groups>,
     pub(crate) transactions: Arc<Transactions>,
+    pub(crate) share_states: Arc<ShareStates>,
     /// Receives the transaction markers that the coordinators send to partitions. The task that delivers them takes this receiver.
     pub(crate) markers: Mutex<Option<Outbox<txn::Output>>>,
     pub(crate) producer_ids: ProducerIds,
@@ -34,12 +38,17 @@ pub(crate) struct Coordinators {
 impl Coordinators {
     pub(crate) fn new(config: &BrokerConfig, services: Services) -> Self {
         let controller = Arc::clone(&services.controller);
-        // Group coordinators only send replies.
+        // Group and share coordinators only send replies.
         let (groups, _) = Groups::new(services.clone(), group_config(config));
+        let (updates_max, reply_timeout) =
+            (config.queues.snapshot_update_records_per_snapshot, config.queues.write_timeout);
+        let (share_states, _) =
+            ShareStates::new(services.clone(), ShareConfig { updates_max, reply_timeout });
         let (transactions, markers) = Transactions::new(services, transaction_config(config));
         Self {
             groups: Arc::new(groups),
             transactions: Arc::new(transactions),
+            share_states: Arc::new(share_states),
             markers: Mutex::new(Some(markers)),
             producer_ids: ProducerIds::new(controller, config.cluster.node_id),
         }
@@ -68,6 +77,10 @@ fn group_config(config: &BrokerConfig) -> GroupConfig {
         session_timeout_max: groups.group_max_session_timeout,
         size_max: groups.group_max_size,
         consumer_session_timeout: groups.group_consumer_session_timeout,
+        roster_session_timeouts: [
+            config.queues.share_session_timeout,
+            config.queues.streams_session_timeout,
+        ],
         consumer_size_max: groups.group_consumer_max_size,
         consumer_assignor: assignors
             .find_map(|name| known_assignor(name))

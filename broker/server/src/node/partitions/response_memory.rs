@@ -15,6 +15,9 @@ use crate::telemetry::Metrics;
 /// The number of shares in the budget.
 const SHARES: usize = 4;
 
+/// The maximum size of a response while memory is scarce. A larger first batch is returned anyway.
+pub(crate) const SCARCE_BYTES_MAX: usize = 128 << 10;
+
 /// Limits the memory held by fetch responses.
 #[derive(Debug)]
 pub(crate) struct ResponseMemory {

@@ -4,9 +4,10 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 
 use config::{CompressionType, MessageTimestampType, TopicConfig};
 use engine::metadata::Image;
+use engine::share::BATCH_BYTES_MAX;
 use protocol::batch::validate::Rules;
 use protocol::batch::{Compression, RecordBatch, TimestampType};
-use protocol::ids::{TimestampMs, TopicPartition};
+use protocol::ids::{TimestampMs, TopicName, TopicPartition};
 use storage::log::LogConfig;
 
 /// Returns the rules for validating and storing produced records.
@@ -50,8 +51,10 @@ pub(crate) fn log_config(topic: &TopicConfig, id: &TopicPartition, image: &Image
     // A batch must fit into a segment.
     let least = BUDGET_SEGMENT_BYTES_MIN.max(topic.max_message_bytes);
     let share = budget.map_or(usize::MAX, |budget| (budget / 10 / partitions).max(least));
+    // The snapshot of a share-partition is one record.
+    let snapshot = if *id.topic == *TopicName::SHARE_GROUP_STATE { BATCH_BYTES_MAX } else { 0 };
     LogConfig {
-        segment_bytes: size(topic.segment_bytes.min(share)),
+        segment_bytes: size(topic.segment_bytes.min(share).max(snapshot)),
         segment_ms,
         // Without this cap, the roll time could be negative, and every record would start a new segment.
         roll_jitter_ms: jitter(topic.segment_jitter_ms.min(segment_ms), id),
@@ -64,7 +67,7 @@ pub(crate) fn log_config(topic: &TopicConfig, id: &TopicPartition, image: &Image
         },
         index_interval_bytes: size(topic.index_interval_bytes),
         segment_index_bytes: size(topic.segment_index_bytes),
-        max_message_bytes: size(topic.max_message_bytes),
+        max_message_bytes: size(topic.max_message_bytes.max(snapshot)),
         // Internal topics are always synced, since the broker itself depends on them.
         write_caching: topic.write_caching && !id.topic.is_internal(),
         flush_messages: topic.flush_messages,

@@ -45,9 +45,15 @@ impl Decoder {
         if parsed.has(options::CLUSTER_METADATA) {
             return Ok(Self::ClusterMetadata);
         }
-        if let Some(foreign) = options::FOREIGN.iter().find(|option| parsed.has(**option)) {
-            let message = format!("--{}: decoding these records is not supported", foreign.name);
+        if parsed.has(options::REMOTE_METADATA) {
+            let message = format!(
+                "--{}: decoding these records is not supported",
+                options::REMOTE_METADATA.name
+            );
             return Err(JavaException::new("java.lang.UnsupportedOperationException", message));
+        }
+        if parsed.has(options::SHARE_STATE) {
+            return Ok(Self::Coordinator(CoordinatorTopic::ShareStates));
         }
         // Kafka creates the value decoder before the key decoder.
         let value = Data::of(&parsed.value(options::VALUE_DECODER)?.unwrap_or_default())?;

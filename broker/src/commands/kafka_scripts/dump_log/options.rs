@@ -63,11 +63,11 @@ pub(super) const CLUSTER_METADATA: Opt = Opt::flag(
     "cluster-metadata-decoder",
     "If set, log data will be parsed as cluster metadata records.",
 );
-const REMOTE_METADATA: Opt = Opt::flag(
+pub(super) const REMOTE_METADATA: Opt = Opt::flag(
     "remote-log-metadata-decoder",
     "If set, log data will be parsed as TopicBasedRemoteLogMetadataManager (RLMM) metadata records. Instead, the value-decoder-class option can be used if a custom RLMM implementation is configured.",
 );
-const SHARE_STATE: Opt = Opt::flag(
+pub(super) const SHARE_STATE: Opt = Opt::flag(
     "share-group-state-decoder",
     "If set, log data will be parsed as share group state data from the __share_group_state topic.",
 );
@@ -75,9 +75,6 @@ pub(super) const SKIP_RECORD_METADATA: Opt = Opt::flag(
     "skip-record-metadata",
     "Skip metadata when printing records. This flag also skips control records.",
 );
-
-/// The decoders for records that this broker does not write.
-pub(super) const FOREIGN: [Opt; 2] = [REMOTE_METADATA, SHARE_STATE];
 
 pub(super) const PARSER: Parser = Parser::new(
     "kafka-dump-log",
@@ -111,7 +108,7 @@ pub(super) fn parse(args: &[String]) -> Result<Parsed, Stop> {
 pub(super) fn prints_data(parsed: &Parsed) -> bool {
     let own =
         [PRINT_DATA_LOG, OFFSETS, TRANSACTION_LOG, CLUSTER_METADATA, VALUE_DECODER, KEY_DECODER];
-    own.iter().chain(&FOREIGN).any(|option| parsed.has(*option))
+    own.iter().chain(&[REMOTE_METADATA, SHARE_STATE]).any(|option| parsed.has(*option))
 }
 
 /// Returns the value of an integer option, which has a default.

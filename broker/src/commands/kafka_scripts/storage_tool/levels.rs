@@ -8,12 +8,8 @@ use crate::migration::kraft::releases::{FEATURES, LATEST, Release};
 
 /// Kafka features whose level is fixed in Sapwood, with the levels that `format` accepts. Both levels of `kraft.version` are accepted,
 /// because static and dynamic quorums are always supported.
-const FIXED: [(&str, &[i16]); 4] = [
-    ("kraft.version", &[0, 1]),
-    ("eligible.leader.replicas.version", &[1]),
-    ("share.version", &[0]),
-    ("streams.version", &[0]),
-];
+const FIXED: [(&str, &[i16]); 2] =
+    [("kraft.version", &[0, 1]), ("eligible.leader.replicas.version", &[1])];
 
 /// Returns the release with this name, with each `feature=level` override applied.
 pub(super) fn chosen(name: Option<&str>, features: &[String]) -> Result<Release, JavaException> {

@@ -43,6 +43,9 @@ pub struct Dump {
     /// Decode keys and values as records of __transaction_state
     #[arg(long, conflicts_with = "offsets_decoder")]
     transaction_log_decoder: bool,
+    /// Decode keys and values as records of __share_group_state
+    #[arg(long, conflicts_with_all = ["offsets_decoder", "transaction_log_decoder"])]
+    share_group_state_decoder: bool,
     /// Print only the keys and values of records
     #[arg(long)]
     skip_record_metadata: bool,
@@ -136,6 +139,9 @@ impl Dump {
         let decoder = match (self.offsets_decoder, self.transaction_log_decoder) {
             (true, _) => Decoder::Coordinator(CoordinatorTopic::Offsets),
             (_, true) => Decoder::Coordinator(CoordinatorTopic::Transactions),
+            _ if self.share_group_state_decoder => {
+                Decoder::Coordinator(CoordinatorTopic::ShareStates)
+            }
             _ => Decoder::Text,
         };
         let data = self.print_data_log || decoder != Decoder::Text || self.skip_record_metadata;

@@ -1,4 +1,4 @@
-//! The subcommands `… config list|get|set|unset`, which topics and brokers share.
+//! The subcommands `… config list|get|set|unset`, which topics, brokers and groups share.
 
 use std::io::Write;
 
@@ -10,7 +10,7 @@ use crate::brokers::BrokerArgs;
 use crate::failure::Failure;
 use crate::output::OutputArgs;
 
-/// Arguments that select the resource (a topic or a broker) that owns the settings.
+/// Arguments that select the resource (a topic, a broker or a group) that owns the settings.
 pub trait Owner: Args {
     /// Returns whether a setting with this source was set on the owner itself.
     fn is_own(source: ConfigSource) -> bool;

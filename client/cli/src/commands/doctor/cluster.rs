@@ -7,7 +7,7 @@ use protocol::extension::ListRefusedLogins;
 use protocol::messages::ApiKey;
 
 use super::finding::Finding;
-use super::{disks, risks, transactions};
+use super::{disks, queues, risks, transactions};
 use crate::commands::cluster::cause::Cause;
 use crate::commands::cluster::checks::{self, Check};
 use crate::commands::cluster::survey::{Survey, Unreachable, responsive_admin};
@@ -56,6 +56,9 @@ pub(super) async fn all(cluster: &Cluster) -> (Option<Finding>, Vec<Finding>) {
     findings.extend(risks::of_topics(&admin, &survey).await);
     findings.extend(risks::of_brokers(&admin, &survey).await);
     findings.push(transactions::hanging(&admin, &survey, is_served).await);
+    if is_served && survey.unreachable.is_empty() {
+        findings.extend(queues::all(&admin).await);
+    }
     (cause, findings)
 }
 

@@ -1,7 +1,7 @@
 //! `sapwood doctor`: checks everything that a working cluster depends on, and reports problems.
 //!
 //! It checks this machine's limits and disk, the host names, ports and protocol of the given brokers, the advertised addresses, the
-//! health of the cluster, the rules of [`client::warnings`], and hanging transactions. It prints the cause of an outage first, then
+//! health of the cluster, the rules of [`client::warnings`], hanging transactions, and share groups. It prints the cause of an outage first, then
 //! the other problems, the warnings, and the checks that passed.
 
 mod cluster;
@@ -9,6 +9,7 @@ mod disks;
 mod finding;
 mod machine;
 mod network;
+mod queues;
 mod risks;
 mod transactions;
 

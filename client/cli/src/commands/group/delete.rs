@@ -5,7 +5,7 @@ use std::io::Write;
 use clap::Args;
 use client::admin::Admin;
 
-use super::with_nearest;
+use super::{find, with_nearest};
 use crate::brokers::BrokerArgs;
 use crate::complete;
 use crate::confirm::ConfirmArgs;
@@ -53,10 +53,10 @@ async fn preview(
     out: &mut (dyn Write + Send),
 ) -> Result<(), Failure> {
     let mut outcome = Outcome::default();
-    for (name, described) in admin.describe_groups(groups).await? {
-        match described {
+    for name in groups {
+        match find(admin, name).await {
             Ok(group) if group.members.is_empty() => {
-                let offsets = admin.committed_offsets(&name).await?.len();
+                let offsets = admin.positions(name, group.is_share()).await?.len();
                 let partitions = counted(offsets, "partition");
                 writeln!(out, "would delete group \"{name}\" with the offsets of {partitions}")?;
             }
@@ -64,7 +64,7 @@ async fn preview(
                 let members = counted(group.members.len(), "member");
                 writeln!(out, "would not delete group \"{name}\": it has {members}")?;
             }
-            Err(error) => outcome.failed(with_nearest(admin, &name, error).await),
+            Err(failure) => outcome.failed(failure),
         }
     }
     outcome.done()

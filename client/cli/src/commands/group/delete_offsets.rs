@@ -1,5 +1,6 @@
 //! `sapwood group delete-offsets`: deletes a group's offsets for some topics.
 
+use std::collections::BTreeSet;
 use std::io::Write;
 
 use clap::Args;
@@ -7,7 +8,7 @@ use client::admin::Admin;
 use client::untrusted::command_line;
 use protocol::ids::TopicPartition;
 
-use super::with_nearest;
+use super::find;
 use crate::args::PartitionsArg;
 use crate::brokers::BrokerArgs;
 use crate::complete;
@@ -39,7 +40,8 @@ pub struct DeleteOffsets {
 impl DeleteOffsets {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let admin = self.brokers.admin()?;
-        let selected = self.selected(&admin).await?;
+        let is_share = find(&admin, &self.group).await?.is_share();
+        let selected = self.selected(&admin, is_share).await?;
         if self.confirm.dry_run {
             for of in &selected {
                 writeln!(out, "would delete the offset of {of}")?;
@@ -49,6 +51,16 @@ impl DeleteOffsets {
         let partitions = counted(selected.len(), "partition");
         self.confirm.ask(&self.brokers, &format!("delete the offsets of {partitions}?"))?;
         let mut outcome = Outcome::default();
+        if is_share {
+            let topics =
+                Vec::from_iter(BTreeSet::from_iter(selected.iter().map(|of| of.topic.as_str())));
+            for (topic, deleted) in admin.delete_share_offsets(&self.group, &topics).await? {
+                if outcome.note(deleted).is_some() {
+                    writeln!(out, "deleted the offsets of topic \"{topic}\"")?;
+                }
+            }
+            return outcome.done();
+        }
         for (of, deleted) in admin.delete_offsets(&self.group, &selected).await? {
             if outcome.note(deleted).is_some() {
                 writeln!(out, "deleted the offset of {of}")?;
@@ -58,13 +70,12 @@ impl DeleteOffsets {
     }
 
     /// Returns the selected partitions. Fails if the group has no offsets for one of the arguments.
-    async fn selected(&self, admin: &Admin) -> Result<Vec<TopicPartition>, Failure> {
-        for (name, described) in admin.describe_groups(&[self.group.as_str()]).await? {
-            if let Err(error) = described {
-                return Err(with_nearest(admin, &name, error).await);
-            }
-        }
-        let committed = admin.committed_offsets(&self.group).await?;
+    async fn selected(
+        &self,
+        admin: &Admin,
+        is_share: bool,
+    ) -> Result<Vec<TopicPartition>, Failure> {
+        let committed = admin.positions(&self.group, is_share).await?;
         for argument in &self.topics {
             if !committed.keys().any(|of| argument.covers(of)) {
                 let what =
@@ -76,6 +87,14 @@ impl DeleteOffsets {
             }
         }
         let covered = |of: &&TopicPartition| self.topics.iter().any(|argument| argument.covers(of));
+        let is_named =
+            |of: &&TopicPartition| self.topics.iter().any(|argument| *argument.topic() == of.topic);
+        if let Some(kept) = committed.keys().filter(is_named).find(|of| is_share && !covered(of)) {
+            return Err(Failure::usage(
+                "a share group can only delete the offsets of whole topics",
+            )
+            .advise(format!("use --topics {}", kept.topic)));
+        }
         Ok(committed.keys().filter(covered).cloned().collect())
     }
 }

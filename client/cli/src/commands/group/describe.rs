@@ -3,10 +3,10 @@
 use std::io::Write;
 
 use clap::Args;
-use client::admin::GroupDescription;
+use client::admin::{GroupDescription, GroupType};
 
 use super::progress::{Progress, total_lag, unanswered};
-use super::with_nearest;
+use super::{find, queues};
 use crate::brokers::BrokerArgs;
 use crate::complete;
 use crate::failure::{Failure, Outcome};
@@ -49,41 +49,75 @@ const MEMBERS: &[Column] = &[
     Column::number("partitions"),
     Column::text("assignment"),
 ];
+const TASKS: &[Column] = &[
+    Column::text("member_id"),
+    Column::text("process_id").wide(),
+    Column::text("client_id"),
+    Column::text("host"),
+    Column::text("active_tasks"),
+    Column::text("standby_tasks"),
+    Column::text("warmup_tasks"),
+];
 
 impl Describe {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let admin = self.brokers.admin()?;
-        let groups: Vec<&str> = self.groups.iter().map(String::as_str).collect();
         let mut outcome = Outcome::default();
         let mut pages = Vec::new();
-        for (name, described) in admin.describe_groups(&groups).await? {
-            match described {
-                Ok(group) => {
-                    let progress = Progress::of(&admin, &group).await?;
-                    pages.push(self.page(&group, &progress));
-                    if let Some(failure) = unanswered(&admin, &progress) {
-                        outcome.failed(failure);
-                    }
+        for name in &self.groups {
+            let group = match find(&admin, name).await {
+                Ok(group) => group,
+                Err(failure) => {
+                    outcome.failed(failure);
+                    continue;
                 }
-                Err(error) => outcome.failed(with_nearest(&admin, &name, error).await),
+            };
+            if group.is_share() {
+                let queues = admin.queues(name).await;
+                pages.push(
+                    self.page(&group, queues.lag(), |page| queues::add(page, &group, &queues)),
+                );
+                outcome.note(queues.error.map_or(Ok(()), Err));
+                continue;
+            }
+            let progress = Progress::of(&admin, &group).await?;
+            pages.push(self.page(&group, total_lag(&progress), |page| {
+                page.part("partitions", partitions(&progress))
+            }));
+            if let Some(failure) = unanswered(&admin, &progress) {
+                outcome.failed(failure);
             }
         }
         self.output.print_pages(out, &pages)?;
         outcome.done()
     }
 
-    fn page(&self, group: &GroupDescription, progress: &[Progress<'_>]) -> Page {
-        let page = Page::new("group", group.group.as_str())
+    fn page(
+        &self,
+        group: &GroupDescription,
+        lag: Option<i64>,
+        add_partitions: impl FnOnce(Page) -> Page,
+    ) -> Page {
+        let mut page = Page::new("group", group.group.as_str())
+            .fact("type", group.group_type.name())
             .fact("state", group.state.as_str())
             .wide_fact("protocol_type", group.protocol_type.as_str())
             .fact("assignor", Some(group.assignor.as_str()).filter(|name| !name.is_empty()))
             .wide_fact("epoch", group.epochs.map(|(epoch, _)| epoch))
             .fact("coordinator", group.coordinator)
             .fact("member_count", group.members.len())
-            .fact("lag", total_lag(progress));
-        match self.members {
-            true => page.part("members", members(group)),
-            false => page.part("partitions", partitions(progress)),
+            .fact("lag", lag);
+        let is_streams = matches!(group.group_type, GroupType::Streams(_));
+        if is_streams {
+            let [sources, internal] = group
+                .topology()
+                .map(|topics| Vec::from_iter(topics.into_iter().map(str::to_owned)));
+            page = page.fact("source_topics", sources).fact("internal_topics", internal);
+        }
+        match (self.members, is_streams) {
+            (true, true) => page.part("members", tasks(group)),
+            (true, false) => page.part("members", members(group)),
+            (false, _) => add_partitions(page),
         }
     }
 }
@@ -122,6 +156,16 @@ fn members(group: &GroupDescription) -> Listing {
             assignment.len().into(),
             assignment.into(),
         ]);
+    }
+    listing
+}
+
+fn tasks(group: &GroupDescription) -> Listing {
+    let mut listing = Listing::new(TASKS);
+    for member in &group.members {
+        let (process, tasks) = group.tasks_of(member).unwrap_or_default();
+        let names = [&member.member_id, process, &member.client_id, &member.host];
+        listing.row(names.into_iter().map(Into::into).chain(tasks.map(Into::into)));
     }
     listing
 }

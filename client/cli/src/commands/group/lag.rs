@@ -171,11 +171,10 @@ impl Lag {
             let known = outcome.known(admin.known_groups().await?);
             names.extend(known.into_iter().map(|one| one.group));
         }
-        let names: Vec<&str> = names.iter().map(String::as_str).collect();
         let backlogs = backlogs(admin, &self.groups).await;
         let mut listing = Listing::new(if self.topics { TOPICS } else { GROUPS });
-        for (name, described) in admin.describe_groups(&names).await? {
-            let group = match described {
+        for name in names {
+            let group = match admin.describe_any_group(&name).await {
                 Ok(group) => group,
                 Err(error) => {
                     outcome.failed(with_nearest(admin, &name, error).await);

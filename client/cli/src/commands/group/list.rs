@@ -18,6 +18,9 @@ pub struct List {
     /// Only groups in these states, such as Stable or Empty
     #[arg(long, value_name = "STATE,…", value_delimiter = ',')]
     states: Vec<String>,
+    /// Only groups of these types
+    #[arg(long, value_name = "TYPE,…", value_delimiter = ',', value_parser = ["classic", "consumer", "share", "streams"])]
+    types: Vec<String>,
     #[command(flatten)]
     output: OutputArgs,
     #[command(flatten)]
@@ -41,7 +44,13 @@ impl List {
             let in_state =
                 |wanted: &String| state.is_some_and(|state| state.eq_ignore_ascii_case(wanted));
             let named = self.pattern.as_ref().is_none_or(|pattern| pattern.is_match(&group.group));
-            if named && (self.states.is_empty() || self.states.iter().any(in_state)) {
+            let of_type = |wanted: &String| {
+                group.group_type.as_deref().unwrap_or("classic").eq_ignore_ascii_case(wanted)
+            };
+            if named
+                && (self.types.is_empty() || self.types.iter().any(of_type))
+                && (self.states.is_empty() || self.states.iter().any(in_state))
+            {
                 listing.row([
                     group.group.as_str().into(),
                     state.into(),

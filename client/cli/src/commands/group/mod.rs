@@ -1,6 +1,7 @@
 //! `sapwood group …`
 
 mod backlog;
+mod config;
 mod delete;
 mod delete_offsets;
 mod describe;
@@ -8,19 +9,21 @@ mod lag;
 mod list;
 mod plan;
 mod progress;
+mod queues;
 mod seek;
 
 use std::io::Write;
 
 use clap::Subcommand;
-use client::admin::Admin;
+use client::admin::{Admin, GroupDescription};
 use client::error::Error;
 
 pub(super) use self::backlog::{BACKLOG_COLUMNS, backlog_cells};
+use super::configs::Config;
 use crate::complete;
 use crate::failure::Failure;
 
-/// Manage consumer groups.
+/// Manage consumer groups, share groups and streams groups.
 #[derive(Debug, Subcommand)]
 pub enum Group {
     /// List groups
@@ -30,6 +33,9 @@ pub enum Group {
     Describe(describe::Describe),
     /// Show the lag of groups
     Lag(lag::Lag),
+    /// Show and change the settings of a group
+    #[command(subcommand)]
+    Config(Config<config::OfGroup>),
     /// Move the offsets of a group; without --execute, only show what would happen
     #[command(visible_alias = "reset-offsets")]
     Seek(seek::Seek),
@@ -46,10 +52,19 @@ impl Group {
             Self::List(list) => list.run(out).await,
             Self::Describe(describe) => describe.run(out).await,
             Self::Lag(lag) => lag.run(out).await,
+            Self::Config(config) => config.run(out).await,
             Self::Seek(seek) => seek.run(out).await,
             Self::Delete(delete) => delete.run(out).await,
             Self::DeleteOffsets(delete) => delete.run(out).await,
         }
+    }
+}
+
+/// Describes a group of any type.
+async fn find(admin: &Admin, name: &str) -> Result<GroupDescription, Failure> {
+    match admin.describe_any_group(name).await {
+        Ok(group) => Ok(group),
+        Err(error) => Err(with_nearest(admin, name, error).await),
     }
 }
 

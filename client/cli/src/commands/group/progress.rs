@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use protocol::ids::{Offset, TopicPartition};
 
-use client::admin::{Admin, CommittedOffset, Extent, GroupDescription, GroupMember};
+use client::admin::{Admin, CommittedOffset, Extent, GroupDescription, GroupMember, GroupOffsets};
 use client::cluster::TopicSelection;
 use client::error::Error;
 
@@ -17,6 +17,8 @@ pub(super) struct Progress<'a> {
     pub(super) partition: TopicPartition,
     /// The committed offset, if there is one.
     pub(super) committed: Option<CommittedOffset>,
+    /// The lag of a share group, which has no committed offset.
+    unfinished: Option<i64>,
     /// The start and end of the partition.
     pub(super) extent: Extent,
     /// The member that the partition is assigned to.
@@ -26,13 +28,16 @@ pub(super) struct Progress<'a> {
 impl<'a> Progress<'a> {
     /// Returns the progress in each partition that is assigned or has a committed offset.
     pub(super) async fn of(admin: &Admin, group: &'a GroupDescription) -> Result<Vec<Self>, Error> {
-        let committed = admin.committed_offsets(&group.group).await?;
+        let (committed, shared) = match group.is_share() {
+            true => (GroupOffsets::new(), admin.share_offsets(&group.group).await?),
+            false => (admin.committed_offsets(&group.group).await?, BTreeMap::new()),
+        };
         let mut readers: BTreeMap<&TopicPartition, &GroupMember> = BTreeMap::new();
         for member in &group.members {
             readers.extend(member.assignment.iter().map(|partition| (partition, member)));
         }
         let partitions: BTreeSet<&TopicPartition> =
-            readers.keys().copied().chain(committed.keys()).collect();
+            readers.keys().copied().chain(committed.keys()).chain(shared.keys()).collect();
         let topics: BTreeSet<_> = partitions.iter().map(|of| of.topic.clone()).collect();
         let (cluster, wanted) = (admin.cluster(), TopicSelection::Topics(Vec::from_iter(topics)));
         let view = cluster.retrying(|| cluster.refresh(wanted.clone())).await?;
@@ -43,6 +48,7 @@ impl<'a> Progress<'a> {
         let extents = admin.extents(online).await?;
         let line = |partition: &TopicPartition| Self {
             committed: committed.get(partition).cloned().flatten(),
+            unfinished: shared.get(partition).and_then(|offset| offset.lag),
             extent: extents.get(partition).copied().unwrap_or_default(),
             member: readers.get(partition).copied(),
             partition: partition.clone(),
@@ -56,6 +62,9 @@ impl<'a> Progress<'a> {
         let end = self.extent.end?;
         if self.extent.start == Some(end) {
             return Some(0);
+        }
+        if let Some(unfinished) = self.unfinished {
+            return Some(unfinished.min(end.get() - self.extent.start.map_or(0, Offset::get)));
         }
         let from = self.committed.as_ref()?.offset.max(self.extent.start.unwrap_or(Offset::ZERO));
         Some((end.get() - from.get()).max(0))
@@ -92,6 +101,7 @@ mod tests {
             partition: TopicPartition { topic, partition: PartitionIndex(0) },
             committed: committed.map(|offset| CommittedOffset::at(Offset(offset))),
             extent: Extent { start: Some(Offset(start)), end: Some(Offset(end)) },
+            unfinished: None,
             member: None,
         }
     }

@@ -1,4 +1,4 @@
-//! `sapwood group seek`: changes the committed offsets of a group.
+//! `sapwood group seek`: changes the committed offsets of a group, or the start offsets of a share group.
 //!
 //! Without `--execute`, it only shows the new offsets. The group must not have members, since they would continue at
 //! their own positions and overwrite the offsets.
@@ -11,6 +11,7 @@ use clap::{ArgGroup, Args};
 use client::admin::{Admin, CommittedOffset, GroupOffsets};
 use client::cluster::TopicSelection;
 use client::error::Kind;
+use protocol::ErrorCode;
 use protocol::ids::{Offset, TopicPartition};
 
 use super::plan::{Move, Target, plan, read_file};
@@ -43,6 +44,9 @@ pub struct Seek {
     /// Only these topics, or single partitions as TOPIC:N [default: all that the group has offsets for]
     #[arg(short, long, value_name = "TOPIC[:N],…", value_delimiter = ',')]
     topics: Vec<PartitionsArg>,
+    /// If the group does not exist, create a share group instead of a consumer group
+    #[arg(long)]
+    share: bool,
     /// Apply the changes instead of only showing them
     #[arg(long, conflicts_with = "dry_run")]
     execute: bool,
@@ -66,14 +70,17 @@ const COLUMNS: &[Column] = &[
 impl Seek {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let admin = self.brokers.admin()?;
-        self.check_idle(&admin).await?;
-        let prior = admin.committed_offsets(&self.group).await?;
+        let is_share = self.check_idle(&admin).await?;
+        let prior = match admin.positions(&self.group, is_share).await {
+            Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => GroupOffsets::new(),
+            prior => prior?,
+        };
         let target = self.target(&admin).await?;
         let wanted = self.wanted(&admin, &prior, &target).await?;
         let moves = plan(&admin, &wanted, &prior, &target).await?;
         if self.execute {
             let new = |m: &Move| (m.partition.clone(), CommittedOffset::at(m.to));
-            admin.commit_offsets(&self.group, &moves.iter().map(new).collect()).await?;
+            admin.set_positions(&self.group, is_share, &moves.iter().map(new).collect()).await?;
         }
         self.output.print(out, &listing(&moves))?;
         if !self.execute {
@@ -82,28 +89,32 @@ impl Seek {
         Ok(())
     }
 
-    /// Checks that the group has no members. An unknown group is accepted if topics are given, since the commit creates it.
-    async fn check_idle(&self, admin: &Admin) -> Result<(), Failure> {
-        for (_, described) in admin.describe_groups(&[self.group.as_str()]).await? {
-            match described {
-                Ok(group) if !group.members.is_empty() => {
-                    let members = counted(group.members.len(), "member");
-                    let what = format!("cannot move group \"{}\"", self.group);
-                    return Err(Failure::failed(what)
-                        .because(format!("it has {members}, which would overwrite the new offsets"))
-                        .advise("stop its consumers first"));
-                }
-                Ok(_) => {}
-                Err(error) if error.kind() == Kind::NotFound && !self.topics.is_empty() => {}
-                Err(error) => return Err(super::with_nearest(admin, &self.group, error).await),
+    /// Checks that the group has no members, and returns whether it is a share group. An unknown group is accepted if topics are given,
+    /// since the change creates it.
+    async fn check_idle(&self, admin: &Admin) -> Result<bool, Failure> {
+        let cannot = || Failure::failed(format!("cannot move group \"{}\"", self.group));
+        match admin.describe_any_group(&self.group).await {
+            Ok(group) if !group.members.is_empty() => {
+                let members = counted(group.members.len(), "member");
+                Err(cannot()
+                    .because(format!("it has {members}, which would overwrite the new offsets"))
+                    .advise("stop its consumers first"))
             }
+            Ok(group) if self.share && !group.is_share() => Err(cannot()
+                .because(format!("it is a {} group", group.group_type.name()))
+                .advise("leave out --share")),
+            Ok(group) => Ok(group.is_share()),
+            Err(error) if error.kind() == Kind::NotFound && !self.topics.is_empty() => {
+                Ok(self.share)
+            }
+            Err(error) => Err(super::with_nearest(admin, &self.group, error).await),
         }
-        Ok(())
     }
 
     async fn target(&self, admin: &Admin) -> Result<Target, Failure> {
         if let Some(group) = &self.to_group {
-            let theirs = offsets(&admin.committed_offsets(group).await?);
+            let is_share = admin.describe_any_group(group).await.is_ok_and(|it| it.is_share());
+            let theirs = offsets(&admin.positions(group, is_share).await?);
             if theirs.is_empty() {
                 return Err(Failure::missing(format!("group \"{group}\" has no offsets")));
             }

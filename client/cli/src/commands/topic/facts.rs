@@ -86,11 +86,12 @@ pub(crate) async fn sizes_on_leaders(
     join_all(asking).await.into_iter().filter_map(Result::ok).flatten().collect()
 }
 
-/// Returns the committed offsets of all groups that the user may describe. Groups that cannot be read are left out.
+/// Returns the committed offsets or start offsets of all groups that the user may describe. Groups that cannot be read are left out.
 pub(super) async fn committed(admin: &Admin) -> Vec<(String, TopicPartition, Offset)> {
     let (groups, mut all) = (admin.list_groups().await.unwrap_or_default(), Vec::new());
     for groups in groups.chunks(50) {
-        let fetched = join_all(groups.iter().map(|it| admin.committed_offsets(&it.group))).await;
+        let fetched =
+            join_all(groups.iter().map(|it| admin.positions(&it.group, it.is_share()))).await;
         for (listed, offsets) in groups.iter().zip(fetched) {
             let offsets = offsets.unwrap_or_default().into_iter();
             all.extend(offsets.filter_map(|(of, it)| Some((listed.group.clone(), of, it?.offset))));

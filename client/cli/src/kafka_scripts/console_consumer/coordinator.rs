@@ -1,4 +1,4 @@
-//! The formatters for `__consumer_offsets` and `__transaction_state`, which print records as JSON.
+//! The formatters for the coordinators' topics, which print records as JSON.
 
 use client::consumer::Record;
 use serde_json::{Value, json};
@@ -15,6 +15,10 @@ pub(super) enum Kinds {
     Groups,
     /// The state of transactional ids.
     Transactions,
+    /// The members and partitions of share groups.
+    ShareGroups,
+    /// The progress of share groups.
+    ShareStates,
 }
 
 impl Kinds {
@@ -22,14 +26,16 @@ impl Kinds {
         match self {
             Self::Offsets => matches!(kind, 0 | 1),
             Self::Groups => kind == 2,
-            Self::Transactions => true,
+            Self::ShareGroups => matches!(kind, 10..=15),
+            Self::Transactions | Self::ShareStates => true,
         }
     }
 
     fn topic(self) -> CoordinatorTopic {
         match self {
-            Self::Offsets | Self::Groups => CoordinatorTopic::Offsets,
+            Self::Offsets | Self::Groups | Self::ShareGroups => CoordinatorTopic::Offsets,
             Self::Transactions => CoordinatorTopic::Transactions,
+            Self::ShareStates => CoordinatorTopic::ShareStates,
         }
     }
 

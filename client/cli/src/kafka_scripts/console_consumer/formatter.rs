@@ -37,14 +37,23 @@ impl Formatter {
             Some("OffsetsMessageFormatter") => Ok(Self::Coordinator(Kinds::Offsets)),
             Some("GroupMetadataMessageFormatter") => Ok(Self::Coordinator(Kinds::Groups)),
             Some("TransactionLogMessageFormatter") => Ok(Self::Coordinator(Kinds::Transactions)),
+            Some("ShareGroupMessageFormatter") => Ok(Self::Coordinator(Kinds::ShareGroups)),
+            Some("group.share.ShareGroupStateMessageFormatter") => {
+                Ok(Self::Coordinator(Kinds::ShareStates))
+            }
             _ => Err(class.to_owned()),
         }
     }
 
-    /// Prints a record.
-    pub(super) fn print(&self, record: &Record, output: &mut Output) -> Result<(), JavaException> {
+    /// Prints a record. `delivery` counts its deliveries to a share group.
+    pub(super) fn print(
+        &self,
+        record: &Record,
+        delivery: Option<i16>,
+        output: &mut Output,
+    ) -> Result<(), JavaException> {
         match self {
-            Self::Default(columns) => columns.print(record, output),
+            Self::Default(columns) => columns.print(record, delivery, output),
             Self::NoOp => Ok(()),
             Self::Coordinator(kinds) => kinds.print(record, output),
         }
@@ -57,6 +66,7 @@ pub(super) struct Columns {
     timestamp: bool,
     key: bool,
     offset: bool,
+    delivery: bool,
     epoch: bool,
     partition: bool,
     headers: bool,
@@ -90,6 +100,7 @@ impl Columns {
             timestamp: is_on("print.timestamp", false),
             key: is_on("print.key", false),
             offset: is_on("print.offset", false),
+            delivery: is_on("print.delivery", false),
             epoch: is_on("print.epoch", false),
             partition: is_on("print.partition", false),
             headers: is_on("print.headers", false),
@@ -104,9 +115,14 @@ impl Columns {
         }
     }
 
-    fn print(&self, record: &Record, output: &mut Output) -> Result<(), JavaException> {
+    fn print(
+        &self,
+        record: &Record,
+        delivery: Option<i16>,
+        output: &mut Output,
+    ) -> Result<(), JavaException> {
         let mut line = Vec::new();
-        let columns = self.columns(record)?;
+        let columns = self.columns(record, delivery)?;
         let last = columns.len().saturating_sub(1);
         for (number, column) in columns.into_iter().enumerate() {
             line.extend(column);
@@ -117,7 +133,11 @@ impl Columns {
         Ok(())
     }
 
-    fn columns(&self, record: &Record) -> Result<Vec<Vec<u8>>, JavaException> {
+    fn columns(
+        &self,
+        record: &Record,
+        delivery: Option<i16>,
+    ) -> Result<Vec<Vec<u8>>, JavaException> {
         let mut columns = Vec::new();
         if self.timestamp {
             columns.push(timestamp(record).into_bytes());
@@ -127,6 +147,15 @@ impl Columns {
         }
         if self.offset {
             columns.push(format!("Offset:{}", record.offset).into_bytes());
+        }
+        if self.delivery {
+            columns.push(
+                format!(
+                    "Delivery:{}",
+                    delivery.map_or("NOT_PRESENT".into(), |count| count.to_string())
+                )
+                .into_bytes(),
+            );
         }
         if self.epoch {
             // Kafka's tool does not pass the leader epoch to the formatter.

@@ -4,6 +4,7 @@ mod coordinator;
 mod deserializer;
 mod formatter;
 mod options;
+mod share;
 
 use std::pin::pin;
 use std::time::Duration;
@@ -20,6 +21,7 @@ use crate::closed_pipe;
 use crate::unprinted::put_back;
 use formatter::Formatter;
 use options::{PARSER, Position};
+pub(super) use share::SCRIPT as SHARE_SCRIPT;
 
 /// `kafka-console-consumer.sh`.
 pub(super) const SCRIPT: Script = Script {
@@ -209,7 +211,7 @@ impl Job {
     ) -> Result<(), JavaException> {
         for record in records {
             *count += 1;
-            let Err(exception) = self.formatter.print(record, output) else { continue };
+            let Err(exception) = self.formatter.print(record, None, output) else { continue };
             if !self.parsed.has(options::SKIP_MESSAGE_ON_ERROR) {
                 return Err(exception);
             }

@@ -151,19 +151,30 @@ pub(super) fn parse(args: &[String], output: &mut Output) -> Result<Parsed, Stop
         return refuse("The partition is required when offset is specified.");
     }
     parsed.require(&[BOOTSTRAP_SERVER])?;
-    for (old, new) in [(CONSUMER_PROPERTY, COMMAND_PROPERTY), (CONSUMER_CONFIG, COMMAND_CONFIG)] {
+    check_deprecated(&parsed, CONSUMER_CONFIG, output)?;
+    Ok(parsed)
+}
+
+/// Checks the old names of the options for properties. `old_config` is that of the file.
+pub(super) fn check_deprecated(
+    parsed: &Parsed,
+    old_config: Opt,
+    output: &mut Output,
+) -> Result<(), Stop> {
+    let renamed = [(CONSUMER_PROPERTY, COMMAND_PROPERTY), (old_config, COMMAND_CONFIG)];
+    for (old, new) in renamed {
         if parsed.has(old) && parsed.has(new) {
             let (old, new) = (old.name, new.name);
             let message = format!("Options --{old} and --{new} cannot be specified together.");
             return Err(Stop::Usage(message));
         }
     }
-    for (old, new) in [(CONSUMER_PROPERTY, COMMAND_PROPERTY), (CONSUMER_CONFIG, COMMAND_CONFIG)] {
+    for (old, new) in renamed {
         if parsed.has(old) {
             output.line(deprecated(old, new));
         }
     }
-    Ok(parsed)
+    Ok(())
 }
 
 fn deprecated(old: Opt, new: Opt) -> String {
@@ -173,17 +184,26 @@ fn deprecated(old: Opt, new: Opt) -> String {
     )
 }
 
-/// Returns the properties of the consumer.
-pub(super) fn properties(parsed: &Parsed, output: &mut Output) -> Result<Properties, Stop> {
-    let file = parsed.value(COMMAND_CONFIG)?.or(parsed.value(CONSUMER_CONFIG)?);
+/// Returns the properties from the file and the command line, and the group.
+pub(super) fn given_properties(
+    parsed: &Parsed,
+    old_config: Opt,
+) -> Result<(Properties, Option<String>), Stop> {
+    let file = parsed.value(COMMAND_CONFIG)?.or(parsed.value(old_config)?);
     let mut config = command_config(file.as_deref())?;
     let mut given = parsed.texts(COMMAND_PROPERTY);
     given.extend(parsed.texts(CONSUMER_PROPERTY));
     let given = key_values(&given);
-    let group = group(parsed, &config, &given)?;
+    let group = group(parsed, &config, &given, old_config)?;
     given.into_iter().for_each(|(key, value)| config.set(&key, value));
-    set_reset(parsed, &mut config, output)?;
     config.set("bootstrap.servers", parsed.value(BOOTSTRAP_SERVER)?.unwrap_or_default());
+    Ok((config, group))
+}
+
+/// Returns the properties of the consumer.
+pub(super) fn properties(parsed: &Parsed, output: &mut Output) -> Result<Properties, Stop> {
+    let (mut config, group) = given_properties(parsed, CONSUMER_CONFIG)?;
+    set_reset(parsed, &mut config, output)?;
     if config.get("client.id").is_none() {
         config.set("client.id", "console-consumer");
     }
@@ -207,6 +227,7 @@ fn group(
     parsed: &Parsed,
     file: &Properties,
     given: &[(String, String)],
+    old_config: Opt,
 ) -> Result<Option<String>, Stop> {
     let property = given.iter().rev().find(|(key, _)| key == "group.id");
     let named = [
@@ -221,7 +242,8 @@ fn group(
         let groups: Vec<String> = groups.iter().map(|group| format!("'{group}'")).collect();
         let groups = groups.join(", ");
         return Err(Stop::Usage(format!(
-            "The group ids provided in different places (directly using '--group', via '--consumer-property', or via '--consumer.config') do not match. Detected group ids: {groups}"
+            "The group ids provided in different places (directly using '--group', via '--consumer-property', or via '--{}') do not match. Detected group ids: {groups}",
+            old_config.name
         )));
     }
     if !groups.is_empty() && parsed.has(PARTITION) {

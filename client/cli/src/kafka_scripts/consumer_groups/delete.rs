@@ -1,6 +1,6 @@
 //! `kafka-consumer-groups --delete` and `--delete-offsets`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use client::error::Error;
 use protocol::ErrorCode;
@@ -8,7 +8,7 @@ use protocol::ids::{PartitionIndex, TopicPartition};
 
 use super::describe::columns;
 use super::options::GROUP;
-use super::{Call, MISSING, print_error};
+use super::{Call, Family, MISSING, print_error};
 use crate::kafka_scripts::{JavaException, Output, Stop, hash_map_order};
 
 /// The outcome for each partition's offset.
@@ -19,30 +19,77 @@ impl Call<'_> {
     pub(super) async fn delete(&self, output: &mut Output) -> Result<(), Stop> {
         let groups = self.groups(output).await?;
         self.client.reach("deleteConsumerGroups(api=FIND_COORDINATOR)", output).await?;
+        self.delete_groups(groups, Vec::new(), output).await.map(drop)
+    }
+
+    /// Splits the selected groups into the empty ones of the tool's family, and the others with their exceptions.
+    pub(super) async fn deletable(
+        &self,
+        output: &mut Output,
+    ) -> Result<(Vec<String>, Vec<(String, JavaException)>), Stop> {
+        let listed = self.consumer_groups(output).await?;
+        let (mut empty, mut failed) = (Vec::new(), Vec::new());
+        let label = if self.family == Family::Share { "Share" } else { "Streams" };
+        for group in BTreeSet::from_iter(self.groups(output).await?) {
+            let exception = match listed.iter().find(|it| it.group == group) {
+                Some(it) if it.state.as_deref() == Some("Empty") => {
+                    empty.push(group);
+                    continue;
+                }
+                Some(_) => JavaException::kafka(
+                    "GroupNotEmptyException",
+                    format!("{label} group '{group}' is not EMPTY."),
+                ),
+                None if self.family == Family::Share => JavaException::kafka(
+                    "GroupIdNotFoundException",
+                    format!("Group '{group}' is not a share group."),
+                ),
+                None => JavaException::illegal_argument(format!(
+                    "Group '{group}' does not exist or is not a streams group."
+                )),
+            };
+            failed.push((group, exception));
+        }
+        Ok((empty, failed))
+    }
+
+    /// Deletes groups, and reports them together with those that have already failed. Returns the deleted ones.
+    pub(super) async fn delete_groups(
+        &self,
+        groups: Vec<String>,
+        mut failed: Vec<(String, JavaException)>,
+        output: &mut Output,
+    ) -> Result<Vec<String>, Stop> {
         let names: Vec<&str> = groups.iter().map(String::as_str).collect();
-        let each = self.client.admin.delete_groups(&names).await?;
-        let (mut done, mut failed) = (Vec::new(), Vec::new());
-        for (group, deleted) in each {
+        let (family, mut done) = (self.family.name(), Vec::new());
+        for (group, deleted) in self.client.admin.delete_groups(&names).await? {
             match deleted {
                 Ok(()) => done.push(group),
                 Err(error) => failed.push((group, JavaException::from(error))),
             }
         }
         let done = hash_map_order(done, String::clone);
-        let done: Vec<String> = done.iter().map(|group| format!("'{group}'")).collect();
-        let done = done.join(", ");
+        let is_streams = self.family == Family::Streams;
+        let names = if done.is_empty() && !is_streams {
+            String::new()
+        } else {
+            format!("'{}'", done.join("', '"))
+        };
         if failed.is_empty() {
-            output.line(format!("Deletion of requested consumer groups ({done}) was successful."));
-            return Ok(());
+            output.line(format!("Deletion of requested {family} groups ({names}) was successful."));
+            return Ok(done);
         }
-        print_error(output, "Deletion of some consumer groups failed:");
+        print_error(output, &format!("Deletion of some {family} groups failed:"));
         for (group, exception) in hash_map_order(failed, |(group, _)| group.clone()) {
             output.line(format!("* Group '{group}' could not be deleted due to: {exception}"));
         }
         if !done.is_empty() {
-            output.line(format!("\nThese consumer groups were deleted successfully: {done}"));
+            output.line(format!(
+                "\nThese {family} groups were deleted successfully: {names}{}",
+                if is_streams { "." } else { "" }
+            ));
         }
-        Ok(())
+        Ok(done)
     }
 
     /// Deletes a group's committed offsets for topics or partitions.
@@ -50,7 +97,10 @@ impl Call<'_> {
         let group = self.parsed.value(GROUP)?.unwrap_or_default();
         self.client.reach("describeTopics", output).await?;
         let mut outcomes = Outcomes::new();
-        let partitions = self.offsets_to_delete(&mut outcomes).await?;
+        let partitions = match self.parsed.has(super::streams::ALL_INPUT_TOPICS) {
+            true => self.input_partitions(&group, output).await?,
+            false => self.offsets_to_delete(&mut outcomes).await?,
+        };
         let refusal = match self.client.admin.delete_offsets(&group, &partitions).await {
             Ok(each) => {
                 let refusal = each.iter().find_map(|(_, deleted)| deleted.as_ref().err()).cloned();

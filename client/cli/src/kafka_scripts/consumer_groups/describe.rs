@@ -4,7 +4,7 @@ use client::admin::GroupDescription;
 
 use super::options::{MEMBERS, OFFSETS, STATE, VERBOSE};
 use super::rows::Row;
-use super::{Call, MISSING, print_error};
+use super::{Call, Family, MISSING, print_error};
 use crate::kafka_scripts::{JavaException, Output, Stop};
 
 impl Call<'_> {
@@ -39,11 +39,39 @@ impl Call<'_> {
     ) -> Result<Vec<GroupDescription>, JavaException> {
         self.client.reach("describeConsumerGroups(api=FIND_COORDINATOR)", output).await?;
         let names: Vec<&str> = names.iter().map(String::as_str).collect();
-        let each = self.client.admin.describe_groups(&names).await?;
+        let each = match self.family {
+            Family::Consumer => self.client.admin.describe_groups(&names).await?,
+            Family::Share => self.client.admin.describe_share_groups(&names).await?,
+            Family::Streams => self.client.admin.describe_streams_groups(&names).await?,
+        };
         let found = |(name, group): (String, Result<GroupDescription, _>)| {
-            group.map_err(|error| not_found(&name, error))
+            group.map_err(|error| {
+                if self.family == Family::Consumer {
+                    not_found(&name, error)
+                } else {
+                    JavaException::from(error)
+                }
+            })
         };
         each.into_iter().map(found).collect()
+    }
+
+    /// Formats a table as lines. Leaves out the columns with these headings, unless `--verbose` is given.
+    pub(super) fn table_lines(
+        &self,
+        layout: &[(&str, Width)],
+        verbose_only: &[&str],
+        mut rows: Vec<Vec<String>>,
+    ) -> Vec<String> {
+        let mut layout = layout.to_vec();
+        while let Some(at) = layout
+            .iter()
+            .position(|(heading, _)| verbose_only.contains(heading) && !self.parsed.has(VERBOSE))
+        {
+            layout.remove(at);
+            rows.iter_mut().for_each(|row| drop(row.remove(at)));
+        }
+        lines(&layout, &rows)
     }
 
     /// Returns whether there are rows to print. Prints a notice if the group is not stable.
@@ -93,14 +121,19 @@ impl Call<'_> {
         output.line("");
     }
 
+    pub(super) fn coordinator_address(&self, group: &GroupDescription) -> String {
+        let view = self.client.admin.cluster().view();
+        view.brokers
+            .get(&group.coordinator)
+            .map(|broker| broker.address.to_string())
+            .unwrap_or_default()
+    }
+
     fn print_state(&self, group: &GroupDescription, output: &mut Output) {
         if !Self::print_notice(group, 1, output) {
             return;
         }
-        let view = self.client.admin.cluster().view();
-        let address = view.brokers.get(&group.coordinator).map(|broker| broker.address.to_string());
-        let address = address.unwrap_or_default();
-        let coordinator = format!("{address}  ({})", group.coordinator);
+        let coordinator = format!("{}  ({})", self.coordinator_address(group), group.coordinator);
         let strategy = if group.assignor.is_empty() { MISSING } else { &group.assignor };
         let count = group.members.len().to_string();
         let epochs = group.epochs.map(|(group, target)| (group.to_string(), target.to_string()));
@@ -126,6 +159,31 @@ pub(super) fn columns<T: AsRef<str>>(cells: &[T], widths: &[usize]) -> String {
     let cell = |(cell, width): (&T, &usize)| format!("{:width$}", cell.as_ref());
     let cells: Vec<String> = cells.iter().zip(widths).map(cell).collect();
     cells.join(" ")
+}
+
+/// Formats a table as lines. A column has a heading and a width, or grows beyond that width with its cells.
+fn lines(layout: &[(&str, Width)], rows: &[Vec<String>]) -> Vec<String> {
+    let width = |(at, (_, width)): (usize, &(&str, Width))| match *width {
+        Width::Fixed(width) => width,
+        Width::AtLeast(width) => rows.iter().map(|row| row[at].len()).fold(width, usize::max),
+    };
+    let widths: Vec<usize> = layout.iter().enumerate().map(width).collect();
+    let header: Vec<&str> = layout.iter().map(|(heading, _)| *heading).collect();
+    std::iter::once(columns(&header, &widths))
+        .chain(rows.iter().map(|row| columns(row, &widths)))
+        .collect()
+}
+
+/// The width of a column.
+#[derive(Clone, Copy)]
+pub(super) enum Width {
+    Fixed(usize),
+    AtLeast(usize),
+}
+
+/// Formats a value that may be missing.
+pub(super) fn or_missing(value: Option<impl ToString>) -> String {
+    value.map_or_else(|| MISSING.into(), |value| value.to_string())
 }
 
 /// Converts an error. For a group that does not exist, uses Kafka's message instead of the broker's.

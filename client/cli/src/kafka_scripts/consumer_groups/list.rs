@@ -3,6 +3,7 @@
 use client::admin::ListedGroup;
 
 use super::Call;
+use super::describe::Width;
 use super::options::{STATE, TYPE};
 use crate::kafka_scripts::{JavaException, Output, Stop};
 
@@ -34,6 +35,25 @@ impl Call<'_> {
         let among = |wanted: &[&str], has: &str| wanted.is_empty() || wanted.contains(&has);
         groups.retain(|group| among(&types, type_of(group)) && among(&states, state_of(group)));
         self.table(&groups, output);
+        Ok(())
+    }
+
+    /// Prints the names of share or streams groups, or a table with their states, which are among `valid`.
+    pub(super) async fn list_in_states(
+        &self,
+        valid: &'static [&'static str],
+        output: &mut Output,
+    ) -> Result<(), Stop> {
+        if !self.parsed.has(STATE) {
+            return self.list(output).await;
+        }
+        let states = choice(self.parsed.value(STATE)?, valid, "state")?;
+        let groups = self.consumer_groups(output).await.map_err(JavaException::in_execution)?;
+        let rows = groups.into_iter().map(|it| vec![it.group, it.state.unwrap_or_default()]);
+        let rows =
+            rows.filter(|row| states.is_empty() || states.contains(&row[1].as_str())).collect();
+        let layout = [("GROUP", Width::AtLeast(15)), ("STATE", Width::Fixed(0))];
+        output.line(self.table_lines(&layout, &[], rows).join("\n"));
         Ok(())
     }
 

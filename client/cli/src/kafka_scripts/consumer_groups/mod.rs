@@ -2,6 +2,8 @@
 //!
 //! Like Kafka's tool, the command exits with code 0 even if the cluster refused the request, and with 1 only if the
 //! command line is invalid. To detect a failure, scripts must check the output.
+//!
+//! The tools for [`share`] groups and [`streams`] groups are variants of this one.
 
 mod delete;
 mod describe;
@@ -14,13 +16,17 @@ mod reset;
 mod rows;
 mod scenario;
 mod scope;
+mod share;
+mod streams;
 mod time;
 
 use std::time::Duration;
 
 use super::lazy_admin::{LazyAdmin, command_config};
-use super::{JavaException, Output, Parsed, Script, Stop};
+use super::{JavaException, Output, Parsed, Parser, Script, Stop};
 use options::PARSER;
+pub(super) use share::SCRIPT as SHARE_SCRIPT;
+pub(super) use streams::SCRIPT as STREAMS_SCRIPT;
 
 /// `kafka-consumer-groups.sh`.
 pub(super) const SCRIPT: Script = Script {
@@ -39,6 +45,25 @@ const MISSING: &str = "-";
 struct Call<'a> {
     parsed: &'a Parsed,
     client: &'a LazyAdmin,
+    family: Family,
+}
+
+/// The groups that a tool manages.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Family {
+    Consumer,
+    Share,
+    Streams,
+}
+
+impl Family {
+    fn name(self) -> &'static str {
+        match self {
+            Self::Consumer => "consumer",
+            Self::Share => "share",
+            Self::Streams => "streams",
+        }
+    }
 }
 
 async fn consumer_groups(args: &[String], output: &mut Output) -> u8 {
@@ -50,20 +75,30 @@ async fn consumer_groups(args: &[String], output: &mut Output) -> u8 {
                 .unwrap_or_else(|exception| output.uncaught(&exception));
         }
     };
-    let stop = match act(&parsed, output).await {
+    let done = act(&parsed, output).await;
+    conclude(done, Family::Consumer, &PARSER, output)
+}
+
+/// Prints the failure of an action, and returns the exit code.
+fn conclude(done: Result<(), Stop>, family: Family, parser: &Parser, output: &mut Output) -> u8 {
+    let stop = match done {
         Ok(()) => return 0,
         Err(Stop::JavaException(exception)) if is_usage(&exception) => {
             Stop::Usage(exception.message().into())
         }
         Err(stop) => stop,
     };
-    stop.settle(&PARSER, output).unwrap_or_else(|exception| {
+    stop.settle(parser, output).unwrap_or_else(|exception| {
         print_error(
             output,
-            &format!("Executing consumer group command failed due to {}", exception.message()),
+            &format!(
+                "Executing {} group command failed due to {}",
+                family.name(),
+                exception.message()
+            ),
         );
         output.error(exception);
-        0
+        u8::from(family == Family::Streams)
     })
 }
 
@@ -81,12 +116,7 @@ async fn act(parsed: &Parsed, output: &mut Output) -> Result<(), Stop> {
         output.line(regex::verdict(&regex));
         return Ok(());
     }
-    let config = command_config(parsed.value(options::COMMAND_CONFIG)?.as_deref())
-        .map_err(JavaException::in_runtime)?;
-    let client = LazyAdmin::new(parsed.value(options::BOOTSTRAP_SERVER)?.as_deref(), &config)?;
-    let timeout = parsed.number(options::TIMEOUT)?.unwrap_or(0);
-    let client = client.with_timeout(Duration::from_millis(timeout));
-    let call = Call { parsed, client: &client };
+    let call = Call { parsed, client: &connect(parsed)?, family: Family::Consumer };
     if parsed.has(options::LIST) {
         call.list(output).await
     } else if parsed.has(options::DESCRIBE) {
@@ -98,4 +128,11 @@ async fn act(parsed: &Parsed, output: &mut Output) -> Result<(), Stop> {
     } else {
         call.delete_offsets(output).await
     }
+}
+
+fn connect(parsed: &Parsed) -> Result<LazyAdmin, JavaException> {
+    let config = command_config(parsed.value(options::COMMAND_CONFIG)?.as_deref())
+        .map_err(JavaException::in_runtime)?;
+    let client = LazyAdmin::new(parsed.value(options::BOOTSTRAP_SERVER)?.as_deref(), &config)?;
+    Ok(client.with_timeout(Duration::from_millis(parsed.number(options::TIMEOUT)?.unwrap_or(0))))
 }

@@ -134,6 +134,19 @@ pub(super) const VALIDATE_REGEX: Opt = Opt::value(
     "Validate the syntax of the regular expression according to the RE2 format.",
 );
 
+/// Options that the tools for share and streams groups describe in other words.
+pub(super) const REQUIRED_SERVER: Opt =
+    BOOTSTRAP_SERVER.described("REQUIRED: The server(s) to connect to.");
+pub(super) const ADMIN_CONFIG: Opt =
+    COMMAND_CONFIG.described("Property file containing configs to be passed to Admin Client.");
+pub(super) const ADMIN_TIMEOUT: Opt = TIMEOUT.described(
+    "The timeout that can be set for some use cases. For example, it can be used when describing the group to specify \
+     the maximum amount of time in milliseconds to wait before the group stabilizes.",
+);
+pub(super) const PLAIN_MEMBERS: Opt = MEMBERS.described(
+    "Describe members of the group. This option may be used with the --describe option only.",
+);
+
 pub(super) const PARSER: Parser = Parser::new(
     "kafka-consumer-groups",
     &[
@@ -173,7 +186,7 @@ pub(super) const PARSER: Parser = Parser::new(
 const ACTIONS: &[Opt] = &[LIST, DESCRIBE, DELETE, RESET_OFFSETS, DELETE_OFFSETS, VALIDATE_REGEX];
 
 /// The options that determine the new offsets. `--reset-offsets` requires exactly one of them.
-const SCENARIOS: &[Opt] =
+pub(super) const SCENARIOS: &[Opt] =
     &[TO_OFFSET, TO_DATETIME, BY_DURATION, TO_EARLIEST, TO_LATEST, TO_CURRENT, SHIFT_BY, FROM_FILE];
 
 /// Parses and validates the command line. Notices are passed to `remark`.
@@ -255,10 +268,41 @@ fn check_reset(parsed: &Parsed, remark: impl FnOnce(&str)) -> Result<(), Stop> {
         );
     }
     check_scope(parsed, RESET_OFFSETS)?;
-    for scenario in SCENARIOS {
+    check_exclusive(parsed, SCENARIOS)
+}
+
+/// Returns a usage error if more than one of these options is given.
+pub(super) fn check_exclusive(parsed: &Parsed, options: &[Opt]) -> Result<(), Stop> {
+    for option in options {
         let others: Vec<Opt> =
-            SCENARIOS.iter().filter(|other| other.name != scenario.name).copied().collect();
-        parsed.forbid(*scenario, &others)?;
+            options.iter().filter(|other| other.name != option.name).copied().collect();
+        parsed.forbid(*option, &others)?;
     }
     Ok(())
+}
+
+/// Returns a usage error with this message if `is_wrong`.
+pub(super) fn refuse(is_wrong: bool, message: &str) -> Result<(), Stop> {
+    if is_wrong { Err(Stop::Usage(message.into())) } else { Ok(()) }
+}
+
+/// Returns a usage error unless exactly one of `--dry-run` and `--execute` is given.
+pub(super) fn check_execution(parsed: &Parsed) -> Result<(), Stop> {
+    let count = parsed.count(&[DRY_RUN, EXECUTE]);
+    refuse(count > 1, "Option [reset-offsets] only accepts one of [execute] and [dry-run]")?;
+    refuse(count == 0, "Option [reset-offsets] takes the option: [execute] or [dry-run]")
+}
+
+/// Checks the options of `--describe` for share and streams groups. `parts` are the alternatives, sorted by name.
+pub(super) fn check_parts(parsed: &Parsed, parts: &[Opt]) -> Result<(), Stop> {
+    refuse(
+        parsed.count(&[GROUP, ALL_GROUPS]) == 0,
+        "Option [describe] takes one of these options: [all-groups], [group]",
+    )?;
+    let names: Vec<String> = parts.iter().map(|part| format!("[{}]", part.name)).collect();
+    refuse(
+        parsed.count(parts) > 1,
+        &format!("Option [describe] takes at most one of these options: {}", names.join(", ")),
+    )?;
+    refuse(parsed.value(STATE)?.is_some(), "Option [describe] does not take a value for [state]")
 }

@@ -15,7 +15,7 @@ pub(super) type Plan = BTreeMap<TopicPartition, Offset>;
 const UNQUOTED_LENGTH_MAX: usize = 24;
 
 /// Returns the rows of a plan in the same order as Kafka's tool.
-fn rows(plan: &Plan) -> Vec<(&TopicPartition, &Offset)> {
+pub(super) fn rows(plan: &Plan) -> Vec<(&TopicPartition, &Offset)> {
     hash_order(plan.iter().collect(), |(of, _)| partition_hash(of))
 }
 

@@ -78,7 +78,7 @@ impl Call<'_> {
     }
 
     /// Returns the partitions in arguments like `--topic a --topic b:0,1`.
-    async fn named_partitions(&self) -> Result<Vec<TopicPartition>, JavaException> {
+    pub(super) async fn named_partitions(&self) -> Result<Vec<TopicPartition>, JavaException> {
         let (mut partitions, whole) = self.topic_arguments()?;
         for topic in self.topics(&whole).await? {
             let of = |index| TopicPartition { topic: topic.name.clone(), partition: index };
@@ -88,7 +88,7 @@ impl Call<'_> {
     }
 
     /// Throws an exception if a partition does not exist or has no leader.
-    async fn check(&self, partitions: &[TopicPartition]) -> Result<(), JavaException> {
+    pub(super) async fn check(&self, partitions: &[TopicPartition]) -> Result<(), JavaException> {
         let topics = self.topics_of(partitions).await;
         let topics = topics.map_err(|exception| exception.in_execution().in_runtime())?;
         let leader = |of: &TopicPartition| {

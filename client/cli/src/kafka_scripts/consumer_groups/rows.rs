@@ -68,9 +68,10 @@ impl Call<'_> {
         Ok(rows)
     }
 
-    /// Returns a group's committed offsets.
+    /// Returns a group's committed offsets, or the start offsets of a share group.
     pub(super) async fn committed(&self, group: &str) -> Result<GroupOffsets, JavaException> {
-        let committed = self.client.admin.committed_offsets(group).await;
+        let committed =
+            self.client.admin.positions(group, self.family == super::Family::Share).await;
         committed.map_err(|error| JavaException::wrapped(error).in_runtime())
     }
 

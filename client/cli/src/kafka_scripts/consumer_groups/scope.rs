@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use client::admin::{ListedGroup, TopicDescription};
 use protocol::ids::{PartitionIndex, TopicName, TopicPartition};
 
-use super::Call;
 use super::options::{ALL_GROUPS, GROUP, TOPIC};
+use super::{Call, Family};
 use crate::kafka_scripts::java::topic_name;
 use crate::kafka_scripts::{JavaException, Output, hash_map_order};
 
@@ -21,13 +21,17 @@ impl Call<'_> {
         Ok(groups.into_iter().map(|group| group.group).collect())
     }
 
-    /// Returns every consumer group, in the same order as Kafka's tool.
+    /// Returns every group of the tool's family, in the same order as Kafka's tool.
     pub(super) async fn consumer_groups(
         &self,
         output: &mut Output,
     ) -> Result<Vec<ListedGroup>, JavaException> {
         let mut groups = self.client.groups(output).await?;
-        groups.retain(|group| matches!(group.protocol_type.as_str(), "" | "consumer"));
+        groups.retain(|group| match self.family {
+            Family::Consumer => matches!(group.protocol_type.as_str(), "" | "consumer"),
+            Family::Share => group.is_share(),
+            Family::Streams => group.is_streams(),
+        });
         Ok(hash_map_order(groups, |group| group.group.clone()))
     }
 
@@ -36,7 +40,9 @@ impl Call<'_> {
         &self,
     ) -> Result<(Vec<TopicPartition>, Vec<TopicName>), JavaException> {
         let (mut partitions, mut topics) = (Vec::new(), Vec::new());
-        for text in self.parsed.values(TOPIC)? {
+        let option =
+            if self.family == Family::Streams { super::streams::INPUT_TOPIC } else { TOPIC };
+        for text in self.parsed.values(option)? {
             match text.contains(':') {
                 true => partitions.extend(listed_partitions(&text)?),
                 false => topics.push(topic_name(&text)?),

@@ -109,6 +109,11 @@ impl Opt {
         Self { kind, ..self }
     }
 
+    /// Replaces the description, for a tool that shares the option with another.
+    pub(super) const fn described(self, description: &'static str) -> Self {
+        Self { description, ..self }
+    }
+
     /// Makes the argument optional.
     pub const fn optional(self) -> Self {
         Self { arity: Arity::Optional, ..self }

@@ -94,7 +94,7 @@ async fn the_fence_of_an_abandoned_switch_is_removed() {
     let (old, new) = start();
     let (source, here) = (TestClient::to(old.address()), TestClient::to(new.address()));
     let topic = TopicName::new("orders").expect("a valid name");
-    let mut link = Joined { source, here, topic, brokers: [old, new] };
+    let mut link = Joined { source, here, topic, brokers: vec![old, new] };
     let acls = link.source_acls().await;
     let is_killed = async || link.kill_during_hold(true).await;
     wait::until_async("a fence", LIMIT, is_killed).await.expect("in time");

@@ -153,7 +153,7 @@ fn a_directory_of_another_node_or_of_zookeeper_is_refused() {
 }
 
 #[test]
-fn obstacles_in_the_metadata_and_unsupported_groups_are_found() {
+fn obstacles_in_the_metadata_are_found_and_all_groups_are_counted() {
     let dir = TempDir::new().expect("a directory");
     let [_, _, node] = three_nodes(&dir);
     let topic_id = Uuid::from_u128(7 << 64);
@@ -191,8 +191,7 @@ fn obstacles_in_the_metadata_and_unsupported_groups_are_found() {
     assert_finds(&report, "refused", "only in-sync replica is not in any log dir: absent-0");
     assert_finds(&report, "warning", "without an in-sync replica: absent-1");
     assert_finds(&report, "warning", "delegation.token.secret.key is not set");
-    assert_finds(&report, "warning", "2 share or streams groups");
-    assert_eq!(report["kafka"]["local_groups"], 1);
+    assert_eq!(report["kafka"]["local_groups"], 3);
     assert_eq!(report["kafka"]["delegation_tokens"], 1);
 }
 

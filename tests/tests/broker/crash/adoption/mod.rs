@@ -4,6 +4,7 @@ mod checks;
 mod going_back;
 mod kills;
 mod live;
+mod queues;
 mod records;
 
 use super::apache_kafka::copy;

@@ -20,6 +20,7 @@ pub(super) fn shown_record(record: &Record) -> String {
         }
         Record::Group { group, value: Some(value) } => format!("{group} {}", shown_metadata(value)),
         Record::Group { group, value: None } => format!("{group} is gone"),
+        Record::Share(..) | Record::Streams(..) => format!("{record:?}"),
         Record::Consumer { group, fact } => format!("{group} {}", consumer::shown_fact(fact)),
         Record::Staged { group, topic, partition, value, .. } => {
             format!("{group} will be at {topic}-{partition} {}", value.offset)
@@ -76,6 +77,10 @@ pub(super) fn shown_reply(reply: &Reply) -> String {
             format!("share {:?}", shown_bytes(&reply.assignment))
         }
         Reply::SyncGroup(reply) => format!("sync {}", reply.error.name()),
+        Reply::ShareHeartbeat(_)
+        | Reply::ShareAdmin(_)
+        | Reply::StreamsHeartbeat(_)
+        | Reply::DescribeRoster(_) => unreachable!("scripts do not send these requests"),
         Reply::Heartbeat(error) => format!("heartbeat {}", error.name()),
         Reply::LeaveGroup(reply) => {
             let left = reply.members.iter();

@@ -1,21 +1,16 @@
 //! Loads the records of a fetch: within the memory budget for responses, and checked for damage.
 
-use std::io::{self, ErrorKind};
-use std::sync::Arc;
-
 use bytes::Bytes;
 use engine::partition::{FetchLimits, Reader};
 use protocol::ErrorCode;
 use storage::disk::AnyDisk;
 use storage::log::ReadPlan;
-use tokio::time::timeout;
 
-use super::results::{Records, joined};
+use super::results::Records;
 use super::{Attempt, FetchContext};
 use crate::node::Broker;
-
-/// The maximum size of a response while memory is scarce. A larger first batch is returned anyway.
-const SCARCE_BYTES_MAX: usize = 128 << 10;
+use crate::node::partitions::response_memory::SCARCE_BYTES_MAX;
+use crate::replication::reads::{self, joined};
 
 impl FetchContext {
     /// Followers are few, and stalled consumers must not slow them down.
@@ -57,14 +52,9 @@ impl FetchContext {
         for result in &mut attempt.results {
             let Ok(records) = &mut result.outcome else { continue };
             let Some(plan) = records.cold.take() else { continue };
-            let loaded = self.load(records.hosted.log_dir(), plan).await;
-            if loaded.as_ref().is_err_and(|error| error.kind() != ErrorKind::TimedOut) {
-                self.broker.partitions.read_checks.suspect(&records.hosted, Some(records.from));
-            }
-            let accepted = match loaded {
-                Ok(pieces) => self.accept(records, joined(pieces)),
-                // The segment was probably deleted or moved before it was read. The next fetch finds its successor.
-                Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
+            let place = (&records.hosted, records.from);
+            let accepted = match reads::load_cold(&self.broker, &self.tenant, place, plan).await {
+                Ok(bytes) => self.accept(records, bytes),
                 Err(error) => {
                     failed.push((records.hosted.id.clone(), error));
                     Err(ErrorCode::KafkaStorageError)
@@ -93,33 +83,11 @@ impl FetchContext {
         }
     }
 
-    async fn load(&self, log_dir: usize, plan: Box<ReadPlan<AnyDisk>>) -> io::Result<Vec<Bytes>> {
-        if !self.broker.partitions.is_responsive(log_dir) {
-            return Err(ErrorKind::TimedOut.into());
-        }
-        let monitor = Arc::clone(&self.broker.partitions.monitor);
-        let load = move || {
-            let _reading = monitor.begin(log_dir);
-            plan.load()
-        };
-        let limit = self.broker.config().node.broker_session_timeout;
-        timeout(limit, self.broker.partitions.cold_reads[log_dir].run(&self.tenant, load)).await?
-    }
-
-    /// Withholds suspicious records while another replica may have intact ones. The reader then retries.
     fn accept(&self, records: &mut Records, bytes: Bytes) -> Result<(), ErrorCode> {
         if bytes.is_empty() {
             return Ok(());
         }
-        let (partitions, hosted) = (&self.broker.partitions, &records.hosted);
-        let topics = partitions.registry.topics();
-        let is_compacted =
-            topics.by_id(hosted.topic_id).is_none_or(|it| it.config.cleanup_policy.compact);
-        if !partitions.read_checks.pass(hosted, (records.from, &bytes), is_compacted)
-            && crate::replication::has_source(&self.broker, hosted)
-        {
-            return Err(ErrorCode::KafkaStorageError);
-        }
+        reads::check(&self.broker, (&records.hosted, records.from), &bytes)?;
         records.bytes = match records.memory.take() {
             Some(memory) => memory.attach(bytes),
             None => bytes,

@@ -42,15 +42,6 @@ pub(super) struct Records {
     pub(super) memory: Option<Reservation>,
 }
 
-/// Joins the pieces of a read. There is usually one; a read that spans two segments is copied into one buffer.
-pub(super) fn joined(mut pieces: Vec<Bytes>) -> Bytes {
-    match pieces.len() {
-        0 => Bytes::new(),
-        1 => pieces.remove(0),
-        _ => pieces.concat().into(),
-    }
-}
-
 impl PartitionResult {
     pub(super) fn is_resident(&self) -> bool {
         self.outcome.as_ref().map_or(true, |records| records.cold.is_none())

@@ -2,6 +2,8 @@
 //!
 //! A key begins with the number of the record's kind. A value begins with its version. A null value is a tombstone.
 
+pub mod queues;
+
 use bytes::Bytes;
 use uuid::Uuid;
 
@@ -54,6 +56,8 @@ macro_rules! kinds {
         }
     )*};
 }
+
+use kinds;
 
 kinds! {
     // `__consumer_offsets`

@@ -1,0 +1,111 @@
+//! Tables of keys that inherit their defaults from broker keys: those of topics, and those of groups.
+
+macro_rules! inherited {
+    ($broker:ident, $type:ty, from($key:literal, $value:expr)) => {{
+        let value: fn(&$crate::BrokerConfig) -> <$type as $crate::Value>::Read = $value;
+        value($broker)
+    }};
+    ($broker:ident, $type:ty, fixed($text:literal)) => {
+        <$type as $crate::Value>::parse($text).expect("the default is valid")
+    };
+}
+
+macro_rules! broker_key {
+    (from($key:literal, $value:expr)) => {
+        Some($key)
+    };
+    (fixed($text:tt)) => {
+        None
+    };
+}
+
+macro_rules! fixed_text {
+    (from($key:literal, $value:expr)) => {
+        None
+    };
+    (fixed($text:tt)) => {
+        $crate::row::default_text!($text)
+    };
+}
+
+/// Defines the keys of a kind of resource: a struct with a typed field for each supported key, and the list of their rows.
+macro_rules! inherited_keys {
+    (
+        $(#[doc = $about:expr])+
+        $name:ident, $visibility:vis $rows:ident;
+        $(
+            $(#[doc = $doc:expr])+
+            $field:ident: $type:ty = $key:literal, $check:expr, $inherit:ident $arguments:tt;
+        )*
+        no_effect {$(
+            $(#[doc = $idle_doc:expr])+
+            $idle_key:literal: $idle_kind:ident = $idle_check:expr, $idle_inherit:ident $idle_arguments:tt, $idle_why:expr;
+        )*}
+        refused {$(
+            $(#[doc = $refused_doc:expr])+
+            $refused_key:literal: $refused_kind:ident = $refused_check:expr, $refused_inherit:ident $refused_arguments:tt, $refused_why:expr;
+        )*}
+    ) => {
+        $(#[doc = $about])+
+        #[derive(Clone, Debug, PartialEq)]
+        pub struct $name { $( $(#[doc = $doc])+ pub $field: <$type as $crate::Value>::Read, )* }
+
+        impl $name {
+            /// Applies the overrides to the broker's values. Never fails, because the overrides have already been accepted.
+            /// An override that this release cannot parse is ignored.
+            pub fn resolve(broker: &$crate::BrokerConfig, overrides: &impl $crate::Overrides) -> Self {
+                Self {$(
+                    $field: overrides
+                        .value($key)
+                        .and_then(|text| <$type as $crate::Value>::parse(text).ok())
+                        .unwrap_or_else(|| $crate::inherited::inherited!(broker, $type, $inherit $arguments)),
+                )*}
+            }
+        }
+
+        /// All of these keys, in the order of `docs/configuration.md`.
+        $visibility const $rows: &[$crate::InheritedRow] = &[
+            $($crate::InheritedRow {
+                row: $crate::Row {
+                    key: $key,
+                    kind: <$type as $crate::Value>::KIND,
+                    default: $crate::inherited::fixed_text!($inherit $arguments),
+                    check: $check,
+                    update: $crate::row::CLUSTER_WIDE,
+                    class: $crate::Class::Supported,
+                    doc: concat!($($doc),+),
+                    field: Some(stringify!($field)),
+                },
+                broker_key: $crate::inherited::broker_key!($inherit $arguments),
+            },)*
+            $($crate::InheritedRow {
+                row: $crate::Row {
+                    key: $idle_key,
+                    kind: $crate::value::Kind::$idle_kind,
+                    default: $crate::inherited::fixed_text!($idle_inherit $idle_arguments),
+                    check: $idle_check,
+                    update: $crate::row::CLUSTER_WIDE,
+                    class: $crate::Class::NoEffect($idle_why),
+                    doc: concat!($($idle_doc),+),
+                    field: None,
+                },
+                broker_key: $crate::inherited::broker_key!($idle_inherit $idle_arguments),
+            },)*
+            $($crate::InheritedRow {
+                row: $crate::Row {
+                    key: $refused_key,
+                    kind: $crate::value::Kind::$refused_kind,
+                    default: $crate::inherited::fixed_text!($refused_inherit $refused_arguments),
+                    check: $refused_check,
+                    update: $crate::row::CLUSTER_WIDE,
+                    class: $crate::Class::Refused($refused_why),
+                    doc: concat!($($refused_doc),+),
+                    field: None,
+                },
+                broker_key: $crate::inherited::broker_key!($refused_inherit $refused_arguments),
+            },)*
+        ];
+    };
+}
+
+pub(crate) use {broker_key, fixed_text, inherited, inherited_keys};

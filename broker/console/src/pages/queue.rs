@@ -1,0 +1,88 @@
+//! The part of a group's page that shows the unfinished records of a share group, and explains them.
+
+use client::admin::{QueueState, Queues, Resource};
+use futures::future::join;
+use maud::{Markup, html};
+use protocol::extension::{DescribeQueues, Queue};
+use protocol::ids::TopicPartition;
+
+use super::layout::scrolling_table;
+use super::widgets::or_dash;
+use super::{numbers, paging};
+use crate::consumers::GroupLag;
+use crate::query::ClusterQuery;
+
+/// The maximum number of reasons on a page.
+const REASONS_MAX: usize = 20;
+
+/// Renders the reasons, and the partitions. `page` and `address` are those of the list of partitions.
+pub(super) async fn section(
+    inquiry: &ClusterQuery,
+    group: &GroupLag,
+    page: &str,
+    address: &str,
+) -> Markup {
+    let name = &group.description.group;
+    let (request, resource) =
+        (DescribeQueues { group: name.clone() }, [Resource::Group(name.clone())]);
+    let (records, settings) = join(
+        inquiry.ask_all(&request, "describe the records of a share group"),
+        inquiry.call(inquiry.admin.describe_configs(&resource)),
+    )
+    .await;
+    let settings = settings.into_iter().flatten().flat_map(|(_, settings)| settings).flatten();
+    let settings =
+        Vec::from_iter(settings.filter(|it| it.source == client::admin::ConfigSource::Group));
+    let queues = Queues::new(
+        group.starts.clone(),
+        records.into_iter().map(|(_, it)| it),
+        inquiry.is_complete(),
+    );
+    let reasons = queues.reasons(&group.description);
+    let mut by_lag = Vec::from_iter(&queues.partitions);
+    by_lag.sort_by_key(|(_, it)| std::cmp::Reverse(it.offset.lag));
+    let (shown, links) = paging::page(&by_lag, page, address);
+    html! {
+        @if !reasons.is_empty() {
+            h2 { "What the queue waits for" }
+            ul {
+                @for (of, reason) in reasons.iter().take(REASONS_MAX) { li { @if let Some(of) = of { code { (of) } " " } (reason) } }
+                @if reasons.len() > REASONS_MAX { li { "and " (reasons.len() - REASONS_MAX) " more" } }
+            }
+        }
+        h2 { "Partitions" }
+        @if shown.is_empty() { p.quiet { "No partitions of the group are known." } } @else { (partitions(shown)) (links) }
+        @if !settings.is_empty() {
+            h2 { "Settings" }
+            ul { @for it in settings { li { code { (it.name) "=" (it.value.unwrap_or_default()) } } } }
+        }
+    }
+}
+
+fn partitions(shown: &[(&TopicPartition, &QueueState)]) -> Markup {
+    let head = html! {
+        th scope="col" { "Topic" }
+        @for label in ["Partition", "First unfinished", "Lag"] { th.number scope="col" { (label) } }
+        @for label in ["Held", "Waiting", "Blocked by key", "Archiving"] { th.number.wide scope="col" { (label) } }
+    };
+    let counts = |it: &Queue| [it.held, it.waiting, it.blocked, it.archiving].map(Some);
+    let body = html! {
+        @for (of, state) in shown {
+            tr {
+                td.name { a href={ "/topics/" (of.topic) } { (of.topic) } }
+                td.number { (of.partition) }
+                td.number {
+                    @match state.offset.start {
+                        Some(start) => a.cell href={ "/topics/" (of.topic) "/records?order=oldest&partition=" (of.partition) "&offset=" (start) } {
+                            (numbers::whole(start.get()))
+                        },
+                        None => "–",
+                    }
+                }
+                td.number { (or_dash(state.offset.lag.map(numbers::whole))) }
+                @for count in state.records.as_ref().map(counts).unwrap_or_default() { td.number.wide { (or_dash(count.map(numbers::whole))) } }
+            }
+        }
+    };
+    scrolling_table("Partitions", &head, &body)
+}

@@ -1,0 +1,200 @@
+//! A roster: the stored state of a share group or a streams group. Both kinds have the same six kinds of records, in Kafka's layouts.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+use std::fmt::Debug;
+
+use bytes::Bytes;
+use protocol::coordinator::{GroupKey, MemberKey, RecordValue};
+use protocol::fields::{FieldError, Reader, text};
+
+use super::ids::{GroupId, MemberId};
+use crate::machine::fields::{Encoded, decode};
+
+/// The value of a record with this kind of key.
+pub trait Value<K>: RecordValue<Key = K> + Clone + Debug + Default + Eq {}
+impl<K, V: RecordValue<Key = K> + Clone + Debug + Default + Eq> Value<K> for V {}
+
+/// The layouts of one kind of group.
+pub trait Kind: Clone + Debug + Default + Eq {
+    /// The group epoch.
+    type Group: Value<GroupKey>;
+    /// The partitions or the topology of the whole group.
+    type Work: Value<GroupKey>;
+    /// The group epoch that the targets were computed for.
+    type TargetEpoch: Value<GroupKey>;
+    /// A member.
+    type Member: Value<MemberKey>;
+    /// The work that a member should have.
+    type Target: Value<MemberKey>;
+    /// The work that a member has.
+    type Current: Value<MemberKey>;
+}
+
+/// One record of a roster. `None` is a tombstone.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "`Kind` describes the values")]
+pub enum Entry<K: Kind> {
+    Group(Option<K::Group>),
+    Work(Option<K::Work>),
+    TargetEpoch(Option<K::TargetEpoch>),
+    Member(MemberId, Option<K::Member>),
+    Target(MemberId, Option<K::Target>),
+    Current(MemberId, Option<K::Current>),
+}
+
+/// The records of one group.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[expect(missing_docs, reason = "`Kind` describes the values")]
+pub struct Roster<K: Kind> {
+    pub group: Option<K::Group>,
+    pub work: Option<K::Work>,
+    pub target_epoch: Option<K::TargetEpoch>,
+    pub members: BTreeMap<MemberId, K::Member>,
+    pub targets: BTreeMap<MemberId, K::Target>,
+    pub current: BTreeMap<MemberId, K::Current>,
+}
+
+impl<K: Kind> Entry<K> {
+    pub(super) fn encode(&self, group: &str) -> Encoded {
+        fn record<V: RecordValue + Clone>(key: &V::Key, value: &Option<V>) -> Encoded {
+            Encoded::new(key, value.clone().map(|value| (0, value)))
+        }
+        let of_group = GroupKey { group_id: text(group) };
+        let of = |member: &str| MemberKey { group_id: text(group), member_id: text(member) };
+        match self {
+            Self::Group(value) => record(&of_group, value),
+            Self::Work(value) => record(&of_group, value),
+            Self::TargetEpoch(value) => record(&of_group, value),
+            Self::Member(id, value) => record(&of(id), value),
+            Self::Target(id, value) => record(&of(id), value),
+            Self::Current(id, value) => record(&of(id), value),
+        }
+    }
+
+    /// Decodes a record. Returns `None` if it is of another kind.
+    pub(super) fn decode(
+        key: &mut Reader,
+        value: Option<&Bytes>,
+    ) -> Result<Option<(GroupId, Self)>, FieldError> {
+        // A decoded string would keep the whole chunk of the log in memory.
+        let (kind, value) = (key.version(), || value.map(|bytes| Bytes::copy_from_slice(bytes)));
+        if [K::Member::KIND, K::Target::KIND, K::Current::KIND].contains(&kind) {
+            let MemberKey { group_id, member_id } = key.read()?;
+            let id = MemberId::new(&member_id);
+            let entry = match kind {
+                _ if kind == K::Member::KIND => Self::Member(id, decode(value(), Ok)?),
+                _ if kind == K::Target::KIND => Self::Target(id, decode(value(), Ok)?),
+                _ => Self::Current(id, decode(value(), Ok)?),
+            };
+            return Ok(Some((GroupId::new(&group_id), entry)));
+        }
+        let entry = match kind {
+            _ if kind == K::Group::KIND => Self::Group(decode(value(), Ok)?),
+            _ if kind == K::Work::KIND => Self::Work(decode(value(), Ok)?),
+            _ if kind == K::TargetEpoch::KIND => Self::TargetEpoch(decode(value(), Ok)?),
+            _ => return Ok(None),
+        };
+        Ok(Some((GroupId::new(&key.read::<GroupKey>()?.group_id), entry)))
+    }
+
+    pub(super) fn size(&self) -> usize {
+        let Encoded { key, value } = self.encode("");
+        key.len() + value.map_or(0, |value| value.len())
+    }
+
+    /// Returns the tombstones of a member.
+    pub(super) fn without(id: &MemberId) -> [Self; 3] {
+        [
+            Self::Current(id.clone(), None),
+            Self::Target(id.clone(), None),
+            Self::Member(id.clone(), None),
+        ]
+    }
+}
+
+impl<K: Kind> Roster<K> {
+    fn apply(&mut self, entry: &Entry<K>) {
+        fn set<V: Clone>(all: &mut BTreeMap<MemberId, V>, id: &MemberId, value: &Option<V>) {
+            drop(match value {
+                Some(value) => all.insert(id.clone(), value.clone()),
+                None => all.remove(id),
+            });
+        }
+        match entry {
+            Entry::Group(value) => self.group.clone_from(value),
+            Entry::Work(value) => self.work.clone_from(value),
+            Entry::TargetEpoch(value) => self.target_epoch.clone_from(value),
+            Entry::Member(id, value) => set(&mut self.members, id, value),
+            Entry::Target(id, value) => set(&mut self.targets, id, value),
+            Entry::Current(id, value) => set(&mut self.current, id, value),
+        }
+    }
+
+    /// Applies a record to a roster that exists as long as it has any.
+    pub(super) fn apply_to(roster: &mut Option<Box<Self>>, entry: &Entry<K>) {
+        roster.get_or_insert_default().apply(entry);
+        roster.take_if(|roster| **roster == Self::default());
+    }
+
+    /// Returns the tombstones of all records.
+    pub(super) fn tombstones(&self) -> impl Iterator<Item = Entry<K>> + use<K> {
+        let ids = std::collections::BTreeSet::from_iter(
+            self.members.keys().chain(self.targets.keys()).chain(self.current.keys()).cloned(),
+        );
+        ids.into_iter().flat_map(|id| Entry::without(&id)).chain([
+            Entry::TargetEpoch(None),
+            Entry::Work(None),
+            Entry::Group(None),
+        ])
+    }
+}
+
+/// A working copy of a roster, in which each step of a decision sees the earlier ones.
+pub(super) struct Draft<'a, K: Kind> {
+    pub(super) roster: Cow<'a, Roster<K>>,
+    entries: Vec<Entry<K>>,
+}
+
+impl<'a, K: Kind> Draft<'a, K> {
+    pub(super) fn of(roster: Option<&'a Roster<K>>) -> Self {
+        Self { roster: roster.map_or_else(Cow::default, Cow::Borrowed), entries: Vec::new() }
+    }
+
+    /// Adds a record, unless it changes nothing. Returns whether it did.
+    pub(super) fn add(&mut self, mut entry: Entry<K>) -> bool {
+        let roster = &*self.roster;
+        let is_known = match &entry {
+            Entry::Group(value) => roster.group == *value,
+            Entry::Work(value) => roster.work == *value,
+            Entry::TargetEpoch(value) => roster.target_epoch == *value,
+            Entry::Member(id, value) => roster.members.get(id) == value.as_ref(),
+            Entry::Target(id, value) => roster.targets.get(id) == value.as_ref(),
+            Entry::Current(id, value) => roster.current.get(id) == value.as_ref(),
+        };
+        if !is_known {
+            // Its strings may be slices of a request's frame. Decoding replaces them with copies.
+            let Encoded { key, value } = entry.encode("");
+            let copy = Reader::versioned(key, None)
+                .and_then(|mut key| Entry::decode(&mut key, value.as_ref()));
+            (_, entry) = copy.ok().flatten().expect("a record decodes");
+            self.roster.to_mut().apply(&entry);
+            self.entries.push(entry);
+        }
+        !is_known
+    }
+
+    pub(super) fn remove(&mut self, id: &MemberId) {
+        Entry::without(id).into_iter().for_each(|entry| _ = self.add(entry));
+    }
+
+    /// Returns the records, or `None` if one is too large. The group epoch comes first: if only some records survive a crash, the next
+    /// heartbeat does the rest.
+    pub(super) fn finish(mut self, record_bytes_max: usize) -> Option<Vec<Entry<K>>> {
+        self.entries.sort_by_key(|entry| !matches!(entry, Entry::Group(Some(_))));
+        self.entries
+            .iter()
+            .all(|entry| entry.size() + 2 * GroupId::LENGTH_MAX <= record_bytes_max)
+            .then_some(self.entries)
+    }
+}

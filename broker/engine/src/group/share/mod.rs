@@ -1,0 +1,78 @@
+//! Share groups (KIP-932): several members read one partition, and its leader [locks each record](crate::share) for one of them.
+//!
+//! Members revoke nothing, so a target becomes current at its member's next heartbeat. Only partitions whose state exists at a share
+//! coordinator are assigned. The coordinator records each as *initializing*, and returns it as [`StateWork`]. Its host carries that out,
+//! and reports back. Every heartbeat returns the work that is still open, so a host that fails leaves nothing behind.
+
+mod assignor;
+mod heartbeat;
+mod partitions;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use protocol::coordinator::queues::*;
+use protocol::ids::TopicId;
+use protocol::messages::share::TopicPartitions;
+
+pub use self::heartbeat::{ShareHeartbeat, ShareHeartbeatReply};
+pub use self::partitions::{ShareAction, ShareAdmin, StateWork};
+use super::ids::MemberId;
+use super::roster::{Entry, Kind, Roster};
+
+/// The maximum length of a member id, which is that of a UUID.
+pub const MEMBER_ID_MAX: usize = 36;
+
+/// The layouts of a share group.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Share;
+
+impl Kind for Share {
+    type Group = ShareGroupValue;
+    type Work = SharePartitionsValue;
+    type TargetEpoch = ShareTargetEpochValue;
+    type Member = ShareMemberValue;
+    type Target = ShareTargetValue;
+    type Current = ShareCurrentValue;
+}
+
+/// The stored state of a share group.
+pub type ShareGroup = Roster<Share>;
+
+/// Partitions by topic.
+pub type Partitions = BTreeMap<TopicId, BTreeSet<i32>>;
+
+impl ShareGroup {
+    /// Returns the group epoch. As in Kafka, the first member raises it to 2.
+    pub fn epoch(&self) -> i32 {
+        self.group.as_ref().map_or(1, |group| group.epoch)
+    }
+
+    /// Returns Kafka's name for its state.
+    pub fn state(&self) -> &'static str {
+        if self.members.is_empty() { "Empty" } else { "Stable" }
+    }
+
+    pub(super) fn departure(
+        &self,
+        member: &MemberId,
+    ) -> impl Iterator<Item = Entry<Share>> + use<> {
+        [self.next_epoch()].into_iter().chain(Entry::without(member))
+    }
+
+    fn next_epoch(&self) -> Entry<Share> {
+        Entry::Group(Some(ShareGroupValue {
+            epoch: self.epoch() + 1,
+            ..self.group.clone().unwrap_or_default()
+        }))
+    }
+}
+
+fn listed(partitions: Partitions) -> Vec<TopicPartitions> {
+    partitions
+        .into_iter()
+        .map(|(id, indexes)| TopicPartitions {
+            topic_id: id.0,
+            partitions: indexes.into_iter().collect(),
+        })
+        .collect()
+}

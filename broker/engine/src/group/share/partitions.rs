@@ -1,0 +1,241 @@
+//! The partitions in which a share group has a state, and the administration of that state.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use protocol::coordinator::queues::{NamedTopic, SharePartitionsValue};
+use protocol::fields::text;
+use protocol::ids::TopicId;
+use protocol::messages::share::NamedPartitions;
+use protocol::{ErrorCode, StrBytes};
+
+use super::{Partitions, Share, ShareGroup};
+use crate::group::ids::GroupId;
+use crate::group::kinds::{not_of_type, too_large};
+use crate::group::machine::Coordinator;
+use crate::group::records::Record;
+use crate::group::roster::{Draft, Entry};
+use crate::machine::{ApiError, Out};
+use crate::metadata::{Image, Topic};
+
+/// A change to the partitions of a share group.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ShareAdmin {
+    /// The group.
+    pub group: GroupId,
+    /// The change.
+    pub action: ShareAction,
+    /// The cluster metadata.
+    pub image: Arc<Image>,
+}
+
+/// The kinds of such changes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ShareAction {
+    /// Raises the epoch of a group without members, so that the state of these partitions can be reset. Creates the group if needed.
+    Reset(Partitions),
+    /// Begins to delete the state of a group without members, in these topics or in all.
+    Delete(Option<Vec<TopicId>>),
+    /// The share coordinators have done this work.
+    Done(StateWork),
+}
+
+/// Work for the share coordinators. All of it may be repeated.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct StateWork {
+    /// The group epoch, which becomes the state epoch.
+    pub epoch: i32,
+    /// The states to create unless they exist, with their start offsets. A partition that was added to a topic is read from its start.
+    pub initialize: Vec<(TopicId, i32, i64)>,
+    /// The topics in which to delete all states.
+    pub delete: Vec<TopicId>,
+}
+
+/// The record of a group's partitions, by topic.
+pub(super) struct Topics(BTreeMap<TopicId, TopicState>);
+
+#[derive(Default)]
+struct TopicState {
+    name: StrBytes,
+    initializing: BTreeSet<i32>,
+    initialized: BTreeSet<i32>,
+    is_deleting: bool,
+}
+
+impl Topics {
+    pub(super) fn of(group: &ShareGroup) -> Self {
+        let (mut topics, value) = (Self(BTreeMap::new()), group.work.clone().unwrap_or_default());
+        for it in value.initializing_topics {
+            topics.entry(TopicId(it.topic_id), it.topic_name).initializing.extend(it.partitions);
+        }
+        for it in value.initialized_topics {
+            topics.entry(TopicId(it.topic_id), it.topic_name).initialized.extend(it.partitions);
+        }
+        value
+            .deleting_topics
+            .into_iter()
+            .for_each(|it| topics.entry(TopicId(it.topic_id), it.topic_name).is_deleting = true);
+        topics
+    }
+
+    fn entry(&mut self, id: TopicId, name: StrBytes) -> &mut TopicState {
+        let state = self.0.entry(id).or_default();
+        state.name = name;
+        state
+    }
+
+    pub(super) fn value(&self) -> SharePartitionsValue {
+        let list = |of: fn(&TopicState) -> &BTreeSet<i32>| {
+            let topics = self.0.iter().filter(|(_, it)| !of(it).is_empty());
+            let named = |(id, it): (&TopicId, &TopicState)| NamedPartitions {
+                topic_id: id.0,
+                topic_name: it.name.clone(),
+                partitions: of(it).iter().copied().collect(),
+            };
+            topics.map(named).collect()
+        };
+        let deleting = self
+            .0
+            .iter()
+            .filter(|(_, it)| it.is_deleting)
+            .map(|(id, it)| NamedTopic { topic_id: id.0, topic_name: it.name.clone() });
+        SharePartitionsValue {
+            initializing_topics: list(|it| &it.initializing),
+            initialized_topics: list(|it| &it.initialized),
+            deleting_topics: deleting.collect(),
+        }
+    }
+
+    /// Drops the topics that are gone for good. The share coordinators delete their states by themselves.
+    pub(super) fn forget_purged(&mut self, image: &Image) {
+        self.0.retain(|id, _| image.partition_count(*id).is_some());
+    }
+
+    /// Notes the new partitions of a topic, and returns those that can be assigned.
+    pub(super) fn subscribe(&mut self, topic: &Topic) -> BTreeSet<i32> {
+        let state = self.entry(topic.id, text(&topic.name));
+        let new = topic
+            .numbered()
+            .map(|(index, _)| index.get())
+            .filter(|index| !state.is_deleting && !state.initialized.contains(index));
+        state.initializing.extend(new);
+        state.initialized.clone()
+    }
+
+    pub(super) fn work(&self, epoch: i32) -> StateWork {
+        let new = self.0.iter().flat_map(|(id, it)| {
+            // Partitions below the last initialized one were there from the start, and have only been slower.
+            let start = |index| {
+                if it
+                    .initialized
+                    .last()
+                    .is_some_and(|last| index > last && it.initialized.len() as i32 == last + 1)
+                {
+                    0
+                } else {
+                    -1
+                }
+            };
+            it.initializing.iter().map(move |index| (*id, *index, start(index)))
+        });
+        let delete = self.0.iter().filter(|(_, it)| it.is_deleting).map(|(id, _)| *id);
+        StateWork { epoch, initialize: new.collect(), delete: delete.collect() }
+    }
+
+    fn finish(&mut self, done: &StateWork) {
+        for (id, index, _) in &done.initialize {
+            if let Some(state) =
+                self.0.get_mut(id).filter(|state| state.initializing.contains(index))
+            {
+                state.initializing.remove(index);
+                state.initialized.insert(*index);
+            }
+        }
+        self.0.retain(|id, it| !(it.is_deleting && done.delete.contains(id)));
+    }
+}
+
+impl ShareGroup {
+    /// Returns the partitions in which it has a state, or is about to get one.
+    pub fn partitions(&self) -> Partitions {
+        let topics = Topics::of(self).0.into_iter();
+        topics.map(|(id, it)| (id, &it.initialized | &it.initializing)).collect()
+    }
+
+    /// Returns whether a share coordinator may have a state of this group.
+    pub fn has_state(&self) -> bool {
+        self.work.as_ref().is_some_and(|work| *work != SharePartitionsValue::default())
+    }
+}
+
+impl Coordinator {
+    pub(in crate::group) fn administer_share(
+        &self,
+        request: ShareAdmin,
+        out: &mut Out<Self>,
+    ) -> Result<StateWork, ApiError> {
+        let ShareAdmin { group: id, action, image } = request;
+        let group = self.share_group(&id)?;
+        let mut draft = Draft::of(group);
+        let mut topics = Topics::of(&draft.roster);
+        match action {
+            _ if id.is_empty() || self.is_refused_id(&id) => {
+                return Err(ApiError::new(ErrorCode::InvalidGroupId, "The group id is invalid."));
+            }
+            ShareAction::Done(_) | ShareAction::Delete(_) if group.is_none() => {
+                return Err(not_of_type(&id, "share"));
+            }
+            ShareAction::Done(done) => topics.finish(&done),
+            _ if !draft.roster.members.is_empty() => {
+                return Err(ApiError::new(
+                    ErrorCode::NonEmptyGroup,
+                    format!("Group {id} has members; stop them first."),
+                ));
+            }
+            ShareAction::Reset(partitions) => {
+                draft.add(draft.roster.next_epoch());
+                for (topic, indexes) in partitions
+                    .into_iter()
+                    .filter_map(|(id, indexes)| Some((image.topics().by_id(id)?, indexes)))
+                {
+                    let state = topics.entry(topic.id, text(&topic.name));
+                    if state.is_deleting {
+                        return Err(ApiError::new(
+                            ErrorCode::InvalidRequest,
+                            format!("Delete the offsets in {} again first.", topic.name),
+                        ));
+                    }
+                    state.initializing.extend(indexes.difference(&state.initialized));
+                }
+            }
+            ShareAction::Delete(wanted) => {
+                for (_, state) in topics
+                    .0
+                    .iter_mut()
+                    .filter(|(id, _)| wanted.as_ref().is_none_or(|wanted| wanted.contains(id)))
+                {
+                    *state = TopicState {
+                        name: state.name.clone(),
+                        is_deleting: true,
+                        ..TopicState::default()
+                    };
+                }
+            }
+        }
+        topics.forget_purged(&image);
+        draft.add(Entry::Work(Some(topics.value())));
+        let work = topics.work(draft.roster.epoch());
+        self.record_share(&id, draft, out).map(|()| work)
+    }
+
+    pub(super) fn record_share(
+        &self,
+        id: &GroupId,
+        draft: Draft<'_, Share>,
+        out: &mut Out<Self>,
+    ) -> Result<(), ApiError> {
+        let entries = draft.finish(self.config.record_bytes_max).ok_or_else(too_large)?;
+        entries.into_iter().for_each(|entry| out.record(Record::Share(id.clone(), entry.into())));
+        Ok(())
+    }
+}

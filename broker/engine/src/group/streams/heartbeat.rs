@@ -1,0 +1,391 @@
+//! The heartbeat of a streams group: a member reports its topology and its tasks, and receives its assignment.
+
+use std::time::Duration;
+
+use protocol::ErrorCode;
+use protocol::coordinator::queues::*;
+use protocol::fields::text;
+use protocol::messages::streams::*;
+
+use super::response::response;
+use super::{Layout, Roles, STABLE, Streams, StreamsGroup, StreamsMemory, UNREVOKED, WARMUP};
+use super::{assignment, assignor, lay_out, reconcile, roles, tasks, topics};
+use crate::group::ids::{GroupId, MemberId};
+use crate::group::kinds::{Caller, fingerprint, not_of_type, too_large};
+use crate::group::machine::Coordinator;
+use crate::group::records::Record;
+use crate::group::roster::{Draft, Entry};
+use crate::group::timers::Timer;
+use crate::machine::fields::duration;
+use crate::machine::{ApiError, Now, Out};
+
+/// The member epoch of a static member that is away.
+const AWAY: i32 = -2;
+/// The time, after the initial delay, for which the members of a new group are asked to hurry.
+const HURRY: Duration = Duration::from_secs(5);
+
+/// StreamsGroupHeartbeat.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StreamsHeartbeat {
+    /// The sender.
+    pub caller: Caller,
+    /// The request.
+    pub request: Box<StreamsGroupHeartbeatRequest>,
+    /// The settings of the group.
+    pub settings: StreamsSettings,
+}
+
+/// The settings of a streams group.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct StreamsSettings {
+    /// `streams.num.standby.replicas`.
+    pub standbys: usize,
+    /// `streams.num.warmup.replicas`.
+    pub warmups_max: usize,
+    /// `streams.acceptable.recovery.lag`.
+    pub recovery_lag_max: i64,
+    /// `streams.initial.rebalance.delay.ms`.
+    pub initial_delay: Duration,
+    /// The time after which a warm-up ends if its member has not reported a lag. It never reports one for an empty changelog.
+    pub patience: Duration,
+}
+
+/// The response to it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct StreamsHeartbeatReply {
+    /// The response, without its intervals.
+    pub response: Box<StreamsGroupHeartbeatResponse>,
+    /// The internal topics that the host should create with the member's permissions.
+    pub missing: Vec<TopicInfo>,
+    /// True if the member's first tasks are about to be ready.
+    pub should_hurry: bool,
+    /// True if the member has warm-ups, and so should report its offsets with each heartbeat.
+    pub is_warming_up: bool,
+}
+
+impl Coordinator {
+    pub(in crate::group) fn streams_heartbeat(
+        &mut self,
+        now: Now,
+        StreamsHeartbeat { caller, request, settings }: StreamsHeartbeat,
+        out: &mut Out<Self>,
+    ) -> Result<StreamsHeartbeatReply, ApiError> {
+        let (reported, id, member) = (validate(&caller, &request)?, &caller.group, &caller.member);
+        let (group, former) = self.streams_group(id, request.member_epoch == 0)?;
+        let mut draft = Draft::of(group);
+        let mut memory = self.streams.get(id).cloned().unwrap_or_default();
+        memory.began = memory.began.or(draft.roster.members.is_empty().then_some(now.instant));
+        let replaced = admit(&mut draft, &caller, &request)?;
+        memory.note(member, &request);
+        let before = draft.roster.current.get(member).cloned().unwrap_or_default();
+        if request.member_epoch < 0 {
+            return Ok(self.streams_member_leaves(&caller, &request, memory, out));
+        }
+        let has_changed = describe_member(&mut draft, &caller, &request)?;
+        let layout = lay_out(&draft.roster.work.clone().unwrap_or_default(), &caller.image)?;
+        let is_delayed =
+            memory.began.is_some_and(|began| now.instant < began.after(settings.initial_delay));
+        let has_assigned = assign(
+            &mut draft,
+            (member, has_changed),
+            (&layout, &memory, &settings),
+            (!is_delayed).then_some(now),
+        );
+        let current = reconcile::next(&draft.roster, member, &before, reported.as_ref());
+        draft.add(Entry::Current(member.clone(), Some(current.clone())));
+        let [assigned, revoking] = reconcile::owned(&current);
+        let is_news = request.member_epoch != before.member_epoch
+            || request.member_epoch == 0
+            || reconcile::owned(&before)[0] != assigned;
+        let sent =
+            (is_news || reported.is_some_and(|it| it != assigned)).then(|| assignment(&assigned));
+        let response =
+            response(&draft.roster, (member, &request), (&layout, &memory, is_delayed), sent);
+        let rebalance_timeout = duration(draft.roster.members[member].rebalance_timeout_ms);
+        let entries = draft.finish(self.config.record_bytes_max).ok_or_else(too_large)?;
+        former
+            .into_iter()
+            .chain(entries.into_iter().map(|entry| Record::Streams(id.clone(), entry.into())))
+            .for_each(|it| out.record(it));
+
+        let is_new = memory
+            .began
+            .is_some_and(|began| now.instant < began.after(settings.initial_delay + HURRY));
+        // Kafka Streams stops if a source is missing for two heartbeat intervals, so that interval must not shrink.
+        let should_hurry =
+            is_new && (is_delayed && layout.status.is_none() || !layout.missing.is_empty());
+        self.generations += u64::from(has_assigned);
+        self.forget_live(id);
+        self.empty_since.remove(id);
+        memory.offsets.retain(|id, _| Some(id) != replaced.as_ref());
+        self.streams.insert(id.clone(), memory);
+        self.timers.set(
+            Timer::Session(id.clone(), member.clone()),
+            now.instant.after(caller.session_timeout),
+        );
+        let revoke = Timer::Revoke(id.clone(), member.clone());
+        if current.state != UNREVOKED || revoking != reconcile::owned(&before)[1] {
+            self.timers.cancel(&revoke);
+        }
+        if current.state == UNREVOKED {
+            self.timers.set_first(revoke, now.instant.after(rebalance_timeout));
+        }
+        Ok(StreamsHeartbeatReply {
+            response: response.into(),
+            missing: layout.missing,
+            should_hurry,
+            is_warming_up: !assigned[WARMUP].is_empty(),
+        })
+    }
+
+    /// Returns the streams group, and the tombstones of an empty group of another type that gives way to it.
+    fn streams_group(
+        &self,
+        id: &GroupId,
+        joins: bool,
+    ) -> Result<(Option<&StreamsGroup>, Vec<Record>), ApiError> {
+        let stored = self.stored.group(id);
+        let is_used = self.live.get(id).is_some_and(|live| !live.members.is_empty());
+        if is_used || stored.is_some_and(|group| group.has_consumers() || group.share().is_some()) {
+            return Err(not_of_type(id, "streams"));
+        }
+        let Some(group) = stored.filter(|group| joins && group.streams().is_none()) else {
+            return Ok((stored.and_then(|group| group.streams()), Vec::new()));
+        };
+        let classic =
+            group.metadata.as_ref().map(|_| Record::Group { group: id.clone(), value: None });
+        let consumer = group
+            .consumer
+            .iter()
+            .flat_map(|it| it.tombstones())
+            .map(|fact| Record::Consumer { group: id.clone(), fact: fact.into() });
+        Ok((None, classic.into_iter().chain(consumer).chain(group.roster_tombstones(id)).collect()))
+    }
+
+    fn streams_member_leaves(
+        &mut self,
+        Caller { group: id, member, .. }: &Caller,
+        request: &StreamsGroupHeartbeatRequest,
+        memory: StreamsMemory,
+        out: &mut Out<Self>,
+    ) -> StreamsHeartbeatReply {
+        self.streams.insert(id.clone(), memory);
+        let current = self.stored.group(id).and_then(|group| group.streams()?.current.get(member));
+        if let Some(current) = current.filter(|_| request.member_epoch == AWAY) {
+            // Its tasks are reserved until its session ends.
+            let away = reconcile::value(
+                current,
+                (AWAY, STABLE),
+                [&reconcile::owned(current)[0], &Roles::default()],
+            );
+            out.record(Record::Streams(
+                id.clone(),
+                Entry::Current(member.clone(), Some(away)).into(),
+            ));
+            self.timers.cancel(&Timer::Revoke(id.clone(), member.clone()));
+        } else {
+            self.remove_from_roster(id, member, "it has left", out);
+        }
+        let (member_id, member_epoch) = (text(member), request.member_epoch);
+        let response = StreamsGroupHeartbeatResponse {
+            member_id,
+            member_epoch,
+            status: Some(Vec::new()),
+            ..Default::default()
+        };
+        StreamsHeartbeatReply { response: response.into(), ..StreamsHeartbeatReply::default() }
+    }
+
+    /// Drops the soft state of a member that is being removed, and that of its group if it is the last one.
+    pub(in crate::group) fn forget_streams_member(&mut self, id: &GroupId, member: &MemberId) {
+        if self
+            .stored
+            .group(id)
+            .and_then(|group| group.streams())
+            .is_none_or(|group| group.members.len() <= 1)
+        {
+            self.streams.remove(id);
+        }
+        self.streams.get_mut(id).into_iter().for_each(|memory| _ = memory.offsets.remove(member));
+    }
+}
+
+impl StreamsMemory {
+    fn note(&mut self, member: &MemberId, request: &StreamsGroupHeartbeatRequest) {
+        self.shutdown_by = self
+            .shutdown_by
+            .take()
+            .or_else(|| request.shutdown_application.then(|| member.clone()));
+        for (at, sent) in [&request.task_offsets, &request.task_end_offsets].into_iter().enumerate()
+        {
+            let Some(sent) = sent else { continue };
+            let copies = sent
+                .iter()
+                .map(|it| TaskOffset { subtopology_id: text(&it.subtopology_id), ..*it });
+            let kept = &mut self.offsets.entry(member.clone()).or_default()[at];
+            *kept = copies.collect();
+            kept.sort_by_key(|it| (it.subtopology_id.clone(), it.partition));
+        }
+    }
+}
+
+/// Checks everything that does not depend on the group. Returns the tasks that the member lists.
+fn validate(
+    caller: &Caller,
+    request: &StreamsGroupHeartbeatRequest,
+) -> Result<Option<Roles>, ApiError> {
+    caller.check([])?;
+    let lists = [&request.active_tasks, &request.standby_tasks, &request.warmup_tasks];
+    let reported = lists
+        .iter()
+        .all(|list| list.is_some())
+        .then(|| lists.map(|list| tasks(list.as_deref().unwrap_or_default())));
+    let why = match request.member_epoch {
+        ..AWAY => "The member epoch is invalid.",
+        AWAY if request.instance_id.is_none() => "Only a static member can leave with epoch -2.",
+        _ if reported.is_none() && lists.iter().any(|list| list.is_some()) => {
+            "If one task-type is non-null, all must be non-null."
+        }
+        0 if request.rebalance_timeout_ms < 0 || request.topology.is_none() => {
+            "A joining member must send its rebalance timeout and topology."
+        }
+        0 if reported != Some(Roles::default()) => "A joining member must not own any tasks.",
+        epoch if epoch != 0 && request.topology.is_some() => {
+            "Topology can only be provided when (re-)joining."
+        }
+        _ => return request.topology.iter().try_for_each(topics::check).map(|()| reported),
+    };
+    Err(ApiError::new(ErrorCode::InvalidRequest, why))
+}
+
+/// Checks that the member may join or stay. Returns the static member that it replaces.
+fn admit(
+    draft: &mut Draft<'_, Streams>,
+    caller: &Caller,
+    request: &StreamsGroupHeartbeatRequest,
+) -> Result<Option<MemberId>, ApiError> {
+    let (group, id, epoch) = (&*draft.roster, &caller.member, request.member_epoch);
+    let holder = group.members.iter().find(|(other, it)| {
+        *other != id && it.instance_id.is_some() && it.instance_id == request.instance_id
+    });
+    if let Some((holder, member)) = holder.map(|(id, member)| (id.clone(), member.clone())) {
+        if epoch != 0 {
+            return Err(ApiError::new(
+                ErrorCode::FencedInstanceId,
+                format!("The group.instance.id now belongs to member {holder}."),
+            ));
+        } else if group.current.get(&holder).is_some_and(|current| current.member_epoch != AWAY) {
+            return Err(ApiError::new(
+                ErrorCode::UnreleasedInstanceId,
+                format!("The group.instance.id is still in use by member {holder}."),
+            ));
+        }
+        let target = group.targets.get(&holder).cloned();
+        draft.remove(&holder);
+        draft.add(Entry::Member(id.clone(), Some(member)));
+        draft.add(Entry::Target(id.clone(), target));
+        return Ok(Some(holder));
+    }
+    let epochs =
+        group.current.get(id).map_or((0, 0), |it| (it.member_epoch, it.previous_member_epoch));
+    caller.admit(epoch, group.members.contains_key(id).then_some(epochs), group.members.len())?;
+    if epoch == 0 {
+        // The client has started over, and owns nothing.
+        draft.add(Entry::Current(id.clone(), None));
+    }
+    Ok(None)
+}
+
+/// Stores the member and the topology. Returns whether the assignment may depend on a change.
+fn describe_member(
+    draft: &mut Draft<'_, Streams>,
+    caller: &Caller,
+    request: &StreamsGroupHeartbeatRequest,
+) -> Result<bool, ApiError> {
+    let mut has_changed = false;
+    if let Some(sent) = &request.topology {
+        // Unlike Kafka, a group without members accepts a changed application.
+        let has_others = draft.roster.members.keys().any(|id| *id != caller.member);
+        match draft.roster.work.as_ref().filter(|_| has_others) {
+            Some(known) if sent.epoch >= known.epoch && sent != known => {
+                let why = "The topology differs from that of the running members. Stop all of them first.";
+                return Err(ApiError::new(ErrorCode::InvalidRequest, why));
+            }
+            Some(_) => {}
+            None => has_changed = draft.add(Entry::Work(Some(sent.clone()))),
+        }
+    }
+    let (known, joins) =
+        (draft.roster.members.get(&caller.member).cloned(), request.member_epoch == 0);
+    let was = known.clone().unwrap_or_default();
+    let member = StreamsMemberValue {
+        instance_id: request.instance_id.clone().or(was.instance_id),
+        rack_id: request.rack_id.clone().or(was.rack_id),
+        client_id: text(&caller.client_id),
+        client_host: text(&caller.client_host),
+        rebalance_timeout_ms: if request.rebalance_timeout_ms < 0 {
+            was.rebalance_timeout_ms
+        } else {
+            request.rebalance_timeout_ms
+        },
+        topology_epoch: request
+            .topology
+            .as_ref()
+            .map_or(was.topology_epoch, |topology| topology.epoch),
+        process_id: request.process_id.clone().unwrap_or(was.process_id),
+        user_endpoint: request.user_endpoint.clone().or(was.user_endpoint.filter(|_| !joins)),
+        client_tags: request.client_tags.clone().unwrap_or(was.client_tags),
+    };
+    has_changed |= known.is_none_or(|known| {
+        (&known.process_id, known.topology_epoch) != (&member.process_id, member.topology_epoch)
+    });
+    draft.add(Entry::Member(caller.member.clone(), Some(member)));
+    Ok(has_changed)
+}
+
+/// Raises the group epoch if anything has changed, and computes the targets unless `now` is `None`. Returns whether it computed them.
+fn assign(
+    draft: &mut Draft<'_, Streams>,
+    (member, has_changed): (&MemberId, bool),
+    (layout, memory, settings): (&Layout, &StreamsMemory, &StreamsSettings),
+    now: Option<Now>,
+) -> bool {
+    let warming = draft.roster.targets.get(member).map(roles).unwrap_or_default();
+    let is_overdue = now.zip(draft.roster.target_epoch.as_ref()).is_some_and(|(now, target)| {
+        u128::from(now.wall.get().abs_diff(target.assignment_timestamp))
+            > settings.patience.as_millis()
+    });
+    let is_warm = warming[WARMUP].iter().any(|task| {
+        memory.lag(member, task).map_or(is_overdue, |lag| lag <= settings.recovery_lag_max)
+    });
+    let metadata_hash = fingerprint(&(&layout.tasks, &layout.counts, settings));
+    if has_changed
+        || is_warm
+        || draft.roster.group.as_ref().is_none_or(|group| group.metadata_hash != metadata_hash)
+    {
+        let validated_topology_epoch = draft
+            .roster
+            .work
+            .as_ref()
+            .filter(|_| layout.status.is_none())
+            .map_or(-1, |topology| topology.epoch);
+        let group = StreamsGroupValue {
+            epoch: draft.roster.epoch() + 1,
+            metadata_hash,
+            validated_topology_epoch,
+            ..Default::default()
+        };
+        draft.add(Entry::Group(Some(group)));
+    }
+    let assignment_epoch = draft.roster.epoch();
+    let Some(now) = now.filter(|_| assignment_epoch != draft.roster.assignment_epoch()) else {
+        return false;
+    };
+    for (id, target) in assignor::assign(&draft.roster, layout, memory, settings, is_overdue) {
+        draft.add(Entry::Target(id, Some(assignment(&target))));
+    }
+    draft.add(Entry::TargetEpoch(Some(StreamsTargetEpochValue {
+        assignment_epoch,
+        assignment_timestamp: now.wall.get(),
+    })))
+}

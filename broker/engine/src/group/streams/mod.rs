@@ -1,0 +1,149 @@
+//! Streams groups (KIP-1071): the coordinator assigns the tasks of a Kafka Streams topology.
+//!
+//! The epochs, and the steps from a member's tasks to its target, are those of the [consumer protocol](super::consumer). A task is one
+//! partition of a subtopology. It is active on one member, and may have standbys and a warm-up in other processes.
+
+mod assignor;
+mod commit;
+mod heartbeat;
+mod reconcile;
+mod response;
+mod topics;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use protocol::StrBytes;
+use protocol::coordinator::queues::*;
+use protocol::messages::streams::{Assignment, TaskIds, TaskOffset, Topology};
+
+pub use self::heartbeat::{StreamsHeartbeat, StreamsHeartbeatReply, StreamsSettings};
+pub use self::topics::{Layout, MISSING_INTERNAL_TOPICS, lay_out};
+use super::ids::MemberId;
+use super::roster::{Entry, Kind, Roster};
+use crate::machine::Instant;
+
+/// The layouts of a streams group.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Streams;
+
+impl Kind for Streams {
+    type Group = StreamsGroupValue;
+    type Work = Topology;
+    type TargetEpoch = StreamsTargetEpochValue;
+    type Member = StreamsMemberValue;
+    type Target = Assignment;
+    type Current = StreamsCurrentValue;
+}
+
+/// The stored state of a streams group.
+pub type StreamsGroup = Roster<Streams>;
+
+/// A subtopology and a partition.
+type Task = (StrBytes, i32);
+
+/// Tasks by role: active, standby and warm-up.
+type Roles = [BTreeSet<Task>; 3];
+const ACTIVE: usize = 0;
+const STANDBY: usize = 1;
+const WARMUP: usize = 2;
+
+/// The states of a member.
+const STABLE: i8 = 1;
+const UNREVOKED: i8 = 2;
+const UNRELEASED: i8 = 3;
+
+/// The soft state of a group with members.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct StreamsMemory {
+    /// The changelog offsets that each member has restored, and their ends, sorted by task.
+    pub offsets: BTreeMap<MemberId, [Vec<TaskOffset>; 2]>,
+    /// The time at which the first member joined the empty group.
+    began: Option<Instant>,
+    /// The member that has asked all to shut down.
+    shutdown_by: Option<MemberId>,
+}
+
+impl StreamsGroup {
+    /// Returns the group epoch. As in Kafka, the first member raises it to 2.
+    pub fn epoch(&self) -> i32 {
+        self.group.as_ref().map_or(1, |group| group.epoch)
+    }
+
+    /// Returns the group epoch that the targets were computed for.
+    pub fn assignment_epoch(&self) -> i32 {
+        self.target_epoch.as_ref().map_or(1, |it| it.assignment_epoch)
+    }
+
+    /// Returns Kafka's name for its state.
+    pub fn state(&self) -> &'static str {
+        let is_settled = |it: &StreamsCurrentValue| {
+            (it.state, it.member_epoch) == (STABLE, self.assignment_epoch())
+        };
+        match () {
+            () if self.members.is_empty() => "Empty",
+            () if self.group.as_ref().is_none_or(|group| group.validated_topology_epoch < 0) => {
+                "NotReady"
+            }
+            () if self.epoch() > self.assignment_epoch() => "Assigning",
+            () if self.current.values().all(is_settled) => "Stable",
+            () => "Reconciling",
+        }
+    }
+
+    /// Returns the tasks that a member owns.
+    pub fn assignment(&self, member: &MemberId) -> Assignment {
+        assignment(
+            &self
+                .current
+                .get(member)
+                .map(|current| reconcile::owned(current)[0].clone())
+                .unwrap_or_default(),
+        )
+    }
+
+    /// Returns whether members read this topic.
+    pub(super) fn wants(&self, topic: &str) -> bool {
+        !self.members.is_empty() && self.readers_of(topic).next().is_some()
+    }
+
+    /// Returns the subtopologies that read a topic.
+    fn readers_of(&self, topic: &str) -> impl Iterator<Item = &StrBytes> {
+        let all = self.work.iter().flat_map(|topology| &topology.subtopologies);
+        all.filter(move |it| topics::sources(it).any(|name| name.as_str() == topic))
+            .map(|it| &it.subtopology_id)
+    }
+
+    pub(super) fn departure(
+        &self,
+        member: &MemberId,
+    ) -> impl Iterator<Item = Entry<Streams>> + use<> {
+        let group =
+            StreamsGroupValue { epoch: self.epoch() + 1, ..self.group.clone().unwrap_or_default() };
+        [Entry::Group(Some(group))].into_iter().chain(Entry::without(member))
+    }
+}
+
+fn tasks(ids: &[TaskIds]) -> BTreeSet<Task> {
+    ids.iter()
+        .flat_map(|it| it.partitions.iter().map(|index| (it.subtopology_id.clone(), *index)))
+        .collect()
+}
+
+fn task_ids(tasks: &BTreeSet<Task>) -> Vec<TaskIds> {
+    let tasks = Vec::from_iter(tasks);
+    let listed = |same: &[&Task]| TaskIds {
+        subtopology_id: same[0].0.clone(),
+        partitions: same.iter().map(|task| task.1).collect(),
+    };
+    tasks.chunk_by(|one, next| one.0 == next.0).map(listed).collect()
+}
+
+fn roles(assignment: &Assignment) -> Roles {
+    [&assignment.active_tasks, &assignment.standby_tasks, &assignment.warmup_tasks]
+        .map(|ids| tasks(ids))
+}
+
+fn assignment(roles: &Roles) -> Assignment {
+    let [active_tasks, standby_tasks, warmup_tasks] = roles.each_ref().map(task_ids);
+    Assignment { active_tasks, standby_tasks, warmup_tasks }
+}

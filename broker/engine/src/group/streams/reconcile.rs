@@ -1,0 +1,137 @@
+//! Moves a member one step towards its target. An active task has one owner, and no process has a task twice, in any role.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use protocol::coordinator::queues::{OwnedTasks, StreamsCurrentValue};
+
+use super::{ACTIVE, Roles, STABLE, StreamsGroup, Task, UNRELEASED, UNREVOKED, roles, task_ids};
+use crate::group::ids::MemberId;
+
+/// Returns the tasks that a member is to keep, and those that it has to revoke.
+pub(super) fn owned(it: &StreamsCurrentValue) -> [Roles; 2] {
+    let set = |all: &Vec<OwnedTasks>| {
+        all.iter()
+            .flat_map(|it| it.partitions.iter().map(|index| (it.subtopology_id.clone(), *index)))
+            .collect()
+    };
+    [
+        [&it.active_tasks, &it.standby_tasks, &it.warmup_tasks].map(set),
+        [
+            &it.active_tasks_pending_revocation,
+            &it.standby_tasks_pending_revocation,
+            &it.warmup_tasks_pending_revocation,
+        ]
+        .map(set),
+    ]
+}
+
+/// Returns the epoch since which a member has had each of its active tasks.
+pub(super) fn owned_since(current: &StreamsCurrentValue) -> BTreeMap<Task, i32> {
+    let all = current.active_tasks.iter().chain(&current.active_tasks_pending_revocation);
+    all.flat_map(|it| {
+        let epochs = it.assignment_epochs.iter().flatten().copied();
+        let tasks = it.partitions.iter().map(|index| (it.subtopology_id.clone(), *index));
+        tasks.zip(epochs.chain(std::iter::repeat(current.member_epoch)))
+    })
+    .collect()
+}
+
+/// Returns the next assignment of a member. `reported` has its tasks, if it has listed them.
+pub(super) fn next(
+    group: &StreamsGroup,
+    id: &MemberId,
+    current: &StreamsCurrentValue,
+    reported: Option<&Roles>,
+) -> StreamsCurrentValue {
+    let [assigned, revoking] = owned(current);
+    // The member may not have noticed yet that a task has changed its role.
+    let still_has = |tasks: &Roles| {
+        let has = |task| reported.is_none_or(|it| it.iter().any(|role| role.contains(task)));
+        tasks.iter().flatten().any(has)
+    };
+    if still_has(&revoking) {
+        return current.clone();
+    }
+    let target = group.targets.get(id).map(roles).unwrap_or_default();
+    // A standby or a warm-up stays until it becomes active. If it were revoked first, the member would discard a state in memory.
+    let mut kept: Roles =
+        std::array::from_fn(|role| &assigned[role] & &(&target[role] | &target[ACTIVE]));
+    let revoking: Roles = std::array::from_fn(|role| &assigned[role] - &kept[role]);
+    if still_has(&revoking) {
+        return value(current, (current.member_epoch, UNREVOKED), [&kept, &revoking]);
+    }
+    if kept != target {
+        let process = |id| group.members.get(id).map(|member| &member.process_id);
+        let (mut active, mut nearby) = (BTreeSet::new(), BTreeSet::new());
+        for (other, theirs) in group.current.iter().filter(|(other, _)| *other != id) {
+            for roles in owned(theirs) {
+                active.extend(roles[ACTIVE].iter().cloned());
+                nearby
+                    .extend(roles.into_iter().flatten().filter(|_| process(other) == process(id)));
+            }
+        }
+        for (role, wanted) in target.iter().enumerate() {
+            kept[role].extend(
+                wanted
+                    .iter()
+                    .filter(|task| {
+                        !nearby.contains(*task) && (role != ACTIVE || !active.contains(*task))
+                    })
+                    .cloned(),
+            );
+        }
+        let [active, copies @ ..] = &mut kept;
+        for tasks in copies {
+            tasks.retain(|task| !active.contains(task));
+        }
+    }
+    value(
+        current,
+        (group.assignment_epoch(), if kept == target { STABLE } else { UNRELEASED }),
+        [&kept, &Roles::default()],
+    )
+}
+
+pub(super) fn value(
+    before: &StreamsCurrentValue,
+    (member_epoch, state): (i32, i8),
+    roles: [&Roles; 2],
+) -> StreamsCurrentValue {
+    let epochs = owned_since(before);
+    let list = |roles: &Roles| {
+        std::array::from_fn::<Vec<_>, 3, _>(|role| {
+            let with_epochs = |ids: protocol::messages::streams::TaskIds| {
+                let since = |index: &i32| {
+                    epochs
+                        .get(&(ids.subtopology_id.clone(), *index))
+                        .copied()
+                        .unwrap_or(member_epoch)
+                };
+                let assignment_epochs =
+                    (role == ACTIVE).then(|| ids.partitions.iter().map(since).collect());
+                OwnedTasks {
+                    subtopology_id: ids.subtopology_id,
+                    partitions: ids.partitions,
+                    assignment_epochs,
+                }
+            };
+            task_ids(&roles[role]).into_iter().map(with_epochs).collect()
+        })
+    };
+    let [[active_tasks, standby_tasks, warmup_tasks], [active, standby, warmup]] = roles.map(list);
+    StreamsCurrentValue {
+        member_epoch,
+        previous_member_epoch: if member_epoch == before.member_epoch {
+            before.previous_member_epoch
+        } else {
+            before.member_epoch
+        },
+        state,
+        active_tasks,
+        standby_tasks,
+        warmup_tasks,
+        active_tasks_pending_revocation: active,
+        standby_tasks_pending_revocation: standby,
+        warmup_tasks_pending_revocation: warmup,
+    }
+}

@@ -1,0 +1,102 @@
+//! The response to the heartbeat of a streams group: the member's tasks, the status of the group, and the endpoints of all members.
+
+use std::collections::BTreeMap;
+
+use protocol::coordinator::queues::StreamsMemberValue;
+use protocol::fields::text;
+use protocol::messages::streams::*;
+
+use super::{ACTIVE, Layout, StreamsGroup, StreamsMemory, reconcile, topics};
+use crate::group::ids::MemberId;
+use crate::group::kinds::fingerprint;
+
+const STALE_TOPOLOGY: i8 = 0;
+const SHUTDOWN_APPLICATION: i8 = 4;
+const ASSIGNMENT_DELAYED: i8 = 5;
+
+pub(super) fn response(
+    group: &StreamsGroup,
+    (member, request): (&MemberId, &StreamsGroupHeartbeatRequest),
+    (layout, memory, is_delayed): (&Layout, &StreamsMemory, bool),
+    sent: Option<Assignment>,
+) -> StreamsGroupHeartbeatResponse {
+    let status = |status_code, why: &str| Status { status_code, status_detail: text(why) };
+    let is_stale = group
+        .work
+        .as_ref()
+        .is_some_and(|topology| group.members[member].topology_epoch < topology.epoch);
+    let statuses = [
+        is_stale
+            .then(|| status(STALE_TOPOLOGY, "The member has an earlier topology than its group.")),
+        layout.status.clone(),
+        memory.shutdown_by.as_ref().map(|by| {
+            status(
+                SHUTDOWN_APPLICATION,
+                &format!("Member {by} has requested a shutdown of the application."),
+            )
+        }),
+        is_delayed.then(|| {
+            status(
+                ASSIGNMENT_DELAYED,
+                "The group waits for more members (streams.initial.rebalance.delay.ms).",
+            )
+        }),
+    ];
+    let (endpoints, [active_tasks, standby_tasks, warmup_tasks]) = (
+        endpoints(group, layout),
+        sent.map_or([None, None, None], |it| {
+            [it.active_tasks, it.standby_tasks, it.warmup_tasks].map(Some)
+        }),
+    );
+    // A number that is derived from the list stays valid when the coordinator moves.
+    let endpoint_information_epoch = if endpoints.is_empty() {
+        0
+    } else {
+        (fingerprint(&format!("{endpoints:?}")) as i32 & i32::MAX) | 1
+    };
+    StreamsGroupHeartbeatResponse {
+        member_id: text(member),
+        member_epoch: group.current[member].member_epoch,
+        status: Some(statuses.into_iter().flatten().collect()),
+        active_tasks,
+        standby_tasks,
+        warmup_tasks,
+        endpoint_information_epoch,
+        partitions_by_user_endpoint: (request.endpoint_information_epoch
+            != endpoint_information_epoch)
+            .then_some(endpoints),
+        ..StreamsGroupHeartbeatResponse::default()
+    }
+}
+
+/// Returns the source partitions whose state each member serves to interactive queries.
+fn endpoints(group: &StreamsGroup, layout: &Layout) -> Vec<EndpointToPartitions> {
+    let parts: BTreeMap<_, _> = group
+        .work
+        .iter()
+        .flat_map(|it| &it.subtopologies)
+        .map(|part| (&part.subtopology_id, part))
+        .collect();
+    let of_member = |(id, member): (&MemberId, &StreamsMemberValue)| {
+        let (user_endpoint, [roles, _]) =
+            (member.user_endpoint.clone()?, reconcile::owned(group.current.get(id)?));
+        let [active_partitions, standby_partitions] = [&roles[..=ACTIVE], &roles[ACTIVE + 1..]]
+            .map(|roles| {
+                let mut by_topic = BTreeMap::<_, Vec<i32>>::new();
+                for (part, index) in
+                    roles.iter().flatten().filter_map(|(id, index)| Some((parts.get(id)?, *index)))
+                {
+                    let sources = topics::sources(part).filter(|name| {
+                        layout.counts.get(*name).is_some_and(|count| index < *count)
+                    });
+                    sources.for_each(|name| by_topic.entry(name.clone()).or_default().push(index));
+                }
+                by_topic
+                    .into_iter()
+                    .map(|(topic, partitions)| TopicPartition { topic, partitions })
+                    .collect()
+            });
+        Some(EndpointToPartitions { user_endpoint, active_partitions, standby_partitions })
+    };
+    group.members.iter().filter_map(of_member).collect()
+}

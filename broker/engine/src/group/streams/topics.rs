@@ -1,0 +1,260 @@
+//! The topics of a topology: the partition counts of its internal topics, and with them its tasks.
+
+use std::collections::BTreeMap;
+
+use protocol::fields::text;
+use protocol::ids::TopicName;
+use protocol::messages::streams::{Status, Subtopology, TopicInfo, Topology};
+use protocol::{ErrorCode, StrBytes};
+
+use crate::machine::ApiError;
+use crate::metadata::Image;
+
+/// The maximum number of subtopologies. The work for a heartbeat grows with its square.
+const SUBTOPOLOGIES_MAX: usize = 1_000;
+/// The maximum number of tasks. A small topology could otherwise keep the coordinator busy for minutes.
+const TASKS_MAX: i64 = 50_000;
+
+const MISSING_SOURCE_TOPICS: i8 = 1;
+const INCORRECTLY_PARTITIONED_TOPICS: i8 = 2;
+/// The status of a group whose internal topics do not exist yet.
+pub const MISSING_INTERNAL_TOPICS: i8 = 3;
+
+/// A topology, applied to the topics of the cluster.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Layout {
+    /// The number of tasks of each subtopology, and whether they have a state. Empty unless the topics are ready.
+    pub(super) tasks: BTreeMap<StrBytes, (i32, bool)>,
+    /// The partition counts of the sources and of the internal topics, as far as they are known.
+    pub counts: BTreeMap<StrBytes, i32>,
+    /// The internal topics to create.
+    pub missing: Vec<TopicInfo>,
+    /// The reason why the topics are not ready.
+    pub status: Option<Status>,
+}
+
+pub(super) fn sources(part: &Subtopology) -> impl Iterator<Item = &StrBytes> {
+    part.source_topics.iter().chain(part.repartition_source_topics.iter().map(|topic| &topic.name))
+}
+
+fn internal(part: &Subtopology) -> impl Iterator<Item = &TopicInfo> {
+    part.repartition_source_topics.iter().chain(&part.state_changelog_topics)
+}
+
+fn invalid(why: impl Into<String>) -> ApiError {
+    ApiError::new(ErrorCode::StreamsInvalidTopology, why)
+}
+
+/// Checks a topology by itself.
+pub(super) fn check(topology: &Topology) -> Result<(), ApiError> {
+    let parts = &topology.subtopologies;
+    let ids = std::collections::BTreeSet::from_iter(parts.iter().map(|part| &part.subtopology_id));
+    if parts.len() > SUBTOPOLOGIES_MAX || ids.len() < parts.len() || topology.epoch < 0 {
+        return Err(invalid(format!(
+            "A topology needs an epoch, and has at most {SUBTOPOLOGIES_MAX} subtopologies with different ids."
+        )));
+    }
+    for part in parts {
+        let mut names = sources(part)
+            .chain(&part.repartition_sink_topics)
+            .chain(internal(part).map(|topic| &topic.name));
+        let is_in = |indexes: &[i16], len: usize| {
+            indexes.iter().all(|index| usize::try_from(*index).is_ok_and(|index| index < len))
+        };
+        let mut groups = part.copartition_groups.iter();
+        if !part.source_topic_regex.is_empty() {
+            let why = "Regular expressions for source topics are not supported.";
+            return Err(ApiError::new(ErrorCode::InvalidRequest, why));
+        } else if let Some(name) =
+            names.find(|name| TopicName::new(name).ok().is_none_or(|name| name.is_internal()))
+        {
+            return Err(invalid(format!("A topology cannot use the topic {:?}.", name.as_str())));
+        } else if sources(part).next().is_none()
+            || part.state_changelog_topics.iter().any(|topic| topic.partitions != 0)
+        {
+            return Err(invalid(
+                "A subtopology needs a source, and must not set the partitions of its changelogs.",
+            ));
+        } else if !groups.all(|it| {
+            is_in(&it.source_topics, part.source_topics.len())
+                && is_in(&it.repartition_source_topics, part.repartition_source_topics.len())
+        }) {
+            return Err(invalid(
+                "A copartition group names a source that its subtopology does not have.",
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// Applies a topology to the topics of the cluster.
+///
+/// # Errors
+/// Fails if the partition count of a repartition topic cannot be derived, or if there are too many tasks.
+pub fn lay_out(topology: &Topology, image: &Image) -> Result<Layout, ApiError> {
+    let (parts, mut layout) = (&topology.subtopologies, Layout::default());
+    let existing = |name: &StrBytes| image.topic(name).map(|topic| topic.partitions.len() as i32);
+    let external = || parts.iter().flat_map(|part| &part.source_topics);
+    let absent = Vec::from_iter(
+        external().filter(|name| existing(name).is_none()).map(|name| name.as_str()),
+    );
+    if !absent.is_empty() {
+        return Ok(layout.failed(
+            MISSING_SOURCE_TOPICS,
+            &format!("Source topics {} are missing.", first(&absent)),
+        ));
+    }
+    layout.counts.extend(external().filter_map(|name| Some((name.clone(), existing(name)?))));
+    layout.derive_repartitions(parts)?;
+    if let Some(why) = parts.iter().find_map(|part| layout.copartition(part).err()) {
+        return Ok(layout.failed(INCORRECTLY_PARTITIONED_TOPICS, &why));
+    }
+    for part in parts {
+        let tasks = layout.widest_source(part).unwrap_or(0);
+        layout
+            .tasks
+            .insert(part.subtopology_id.clone(), (tasks, !part.state_changelog_topics.is_empty()));
+        // A source may serve as its own changelog.
+        for topic in part
+            .state_changelog_topics
+            .iter()
+            .filter(|topic| !external().any(|name| *name == topic.name))
+        {
+            layout
+                .counts
+                .entry(topic.name.clone())
+                .and_modify(|count| *count = tasks.max(*count))
+                .or_insert(tasks);
+        }
+    }
+    if layout.tasks.values().map(|(count, _)| i64::from(*count)).sum::<i64>() > TASKS_MAX {
+        return Err(invalid(format!("A topology has at most {TASKS_MAX} tasks.")));
+    }
+    Ok(find_missing(layout, parts, existing))
+}
+
+/// Compares the internal topics with those that exist.
+fn find_missing(
+    mut layout: Layout,
+    parts: &[Subtopology],
+    existing: impl Fn(&StrBytes) -> Option<i32>,
+) -> Layout {
+    for topic in
+        BTreeMap::from_iter(parts.iter().flat_map(internal).map(|topic| (&topic.name, topic)))
+            .into_values()
+    {
+        match (existing(&topic.name), layout.counts[&topic.name]) {
+            (None, partitions) => layout.missing.push(TopicInfo { partitions, ..topic.clone() }),
+            (Some(actual), wanted) if actual != wanted => {
+                let why = format!(
+                    "Existing topic {} has different number of partitions: expected {wanted}, found {actual}",
+                    topic.name
+                );
+                return Layout { missing: Vec::new(), ..layout }
+                    .failed(INCORRECTLY_PARTITIONED_TOPICS, &why);
+            }
+            _ => {}
+        }
+    }
+    let why = format!(
+        "Internal topics are missing: {}",
+        first(&Vec::from_iter(layout.missing.iter().map(|topic| topic.name.as_str())))
+    );
+    if layout.missing.is_empty() { layout } else { layout.failed(MISSING_INTERNAL_TOPICS, &why) }
+}
+
+/// Lists the first names.
+fn first(names: &[&str]) -> String {
+    let others = names
+        .len()
+        .checked_sub(3)
+        .filter(|count| *count > 0)
+        .map(|count| format!(" and {count} more"));
+    names[..names.len().min(3)].join(", ") + &others.unwrap_or_default()
+}
+
+impl Layout {
+    /// Returns each task, and whether it has a state.
+    pub(super) fn all_tasks(&self) -> BTreeMap<super::Task, bool> {
+        let parts = self.tasks.iter();
+        parts
+            .flat_map(|(id, (count, has_state))| {
+                (0..*count).map(move |index| ((id.clone(), index), *has_state))
+            })
+            .collect()
+    }
+
+    fn failed(self, status_code: i8, why: &str) -> Self {
+        Self {
+            tasks: BTreeMap::new(),
+            status: Some(Status { status_code, status_detail: text(why) }),
+            ..self
+        }
+    }
+
+    fn widest_source(&self, part: &Subtopology) -> Option<i32> {
+        sources(part).filter_map(|name| self.counts.get(name)).max().copied()
+    }
+
+    /// Gives each repartition topic its own count, or else that of the widest source of a subtopology that writes to it.
+    fn derive_repartitions(&mut self, parts: &[Subtopology]) -> Result<(), ApiError> {
+        let all = || parts.iter().flat_map(|part| &part.repartition_source_topics);
+        self.counts.extend(
+            all()
+                .filter(|topic| topic.partitions > 0)
+                .map(|topic| (topic.name.clone(), topic.partitions)),
+        );
+        let mut open = Vec::from_iter(parts);
+        loop {
+            let ready =
+                Vec::from_iter(open.extract_if(.., |part| self.widest_source(part).is_some()));
+            for part in &ready {
+                let count = self.widest_source(part).unwrap_or(0);
+                part.repartition_sink_topics
+                    .iter()
+                    .for_each(|name| _ = self.counts.entry(name.clone()).or_insert(count));
+            }
+            match all().find(|topic| !self.counts.contains_key(&topic.name)) {
+                None => return Ok(()),
+                Some(topic) if ready.is_empty() => {
+                    return Err(invalid(format!(
+                        "No source leads to the repartition topic {}.",
+                        topic.name
+                    )));
+                }
+                Some(_) => {}
+            }
+        }
+    }
+
+    /// Gives the repartition topics of each copartition group the count of its other topics.
+    fn copartition(&mut self, part: &Subtopology) -> Result<(), String> {
+        for group in &part.copartition_groups {
+            let external = group
+                .source_topics
+                .iter()
+                .filter_map(|index| part.source_topics.get(usize::try_from(*index).ok()?));
+            let inner = group.repartition_source_topics.iter().filter_map(|index| {
+                part.repartition_source_topics.get(usize::try_from(*index).ok()?)
+            });
+            let fixed = Vec::from_iter(external.chain(
+                inner.clone().filter(|topic| topic.partitions > 0).map(|topic| &topic.name),
+            ));
+            if fixed.iter().any(|name| self.counts[*name] != self.counts[fixed[0]]) {
+                let counts = Vec::from_iter(
+                    fixed.iter().map(|name| format!("{name}={}", self.counts[*name])),
+                );
+                return Err(format!(
+                    "Following topics do not have the same number of partitions: [{}]",
+                    counts.join(", ")
+                ));
+            }
+            let count = fixed
+                .first()
+                .map(|name| self.counts[*name])
+                .or_else(|| inner.clone().map(|topic| self.counts[&topic.name]).max());
+            self.counts.extend(inner.filter_map(|topic| Some((topic.name.clone(), count?))));
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,239 @@
+//! Acquisition: chooses the records that a member gets.
+
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+
+use protocol::ids::TimestampMs;
+
+use super::{ALL, Cause, GivenUp, SPLIT_RANGES_MAX, Slot, Waiting, Window};
+use crate::machine::Instant;
+
+/// The number of records by which a whole batch may exceed the limit on locks.
+const BATCH_RECORDS_MAX: i64 = 10_000;
+
+/// A batch in the log.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Batch {
+    /// Its offsets. Compaction may have removed some of its records.
+    pub offsets: Range<i64>,
+    /// False if it has a transaction marker, or records of an aborted transaction that the group must not see.
+    pub is_delivered: bool,
+    /// Its records, if the window [needs them](Window::needs_records_from).
+    pub records: Option<Vec<RecordFacts>>,
+}
+
+/// The facts about a record that decide when it is delivered.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RecordFacts {
+    /// Its offset.
+    pub offset: i64,
+    /// Its timestamp; negative if it has none.
+    pub timestamp: i64,
+    /// The time in the header that `share.delivery.time.header` names.
+    pub wanted_at: Option<i64>,
+    /// A hash of its key.
+    pub key: Option<u64>,
+}
+
+/// The wishes of a member.
+#[derive(Clone, Debug)]
+pub struct Demand {
+    /// The member.
+    pub member: Arc<str>,
+    /// The number of records.
+    pub records: i64,
+    /// True if that number is a strict limit (KIP-1206). Otherwise, the last batch is acquired whole, unless it is huge.
+    pub is_exact: bool,
+}
+
+/// Records that a member has acquired.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Acquired {
+    /// Their offsets.
+    pub offsets: Range<i64>,
+    /// The number of their deliveries, including this one.
+    pub count: i16,
+}
+
+impl Window {
+    /// Ends the locks, the backoffs and the delays that are over. `date` is `None` while the wall clock cannot be trusted.
+    pub fn pass_time(&mut self, now: Instant, date: Option<TimestampMs>) {
+        self.expire_locks(now);
+        while let Some((_, start, end)) = self.backoffs.first().copied().filter(|it| it.0 <= now) {
+            self.backoffs.pop_first();
+            self.change(start..end, |_, slot| match *slot {
+                Slot::Resting(count, _) => Some(Slot::Available(count)),
+                _ => None,
+            });
+        }
+        self.waiting.iter_mut().zip(date).for_each(|(waiting, date)| waiting.pass_time(date.get()));
+    }
+
+    /// Returns the next time at which a lock, a backoff or a delay ends.
+    pub fn wake_at(&self, now: Instant, date: TimestampMs) -> Option<Instant> {
+        let due = self.waiting.as_ref().and_then(|waiting| waiting.next_due());
+        let due = due.map(|at| {
+            now.after(Duration::from_millis(at.saturating_sub(date.get()).max(1).unsigned_abs()))
+        });
+        [self.backoffs.first().map(|it| it.0), self.next_expiry, due].into_iter().flatten().min()
+    }
+
+    /// Returns the offset from which to read, or `None` if no record can be acquired, whatever the log has.
+    pub fn wanted(&self) -> Option<i64> {
+        let has_room = self.has_room();
+        let new = match &self.waiting {
+            Some(waiting) => (waiting.len() < self.settings.waiting_max
+                && (has_room || waiting.known < self.end))
+                .then_some(waiting.known),
+            None => has_room.then(|| self.end),
+        };
+        let first = self.eligible(ALL).next().map(|(range, _)| range.start);
+        first.or(new.map(|new| new.max(self.start))).filter(|_| self.held < self.settings.locks_max)
+    }
+
+    /// Returns the offset from which [`Window::acquire`] needs the records of the batches, if it does.
+    pub fn needs_records_from(&self) -> Option<i64> {
+        self.waiting.as_ref().map(|waiting| waiting.known)
+    }
+
+    /// Takes back records that were never sent to their member. This does not count as a delivery.
+    pub fn revoke(&mut self, member: &str, offsets: Range<i64>) {
+        self.change(offsets, |_, slot| match slot {
+            Slot::Held(count, holder, _) if **holder == *member => Some(Slot::Available(count - 1)),
+            _ => None,
+        });
+    }
+
+    /// Acquires records from the batches that were read at offset `from`.
+    pub fn acquire(
+        &mut self,
+        demand: &Demand,
+        (now, date): (Instant, Option<TimestampMs>),
+        from: i64,
+        batches: &[Batch],
+    ) -> Vec<Acquired> {
+        let (mut acquired, mut at) = (Vec::<Acquired>::new(), from);
+        // The state may have changed since the read began.
+        if from > self.waiting.as_ref().map_or(self.end, |waiting| waiting.known.max(self.start)) {
+            return acquired;
+        }
+        let mut left = demand.records;
+        for batch in batches {
+            if left <= 0 || self.held >= self.settings.locks_max || !self.observe(at, batch) {
+                return acquired;
+            }
+            at = batch.offsets.end;
+            date.into_iter().for_each(|date| self.expire_records(batch.offsets.clone(), date));
+            for (range, count) in Vec::from_iter(self.eligible(batch.offsets.clone())) {
+                let most = if demand.is_exact {
+                    left.min(self.settings.locks_max - self.held)
+                } else {
+                    BATCH_RECORDS_MAX + self.settings.locks_max - self.held
+                };
+                let piece = self.piece(range.end - range.start, count);
+                if most <= 0 || (piece.is_some() && !acquired.is_empty()) {
+                    return acquired;
+                }
+                let offsets = range.start
+                    ..range.end.min(range.start.saturating_add(piece.unwrap_or(most).min(most)));
+                let (count, until) = (count.saturating_add(1), now.after(self.settings.lock));
+                left -= self.change(offsets.clone(), |_, _| {
+                    Some(Slot::Held(count, Arc::clone(&demand.member), until))
+                });
+                match acquired.last_mut() {
+                    Some(last) if last.offsets.end == offsets.start && last.count == count => {
+                        last.offsets.end = offsets.end
+                    }
+                    _ => acquired.push(Acquired { offsets, count }),
+                }
+                if piece.is_some() {
+                    return acquired;
+                }
+            }
+        }
+        acquired
+    }
+
+    /// Takes note of a batch, and of the gap between `from` and the batch. Returns `false` if it cannot.
+    fn observe(&mut self, from: i64, batch: &Batch) -> bool {
+        let Range { start, end } = batch.offsets;
+        // The records are missing if the settings have changed since the read began.
+        let is_refused = |it: &Waiting| {
+            it.known < end && (it.len() >= self.settings.waiting_max || batch.records.is_none())
+        };
+        if self.waiting.as_ref().is_some_and(is_refused) || (end > self.end && !self.has_room()) {
+            return false;
+        }
+        self.skip(from..if batch.is_delivered { start } else { end });
+        self.extend_to(end);
+        let Some(mut at) =
+            self.waiting.as_ref().map(|waiting| waiting.known).filter(|known| *known < end)
+        else {
+            return true;
+        };
+        let known = at;
+        for facts in batch.records.iter().flatten().filter(|facts| facts.offset >= known) {
+            self.skip(at..facts.offset);
+            at = facts.offset + 1;
+            let slot = self.slots.get(facts.offset);
+            self.waiting
+                .iter_mut()
+                .zip(slot)
+                .for_each(|(waiting, slot)| waiting.add(facts, slot, &self.settings));
+        }
+        self.skip(at..end);
+        self.waiting.iter_mut().for_each(|waiting| waiting.known = end);
+        true
+    }
+
+    /// Gives up the records that have been due for longer than `share.record.ttl.ms`.
+    fn expire_records(&mut self, offsets: Range<i64>, date: TimestampMs) {
+        let Some(waiting) = &mut self.waiting else { return };
+        waiting.pass_time(date.get());
+        let Some(ttl_ms) = self.settings.ttl_ms else { return };
+        let is_expired = |offset: &i64| {
+            waiting
+                .due_since(*offset)
+                .is_some_and(|since| date.get().saturating_sub(since) > ttl_ms)
+        };
+        let expired = Vec::from_iter(
+            waiting.ready.within(offsets).flat_map(|(range, ())| range).filter(is_expired),
+        );
+        for run in expired.chunk_by(|one, next| one + 1 == *next) {
+            let (offsets, cause) =
+                (self.within_reach(run[0]..run[0] + run.len() as i64), Cause::Expired);
+            if offsets.is_empty() {
+                return;
+            }
+            self.tally.abandoned.push(GivenUp { offsets: offsets.clone(), count: 0, cause });
+            self.change(offsets, |window, slot| Some(window.given_up(slot.stored().0, cause)));
+        }
+    }
+
+    /// Returns the part of a range that may be delivered or expire. The first record always may, so a full window still advances.
+    fn within_reach(&self, offsets: Range<i64>) -> Range<i64> {
+        let end = if self.slots.len() < SPLIT_RANGES_MAX {
+            i64::MAX
+        } else {
+            self.start.saturating_add(1)
+        };
+        offsets.start..offsets.end.min(end)
+    }
+
+    /// Returns the records that may be acquired now, with their delivery counts.
+    fn eligible(&self, offsets: Range<i64>) -> impl Iterator<Item = (Range<i64>, i16)> {
+        let ready = self.waiting.as_ref().map_or(&self.available, |waiting| &waiting.ready);
+        let slots = ready
+            .within(self.within_reach(offsets))
+            .flat_map(|(range, ())| self.slots.within(range));
+        slots.map(|(range, slot)| (range, slot.stored().0))
+    }
+
+    /// Returns the size of the pieces in which a range is delivered after many failures, so that one bad record costs only itself.
+    fn piece(&self, len: i64, count: i16) -> Option<i64> {
+        let limit = self.settings.delivery_limit;
+        let excess = count.checked_sub(((limit + 1) / 2).max(2)).filter(|excess| *excess >= 0)?;
+        Some(if count >= limit - 1 { 1 } else { (len >> (excess + 1).min(62)).max(1) })
+    }
+}

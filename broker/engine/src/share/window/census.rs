@@ -1,0 +1,66 @@
+//! A count of a window's records, for people who ask why a queue does not advance.
+
+use std::sync::Arc;
+
+use super::{ALL, RANGES_MAX, Slot, Window};
+
+/// The unfinished records of a window, by the reason why they are not delivered.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Census {
+    /// The first unfinished record.
+    pub start: i64,
+    /// The number of its deliveries.
+    pub deliveries: i16,
+    /// The member that holds it.
+    pub holder: Option<Arc<str>>,
+    /// The records that members hold.
+    pub held: i64,
+    /// The records that are on their way to the dead letter topic.
+    pub archiving: i64,
+    /// The records that wait for the end of a backoff or a delay.
+    pub waiting: i64,
+    /// The records that wait for an earlier one with their key.
+    pub blocked: i64,
+    /// The limit that keeps the window from taking more records.
+    pub limit: Option<String>,
+}
+
+impl Window {
+    /// Counts the records.
+    pub fn census(&self) -> Census {
+        let (waiting, blocked) = self.waiting.as_ref().map_or((0, 0), |it| it.count());
+        let mut census = Census {
+            start: self.start,
+            waiting,
+            blocked,
+            limit: self.limit(),
+            ..Census::default()
+        };
+        for (range, slot) in self.slots.within(ALL) {
+            match slot {
+                Slot::Held(..) => census.held += range.end - range.start,
+                Slot::Archiving(..) => census.archiving += range.end - range.start,
+                Slot::Resting(..) => census.waiting += range.end - range.start,
+                _ => {}
+            }
+        }
+        (census.deliveries, census.holder) = match self.slots.get(self.start) {
+            Some(Slot::Held(count, holder, _)) => (*count, Some(Arc::clone(holder))),
+            slot => (slot.map_or(0, |slot| slot.stored().0), None),
+        };
+        census
+    }
+
+    fn limit(&self) -> Option<String> {
+        let (locks, tracked) = (self.settings.locks_max, self.settings.waiting_max);
+        Some(match &self.waiting {
+            _ if self.held >= locks => format!("The group has reached share.partition.max.record.locks={locks}."),
+            Some(waiting) if waiting.len() >= tracked => {
+                format!("The group has reached share.partition.max.waiting.records={tracked}, and reads no further.")
+            }
+            _ if self.is_crowded => "The share groups of this broker track too many records, so the largest ones read no further.".into(),
+            _ if !self.has_room() => format!("The unfinished records form {RANGES_MAX} separate ranges, which is the limit, so the group reads no further."),
+            _ => return None,
+        })
+    }
+}

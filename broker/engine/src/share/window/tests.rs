@@ -1,0 +1,264 @@
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use proptest::prelude::*;
+use protocol::ErrorCode;
+use protocol::ids::TimestampMs;
+use protocol::messages::share::AcknowledgementBatch;
+
+use super::*;
+use crate::share::State;
+
+const ACCEPT: i8 = 1;
+const RELEASE: i8 = 2;
+const REJECT: i8 = 3;
+
+/// A window over a log with batches of ten records, and its stored state. Record `n` has the key `n % 3`, and was written at time 0.
+struct Queue {
+    window: Window,
+    state: State,
+    now_ms: u64,
+    log_end: i64,
+}
+
+impl Queue {
+    fn new(settings: QueueSettings, log_end: i64) -> Self {
+        Self {
+            window: Window::load(settings, Instant::default(), (0, true), &[]),
+            state: State::default(),
+            now_ms: 0,
+            log_end,
+        }
+    }
+
+    fn now(&self) -> Instant {
+        Instant(Duration::from_millis(self.now_ms))
+    }
+
+    /// Returns the acquired offsets with their delivery counts.
+    fn fetch(&mut self, member: &str, records: i64, is_exact: bool) -> Vec<(i64, i16)> {
+        let (now, date) = (self.now(), Some(TimestampMs(self.now_ms as i64)));
+        self.window.pass_time(now, date);
+        let Some(from) = self.window.wanted().filter(|from| *from < self.log_end) else {
+            return Vec::new();
+        };
+        let facts = |offset| RecordFacts {
+            offset,
+            timestamp: 0,
+            wanted_at: None,
+            key: Some(offset as u64 % 3),
+        };
+        let batch = |start| Batch {
+            offsets: start..start + 10,
+            is_delivered: true,
+            records: Some((start..start + 10).map(facts).collect()),
+        };
+        let batches = Vec::from_iter((from / 10 * 10..self.log_end).step_by(10).map(batch));
+        let acquired = self.window.acquire(
+            &Demand { member: member.into(), records, is_exact },
+            (now, date),
+            from,
+            &batches,
+        );
+        acquired
+            .into_iter()
+            .flat_map(|it| it.offsets.map(move |offset| (offset, it.count)))
+            .collect()
+    }
+
+    fn offsets(&mut self, member: &str, records: i64) -> Vec<i64> {
+        self.fetch(member, records, true).into_iter().map(|(offset, _)| offset).collect()
+    }
+
+    fn acknowledge(
+        &mut self,
+        member: &str,
+        offsets: Range<i64>,
+        kind: i8,
+    ) -> Result<(), ErrorCode> {
+        let batch = AcknowledgementBatch {
+            first_offset: offsets.start,
+            last_offset: offsets.end - 1,
+            acknowledge_types: vec![kind],
+        };
+        self.window.acknowledge(member, self.now(), &[batch], true).map_err(|error| error.code)
+    }
+
+    fn store(&mut self) {
+        if let Some(changes) = self.window.begin_write() {
+            self.state.merge(changes.start, &changes.batches);
+            assert_eq!(self.state.finished(), changes.finished);
+            self.window.stored(changes.version);
+        }
+    }
+
+    fn fail_over(&mut self) {
+        self.window = Window::load(
+            self.window.settings.clone(),
+            self.now(),
+            (self.state.start, false),
+            &self.state.batches(),
+        );
+    }
+}
+
+#[test]
+fn one_slow_record_does_not_stall_the_others() {
+    let mut queue = Queue::new(QueueSettings { locks_max: 20, ..QueueSettings::default() }, 1_000);
+    assert_eq!(queue.offsets("slow", 1), [0]);
+    for start in (1..990).step_by(19) {
+        assert_eq!(queue.offsets("fast", 100), Vec::from_iter(start..(start + 19).min(1_000)));
+        queue.acknowledge("fast", start..(start + 19).min(1_000), ACCEPT).expect("it holds them");
+    }
+    assert_eq!((queue.window.start, queue.window.held), (0, 1));
+}
+
+#[test]
+fn acknowledgements_apply_as_a_whole_and_only_to_their_holder() {
+    let mut queue = Queue::new(QueueSettings::default(), 20);
+    assert_eq!(queue.fetch("a", 1, false).len(), 10, "a whole batch");
+    assert_eq!(queue.acknowledge("b", 0..1, ACCEPT), Err(ErrorCode::InvalidRecordState));
+    assert_eq!(queue.acknowledge("a", 0..11, ACCEPT), Err(ErrorCode::InvalidRecordState));
+    assert_eq!(queue.acknowledge("a", 0..1, 5), Err(ErrorCode::InvalidRequest));
+    assert_eq!(queue.window.held, 10);
+    queue.now_ms = 30_000;
+    assert_eq!(
+        queue.acknowledge("a", 0..1, ACCEPT),
+        Err(ErrorCode::InvalidRecordState),
+        "the lock has expired"
+    );
+}
+
+#[test]
+fn a_poison_record_costs_only_itself() {
+    let (mut queue, mut accepted) = (Queue::new(QueueSettings::default(), 10), BTreeSet::new());
+    while let records @ [_, ..] = &queue.offsets("a", 100)[..] {
+        if records.contains(&6) {
+            queue.window.release_all("a");
+        } else {
+            records
+                .iter()
+                .for_each(|at| queue.acknowledge("a", *at..at + 1, ACCEPT).expect("it holds them"));
+            accepted.extend(records.iter().copied());
+        }
+    }
+    assert_eq!((accepted.len(), queue.window.start), (9, 10));
+    assert_eq!(
+        queue.window.take_tally().abandoned,
+        [GivenUp { offsets: 6..7, count: 5, cause: Cause::DeliveryLimit }]
+    );
+}
+
+#[test]
+fn a_released_record_backs_off_and_ends_as_a_dead_letter() {
+    let [backoff, backoff_max] = [1, 4].map(Duration::from_secs);
+    let mut queue = Queue::new(
+        QueueSettings { backoff, backoff_max, has_dead_letters: true, ..QueueSettings::default() },
+        10,
+    );
+    queue.offsets("a", 10);
+    queue.acknowledge("a", 1..10, ACCEPT).expect("it holds them");
+    for wait_ms in [1_000, 2_000, 4_000, 4_000] {
+        queue.acknowledge("a", 0..1, RELEASE).expect("it holds it");
+        queue.now_ms += wait_ms - 1;
+        assert_eq!(queue.offsets("a", 10), [0; 0]);
+        queue.now_ms += 1;
+        assert_eq!(queue.offsets("a", 10), [0]);
+    }
+    queue.acknowledge("a", 0..1, RELEASE).expect("it holds it");
+    assert_eq!(queue.window.dead_letters().count(), 0, "it is stored as archiving first");
+    queue.store();
+    queue.fail_over();
+    assert_eq!(
+        Vec::from_iter(queue.window.dead_letters()),
+        [GivenUp { offsets: 0..1, count: 5, cause: Cause::DeliveryLimit }]
+    );
+    queue.window.archive(0..1);
+    assert_eq!(queue.window.start, 10);
+}
+
+#[test]
+fn records_wait_for_their_delay_and_expire_after_their_ttl() {
+    let mut queue = Queue::new(
+        QueueSettings { delay_ms: 500, ttl_ms: Some(100), ..QueueSettings::default() },
+        20,
+    );
+    assert_eq!(queue.offsets("a", 5), [0; 0]);
+    assert_eq!(
+        queue.window.wake_at(queue.now(), TimestampMs(0)),
+        Some(Instant(Duration::from_millis(500)))
+    );
+    queue.now_ms = 500;
+    assert_eq!(queue.offsets("a", 2), [0, 1]);
+    queue.now_ms = 601;
+    assert_eq!(queue.offsets("a", 5), [0; 0]);
+    assert_eq!(
+        queue
+            .window
+            .take_tally()
+            .abandoned
+            .iter()
+            .map(|it| it.offsets.end - it.offsets.start)
+            .sum::<i64>(),
+        18
+    );
+}
+
+#[test]
+fn a_shorter_backoff_applies_to_the_records_that_wait() {
+    let mut queue = Queue::new(
+        QueueSettings { backoff: Duration::from_secs(600), ..QueueSettings::default() },
+        10,
+    );
+    queue.offsets("a", 10);
+    queue.acknowledge("a", 0..1, RELEASE).expect("it holds it");
+    assert_eq!(queue.offsets("a", 10), [0; 0]);
+    queue.window.configure(&QueueSettings::default());
+    assert_eq!(queue.offsets("a", 10), [0]);
+}
+
+#[test]
+fn deleted_records_are_given_up_once_nobody_holds_them() {
+    let mut queue = Queue::new(QueueSettings::default(), 100);
+    queue.offsets("a", 2);
+    queue.window.follow_log_start(50);
+    assert_eq!((queue.window.start, queue.offsets("b", 1)), (0, vec![50]));
+    queue.window.release_all("a");
+    assert_eq!((queue.window.start, queue.window.take_tally().deleted), (50, 50));
+}
+
+proptest! {
+    /// Compares the window with what its members have seen, under random events.
+    #[test]
+    fn no_record_is_skipped_held_twice_or_delivered_after_its_stored_acceptance(
+        has_key_order: bool,
+        backoff_s in 0..2_u64,
+        events in prop::collection::vec((0..12_u8, 0..3_usize, 0..60_i64), 0..300),
+    ) {
+        let settings = QueueSettings { has_key_order, backoff: Duration::from_secs(backoff_s), delivery_limit: 1_000, locks_max: 25, ..QueueSettings::default() };
+        let mut queue = Queue::new(settings, 60);
+        let (mut holders, mut finished, mut stored) = (BTreeMap::new(), BTreeSet::new(), BTreeSet::new());
+        let drain = (0..60).flat_map(|_| [(11, 0, 0), (11, 0, 0), (0, 0, 59), (8, 0, 0), (9, 0, 0)]);
+        for (event, member, number) in events.into_iter().chain(drain) {
+            let member = ["a", "b", "c"][member];
+            let own = Vec::from_iter(holders.iter().filter(|(_, holder)| **holder == member).map(|(offset, _)| *offset));
+            match event {
+                0..3 => for (offset, _) in queue.fetch(member, number + 1, event > 0) {
+                    prop_assert!(holders.insert(offset, member).is_none() && !finished.contains(&offset), "{offset}");
+                    prop_assert!(!has_key_order || offset < 3 || stored.contains(&(offset - 3)), "{offset} overtakes its key");
+                },
+                3..9 => for offset in own.iter().copied().filter(|offset| event == 8 || offset % 4 == number % 4) {
+                    let kind = [RELEASE, REJECT, ACCEPT][usize::from(event - 3).min(2)];
+                    prop_assert_eq!(queue.acknowledge(member, offset..offset + 1, kind), Ok(()));
+                    holders.remove(&offset);
+                    finished.extend((kind != RELEASE).then_some(offset));
+                },
+                9 => { queue.store(); stored.clone_from(&finished); }
+                10 => { queue.fail_over(); holders.clear(); finished.clone_from(&stored); }
+                _ => { queue.now_ms += 30_000; queue.window.pass_time(queue.now(), None); holders.clear(); }
+            }
+            prop_assert_eq!(queue.window.held, holders.len() as i64);
+        }
+        prop_assert_eq!((stored.len(), queue.state.start), (60, 60));
+    }
+}

@@ -1,0 +1,76 @@
+//! Authorizes the dead letter settings of a share group.
+//!
+//! The broker writes dead letters with its own permissions. Without these checks, AlterConfigs on a group would let a user write to any
+//! dead letter topic, and read the group's topics through one.
+
+use engine::controller::ApiError;
+use engine::metadata::{ConfigResource, ResourceKind};
+use protocol::messages::share::{DescribeShareGroupOffsetsRequest, WantedGroup};
+
+use crate::api::prelude::*;
+use crate::node::Broker;
+use crate::node::access::permissions::Permissions;
+use crate::replication::shares::calls;
+use crate::replication::shares::dead_letters::unfitness;
+
+const TOPIC: &str = "errors.deadletterqueue.topic.name";
+const COPY: &str = "errors.deadletterqueue.copy.record.enable";
+
+/// Checks the keys that a request sets for a resource.
+pub(super) async fn authorize(
+    broker: &Broker,
+    permissions: &Permissions,
+    resource: &ConfigResource,
+    set: Vec<(&str, &str)>,
+) -> Result<(), ApiError> {
+    let new = |key| set.iter().rfind(|it| it.0 == key).map(|it| it.1.trim());
+    if resource.kind != ResourceKind::Group || new(TOPIC).or(new(COPY)).is_none() {
+        return Ok(());
+    }
+    let image = broker.image();
+    let current = broker.resolve_group(&image, &resource.name);
+    let topic = new(TOPIC).unwrap_or(&current.dead_letter_topic);
+    let require = |operation, topic: &str, shown: &str| {
+        let allowed = permissions.require(operation, ResourceType::Topic, topic);
+        allowed.map_err(|denial| {
+            ApiError::new(
+                denial.code(),
+                format!("Dead letters need the permission {operation} on {shown}."),
+            )
+        })
+    };
+    if topic.is_empty() {
+        return Ok(());
+    }
+    require(Operation::Write, topic, &format!("topic {topic}"))?;
+    let named = image.topic(topic).filter(|_| new(TOPIC).is_some());
+    if let Some(why) = named.and_then(|it| unfitness(&broker.resolve_topic(&image, &it.name))) {
+        return Err(ApiError::new(
+            ErrorCode::InvalidConfig,
+            format!("Topic {topic} takes no dead letters: it {why}."),
+        ));
+    } else if permissions.are_unchecked()
+        || !new(COPY).map_or(current.copies_dead_letters, |it| it.eq_ignore_ascii_case("true"))
+    {
+        return Ok(());
+    }
+    let request = DescribeShareGroupOffsetsRequest {
+        groups: vec![WantedGroup { group_id: wire(&resource.name), topics: None }],
+    };
+    let group = calls::call_group_coordinator(broker, &resource.name, &request, 0).await.and_then(
+        |mut response| {
+            let group = response.groups.pop().unwrap_or_default();
+            calls::check(group.error_code).map(|()| group)
+        },
+    );
+    match group {
+        Ok(group) => group.topics.iter().try_for_each(|topic| {
+            require(Operation::Read, &topic.topic_name, "each topic of the group")
+        }),
+        Err(ErrorCode::GroupIdNotFound) => Ok(()),
+        Err(code) => Err(ApiError::new(
+            ErrorCode::RequestTimedOut,
+            format!("The topics of the group are not known: {code}."),
+        )),
+    }
+}

@@ -1,0 +1,306 @@
+//! Acquires records from the partitions of a session, and waits if there are none.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use config::GroupSettings;
+use engine::partition::Offsets;
+use engine::share::{Acquired, Demand, Key};
+use protocol::ids::Offset;
+use protocol::messages::ShareFetchRequest;
+use protocol::{ErrorCode, Isolation};
+use tokio::time::{Instant, timeout_at};
+
+use super::opening;
+use super::seat::{Delivery, Seat};
+use crate::api::call::Call;
+use crate::api::convert::duration;
+use crate::api::meter::{Account, Meter};
+use crate::api::share::exchange::Exchange;
+use crate::node::Broker;
+use crate::node::partitions::response_memory::SCARCE_BYTES_MAX;
+use crate::node::shares::partition::{Attachment, Bell, SharePartition};
+use crate::node::shares::sessions::{Place, Session};
+use crate::replication::reads::{self, Chunk};
+
+/// The maximum time that a fetch waits for a window to be loaded, whatever its own limit is. A group that starts at the end of the log
+/// has then stored its start offset before the member sees its first empty response.
+const LOAD_WAIT: Duration = Duration::from_secs(1);
+/// The time for which a response with nothing but errors is delayed, because clients retry at once.
+const ERROR_DELAY: Duration = Duration::from_millis(50);
+/// The least that is read if records wait, and the wanted ones may be far apart.
+const SCATTERED_BYTES_MIN: usize = 256 << 10;
+
+/// The offset at which a window wants a fetch to read, and the settings of its group.
+struct Turn {
+    from: i64,
+    settings: Arc<GroupSettings>,
+    /// The average size of a record.
+    record_bytes: usize,
+    /// The offset from which the window needs the records of the batches.
+    open_from: Option<i64>,
+}
+
+impl Turn {
+    /// Returns whether records may wait, so that the wanted ones lie among others.
+    fn is_scattered(&self) -> bool {
+        self.open_from.is_some() || !self.settings.backoff.is_zero()
+    }
+}
+
+/// The part of a fetch that acquires records.
+pub(super) struct Acquisition {
+    broker: Arc<Broker>,
+    session: Arc<Session>,
+    account: Account,
+    meter: Option<Meter>,
+    address: IpAddr,
+    bell: Arc<Bell>,
+    /// The partitions, in the order in which they are read.
+    seats: Vec<(Place, Result<Seat, ErrorCode>)>,
+    /// The records and bytes that the response still has room for.
+    demand: Demand,
+    bytes_left: usize,
+    bytes_min: usize,
+    deadline: Instant,
+    deliveries: BTreeMap<Place, Result<Delivery, ErrorCode>>,
+}
+
+impl Acquisition {
+    pub(super) fn new(
+        call: &Call<'_>,
+        request: &ShareFetchRequest,
+        exchange: &mut Exchange,
+        meter: Option<Meter>,
+    ) -> Self {
+        let (broker, session) = (Arc::clone(call.broker), Arc::clone(&exchange.session));
+        let mut state = session.state.lock();
+        let fetches = request.max_records > 0 && request.max_bytes > 0;
+        let fetched = state.partitions.iter().filter(|(_, it)| it.is_fetched && fetches);
+        let mut places = Vec::from_iter(fetched.map(|(place, _)| *place));
+        let first = state.fetches % places.len().max(1);
+        places.rotate_left(first);
+        state.fetches += 1;
+        drop(state);
+        let address = call.peer.address.ip();
+        let limit = if broker.partitions.fetched.is_scarce(address) {
+            SCARCE_BYTES_MAX
+        } else {
+            broker.config().network.fetch_max_bytes
+        };
+        let mut this = Self {
+            account: Account::new(call, meter.clone()),
+            meter,
+            address,
+            bell: Arc::default(),
+            seats: Vec::new(),
+            demand: Demand {
+                member: Arc::clone(&session.holder),
+                records: request.max_records.into(),
+                is_exact: request.share_acquire_mode == 1,
+            },
+            bytes_left: usize::try_from(request.max_bytes).unwrap_or(0).min(limit),
+            bytes_min: usize::try_from(request.min_bytes.min(request.max_bytes))
+                .unwrap_or(0)
+                .min(limit),
+            deadline: Instant::now() + duration(request.max_wait_ms),
+            deliveries: BTreeMap::new(),
+            broker,
+            session,
+        };
+        this.seats = places
+            .into_iter()
+            .map(|place| (place, exchange.authorize_topic(place.0).and_then(|()| this.seat(place))))
+            .collect();
+        this
+    }
+
+    /// Returns a seat at a share-partition, and attaches the session to it if needed.
+    fn seat(&self, place: Place) -> Result<Seat, ErrorCode> {
+        let known =
+            self.session.state.lock().partitions.get(&place).and_then(|it| it.attachment.clone());
+        let attachment = match known.filter(|it| !it.share.is_closed()) {
+            Some(attachment) => attachment,
+            None => {
+                let key = Key {
+                    group: Arc::clone(self.session.group()),
+                    topic: place.0,
+                    partition: place.1,
+                };
+                let attachment = Arc::new(self.broker.attach(key, &self.session.holder)?);
+                self.session
+                    .state
+                    .lock()
+                    .partitions
+                    .entry(place)
+                    .and_modify(|it| it.attachment = Some(Arc::clone(&attachment)));
+                attachment
+            }
+        };
+        let round = attachment.share.with(|state| state.next_round());
+        Ok(Seat { attachment, bell: Arc::clone(&self.bell), round, is_queued: false, parked: None })
+    }
+
+    /// Returns the records and the errors of the partitions that have any.
+    pub(super) async fn run(mut self) -> BTreeMap<Place, Result<Delivery, ErrorCode>> {
+        let (mut seats, mut has_ended) =
+            (std::mem::take(&mut self.seats), self.session.has_ended.subscribe());
+        let loaded_by = Instant::now() + LOAD_WAIT;
+        for Attachment { share, round, .. } in
+            seats.iter().flat_map(|(_, seat)| seat).map(|seat| &*seat.attachment)
+        {
+            if share.with(|state| state.state_failure.is_none()) {
+                drop(timeout_at(loaded_by, share.confirmed(*round)).await);
+            }
+        }
+        let mut reseated = BTreeSet::new();
+        while !*has_ended.borrow_and_update() {
+            let (is_last, mut wake_at) = (Instant::now() >= self.deadline, self.deadline);
+            for (place, seat) in &mut seats {
+                if seat.as_ref().is_ok_and(|seat| seat.attachment.share.is_closed()) {
+                    // A broker that is stopping closes each new one at once.
+                    *seat = if reseated.insert(*place) {
+                        self.seat(*place)
+                    } else {
+                        Err(ErrorCode::NotLeaderOrFollower)
+                    };
+                }
+                let Ok(open) = seat else { continue };
+                let pause = self
+                    .meter
+                    .as_ref()
+                    .map(|meter| meter.withholds(&open.attachment.share.hosted.id.topic));
+                if let Some(pause) = pause.filter(|pause| !pause.is_zero()) {
+                    // The other members must not wait for this one's quota.
+                    (*seat, wake_at) = (self.seat(*place), wake_at.min(Instant::now() + pause));
+                } else if let Err(code) = self.visit(*place, open, is_last).await {
+                    *seat = Err(code);
+                }
+            }
+            if is_last || !self.deliveries.is_empty() {
+                break;
+            } else if seats.iter().any(|(_, seat)| seat.is_err()) {
+                self.deadline = self.deadline.min(Instant::now() + ERROR_DELAY);
+            }
+            tokio::select! {
+                biased;
+                _ = timeout_at(wake_at.min(self.deadline), self.bell.0.notified()) => {}
+                _ = has_ended.changed() => {}
+            }
+        }
+        self.deliveries
+            .extend(seats.into_iter().filter_map(|(place, seat)| Some((place, Err(seat.err()?)))));
+        self.deliveries
+    }
+
+    /// Acquires records from one partition if it is this fetch's turn. The last attempt of a fetch does not wait for its turn.
+    async fn visit(
+        &mut self,
+        place: Place,
+        seat: &mut Seat,
+        is_last: bool,
+    ) -> Result<(), ErrorCode> {
+        if self.demand.records <= 0 || self.bytes_left == 0 {
+            return Ok(());
+        }
+        let share = Arc::clone(&seat.attachment.share);
+        let offsets = share.check_leader()?;
+        if self.broker.peers.redirects_clients()
+            && share.hosted.lock_briefly()?.has_others_in_sync()
+        {
+            return Err(ErrorCode::NotLeaderOrFollower);
+        }
+        let is_new = !std::mem::replace(&mut seat.is_queued, true);
+        let turn = share.with(|state| {
+            state.window.iter_mut().for_each(|window| window.follow_log_start(offsets.start.get()));
+            let from = state.take_turn(&seat.bell, is_new, is_last)?;
+            let (settings, open_from) =
+                (Arc::clone(&state.settings), state.window.as_ref()?.needs_records_from());
+            Some(Turn { from, settings, record_bytes: state.record_bytes, open_from })
+        });
+        let Some(turn) = turn else { return Ok(()) };
+        let Some(chunk) = self.read(&share, &turn, &offsets, is_last).await? else {
+            seat.park(Some(&offsets));
+            return Ok(());
+        };
+        let acquired = self.acquire(seat, &turn, &chunk).await?;
+        if !acquired.is_empty() {
+            let bytes =
+                opening::select(&self.broker, &self.account, chunk, &acquired, turn.is_scattered())
+                    .await;
+            self.demand.records -=
+                acquired.iter().map(|it| it.offsets.end - it.offsets.start).sum::<i64>();
+            self.bytes_left = self.bytes_left.saturating_sub(bytes.len());
+            let (attachment, round) = (Arc::clone(&seat.attachment), seat.round);
+            let bytes = self.broker.partitions.fetched.counted(self.address, bytes);
+            self.deliveries.insert(place, Ok(Delivery { attachment, round, acquired, bytes }));
+        }
+        Ok(())
+    }
+
+    /// Reads somewhat more than the member can take. Returns `None` if the fetch should wait for more records.
+    async fn read(
+        &self,
+        share: &SharePartition,
+        turn: &Turn,
+        offsets: &Offsets,
+        is_last: bool,
+    ) -> Result<Option<Chunk>, ErrorCode> {
+        let is_committed = turn.settings.isolation_level == "read_committed";
+        let isolation =
+            if is_committed { Isolation::ReadCommitted } else { Isolation::ReadUncommitted };
+        let records = self.demand.records.min(turn.settings.locks_max.into()) as usize;
+        let least = if turn.is_scattered() { SCATTERED_BYTES_MIN } else { 0 };
+        let wanted =
+            turn.record_bytes.saturating_mul(records * 3 / 2).max(2 * self.bytes_min).max(least);
+        let (place, bytes_max) = ((&share.hosted, Offset(turn.from)), wanted.min(self.bytes_left));
+        let chunk =
+            reads::read(&self.broker, &self.account.tenant, place, bytes_max, isolation).await?;
+        let Some(end) = chunk.batches.last().map(|batch| batch.header().next_offset()) else {
+            return Ok(None);
+        };
+        let is_short =
+            chunk.bytes.len() < self.bytes_min && end >= offsets.visible(isolation) && !is_last;
+        // Only the first partition of a response may exceed the limit.
+        let is_long = chunk.bytes.len() > self.bytes_left && !self.deliveries.is_empty();
+        Ok((end.get() > turn.from && !is_short && !is_long).then_some(chunk))
+    }
+
+    /// Shows the batches to the window. If it only skips or notes them, the fetch makes another attempt.
+    async fn acquire(
+        &self,
+        seat: &Seat,
+        turn: &Turn,
+        chunk: &Chunk,
+    ) -> Result<Vec<Acquired>, ErrorCode> {
+        let (share, opened) =
+            (&seat.attachment.share, turn.open_from.map(|from| (from, Arc::clone(&turn.settings))));
+        let batches = opening::describe(&self.broker, &self.account, share, chunk, opened).await?;
+        let time = (self.broker.platform.clock.instant(), self.broker.trusted_date());
+        // librdkafka can only ask for whole batches, and one member would then hold up every key in a batch.
+        let demand = Demand {
+            is_exact: self.demand.is_exact || turn.settings.has_key_order,
+            ..self.demand.clone()
+        };
+        let (acquired, next) = share.with(|state| {
+            let span = batches.last().map_or(1, |last| last.offsets.end - batches[0].offsets.start);
+            state.record_bytes = chunk.bytes.len() / span.max(1) as usize + 1;
+            let Some(window) = &mut state.window else { return (Vec::new(), None) };
+            let (acquired, next) =
+                (window.acquire(&demand, time, turn.from, &batches), window.wanted());
+            if !acquired.is_empty() && state.next_round() == seat.round {
+                state.want_round();
+            }
+            (acquired, next)
+        });
+        // There are new locks or delays to end.
+        share.changed.send_replace(());
+        if acquired.is_empty() && next.is_some_and(|next| next != turn.from) {
+            self.bell.0.notify_one();
+            tokio::task::yield_now().await;
+        }
+        Ok(acquired)
+    }
+}

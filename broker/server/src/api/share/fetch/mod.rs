@@ -1,0 +1,253 @@
+//! ShareFetch (key 78): applies a member's acknowledgements, and then acquires records for it.
+//!
+//! A failure of the share coordinator is not reported as an error of the fetch, because clients treat its codes as fatal. The partition
+//! just has no records, and `sapwood group describe` says why.
+
+mod acquisition;
+mod opening;
+mod seat;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use engine::metadata::QuotaKey;
+use futures::FutureExt;
+use protocol::ids::{PartitionIndex, TopicId};
+use protocol::messages::share_fetch_response::*;
+use protocol::messages::{ShareFetchRequest, ShareFetchResponse};
+use tokio::task::JoinSet;
+use tokio::time::{Instant, timeout_at};
+
+use self::acquisition::Acquisition;
+use self::seat::Delivery;
+use super::exchange::{self, CLOSE, Exchange, OPEN, by_topic};
+use crate::api::forward::code_and_message;
+use crate::api::meter::Meter;
+use crate::api::prelude::*;
+use crate::api::records::leader_hints;
+use crate::node::access::clients::{Activity, Direction};
+use crate::node::shares::sessions::Place;
+
+/// The maximum number of partitions in a session that do not exist. A client may be ahead of this broker's metadata.
+const UNKNOWN_MAX: usize = 1_000;
+
+impl Api for ShareFetchRequest {
+    const VERSIONS: RangeInclusive<i16> = 1..=2;
+    const FEATURE: Option<Feature> = SHARE_GROUPS;
+    const NEEDS: &str = "Read on Group; Read on each Topic";
+
+    shape!(error_code, error_message; also responses.partitions.error_code, responses.partitions.acknowledge_error_code);
+
+    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
+        exchange::authorize(gate.permissions, self.group_id.as_ref())
+    }
+
+    fn handle(mut call: Call<'_>, request: Self) -> Stage<ShareFetchResponse> {
+        let (version, epoch) = (call.version(), request.share_session_epoch);
+        if let Some(why) = contradiction(&request) {
+            return request.refuse(&Rejection::new(version, ErrorCode::InvalidRequest, &why));
+        }
+        let mut exchange =
+            match Exchange::begin(&mut call, [&request.group_id, &request.member_id], epoch) {
+                Ok(exchange) => exchange,
+                Err(error) => {
+                    // Clients retry at once.
+                    let wait = duration(if error.code == ErrorCode::ShareSessionLimitReached {
+                        request.max_wait_ms
+                    } else {
+                        0
+                    });
+                    return request
+                        .refuse(&Rejection::new(version, error.code, &error.message))
+                        .delayed(wait);
+                }
+            };
+        exchange.acknowledge(&request.topics, request.is_renew_ack);
+        let (stored_by, lock) = (exchange.deadline(), exchange.lock_duration());
+        let is_too_large = epoch != CLOSE && !subscribe(&exchange, &request);
+        if epoch == CLOSE || is_too_large {
+            call.broker.shares.sessions.end(&exchange.session);
+        }
+        if is_too_large {
+            return request.refuse(&Rejection::new(
+                version,
+                ErrorCode::InvalidRequest,
+                &"Too many partitions do not exist.",
+            ));
+        }
+        let (meter, activity) = (Meter::of(&call), call.peer.activity());
+        let acquisition = Acquisition::new(&call, &request, &mut exchange, meter.clone());
+        let mut fetch = Box::pin(async move {
+            let deliveries = acquisition.run().await;
+            let response = respond(exchange, deliveries, stored_by, activity).await;
+            charge(meter, lock, response.with_acquisition_lock_timeout_ms(millis(lock)))
+        });
+        if let Some(response) = (&mut fetch).now_or_never() {
+            return Stage::Ready(response);
+        }
+        // A response is only polled once its client has read the earlier ones. That must not hold up the other members in a queue.
+        let mut task = JoinSet::new();
+        task.spawn(fetch);
+        Stage::waiting(async move {
+            task.join_next().await.expect("it has a task").expect("a fetch does not panic")
+        })
+    }
+}
+
+/// Returns the reason why a request makes no sense.
+fn contradiction(request: &ShareFetchRequest) -> Option<&'static str> {
+    let mut partitions = request.topics.iter().flat_map(|topic| &topic.partitions);
+    let limits = [request.max_bytes, request.min_bytes, request.max_records, request.max_wait_ms];
+    Some(match () {
+        () if request.share_session_epoch == OPEN
+            && partitions.any(|it| !it.acknowledgement_batches.is_empty()) =>
+        {
+            "The request that opens a session must not have acknowledgements."
+        }
+        () if request.is_renew_ack && limits != [0; 4] => {
+            "With IsRenewAck, MaxBytes, MinBytes, MaxRecords and MaxWaitMs must be 0."
+        }
+        () if !(0..=1).contains(&request.share_acquire_mode) => "The acquire mode is unknown.",
+        () => return None,
+    })
+}
+
+/// Adds the named partitions to the session, and stops fetching the forgotten ones. Returns `false` if too many do not exist.
+fn subscribe(exchange: &Exchange, request: &ShareFetchRequest) -> bool {
+    let partitions = &mut exchange.session.state.lock().partitions;
+    for topic in &request.topics {
+        for index in topic.partitions.iter().map(|it| PartitionIndex(it.partition_index)) {
+            partitions.entry((TopicId(topic.topic_id), index)).or_default().is_fetched = true;
+        }
+    }
+    for topic in &request.forgotten_topics_data {
+        for index in &topic.partitions {
+            partitions
+                .entry((TopicId(topic.topic_id), PartitionIndex(*index)))
+                .and_modify(|it| it.is_fetched = false);
+        }
+    }
+    partitions.retain(|_, it| {
+        it.is_fetched || it.attachment.as_ref().is_some_and(|it| !it.share.is_closed())
+    });
+    let image = exchange.broker.image();
+    let is_unknown = |(topic, index): &&Place| {
+        image.topics().by_id(*topic).and_then(|it| it.partition(*index)).is_none()
+    };
+    partitions.len() <= UNKNOWN_MAX || partitions.keys().filter(is_unknown).count() <= UNKNOWN_MAX
+}
+
+/// Waits for the rounds that store the acknowledgements and allow the deliveries.
+async fn respond(
+    mut exchange: Exchange,
+    deliveries: BTreeMap<Place, Result<Delivery, ErrorCode>>,
+    stored_by: Instant,
+    activity: Option<Arc<Activity>>,
+) -> ShareFetchResponse {
+    let empty = |place: &Place| {
+        PartitionData::default()
+            .with_partition_index(place.1.get())
+            .with_records(Some(Bytes::new()))
+    };
+    let (mut results, confirmed_by) =
+        (BTreeMap::new(), Instant::now() + exchange.broker.config().queues.write_timeout);
+    for (place, result) in exchange.settle(stored_by).await {
+        let (code, message) = code_and_message(result);
+        results.insert(
+            place,
+            empty(&place).with_acknowledge_error_code(code).with_acknowledge_error_message(message),
+        );
+    }
+    for (place, delivery) in deliveries {
+        let result = results.entry(place).or_insert_with(|| empty(&place));
+        match delivery {
+            Ok(delivery) => {
+                match timeout_at(confirmed_by, delivery.attachment.share.confirmed(delivery.round))
+                    .await
+                {
+                    Ok(Ok(())) => send(delivery, result, activity.as_deref()),
+                    _ => delivery.revoke(),
+                }
+            }
+            Err(code) => result.error_code = code.code(),
+        }
+    }
+    response(&exchange, results)
+}
+
+/// Names the new leaders, and counts the results.
+fn response(
+    exchange: &Exchange,
+    mut results: BTreeMap<Place, PartitionData>,
+) -> ShareFetchResponse {
+    let topics = exchange.broker.partitions.registry.topics();
+    let endpoints = leader_hints::in_share(&exchange.broker, &exchange.listener, |leader_of| {
+        for ((topic, index), result) in &mut results {
+            let code = if result.error_code == 0 {
+                result.acknowledge_error_code
+            } else {
+                result.error_code
+            };
+            (result.current_leader.leader_id, result.current_leader.leader_epoch) =
+                leader_of(code, topic.0, index.get());
+            if let Some(topic) = topics.by_id(*topic) {
+                topic.metrics.share_fetch_requests.increment();
+                topic.metrics.failed_share_fetch_requests.add((result.error_code != 0).into());
+            }
+        }
+    });
+    let endpoints = endpoints.into_iter().map(|it| {
+        NodeEndpoint::default()
+            .with_node_id(it.node_id.into())
+            .with_host(it.host)
+            .with_port(it.port)
+    });
+    let topic = |id, partitions| {
+        ShareFetchableTopicResponse::default().with_topic_id(id).with_partitions(partitions)
+    };
+    ShareFetchResponse::default()
+        .with_responses(by_topic(results, topic))
+        .with_node_endpoints(endpoints.collect())
+}
+
+fn send(
+    Delivery { attachment, acquired, bytes, .. }: Delivery,
+    result: &mut PartitionData,
+    activity: Option<&Activity>,
+) {
+    let (share, size) = (&attachment.share, bytes.len());
+    share
+        .metrics
+        .delivered
+        .add(acquired.iter().map(|it| it.offsets.end.abs_diff(it.offsets.start)).sum());
+    share.hosted.metrics.bytes_out.add(size as u64);
+    share.hosted.traffic.bytes_out.add(size as u64);
+    activity.inspect(|activity| activity.note_bytes(&share.hosted.id.topic, Direction::Out, size));
+    let ranges = acquired.into_iter().map(|it| {
+        AcquiredRecords::default()
+            .with_first_offset(it.offsets.start)
+            .with_last_offset(it.offsets.end - 1)
+            .with_delivery_count(it.count)
+    });
+    (result.records, result.acquired_records) = (Some(bytes), ranges.collect());
+}
+
+/// Charges the records to the quotas. The pause leaves the member time to acknowledge them.
+fn charge(
+    meter: Option<Meter>,
+    lock: Duration,
+    response: ShareFetchResponse,
+) -> ShareFetchResponse {
+    let Some(meter) = meter else { return response };
+    let size = |topic: &ShareFetchableTopicResponse| {
+        topic.partitions.iter().flat_map(|it| &it.records).map(Bytes::len).sum()
+    };
+    meter.charge_topics(
+        QuotaKey::Fetched,
+        response.responses.iter().map(|topic| ("", topic.topic_id, size(topic))),
+    );
+    meter.pause_at_most(lock / 2);
+    response.with_throttle_time_ms(meter.throttle_time())
+}

@@ -1,0 +1,147 @@
+//! Describes batches to a window, and selects those to send. A batch is opened only for a group with delays, expiry, backoff or key
+//! order, and never on a connection's thread.
+
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::ops::Range;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use config::GroupSettings;
+use engine::share::{Acquired, Batch, RecordFacts};
+use protocol::ErrorCode;
+use protocol::batch::{BatchBuilder, BatchOptions, Preview, Record, RecordBatch};
+
+use crate::api::meter::Account;
+use crate::node::Broker;
+use crate::node::shares::partition::SharePartition;
+use crate::replication::reads::{Chunk, OPENED_BYTES_MAX, joined};
+
+fn offsets(batch: &RecordBatch) -> Range<i64> {
+    batch.header().base_offset.get()..batch.header().next_offset().get()
+}
+
+/// Describes the batches of a chunk. With `opened`, those that end after its offset get their records.
+pub(super) async fn describe(
+    broker: &Broker,
+    account: &Account,
+    share: &Arc<SharePartition>,
+    chunk: &Chunk,
+    opened: Option<(i64, Arc<GroupSettings>)>,
+) -> Result<Vec<Batch>, ErrorCode> {
+    let plain = |batch: &RecordBatch| {
+        let header = batch.header();
+        let is_aborted = header.is_transactional()
+            && chunk.aborted.iter().any(|it| {
+                it.producer_id == header.producer_id
+                    && (it.first_offset..it.marker_offset).contains(&header.base_offset)
+            });
+        let is_delivered = !(header.is_control() || is_aborted || header.record_count == 0);
+        Batch { offsets: offsets(batch), is_delivered, records: (!is_delivered).then(Vec::new) }
+    };
+    let mut described: Vec<_> = chunk.batches.iter().map(plain).collect();
+    let Some((from, settings)) =
+        opened.filter(|(from, _)| described.last().is_some_and(|last| last.offsets.end > *from))
+    else {
+        return Ok(described);
+    };
+    let (batches, source) = (chunk.batches.clone(), Arc::clone(share));
+    let open = move || {
+        for (batch, it) in batches
+            .iter()
+            .zip(&mut described)
+            .filter(|(_, it)| it.is_delivered && it.offsets.end > from)
+        {
+            let (name, records) = (settings.time_header.as_bytes(), it.records.insert(Vec::new()));
+            let visit = |record: Preview<'_>| records.push(facts(&source, &settings, record));
+            batch
+                .preview((!name.is_empty()).then_some(name), visit)
+                .map_err(|_| batch.header().base_offset)?;
+        }
+        Ok(described)
+    };
+    account.run(&broker.partitions.decompressions, open).await.map_err(|offset| {
+        broker.partitions.read_checks.insist(&share.hosted, Some(offset));
+        ErrorCode::KafkaStorageError
+    })
+}
+
+fn facts(share: &SharePartition, settings: &GroupSettings, record: Preview<'_>) -> RecordFacts {
+    let wanted_at =
+        record.header.and_then(|value| std::str::from_utf8(value).ok()?.trim().parse().ok());
+    share.metrics.malformed_headers.add((record.header.is_some() && wanted_at.is_none()).into());
+    let hash = |key| {
+        let mut hasher = DefaultHasher::new();
+        (share.seed, key).hash(&mut hasher);
+        hasher.finish()
+    };
+    let key = record.key.filter(|_| settings.has_key_order).map(hash);
+    RecordFacts { offset: record.offset.get(), timestamp: record.timestamp.get(), wanted_at, key }
+}
+
+/// Returns the batches that have acquired records. If `may_rebuild`, a batch of which less than a quarter is acquired is reduced to those
+/// records. Otherwise, a batch with a thousand records of one key would be sent a thousand times.
+pub(super) async fn select(
+    broker: &Broker,
+    account: &Account,
+    chunk: Chunk,
+    acquired: &[Acquired],
+    may_rebuild: bool,
+) -> Bytes {
+    let (mut selected, mut position) = (Vec::new(), 0);
+    for batch in chunk.batches {
+        let (Range { start, end }, bytes) =
+            (offsets(&batch), position..position + batch.size_in_bytes());
+        let later = &acquired[acquired.partition_point(|it| it.offsets.end <= start)..];
+        let within = later
+            .iter()
+            .take_while(|it| it.offsets.start < end)
+            .map(|it| it.offsets.start.max(start)..it.offsets.end.min(end));
+        let ranges: Vec<_> = within.collect();
+        let count: i64 = ranges.iter().map(|range| range.end - range.start).sum();
+        let is_sparse = may_rebuild && 4 * count < batch.header().record_count.into();
+        position = bytes.end;
+        selected.extend((count > 0).then(|| (batch, bytes, is_sparse.then_some(ranges))));
+    }
+    if selected.iter().all(|(.., sparse)| sparse.is_none()) {
+        return match &selected[..] {
+            [(_, first, _), .., (_, last, _)]
+                if selected.is_sorted_by(|one, next| one.1.end == next.1.start) =>
+            {
+                chunk.bytes.slice(first.start..last.end)
+            }
+            _ => joined(selected.into_iter().map(|(batch, ..)| batch.into_bytes()).collect()),
+        };
+    }
+    let rebuild = move || {
+        let reduced = |(batch, _, sparse): (RecordBatch, _, Option<Vec<_>>)| {
+            sparse.and_then(|ranges| reduce(&batch, &ranges)).unwrap_or(batch)
+        };
+        joined(selected.into_iter().map(reduced).map(RecordBatch::into_bytes).collect())
+    };
+    account.run(&broker.partitions.decompressions, rebuild).await
+}
+
+/// Returns a batch with only these records, as compaction would.
+fn reduce(batch: &RecordBatch, ranges: &[Range<i64>]) -> Option<RecordBatch> {
+    let (header, end) = (batch.header(), ranges.last()?.end);
+    let (timestamp_type, leader_epoch) = (header.timestamp_type(), header.partition_leader_epoch);
+    let mut reduced =
+        BatchBuilder::new(BatchOptions { timestamp_type, leader_epoch, ..BatchOptions::default() });
+    for record in batch.records_within(OPENED_BYTES_MAX).ok()? {
+        let Record { offset, timestamp, key, value, headers } = record.ok()?;
+        if offset.get() >= end {
+            break;
+        } else if ranges[ranges.partition_point(|range| range.end <= offset.get())]
+            .contains(&offset.get())
+        {
+            reduced.append_at(
+                (offset.get() - header.base_offset.get()) as i32,
+                timestamp,
+                key.as_deref(),
+                value.as_deref(),
+                &headers,
+            );
+        }
+    }
+    reduced.build(header.base_offset).ok()
+}

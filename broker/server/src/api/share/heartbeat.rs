@@ -1,0 +1,109 @@
+//! ShareGroupHeartbeat (key 76): a member of a share group reports its subscription, and receives its partitions.
+//!
+//! Only partitions with a state are assigned. A heartbeat that finds new ones creates their states and is then repeated, so the first
+//! member of a group gets its partitions in the first response.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use engine::group::share::ShareHeartbeat;
+use engine::metadata::Image;
+use protocol::messages::share::{
+    Assignment, ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse,
+};
+
+use super::carry_out;
+use crate::api::forward::code_and_message;
+use crate::api::groups::caller;
+use crate::api::prelude::*;
+
+/// The maximum time that a heartbeat waits for the share coordinators.
+const WORK_WAIT: Duration = Duration::from_secs(2);
+/// The heartbeat interval after that time was not enough.
+const HURRIED_INTERVAL: Duration = Duration::from_millis(100);
+
+impl Api for ShareGroupHeartbeatRequest {
+    const VERSIONS: RangeInclusive<i16> = 1..=1;
+    const FEATURE: Option<Feature> = SHARE_GROUPS;
+    const NEEDS: &str = "Read on Group; Describe on each Topic";
+
+    shape!(error_code, error_message);
+
+    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
+        gate.permissions.require(Operation::Read, ResourceType::Group, &self.group_id)?;
+        let mut topics = self.subscribed_topic_names.iter().flatten();
+        topics.try_for_each(|topic| {
+            gate.permissions.require(Operation::Describe, ResourceType::Topic, topic)
+        })
+    }
+
+    fn handle(call: Call<'_>, request: Self) -> Stage<ShareGroupHeartbeatResponse> {
+        let (broker, image) = (Arc::clone(call.broker), call.broker.image());
+        if let Some(why) = copy_among_topics(&request, &image) {
+            return request.refuse(&Rejection::new(
+                call.version(),
+                ErrorCode::InvalidRequest,
+                &why,
+            ));
+        }
+        let settings = broker.resolve_group(&image, &request.group_id);
+        let (timeout, mut interval) =
+            (settings.share_session_timeout, settings.share_heartbeat_interval);
+        let caller = caller(
+            &call,
+            [&request.group_id, &request.member_id],
+            timeout,
+            broker.config().queues.share_max_size,
+        );
+        let heartbeat = ShareHeartbeat {
+            caller,
+            epoch: request.member_epoch,
+            rack: request.rack_id,
+            topics: request.subscribed_topic_names,
+        };
+        let first = broker.coordinators.groups.call(heartbeat.clone());
+        Stage::waiting(async move {
+            let mut reply = first.await;
+            if let Some(work) = reply
+                .as_ref()
+                .ok()
+                .map(|it| it.work.clone())
+                .filter(|it| !(it.initialize.is_empty() && it.delete.is_empty()))
+            {
+                if carry_out(&broker, &heartbeat.caller.group, work, WORK_WAIT).await.is_err() {
+                    interval = HURRIED_INTERVAL;
+                }
+                reply = broker.coordinators.groups.call(heartbeat).await;
+            }
+            match reply {
+                Ok(reply) => ShareGroupHeartbeatResponse {
+                    member_id: Some(request.member_id),
+                    member_epoch: reply.epoch,
+                    heartbeat_interval_ms: if reply.epoch < 0 { 0 } else { millis(interval) },
+                    assignment: reply
+                        .assigned
+                        .map(|topic_partitions| Assignment { topic_partitions }),
+                    ..Default::default()
+                },
+                Err(error) => {
+                    let (error_code, error_message) = code_and_message(Err(error));
+                    ShareGroupHeartbeatResponse { error_code, error_message, ..Default::default() }
+                }
+            }
+        })
+    }
+}
+
+/// Returns the reason to refuse a member that subscribes to the copy of a link.
+fn copy_among_topics(request: &ShareGroupHeartbeatRequest, image: &Image) -> Option<String> {
+    let is_copy = |name: &&StrBytes| {
+        // During a switch back, the topic is about to become a copy.
+        let linked = image.topic(name).and_then(|topic| image.links().topic(topic.id));
+        request.member_epoch >= 0
+            && linked.is_some_and(|it| it.state.is_copy() || it.state.is_held())
+    };
+    let name = request.subscribed_topic_names.iter().flatten().find(is_copy)?;
+    Some(format!(
+        "Topic {name} is the copy of a link. Share groups read it at the source until the link is switched."
+    ))
+}

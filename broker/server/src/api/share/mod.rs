@@ -1,0 +1,147 @@
+//! The APIs of share groups (KIP-932).
+//!
+//! ```text
+//! member ─ heartbeat ──────────► group coordinator ─ initialize, delete ─► share coordinators
+//!        └ fetch, acknowledge ─► partition leader ── read, write ────────┘
+//! ```
+
+mod acknowledge;
+mod alter_offsets;
+mod delete_offsets;
+mod describe;
+mod describe_offsets;
+mod exchange;
+mod fetch;
+mod heartbeat;
+mod states;
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use engine::group::GroupId;
+use engine::group::share::{ShareAction, ShareAdmin, StateWork};
+use engine::machine::ApiError;
+use engine::share::{Key, Reply, Request, Stored};
+use futures::{StreamExt, stream};
+use protocol::ids::{PartitionIndex, TopicId};
+use protocol::{ErrorCode, messages};
+use tokio::time::{Instant, timeout_at};
+
+use super::pipeline::{Row, row};
+use crate::node::Broker;
+use crate::replication::shares::calls;
+
+pub(super) const APIS: &[Row] = &[
+    row::<messages::AlterShareGroupOffsetsRequest>(),
+    row::<messages::DeleteShareGroupOffsetsRequest>(),
+    row::<messages::DeleteShareGroupStateRequest>(),
+    row::<messages::DescribeShareGroupOffsetsRequest>(),
+    row::<messages::InitializeShareGroupStateRequest>(),
+    row::<messages::ReadShareGroupStateRequest>(),
+    row::<messages::ReadShareGroupStateSummaryRequest>(),
+    row::<messages::ShareAcknowledgeRequest>(),
+    row::<messages::ShareFetchRequest>(),
+    row::<messages::ShareGroupDescribeRequest>(),
+    row::<messages::ShareGroupHeartbeatRequest>(),
+    row::<messages::WriteShareGroupStateRequest>(),
+];
+
+/// The maximum time that an administrator's request waits for the share coordinators.
+const ADMIN_WAIT: Duration = Duration::from_secs(10);
+/// The maximum number of requests to share coordinators in flight for one request of a client.
+const IN_FLIGHT_MAX: usize = 256;
+
+/// Sends requests about partitions of a group to their share coordinators, and returns the replies in the same order.
+async fn call_states(
+    broker: &Broker,
+    group: &str,
+    requests: Vec<(TopicId, i32, Request)>,
+    wait: Duration,
+) -> Vec<Result<Reply, ErrorCode>> {
+    let (deadline, group) = (Instant::now() + wait, std::sync::Arc::<str>::from(group));
+    if !requests.is_empty() {
+        drop(timeout_at(deadline, calls::create_state_topic(broker)).await);
+    }
+    let call = |(topic, index, request)| {
+        let key = Key { group: group.clone(), topic, partition: PartitionIndex(index) };
+        async move {
+            let decided = timeout_at(deadline, calls::decide(broker, &key, &request, |_| ()));
+            decided.await.unwrap_or(Err(ErrorCode::CoordinatorNotAvailable))
+        }
+    };
+    let calls: Vec<_> = requests.into_iter().map(call).collect();
+    stream::iter(calls).buffered(IN_FLIGHT_MAX).collect().await
+}
+
+impl Broker {
+    /// Asks the share coordinators for the progress of a group in these partitions. Returns `None` unless all of them respond in time.
+    pub async fn share_progress(
+        &self,
+        group: &str,
+        partitions: &[(TopicId, i32)],
+        wait: Duration,
+    ) -> Option<Vec<Stored>> {
+        let requests =
+            partitions.iter().map(|&(topic, index)| (topic, index, Request::Summarize)).collect();
+        let stored = |reply| if let Ok(Reply::State(stored)) = reply { Some(stored) } else { None };
+        call_states(self, group, requests, wait).await.into_iter().map(stored).collect()
+    }
+}
+
+async fn administer(
+    broker: &Broker,
+    group: &GroupId,
+    action: ShareAction,
+) -> Result<StateWork, ApiError> {
+    broker
+        .coordinators
+        .groups
+        .call(ShareAdmin { group: group.clone(), action, image: broker.image() })
+        .await
+}
+
+/// Lets the share coordinators do a group's work, and tells the group coordinator of the topics in which all of it is done. Fails if some
+/// is left.
+async fn carry_out(
+    broker: &Broker,
+    group: &GroupId,
+    mut work: StateWork,
+    wait: Duration,
+) -> Result<(), ApiError> {
+    let initialize = work.initialize.iter().map(|&(topic, index, start)| {
+        (topic, index, Request::Initialize { state_epoch: work.epoch, start, keeps_existing: true })
+    });
+    let image = broker.image();
+    let delete = work.delete.iter().flat_map(|topic| {
+        (0..image.partition_count(*topic).unwrap_or(0))
+            .map(|index| (*topic, index as i32, Request::Delete))
+    });
+    let requests: Vec<_> = initialize.chain(delete).collect();
+    let topics: Vec<_> = requests.iter().map(|(topic, ..)| *topic).collect();
+    let replies = call_states(broker, group, requests, wait).await;
+    let failed: BTreeSet<_> = topics
+        .into_iter()
+        .zip(replies)
+        .filter_map(|(topic, reply)| reply.err().map(|_| topic))
+        .collect();
+    work.initialize.retain(|(topic, ..)| !failed.contains(topic));
+    work.delete.retain(|topic| !failed.contains(topic));
+    administer(broker, group, ShareAction::Done(work)).await?;
+    let unavailable = || {
+        ApiError::new(
+            ErrorCode::CoordinatorNotAvailable,
+            "A partition of __share_group_state is not available.",
+        )
+    };
+    failed.is_empty().then_some(()).ok_or_else(unavailable)
+}
+
+/// Deletes the states of a group without members, in these topics or in all.
+pub(super) async fn delete_states(
+    broker: &Broker,
+    group: &GroupId,
+    topics: Option<Vec<TopicId>>,
+) -> Result<(), ApiError> {
+    let work = administer(broker, group, ShareAction::Delete(topics)).await?;
+    carry_out(broker, group, StateWork { initialize: Vec::new(), ..work }, ADMIN_WAIT).await
+}

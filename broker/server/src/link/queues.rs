@@ -1,0 +1,267 @@
+//! Copies the start offsets of share groups, and the settings of share groups and streams groups.
+//!
+//! No API reveals which records above a start offset are finished, so the other cluster delivers those again. An offset is capped at the
+//! end of the copy. A group may therefore repeat records after a move, but it skips none.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use client::admin::{
+    Admin, ConfigChange, ConfigEntry, ConfigResourceKind, ConfigSource, ListedGroup, Resource,
+};
+use client::error::{Error, Kind};
+use engine::controller::linked_topics;
+use engine::metadata::{Image, SHARE_VERSION};
+use futures::future::join_all;
+use protocol::ids::{Offset, TopicPartition};
+use protocol::{ErrorCode, Isolation};
+use tokio::time::sleep;
+
+use super::change::groups::{CONCURRENT_MAX, listed_groups};
+use super::change::observe::ends;
+use super::change::scope::{own_client, partitions_of};
+use crate::node::Broker;
+use crate::node::links::LinkSource;
+
+/// The pause between two rounds.
+const INTERVAL: Duration = Duration::from_secs(5);
+/// The start offset that lets `share.auto.offset.reset` decide.
+const UNDECIDED: Offset = Offset(-1);
+
+/// The start offsets of one share group.
+pub(super) type Starts = BTreeMap<TopicPartition, Option<Offset>>;
+
+/// One pass over the link's groups, from one cluster to the other.
+pub(super) struct QueueCopier<'a> {
+    pub(super) from: &'a Admin,
+    pub(super) to: &'a Admin,
+    /// This cluster, which is one of the two.
+    pub(super) here: &'a Admin,
+    pub(super) source: &'a LinkSource,
+    /// The link's partitions, sorted.
+    pub(super) partitions: &'a [TopicPartition],
+    pub(super) pass: Pass,
+}
+
+/// The purpose of a pass.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Pass {
+    /// It changes nothing, and only finds the groups that the other cluster would not accept.
+    Check,
+    /// It keeps the copies current.
+    Follow,
+    /// It is the last one. A group that only the receiving cluster has keeps its start offsets.
+    Final,
+    /// It is the last one, and such a group loses them, because they are only copies.
+    Mirror,
+}
+
+/// The reason why a group was not copied.
+#[derive(Debug, thiserror::Error)]
+enum Failure {
+    #[error(transparent)]
+    Client(#[from] Error),
+    #[error("the cluster that takes over has not enabled share groups (share.version)")]
+    Disabled,
+    #[error("the cluster that takes over does not have the setting {0}; delete it first")]
+    UnknownKey(String),
+}
+
+/// Runs until it is aborted. The active broker with the lowest id does the work.
+pub(super) async fn run(broker: Arc<Broker>, source: Arc<LinkSource>) {
+    let mut images = broker.controller.subscribe();
+    let is_due = |image: &Arc<Image>| {
+        image.links().state(&source.spec.name).follows_source()
+            && image.brokers().active().next().is_some_and(|it| it.id == broker.node_id)
+    };
+    loop {
+        sleep(INTERVAL).await;
+        // A switch waits for this lock, so that a round cannot overwrite the offsets that it hands over.
+        let _round = source.offsets.lock().await;
+        let problems = tokio::select! {
+            biased;
+            () = async { drop(images.wait_for(|image| !is_due(image)).await) } => Vec::new(),
+            problems = Box::pin(round(&broker, &source)) => problems,
+        };
+        source.set_problems("share groups and streams groups", problems);
+    }
+}
+
+async fn round(broker: &Broker, source: &LinkSource) -> Vec<String> {
+    // The task that copies the settings reports a source that is unreachable or has been replaced.
+    if broker.check_source(source, &source.cluster.view()).is_err() {
+        return Vec::new();
+    }
+    let image = broker.image();
+    let running = linked_topics(&source.spec.name, &image).filter(|it| it.1.stopped.is_none());
+    let mut partitions: Vec<_> = running.flat_map(|it| partitions_of(it.0)).collect();
+    partitions.sort();
+    let (from, here) = (&Admin::new(source.cluster.clone()), &own_client(broker));
+    let copier =
+        QueueCopier { from, to: here, here, source, partitions: &partitions, pass: Pass::Follow };
+    match copier.copy().await {
+        Ok(failures) => failures.iter().map(|why| format!("cannot copy group {why}")).collect(),
+        Err(error) => vec![format!("cannot copy share groups and streams groups: {error}")],
+    }
+}
+
+impl QueueCopier<'_> {
+    /// Makes the pass. Returns the groups that have failed, each with the reason.
+    pub(super) async fn copy(&self) -> Result<Vec<String>, Error> {
+        let theirs = listed_groups(self.from, self.source).await?;
+        let mut names = self.configured().await?;
+        let is_copied = |group: &ListedGroup| group.is_share() || group.is_streams();
+        if self.pass == Pass::Follow && names.is_empty() && !theirs.values().any(is_copied) {
+            return Ok(Vec::new());
+        }
+        let ours = listed_groups(self.to, self.source).await?;
+        // Settings may precede their group, and decide where it starts.
+        names.retain(|name| !theirs.contains_key(name) && !ours.contains_key(name));
+        // No broker lists a group whose coordinator is down, so those that were copied before are asked for too.
+        let known = ours.values().filter(|it| it.is_share() && !theirs.contains_key(&it.group));
+        let listed = theirs.values().filter(|it| is_copied(it));
+        names.extend(listed.chain(known).map(|it| it.group.clone()));
+        let (names, mut failures) = (Vec::from_iter(names), Vec::new());
+        for names in names.chunks(CONCURRENT_MAX) {
+            let copying = Vec::from_iter(
+                names
+                    .iter()
+                    .map(|name| Box::pin(self.copy_group(name, theirs.get(name), ours.get(name)))),
+            );
+            for (name, copied) in names.iter().zip(join_all(copying).await) {
+                failures.extend(copied.err().map(|why| format!("\"{name}\" ({why})")));
+            }
+        }
+        Ok(failures)
+    }
+
+    /// Returns the link's groups that have settings, as far as the cluster tells.
+    async fn configured(&self) -> Result<BTreeSet<String>, Error> {
+        let list = || self.from.config_resources(ConfigResourceKind::Group);
+        match self.from.cluster().retrying(list).await {
+            Err(Error::Unsupported { .. }) => Ok(BTreeSet::new()),
+            Err(error) if error.kind() == Kind::Denied => Ok(BTreeSet::new()),
+            names => Ok(names?.into_iter().filter(|it| self.source.groups.has(it)).collect()),
+        }
+    }
+
+    /// Copies one group. `original` and `copy` are its entries in the lists of the two clusters.
+    async fn copy_group(
+        &self,
+        group: &String,
+        original: Option<&ListedGroup>,
+        copy: Option<&ListedGroup>,
+    ) -> Result<(), Failure> {
+        if !original.or(copy).is_some_and(ListedGroup::is_share) {
+            return self.copy_settings(group).await.map(drop);
+        }
+        let held = match copy.filter(|it| it.is_share()) {
+            Some(_) => starts(self.to, group, self.partitions).await?,
+            None => Starts::new(),
+        };
+        if original.is_none() && held.is_empty() {
+            return Ok(());
+        }
+        let wanted = starts(self.from, group, self.partitions).await?;
+        // The link does not concern a group that only reads other topics.
+        if !wanted.is_empty() {
+            if self.to.cluster().any().await?.versions().level(SHARE_VERSION) == 0 {
+                return Err(Failure::Disabled);
+            }
+            let settings = self.copy_settings(group).await?;
+            if self.pass != Pass::Check {
+                self.copy_starts(group, &wanted, &held, &settings).await?;
+            }
+        }
+        if self.pass == Pass::Mirror || (self.pass != Pass::Check && original.is_some()) {
+            let topics = |of: &Starts| of.keys().map(|it| it.topic.clone()).collect();
+            let (held, wanted): (BTreeSet<_>, _) = (topics(&held), topics(&wanted));
+            let stale: Vec<_> = held.difference(&wanted).map(|it| it.as_str()).collect();
+            if !stale.is_empty() {
+                let deleted = self.to.delete_share_offsets(group, &stale).await?;
+                deleted.into_iter().try_for_each(|(_, deleted)| deleted)?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn copy_starts(
+        &self,
+        group: &str,
+        wanted: &Starts,
+        held: &Starts,
+        settings: &[ConfigEntry],
+    ) -> Result<(), Error> {
+        let partitions = Vec::from_iter(wanted.keys().cloned());
+        let copied = ends(self.here, &partitions, Isolation::ReadUncommitted).await?;
+        // Kafka does not store the offset that `latest` has chosen until a record is delivered. It would be chosen again after the move,
+        // and skip the records that were written while the members were stopped. So the copy gets the end of the log, once.
+        let is_latest = settings.iter().any(|it| {
+            it.name == "share.auto.offset.reset" && it.value.as_deref() == Some("latest")
+        });
+        let idle = wanted.iter().filter(|(_, start)| is_latest && start.is_none());
+        let idle = Vec::from_iter(idle.map(|(of, _)| of.clone()));
+        let latest = ends(self.from, &idle, Isolation::ReadUncommitted).await?;
+        let changes = wanted.iter().filter_map(|(of, start)| {
+            let (end, old) = (copied.get(of).copied().unwrap_or(Offset::ZERO), held.get(of));
+            let chosen = latest.get(of).and_then(|latest| {
+                old.copied().flatten().or_else(|| (*latest <= end).then_some(*latest))
+            });
+            let new = start.or(chosen).map(|start| start.min(end));
+            (old != Some(&new)).then(|| (of.clone(), new.unwrap_or(UNDECIDED)))
+        });
+        let changes: BTreeMap<_, _> = changes.collect();
+        if changes.is_empty() {
+            return Ok(());
+        }
+        self.to.alter_share_offsets(group, &changes).await?.into_iter().try_for_each(|it| it.1)
+    }
+
+    /// Copies the settings of a group, and returns them. A key that only the receiving cluster has stays as it is.
+    async fn copy_settings(&self, group: &str) -> Result<Vec<ConfigEntry>, Failure> {
+        let resource = Resource::Group(group.to_owned());
+        let wanted = settings(self.from, &resource).await?;
+        let (held, mut changes) = (settings(self.to, &resource).await?, Vec::new());
+        let own = |it: &ConfigEntry| it.value.clone().filter(|_| it.source == ConfigSource::Group);
+        for entry in &wanted {
+            match (own(entry), held.iter().find(|it| it.name == entry.name).map(own)) {
+                (Some(_), None) => return Err(Failure::UnknownKey(entry.name.clone())),
+                (new, Some(old)) if new != old => {
+                    let change = new.map_or(ConfigChange::Delete, ConfigChange::Set);
+                    changes.push((entry.name.clone(), change));
+                }
+                _ => {}
+            }
+        }
+        if !changes.is_empty() {
+            self.to.alter_configs(&resource, &changes, self.pass == Pass::Check).await?;
+        }
+        Ok(wanted)
+    }
+}
+
+/// Returns the start offsets of a group in these partitions, which are sorted. There are none unless it is a share group.
+pub(super) async fn starts(
+    admin: &Admin,
+    group: &str,
+    partitions: &[TopicPartition],
+) -> Result<Starts, Error> {
+    let absent = [ErrorCode::GroupIdNotFound, ErrorCode::UnsupportedVersion];
+    let all = match admin.share_offsets(group).await {
+        Err(Error::Unsupported { .. }) => BTreeMap::new(),
+        Err(error) if error.code().is_some_and(|code| absent.contains(&code)) => BTreeMap::new(),
+        all => all?,
+    };
+    let linked = all.into_iter().filter(|(of, _)| partitions.binary_search(of).is_ok());
+    Ok(linked.map(|(of, it)| (of, it.start)).collect())
+}
+
+/// Returns all keys that a cluster has for groups, with their values. Kafka before 4.0 has none.
+async fn settings(admin: &Admin, group: &Resource) -> Result<Vec<ConfigEntry>, Error> {
+    let describe = || admin.describe_configs(std::slice::from_ref(group));
+    match admin.cluster().retrying(describe).await?.pop() {
+        Some((_, Err(error))) if error.code() == Some(ErrorCode::InvalidRequest) => Ok(Vec::new()),
+        described => described.map_or(Ok(Vec::new()), |(_, entries)| entries),
+    }
+}

@@ -1,0 +1,65 @@
+//! The segments of a partition that no broker has opened.
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use bytes::Bytes;
+use protocol::ids::{Offset, TimestampMs};
+use storage::disk::{Disk, DiskFile, OpenMode, OsDisk, OsFile, read_exact_at};
+use storage::segment::name::{FileKind, FileName, FileState};
+use storage::segment::{Batches, Piece};
+
+/// A segment's `.log` file.
+pub(super) struct Segment {
+    path: PathBuf,
+    pub(super) base: Offset,
+    pub(super) bytes: u64,
+    pub(super) modified: TimestampMs,
+}
+
+impl Segment {
+    /// Lists the segments of a log, oldest first.
+    pub(super) fn list(dir: &Path) -> io::Result<Vec<Self>> {
+        let mut segments = Vec::new();
+        for entry in OsDisk.list(dir)? {
+            if let Some(FileName { base, kind: FileKind::Log, state: FileState::Live }) =
+                FileName::parse(&entry.name)
+            {
+                let path = dir.join(entry.name);
+                let info = OsDisk.info(&path)?;
+                segments.push(Self { path, base, bytes: info.len, modified: info.modified });
+            }
+        }
+        Ok(segments)
+    }
+
+    /// Returns the timestamp in the last entry of the time index, where Kafka stores the largest one when it closes a segment.
+    pub(super) fn largest_timestamp(&self) -> io::Result<i64> {
+        const ENTRY_BYTES: u64 = 12;
+        let (index, mut timestamp) =
+            (OsDisk.open(&self.path.with_extension("timeindex"), OpenMode::Read)?, [0; 8]);
+        read_exact_at(&index, &mut timestamp, index.size()?.saturating_sub(ENTRY_BYTES))?;
+        Ok(i64::from_be_bytes(timestamp))
+    }
+
+    /// Returns a reader for the start of the segment.
+    pub(super) fn batches(&self, bytes_max: u64) -> io::Result<Batches<OsFile>> {
+        let file = OsDisk.open(&self.path, OpenMode::Read)?;
+        Ok(Batches::new(Arc::new(file), 0, self.bytes.min(bytes_max)))
+    }
+
+    /// Passes the key and the value of each record that has a key to `visit`. Damaged data is skipped, since recovery deals with it.
+    pub(super) fn read(&self, mut visit: impl FnMut(Bytes, Option<Bytes>)) -> io::Result<()> {
+        let mut batches = self.batches(u64::MAX)?;
+        while let Some(Piece::Batch { batch, .. }) = batches.next()? {
+            let records = batch.records().into_iter().filter(|_| !batch.header().is_control());
+            for record in records.flatten().map_while(Result::ok) {
+                if let Some(key) = record.key {
+                    visit(key, record.value);
+                }
+            }
+        }
+        Ok(())
+    }
+}

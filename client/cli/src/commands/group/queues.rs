@@ -1,0 +1,42 @@
+//! The part of `sapwood group describe` that shows the unfinished records of a share group.
+
+use client::admin::{GroupDescription, Queues};
+use protocol::extension::Queue;
+
+use crate::output::{Cell, Column, Listing, Page};
+
+const PARTITIONS: &[Column] = &[
+    Column::text("topic"),
+    Column::number("partition"),
+    Column::number("start_offset"),
+    Column::number("lag"),
+    Column::number("members"),
+    Column::number("held"),
+    Column::number("waiting"),
+    Column::number("blocked"),
+    Column::number("archiving"),
+];
+const REASONS: &[Column] = &[Column::text("partition"), Column::text("reason")];
+
+/// Adds the partitions to a page, and the reasons why their records are unfinished.
+pub(super) fn add(page: Page, group: &GroupDescription, queues: &Queues) -> Page {
+    let (mut partitions, mut reasons) = (Listing::new(PARTITIONS), Listing::new(REASONS));
+    for (of, state) in &queues.partitions {
+        let count = |get: fn(&Queue) -> i64| Cell::from(state.records.as_ref().map(get));
+        partitions.row([
+            (&of.topic).into(),
+            of.partition.into(),
+            state.offset.start.into(),
+            state.offset.lag.into(),
+            group.members.iter().filter(|member| member.assignment.contains(of)).count().into(),
+            count(|it| it.held),
+            count(|it| it.waiting),
+            count(|it| it.blocked),
+            count(|it| it.archiving),
+        ]);
+    }
+    for (of, reason) in queues.reasons(group) {
+        reasons.row([of.map(ToString::to_string).into(), reason.into()]);
+    }
+    page.part("partitions", partitions).part("reasons", reasons)
+}

@@ -1,0 +1,150 @@
+//! `kafka-streams-groups`: lists, describes and deletes streams groups, resets their offsets, and deletes their internal topics.
+
+mod describe;
+mod internal_topics;
+mod options;
+
+use std::collections::BTreeSet;
+
+use client::admin::CommittedOffset;
+use protocol::ids::TopicPartition;
+
+use super::describe::columns;
+use super::options::{
+    DELETE, DESCRIBE, EXECUTE, EXPORT, FROM_FILE, GROUP, LIST, RESET_OFFSETS, refuse,
+};
+use super::plan::{self, Plan};
+use super::{Call, Family, conclude, connect, print_error};
+use crate::kafka_scripts::{JavaException, Output, Script, Stop, hash_map_order, start};
+use options::PARSER;
+pub(super) use options::{ALL_INPUT_TOPICS, INPUT_TOPIC};
+
+/// `kafka-streams-groups.sh`.
+pub(in crate::kafka_scripts) const SCRIPT: Script = Script {
+    name: "kafka-streams-groups",
+    classes: &["org.apache.kafka.tools.streams.StreamsGroupCommand"],
+    run: |args| {
+        start(async move |output| {
+            conclude(act(&args, output).await, Family::Streams, &PARSER, output)
+        })
+    },
+};
+
+async fn act(args: &[String], output: &mut Output) -> Result<(), Stop> {
+    let parsed = &options::parse(args)?;
+    let call = Call { parsed, client: &connect(parsed)?, family: Family::Streams };
+    if parsed.has(LIST) {
+        call.list_in_states(
+            &["Stable", "Dead", "Empty", "Assigning", "Reconciling", "NotReady"],
+            output,
+        )
+        .await
+    } else if parsed.has(DESCRIBE) {
+        describe::print(&call, output).await
+    } else if parsed.has(DELETE) {
+        internal_topics::delete_with_groups(&call, output).await
+    } else if parsed.has(RESET_OFFSETS) {
+        reset(&call, output).await
+    } else {
+        call.delete_offsets(output).await
+    }
+}
+
+async fn reset(call: &Call<'_>, output: &mut Output) -> Result<(), Stop> {
+    let mut plans = Vec::new();
+    for group in hash_map_order(call.groups(output).await?, String::clone) {
+        let plan = reset_group(call, &group, output).await?;
+        plans.push((group, plan));
+    }
+    if call.parsed.has(EXPORT) {
+        output.line(plan::csv(&plans, call.parsed.values(GROUP)?.len() == 1));
+        return Ok(());
+    }
+    let mut print =
+        |cells: [&str; 4]| output.text(format!("\n{}", columns(&cells, &[30, 30, 10, 15])));
+    if !plans.is_empty() {
+        print(["GROUP", "TOPIC", "PARTITION", "NEW-OFFSET"]);
+    }
+    for (group, plan) in &plans {
+        for (of, offset) in plan::rows(plan) {
+            print([group, &of.topic, &of.partition.to_string(), &offset.to_string()]);
+        }
+    }
+    output.line("");
+    Ok(())
+}
+
+/// Computes the new offsets of a group, and commits them with `--execute`.
+async fn reset_group(call: &Call<'_>, group: &str, output: &mut Output) -> Result<Plan, Stop> {
+    let found = match call.descriptions(&[group.to_owned()], output).await {
+        Err(exception) if exception.is_a("GroupIdNotFoundException") => None,
+        found => found.map_err(|exception| exception.in_execution().in_runtime())?.pop(),
+    };
+    if let Some(state) = found.as_ref().map(|it| &it.state).filter(|state| *state != "Empty") {
+        print_error(
+            output,
+            &format!(
+                "Assignments can only be reset if the group '{group}' is inactive, but the current state is {state}."
+            ),
+        );
+        return Ok(Plan::new());
+    }
+    let partitions = partitions_to_reset(call, group, output).await?;
+    let plan = call.plan(group, &partitions, output).await?;
+    if call.parsed.has(EXECUTE) {
+        if !plan.is_empty() {
+            let offsets =
+                plan.iter().map(|(of, offset)| (of.clone(), CommittedOffset::at(*offset)));
+            call.client.admin.commit_offsets(group, &offsets.collect()).await?;
+        }
+        if let Some(found) = &found {
+            internal_topics::delete_after_reset(call, found, output).await?;
+        }
+    }
+    Ok(plan)
+}
+
+async fn partitions_to_reset(
+    call: &Call<'_>,
+    group: &str,
+    output: &mut Output,
+) -> Result<Vec<TopicPartition>, Stop> {
+    if call.parsed.has(ALL_INPUT_TOPICS) {
+        return call.input_partitions(group, output).await;
+    }
+    if !call.parsed.has(INPUT_TOPIC) {
+        refuse(
+            !call.parsed.has(FROM_FILE),
+            "One of the reset scopes should be defined: --all-input-topics, --input-topic.",
+        )?;
+        return Ok(Vec::new());
+    }
+    let partitions = call.named_partitions().await?;
+    call.check(&partitions).await?;
+    let committed = call.committed(group).await?;
+    if partitions.iter().all(|of| committed.contains_key(of)) {
+        return Ok(partitions);
+    }
+    print_error(output, &format!("One or more topics are not part of the group '{group}'."));
+    Ok(Vec::new())
+}
+
+impl Call<'_> {
+    /// Returns the partitions of a streams group's source topics in which it has committed offsets.
+    pub(super) async fn input_partitions(
+        &self,
+        group: &str,
+        output: &mut Output,
+    ) -> Result<Vec<TopicPartition>, Stop> {
+        let found = self.descriptions(&[group.to_owned()], output).await;
+        let found =
+            found.map_err(|exception| JavaException::in_execution(exception).in_runtime())?;
+        let sources = BTreeSet::from_iter(found.iter().flat_map(|it| it.topology()[0].clone()));
+        Ok(self
+            .committed(group)
+            .await?
+            .into_keys()
+            .filter(|of| sources.contains(of.topic.as_str()))
+            .collect())
+    }
+}

@@ -1,0 +1,75 @@
+//! Picks the acquired records from the batches of a response.
+
+use std::ops::Range;
+
+use protocol::batch::{BatchError, batches};
+use protocol::ids::{TopicId, TopicPartition};
+use protocol::messages::share_fetch_response::PartitionData;
+
+use super::session::Exchange;
+use super::{Delivery, Verdict};
+use crate::consumer::Record;
+use crate::error::Error;
+
+/// Adds the acquired records to `received`. `note` gets the acquired offsets without a record: gaps, or the rest after a damaged batch.
+pub(super) fn decode(
+    &Exchange { leader, requested_at, .. }: &Exchange,
+    (topic, partition): (TopicId, &TopicPartition),
+    result: PartitionData,
+    received: &mut Vec<Delivery>,
+    mut note: impl FnMut(Range<i64>, Verdict),
+) -> Result<(), Error> {
+    let acquired = result
+        .acquired_records
+        .iter()
+        .map(|it| (it.first_offset..it.last_offset.saturating_add(1), it.delivery_count));
+    let mut acquired = acquired.peekable();
+    let decoded = batches(result.records.unwrap_or_default()).try_for_each(
+        |batch| -> Result<(), BatchError> {
+            let batch = batch?;
+            let header = batch.header();
+            batch.verify_crc()?;
+            for record in batch.records()?.take_while(|_| !header.is_control()) {
+                let protocol::batch::Record { offset, timestamp, key, value, headers } = record?;
+                while let Some((passed, _)) =
+                    acquired.next_if(|(range, _)| range.end <= offset.get())
+                {
+                    Some(passed)
+                        .filter(|it| !it.is_empty())
+                        .into_iter()
+                        .for_each(|gap| note(gap, Verdict::Gap));
+                }
+                let Some((range, count)) = acquired.peek_mut() else { break };
+                if range.start < offset.get() {
+                    note(range.start..offset.get(), Verdict::Gap);
+                } else if range.start > offset.get() {
+                    continue;
+                }
+                range.start = offset.get() + 1;
+                let (leader_epoch, timestamp_type) =
+                    (header.partition_leader_epoch, header.timestamp_type());
+                let record = Record {
+                    partition: partition.clone(),
+                    offset,
+                    leader_epoch,
+                    timestamp,
+                    timestamp_type,
+                    key,
+                    value,
+                    headers,
+                };
+                received.push(Delivery { record, count: *count, requested_at, leader, topic });
+            }
+            Ok(())
+        },
+    );
+    let verdict = if decoded.is_ok() { Verdict::Gap } else { Verdict::Release };
+    acquired.filter(|(range, _)| !range.is_empty()).for_each(|(range, _)| note(range, verdict));
+    decoded.map_err(|error| {
+        Error::refused(
+            format!("read {partition}"),
+            protocol::ErrorCode::InvalidRecord,
+            Some(&error.to_string()),
+        )
+    })
+}

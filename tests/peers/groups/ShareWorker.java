@@ -1,0 +1,51 @@
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import org.apache.kafka.clients.consumer.AcknowledgeType;
+import org.apache.kafka.clients.consumer.KafkaShareConsumer;
+import org.apache.kafka.common.KafkaException;
+import org.apache.kafka.common.serialization.StringDeserializer;
+
+/** Members of a share group. Takes the same arguments and prints the same lines as {@code share_worker.py}. */
+public final class ShareWorker {
+    private static final Map<Character, AcknowledgeType> TYPES =
+            Map.of('a', AcknowledgeType.ACCEPT, 'l', AcknowledgeType.RELEASE, 'x', AcknowledgeType.REJECT);
+
+    public static void main(String[] arguments) {
+        System.setProperty("org.slf4j.simpleLogger.defaultLogLevel", "warn");
+        Map<String, Object> settings = Map.of(
+                "bootstrap.servers", arguments[0],
+                "group.id", arguments[1],
+                "share.acknowledgement.mode", "explicit",
+                "share.acquire.mode", "record_limit",
+                "max.poll.records", arguments[4]);
+        for (int member = 0; member < Integer.parseInt(arguments[2]); member++) {
+            var consumer = new KafkaShareConsumer<>(settings, new StringDeserializer(), new StringDeserializer());
+            consumer.subscribe(List.of(arguments[1]));
+            new Thread(() -> {
+                while (true) {
+                    try {
+                        process(consumer, Long.parseLong(arguments[3]));
+                    } catch (KafkaException | InterruptedException error) {
+                        System.out.println("error poll " + error);
+                    }
+                }
+            }).start();
+        }
+    }
+
+    private static void process(KafkaShareConsumer<String, String> consumer, long workMs) throws InterruptedException {
+        var records = consumer.poll(Duration.ofSeconds(1));
+        long now = System.currentTimeMillis();
+        for (var record : records) {
+            String plan = record.value().split(" ")[0];
+            int count = record.deliveryCount().orElseThrow();
+            char letter = plan.charAt(Math.min(count, plan.length()) - 1);
+            Thread.sleep(workMs);
+            System.out.println("got " + now + " " + record.offset() + " " + count + " " + letter);
+            if (letter == 'h') Thread.sleep(Long.MAX_VALUE);
+            consumer.acknowledge(record, TYPES.get(letter));
+        }
+        consumer.commitSync().values().forEach(result -> result.ifPresent(error -> System.out.println("error commit " + error)));
+    }
+}

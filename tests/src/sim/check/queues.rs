@@ -1,0 +1,123 @@
+//! Queues: a share group skips no record, and delivers none again once its acceptance or rejection was confirmed (KIP-932). A rejected
+//! record reaches the dead letter topic. With key order, no record overtakes another one with its key.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use client::consumer::Record;
+use client::share::Verdict;
+use parking_lot::Mutex;
+use protocol::ids::TopicPartition;
+use tokio::time::Instant;
+
+use super::Place;
+use crate::sim::world::World;
+
+/// The history of each record, as the workers have seen it. Clones share it.
+#[derive(Clone, Debug, Default)]
+pub(in crate::sim) struct Ledger(Arc<Mutex<BTreeMap<(TopicPartition, Place), Entry>>>);
+
+/// The first times at which things happened to a record.
+#[derive(Clone, Copy, Debug)]
+struct Entry {
+    delivered_at: Instant,
+    /// A worker has accepted or rejected it.
+    decided_at: Option<Instant>,
+    /// The leader has confirmed that.
+    confirmed_at: Option<Instant>,
+    is_accepted: bool,
+}
+
+fn is_final(verdict: Verdict) -> bool {
+    matches!(verdict, Verdict::Accept | Verdict::Reject)
+}
+
+impl Ledger {
+    /// Notes a delivery. A request from before the confirmation may have been answered before it, too.
+    pub(in crate::sim) fn deliver(&self, world: &World, record: &Record, requested_at: Instant) {
+        let (of, place) = (&record.partition, Place::of(record));
+        let new = Entry {
+            delivered_at: Instant::now(),
+            decided_at: None,
+            confirmed_at: None,
+            is_accepted: false,
+        };
+        if self
+            .0
+            .lock()
+            .entry((of.clone(), place))
+            .or_insert(new)
+            .confirmed_at
+            .is_some_and(|at| at < requested_at)
+        {
+            world.broken(format!(
+                "{place} of {of} is delivered again after its verdict was confirmed"
+            ));
+        }
+    }
+
+    pub(in crate::sim) fn decide(&self, record: &Record, verdict: Verdict) {
+        if let Some(entry) = self
+            .0
+            .lock()
+            .get_mut(&(record.partition.clone(), Place::of(record)))
+            .filter(|_| is_final(verdict))
+        {
+            entry.decided_at.get_or_insert_with(Instant::now);
+            entry.is_accepted |= verdict == Verdict::Accept;
+        }
+    }
+
+    pub(in crate::sim) fn confirm(&self, of: &TopicPartition, place: Place, verdict: Verdict) {
+        if let Some(entry) =
+            self.0.lock().get_mut(&(of.clone(), place)).filter(|_| is_final(verdict))
+        {
+            entry.confirmed_at.get_or_insert_with(Instant::now);
+        }
+    }
+
+    /// Returns the first broken promise in a partition whose records are all finished.
+    pub(in crate::sim) fn violation(
+        &self,
+        log: &[Record],
+        dead_letters: &[Record],
+        has_key_order: bool,
+    ) -> Option<String> {
+        let header = |letter: &Record, name: &str| {
+            let value = letter
+                .headers
+                .iter()
+                .find(|it| it.key == format!("__dlq.errors.{name}"))?
+                .value
+                .as_ref()?;
+            std::str::from_utf8(value).ok()?.parse::<i64>().ok()
+        };
+        let dead: BTreeSet<_> = dead_letters
+            .iter()
+            .filter_map(|it| header(it, "partition").zip(header(it, "offset")))
+            .collect();
+        let (entries, mut decided) = (self.0.lock(), BTreeMap::new());
+        log.iter().find_map(|record| {
+            let (of, place) = (&record.partition, Place::of(record));
+            let entry = entries.get(&(of.clone(), place));
+            let Some((entry, decided_at)) =
+                entry.and_then(|entry| Some((entry, entry.decided_at?)))
+            else {
+                return Some(format!("the share group has skipped {place} of {of}"));
+            };
+            let earlier = record
+                .key
+                .as_ref()
+                .filter(|_| has_key_order)
+                .and_then(|key| decided.insert(key, decided_at));
+            if !entry.is_accepted
+                && !dead.contains(&(of.partition.get().into(), record.offset.get()))
+            {
+                return Some(format!("{place} of {of} was rejected, but has no dead letter"));
+            }
+            earlier
+                .filter(|at| entry.delivered_at < *at)
+                .map(|_| format!("{place} of {of} has overtaken a record with its key"))
+        })
+    }
+}

@@ -1,0 +1,85 @@
+//! The share group of a run, from its settings to the check of what it has delivered.
+
+use std::time::Duration;
+
+use client::admin::Admin;
+use client::offsets::Isolation;
+use protocol::ids::TopicPartition;
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
+
+use super::check::queues::Ledger;
+use super::clients::{WORKERS, configure_queue, work};
+use super::plan::{DEAD_LETTERS, EVENTS, QueuePlan};
+use super::topics::{events, partitions_of};
+use super::workload::{Logs, TIMEOUT, read};
+use super::world::World;
+
+/// The id of the first worker.
+const WORKERS_FROM: u32 = 90;
+
+pub(super) struct Queue {
+    plan: QueuePlan,
+    ledger: Ledger,
+}
+
+impl Queue {
+    /// Starts the workers, as tasks of `members`.
+    pub(super) async fn begin(
+        world: &World,
+        admin: &Admin,
+        plan: &QueuePlan,
+        members: &mut JoinSet<()>,
+        done: &watch::Sender<bool>,
+    ) -> Self {
+        if let Err(error) = configure_queue(admin, plan).await {
+            world.broken(format!("cannot configure the share group: {error}"));
+        }
+        let ledger = Ledger::default();
+        for id in (WORKERS_FROM..).take(plan.workers as usize) {
+            members.spawn(work(world.clone(), id, ledger.clone(), done.subscribe()));
+        }
+        Self { plan: plan.clone(), ledger }
+    }
+
+    /// Waits until the group has finished all records, and checks how it did that.
+    pub(super) async fn finish(&self, world: &World, admin: &Admin, logs: &Logs) {
+        let log = |of: &TopicPartition| logs.get(of).map_or(&[][..], Vec::as_slice);
+        // A start offset from before a power cut may lie beyond records that the leader has not looked at yet.
+        let drained = async {
+            loop {
+                let starts = admin.share_offsets(WORKERS).await.unwrap_or_default();
+                let is_done = |of: TopicPartition| {
+                    log(&of).last().is_none_or(|last| {
+                        starts.get(&of).is_some_and(|it| {
+                            it.start > Some(last.offset)
+                                && it.leader_epoch >= Some(last.leader_epoch.get())
+                        })
+                    })
+                };
+                if events(EVENTS).all(is_done) {
+                    return;
+                }
+                sleep(Duration::from_secs(1)).await;
+            }
+        };
+        if timeout(2 * TIMEOUT, drained).await.is_err() {
+            let queues = admin.describe_queues(WORKERS).await;
+            return world
+                .broken(format!("the share group does not finish all records: {queues:?}"));
+        }
+        let letters = read(
+            world,
+            admin,
+            partitions_of(DEAD_LETTERS, 1).collect(),
+            Isolation::ReadUncommitted,
+        )
+        .await;
+        let letters =
+            letters.into_iter().flatten().flat_map(|(_, records)| records).collect::<Vec<_>>();
+        let broken = events(EVENTS)
+            .filter_map(|of| self.ledger.violation(log(&of), &letters, self.plan.has_key_order));
+        broken.for_each(|what| world.broken(what));
+    }
+}

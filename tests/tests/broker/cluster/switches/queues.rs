@@ -1,0 +1,201 @@
+//! Share groups and streams groups move with a switch, but only while they have no members.
+
+use std::net::SocketAddr;
+
+use client::admin::LinkAction::{self, Finish, Leave, Switch, SwitchBack};
+use client::admin::{Committed, CommittedOffset, NewTopic};
+use client::share::Verdict::Release;
+use client::share::{ShareConsumer, ShareOptions};
+use protocol::ApiKey;
+use protocol::ids::Offset;
+use protocol::messages::ApiVersionsRequest;
+use sapwood_tests::peers::KafkaRelease;
+use sapwood_tests::process::{Child, Properties, Sapwood, is_serving, run_sapwood, wait};
+use sapwood_tests::raw_client::RawClient;
+use sapwood_tests::test_client::{TestClient, partition};
+use tempfile::TempDir;
+
+use super::{Joined, LIMIT};
+use crate::moving_groups::{Counter, EARLIEST, WORKERS, Worker, prepare, set, setting, write};
+
+const LIMIT_KEY: &str = "share.delivery.count.limit";
+
+/// A joined link, and the addresses of the source and of the broker with the link.
+type Pair = (Joined, [SocketAddr; 2]);
+
+async fn from_sapwood() -> Pair {
+    let [old, new] = [(); 2].map(|()| Sapwood::start_with(prepare).expect("a broker"));
+    let addresses = [old.address(), new.address()];
+    (Joined::of(old, new, 1).await, addresses)
+}
+
+async fn from_kafka(release: &str) -> (Pair, Child, TempDir) {
+    let (kafka, dir) =
+        (KafkaRelease::install(release).expect("jars"), TempDir::new().expect("a dir"));
+    let mut node = Properties::alone(dir.path());
+    prepare(&mut node);
+    kafka.format(&node, &["--standalone"]).expect("Kafka formats the node");
+    let (child, new) = (kafka.launch(&node).expect("Java"), Sapwood::start().expect("a broker"));
+    let serves = || is_serving(node.address()).then_some(());
+    wait::until_slowly("Kafka to serve", 3 * LIMIT, serves).expect("in time");
+    let addresses = [node.address(), new.address()];
+    ((Joined::between(addresses, vec![new], 1).await, addresses), child, dir)
+}
+
+impl Joined {
+    async fn assert_refuses(&self, action: LinkAction, reason: &str) {
+        let failed = self.try_change(action, true).await;
+        assert!(failed.iter().any(|check| check.text.contains(reason)), "{action}: {failed:?}");
+    }
+
+    async fn start_offset(&self, client: &TestClient, group: &str) -> Option<i64> {
+        let offsets = client.admin().share_offsets(group).await.ok()?;
+        Some(offsets.get(&partition(&self.topic, 0))?.start?.get())
+    }
+
+    async fn await_start_offset(&self, group: &str, offset: i64) {
+        let is_copied = async || self.start_offset(&self.here, group).await == Some(offset);
+        wait::until_async("the start offset", LIMIT, is_copied).await.expect("in time");
+    }
+
+    async fn set_start_offset(&self, client: &TestClient, group: &str, offset: i64) {
+        let offsets = [(partition(&self.topic, 0), Offset(offset))].into();
+        let results = client.admin().alter_share_offsets(group, &offsets).await.expect("a group");
+        assert!(results.iter().all(|(_, result)| result.is_ok()), "{results:?}");
+    }
+}
+
+/// Switches both groups. The share group has finished offsets 0 and 1, and the streams group has committed 3.
+async fn switch((link, [source, here]): &Pair) {
+    set(&link.source, WORKERS, EARLIEST).await;
+    set(&link.source, WORKERS, (LIMIT_KEY, "9")).await;
+    set(&link.source, "unborn", EARLIEST).await;
+    write(&link.source, &link.topic, 4).await;
+    let worker = Worker::gets(&link.source, &link.topic, &[0, 1, 2, 3]).await;
+    let counter = Counter::join(*here, &link.topic);
+    let both = r#"members at the source: streams group "counter", share group "workers". Stop"#;
+    link.assert_refuses(Switch, both).await;
+    let plan = run_sapwood(&source.to_string(), "migrate --method link").expect("a plan");
+    assert!(
+        plan.contains("cannot move their members") && plan.contains("Start the stopped"),
+        "{plan}"
+    );
+    link.assert_refuses(Leave, r#"in group "counter""#).await;
+    let (options, topics) = (ShareOptions::in_group(WORKERS), vec![link.topic.clone()]);
+    let early = ShareConsumer::new(&link.here.cluster(), options, topics).poll(LIMIT).await;
+    assert!(early.expect_err("a copy").to_string().contains("is the copy of a link"));
+
+    worker.leave(Release, &[2]).await;
+    counter.leave_at(3);
+    assert_eq!(Counter::offset(&link.source, &link.topic).await, Some(3), "it is forwarded");
+    write(&link.here, &link.topic, 1).await;
+    link.change(Switch).await;
+    assert_eq!(Counter::offset(&link.here, &link.topic).await, Some(3));
+    assert_eq!(setting(&link.here, WORKERS, LIMIT_KEY).await.as_deref(), Some("9"));
+    assert_eq!(setting(&link.here, "unborn", EARLIEST.0).await.as_deref(), Some(EARLIEST.1));
+    let start = link.start_offset(&link.source, WORKERS).await.expect("a start offset");
+    assert!(start <= 2 && link.start_offset(&link.here, WORKERS).await == Some(start), "{start}");
+}
+
+async fn switch_and_return(pair: &Pair, has_own_keys: bool) {
+    Box::pin(switch(pair)).await;
+    let (link, [source, here]) = pair;
+    let start = link.start_offset(&link.here, WORKERS).await.expect("a start offset");
+    let worker = Worker::gets(&link.here, &link.topic, &Vec::from_iter(start..5)).await;
+    let counter = Counter::join(*here, &link.topic);
+    let both = r#"members here: streams group "counter", share group "workers""#;
+    link.assert_refuses(SwitchBack, both).await;
+    worker.leave(Release, &[4]).await;
+    counter.leave_at(5);
+    set(&link.here, WORKERS, (LIMIT_KEY, "")).await;
+    if !has_own_keys {
+        set(&link.here, WORKERS, ("share.key.order", "true")).await;
+        link.assert_refuses(SwitchBack, "does not have the setting share.key.order").await;
+        set(&link.here, WORKERS, ("share.key.order", "")).await;
+    }
+    link.set_start_offset(&link.here, "young", 1).await;
+    link.set_start_offset(&link.here, "undecided", -1).await;
+    set(&link.here, "undecided", EARLIEST).await;
+    write(&link.here, &link.topic, 1).await;
+    link.change(SwitchBack).await;
+
+    assert_eq!(setting(&link.source, WORKERS, LIMIT_KEY).await.as_deref(), Some("5"));
+    assert_eq!(link.start_offset(&link.source, "young").await, Some(1));
+    Worker::gets(&link.source, &link.topic, &[4, 5]).await.leave(Release, &[]).await;
+    assert_eq!(Counter::offset(&link.source, &link.topic).await, Some(5));
+    Counter::join(*source, &link.topic).leave_at(6);
+    let described = run_sapwood(&here.to_string(), "link describe old").expect("the link");
+    assert!(!described.contains("cannot"), "{described}");
+}
+
+#[tokio::test]
+async fn a_switch_waits_until_such_groups_are_empty_and_takes_their_progress_along() {
+    let pair = from_sapwood().await;
+    Box::pin(switch(&pair)).await;
+    Worker::gets(&pair.0.here, &pair.0.topic, &[2, 3, 4]).await.leave(Release, &[]).await;
+}
+
+#[tokio::test]
+#[ignore = "slow: switches twice"]
+async fn such_groups_return_with_a_switch_back() {
+    Box::pin(switch_and_return(&from_sapwood().await, true)).await;
+}
+
+#[tokio::test]
+#[ignore = "slow: starts Apache Kafka"]
+async fn such_groups_move_from_kafka_and_back() {
+    let (pair, _kafka, _dir) = from_kafka("4.4.0").await;
+    Box::pin(switch_and_return(&pair, false)).await;
+}
+
+#[tokio::test]
+#[ignore = "slow: starts Apache Kafka"]
+async fn a_source_without_such_groups_hides_their_apis_and_takes_no_share_group_back() {
+    let ((link, [_, here]), _kafka, _dir) = from_kafka("3.9.1").await;
+    let has_streams_groups = || {
+        let apis = RawClient::connect(here).call(0, &ApiVersionsRequest::default()).api_keys;
+        apis.iter().any(|api| api.api_key == ApiKey::StreamsGroupHeartbeat as i16)
+    };
+    assert!(!has_streams_groups());
+    write(&link.here, &link.topic, 1).await;
+    link.change(Switch).await;
+    assert!(has_streams_groups());
+    Counter::join(here, &link.topic).leave_at(1);
+    link.set_start_offset(&link.here, WORKERS, 0).await;
+    link.assert_refuses(SwitchBack, "has not enabled share groups").await;
+    link.here.admin().delete_groups(&[WORKERS]).await.expect("a response");
+    link.change(SwitchBack).await;
+    assert_eq!(Counter::offset(&link.source, &link.topic).await, Some(1));
+}
+
+#[tokio::test]
+#[ignore = "slow: waits for rounds of copying"]
+async fn start_offsets_follow_the_source_and_groups_that_would_lose_them_are_named() {
+    let (link, _) = from_sapwood().await;
+    write(&link.here, &link.topic, 3).await;
+    link.await_ends(3).await;
+    for (group, offset) in [("ahead", 100), ("deleted", 1), ("idle", -1), (WORKERS, 2)] {
+        link.set_start_offset(&link.source, group, offset).await;
+    }
+    for (group, offset) in [("ahead", 3), ("deleted", 1), ("idle", 3), (WORKERS, 2)] {
+        link.await_start_offset(group, offset).await;
+    }
+    link.set_start_offset(&link.source, WORKERS, 1).await;
+    link.await_start_offset(WORKERS, 1).await;
+
+    // A group that only reads other topics is no obstacle, but one whose id has another type here is.
+    let other = link.here.create(NewTopic::new("__other").partitions(1)).await.expect("a topic");
+    let local = [(partition(&other, 0), Offset(0))].into();
+    link.here.admin().alter_share_offsets("both", &local).await.expect("a group");
+    let offsets = Committed::from([(partition(&link.topic, 0), CommittedOffset::at(Offset(1)))]);
+    link.source.admin().commit_offsets("both", &offsets).await.expect("a commit");
+    link.assert_refuses(Switch, r#"in one cluster, but not in the other: "both""#).await;
+    link.source.admin().delete_groups(&["both", "deleted"]).await.expect("a response");
+    write(&link.here, &link.topic, 1).await;
+    link.change(Switch).await;
+    assert_eq!(link.start_offset(&link.here, "idle").await, Some(3), "the record is not skipped");
+    assert_eq!(link.start_offset(&link.here, "deleted").await, None);
+
+    link.set_start_offset(&link.source, "late", 0).await;
+    link.assert_refuses(Finish, r#"only at the source: "late" in orders-0"#).await;
+}

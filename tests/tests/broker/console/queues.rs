@@ -1,0 +1,169 @@
+//! The console, the command line and the metrics show share groups and streams groups, and explain why a queue does not advance.
+
+use std::time::Duration;
+
+use client::producer::Record;
+use client::share::{Delivery, ShareConsumer, ShareOptions, Verdict};
+use protocol::ids::TopicName;
+use sapwood_tests::fixtures::cluster_console::plain;
+use sapwood_tests::fixtures::doctor::doctor;
+use sapwood_tests::fixtures::streams_member::StreamsMember;
+use sapwood_tests::metrics::OF_QUEUES;
+use sapwood_tests::process::{Sapwood, run_sapwood, wait};
+use sapwood_tests::test_client::TestClient;
+use server::telemetry::rows;
+
+use super::visitor::{Visitor, cluster};
+
+const LIMIT: Duration = Duration::from_secs(60);
+
+/// Waits until the output of a command contains a text, and returns it with single spaces.
+fn prints(bootstrap: &str, words: &str, wanted: &str) -> String {
+    let mut printed = String::new();
+    let seen = wait::until(wanted, LIMIT, || {
+        printed = plain(&run_sapwood(bootstrap, words).unwrap_or_else(|error| error.to_string()));
+        printed.contains(wanted).then_some(())
+    });
+    seen.unwrap_or_else(|late| panic!("{late}: {printed}"));
+    printed
+}
+
+/// Writes records with the keys a, a, b and c, and lets a member take the three that key order permits.
+async fn take_jobs(client: &TestClient) -> (ShareConsumer, Vec<Delivery>) {
+    let jobs = TopicName::new("jobs").expect("a name");
+    let records = ["a", "a", "b", "c"]
+        .map(|key| Record { key: Some(key.into()), ..Record::new(jobs.clone(), "job") });
+    client.write(records).await.expect("the records");
+    let mut member =
+        ShareConsumer::new(&client.cluster(), ShareOptions::in_group("workers"), vec![jobs]);
+    let mut taken = Vec::new();
+    while taken.len() < 3 {
+        let more = member.poll(LIMIT).await.expect("records");
+        assert!(!more.is_empty(), "{taken:?}");
+        taken.extend(more);
+    }
+    (member, taken)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn every_tool_explains_why_a_queue_is_stuck() {
+    let (cluster, visitors) = cluster();
+    let (at, client) = (cluster.bootstrap(), TestClient::to(cluster.brokers[0].address()));
+    let prints = |words: &str, wanted: &str| prints(&at, words, wanted);
+    prints("topic create jobs -p 1 -c retention.ms=3600000", "jobs");
+    prints("group seek workers --share --topics jobs --to start --execute", "jobs 0 - 0");
+    let settings = "share.key.order=true share.record.lock.duration.ms=60000 share.redelivery.backoff.ms=600000";
+    prints(
+        &format!("group config set workers {settings} errors.deadletterqueue.topic.name=dlq.jobs"),
+        "set share.key.order",
+    );
+    prints("group config list workers --own", "share.key.order true");
+    let (mut member, taken) = take_jobs(&client).await;
+    member.acknowledge(&taken[1], Verdict::Release);
+    member.acknowledge(&taken[2], Verdict::Reject);
+    member.commit().await.expect("the verdicts are stored");
+
+    let reasons = [
+        "Dead letters cannot be written",
+        "holds the first unfinished record, offset 0, in delivery 1.",
+        "1 record waits for the dead letter topic.",
+        "1 record waits for the end of a retry backoff",
+        "1 record waits for an earlier record with the same key",
+    ];
+    for reason in reasons {
+        assert!(prints("group describe workers", reason).contains("jobs 0 0 4 1 1 1 1 1"));
+        visitors.iter().for_each(|visitor| drop(visitor.sees("/groups/workers", reason)));
+    }
+    visitors[0].sees("/groups", "workers share");
+    prints("group list --types share", "workers Stable share");
+    prints("group lag", "workers Stable 1 1 4");
+    let metrics =
+        || Vec::from_iter(visitors.iter().map(|visitor| visitor.get("/metrics").body)).concat();
+    for name in [
+        "share_held_records",
+        "share_waiting_records",
+        "share_blocked_records",
+        "share_archiving_records",
+    ] {
+        assert!(
+            metrics().contains(&format!("sapwood_{name}{{group=\"workers\",topic=\"jobs\"}} 1\n")),
+            "{name}"
+        );
+    }
+    let page = metrics();
+    for row in rows::all().filter(|row| row.name.starts_with(OF_QUEUES)) {
+        assert!(page.contains(&format!("\n{}", row.name)), "{} has no value", row.name);
+    }
+    prints("group config set workers share.delivery.time.header=due", "set ");
+    let findings = doctor(&at).join("\n");
+    for finding in [
+        "Dead letters cannot be written",
+        "\"dlq.jobs\" does not exist",
+        "keeps them for only 3600000 ms",
+    ] {
+        assert!(findings.contains(finding), "{findings}");
+    }
+    prints("group seek workers --to end --execute", "it has 1 member");
+
+    prints("topic create dlq.jobs -p 1 -c errors.deadletterqueue.group.enable=true", "dlq.jobs");
+    prints("group lag workers", "workers Stable 1 1 3");
+    member.close().await.expect("the member leaves");
+    prints("group describe workers", "The group has no members");
+    let has_lag = || {
+        metrics()
+            .contains("sapwood_group_topic_lag{group=\"workers\",topic=\"jobs\"} 3\n")
+            .then_some(())
+    };
+    wait::until("the lag of a group without members", LIMIT, has_lag).expect("the metric");
+    assert!(metrics().contains("sapwood_group_lag_seconds{group=\"workers\",topic=\"jobs\"}"));
+    assert!(metrics().contains("sapwood_groups_by_type{type=\"share\"} 1\n"));
+    prints("topic delete jobs --dry-run", "workers");
+    visitors[1].submit("/groups/workers/reset", &[("offsets", "jobs:0:3")]).expect("a reset");
+    prints("group describe workers", "jobs 0 3 1 0");
+    visitors[2].sees("/topics/__share_group_state/records", "startOffset");
+    prints(
+        "group delete-offsets workers --topics jobs -y",
+        "deleted the offsets of topic \"jobs\"",
+    );
+    prints("group delete workers -y", "deleted group \"workers\"");
+}
+
+#[test]
+fn a_streams_group_is_shown_with_its_topics_and_tasks() {
+    let visitor = Visitor::of_free_port();
+    let broker = Sapwood::start_with(|properties| {
+        properties
+            .set("http.listener", &visitor.address.to_string())
+            .set("group.streams.initial.rebalance.delay.ms", "0");
+    });
+    let broker = broker.expect("a broker");
+    let prints = |words: &str, wanted: &str| prints(&broker.address().to_string(), words, wanted);
+    prints("topic create words -p 2", "words");
+    let member = StreamsMember::join(broker.address(), "app", "words").expect("a member");
+    prints("group describe app", "type streams state Stable");
+    prints("group describe app --members", "0_0,0_1,1_0,1_1");
+    prints("group lag", "app Stable 1 4 0");
+    visitor.sees("/groups", "app streams");
+    assert!(visitor.sees("/groups/app", "0_0 0_1 1_0 1_1").contains("app-counts-changelog"));
+    assert!(visitor.get("/metrics").body.contains("sapwood_group_members{group=\"app\"} 1\n"));
+    visitor.sees("/topics/__consumer_offsets/records", "subtopologies");
+    member.leave().expect("the member leaves");
+    prints("group seek app --topics words --to start --execute", "words 1 - 0");
+    prints("group delete app --dry-run", "with the offsets of 2 partitions");
+}
+
+#[test]
+fn a_cluster_file_creates_a_dead_letter_topic_before_a_group_names_it() {
+    let (broker, file) =
+        (Sapwood::start().expect("a broker"), tempfile::NamedTempFile::new().expect("a file"));
+    let groups =
+        "groups:\n  - name: workers\n    config: { errors.deadletterqueue.topic.name: dlq.jobs }\n";
+    let topics =
+        "topics:\n  - name: dlq.jobs\n    config: { errors.deadletterqueue.group.enable: true }\n";
+    std::fs::write(&file, format!("{groups}{topics}")).expect("write the file");
+    let at = broker.address().to_string();
+    let applied = run_sapwood(&at, &format!("cluster apply {} -y", file.path().display()))
+        .expect("the file is applied");
+    assert!(applied.find("dlq.jobs") < applied.find("workers"), "{applied}");
+    prints(&at, "group config get workers errors.deadletterqueue.topic.name", "dlq.jobs");
+}

@@ -1,0 +1,230 @@
+//! Dead letters, backoff, delays, expiry and key order.
+
+use protocol::batch::Compression;
+use sapwood_tests::process::peak_bytes;
+
+use super::*;
+
+fn header<'a>(record: &'a client::consumer::Record, name: &str) -> &'a str {
+    let header = record.headers.iter().find(|it| it.key == name).and_then(|it| it.value.as_deref());
+    std::str::from_utf8(header.expect(name)).expect("text")
+}
+
+fn keyed(key: &'static str) -> Record {
+    Record::new(name(TOPIC), vec![b'x'; 100]).key(key)
+}
+
+#[tokio::test]
+async fn dead_letters_wait_for_their_topic_even_across_a_crash() {
+    let copy = ("errors.deadletterqueue.copy.record.enable", "true");
+    let mut queue = Queue::start(&[("errors.deadletterqueue.topic.name", LETTERS), copy]).await;
+    queue.write_batch([
+        keyed("small").header("trace", "7"),
+        Record::new(name(TOPIC), vec![b'x'; 5_000]).key("large"),
+    ]);
+    let mut ada = queue.join("ada");
+    ada.take(2);
+    ada.decide(0..2, Verdict::Reject);
+    let is_explained = async || {
+        queue
+            .describe()
+            .await
+            .obstacles
+            .iter()
+            .any(|why| why.contains("topic dlq.jobs does not exist"))
+    };
+    wait::until_async("the reason", LIMIT, is_explained).await.expect("the leader gives it");
+    assert_eq!(queue.progress().await, (Some(0), Some(2)));
+    queue.broker.kill();
+    queue.broker.restart().expect("it starts");
+    let mut bob = queue.join("bob");
+    bob.assert_idle();
+    queue.run("topic create dlq.jobs -c errors.deadletterqueue.group.enable=true -c max.message.bytes=2000");
+    let letters = queue.dead_letters(2).await;
+    let names = ["topic", "partition", "offset", "group", "delivery.count", "message"];
+    let values = names.map(|name| header(&letters[0], &format!("__dlq.errors.{name}")));
+    assert_eq!(values, [TOPIC, "0", "0", GROUP, "1", "Offset rejected by client."]);
+    assert_eq!(
+        (header(&letters[0], "trace"), letters[0].key.as_deref()),
+        ("7", Some(&b"small"[..]))
+    );
+    assert_eq!(
+        (header(&letters[1], "__dlq.errors.offset"), &letters[1].value),
+        ("1", &None),
+        "it is too large"
+    );
+    wait::until_async("the end", LIMIT, async || queue.progress().await == (Some(2), Some(0)))
+        .await
+        .expect("they are archived");
+}
+
+#[tokio::test]
+async fn the_dead_letter_topic_must_be_allowed_and_may_be_created() {
+    let queue = Queue::start_with(&[], |it| {
+        _ = it.set("errors.deadletterqueue.auto.create.topics.enable", "true")
+    })
+    .await;
+    queue.run("topic create dlq.plain");
+    queue.run("topic create dlq.latest -c errors.deadletterqueue.group.enable=true -c cleanup.policy=compact");
+    for (topic, why) in [
+        ("other", "must begin with dlq."),
+        ("__x", "must not begin with __"),
+        ("dlq.plain", "group.enable=true"),
+        ("dlq.latest", "is compacted"),
+    ] {
+        let refused =
+            queue.set(&[("errors.deadletterqueue.topic.name", topic)]).await.expect_err(topic);
+        assert!(refused.to_string().contains(why), "{refused}");
+    }
+    queue.set(&[("errors.deadletterqueue.topic.name", LETTERS)]).await.expect("it is allowed");
+    queue.write(1);
+    let mut ada = queue.join("ada");
+    ada.take(1);
+    ada.decide(0..1, Verdict::Reject);
+    assert_eq!(queue.dead_letters(1).await[0].value, None, "records are not copied by default");
+}
+
+#[tokio::test]
+async fn a_backoff_grows_while_other_records_flow() {
+    let queue = Queue::start(&[
+        ("share.redelivery.backoff.ms", "200"),
+        ("share.redelivery.backoff.max.ms", "500"),
+    ])
+    .await;
+    queue.create_dead_letter_topic().await;
+    queue.set(&[("errors.deadletterqueue.topic.name", LETTERS)]).await.expect("it is allowed");
+    queue.write(1);
+    let mut ada = queue.join("ada");
+    ada.take(1);
+    for (count, backoff) in (2..).zip([200, 400, 500, 500]) {
+        let released_at = wait::now();
+        ada.decide(0..1, Verdict::Release);
+        // A member that reconnects does not start the backoff again, and does not cut it short.
+        ada = queue.join("ada");
+        assert_eq!(ada.take(1), [(0, count)]);
+        assert!(released_at.elapsed() >= Duration::from_millis(backoff));
+    }
+    ada.decide(0..1, Verdict::Release);
+    assert_eq!(
+        header(&queue.dead_letters(1).await[0], "__dlq.errors.message"),
+        "Offset delivery count exceeded the threshold."
+    );
+    queue
+        .set(&[("share.redelivery.backoff.ms", "600000"), ("share.redelivery.backoff.max.ms", "0")])
+        .await
+        .expect("it is valid");
+    queue.write(2);
+    assert_eq!(ada.take_offsets(1), [1]);
+    ada.decide(1..2, Verdict::Release);
+    assert_eq!((ada.take_offsets(9), queue.describe().await.waiting), (vec![2], 1));
+}
+
+#[tokio::test]
+async fn due_records_overtake_waiting_ones() {
+    let queue = Queue::start(&[("share.delivery.time.header", "at")]).await;
+    let soon = wait::wall_ms() + 1_500;
+    let at = |time: i64| Record::new(name(TOPIC), "job").header("at", time.to_string());
+    queue.write_batch([
+        at(i64::MAX),
+        at(soon),
+        at(0),
+        Record::new(name(TOPIC), "job").header("at", "noon"),
+    ]);
+    let (mut ada, mut offsets) = (queue.join("ada"), Vec::new());
+    while offsets.len() < 3 {
+        offsets.extend(ada.take_offsets(9));
+        assert!(!offsets.contains(&1) || wait::wall_ms() >= soon);
+    }
+    offsets.sort_unstable();
+    assert_eq!((offsets, queue.describe().await.waiting), (vec![1, 2, 3], 1));
+    queue.await_count("malformed_time_headers", "", 1.0);
+    queue.set(&[("share.delivery.delay.max.ms", "1000")]).await.expect("it is valid");
+    assert_eq!(ada.take_offsets(9), [0]);
+}
+
+#[tokio::test]
+async fn a_group_reads_no_further_than_it_can_track() {
+    let queue = Queue::start(&[
+        ("share.delivery.delay.ms", "600000"),
+        ("share.partition.max.waiting.records", "100"),
+    ])
+    .await;
+    (0..5).for_each(|_| queue.write(50));
+    let mut ada = queue.join("ada");
+    ada.assert_idle();
+    let is_full = async || {
+        ada.assert_idle();
+        queue.describe().await.obstacles.iter().any(|why| why.contains("waiting.records=100"))
+    };
+    wait::until_async("the limit", LIMIT, is_full).await.expect("it is reached");
+    assert_eq!(queue.describe().await.waiting, 100);
+}
+
+/// The snapshot of this state is larger than `max.message.bytes`.
+#[tokio::test]
+async fn many_waiting_records_between_due_ones_stop_nothing_and_survive_a_crash() {
+    let mut queue = Queue::start_with(&[("share.delivery.time.header", "at")], |it| {
+        _ = it.set("share.coordinator.snapshot.update.records.per.snapshot", "10")
+    })
+    .await;
+    let pair = [i64::MAX, 0].map(|at| Record::new(name(TOPIC), "").header("at", at.to_string()));
+    (0..90).for_each(|_| queue.write_batch(pair.iter().cycle().take(2_000).cloned()));
+    let (mut ada, mut accepted) = (queue.join("ada"), 0);
+    while accepted < 90_000 {
+        let offsets = ada.take_offsets(2_000);
+        accepted += offsets.len();
+        let batches = offsets.into_iter().map(|at| batch(at..at + 1, &[Verdict::Accept as i8]));
+        assert_eq!(ada.send_batches(batches.collect(), false), ErrorCode::None);
+    }
+    queue.broker.kill();
+    queue.broker.restart().expect("it starts");
+    queue.write(1);
+    assert_eq!(queue.join("bob").take_offsets(9), [180_000]);
+    assert_eq!(queue.describe().await.waiting, 90_000);
+}
+
+#[tokio::test]
+async fn a_batch_is_not_decompressed_into_memory() {
+    let queue = Queue::start(&[("share.key.order", "true")]).await;
+    let mut bomb = BatchBuilder::new(BatchOptions {
+        compression: Compression::Zstd,
+        ..BatchOptions::default()
+    });
+    for key in 0..20 {
+        bomb.append(TimestampMs(wait::wall_ms()), Some(&[key]), Some(&vec![0; 20 << 20]), &[]);
+    }
+    queue.write_built(bomb);
+    assert_eq!(queue.join("ada").take(20).len(), 20);
+    let peak = peak_bytes(queue.broker.pid());
+    assert!(peak < 300 << 20, "{peak}");
+}
+
+#[tokio::test]
+async fn an_old_backlog_expires_and_is_counted() {
+    let queue = Queue::start(&[("share.record.ttl.ms", "60000")]).await;
+    let old = Record::new(name(TOPIC), "job").timestamp(TimestampMs(wait::wall_ms() - 120_000));
+    (0..30).for_each(|_| queue.write_batch(std::iter::repeat_n(old.clone(), 1_000)));
+    queue.write(1);
+    assert_eq!(queue.join("ada").take_offsets(500), [30_000]);
+    queue.await_count("abandoned_records", ",reason=\"expired\"", 30_000.0);
+}
+
+#[tokio::test]
+async fn a_stuck_key_blocks_only_itself_and_a_batch_is_not_sent_again_and_again() {
+    let queue = Queue::start(&[("share.key.order", "true")]).await;
+    queue.write_batch(
+        [keyed("stuck"), keyed("stuck")].into_iter().chain(std::iter::repeat_n(keyed("busy"), 200)),
+    );
+    let (mut ada, mut bob, mut bytes) = (queue.join("ada"), queue.join("bob"), 0);
+    assert_eq!(ada.take_offsets(1), [0]);
+    for offset in 2..202 {
+        let response = bob.fetch(500, 30_000);
+        bytes +=
+            results(&response).flat_map(|it| &it.records).map(bytes::Bytes::len).sum::<usize>();
+        assert_eq!(acquired(&response), [(offset, 1)]);
+        bob.decide(offset..offset + 1, Verdict::Accept);
+    }
+    assert!(bytes < 5 * 200 * 100, "{bytes}");
+    ada.decide(0..1, Verdict::Release);
+    assert_eq!((bob.take(9), queue.describe().await.blocked), (vec![(0, 2)], 1));
+}
