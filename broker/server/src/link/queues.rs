@@ -149,7 +149,7 @@ impl QueueCopier<'_> {
     /// Copies one group. `original` and `copy` are its entries in the lists of the two clusters.
     async fn copy_group(
         &self,
-        group: &String,
+        group: &str,
         original: Option<&ListedGroup>,
         copy: Option<&ListedGroup>,
     ) -> Result<(), Failure> {

@@ -86,7 +86,7 @@ impl Window {
             Some(waiting) => (waiting.len() < self.settings.waiting_max
                 && (has_room || waiting.known < self.end))
                 .then_some(waiting.known),
-            None => has_room.then(|| self.end),
+            None => has_room.then_some(self.end),
         };
         let first = self.eligible(ALL).next().map(|(range, _)| range.start);
         first.or(new.map(|new| new.max(self.start))).filter(|_| self.held < self.settings.locks_max)
