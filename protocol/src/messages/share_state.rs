@@ -60,7 +60,7 @@ layouts! {
     /// The results of a deletion.
     DeleteShareGroupStateResponse { results: Vec<TopicResult>, }
 
-    /// Reads the state without its ranges, and fences nobody.
+    /// Reads the state without its ranges. It does not fence earlier leaders.
     ReadShareGroupStateSummaryRequest { group_id: StrBytes, topics: Vec<ReadStateData>, }
     /// The summaries.
     ReadShareGroupStateSummaryResponse { results: Vec<ReadStateSummaryResult>, }

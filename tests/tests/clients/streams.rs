@@ -17,7 +17,7 @@ fn hurry(properties: &mut Properties) {
         .set("group.streams.heartbeat.interval.ms", "500");
 }
 
-/// Apache Kafka is no reference here: it assigns no warm-ups.
+/// This test cannot run against Apache Kafka, which assigns no warm-ups.
 fn in_streams_groups(version: &str, scenarios: &[&str]) {
     let broker = Sapwood::start_with(hurry).expect("a broker");
     let peer = Peer::with_streams(version, "StreamsGroups").expect("the peer");

@@ -51,7 +51,7 @@ pub enum Request {
 /// The answer to an input.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Reply {
-    /// The change is stored, or there is no state to return.
+    /// The request has succeeded, and returns no state.
     Done,
     /// The state.
     State(Stored),

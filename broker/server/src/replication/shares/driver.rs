@@ -48,7 +48,7 @@ pub(super) async fn run(broker: Arc<Broker>, share: Arc<SharePartition>) {
     }
 }
 
-/// Runs the rounds, until one shows that the stored state is no longer this window's.
+/// Runs rounds until the coordinator fences this window, or deletes or resets its state.
 async fn store(broker: &Arc<Broker>, share: &SharePartition) {
     let mut changed = share.changed.subscribe();
     let (state_epoch, leader_epoch) =

@@ -182,7 +182,7 @@ impl Job {
                 }
                 Ok(())
             });
-            // There is no way to know how many of the records were written, so none of them is acknowledged.
+            // The output may be incomplete, so none of the records is acknowledged.
             if output.has_failed() {
                 return Ok(output_closed(output));
             }
