@@ -5,6 +5,7 @@
 
 use std::fmt::Write;
 
+use super::group::GROUP_ROWS;
 use super::problem::Severity;
 use super::removed::REMOVED;
 use super::row::{Class, InheritedRow, Row, Section, Update};
@@ -14,7 +15,7 @@ use super::topic::TOPIC_ROWS;
 const INTRODUCTION: &str = "\
 # Configuration
 
-*Generated from the tables in `broker/config/src/rows/` and `broker/config/src/topic.rs`. A test fails if this page
+*Generated from the tables in `broker/config/src/`: `rows/`, `topic.rs` and `group.rs`. A test fails if this page
 differs from them; `SAPWOOD_REGENERATE=1 cargo test -p sapwood-config document` regenerates it.*
 
 Sapwood uses Kafka's configuration keys. None of them is required: without any configuration, the broker is a cluster of
@@ -64,6 +65,13 @@ Set with `kafka-topics.sh --config` or `kafka-configs.sh --entity-type topics`. 
 broker's value applies.
 ";
 
+const GROUPS: &str = "
+## Group keys
+
+Set with `sapwood group config set` or `kafka-configs.sh --entity-type groups`, even before the group exists. The
+broker's [`group.*.min.*` and `group.*.max.*` keys](#share-groups-and-streams-groups) limit their values.
+";
+
 const REMOVED_KEYS: &str = "
 ## Removed keys
 
@@ -74,13 +82,17 @@ const REMOVED_KEYS: &str = "
 /// Returns the whole document.
 pub fn document() -> String {
     let mut text = INTRODUCTION.to_owned();
-    text.push_str(TOPICS);
-    let (supported, others): (Vec<_>, Vec<_>) =
-        TOPIC_ROWS.iter().partition(|topic| topic.row.class == Class::Supported);
-    for topic in supported {
-        topic_paragraph(&mut text, topic);
+    for (introduction, owner, rows) in
+        [(TOPICS, "topic", TOPIC_ROWS), (GROUPS, "group", GROUP_ROWS)]
+    {
+        text.push_str(introduction);
+        let (supported, others): (Vec<_>, Vec<_>) =
+            rows.iter().partition(|inherited| inherited.row.class == Class::Supported);
+        for inherited in supported {
+            inherited_paragraph(&mut text, owner, inherited);
+        }
+        rest(&mut text, &others.iter().map(|inherited| inherited.row).collect::<Vec<_>>());
     }
-    rest(&mut text, &others.iter().map(|topic| topic.row).collect::<Vec<_>>());
     for section in SECTIONS {
         chapter(&mut text, section);
     }
@@ -103,13 +115,16 @@ fn chapter(text: &mut String, section: &Section) {
     rest(text, &others);
 }
 
-fn topic_paragraph(text: &mut String, topic: &InheritedRow) {
-    let row = &topic.row;
-    let from =
-        topic.broker_key.map(|key| format!("; default: the broker's `{key}`")).unwrap_or_default();
+/// Appends the section of a key that a topic or a group may set. `owner` says which of the two.
+fn inherited_paragraph(text: &mut String, owner: &str, inherited: &InheritedRow) {
+    let row = &inherited.row;
+    let default = match inherited.broker_key {
+        Some(key) => format!("default: the broker's `{key}`"),
+        None => default_of(row),
+    };
     let _ = write!(
         text,
-        "\n### `{}` (topic)\n\n{}{from}{}\n\n{}\n",
+        "\n### `{}` ({owner})\n\n{}; {default}{}\n\n{}\n",
         row.key,
         row.kind.name(),
         range(row),
@@ -142,13 +157,16 @@ fn table(text: &mut String, title: &str, rows: Vec<(&Row, &str)>) {
     }
 }
 
-/// Returns the type, default, range and update mode in one line.
-fn facts(row: &Row) -> String {
-    let default = match row.default {
+fn default_of(row: &Row) -> String {
+    match row.default {
         None => "not set by default".to_owned(),
         Some("") => "empty by default".to_owned(),
         Some(text) => format!("default `{text}`"),
-    };
+    }
+}
+
+/// Returns the type, default, range and update mode in one line.
+fn facts(row: &Row) -> String {
     let update = match row.update {
         Update::ReadOnly => "",
         Update::PerBroker => "; at run time, for one broker",
@@ -156,7 +174,7 @@ fn facts(row: &Row) -> String {
     };
     let topic = TOPIC_ROWS.iter().find(|topic| topic.broker_key == Some(row.key));
     let topic = topic.map(|topic| format!("; topic key `{}`", topic.row.key)).unwrap_or_default();
-    format!("{}; {default}{}{update}{topic}", row.kind.name(), range(row))
+    format!("{}; {}{}{update}{topic}", row.kind.name(), default_of(row), range(row))
 }
 
 fn range(row: &Row) -> String {
