@@ -168,6 +168,8 @@ impl Plan {
         if plan.shape.log_dirs > 1 && rng.random_bool(0.6) {
             plan.operator.actions.push(Action::MoveDisks);
         }
+        // A topic that is deleted at once does not pass through the trash.
+        plan.settings.extend(seed.is_multiple_of(2).then(|| "topic.delete.delay.ms=0".into()));
         // It has random numbers of its own, because the plans of links are derived from this one.
         plan.queue = seed
             .is_multiple_of(3)

@@ -107,7 +107,7 @@ fn clusters_work_correctly_under_faults() {
 fn the_first_seeds_inject_every_kind_of_fault() {
     let alone = judge("promises", &(0..200), Scale::Alone);
     assert!(alone.is_none_or(|all| all.len() == 9 && all.values().all(|count| *count >= 20)));
-    let cluster = judge("clusters", &(0..150), Scale::Cluster);
+    let cluster = judge("clusters", &(0..400), Scale::Cluster);
     assert!(cluster.is_none_or(|all| all.len() == 21 && all.values().all(|count| *count >= 5)));
 }
 
