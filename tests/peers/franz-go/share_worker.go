@@ -17,7 +17,7 @@ func share(arguments []string) {
 		return value
 	}
 	for range number(2) {
-		client, err := kgo.NewClient(
+		client, err := kgo.NewClient(append(access(),
 			kgo.SeedBrokers(strings.Split(arguments[0], ",")...),
 			kgo.ShareGroup(arguments[1]),
 			kgo.ConsumeTopics(arguments[1]),
@@ -28,7 +28,7 @@ func share(arguments []string) {
 					fmt.Println("error commit", results.Error())
 				}
 			}),
-		)
+		)...)
 		if err != nil {
 			panic(err)
 		}

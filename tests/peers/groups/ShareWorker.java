@@ -1,4 +1,5 @@
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.apache.kafka.clients.consumer.AcknowledgeType;
@@ -13,12 +14,19 @@ public final class ShareWorker {
 
     public static void main(String[] arguments) {
         System.setProperty("org.slf4j.simpleLogger.defaultLogLevel", "warn");
-        Map<String, Object> settings = Map.of(
+        Map<String, Object> settings = new HashMap<>(Map.of(
                 "bootstrap.servers", arguments[0],
                 "group.id", arguments[1],
                 "share.acknowledgement.mode", "explicit",
                 "share.acquire.mode", "record_limit",
-                "max.poll.records", arguments[4]);
+                "max.poll.records", arguments[4]));
+        if (System.getenv("PEER_USER") != null) {
+            settings.put("security.protocol", System.getenv("PEER_PROTOCOL"));
+            settings.put("sasl.mechanism", System.getenv("PEER_MECHANISM"));
+            settings.put("sasl.jaas.config", String.format(
+                    "org.apache.kafka.common.security.scram.ScramLoginModule required username=\"%s\" password=\"%s\";",
+                    System.getenv("PEER_USER"), System.getenv("PEER_PASSWORD")));
+        }
         for (int member = 0; member < Integer.parseInt(arguments[2]); member++) {
             var consumer = new KafkaShareConsumer<>(settings, new StringDeserializer(), new StringDeserializer());
             consumer.subscribe(List.of(arguments[1]));

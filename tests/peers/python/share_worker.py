@@ -14,6 +14,14 @@ import time
 
 from confluent_kafka import AcknowledgeType, KafkaException, ShareConsumer
 
+from common import told
+
+LOGIN = {
+    "security.protocol": "PEER_PROTOCOL",
+    "sasl.mechanism": "PEER_MECHANISM",
+    "sasl.username": "PEER_USER",
+    "sasl.password": "PEER_PASSWORD",
+}
 TYPES = {"a": AcknowledgeType.ACCEPT, "l": AcknowledgeType.RELEASE, "x": AcknowledgeType.REJECT}
 
 
@@ -41,7 +49,7 @@ def process(consumer, work_ms):
 
 def member(bootstrap, queue, work_ms, records_max):
     settings = {"bootstrap.servers": bootstrap, "group.id": queue, "share.acknowledgement.mode": "explicit"}
-    consumer = ShareConsumer({**settings, "max.poll.records": records_max})
+    consumer = ShareConsumer({**settings, **told(**LOGIN), "max.poll.records": records_max})
     consumer.subscribe([queue])
     while True:
         try:

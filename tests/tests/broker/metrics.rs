@@ -281,9 +281,11 @@ async fn the_metrics_of_a_link_follow_it_through_a_switch_and_the_loss_of_its_so
     let topic = source.create(NewTopic::new("orders").partitions(1)).await.expect("a topic");
     let write = async || here.write([Record::new(topic.clone(), "x")]).await.expect("a record");
     let change = async |action| {
-        let change = LinkChange { link: "old".into(), action, ..LinkChange::default() };
+        // The link is finished after its source is lost.
+        let force = action == LinkAction::Finish;
+        let change = LinkChange { link: "old".into(), action, force, ..LinkChange::default() };
         let checks = here.admin().change_link(change).await.expect("the change is valid");
-        assert!(checks.iter().all(|check| check.passed), "{checks:?}");
+        assert!(checks.iter().all(|check| check.passed || check.is_forced), "{checks:?}");
     };
     let reaches = async |metric: &str, labels: &str, is_right: fn(f64) -> bool| {
         let sample = format!("{OF_LINKS}{metric}{{link=\"old\"{labels}}}");

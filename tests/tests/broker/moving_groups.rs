@@ -104,7 +104,8 @@ impl Counter {
         };
         let mut last = None;
         let joined = wait::until("a task", LIMIT, || {
-            client.call(3, &FindCoordinatorRequest::default().with_key(COUNTER.into()));
+            let found = client.call(3, &FindCoordinatorRequest::default().with_key(COUNTER.into()));
+            client = RawClient::connect(format!("{}:{}", found.host, found.port).parse().ok()?);
             let response = last.insert(client.call(0, &next));
             if response.error_code == 0 {
                 (next.member_epoch, next.topology) = (response.member_epoch, None);

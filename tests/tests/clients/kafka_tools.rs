@@ -1,13 +1,15 @@
 //! Runs Apache Kafka's own command line tools, with the commands that Kafka users commonly type.
 
 use sapwood_tests::peers::{Broker, apache};
-use sapwood_tests::process::{AccessLog, run, wait};
+use sapwood_tests::process::{AccessLog, CmdOutput, run, run_sapwood, sapwood_command, wait};
 use serde_json::{Deserializer, Value, json};
 use std::fs;
+use std::os::unix::process::CommandExt;
 use std::process::Stdio;
 use std::time::Duration;
 
 const LIMIT: Duration = Duration::from_secs(120);
+const OFFSETS: &str = "__consumer_offsets";
 
 fn tool(class: &str, broker: &Broker, arguments: &[&str]) -> String {
     let bootstrap = broker.bootstrap();
@@ -166,22 +168,47 @@ fn the_console_tools_write_and_read_keys_and_groups_are_described_and_reset() {
     assert!(!groups(&["--list"]).lines().any(|group| group == "readers"));
 }
 
-/// Reads the offsets topic with one of Kafka's formatters, which prints the key and the value of each record whose type it supports.
-fn offsets_topic(broker: &Broker, formatter: &str) -> Vec<(Value, Value)> {
+/// Reads a coordinator's topic with one of Kafka's formatters, which prints the key and the value of each record whose type it supports.
+/// Our own script must print the same.
+fn formatted(broker: &Broker, topic: &str, formatter: &str) -> Vec<(Value, Value)> {
     let formatter = format!("org.apache.kafka.tools.consumer.{formatter}");
-    let all = ["--topic", "__consumer_offsets", "--from-beginning", "--timeout-ms", "10000"];
-    let output = tool(
-        "org.apache.kafka.tools.consumer.ConsoleConsumer",
-        broker,
-        &[&all[..], &["--formatter", &formatter]].concat(),
-    );
-    // The JSON objects follow each other on the same line.
-    let starts = output.match_indices(r#"{"key":"#).map(|(start, _)| &output[start..]);
-    let records = starts.filter_map(|text| Deserializer::from_str(text).into_iter().next());
-    records
-        .map(|record: serde_json::Result<Value>| record.expect("a formatter writes JSON"))
-        .map(|record| (record["key"]["data"].clone(), record["value"]["data"].clone()))
-        .collect()
+    let all =
+        ["--topic", topic, "--from-beginning", "--timeout-ms", "10000", "--formatter", &formatter];
+    let theirs = tool("org.apache.kafka.tools.consumer.ConsoleConsumer", broker, &all);
+    let mut script = sapwood_command().expect("the binary");
+    script.arg0("kafka-console-consumer.sh").args(["--bootstrap-server", &broker.bootstrap()]);
+    let ours = CmdOutput::by(script.args(all)).expect("sapwood runs").out;
+    // Each reader is a group too.
+    let is_reader = |record: &Value| record["key"].to_string().contains("console-consumer-");
+    let [theirs, ours] = [theirs, ours].map(|output| {
+        // The JSON objects follow each other on the same line.
+        let starts = output.match_indices(r#"{"key":"#).map(|(start, _)| &output[start..]);
+        let records = starts.filter_map(|text| Deserializer::from_str(text).into_iter().next());
+        let records = records.map(|record| record.expect("a formatter writes JSON"));
+        Vec::from_iter(records.filter(|record| !is_reader(record)))
+    });
+    assert_eq!(ours, theirs);
+    let data = |record: Value| (record["key"]["data"].clone(), record["value"]["data"].clone());
+    theirs.into_iter().map(data).collect()
+}
+
+#[test]
+#[ignore = "soak tier"]
+fn kafkas_formatters_read_the_members_and_the_state_of_a_share_group() {
+    let broker = Broker::start().expect("a broker");
+    for words in [
+        "topic create jobs -p 1",
+        "group config set workers share.auto.offset.reset=earliest",
+        "bench produce -t jobs -n 100 -s 10",
+        "bench queue -t jobs -g workers -n 100",
+    ] {
+        run_sapwood(&broker.bootstrap(), words).expect(words);
+    }
+    let members = formatted(&broker, OFFSETS, "ShareGroupMessageFormatter");
+    assert!(members.iter().any(|(_, it)| it["subscribedTopicNames"] == json!(["jobs"])));
+    let formatter = "group.share.ShareGroupStateMessageFormatter";
+    let (key, value) = formatted(&broker, "__share_group_state", formatter).pop().expect("a state");
+    assert_eq!((&key["groupId"], &value["startOffset"]), (&json!("workers"), &json!(100)));
 }
 
 /// Monitoring tools may read a group's lag from the offsets topic too, as Burrow does.
@@ -196,14 +223,14 @@ fn kafkas_formatters_read_a_groups_commits_and_members_from_the_offsets_topic() 
         ["--topic", "watched", "--group", "readers", "--from-beginning", "--max-messages", "3"];
     tool("org.apache.kafka.tools.consumer.ConsoleConsumer", &broker, &reader);
     assert_eq!(lag_of_readers(&broker), ["2"]);
-    let committed: Vec<(Value, Value)> = offsets_topic(&broker, "OffsetsMessageFormatter")
+    let committed: Vec<(Value, Value)> = formatted(&broker, OFFSETS, "OffsetsMessageFormatter")
         .into_iter()
         .filter(|(key, _)| key["group"] == "readers")
         .collect();
     let (key, value) = committed.last().expect("a commit exists");
     assert_eq!(*key, json!({"group": "readers", "topic": "watched", "partition": 0}));
     assert_eq!((&value["offset"], &value["metadata"]), (&json!(3), &json!("")), "{committed:?}");
-    let groups: Vec<(Value, Value)> = offsets_topic(&broker, "GroupMetadataMessageFormatter")
+    let groups: Vec<(Value, Value)> = formatted(&broker, OFFSETS, "GroupMetadataMessageFormatter")
         .into_iter()
         .filter(|(key, _)| key["group"] == "readers")
         .collect();

@@ -1,6 +1,6 @@
 //! librdkafka's own test suite, run against our broker, with links to our binary in place of Kafka's scripts.
 //!
-//! This skips tests of authentication and TLS, and those that need another program. Share groups have [their own tests](super::share_groups).
+//! This skips tests of authentication and TLS, and those that need another program.
 
 use sapwood_tests::peers::{Broker, Suite};
 use sapwood_tests::process::Cluster;
@@ -100,6 +100,33 @@ fn librdkafkas_suite_commits_and_aborts_transactions() {
     let tests = ["0103_transactions", "0129_fetch_aborted_msgs"];
     // The suite's topics need three replicas.
     let cluster = Cluster::start(3).expect("three brokers");
+    suite.run(&cluster.bootstrap(), &tests, &[]).expect("all pass");
+}
+
+/// Two tests are left out: 0171 needs zstd, and 0174 fails if the machine is too slow for its time limit.
+#[test]
+#[ignore = "soak tier"]
+fn librdkafkas_suite_works_in_share_groups() {
+    let tests = [
+        "0170_share_consumer_subscription",
+        "0172_share_consumer_acknowledge",
+        "0173_share_consumer_commit_async",
+        "0175_share_consumer_groups",
+        "0176_share_consumer_commit_sync",
+        "0177_share_consumer_transactions",
+        "0178_share_consumer_close",
+        "0179_share_consumer_destroy",
+        "0180_share_consumer_config",
+        "0181_share_consumer_topic_delete",
+        "0184_share_consumer_topic_recreate",
+        "0185_share_consumer_max_poll_interval",
+    ];
+    let cluster = Cluster::start_with(3, |_, properties| {
+        properties
+            .set("num.partitions", "4")
+            .set("group.share.min.record.lock.duration.ms", "1000");
+    });
+    let (suite, cluster) = (Suite::new().expect("the suite"), cluster.expect("three brokers"));
     suite.run(&cluster.bootstrap(), &tests, &[]).expect("all pass");
 }
 

@@ -65,12 +65,11 @@ async fn dead_letters_need_the_permissions_that_they_would_bypass() {
             .with_resource_type(32)
             .with_resource_name(text(GROUP))
             .with_configs(vec![config]);
-        code(
-            ada.client
-                .call(1, &IncrementalAlterConfigsRequest::default().with_resources(vec![group]))
-                .responses[0]
-                .error_code,
-        )
+        let request = IncrementalAlterConfigsRequest::default().with_resources(vec![group]);
+        let response = ada.client.call(1, &request).responses.remove(0);
+        let message = response.error_message.unwrap_or_default();
+        assert!(!message.replace(LETTERS, "").contains(TOPIC), "she may not see it: {message}");
+        code(response.error_code)
     };
     assert_eq!(set("topic.name", LETTERS), ErrorCode::TopicAuthorizationFailed);
     let is_audited = || {

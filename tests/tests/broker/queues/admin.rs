@@ -43,6 +43,21 @@ async fn a_reset_or_a_deletion_fences_a_window_that_is_still_loaded() {
 }
 
 #[tokio::test]
+async fn a_start_beyond_the_end_of_the_partition_is_explained() {
+    let queue = Queue::start(&[]).await;
+    let start = BTreeMap::from([(partition(&name(TOPIC), 0), Offset(3))]);
+    queue.client().admin().alter_share_offsets(GROUP, &start).await.expect("it is empty");
+    queue.write(1);
+    let mut ada = queue.join("ada");
+    ada.assert_idle();
+    let is_explained =
+        || queue.run("group describe workers").contains("beyond the end").then_some(());
+    wait::until("the reason", LIMIT, is_explained).expect("the leader gives it");
+    queue.write(4);
+    assert_eq!(ada.take_offsets(9), [3, 4]);
+}
+
+#[tokio::test]
 async fn a_new_partition_is_read_from_its_start() {
     let queue = Queue::start(&[("share.auto.offset.reset", "latest")]).await;
     let mut ada = queue.join("ada");

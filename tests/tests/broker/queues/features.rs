@@ -209,6 +209,26 @@ async fn an_old_backlog_expires_and_is_counted() {
     queue.await_count("abandoned_records", ",reason=\"expired\"", 30_000.0);
 }
 
+/// Regression: each expired record split a range, and the leader dropped a window with too many ranges, along with its locks.
+#[tokio::test]
+async fn many_records_that_expire_between_waiting_ones_leave_the_locks_alone() {
+    let settings =
+        [("share.delivery.time.header", "at"), ("share.record.lock.duration.ms", "60000")];
+    let queue = Queue::start(&settings).await;
+    let at = |time: i64| Record::new(name(TOPIC), "").header("at", time.to_string());
+    queue.write(1);
+    let mut ada = queue.join("ada");
+    assert_eq!(ada.take_offsets(1), [0]);
+    queue.set(&[("share.record.ttl.ms", "60000")]).await.expect("it is valid");
+    let pair = [at(i64::MAX), at(0).timestamp(TimestampMs(wait::wall_ms() - 120_000))];
+    (0..40).for_each(|_| queue.write_batch(pair.iter().cycle().take(2_000).cloned()));
+    queue.write(1);
+    assert_eq!(ada.take_offsets(500), [80_001]);
+    queue.await_count("abandoned_records", ",reason=\"expired\"", 40_000.0);
+    ada.decide(0..1, Verdict::Accept);
+    assert_eq!(queue.progress().await, (Some(1), Some(40_001)));
+}
+
 #[tokio::test]
 async fn a_stuck_key_blocks_only_itself_and_a_batch_is_not_sent_again_and_again() {
     let queue = Queue::start(&[("share.key.order", "true")]).await;

@@ -74,6 +74,19 @@ fn sends_whole_batches(java: &'static str) {
 }
 
 #[test]
+fn members_that_log_in_need_only_to_read_their_topic_even_with_dead_letters() {
+    let mut stage = Stage::secured(3, DEAD_LETTERS);
+    stage.write(&[record("x"), record("la"), record("a")]);
+    stage.work(1, 0, 10);
+    for queue in CLIENTS {
+        stage.until(queue, |all| accepted(all) == [1, 2].into());
+        let letters = stage.dead_letters(queue, |all| !all.is_empty());
+        assert_eq!(letters[0].value.as_deref(), Some(&b"x"[..]), "{queue}");
+    }
+    stage.assert_no("error");
+}
+
+#[test]
 fn dead_letters_wait_for_their_topic_and_survive_the_leader() {
     keeps_dead_letters(Duration::ZERO);
 }

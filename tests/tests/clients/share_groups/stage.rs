@@ -10,7 +10,7 @@ use client::producer::{ProducerOptions, Record};
 use protocol::ids::{NodeId, TopicName};
 use sapwood_tests::metrics::Samples;
 use sapwood_tests::peers::{Peer, apache};
-use sapwood_tests::process::{Child, Cluster, free_port, wait};
+use sapwood_tests::process::{Child, Cluster, free_port, run_sapwood, wait};
 use sapwood_tests::test_client::{TestClient, partition};
 use tempfile::TempDir;
 use tokio::runtime::Runtime;
@@ -20,6 +20,12 @@ pub(super) const CLIENTS: [&str; 3] = ["java", "librdkafka", "franz-go"];
 /// Settings with which a group copies records to a dead letter topic of its own.
 pub(super) const DEAD_LETTERS: &str =
     "errors.deadletterqueue.topic.name=dlq.{} errors.deadletterqueue.copy.record.enable=true";
+const LOGIN: [(&str, &str); 4] = [
+    ("PEER_PROTOCOL", "SASL_PLAINTEXT"),
+    ("PEER_MECHANISM", "SCRAM-SHA-256"),
+    ("PEER_USER", "ada"),
+    ("PEER_PASSWORD", "hers"),
+];
 
 /// A delivery, as a worker has printed it.
 #[derive(Clone, Copy, Debug)]
@@ -37,6 +43,7 @@ pub(super) struct Stage {
     /// The running workers, in the order in which they were started.
     pub(super) workers: Vec<Child>,
     pub(super) cluster: Cluster,
+    is_secured: bool,
     pages: Vec<SocketAddr>,
     client: TestClient,
     runtime: Runtime,
@@ -46,12 +53,30 @@ pub(super) struct Stage {
 impl Stage {
     /// Starts the brokers, and gives the groups these `key=value` settings.
     pub(super) fn new(brokers: usize, settings: &str) -> Self {
+        Self::start(brokers, settings, false)
+    }
+
+    /// Like [`Self::new`], but the workers log in as a user who may only read their topic in their group.
+    pub(super) fn secured(brokers: usize, settings: &str) -> Self {
+        let stage = Self::start(brokers, settings, true);
+        let run = |words: &str| run_sapwood(&stage.cluster.bootstrap(), words).expect(words);
+        run("user create ada --password hers");
+        for queue in CLIENTS {
+            run(&format!("acl create --allow ada --consumer --group {queue} --topic {queue}"));
+        }
+        stage
+    }
+
+    fn start(brokers: usize, settings: &str, is_secured: bool) -> Self {
         let page = |_| SocketAddr::from(([127, 0, 0, 1], free_port()));
         let pages: Vec<_> = (0..brokers).map(page).collect();
         let cluster = Cluster::start_with(brokers, |id, properties| {
             properties
                 .set("http.listener", &pages[id - 1].to_string())
                 .set("group.share.max.record.lock.duration.ms", "600000");
+            if is_secured {
+                properties.enable_scram_and_acls();
+            }
         });
         let (cluster, runtime) = (cluster.expect("brokers"), Runtime::new().expect("a runtime"));
         let client = runtime.block_on(async {
@@ -62,7 +87,16 @@ impl Stage {
             client
         });
         let dir = TempDir::new().expect("a directory");
-        Self { java: apache::VERSION, workers: Vec::new(), cluster, pages, client, runtime, dir }
+        Self {
+            java: apache::VERSION,
+            workers: Vec::new(),
+            cluster,
+            is_secured,
+            pages,
+            client,
+            runtime,
+            dir,
+        }
     }
 
     /// Writes the same records to each queue, in as few batches as possible.
@@ -89,7 +123,12 @@ impl Stage {
     pub(super) fn work(&mut self, members: u32, work_ms: u32, records_max: u32) {
         for queue in CLIENTS {
             let mut command = self.worker(queue);
-            command.args([&self.cluster.bootstrap(), queue]);
+            if self.is_secured {
+                command.arg(self.cluster.brokers[0].properties().scram_address()).envs(LOGIN);
+            } else {
+                command.arg(self.cluster.bootstrap());
+            }
+            command.arg(queue);
             command.args([members, work_ms, records_max].map(|number| number.to_string()));
             let worker = Child::start(queue, &mut command, &self.dir.path().join(queue));
             self.workers.push(worker.expect("the worker starts"));

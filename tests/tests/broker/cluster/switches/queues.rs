@@ -7,14 +7,15 @@ use client::admin::{Committed, CommittedOffset, NewTopic};
 use client::share::Verdict::Release;
 use client::share::{ShareConsumer, ShareOptions};
 use protocol::ApiKey;
-use protocol::ids::Offset;
+use protocol::ids::{Offset, TopicName};
 use protocol::messages::ApiVersionsRequest;
 use sapwood_tests::peers::KafkaRelease;
-use sapwood_tests::process::{Child, Properties, Sapwood, is_serving, run_sapwood, wait};
+use sapwood_tests::process::{Child, Cluster, Properties, Sapwood, is_serving, run_sapwood, wait};
 use sapwood_tests::raw_client::RawClient;
 use sapwood_tests::test_client::{TestClient, partition};
 use tempfile::TempDir;
 
+use super::rights::{administer, login};
 use super::{Joined, LIMIT};
 use crate::moving_groups::{Counter, EARLIEST, WORKERS, Worker, prepare, set, setting, write};
 
@@ -139,6 +140,36 @@ async fn a_switch_waits_until_such_groups_are_empty_and_takes_their_progress_alo
 #[ignore = "slow: switches twice"]
 async fn such_groups_return_with_a_switch_back() {
     Box::pin(switch_and_return(&from_sapwood().await, true)).await;
+}
+
+/// The link's user has only the permissions that docs/moving-in.md lists.
+#[tokio::test]
+#[ignore = "slow: switches twice between clusters of three brokers"]
+async fn such_groups_move_between_clusters_with_acls_and_back() {
+    let secure = |_, node: &mut Properties| {
+        node.set("group.streams.initial.rebalance.delay.ms", "0").enable_scram_and_acls();
+    };
+    let [old, new] = [(); 2].map(|()| Cluster::start_with(3, secure).expect("a cluster"));
+    for words in [
+        "topic create orders -p 1",
+        "user create link --password a-long-secret",
+        "acl create --allow link --topic * --operation read,write,create,describe-configs",
+        "acl create --allow link --group * --operation read,delete,describe-configs,alter-configs",
+        "acl create --allow link --transactional-id * --operation write",
+        "acl create --allow link --cluster --operation describe,describe-configs",
+    ] {
+        administer(&old.brokers[0], words);
+    }
+    let (source, settings) =
+        (old.brokers[0].properties().scram_address(), login("--source-setting", "link"));
+    administer(&new.brokers[0], &format!("link create old --source {source} {settings}"));
+    let addresses = [&old, &new].map(|cluster| cluster.brokers[2].address());
+    let [source, here] = addresses.map(TestClient::to);
+    let topic = TopicName::new("orders").expect("a valid name");
+    let link = Joined { source, here, topic, brokers: Vec::new() };
+    link.await_ends(0).await;
+    link.change(LinkAction::Join).await;
+    Box::pin(switch_and_return(&(link, addresses), true)).await;
 }
 
 #[tokio::test]

@@ -10,12 +10,12 @@ use super::{Joined, LIMIT};
 const DENIED: Option<i32> = Some(4);
 
 /// Runs a command as a super user.
-fn administer(broker: &Sapwood, words: &str) -> String {
+pub(super) fn administer(broker: &Sapwood, words: &str) -> String {
     run_sapwood(&broker.address().to_string(), words).unwrap_or_else(|error| panic!("{error:#}"))
 }
 
 /// Returns the client settings of a user, each after `flag`.
-fn login(flag: &str, user: &str) -> String {
+pub(super) fn login(flag: &str, user: &str) -> String {
     let settings = [
         "security.protocol=SASL_PLAINTEXT",
         "sasl.mechanism=SCRAM-SHA-256",

@@ -15,6 +15,8 @@ use sapwood_tests::zookeeper::{EPHEMERAL, LIMIT, SEQUENTIAL, Session, ZkClient, 
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
+use crate::moving_groups::Counter;
+
 const BAD_ARGUMENTS: i32 = -8;
 const NO_NODE: i32 = -101;
 const NO_AUTH: i32 = -102;
@@ -111,6 +113,20 @@ async fn topics_and_offsets_are_those_of_the_cluster() {
     client.create("/admin/delete_topics/t", "", 0).expect("a deletion");
     assert_eq!(client.event(), (DELETED, "/brokers/topics/t".into()));
     assert_eq!(client.set(path, "44", -1), Ok(()), "a consumer outlives its topic");
+}
+
+#[tokio::test]
+async fn share_groups_and_streams_groups_are_not_listed_as_consumers() {
+    let broker = broker();
+    let (kafka, mut client) = (TestClient::to(broker.address()), ZkClient::to(&broker));
+    let topic = kafka.create(NewTopic::new("t").partitions(1)).await.expect("a topic");
+    let start = [(partition(&topic, 0), Offset::ZERO)].into();
+    kafka.admin().alter_share_offsets("workers", &start).await.expect("a share group");
+    Counter::join(broker.address(), &topic).leave_at(0);
+    client.set("/consumers/old/offsets/t/0", "0", -1).expect("a commit");
+    assert_eq!(client.children("/consumers", false), Ok("old".into()));
+    assert_eq!(client.get("/consumers/workers/offsets/t/0", false), Err(NO_NODE));
+    assert!(client.set("/consumers/workers/offsets/t/0", "1", -1).is_err());
 }
 
 /// Burrow discards offsets that seem old, and previously found no consumers, because all times were 0.
