@@ -179,7 +179,9 @@ async fn many_waiting_records_between_due_ones_stop_nothing_and_survive_a_crash(
     queue.broker.kill();
     queue.broker.restart().expect("it starts");
     queue.write(1);
-    assert_eq!(queue.join("bob").take_offsets(9), [180_000]);
+    // The leader drops the window when its last member disconnects.
+    let mut bob = queue.join("bob");
+    assert_eq!(bob.take_offsets(9), [180_000]);
     assert_eq!(queue.describe().await.waiting, 90_000);
 }
 
