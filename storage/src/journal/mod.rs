@@ -184,7 +184,7 @@ impl<D: Disk, T: Clone> Journal<D, T> {
 
     /// Writes a first block before the dir names the journal, so that a journal without blocks is a damaged one.
     fn begin(&self, dir: &LogDir<D>) -> io::Result<Writer<D>> {
-        let mut writer = Writer::new(dir, self.salt, self.limits.file_bytes)?;
+        let mut writer = Writer::new((dir, &self.pool), self.salt, self.limits.file_bytes)?;
         writer.write_empty(&self.pool, None)?;
         naming::attach(dir, self.salt)?;
         Ok(writer)

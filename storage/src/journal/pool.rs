@@ -1,13 +1,14 @@
 //! The journal's files. Each is written once in full and then only overwritten, so a sync commits no metadata and needs no space.
 
 use std::io;
+use std::path::Path;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use super::{DIR_NAME, Limits, file_name, unless_run_out};
 use crate::checkpoint::replace;
 use crate::dir::LogDir;
-use crate::disk::{Disk, DiskFile, OpenMode};
+use crate::disk::{Disk, DiskFile, OpenMode, if_exists};
 use crate::lock;
 
 /// The journal grows only while the disk has this many times its size free.
@@ -48,6 +49,18 @@ impl Pool {
         Ok(true)
     }
 
+    /// Opens a file whose blocks no replay needs. Creates it again if someone has removed it. This blocks.
+    pub(super) fn open<D: Disk>(&self, dir: &LogDir<D>, number: u32) -> io::Result<D::File> {
+        let (disk, path) = (dir.disk(), dir.path().join(DIR_NAME));
+        let file = path.join(file_name(number));
+        if let Some(opened) = if_exists(disk.open(&file, OpenMode::Write))? {
+            return Ok(opened);
+        }
+        self.create(disk, &path, number)?;
+        tracing::warn!(file = %file.display(), "a file of the journal was missing, and has been created again");
+        disk.open(&file, OpenMode::Write)
+    }
+
     fn add_file<D: Disk>(&self, dir: &LogDir<D>) -> io::Result<bool> {
         let (disk, path, number) = (dir.disk(), dir.path().join(DIR_NAME), self.files());
         let room = disk.free_bytes(dir.path())? / FREE_SPACE_FACTOR / self.limits.file_bytes as u64;
@@ -61,11 +74,15 @@ impl Pool {
             disk.create_dir(&path)?;
             disk.sync_dir(dir.path())?;
         }
-        let name = file_name(number);
-        replace(disk, &path, &name, &vec![0; self.limits.file_bytes])?;
-        // The large write has left large pages in the cache, which would make each small write expensive.
-        disk.open(&path.join(name), OpenMode::Read)?.forget_cached(0..u64::MAX)?;
+        self.create(disk, &path, number)?;
         self.files.store(number + 1, Ordering::Release);
         Ok(true)
+    }
+
+    fn create<D: Disk>(&self, disk: &D, path: &Path, number: u32) -> io::Result<()> {
+        let name = file_name(number);
+        replace(disk, path, &name, &vec![0; self.limits.file_bytes])?;
+        // The large write has left large pages in the cache, which would make each small write expensive.
+        disk.open(&path.join(name), OpenMode::Read)?.forget_cached(0..u64::MAX)
     }
 }

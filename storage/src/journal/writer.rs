@@ -5,9 +5,9 @@ use std::io::{self, IoSlice};
 
 use super::block::{ALIGNMENT, BlockBuilder, HEADER_LEN, Header};
 use super::pool::Pool;
-use super::{DIR_NAME, file_name, unless_run_out};
+use super::unless_run_out;
 use crate::dir::LogDir;
-use crate::disk::{Disk, DiskFile, OpenMode};
+use crate::disk::{Disk, DiskFile};
 
 /// The end of the journal.
 #[derive(Debug)]
@@ -31,11 +31,15 @@ pub(super) struct Writer<D: Disk> {
 
 impl<D: Disk> Writer<D> {
     /// Begins at the start of the first file, which must exist.
-    pub(super) fn new(dir: &LogDir<D>, salt: u64, file_bytes: usize) -> io::Result<Self> {
+    pub(super) fn new(
+        (dir, pool): (&LogDir<D>, &Pool),
+        salt: u64,
+        file_bytes: usize,
+    ) -> io::Result<Self> {
         Ok(Self {
             salt,
             file_bytes,
-            file: open(dir, 0)?,
+            file: pool.open(dir, 0)?,
             number: 0,
             position: 0,
             used: VecDeque::new(),
@@ -73,7 +77,7 @@ impl<D: Disk> Writer<D> {
             None if pool.grow_to(dir, unused + 1)? => unused,
             None => return Ok(false),
         };
-        let Some(file) = unless_run_out(open(dir, number))? else { return Ok(false) };
+        let Some(file) = unless_run_out(pool.open(dir, number))? else { return Ok(false) };
         if let Some((_, end)) = reusable {
             if self.saved_tail < end {
                 self.write_empty(pool, tail)?;
@@ -104,8 +108,4 @@ impl<D: Disk> Writer<D> {
         (self.sequence, self.saved_tail) = (sequence + 1, header.tail);
         Ok(bytes.len())
     }
-}
-
-fn open<D: Disk>(dir: &LogDir<D>, number: u32) -> io::Result<D::File> {
-    dir.disk().open(&dir.path().join(DIR_NAME).join(file_name(number)), OpenMode::Write)
 }

@@ -316,3 +316,22 @@ fn damage_makes_the_logs_suspect_and_spares_the_later_entries() {
         machine.start().expect("it starts").logs.iter().all(|log| log.suspect_from().is_some())
     );
 }
+
+#[test]
+fn a_file_that_is_removed_while_the_journal_runs_returns() {
+    for name in ["000", "001", "002", "003"] {
+        let mut machine = Machine::new(1);
+        let mut process = machine.restart("new");
+        for lap in 0..4 {
+            while machine.round(&mut process).expect(name) > 0 {}
+            if lap == 0 {
+                let path = Path::new("data").join(DIR_NAME).join(name);
+                machine.disk.remove_file(&path).expect("the file");
+            }
+            process.checkpoint(Duration::MAX).expect(name);
+        }
+        assert_eq!(machine.round(&mut process).expect(name), LOGS);
+        machine.disk.crash(1);
+        machine.restart(name);
+    }
+}
