@@ -77,9 +77,11 @@ impl Coordinator {
         // An open transaction may still commit offsets of the group, so none of them expires.
         let is_staged = self.stored.has_staged(id);
         let mut is_empty = !is_staged;
+        let subscribed = group.subscribed_topics();
         for (topic, partitions) in &group.offsets {
             for (partition, commit) in partitions {
                 let since = unneeded_since(group, live, empty_since, topic, commit);
+                let since = since.filter(|_| !subscribed.contains(&**topic));
                 let since = since.filter(|_| !is_staged && !topic.starts_with(Trash::PREFIX));
                 let is_expired = since
                     .zip(date)
@@ -145,7 +147,7 @@ impl Coordinator {
     }
 }
 
-/// Returns when the offset stopped being needed, or `None` if it may still be needed.
+/// Returns when the offset stopped being needed, or `None` if it may still be needed. The caller checks the stored subscriptions.
 fn unneeded_since(
     group: &StoredGroup,
     live: Option<&ClassicGroup>,
@@ -158,13 +160,8 @@ fn unneeded_since(
             live.state == GroupState::Stable && live.is_consumer() && live.subscribed.is_some();
         return (is_known && !live.wants(topic)).then_some(commit.committed);
     }
-    if let Some(group) = &group.consumer {
-        let since = empty_since.map_or(commit.committed, |since| commit.committed.max(since));
-        return (!group.wants(topic)).then_some(since);
-    }
-    if let Some(group) = group.streams() {
-        return (!group.wants(topic))
-            .then(|| empty_since.map_or(commit.committed, |since| commit.committed.max(since)));
+    if group.consumer.is_some() || group.streams().is_some() {
+        return Some(empty_since.map_or(commit.committed, |since| commit.committed.max(since)));
     }
     match &group.metadata {
         // A group with members is always live; see `Coordinator::wake`.

@@ -1,5 +1,6 @@
 //! A group id has one type. This module has the rules between the types, and those that share groups and streams groups have in common.
 
+use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 use std::time::Duration;
@@ -197,6 +198,14 @@ impl StoredGroup {
     /// Returns the streams group, by the same rule.
     pub fn streams(&self) -> Option<&super::streams::StreamsGroup> {
         self.streams.as_deref().filter(|_| self.metadata.is_none() && self.consumer.is_none())
+    }
+
+    /// Returns the topics that its members read, if it uses the consumer protocol or is a streams group.
+    pub(super) fn subscribed_topics(&self) -> BTreeSet<&str> {
+        let consumed = self.consumer.iter().flat_map(|group| group.subscribed_topics());
+        let streams = self.streams().filter(|group| !group.members.is_empty());
+        let sources = streams.into_iter().flat_map(|group| group.readers().into_keys());
+        consumed.map(|name| &**name).chain(sources).collect()
     }
 
     /// Returns the tombstones of its records as a share group or a streams group.

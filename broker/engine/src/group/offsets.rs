@@ -63,12 +63,11 @@ impl Coordinator {
         }
         let live = self.live.get(id).filter(|group| !group.members.is_empty());
         let stored = self.stored.group(id);
+        let subscribed = stored.map(StoredGroup::subscribed_topics).unwrap_or_default();
         let mut topics = Vec::with_capacity(request.topics.len());
         for FetchTopic { name, partitions, .. } in request.topics {
-            let consumer = stored.and_then(|group| group.consumer.as_ref());
-            let is_consumed = live.is_some_and(|group| group.wants(&name))
-                || consumer.is_some_and(|group| group.wants(&name))
-                || stored.and_then(StoredGroup::streams).is_some_and(|group| group.wants(&name));
+            let is_consumed =
+                live.is_some_and(|group| group.wants(&name)) || subscribed.contains(&*name);
             let error =
                 if is_consumed { ErrorCode::GroupSubscribedToTopic } else { ErrorCode::None };
             let is_stored =

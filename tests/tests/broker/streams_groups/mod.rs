@@ -238,6 +238,49 @@ fn a_malformed_topology_is_refused_and_leaves_no_trace() {
     );
 }
 
+/// Regression: the coordinator compared such lists pairwise, for so long that the broker reported a failed disk.
+#[test]
+fn a_topology_that_would_keep_the_coordinator_busy_is_refused() {
+    let broker = start(|_| ());
+    let changes: [fn(&mut Subtopology); 4] = [
+        |part| part.subtopology_id = "0".repeat(30_000).into(),
+        |part| part.repartition_sink_topics = vec!["unread".into(); 10_000],
+        |part| {
+            let wide = TopicInfo { partitions: 50_000, ..internal("wide") };
+            part.repartition_source_topics = vec![wide; 5_000];
+        },
+        |part| {
+            part.source_topics = vec!["input".into(); 59_000];
+            part.state_changelog_topics = vec![internal("app-changelog"); 59_000];
+        },
+    ];
+    let mut a = Instance::of(&broker, "a");
+    for (number, change) in changes.into_iter().enumerate() {
+        change(&mut a.next.topology.insert(topology()).subtopologies[0]);
+        assert_eq!(a.send().error_code, ErrorCode::StreamsInvalidTopology.code(), "{number}");
+    }
+}
+
+#[test]
+fn a_partition_count_passes_along_the_longest_chain_of_repartitions() {
+    let broker = start(|_| ());
+    let topic = |number: usize| TopicInfo { name: format!("r{number}").into(), ..internal("") };
+    let part = |number: usize| Subtopology {
+        subtopology_id: number.to_string().into(),
+        source_topics: Vec::from_iter((number == 0).then(|| "input".into())),
+        repartition_source_topics: Vec::from_iter(number.checked_sub(1).map(topic)),
+        repartition_sink_topics: vec![topic(number).name],
+        ..Subtopology::default()
+    };
+    // The wrong count keeps the broker from creating the others.
+    run(&broker, "topic create r998 --partitions 1");
+    let mut a = Instance::of(&broker, "a");
+    a.next.topology =
+        Some(Topology { epoch: 0, subtopologies: (0..1_000).rev().map(part).collect() });
+    let statuses = a.beat();
+    assert!(statuses[0].status_detail.contains("expected 4, found 1"), "{statuses:?}");
+}
+
 #[test]
 fn a_group_has_no_tasks_until_its_sources_exist_and_match() {
     let broker = start(|_| ());

@@ -4,7 +4,7 @@
 //! Such a member sends JoinGroup, SyncGroup and Heartbeat as usual. Its generation is its member epoch, there is no leader, and the
 //! coordinator computes its assignment. It revokes partitions by rejoining, and is told to rejoin whenever its assignment changes.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use protocol::ErrorCode;
@@ -38,9 +38,7 @@ impl ConsumerGroup {
 
     /// Fences a member whose instance id belongs to another member now. Otherwise the two would replace each other forever.
     fn check_name(&self, id: &MemberId, instance: Option<&InstanceId>) -> Result<(), ErrorCode> {
-        let holder = instance.and_then(|instance| self.holder(instance));
-        let is_replaced = holder.is_some_and(|holder| holder != id);
-        if is_replaced { Err(ErrorCode::FencedInstanceId) } else { Ok(()) }
+        check_holder(id, instance.and_then(|instance| self.holder(instance)))
     }
 
     /// Returns whether a member must rejoin to learn of a change.
@@ -195,13 +193,14 @@ impl Coordinator {
         out: &mut Out<Self>,
     ) -> Option<Vec<LeftMember>> {
         let group = self.stored.consumer_group(id)?;
-        let mut gone = Vec::new();
+        let holders =
+            group.members.iter().filter_map(|(id, it)| Some((it.instance_id.as_ref()?, id)));
+        let (holders, mut gone) = (BTreeMap::from_iter(holders), BTreeSet::new());
         let mut leave = |member: &LeavingMember| {
-            let name = member.instance_id.as_ref();
-            let holder = name.and_then(|name| group.holder(name));
+            let holder = member.instance_id.as_ref().and_then(|name| holders.get(name).copied());
             let leaves = if member.member_id.is_empty() { holder } else { Some(&member.member_id) };
             let leaves = leaves.ok_or(ErrorCode::UnknownMemberId).and_then(|id| {
-                group.check_name(id, name)?;
+                check_holder(id, holder)?;
                 group.members.get_key_value(id).ok_or(ErrorCode::UnknownMemberId)
             });
             gone.extend(leaves.iter().map(|(id, _)| (*id).clone()));
@@ -213,8 +212,14 @@ impl Coordinator {
         };
         let left = members.iter().map(&mut leave).collect();
         if !gone.is_empty() {
-            self.remove_consumers(id, &gone, out);
+            self.remove_consumers(id, &Vec::from_iter(gone), out);
         }
         Some(left)
     }
+}
+
+/// Fails if the instance id that a member has sent belongs to another member.
+fn check_holder(id: &MemberId, holder: Option<&MemberId>) -> Result<(), ErrorCode> {
+    let is_replaced = holder.is_some_and(|holder| holder != id);
+    if is_replaced { Err(ErrorCode::FencedInstanceId) } else { Ok(()) }
 }

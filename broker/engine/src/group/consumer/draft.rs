@@ -45,9 +45,9 @@ impl<'a> Draft<'a> {
             .map(|fact| Record::Consumer { group: group.clone(), fact: fact.into() })
     }
 
-    /// Removes a member, and the patterns that only it used.
-    pub(super) fn remove(&mut self, id: &MemberId) {
-        member_tombstones(id).into_iter().for_each(|fact| self.add(fact));
+    /// Removes members, and the patterns that only they used.
+    pub(super) fn remove(&mut self, ids: &[MemberId]) {
+        ids.iter().flat_map(member_tombstones).for_each(|fact| self.add(fact));
         self.forget_patterns();
     }
 

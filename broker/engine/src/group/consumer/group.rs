@@ -80,12 +80,12 @@ impl ConsumerGroup {
         self.current.iter().any(|(id, current)| id != by_others_than && holds(current))
     }
 
-    /// Returns whether any member subscribes to the topic.
-    pub(in crate::group) fn wants(&self, topic: &TopicName) -> bool {
-        self.distinct_subscriptions().into_iter().any(|(names, pattern)| {
-            let matched = pattern.and_then(|pattern| self.patterns.get(pattern));
-            names.contains(topic) || matched.is_some_and(|matched| matched.contains(topic))
-        })
+    /// Returns the topics that any member subscribes to.
+    pub(in crate::group) fn subscribed_topics(&self) -> impl Iterator<Item = &TopicName> {
+        let (names, patterns): (Vec<_>, BTreeSet<_>) =
+            self.distinct_subscriptions().into_iter().unzip();
+        let matched = patterns.into_iter().filter_map(|pattern| self.patterns.get(pattern?));
+        names.into_iter().flatten().chain(matched.flat_map(|topics| topics.iter()))
     }
 
     /// Returns the distinct subscriptions. In a large group, very many members have the same one.

@@ -94,7 +94,7 @@ impl Coordinator {
         }
         let group = self.stored.consumer_group(id).expect("the group has these members");
         let mut draft = Draft::of(group);
-        members.iter().for_each(|member| draft.remove(member));
+        draft.remove(members);
         draft.bump_epoch(true, self.soft_state.get(id).map(|soft_state| &*soft_state.image));
         self.generations += 1;
         if draft.group.members.is_empty() {

@@ -15,32 +15,35 @@ pub(super) fn assign<'a>(
     group: &'a ShareGroup,
     topics: &BTreeMap<&StrBytes, (TopicId, BTreeSet<i32>)>,
 ) -> BTreeMap<&'a MemberId, Partitions> {
+    let mut subscribers = BTreeMap::<&StrBytes, Vec<&MemberId>>::new();
+    for (id, member) in &group.members {
+        for name in BTreeSet::from_iter(&member.subscribed_topic_names) {
+            subscribers.entry(name).or_default().push(id);
+        }
+    }
     // Topics with the same subscribers are balanced together.
-    let mut pools = BTreeMap::<Vec<&MemberId>, BTreeSet<Partition>>::new();
-    for (name, (id, indexes)) in topics {
-        let subscribers = group
-            .members
-            .iter()
-            .filter(|(_, member)| member.subscribed_topic_names.contains(name))
-            .map(|(id, _)| id);
-        pools
-            .entry(subscribers.collect())
-            .or_default()
-            .extend(indexes.iter().map(|index| (*id, *index)));
+    let mut pools = BTreeMap::<Vec<&MemberId>, Vec<_>>::new();
+    for (name, topic) in topics.iter().filter(|(_, (_, indexes))| !indexes.is_empty()) {
+        subscribers
+            .remove(name)
+            .into_iter()
+            .for_each(|all| pools.entry(all).or_default().push(topic));
+    }
+    let mut former = BTreeMap::new();
+    for (id, target) in &group.targets {
+        let topics = target.topic_partitions.iter();
+        former.extend(topics.map(|it| ((id, TopicId(it.topic_id)), &it.partitions)));
     }
     let mut targets: BTreeMap<_, _> =
         group.members.keys().map(|id| (id, Partitions::new())).collect();
-    for (members, partitions) in
-        pools.iter().filter(|(members, partitions)| !members.is_empty() && !partitions.is_empty())
-    {
-        let before = members.iter().map(|id| {
-            let topics =
-                group.targets.get(*id).into_iter().flat_map(|target| &target.topic_partitions);
-            topics
-                .flat_map(|topic| {
-                    topic.partitions.iter().map(|index| (TopicId(topic.topic_id), *index))
-                })
-                .collect()
+    for (members, topics) in &pools {
+        let partitions =
+            topics.iter().flat_map(|(id, indexes)| indexes.iter().map(|index| (*id, *index)));
+        let partitions = &BTreeSet::<Partition>::from_iter(partitions);
+        let before = members.iter().map(|member| {
+            let own =
+                topics.iter().filter_map(|(id, _)| Some((*id, *former.get(&(*member, *id))?)));
+            own.flat_map(|(id, indexes)| indexes.iter().map(move |index| (id, *index))).collect()
         });
         for (id, own) in members.iter().zip(spread(partitions, before.collect())) {
             own.into_iter().for_each(|(topic, index)| {

@@ -151,7 +151,8 @@ impl Topics {
                 state.initialized.insert(*index);
             }
         }
-        self.0.retain(|id, it| !(it.is_deleting && done.delete.contains(id)));
+        let deleted = BTreeSet::from_iter(&done.delete);
+        self.0.retain(|id, it| !(it.is_deleting && deleted.contains(id)));
     }
 }
 
@@ -209,6 +210,7 @@ impl Coordinator {
                 }
             }
             ShareAction::Delete(wanted) => {
+                let wanted = wanted.map(BTreeSet::from_iter);
                 for (_, state) in topics
                     .0
                     .iter_mut()

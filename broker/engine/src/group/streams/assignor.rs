@@ -10,6 +10,7 @@ use protocol::StrBytes;
 use protocol::messages::streams::TaskOffset;
 
 use super::heartbeat::StreamsSettings;
+use super::loads::Loads;
 use super::{ACTIVE, Layout, Roles, STANDBY, StreamsGroup, StreamsMemory, Task, WARMUP, roles};
 use crate::group::ids::MemberId;
 
@@ -19,6 +20,8 @@ const UNKNOWN_OFFSET: i64 = i64::MAX;
 struct Seat<'a> {
     id: &'a MemberId,
     process: &'a StrBytes,
+    /// The changelog offsets that the member has restored, and their ends.
+    offsets: Option<&'a [Vec<TaskOffset>; 2]>,
     before: Roles,
     after: Roles,
 }
@@ -26,15 +29,23 @@ struct Seat<'a> {
 impl StreamsMemory {
     /// Returns the number of changelog records that a member still has to restore for a task, if it has said so.
     pub(super) fn lag(&self, member: &MemberId, task: &Task) -> Option<i64> {
-        let find = |all: &[TaskOffset]| {
-            let place =
-                |it: &TaskOffset| (&it.subtopology_id, it.partition).cmp(&(&task.0, task.1));
-            Some(all[all.binary_search_by(place).ok()?].offset)
-        };
-        let [restored, ends] = self.offsets.get(member)?;
-        let end = find(ends).filter(|end| *end != UNKNOWN_OFFSET)?;
-        Some(end.saturating_sub(find(restored)?))
+        lag(self.offsets.get(member)?, task)
     }
+}
+
+impl Seat<'_> {
+    fn lag(&self, task: &Task) -> Option<i64> {
+        lag(self.offsets?, task)
+    }
+}
+
+fn lag([restored, ends]: &[Vec<TaskOffset>; 2], task: &Task) -> Option<i64> {
+    let find = |all: &[TaskOffset]| {
+        let place = |it: &TaskOffset| (&it.subtopology_id, it.partition).cmp(&(&task.0, task.1));
+        Some(all[all.binary_search_by(place).ok()?].offset)
+    };
+    let end = find(ends).filter(|end| *end != UNKNOWN_OFFSET)?;
+    Some(end.saturating_sub(find(restored)?))
 }
 
 /// Returns the target of each member. Members with an earlier topology get nothing. If `is_overdue`, warm-ups without a known lag end.
@@ -51,6 +62,7 @@ pub(super) fn assign(
             .map(|(id, member)| Seat {
                 id,
                 process: &member.process_id,
+                offsets: memory.offsets.get(id),
                 before: group.targets.get(id).map(roles).unwrap_or_default(),
                 after: Roles::default(),
             })
@@ -62,22 +74,21 @@ pub(super) fn assign(
             .enumerate()
             .flat_map(|(at, seat)| seat.before[ACTIVE].iter().map(move |task| (task.clone(), at)))
             .collect();
+        let processes = loads(&seats);
         let mut warmups = settings.warmups_max;
-        for (task, to) in place_active(&mut seats, &tasks, memory) {
-            let is_warm = memory
-                .lag(seats[to].id, &task)
+        for (task, to) in place_active(&mut seats, &tasks) {
+            let is_warm = seats[to]
+                .lag(&task)
                 .map_or(is_overdue && seats[to].before[WARMUP].contains(&task), |lag| {
                     lag <= settings.recovery_lag_max
                 });
             // A member that reports no offsets would never count as warm.
-            let can_warm_up = settings.warmups_max > 0
-                && tasks[&task]
-                && memory.offsets.contains_key(seats[to].id)
-                && !is_warm;
+            let can_warm_up =
+                settings.warmups_max > 0 && tasks[&task] && seats[to].offsets.is_some() && !is_warm;
             if let Some(from) = owners
                 .get(&task)
                 .copied()
-                .filter(|from| can_warm_up && seats[*from].process != seats[to].process)
+                .filter(|from| can_warm_up && processes.process(*from) != processes.process(to))
             {
                 seats[to].after[ACTIVE].remove(&task);
                 seats[to].after[WARMUP].extend((warmups > 0).then(|| task.clone()));
@@ -86,7 +97,7 @@ pub(super) fn assign(
             }
         }
         let stateful = tasks.iter().filter(|(_, has_state)| **has_state);
-        stateful.for_each(|(task, _)| place_standbys(&mut seats, task, settings.standbys));
+        place_standbys(&mut seats, stateful.map(|(task, _)| task), settings.standbys);
     }
     let mut targets: BTreeMap<_, _> =
         group.members.keys().map(|id| (id.clone(), Roles::default())).collect();
@@ -96,11 +107,7 @@ pub(super) fn assign(
 
 /// Gives each task to a member, so that their numbers differ by at most one. Returns the tasks with a new owner, those first that it has
 /// begun to warm up.
-fn place_active(
-    seats: &mut [Seat<'_>],
-    tasks: &BTreeMap<Task, bool>,
-    memory: &StreamsMemory,
-) -> Vec<(Task, usize)> {
+fn place_active(seats: &mut [Seat<'_>], tasks: &BTreeMap<Task, bool>) -> Vec<(Task, usize)> {
     let (least, mut extra) = (tasks.len() / seats.len(), tasks.len() % seats.len());
     let warming: BTreeSet<Task> =
         seats.iter().flat_map(|seat| seat.before[WARMUP].clone()).collect();
@@ -116,36 +123,87 @@ fn place_active(
     }
     let mut free = Vec::from_iter(free);
     free.sort_by_key(|task| (!warming.contains(*task), !tasks[*task]));
+    let near = holders(seats, |seat| {
+        let restored = seat.offsets.into_iter().flat_map(|[restored, _]| restored);
+        let restored = restored.map(|it| (it.subtopology_id.clone(), it.partition));
+        seat.before.iter().flatten().cloned().chain(restored).collect()
+    });
+    let mut loads = loads(seats);
     let mut place = |task: &Task| {
-        let has_room = |at: &usize| seats[*at].after[ACTIVE].len() < least + usize::from(extra > 0);
+        let has_room = |at: &usize| loads.load(*at) < least + usize::from(extra > 0);
         let nearness = |at: &usize| {
-            let (seat, lag) = (&seats[*at], memory.lag(seats[*at].id, task));
+            let (seat, lag) = (&seats[*at], seats[*at].lag(task));
             let [_, has_standby, has_warmup] =
                 seat.before.each_ref().map(|tasks| tasks.contains(task));
-            (Reverse((has_warmup, has_standby)), lag.unwrap_or(i64::MAX), seat.after[ACTIVE].len())
+            (Reverse((has_warmup, has_standby)), lag.unwrap_or(i64::MAX), loads.load(*at), *at)
         };
-        let at = (0..seats.len())
+        let at = (near.get(task).into_iter().flatten().copied())
+            .chain(loads.lightest(&BTreeSet::new()))
             .filter(has_room)
             .min_by_key(nearness)
             .expect("the shares add up to all tasks");
         seats[at].after[ACTIVE].insert(task.clone());
-        extra -= usize::from(seats[at].after[ACTIVE].len() > least);
+        loads.add(at);
+        extra -= usize::from(loads.load(at) > least);
         (task.clone(), at)
     };
     free.into_iter().map(&mut place).collect()
 }
 
-/// Places the standbys of a task in processes that do not have it, preferably with members that had it.
-fn place_standbys(seats: &mut [Seat<'_>], task: &Task, count: usize) {
-    let has = |roles: &Roles| roles.iter().any(|tasks| tasks.contains(task));
-    for _ in 0..count {
-        let taken = BTreeSet::from_iter(
-            seats.iter().filter(|seat| has(&seat.after)).map(|seat| seat.process),
-        );
-        let free = seats.iter_mut().filter(|seat| !taken.contains(seat.process));
-        let best = free.min_by_key(|seat| {
-            (!has(&seat.before), seat.after.iter().map(BTreeSet::len).sum::<usize>())
-        });
-        best.into_iter().for_each(|seat| _ = seat.after[STANDBY].insert(task.clone()));
+/// Places the standbys of each task in processes that do not have it, preferably with members that had it.
+fn place_standbys<'a>(seats: &mut [Seat<'_>], tasks: impl Iterator<Item = &'a Task>, count: usize) {
+    let had = holders(seats, |seat| seat.before.iter().flatten().cloned().collect());
+    let have = holders(seats, |seat| seat.after.iter().flatten().cloned().collect());
+    let mut loads = loads(seats);
+    for task in tasks {
+        let mut taken = BTreeSet::from_iter(have[task].iter().map(|at| loads.process(*at)));
+        for _ in 0..count {
+            let former = had.get(task).into_iter().flatten().copied();
+            let former = former.filter(|at| !taken.contains(&loads.process(*at)));
+            let best = former.min_by_key(|at| loads.load(*at)).or_else(|| loads.lightest(&taken));
+            let Some(at) = best else { break };
+            seats[at].after[STANDBY].insert(task.clone());
+            taken.insert(loads.process(at));
+            loads.add(at);
+        }
+    }
+}
+
+/// Returns the members that `tasks` lists each task for, in ascending order.
+fn holders(
+    seats: &[Seat<'_>],
+    tasks: impl Fn(&Seat<'_>) -> Vec<Task>,
+) -> BTreeMap<Task, Vec<usize>> {
+    let mut holders = BTreeMap::<_, Vec<_>>::new();
+    for (at, seat) in seats.iter().enumerate() {
+        tasks(seat).into_iter().for_each(|task| holders.entry(task).or_default().push(at));
+    }
+    holders
+}
+
+fn loads(seats: &[Seat<'_>]) -> Loads {
+    Loads::new(seats.iter().map(|seat| (seat.process, seat.after.iter().map(BTreeSet::len).sum())))
+}
+
+#[cfg(test)]
+mod tests {
+    use protocol::coordinator::queues::StreamsMemberValue;
+    use protocol::fields::text;
+
+    use super::*;
+
+    /// Regression: each task visited each member, which takes many minutes at this size.
+    #[test]
+    fn a_huge_group_gets_even_shares_and_standbys_in_other_processes() {
+        let mut group = StreamsGroup { work: Some(Default::default()), ..Default::default() };
+        for number in 0..10_000 {
+            let process_id = text(if number % 2 == 0 { "even" } else { "odd" });
+            let member = StreamsMemberValue { process_id, ..Default::default() };
+            group.members.insert(MemberId::new(&number.to_string()), member);
+        }
+        let layout = Layout { tasks: [(text("0"), (50_000, true))].into(), ..Layout::default() };
+        let settings = StreamsSettings { standbys: 2, ..StreamsSettings::default() };
+        let targets = assign(&group, &layout, &StreamsMemory::default(), &settings, false);
+        assert!(targets.values().all(|roles| roles.each_ref().map(BTreeSet::len) == [5, 5, 0]));
     }
 }

@@ -25,11 +25,11 @@ impl StreamsGroup {
             return Err(ErrorCode::UnsupportedVersion);
         }
         let owns_all = || {
-            let epochs = owned_since(current);
+            let (epochs, readers) = (owned_since(current), self.readers());
             let is_owned = |task| epochs.get(&task).is_some_and(|since| *since <= epoch);
             request.topics.iter().all(|topic| {
                 let mut indexes = topic.partitions.iter().map(|it| it.partition.get());
-                let reader = self.readers_of(&topic.name).next();
+                let reader = readers.get(&*topic.name).copied();
                 reader.is_some_and(|id| indexes.all(|index| is_owned((id.clone(), index))))
             })
         };

@@ -235,6 +235,7 @@ fn validate(
     request: &StreamsGroupHeartbeatRequest,
 ) -> Result<Option<Roles>, ApiError> {
     caller.check([])?;
+    topics::check_ids(request)?;
     let lists = [&request.active_tasks, &request.standby_tasks, &request.warmup_tasks];
     let reported = lists
         .iter()

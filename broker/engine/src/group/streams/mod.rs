@@ -6,6 +6,7 @@
 mod assignor;
 mod commit;
 mod heartbeat;
+mod loads;
 mod reconcile;
 mod response;
 mod topics;
@@ -101,16 +102,15 @@ impl StreamsGroup {
         )
     }
 
-    /// Returns whether members read this topic.
-    pub(super) fn wants(&self, topic: &str) -> bool {
-        !self.members.is_empty() && self.readers_of(topic).next().is_some()
-    }
-
-    /// Returns the subtopologies that read a topic.
-    fn readers_of(&self, topic: &str) -> impl Iterator<Item = &StrBytes> {
-        let all = self.work.iter().flat_map(|topology| &topology.subtopologies);
-        all.filter(move |it| topics::sources(it).any(|name| name.as_str() == topic))
-            .map(|it| &it.subtopology_id)
+    /// Returns the topics that the topology reads, each with the first subtopology that does.
+    pub(super) fn readers(&self) -> BTreeMap<&str, &StrBytes> {
+        let mut readers = BTreeMap::new();
+        for part in self.work.iter().flat_map(|topology| &topology.subtopologies) {
+            for name in topics::sources(part) {
+                readers.entry(name.as_str()).or_insert(&part.subtopology_id);
+            }
+        }
+        readers
     }
 
     pub(super) fn departure(

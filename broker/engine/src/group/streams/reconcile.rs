@@ -64,10 +64,10 @@ pub(super) fn next(
         let process = |id| group.members.get(id).map(|member| &member.process_id);
         let (mut active, mut nearby) = (BTreeSet::new(), BTreeSet::new());
         for (other, theirs) in group.current.iter().filter(|(other, _)| *other != id) {
+            let is_nearby = process(other) == process(id);
             for roles in owned(theirs) {
                 active.extend(roles[ACTIVE].iter().cloned());
-                nearby
-                    .extend(roles.into_iter().flatten().filter(|_| process(other) == process(id)));
+                nearby.extend(roles.into_iter().flatten().filter(|_| is_nearby));
             }
         }
         for (role, wanted) in target.iter().enumerate() {

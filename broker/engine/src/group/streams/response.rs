@@ -1,6 +1,6 @@
 //! The response to the heartbeat of a streams group: the member's tasks, the status of the group, and the endpoints of all members.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use protocol::coordinator::queues::StreamsMemberValue;
 use protocol::fields::text;
@@ -71,25 +71,25 @@ pub(super) fn response(
 
 /// Returns the source partitions whose state each member serves to interactive queries.
 fn endpoints(group: &StreamsGroup, layout: &Layout) -> Vec<EndpointToPartitions> {
-    let parts: BTreeMap<_, _> = group
-        .work
-        .iter()
-        .flat_map(|it| &it.subtopologies)
-        .map(|part| (&part.subtopology_id, part))
-        .collect();
+    // The widest sources come first, so a task visits only those that have its partition.
+    let widest_first = |part| {
+        let counted =
+            topics::sources(part).filter_map(|name| Some((*layout.counts.get(name)?, name)));
+        Vec::from_iter(BTreeSet::from_iter(counted).into_iter().rev())
+    };
+    let parts = group.work.iter().flat_map(|it| &it.subtopologies);
+    let parts = BTreeMap::from_iter(parts.map(|part| (&part.subtopology_id, widest_first(part))));
     let of_member = |(id, member): (&MemberId, &StreamsMemberValue)| {
         let (user_endpoint, [roles, _]) =
             (member.user_endpoint.clone()?, reconcile::owned(group.current.get(id)?));
         let [active_partitions, standby_partitions] = [&roles[..=ACTIVE], &roles[ACTIVE + 1..]]
             .map(|roles| {
                 let mut by_topic = BTreeMap::<_, Vec<i32>>::new();
-                for (part, index) in
-                    roles.iter().flatten().filter_map(|(id, index)| Some((parts.get(id)?, *index)))
-                {
-                    let sources = topics::sources(part).filter(|name| {
-                        layout.counts.get(*name).is_some_and(|count| index < *count)
-                    });
-                    sources.for_each(|name| by_topic.entry(name.clone()).or_default().push(index));
+                for (id, index) in roles.iter().flatten() {
+                    let sources = parts.get(id).into_iter().flatten();
+                    for (_, name) in sources.take_while(|(count, _)| index < count) {
+                        by_topic.entry((*name).clone()).or_default().push(*index);
+                    }
                 }
                 by_topic
                     .into_iter()

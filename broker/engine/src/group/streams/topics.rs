@@ -1,17 +1,25 @@
 //! The topics of a topology: the partition counts of its internal topics, and with them its tasks.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use protocol::fields::text;
 use protocol::ids::TopicName;
-use protocol::messages::streams::{Status, Subtopology, TopicInfo, Topology};
+use protocol::messages::streams::{
+    Status, StreamsGroupHeartbeatRequest, Subtopology, TopicInfo, Topology,
+};
 use protocol::{ErrorCode, StrBytes};
 
 use crate::machine::ApiError;
 use crate::metadata::Image;
 
-/// The maximum number of subtopologies. The work for a heartbeat grows with its square.
+/// The maximum number of subtopologies.
 const SUBTOPOLOGIES_MAX: usize = 1_000;
+/// The maximum number of topics in all lists of a topology.
+const TOPICS_MAX: usize = 10_000;
+/// The maximum number of partitions in the sources of all subtopologies. A response lists each one that an endpoint serves.
+const SOURCE_PARTITIONS_MAX: i64 = 200_000;
+/// The maximum length of the id of a subtopology, which is compared for each of its tasks. Kafka Streams uses numbers.
+const SUBTOPOLOGY_ID_MAX: usize = 255;
 /// The maximum number of tasks. A small topology could otherwise keep the coordinator busy for minutes.
 const TASKS_MAX: i64 = 50_000;
 
@@ -45,14 +53,33 @@ fn invalid(why: impl Into<String>) -> ApiError {
     ApiError::new(ErrorCode::StreamsInvalidTopology, why)
 }
 
+/// Checks the length of each id of a subtopology in a request.
+pub(super) fn check_ids(request: &StreamsGroupHeartbeatRequest) -> Result<(), ApiError> {
+    let parts = request.topology.iter().flat_map(|topology| &topology.subtopologies);
+    let tasks = [&request.active_tasks, &request.standby_tasks, &request.warmup_tasks];
+    let offsets = [&request.task_offsets, &request.task_end_offsets];
+    let mut ids = (parts.map(|it| &it.subtopology_id))
+        .chain(tasks.into_iter().flatten().flatten().map(|it| &it.subtopology_id))
+        .chain(offsets.into_iter().flatten().flatten().map(|it| &it.subtopology_id));
+    if ids.any(|id| id.len() > SUBTOPOLOGY_ID_MAX) {
+        return Err(invalid(format!(
+            "The id of a subtopology has at most {SUBTOPOLOGY_ID_MAX} bytes."
+        )));
+    }
+    Ok(())
+}
+
 /// Checks a topology by itself.
 pub(super) fn check(topology: &Topology) -> Result<(), ApiError> {
     let parts = &topology.subtopologies;
-    let ids = std::collections::BTreeSet::from_iter(parts.iter().map(|part| &part.subtopology_id));
+    let ids = BTreeSet::from_iter(parts.iter().map(|part| &part.subtopology_id));
     if parts.len() > SUBTOPOLOGIES_MAX || ids.len() < parts.len() || topology.epoch < 0 {
         return Err(invalid(format!(
             "A topology needs an epoch, and has at most {SUBTOPOLOGIES_MAX} subtopologies with different ids."
         )));
+    }
+    if topology.topics().count() > TOPICS_MAX {
+        return Err(invalid(format!("A topology lists at most {TOPICS_MAX} topics.")));
     }
     for part in parts {
         let mut names = sources(part)
@@ -90,9 +117,21 @@ pub(super) fn check(topology: &Topology) -> Result<(), ApiError> {
 /// Applies a topology to the topics of the cluster.
 ///
 /// # Errors
-/// Fails if the partition count of a repartition topic cannot be derived, or if there are too many tasks.
+/// Fails if the partition count of a repartition topic cannot be derived, or if there are too many tasks or partitions.
 pub fn lay_out(topology: &Topology, image: &Image) -> Result<Layout, ApiError> {
-    let (parts, mut layout) = (&topology.subtopologies, Layout::default());
+    let parts = &topology.subtopologies;
+    let layout = count_partitions(parts, image)?;
+    let counts = parts.iter().flat_map(sources).filter_map(|name| layout.counts.get(name));
+    if counts.map(|count| i64::from(*count)).sum::<i64>() > SOURCE_PARTITIONS_MAX {
+        return Err(invalid(format!(
+            "A topology reads at most {SOURCE_PARTITIONS_MAX} partitions."
+        )));
+    }
+    Ok(layout)
+}
+
+fn count_partitions(parts: &[Subtopology], image: &Image) -> Result<Layout, ApiError> {
+    let mut layout = Layout::default();
     let existing = |name: &StrBytes| image.topic(name).map(|topic| topic.partitions.len() as i32);
     let external = || parts.iter().flat_map(|part| &part.source_topics);
     let absent = Vec::from_iter(
@@ -109,16 +148,15 @@ pub fn lay_out(topology: &Topology, image: &Image) -> Result<Layout, ApiError> {
     if let Some(why) = parts.iter().find_map(|part| layout.copartition(part).err()) {
         return Ok(layout.failed(INCORRECTLY_PARTITIONED_TOPICS, &why));
     }
+    let external = BTreeSet::from_iter(external());
     for part in parts {
         let tasks = layout.widest_source(part).unwrap_or(0);
         layout
             .tasks
             .insert(part.subtopology_id.clone(), (tasks, !part.state_changelog_topics.is_empty()));
         // A source may serve as its own changelog.
-        for topic in part
-            .state_changelog_topics
-            .iter()
-            .filter(|topic| !external().any(|name| *name == topic.name))
+        for topic in
+            part.state_changelog_topics.iter().filter(|topic| !external.contains(&topic.name))
         {
             layout
                 .counts
@@ -204,27 +242,28 @@ impl Layout {
                 .filter(|topic| topic.partitions > 0)
                 .map(|topic| (topic.name.clone(), topic.partitions)),
         );
-        let mut open = Vec::from_iter(parts);
-        loop {
-            let ready =
-                Vec::from_iter(open.extract_if(.., |part| self.widest_source(part).is_some()));
-            for part in &ready {
+        let mut readers = BTreeMap::<_, Vec<usize>>::new();
+        for (at, part) in parts.iter().enumerate() {
+            sources(part).for_each(|name| readers.entry(name).or_default().push(at));
+        }
+        // Each round visits the subtopologies that have got their first source in the round before.
+        let mut ready = BTreeSet::from_iter(
+            (0..parts.len()).filter(|at| self.widest_source(&parts[*at]).is_some()),
+        );
+        let mut reached = ready.clone();
+        while !ready.is_empty() {
+            for part in std::mem::take(&mut ready).into_iter().map(|at| &parts[at]) {
                 let count = self.widest_source(part).unwrap_or(0);
-                part.repartition_sink_topics
-                    .iter()
-                    .for_each(|name| _ = self.counts.entry(name.clone()).or_insert(count));
-            }
-            match all().find(|topic| !self.counts.contains_key(&topic.name)) {
-                None => return Ok(()),
-                Some(topic) if ready.is_empty() => {
-                    return Err(invalid(format!(
-                        "No source leads to the repartition topic {}.",
-                        topic.name
-                    )));
+                for name in &part.repartition_sink_topics {
+                    let Some(readers) = readers.remove(name) else { continue };
+                    self.counts.entry(name.clone()).or_insert(count);
+                    ready.extend(readers.into_iter().filter(|at| reached.insert(*at)));
                 }
-                Some(_) => {}
             }
         }
+        all().find(|topic| !self.counts.contains_key(&topic.name)).map_or(Ok(()), |topic| {
+            Err(invalid(format!("No source leads to the repartition topic {}.", topic.name)))
+        })
     }
 
     /// Gives the repartition topics of each copartition group the count of its other topics.
@@ -241,9 +280,9 @@ impl Layout {
                 inner.clone().filter(|topic| topic.partitions > 0).map(|topic| &topic.name),
             ));
             if fixed.iter().any(|name| self.counts[*name] != self.counts[fixed[0]]) {
-                let counts = Vec::from_iter(
-                    fixed.iter().map(|name| format!("{name}={}", self.counts[*name])),
-                );
+                let names = BTreeSet::from_iter(fixed).into_iter();
+                let counts =
+                    Vec::from_iter(names.map(|name| format!("{name}={}", self.counts[name])));
                 return Err(format!(
                     "Following topics do not have the same number of partitions: [{}]",
                     counts.join(", ")
