@@ -4,6 +4,7 @@
 //! and applied, and its outputs are either released at once or parked until the log is acknowledged. The output of a read
 //! is parked, too, until the log is acknowledged up to its current end: it may depend on records that are not acknowledged yet.
 
+use std::fmt::Debug;
 use std::time::Duration;
 
 use protocol::ErrorCode;
@@ -30,6 +31,12 @@ pub(super) struct Host<M: PartitionMachine> {
     reply_timeout: Duration,
 }
 
+/// Watches the appends of a coordinator. They are the only part of its work that a disk can block.
+pub trait DiskWatch: Debug + Send + Sync {
+    /// Calls `append` once.
+    fn watch(&self, append: &mut dyn FnMut());
+}
+
 /// A decision whose records could not be appended.
 #[derive(Debug)]
 pub(super) struct Failed<M: PartitionMachine> {
@@ -54,7 +61,7 @@ impl<M: PartitionMachine> Host<M> {
         &mut self,
         now: Now,
         input: M::Input,
-        partition: &mut Partition<D, W>,
+        (partition, watch): (&mut Partition<D, W>, Option<&dyn DiskWatch>),
         released: &mut Vec<M::Output>,
     ) -> Result<(), Failed<M>> {
         let mut out = Effects::new();
@@ -62,26 +69,16 @@ impl<M: PartitionMachine> Host<M> {
         let (records, outputs) = out.into_parts();
         if !records.is_empty() {
             let bytes_max = partition.log().config().max_message_bytes as usize;
-            let batch_kind = M::batch_kind(&records[0]);
-            debug_assert!(
-                records.iter().all(|record| M::batch_kind(record) == batch_kind),
-                "the records of a decision share one kind of batch"
-            );
-            let (batches, origin) = match batch_kind {
-                BatchKind::Marker(Producer { id, epoch }, marker) => {
-                    assert_eq!(records.len(), 1, "a marker's batch holds no other record");
-                    let batch = marker.batch(id, epoch, now.wall, LeaderEpoch(0), Offset::ZERO);
-                    (vec![batch], Origin::Markers { transaction_version: 0 })
-                }
-                // Transactional offsets are written only after the transaction coordinator has verified the transaction.
-                BatchKind::Transaction(_) | BatchKind::Plain => {
-                    let encoded = records.iter().map(M::encode);
-                    let verified = batch_kind != BatchKind::Plain;
-                    let batches = batches(encoded, options(batch_kind), now.wall, bytes_max);
-                    (batches, Origin::Coordinator { verified })
-                }
+            let (mut batches, origin) = encode::<M>(&records, now.wall, bytes_max);
+            let mut failure = None;
+            let mut append = || {
+                failure = partition.append(std::mem::take(&mut batches), now.wall, origin).err();
             };
-            if let Err(error) = partition.append(batches, now.wall, origin) {
+            match watch {
+                Some(watch) => watch.watch(&mut append),
+                None => append(),
+            }
+            if let Some(error) = failure {
                 let outputs = outputs.into_iter().map(|(_, output)| output).collect();
                 return Err(Failed { error, outputs });
             }
@@ -134,6 +131,35 @@ impl<M: PartitionMachine> Host<M> {
     /// Returns the time at which the oldest waiting reply times out.
     pub(super) fn expires_at(&self) -> Option<Instant> {
         self.parked.first_deadline()
+    }
+}
+
+/// Returns the batches for the records of one decision, and their origin.
+fn encode<M: PartitionMachine>(
+    records: &[M::Record],
+    now: TimestampMs,
+    bytes_max: usize,
+) -> (Vec<RecordBatch>, Origin) {
+    let batch_kind = M::batch_kind(&records[0]);
+    debug_assert!(
+        records.iter().all(|record| M::batch_kind(record) == batch_kind),
+        "the records of a decision share one kind of batch"
+    );
+    match batch_kind {
+        BatchKind::Marker(Producer { id, epoch }, marker) => {
+            assert_eq!(records.len(), 1, "a marker's batch holds no other record");
+            let batch = marker.batch(id, epoch, now, LeaderEpoch(0), Offset::ZERO);
+            (vec![batch], Origin::Markers { transaction_version: 0 })
+        }
+        // Transactional offsets are written only after the transaction coordinator has verified the transaction.
+        BatchKind::Transaction(_) | BatchKind::Plain => {
+            let encoded = records.iter().map(M::encode);
+            let verified = batch_kind != BatchKind::Plain;
+            (
+                batches(encoded, options(batch_kind), now, bytes_max),
+                Origin::Coordinator { verified },
+            )
+        }
     }
 }
 

@@ -14,6 +14,7 @@ mod machine;
 mod parked;
 mod term;
 
+pub use host::DiskWatch;
 pub use load::{LoadCounts, LoadError, Loader};
 pub use machine::PartitionMachine;
 pub use term::{CoordinatorTerm, Next};

@@ -21,6 +21,7 @@
 //!
 //! Every request is answered once, whatever happens: when a machine is dropped, its waiting requests get an error.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use protocol::ErrorCode;
@@ -28,7 +29,7 @@ use protocol::ids::{LeaderEpoch, Offset, TopicPartition};
 use storage::disk::Disk;
 use tracing::{error, info, warn};
 
-use super::host::{Failed, Host};
+use super::host::{DiskWatch, Failed, Host};
 use super::load::{LoadError, Loader};
 use super::machine::PartitionMachine;
 use crate::machine::{Instant, Now};
@@ -47,6 +48,7 @@ pub struct CoordinatorTerm<M: PartitionMachine> {
     stage: Stage<M>,
     /// The number of group generations that were started in this term by machines that have since been dropped.
     generations: u64,
+    watch: Option<Arc<dyn DiskWatch>>,
 }
 
 #[derive(Debug)]
@@ -81,7 +83,13 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
     /// Creates the coordinator of `partition`, which this broker now leads in `epoch`.
     pub fn new(partition: TopicPartition, epoch: LeaderEpoch, config: M::Config) -> Self {
         let stage = Stage::Pending(Instant::default());
-        Self { partition, epoch, config, stage, generations: 0 }
+        Self { partition, epoch, config, stage, generations: 0, watch: None }
+    }
+
+    /// Lets `watch` see each append.
+    #[must_use]
+    pub fn watched_by(self, watch: Arc<dyn DiskWatch>) -> Self {
+        Self { watch: Some(watch), ..self }
     }
 
     /// Handles a request or a notification, and adds all outputs that can be released now to `released`. `partition` is `None` if
@@ -256,7 +264,8 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
             partition.leader().is_ok_and(|leader| leader.epoch() == self.epoch),
             "a coordinator writes only in the leader epoch that it was loaded in"
         );
-        let Err(Failed { error, outputs }) = active.host.handle(now, input, partition, released)
+        let Err(Failed { error, outputs }) =
+            active.host.handle(now, input, (partition, self.watch.as_deref()), released)
         else {
             return;
         };

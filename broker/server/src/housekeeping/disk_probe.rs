@@ -26,7 +26,9 @@ pub(crate) async fn run(broker: Arc<Broker>) {
         while !partitions.has_failed(log_dir) {
             sleep(PAUSE).await;
             if broker.image().brokers().len() > 1 {
-                let _probing = partitions.monitor.begin(log_dir);
+                // A simulated disk hangs by delaying the workers. Real ones may only be busy.
+                let is_simulated = broker.platform.workers.are_simulated();
+                let _waiting = is_simulated.then(|| partitions.monitor.begin(log_dir));
                 if let Ok(Err(error)) = broker.blocking(move |broker| probe(broker, log_dir)).await
                     && !has_run_out(&error)
                 {
@@ -39,6 +41,7 @@ pub(crate) async fn run(broker: Arc<Broker>) {
 }
 
 fn probe(broker: &Broker, log_dir: usize) -> io::Result<()> {
+    let _probing = broker.partitions.monitor.begin(log_dir);
     let dir = broker.partitions.logs.dir(log_dir);
     let file = dir.disk().open(&dir.path().join(PROBE_FILE), OpenMode::Create)?;
     file.write_at(&[IoSlice::new(b"x")], 0)?;

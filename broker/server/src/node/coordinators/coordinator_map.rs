@@ -189,6 +189,7 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
     /// background.
     pub(crate) fn load(self: &Arc<Self>, hosted: &Arc<HostedPartition>, epoch: LeaderEpoch) {
         let term = CoordinatorTerm::new(hosted.id.clone(), epoch, self.config.clone());
+        let term = term.watched_by(Arc::clone(hosted) as _);
         let state = State { term, reply_senders: BTreeMap::new(), watched: None };
         let coordinator = Arc::new(RunningCoordinator {
             hosted: Arc::clone(hosted),
@@ -353,12 +354,10 @@ impl<M: PartitionMachine + 'static> RunningCoordinator<M> {
             state.term.resign(&mut outputs);
         }
         let notifications = std::mem::take(&mut *self.inbox.lock());
-        let result = self.hosted.write(|| {
-            for input in notifications {
-                state.term.handle(now, input, partition.as_deref_mut(), &mut outputs);
-            }
-            act(now, &mut state.term, partition.as_deref_mut(), &mut outputs)
-        });
+        for input in notifications {
+            state.term.handle(now, input, partition.as_deref_mut(), &mut outputs);
+        }
+        let result = act(now, &mut state.term, partition.as_deref_mut(), &mut outputs);
         if let (Some(end), Some(partition)) = (state.term.waits_for(), &mut partition) {
             // Register the waker again if it fired early, for example because too few replicas were in sync. More may join later.
             let is_watched =
@@ -400,6 +399,7 @@ impl<M: PartitionMachine + 'static> RunningCoordinator<M> {
 mod tests {
     use std::time::Duration;
 
+    use engine::coordinator::DiskWatch;
     use engine::machine::Instant;
     use engine::partition::Leadership;
     use engine::txn::{self, Input, TransactionConfig, TransactionalId};
@@ -479,5 +479,19 @@ mod tests {
         assert!(is_called());
         coordinator.next(clock);
         answer.try_recv().expect("the reply is safe to send");
+    }
+
+    /// Regression: a request that kept the coordinator busy made the broker report a failed disk.
+    #[tokio::test]
+    async fn the_work_of_a_coordinator_is_no_disk_operation() {
+        let (dir, clock) = (TempDir::new().expect("a directory"), Clock::system());
+        let hosted = hosted(&dir);
+        let alone = Leadership::alone(NodeId(1), LeaderEpoch(0));
+        hosted.lock().expect("the lock is free").become_leader(alone, Instant::default());
+        let coordinator = coordinator(&hosted, clock);
+        coordinator.with_partition(clock, &mut coordinator.lock(), |_, _, _, _| {
+            assert!(!hosted.monitor.is_busy());
+        });
+        hosted.watch(&mut || assert!(hosted.monitor.is_busy(), "an append is one"));
     }
 }

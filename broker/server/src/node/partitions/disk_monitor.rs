@@ -1,7 +1,8 @@
 //! The disk monitor: notices a hung disk, and limits the threads that it can take with it (docs/decisions/partial-failures.md).
 //!
-//! A hung disk reports no error. Appends, probes, cold reads and long waits for a lock therefore register here, and a log dir hangs
-//! while one of them is older than the broker session timeout.
+//! A hung disk reports no error. Appends, probes and cold reads therefore register here, and a log dir hangs while one of them is
+//! older than the broker session timeout. Nothing else may register: a request could prolong a computation, or the wait for a lock
+//! or a thread, and so make a healthy disk look hung.
 
 use std::time::Duration;
 
@@ -24,7 +25,7 @@ pub(crate) enum Patience {
     None,
     /// One second, for work that concerns other log dirs too.
     Brief,
-    /// Until the log dir counts as hung, for requests.
+    /// As long as a disk takes to count as hung, for requests.
     UntilHung,
     /// Forever, for work that concerns only this log dir, and must not be skipped.
     Endless,
@@ -81,7 +82,7 @@ impl DiskMonitor {
         if operation.older < self.inline_max { write() } else { step_aside(write) }
     }
 
-    /// Takes a lock that is held during such writes. Returns `None` once the disk has been stuck for too long.
+    /// Takes a lock that is held during such writes. Returns `None` once the wait is too long, or the disk has been stuck for that long.
     pub(crate) fn lock<'a, T>(
         &self,
         log_dir: usize,
@@ -99,8 +100,9 @@ impl DiskMonitor {
             return guard;
         }
         mutex.try_lock_for(INLINE_WAIT).or_else(|| {
-            let _waiting = self.begin(log_dir);
-            let attempts = (0_u64..).take_while(|_| !self.is_stuck_for(log_dir, limit));
+            let began = Instant::now();
+            let attempts = (0_u64..)
+                .take_while(|_| began.elapsed() < limit && !self.is_stuck_for(log_dir, limit));
             step_aside(|| attempts.into_iter().find_map(|_| mutex.try_lock_for(CHECK_INTERVAL)))
         })
     }
@@ -112,5 +114,24 @@ impl Drop for Operation<'_> {
         if let Some(at) = times.iter().position(|began| *began == self.began) {
             times.remove(at);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_long_wait_for_a_lock_ends_but_does_not_make_the_disk_hang() {
+        let (monitor, mutex) = (DiskMonitor::new(1, Duration::from_millis(1), 8), Mutex::new(()));
+        let _held = mutex.lock();
+        std::thread::scope(|scope| {
+            let waiter = scope.spawn(|| monitor.lock(0, &mutex, Patience::Brief).is_none());
+            while !waiter.is_finished() {
+                assert!(!monitor.is_hung(0));
+                std::thread::yield_now();
+            }
+            assert!(waiter.join().expect("it does not panic"));
+        });
     }
 }

@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicU8, AtomicUsize, Ordering};
 use std::task::Waker;
 use std::thread::panicking;
 
+use engine::coordinator::DiskWatch;
 use engine::partition::{self, Doubt};
 use parking_lot::{Mutex, MutexGuard};
 use protocol::ErrorCode;
@@ -245,6 +246,12 @@ impl HostedPartition {
         };
         self.flush.fetch_update(Ordering::AcqRel, Ordering::Acquire, step)
             == Ok(flush_state::SYNCING_AND_DIRTY)
+    }
+}
+
+impl DiskWatch for HostedPartition {
+    fn watch(&self, append: &mut dyn FnMut()) {
+        self.write(append);
     }
 }
 
