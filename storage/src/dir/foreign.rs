@@ -6,6 +6,9 @@ use std::path::Path;
 use super::{LOCK_FILE_NAME, OpenError, apache_kafka, identity};
 use crate::disk::{DirEntry, Disk, TEMPORARY_SUFFIX};
 
+/// The directory in which `sapwood dev` keeps its clusters, inside the log dir of its single broker. No partition can have this name.
+pub const DEV_CLUSTERS_DIR: &str = "dev.clusters";
+
 /// Refuses a directory with another program's data. Changes nothing.
 ///
 /// # Errors
@@ -35,7 +38,8 @@ pub(super) fn refuse_unidentified(path: &Path, entries: &[DirEntry]) -> Result<(
     }
 }
 
-/// Returns whether an interrupted first start or a new file system may have left this file.
+/// Returns whether an interrupted first start, a new file system or `sapwood dev` may have left this file.
 fn is_allowed_in_empty_dir(name: &str) -> bool {
-    name == LOCK_FILE_NAME || name == "lost+found" || name.ends_with(TEMPORARY_SUFFIX)
+    [LOCK_FILE_NAME, "lost+found", DEV_CLUSTERS_DIR].contains(&name)
+        || name.ends_with(TEMPORARY_SUFFIX)
 }

@@ -51,7 +51,7 @@ pub use self::adoption::{KafkaDir, Stage, adopt};
 pub use self::apache_kafka::{KEPT_METADATA_DIR, METADATA_DIR};
 pub use self::clean_shutdown::LastShutdown;
 pub use self::folder::Folder;
-pub use self::foreign::refuse_foreign;
+pub use self::foreign::{DEV_CLUSTERS_DIR, refuse_foreign};
 pub use self::generations::Generations;
 pub use self::health::{Failure, Health};
 pub use self::identity::{ClusterId, DirectoryId, Identity, IdentityError};

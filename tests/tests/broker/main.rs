@@ -12,6 +12,7 @@ mod completion;
 mod configs;
 mod console;
 mod crash;
+mod dev;
 mod docs;
 mod dumps;
 mod graphite;
