@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use client::producer::ProducerOptions;
 use client::share::{ShareConsumer, ShareOptions};
+use protocol::ids::PartitionIndex;
 
 use super::*;
 
@@ -128,6 +129,50 @@ async fn a_poison_record_costs_only_itself() {
         offsets.into_iter().for_each(|offset| ada.decide(offset..offset + 1, verdict));
     }
     assert_eq!(accepted, 39);
+}
+
+/// Regression: each partition added its own last delivery to a response, so one crash ended them all.
+#[tokio::test]
+async fn the_last_delivery_of_a_record_is_alone_in_its_response() {
+    const PARTITIONS: i32 = 4;
+    for limit in [2, 5] {
+        let queue = Queue::start(&[("share.delivery.count.limit", &limit.to_string())]).await;
+        queue.run(&format!("topic add-partitions {TOPIC} --to {PARTITIONS}"));
+        let write = async |index| {
+            let job = Record::new(name(TOPIC), "job").partition(PartitionIndex(index));
+            queue.client().write([job.clone(), job]).await.expect("records");
+        };
+        for index in 1..PARTITIONS {
+            write(index).await;
+        }
+        let (mut ada, mut last_deliveries) = (queue.join("ada"), 0);
+        let mut partitions = Vec::from_iter((0..PARTITIONS).map(|partition_index| {
+            AcknowledgePartition { partition_index, acknowledgement_batches: Vec::new() }
+        }));
+        let began = wait::now();
+        while last_deliveries < 2 * (PARTITIONS - 1) {
+            assert!(began.elapsed() < LIMIT, "a last delivery starves");
+            // Partition 0 always has new records.
+            write(0).await;
+            let mut request = ada.request(500, 100);
+            request.topics[0].partitions.clone_from(&partitions);
+            let response = ada.client.call(2, &request);
+            let records = acquired(&response);
+            if records.iter().any(|(_, count)| *count == limit) {
+                assert_eq!(records.len(), 1, "with a limit of {limit}: {records:?}");
+                last_deliveries += 1;
+            }
+            partitions.iter_mut().for_each(|it| it.acknowledgement_batches.clear());
+            for result in results(&response) {
+                let index = result.partition_index as usize;
+                let verdict = if index == 0 { Verdict::Accept } else { Verdict::Release };
+                let ranges = result.acquired_records.iter();
+                partitions[index].acknowledgement_batches = ranges
+                    .map(|it| batch(it.first_offset..it.last_offset + 1, &[verdict as i8]))
+                    .collect();
+            }
+        }
+    }
 }
 
 #[tokio::test]

@@ -45,6 +45,8 @@ pub struct Demand {
     pub records: i64,
     /// True if that number is a strict limit (KIP-1206). Otherwise, the last batch is acquired whole, unless it is huge.
     pub is_exact: bool,
+    /// True if the response already has records of other partitions. A last delivery must not join them.
+    pub has_others: bool,
 }
 
 /// Records that a member has acquired.
@@ -97,6 +99,11 @@ impl Window {
         self.waiting.as_ref().map(|waiting| waiting.known)
     }
 
+    /// Returns whether a record is given up if the delivery with this count fails. Such a record must be alone in its response.
+    pub fn is_last_delivery(&self, count: i16) -> bool {
+        count >= self.settings.delivery_limit
+    }
+
     /// Takes back records that were never sent to their member. This does not count as a delivery.
     pub fn revoke(&mut self, member: &str, offsets: Range<i64>) {
         self.change(offsets, |_, slot| match slot {
@@ -132,7 +139,8 @@ impl Window {
                     BATCH_RECORDS_MAX + self.settings.locks_max - self.held
                 };
                 let piece = self.piece(range.end - range.start, count);
-                if most <= 0 || (piece.is_some() && !acquired.is_empty()) {
+                let must_wait = demand.has_others && self.is_last_delivery(count.saturating_add(1));
+                if most <= 0 || must_wait || (piece.is_some() && !acquired.is_empty()) {
                     return acquired;
                 }
                 let offsets = range.start
@@ -232,8 +240,11 @@ impl Window {
 
     /// Returns the size of the pieces in which a range is delivered after many failures, so that one bad record costs only itself.
     fn piece(&self, len: i64, count: i16) -> Option<i64> {
+        if self.is_last_delivery(count.saturating_add(1)) {
+            return Some(1);
+        }
         let limit = self.settings.delivery_limit;
         let excess = count.checked_sub(((limit + 1) / 2).max(2)).filter(|excess| *excess >= 0)?;
-        Some(if count >= limit - 1 { 1 } else { (len >> (excess + 1).min(62)).max(1) })
+        Some((len >> (excess + 1).min(62)).max(1))
     }
 }

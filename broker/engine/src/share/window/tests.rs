@@ -55,7 +55,7 @@ impl Queue {
         };
         let batches = Vec::from_iter((from / 10 * 10..self.log_end).step_by(10).map(batch));
         let acquired = self.window.acquire(
-            &Demand { member: member.into(), records, is_exact },
+            &Demand { member: member.into(), records, is_exact, has_others: false },
             (now, date),
             from,
             &batches,

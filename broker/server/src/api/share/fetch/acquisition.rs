@@ -100,6 +100,7 @@ impl Acquisition {
                 member: Arc::clone(&session.holder),
                 records: request.max_records.into(),
                 is_exact: request.share_acquire_mode == 1,
+                has_others: false,
             },
             bytes_left: usize::try_from(request.max_bytes).unwrap_or(0).min(limit),
             bytes_min: usize::try_from(request.min_bytes.min(request.max_bytes))
@@ -232,6 +233,11 @@ impl Acquisition {
                     .await;
             self.demand.records -=
                 acquired.iter().map(|it| it.offsets.end - it.offsets.start).sum::<i64>();
+            self.demand.has_others = true;
+            let count = acquired[0].count;
+            if share.with_window(|window| window.is_last_delivery(count)) == Some(true) {
+                self.demand.records = 0;
+            }
             self.bytes_left = self.bytes_left.saturating_sub(bytes.len());
             let (attachment, round) = (Arc::clone(&seat.attachment), seat.round);
             let bytes = self.broker.partitions.fetched.counted(self.address, bytes);
