@@ -7,26 +7,22 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::client::{WebPkiServerVerifier, verify_server_name};
+use rustls::client::verify_server_name;
 use rustls::crypto::aws_lc_rs;
-use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::server::ParsedCertificate;
-use rustls::{
-    AlertDescription, CertificateError, ClientConfig, DigitallySignedStruct, Error, RootCertStore,
-    SignatureScheme,
-};
+use rustls::{AlertDescription, CertificateError, ClientConfig, Error};
 use tokio_rustls::TlsConnector;
 
 use super::records::Records;
-use super::{Identity, ReadAhead, Unreadable, ends};
+use super::{Identity, ReadAhead, Trust, Unreadable, ends};
 use crate::address::Address;
 use crate::platform::{Connector, Stream};
 
 /// Options for TLS connections.
 #[derive(Clone, Debug)]
 pub struct TlsOptions {
-    /// The trusted certificate authorities; `None` for those of the system.
+    /// The trusted certificates; `None` for those of the system.
     pub trusted: Option<Vec<CertificateDer<'static>>>,
     /// The client's certificate, for brokers that request one.
     pub identity: Option<Identity>,
@@ -49,13 +45,7 @@ impl TlsOptions {
     /// Returns these options in the form that rustls takes.
     pub fn into_config(self) -> Result<ClientConfig, Error> {
         let provider = Arc::new(aws_lc_rs::default_provider());
-        let trusted = Arc::new(roots(self.trusted)?);
-        let verifier = WebPkiServerVerifier::builder_with_provider(trusted, Arc::clone(&provider));
-        let verifier = verifier.build().map_err(|error| Error::General(error.to_string()))?;
-        let verifier: Arc<dyn ServerCertVerifier> = match self.checks_host {
-            true => verifier,
-            false => Arc::new(AnyHost(verifier)),
-        };
+        let verifier = Trust::new(self.trusted)?.of_servers(self.checks_host);
         let builder = ClientConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()?
             .dangerous()
@@ -65,23 +55,6 @@ impl TlsOptions {
             None => Ok(builder.with_no_client_auth()),
         }
     }
-}
-
-fn roots(trusted: Option<Vec<CertificateDer<'static>>>) -> Result<RootCertStore, Error> {
-    let mut roots = RootCertStore::empty();
-    match trusted {
-        Some(these) => these.into_iter().try_for_each(|one| roots.add(one))?,
-        None => {
-            // Skip certificates that are not readable, as other programs do.
-            let known = rustls_native_certs::load_native_certs().certs;
-            roots.add_parsable_certificates(known);
-            if roots.is_empty() {
-                let why = "the system has no trusted authorities; set ssl.truststore.location";
-                return Err(Error::General(why.into()));
-            }
-        }
-    }
-    Ok(roots)
 }
 
 /// A connector that uses TLS.
@@ -171,51 +144,5 @@ fn explained(error: &Error) -> String {
             "the peer does not trust the certificate that it received".into()
         }
         other => other.to_string(),
-    }
-}
-
-/// Verifies everything except the host name (`ssl.endpoint.identification.algorithm` is empty).
-#[derive(Debug)]
-struct AnyHost(Arc<WebPkiServerVerifier>);
-
-impl ServerCertVerifier for AnyHost {
-    fn verify_server_cert(
-        &self,
-        end_entity: &CertificateDer<'_>,
-        intermediates: &[CertificateDer<'_>],
-        host: &ServerName<'_>,
-        ocsp_response: &[u8],
-        now: UnixTime,
-    ) -> Result<ServerCertVerified, Error> {
-        use CertificateError as Bad;
-        // The host name is checked last, so everything else is valid if only that fails.
-        match self.0.verify_server_cert(end_entity, intermediates, host, ocsp_response, now) {
-            Err(Error::InvalidCertificate(
-                Bad::NotValidForName | Bad::NotValidForNameContext { .. },
-            )) => Ok(ServerCertVerified::assertion()),
-            other => other,
-        }
-    }
-
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, Error> {
-        self.0.verify_tls12_signature(message, certificate, signature)
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, Error> {
-        self.0.verify_tls13_signature(message, certificate, signature)
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.0.supported_verify_schemes()
     }
 }

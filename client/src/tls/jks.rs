@@ -9,6 +9,7 @@ use pkcs8::der::{Error, Reader as _, SliceReader};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
 use super::Unreadable;
+use super::store::Chain;
 
 /// The magic number at the start of each store.
 pub(super) const MAGIC: [u8; 4] = [0xfe, 0xed, 0xfe, 0xed];
@@ -18,19 +19,29 @@ const SALT: &[u8] = b"Mighty Aphrodite";
 
 /// The content of a store.
 #[derive(Debug, Default)]
-pub(super) struct Jks {
-    /// The first private key, with its certificate chain.
-    pub(super) identity: Option<(PrivateKeyDer<'static>, Vec<CertificateDer<'static>>)>,
-    /// The trusted certificates.
-    pub(super) trusted: Vec<CertificateDer<'static>>,
+pub(super) struct Jks<'a> {
+    /// The encrypted private keys, each with its certificate chain.
+    keys: Vec<(&'a [u8], Vec<CertificateDer<'static>>)>,
+    /// The certificates that are entries of their own.
+    certificates: Vec<CertificateDer<'static>>,
+}
+
+impl Jks<'_> {
+    /// Returns the certificates that Java trusts: those that are entries, and the first of each key's chain.
+    pub(super) fn trusted(self) -> Vec<CertificateDer<'static>> {
+        let own = self.keys.into_iter().filter_map(|(_, chain)| chain.into_iter().next());
+        own.chain(self.certificates).collect()
+    }
+
+    /// Returns the first private key, with its certificate chain.
+    pub(super) fn identity(self, password: Option<&str>) -> Result<Chain, Unreadable> {
+        let (encrypted, chain) = self.keys.into_iter().next().ok_or(Unreadable::NoKey)?;
+        Ok((Some(decrypt(encrypted, password.ok_or(Unreadable::Locked)?)?), chain))
+    }
 }
 
 /// Opens a store. Without a password, the digest is not checked, as in Java.
-pub(super) fn open(
-    bytes: &[u8],
-    password: Option<&str>,
-    key_password: Option<&str>,
-) -> Result<Jks, Unreadable> {
+pub(super) fn open<'a>(bytes: &'a [u8], password: Option<&str>) -> Result<Jks<'a>, Unreadable> {
     let damaged = || Unreadable::Damaged("key store".into());
     let (content, digest) = bytes.split_last_chunk::<SHA1_OUTPUT_LEN>().ok_or_else(damaged)?;
     if let Some(password) = password
@@ -47,17 +58,13 @@ pub(super) fn open(
         let _alias = rest.text().ok_or_else(damaged)?;
         let _date = rest.take(8).ok_or_else(damaged)?;
         if kind != 1 {
-            found.trusted.push(rest.certificate(version).ok_or_else(damaged)?);
+            found.certificates.push(rest.certificate(version).ok_or_else(damaged)?);
             continue;
         }
         let encrypted = rest.bytes().ok_or_else(damaged)?;
         let length = rest.number().ok_or_else(damaged)?;
         let chain: Option<Vec<_>> = (0..length).map(|_| rest.certificate(version)).collect();
-        let chain = chain.ok_or_else(damaged)?;
-        if found.identity.is_none() {
-            let password = key_password.ok_or(Unreadable::Locked)?;
-            found.identity = Some((decrypt(encrypted, password)?, chain));
-        }
+        found.keys.push((encrypted, chain.ok_or_else(damaged)?));
     }
     Ok(found)
 }

@@ -9,6 +9,7 @@ mod pem;
 mod read_ahead;
 mod records;
 mod store;
+mod trust;
 
 pub use connector::{Tls, TlsOptions, check_host, why};
 pub use expiry::ends;
@@ -16,3 +17,4 @@ pub(crate) use pem::{certificates_text, private_key_text};
 pub use read_ahead::ReadAhead;
 pub use records::poll_read_record;
 pub use store::{BadStore, Identity, Passwords, Store, Unreadable};
+pub use trust::Trust;

@@ -10,7 +10,8 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use x509_cert::der::Decode;
 use x509_cert::{Certificate, Version};
 
-use super::{jks, pem};
+use super::jks::{self, Jks};
+use super::pem;
 
 /// An unusable store.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -31,6 +32,11 @@ pub enum Unreadable {
     /// It contains no certificate.
     #[error("it contains no certificate")]
     NoCertificate,
+    /// It is a PKCS12 store in which Java would trust nothing.
+    #[error(
+        "it contains no certificate that is marked as trusted; add one with keytool -importcert, or use a PEM file"
+    )]
+    NothingTrusted,
     /// It contains no private key.
     #[error("it contains no private key")]
     NoKey,
@@ -110,24 +116,22 @@ impl Store {
         Ok(Some(Self { place: place.into(), bytes: fs::read(place).map_err(failed)? }))
     }
 
-    /// Returns the trusted certificates, at least one.
+    /// Returns the trusted certificates, at least one. As in Java, a key in the store adds its own certificate, but not its chain.
     pub fn trusted(
         &self,
         passwords: Passwords<'_>,
     ) -> Result<Vec<CertificateDer<'static>>, BadStore> {
         let found = match self.format() {
             Format::Pem(text) => pem::certificates(text),
-            Format::Jks => jks::open(&self.bytes, passwords.store, passwords.key()).map(|store| {
-                let own =
-                    store.identity.into_iter().filter_map(|(_, chain)| chain.into_iter().next());
-                own.chain(store.trusted).collect()
-            }),
-            Format::Pkcs12 => self.archive(passwords).map(|archive| {
-                archive.certs.iter().map(|bag| bag.cert.as_der().to_vec().into()).collect()
-            }),
+            Format::Jks => jks::open(&self.bytes, passwords.store).map(Jks::trusted),
+            Format::Pkcs12 => self.archive(passwords).map(|archive| trusted_in(&archive)),
         };
         let found: Vec<_> = found.map_err(|why| self.refused(why))?;
-        if found.is_empty() { Err(self.refused(Unreadable::NoCertificate)) } else { Ok(found) }
+        match self.format() {
+            _ if !found.is_empty() => Ok(found),
+            Format::Pkcs12 => Err(self.refused(Unreadable::NothingTrusted)),
+            Format::Pem(_) | Format::Jks => Err(self.refused(Unreadable::NoCertificate)),
+        }
     }
 
     /// Returns the first key with its certificate chain. With PEM, the key may be supplied separately.
@@ -143,10 +147,9 @@ impl Store {
                 let key = key.map_err(|why| place.refused(why))?;
                 (key, pem::certificates(text).map_err(|why| self.refused(why))?)
             }
-            Format::Jks => jks::open(&self.bytes, passwords.store, passwords.key())
-                .map_err(|why| self.refused(why))?
-                .identity
-                .map_or((None, Vec::new()), |(key, chain)| (Some(key), chain)),
+            Format::Jks => jks::open(&self.bytes, passwords.store)
+                .and_then(|store| store.identity(passwords.key()))
+                .map_err(|why| self.refused(why))?,
             Format::Pkcs12 => self.chain(passwords).map_err(|why| self.refused(why))?,
         };
         let key = key.ok_or_else(|| self.refused(Unreadable::NoKey))?;
@@ -187,7 +190,21 @@ impl Store {
     }
 }
 
-type Chain = (Option<PrivateKeyDer<'static>>, Vec<CertificateDer<'static>>);
+pub(super) type Chain = (Option<PrivateKeyDer<'static>>, Vec<CertificateDer<'static>>);
+
+/// Returns the certificates that have Java's mark of trust, and the certificate of each key.
+fn trusted_in(archive: &Pkcs12Archive) -> Vec<CertificateDer<'static>> {
+    let own = archive.keys.iter().filter_map(|key| {
+        let mut bags = archive.certs.iter();
+        match (&key.local_key_id, &key.friendly_name) {
+            (Some(id), _) => bags.find(|bag| bag.local_key_id.as_deref() == Some(id.as_ref())),
+            (None, Some(name)) => bags.find(|bag| bag.friendly_name.as_ref() == Some(name)),
+            (None, None) => bags.next().filter(|_| archive.keys.len() == 1),
+        }
+    });
+    let marked = archive.certs.iter().filter(|bag| bag.trusted);
+    own.chain(marked).map(|bag| bag.cert.as_der().to_vec().into()).collect()
+}
 
 /// Converts an error from opening a PKCS12 store, which may be caused by a wrong or missing password.
 fn unopened(error: &p12_keystore::error::Error, passwords: Passwords<'_>) -> Unreadable {

@@ -13,13 +13,12 @@ use std::task::{Context, Poll, ready};
 
 use client::address::Address;
 use client::platform::{Connector, Stream};
-use client::tls::{Identity, Passwords, ReadAhead, Store, TlsOptions, poll_read_record};
+use client::tls::{Identity, Passwords, ReadAhead, Store, TlsOptions, Trust, poll_read_record};
 use config::{ClientAuth, Secret, Tls};
 use futures::future::BoxFuture;
 use rustls::crypto::{CryptoProvider, aws_lc_rs};
 use rustls::pki_types::CertificateDer;
-use rustls::server::WebPkiClientVerifier;
-use rustls::{RootCertStore, ServerConfig, SupportedProtocolVersion, version};
+use rustls::{ServerConfig, SupportedProtocolVersion, version};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio_rustls::server::TlsStream;
 use tokio_rustls::{Accept, TlsAcceptor};
@@ -96,24 +95,13 @@ fn files(settings: &Tls) -> Vec<PathBuf> {
 }
 
 fn acceptor(settings: &Tls) -> Loaded<TlsAcceptor> {
-    let provider = Arc::new(provider(settings)?);
-    let builder = ServerConfig::builder_with_provider(Arc::clone(&provider))
+    let builder = ServerConfig::builder_with_provider(Arc::new(provider(settings)?))
         .with_protocol_versions(&versions(settings))?;
-    let verifier = || -> Result<_, TlsError> {
-        let trusted = match trusted(settings)? {
-            None => rustls_native_certs::load_native_certs().certs,
-            Some(these) => these,
-        };
-        let mut roots = RootCertStore::empty();
-        roots.add_parsable_certificates(trusted);
-        Ok(WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider))
-    };
+    let trust = || Trust::new(trusted(settings)?).map_err(TlsError::Trust);
     let builder = match settings.ssl_client_auth {
         ClientAuth::None => builder.with_no_client_auth(),
-        ClientAuth::Requested => {
-            builder.with_client_cert_verifier(verifier()?.allow_unauthenticated().build()?)
-        }
-        ClientAuth::Required => builder.with_client_cert_verifier(verifier()?.build()?),
+        ClientAuth::Requested => builder.with_client_cert_verifier(trust()?.of_clients(false)),
+        ClientAuth::Required => builder.with_client_cert_verifier(trust()?.of_clients(true)),
     };
     let Identity { chain, key } = identity(settings)?.ok_or(TlsError::NoCertificate)?;
     let expiry = Expiry::of(&chain);

@@ -1,7 +1,6 @@
 //! The errors of TLS settings.
 
 use client::tls::BadStore;
-use rustls::server::VerifierBuilderError;
 
 /// The reason why a listener cannot use TLS with its configuration.
 #[derive(Debug, thiserror::Error)]
@@ -13,8 +12,8 @@ pub enum TlsError {
     #[error(transparent)]
     Store(#[from] BadStore),
     /// There is no authority to verify the certificates of clients.
-    #[error("no trusted authority for client certificates: {0}. Set ssl.truststore.location")]
-    Trust(#[from] VerifierBuilderError),
+    #[error("no trusted authority for client certificates. Set ssl.truststore.location")]
+    Trust(#[source] rustls::Error),
     /// None of the configured cipher suites is supported.
     #[error("none of the cipher suites in ssl.cipher.suites is supported")]
     Ciphers,

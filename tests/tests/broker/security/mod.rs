@@ -13,6 +13,7 @@ mod partial;
 mod quotas;
 mod rights;
 mod secure;
+mod truststores;
 mod users;
 mod work;
 mod zookeeper;

@@ -1,0 +1,182 @@
+//! Trust: decides which peers the certificates of a truststore admit, by Java's rules.
+//!
+//! - A peer that presents exactly one of these certificates is admitted, whatever its issuer, purpose and dates are.
+//! - Any other peer needs a chain to one of them that is an authority. rustls alone would let every trusted certificate sign others.
+
+use std::sync::Arc;
+
+use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
+use rustls::crypto::{
+    WebPkiSupportedAlgorithms, aws_lc_rs, verify_tls12_signature, verify_tls13_signature,
+};
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
+use rustls::server::{ParsedCertificate, WebPkiClientVerifier};
+use rustls::{
+    CertificateError, DigitallySignedStruct, DistinguishedName, Error, RootCertStore,
+    SignatureScheme,
+};
+use x509_cert::der::Decode;
+use x509_cert::ext::pkix::{BasicConstraints, KeyUsage};
+use x509_cert::{Certificate, Version};
+
+/// The trusted certificates.
+#[derive(Debug)]
+pub struct Trust {
+    certificates: Vec<CertificateDer<'static>>,
+    /// The subjects of all of them, which a listener names when it asks for a certificate.
+    subjects: Vec<DistinguishedName>,
+    /// Those that may sign other certificates.
+    authorities: Arc<RootCertStore>,
+    algorithms: WebPkiSupportedAlgorithms,
+}
+
+impl Trust {
+    /// Trusts these certificates, or else those of the system. Skips unreadable ones, as other programs do, and fails if none is left.
+    pub fn new(certificates: Option<Vec<CertificateDer<'static>>>) -> Result<Self, Error> {
+        let why = match certificates {
+            Some(_) => "no trusted certificate is readable; check ssl.truststore.location",
+            None => "the system has no trusted authorities; set ssl.truststore.location",
+        };
+        let certificates =
+            certificates.unwrap_or_else(|| rustls_native_certs::load_native_certs().certs);
+        let (mut all, mut authorities) = (RootCertStore::empty(), RootCertStore::empty());
+        all.add_parsable_certificates(certificates.iter().cloned());
+        if all.is_empty() {
+            return Err(Error::General(why.into()));
+        }
+        authorities
+            .add_parsable_certificates(certificates.iter().filter(|it| may_sign(it)).cloned());
+        Ok(Self {
+            certificates,
+            subjects: all.subjects(),
+            authorities: Arc::new(authorities),
+            algorithms: aws_lc_rs::default_provider().signature_verification_algorithms,
+        })
+    }
+
+    /// Returns the verifier of a listener. Unless `is_required`, it also admits clients without a certificate.
+    pub fn of_clients(self, is_required: bool) -> Arc<dyn ClientCertVerifier> {
+        let provider = Arc::new(aws_lc_rs::default_provider());
+        let chains =
+            WebPkiClientVerifier::builder_with_provider(Arc::clone(&self.authorities), provider);
+        Arc::new(Clients { chains: chains.build().ok(), trust: self, is_required })
+    }
+
+    /// Returns the verifier of a client. If `checks_host`, a certificate must also match the host name.
+    pub(super) fn of_servers(self, checks_host: bool) -> Arc<dyn ServerCertVerifier> {
+        Arc::new(Servers { trust: self, checks_host })
+    }
+
+    fn contains(&self, certificate: &CertificateDer<'_>) -> bool {
+        self.certificates.iter().any(|trusted| **trusted == **certificate)
+    }
+}
+
+/// Returns whether a certificate is that of an authority. Before version 3, certificates had no way to say so.
+fn may_sign(certificate: &CertificateDer<'_>) -> bool {
+    // This parser is stricter than that of rustls, and must not reject an old authority.
+    let Ok(certificate) = Certificate::from_der(certificate) else { return true };
+    let fields = certificate.tbs_certificate();
+    let constraints = fields.get_extension::<BasicConstraints>().ok().flatten();
+    let usage = fields.get_extension::<KeyUsage>().ok().flatten();
+    let is_authority = constraints.is_some_and(|(_, it)| it.ca);
+    fields.version() != Version::V3
+        || is_authority && usage.is_none_or(|(_, it)| it.key_cert_sign())
+}
+
+/// Implements the methods that both verifiers have. They check that the peer has the key of its certificate.
+macro_rules! verify_signatures {
+    () => {
+        fn verify_tls12_signature(
+            &self,
+            message: &[u8],
+            certificate: &CertificateDer<'_>,
+            signature: &DigitallySignedStruct,
+        ) -> Result<HandshakeSignatureValid, Error> {
+            verify_tls12_signature(message, certificate, signature, &self.trust.algorithms)
+        }
+
+        fn verify_tls13_signature(
+            &self,
+            message: &[u8],
+            certificate: &CertificateDer<'_>,
+            signature: &DigitallySignedStruct,
+        ) -> Result<HandshakeSignatureValid, Error> {
+            verify_tls13_signature(message, certificate, signature, &self.trust.algorithms)
+        }
+
+        fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+            self.trust.algorithms.supported_schemes()
+        }
+    };
+}
+
+#[derive(Debug)]
+struct Clients {
+    trust: Trust,
+    /// `None` if no authority is trusted.
+    chains: Option<Arc<dyn ClientCertVerifier>>,
+    is_required: bool,
+}
+
+impl ClientCertVerifier for Clients {
+    fn client_auth_mandatory(&self) -> bool {
+        self.is_required
+    }
+
+    fn root_hint_subjects(&self) -> &[DistinguishedName] {
+        &self.trust.subjects
+    }
+
+    fn verify_client_cert(
+        &self,
+        own: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        now: UnixTime,
+    ) -> Result<ClientCertVerified, Error> {
+        match &self.chains {
+            _ if self.trust.contains(own) => Ok(ClientCertVerified::assertion()),
+            Some(chains) => chains.verify_client_cert(own, intermediates, now),
+            None => Err(CertificateError::UnknownIssuer.into()),
+        }
+    }
+
+    verify_signatures!();
+}
+
+#[derive(Debug)]
+struct Servers {
+    trust: Trust,
+    checks_host: bool,
+}
+
+impl ServerCertVerifier for Servers {
+    fn verify_server_cert(
+        &self,
+        own: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        host: &ServerName<'_>,
+        _ocsp_response: &[u8],
+        now: UnixTime,
+    ) -> Result<ServerCertVerified, Error> {
+        let (Trust { authorities, algorithms, .. }, parsed) =
+            (&self.trust, ParsedCertificate::try_from(own)?);
+        if !self.trust.contains(own) {
+            verify_server_cert_signed_by_trust_anchor(
+                &parsed,
+                authorities,
+                intermediates,
+                now,
+                algorithms.all,
+            )?;
+        }
+        if self.checks_host {
+            verify_server_name(&parsed, host)?;
+        }
+        Ok(ServerCertVerified::assertion())
+    }
+
+    verify_signatures!();
+}
