@@ -150,6 +150,16 @@ impl std::str::FromStr for TopicId {
     }
 }
 
+/// Changes random bytes so that their URL-safe base64 form does not begin with a dash, which tools would take for a flag. Every
+/// generator of ids calls this; Kafka's `Uuid.randomUuid` has the same rule.
+pub fn without_leading_dash<const N: usize>(mut random: [u8; N]) -> [u8; N] {
+    const DASH: u8 = 62;
+    if let Some(first) = random.first_mut().filter(|first| **first >> 2 == DASH) {
+        *first &= 0x7f;
+    }
+    random
+}
+
 /// The error for text that is not an id in URL-safe base64.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("a topic id must be 22 characters of URL-safe base64")]

@@ -119,7 +119,8 @@ impl Stage {
             };
             line = pattern.replace_all(&line, replaced).into_owned();
         }
-        line
+        // YAML quotes some ids, such as one that resembles a number.
+        line.replace(r#"id: "{id}""#, "id: {id}")
     }
 }
 

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use parking_lot::Mutex;
+use protocol::ids::without_leading_dash;
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 use uuid::Uuid;
@@ -35,12 +36,13 @@ impl Random {
         }
     }
 
-    /// Returns a unique id.
+    /// Returns a unique id. Its base64 form never begins with a dash.
     pub fn uuid(&self) -> Uuid {
-        match &self.0 {
+        let random = match &self.0 {
             None => Uuid::new_v4(),
             Some(seeded) => uuid::Builder::from_random_bytes(seeded.lock().random()).into_uuid(),
-        }
+        };
+        Uuid::from_bytes(without_leading_dash(random.into_bytes()))
     }
 
     /// Returns a seed for another random number generator.
@@ -48,6 +50,23 @@ impl Random {
         match &self.0 {
             None => rand::rng().random(),
             Some(seeded) => seeded.lock().random(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use protocol::ids::TopicId;
+
+    use super::*;
+
+    #[test]
+    fn no_generated_id_begins_with_a_dash() {
+        for random in [Random::system(), Random::seeded(1)] {
+            for _ in 0..2_000 {
+                let ids = [TopicId(random.uuid()).to_string(), random.for_client().text()];
+                assert!(!ids.iter().any(|id| id.starts_with('-')), "{ids:?}");
+            }
         }
     }
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use parking_lot::Mutex;
+use protocol::ids::without_leading_dash;
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 
@@ -23,13 +24,13 @@ impl Random {
         Self(Some(Arc::new(Mutex::new(SmallRng::seed_from_u64(seed)))))
     }
 
-    /// Returns an unguessable string (unless seeded) for a nonce, a salt or a password.
+    /// Returns an unguessable string (unless seeded) for an id, a nonce, a salt or a password. It never begins with a dash.
     pub fn text(&self) -> String {
         let bytes: [u8; 18] = match &self.0 {
             None => rand::rng().random(),
             Some(seeded) => seeded.lock().random(),
         };
-        URL_SAFE_NO_PAD.encode(bytes)
+        URL_SAFE_NO_PAD.encode(without_leading_dash(bytes))
     }
 
     /// Returns a number in the range [0, 1).

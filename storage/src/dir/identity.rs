@@ -16,7 +16,7 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-use protocol::ids::{NodeId, TopicId};
+use protocol::ids::{NodeId, TopicId, without_leading_dash};
 use uuid::Uuid;
 
 use super::Owner;
@@ -268,8 +268,7 @@ impl DirectoryId {
     /// Generates an ID from 128 random bits. It is never a reserved one, and its base64 form never begins with a dash, which command-line
     /// tools would take for an option.
     pub fn from_random(bits: u128) -> Self {
-        // The highest bit is 0, so the first character is between A and f.
-        Self(Uuid::from_u128((bits & (u128::MAX >> 1)) | Self::RESERVED))
+        Self(Uuid::from_bytes(without_leading_dash((bits | Self::RESERVED).to_be_bytes())))
     }
 
     /// Creates an ID from its stored value. Returns `None` if it is reserved.

@@ -437,3 +437,14 @@ fn a_deletion_names_the_cluster_the_size_and_the_groups() {
         assert!(question.contains(&format!("{groups} (cluster at {at})")), "{question}");
     }
 }
+
+#[test]
+fn no_topic_id_begins_with_a_dash() {
+    let broker = Sapwood::start().expect("a broker");
+    let names = Vec::from_iter((0..400).map(|number| format!("t{number}")));
+    let create = format!("topic create {} -p 1", names.join(" "));
+    sapwood_tests::process::run_sapwood(&broker.address().to_string(), &create).expect("topics");
+    for topic in json_of(&broker, &["topic", "list"]).as_array().expect("a list") {
+        assert!(topic["id"].as_str().is_some_and(|id| !id.starts_with('-')), "{topic}");
+    }
+}

@@ -14,9 +14,9 @@ use std::process::ExitCode;
 use cli::kafka_scripts::argparse::{Parsed, Refused};
 use cli::kafka_scripts::{JavaException, Output, Script, start};
 use config::{BrokerConfig, InitialControllers, Sources, load};
+use platform::Random;
 use protocol::ids::TopicId;
 use server::lifecycle::BootstrapMetadata;
-use uuid::Uuid;
 
 use crate::migration::kraft::releases::LATEST;
 use options::PARSER;
@@ -42,7 +42,7 @@ fn storage(args: &[String], output: &mut Output) -> u8 {
         Some(options::VERSION_MAPPING) => version_mapping(&parsed, output).map(|()| 0),
         Some(options::FEATURE_DEPENDENCIES) => dependencies(&parsed, output).map(|()| 0),
         _ => {
-            output.line(TopicId(Uuid::new_v4()));
+            output.line(TopicId(Random::system().uuid()));
             Ok(0)
         }
     };
