@@ -16,13 +16,15 @@ impl Copier {
     /// Asks the source where the epoch of each partition's last record ends (KIP-320).
     pub(super) async fn align(&mut self, partitions: &[Work]) {
         let (mut questions, mut pending) = (BTreeMap::new(), BTreeMap::new());
+        let mut switched_back = Vec::new();
         for work in partitions {
             let (assigned, at) = work;
             let read = LeaderEpoch(at.last_epoch.get().saturating_sub(assigned.epoch_shift));
             let leader = assigned.source_epoch;
-            if read.get() < 0 {
-                // The log is empty, or its last record has not come from the source.
+            if at.last_epoch == LeaderEpoch::NONE {
                 self.note_aligned(work);
+            } else if read.get() < 0 {
+                switched_back.push(work);
             } else if leader != LeaderEpoch::NONE && leader < read {
                 self.is_stale.store(true, Ordering::Relaxed);
                 let problem = format!(
@@ -33,6 +35,9 @@ impl Copier {
                 questions.insert(assigned.hosted.id.clone(), ReadEpoch { read, leader });
                 pending.insert(assigned.hosted.id.clone(), work);
             }
+        }
+        if !switched_back.is_empty() {
+            Box::pin(self.compare_last_batches(&switched_back)).await;
         }
         let answers = epoch_ends(&self.cluster, &questions).await;
         for (partition, answer) in answers {
@@ -46,7 +51,7 @@ impl Copier {
         }
     }
 
-    fn note_aligned(&mut self, (assigned, at): &Work) {
+    pub(super) fn note_aligned(&mut self, (assigned, at): &Work) {
         self.state(assigned.hosted.key()).aligned = Some((at.leader_epoch, assigned.source_epoch));
     }
 
@@ -94,7 +99,7 @@ impl Copier {
         }
     }
 
-    async fn stop(&mut self, work: &Work, offset: Offset) {
+    pub(super) async fn stop(&mut self, work: &Work, offset: Offset) {
         let hosted = &work.0.hosted;
         let reason = format!(
             "the source's log of partition {} does not continue the copy at offset {offset}; the source has lost records, or the topic \

@@ -52,9 +52,12 @@ impl Copier {
         let response = match response {
             Ok(response) => response,
             Err(error) => {
-                return partitions
-                    .iter()
-                    .for_each(|(one, _)| self.fail_at_source(one.hosted.key(), &error));
+                for (assigned, _) in &partitions {
+                    // The source may come back with another log, even in the same leader epoch.
+                    self.state(assigned.hosted.key()).aligned = None;
+                    self.fail_at_source(assigned.hosted.key(), &error);
+                }
+                return;
             }
         };
         let (bytes, out_of_range) = self.handle_response(partitions, response, sent_at).await;

@@ -10,6 +10,7 @@
 mod alignment;
 mod fetch;
 mod gaps;
+mod last_batch;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -234,24 +234,34 @@ impl Copier {
         Ok(hosted.lock().map_err(temporary)?.leader().map_err(temporary)?.epoch())
     }
 
-    /// Reads batches, beginning with the one that contains an offset or else the next. Returns none if the offset is outside the log.
     async fn read(
         &self,
         hosted: &HostedPartition,
         from: Offset,
         limits: ReadLimits,
     ) -> Result<Vec<RecordBatch>, Failure> {
-        let plan = hosted.lock().map_err(temporary)?.log().read(from, limits);
-        let Ok(plan) = plan else { return Ok(Vec::new()) };
-        let chunks = match plan.try_resident() {
-            Some(chunks) => chunks,
-            None => {
-                let loaded = self.broker.blocking(move |_| plan.load()).await;
-                loaded.map_err(temporary)?.map_err(temporary)?
-            }
-        };
-        chunks.into_iter().flat_map(batches).map(|batch| batch.map_err(temporary)).collect()
+        read_batches(&self.broker, hosted, from, limits).await.map_err(Failure::Temporary)
     }
+}
+
+/// Reads batches, beginning with the one that contains an offset or else the next. Returns none if the offset is outside the log.
+pub(super) async fn read_batches(
+    broker: &Arc<Broker>,
+    hosted: &HostedPartition,
+    from: Offset,
+    limits: ReadLimits,
+) -> Result<Vec<RecordBatch>, String> {
+    let plan = hosted.lock().map_err(|code| code.to_string())?.log().read(from, limits);
+    let Ok(plan) = plan else { return Ok(Vec::new()) };
+    let chunks = match plan.try_resident() {
+        Some(chunks) => chunks,
+        None => {
+            let loaded = broker.blocking(move |_| plan.load()).await;
+            loaded.map_err(|error| error.to_string())?.map_err(|error| error.to_string())?
+        }
+    };
+    let read = chunks.into_iter().flat_map(batches);
+    read.map(|batch| batch.map_err(|error| error.to_string())).collect()
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "passed to map_err")]

@@ -1,5 +1,7 @@
 //! Switches that are abandoned, and copying back after the source has been down or written to.
 
+use std::path::Path;
+use std::process::Command;
 use std::time::Duration;
 
 use client::admin::{
@@ -7,7 +9,7 @@ use client::admin::{
 };
 use client::producer::{ProducerOptions, Record};
 use protocol::ids::PartitionIndex;
-use sapwood_tests::process::wait;
+use sapwood_tests::process::{ran, wait};
 use sapwood_tests::test_client::{TestClient, partition};
 
 use super::{Joined, LIMIT};
@@ -177,4 +179,41 @@ async fn copying_back_waits_at_a_batch_that_is_too_large_for_the_source() {
     link.source.admin().alter_configs(&topic, &default, false).await.expect("the default limit");
     link.await_ends(4).await;
     assert_eq!(link.values(&link.source).await, [0, 1, 2, 3]);
+}
+
+/// Regression: the copy took a log that ended with its own batch for aligned, and went on with lag 0.
+#[tokio::test]
+#[ignore = "slow: switches twice, and restarts both sides"]
+async fn a_source_that_loses_a_batch_after_a_switch_back_stops_the_copy() {
+    for replacements in [1, 2, 0] {
+        let mut link = Joined::start().await;
+        link.change(LinkAction::Switch).await;
+        link.here.write([link.record(0)]).await.expect("a record");
+        link.await_ends(1).await;
+        let dir = link.brokers[0].properties().log_dir().to_owned();
+        let backup = tempfile::tempdir().expect("a directory");
+        let copy = |from: &Path, to: &Path| {
+            let mut copy = Command::new("cp");
+            ran("cp", copy.arg("-a").arg(from.join("orders-0")).arg(to), LIMIT).expect("a copy");
+        };
+        link.brokers[0].stop().expect("a clean shutdown");
+        copy(&dir, backup.path());
+        link.brokers[0].restart().expect("a restart");
+        link.here.write([link.record(1)]).await.expect("a record");
+        link.change(LinkAction::SwitchBack).await;
+
+        link.brokers.iter_mut().for_each(|broker| _ = broker.stop().expect("a clean shutdown"));
+        std::fs::remove_dir_all(dir.join("orders-0")).expect("the log is removed");
+        copy(backup.path(), &dir);
+        link.brokers[0].restart().expect("a restart");
+        for _ in 0..replacements {
+            link.source.write([link.record(-1)]).await.expect("another record");
+        }
+        link.brokers[1].restart().expect("a restart");
+        link.here = TestClient::to(link.brokers[1].address());
+        let has_stopped = async || link.describe().await.topics[0].stopped.is_some();
+        wait::until_async("the copy to stop", LIMIT, has_stopped).await.expect("in time");
+        link.change(LinkAction::Leave).await;
+        assert_eq!(link.here.extent(&partition(&link.topic, 0)).await.expect("offsets"), (0, 2));
+    }
 }
