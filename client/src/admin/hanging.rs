@@ -11,6 +11,9 @@ use protocol::ids::{Offset, ProducerId, TimestampMs, TopicPartition};
 use super::{ActiveProducer, Admin, TransactionFilter};
 use crate::error::Error;
 
+/// The maximum number of producer ids in a filter. Sapwood refuses more.
+const PRODUCERS_PER_REQUEST: usize = 100;
+
 /// An open transaction in a partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OpenTransaction {
@@ -49,10 +52,14 @@ impl Admin {
             // An empty filter would match all producers.
             return Ok(BTreeMap::new());
         }
-        let producers = producers.into_iter().collect();
-        let filter = TransactionFilter { producers, ..TransactionFilter::default() };
-        let listed = self.known_transactions(&filter).await?.complete()?;
-        Ok(listed.into_iter().map(|listed| (listed.producer, listed.id)).collect())
+        let mut ids = BTreeMap::new();
+        for some in Vec::from_iter(producers).chunks(PRODUCERS_PER_REQUEST) {
+            let filter =
+                TransactionFilter { producers: some.into(), ..TransactionFilter::default() };
+            let listed = self.known_transactions(&filter).await?.complete()?;
+            ids.extend(listed.into_iter().map(|listed| (listed.producer, listed.id)));
+        }
+        Ok(ids)
     }
 
     /// Returns those open transactions that are hanging, given the transactional ids of their producers.

@@ -13,6 +13,7 @@ mod extensions;
 mod features;
 mod groups;
 mod hanging;
+mod hanging_search;
 mod links;
 mod log_dirs;
 mod offsets;

@@ -16,7 +16,7 @@ use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TimestampMs, TopicName}
 use sapwood_tests::fixtures::cluster::succeeds_in_time;
 use sapwood_tests::metrics::Samples;
 use sapwood_tests::peers::earlier_release;
-use sapwood_tests::process::{Cluster, Sapwood, free_port, run_sapwood, wait};
+use sapwood_tests::process::{Cluster, CmdOutput, Sapwood, free_port, run_sapwood, wait};
 use sapwood_tests::test_client::{TestClient, partition};
 
 const LIMIT: Duration = Duration::from_secs(60);
@@ -328,4 +328,38 @@ async fn a_link_can_be_created_only_after_the_last_node_is_upgraded() {
     succeeds_in_time(&new, &["cluster", "upgrade", "--yes"]);
     succeeds_in_time(&new, &["link", "create", "old", "--source", &old.address().to_string()]);
     await_extent(&here, &topic, (0, 10)).await;
+}
+
+/// Regression: both commands ignored a transaction for the first quarter of an hour.
+#[tokio::test]
+async fn a_transaction_that_hangs_after_the_loss_of_the_source_is_found_at_once() {
+    let (mut old, new) = (Sapwood::start().expect("a source"), Sapwood::start().expect("a broker"));
+    let (source, here) = (TestClient::to(old.address()), TestClient::to(new.address()));
+    let topic = source.create(NewTopic::new("orders").partitions(1)).await.expect("a topic");
+    let _open =
+        source.leave_open("t", Record::new(topic.clone(), "x")).await.expect("a transaction");
+    link(&here, &old).await;
+    await_extent(&here, &topic, (0, 1)).await;
+    let run = |broker: &Sapwood, words: &str| {
+        let address = broker.address().to_string();
+        let line = Vec::from_iter(words.split(' ').chain(["-b", &address]));
+        CmdOutput::by_sapwood(&line).expect("sapwood runs").out
+    };
+    let abort = "txn abort orders:0 --start-offset 0";
+    let reports = |broker: &Sapwood| {
+        [
+            run(broker, "txn find-hanging").contains(abort),
+            run(broker, "doctor").contains("are blocked"),
+        ]
+    };
+    assert_eq!([&old, &new].map(reports), [[false; 2]; 2], "the source will end it");
+
+    old.kill();
+    assert!(run(&new, "link finish old --force -y").contains("finished"));
+    assert_eq!(reports(&new), [true; 2]);
+    run(&new, &format!("{abort} -y"));
+    assert_eq!(reports(&new), [false; 2]);
+    write(&here, &topic, 1).await;
+    let read = here.read_as(&topic, 1, Isolation::ReadCommitted).await.expect("records");
+    assert!(read.into_values().flatten().map(|record| record.offset).eq([Offset(2)]));
 }

@@ -10,7 +10,7 @@ use crate::commands::cluster::survey::Survey;
 
 const CHECK: &str = "hanging transactions";
 
-/// The idle time after which an open transaction may be hanging. It exceeds the brokers' default maximum transaction timeout.
+/// The idle time after which an open transaction is no longer recent. It exceeds the brokers' default maximum transaction timeout.
 const IDLE_MS: i64 = 20 * 60 * 1000;
 
 /// Checks every partition. `is_served` is false if a leader or coordinator has failed its probe.
@@ -47,7 +47,6 @@ async fn count(admin: &Admin, survey: &Survey) -> Result<usize, Error> {
     // Other checks report partitions that do not respond.
     let answered = producers.into_iter().filter_map(|(of, producers)| Some((of, producers.ok()?)));
     let idle_since = TimestampMs(clock::now().get() - IDLE_MS);
-    let open = open_transactions(answered, idle_since);
-    let ids = admin.transactional_ids(open.iter().map(|one| one.producer.id)).await?;
-    Ok(admin.hanging(open, &ids).await?.len())
+    let open = open_transactions(answered, TimestampMs(i64::MAX));
+    Ok(admin.find_hanging(open, idle_since).await?.len())
 }

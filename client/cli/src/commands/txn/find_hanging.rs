@@ -1,6 +1,7 @@
 //! `sapwood txn find-hanging`: finds transactions that are open in a partition, and that no coordinator will end.
 
 use std::io::Write;
+use std::time::Duration;
 
 use clap::Args;
 use client::admin::{OpenTransaction, open_transactions};
@@ -15,6 +16,9 @@ use crate::failure::{Failure, Outcome};
 use crate::output::{Cell, Column, Listing, OutputArgs};
 use crate::{clock, complete};
 
+/// The time for which a healthy transaction may be idle: the brokers' default maximum transaction timeout.
+const RECENT: Duration = Duration::from_secs(15 * 60);
+
 /// The arguments.
 #[derive(Debug, Args)]
 pub struct FindHanging {
@@ -24,9 +28,9 @@ pub struct FindHanging {
     /// Only partitions with a replica on this broker
     #[arg(long, value_name = "NODE")]
     broker: Option<i32>,
-    /// Only transactions that have had no writes for this long, which excludes active ones
-    #[arg(long, value_name = "TIME", default_value = "15m")]
-    open_for: DurationArg,
+    /// Only transactions that have had no writes for this long
+    #[arg(long, value_name = "TIME")]
+    open_for: Option<DurationArg>,
     #[command(flatten)]
     output: OutputArgs,
     #[command(flatten)]
@@ -65,10 +69,10 @@ impl FindHanging {
         let answered = producers
             .into_iter()
             .filter_map(|(of, producers)| Some((of, outcome.note(producers)?)));
-        let open = open_transactions(answered, self.idle_since(clock::now()));
-        let ids = admin.transactional_ids(open.iter().map(|one| one.producer.id)).await?;
+        let idle_since = self.open_for.as_ref().map(|idle| before_now(idle.0));
+        let open = open_transactions(answered, idle_since.unwrap_or(TimestampMs(i64::MAX)));
         let mut listing = Listing::new(COLUMNS);
-        for hanging in admin.hanging(open, &ids).await? {
+        for hanging in admin.find_hanging(open, idle_since.unwrap_or(before_now(RECENT))).await? {
             listing.row(row(&hanging));
         }
         self.output.print(out, &listing)?;
@@ -79,11 +83,11 @@ impl FindHanging {
         self.topic.as_ref().is_none_or(|target| target.covers(of))
             && self.broker.is_none_or(|id| known.replicas.contains(&NodeId(id)))
     }
+}
 
-    fn idle_since(&self, now: TimestampMs) -> TimestampMs {
-        let idle = i64::try_from(self.open_for.0.as_millis()).unwrap_or(i64::MAX);
-        TimestampMs(now.get().saturating_sub(idle))
-    }
+fn before_now(time: Duration) -> TimestampMs {
+    let ms = i64::try_from(time.as_millis()).unwrap_or(i64::MAX);
+    TimestampMs(clock::now().get().saturating_sub(ms))
 }
 
 fn row(hanging: &OpenTransaction) -> [Cell; 8] {
