@@ -83,8 +83,8 @@ pub enum IdentityError {
     /// The file was changed after a crash, and no longer names the dir's journal.
     #[error(
         "meta.properties does not name the journal, which may hold the newest records. Set \
-         version=1+journal and journal.salt={salt} in it. Only if a broker has run without these \
-         lines, remove sapwood-journal instead"
+         version=1+journal and journal.salt={salt} in it. The broker then restores only the \
+         records that fit its segments"
     )]
     Journal {
         /// The salt of the journal.

@@ -5,7 +5,8 @@ use std::ops::Range;
 
 use bytes::{Buf, BufMut};
 use protocol::crc32c::crc32c;
-use protocol::ids::Offset;
+use protocol::ids::{Offset, TopicId};
+use uuid::Uuid;
 
 use super::LogId;
 use crate::disk::{DiskFile, read_exact_at};
@@ -13,7 +14,7 @@ use crate::disk::{DiskFile, read_exact_at};
 /// Blocks begin at multiples of this size, so a write never touches a sector or a page of an earlier block.
 pub(super) const ALIGNMENT: usize = 4096;
 pub(super) const HEADER_LEN: usize = 36;
-const ENTRY_HEADER_LEN: usize = 32;
+const ENTRY_HEADER_LEN: usize = 48;
 const CRC_LEN: usize = 4;
 
 /// The place of a block in the journal.
@@ -32,6 +33,8 @@ pub struct Header {
 pub struct Extent {
     /// The log.
     pub log: LogId,
+    /// Its topic, or zero if the log has no topic id.
+    pub topic: TopicId,
     /// The base offset of the segment.
     pub segment: Offset,
     /// The offset after the last record.
@@ -75,6 +78,7 @@ impl BlockBuilder {
     pub(super) fn push(&mut self, extent: &Extent, segment: &impl DiskFile) -> io::Result<()> {
         let start = self.0.len();
         self.0.put_u64(extent.log.0);
+        self.0.put_u128(extent.topic.0.as_u128());
         self.0.put_i64(extent.segment.get());
         self.0.put_i64(extent.end.get());
         self.0.put_u32(extent.position);
@@ -120,6 +124,7 @@ fn parse(file: &[u8], start: usize, salt: u64) -> Option<Block> {
         let mut fields = file.get(at..at + ENTRY_HEADER_LEN)?;
         let extent = Extent {
             log: LogId(fields.get_u64()),
+            topic: TopicId(Uuid::from_u128(fields.get_u128())),
             segment: Offset(fields.get_i64()),
             end: Offset(fields.get_i64()),
             position: fields.get_u32(),

@@ -3,14 +3,14 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::disk::{Disk, OpenMode};
+use crate::disk::{Disk, OpenMode, has_run_out, if_exists};
 
 const SUFFIX: &str = ".journal-id";
 
-/// A random number that stands for one replica for as long as its segments only grow.
+/// A number that stands for one replica for as long as its segments only grow. A new replica begins with a random one.
 ///
-/// It is the name of an empty file in the partition's directory, and a replay applies only entries whose file it finds. So it never
-/// writes into a recreated topic, or into a log that has removed the file before a truncation or a compaction.
+/// It is the name of an empty file in the partition's directory, and a replay applies only entries whose file it finds. A log takes the
+/// next number before a truncation or a compaction. If a copy of the directory still has an earlier file, the numbers reveal that.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct LogId(pub u64);
 
@@ -25,12 +25,29 @@ impl LogId {
         Self(self.0.wrapping_add(1))
     }
 
+    /// Returns whether this id is a later one of the same replica.
+    pub(crate) fn succeeds(self, other: Self) -> bool {
+        (1..1 << 32).contains(&self.0.wrapping_sub(other.0))
+    }
+
+    pub(crate) fn file_name(self) -> String {
+        format!("{:016x}{SUFFIX}", self.0)
+    }
+
     pub(crate) fn path(self, folder: &Path) -> PathBuf {
-        folder.join(format!("{:016x}{SUFFIX}", self.0))
+        folder.join(self.file_name())
     }
 
     /// Creates the file. The caller must sync the directory.
     pub(crate) fn create<D: Disk>(self, disk: &D, folder: &Path) -> io::Result<()> {
         disk.open(&self.path(folder), OpenMode::Create).map(drop)
+    }
+
+    /// Gives the file the next id, or removes it if the disk is too full for that. The caller must sync the directory.
+    pub(crate) fn revoke<D: Disk>(self, disk: &D, folder: &Path) -> io::Result<()> {
+        match if_exists(disk.rename(&self.path(folder), &self.next().path(folder))) {
+            Err(error) if has_run_out(&error) => disk.remove_file(&self.path(folder)),
+            renamed => renamed.map(drop),
+        }
     }
 }

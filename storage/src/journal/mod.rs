@@ -17,6 +17,7 @@ mod log_id;
 mod naming;
 mod pool;
 mod replay;
+mod target;
 mod writer;
 
 use std::io;
@@ -35,6 +36,7 @@ pub(crate) use self::replay::Replayed;
 use self::writer::Writer;
 use crate::dir::{LogDir, OpenError};
 use crate::disk::{Disk, DiskFile, has_run_out, if_exists, remove_tree};
+use crate::files::OpenFiles;
 use crate::lock;
 
 /// The name of the journal's directory in a log dir.
@@ -144,9 +146,9 @@ impl<D: Disk, T: Clone> Journal<D, T> {
         replay.is_some_and(|replay| replay.has_entries_for(disk, folder))
     }
 
-    pub(crate) fn replay(&self, disk: &D, folder: &Path, fresh: LogId) -> io::Result<Replayed> {
+    pub(crate) fn replay(&self, files: &OpenFiles<D>, folder: &Path) -> io::Result<Replayed> {
         let replay = lock(&self.replay).clone();
-        replay.map_or(Ok(Replayed::default()), |replay| replay.apply(disk, folder, fresh))
+        replay.map_or(Ok(Replayed::default()), |replay| replay.apply(files, folder))
     }
 
     /// Removes the journal from the disk. Call this when all logs have been opened after a crash, or closed.

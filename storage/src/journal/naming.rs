@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use super::DIR_NAME;
 use crate::dir::{IdentityError, LogDir, OpenError};
-use crate::disk::{Disk, OpenMode, if_exists};
+use crate::disk::{Disk, OpenMode, if_exists, remove_tree};
 
 const SUFFIX: &str = ".salt";
 
@@ -19,30 +19,43 @@ pub(super) fn attach<D: Disk>(dir: &LogDir<D>, salt: u64) -> io::Result<()> {
 
 /// Declares that the segments hold all records.
 pub(super) fn detach<D: Disk>(dir: &LogDir<D>) -> io::Result<()> {
-    if let Some(salt) = marked_salt(dir)? {
+    for salt in marked_salts(dir)? {
         dir.disk().remove_file(&marker(dir, salt))?;
     }
     if_exists(dir.disk().sync_dir(&dir.path().join(DIR_NAME)))?;
     dir.set_journal_salt(None)
 }
 
-/// Returns the salt of the journal that the last process has left.
+/// Returns the salt of the journal that the last process has left, and removes a journal that no longer counts.
 ///
-/// A journal that has lost its name is refused. Ignoring it would lose records, and so would a replay after another release has run.
+/// A journal that has lost its name is refused, because ignoring it would lose records. But a clean shutdown needs no journal: one that
+/// remains is left over from an earlier copy of the dir.
 pub(super) fn salt<D: Disk>(dir: &LogDir<D>) -> Result<Option<u64>, OpenError> {
-    let (path, named) = (dir.path().into(), dir.identity().journal_salt);
-    match marked_salt(dir) {
-        Ok(Some(salt)) if named != Some(salt) => {
-            Err(OpenError::Identity { path, why: IdentityError::Journal { salt } })
-        }
-        Ok(_) => Ok(named),
-        Err(error) => Err(OpenError::Io { path, doing: "read its journal", error }),
+    let (path, named) = (dir.path(), dir.identity().journal_salt);
+    let unreadable = |error| OpenError::Io { path: path.into(), doing: "read its journal", error };
+    let marked = marked_salts(dir).map_err(unreadable)?;
+    if let Some(&salt) = marked.first()
+        && named.is_none_or(|named| !marked.contains(&named))
+        && !dir.last_shutdown().is_clean()
+    {
+        return Err(OpenError::Identity {
+            path: path.into(),
+            why: IdentityError::Journal { salt },
+        });
     }
+    let remove =
+        || remove_tree(dir.disk(), &path.join(DIR_NAME)).and_then(|()| dir.disk().sync_dir(path));
+    if named.is_none()
+        && let Err(error) = if_exists(remove())
+    {
+        tracing::warn!(log_dir = %path.display(), %error, "cannot remove an obsolete journal");
+    }
+    Ok(named)
 }
 
-fn marked_salt<D: Disk>(dir: &LogDir<D>) -> io::Result<Option<u64>> {
+fn marked_salts<D: Disk>(dir: &LogDir<D>) -> io::Result<Vec<u64>> {
     let entries = if_exists(dir.disk().list(&dir.path().join(DIR_NAME)))?.unwrap_or_default();
-    Ok(entries.iter().find_map(|entry| entry.name.strip_suffix(SUFFIX)?.parse().ok()))
+    Ok(entries.iter().filter_map(|entry| entry.name.strip_suffix(SUFFIX)?.parse().ok()).collect())
 }
 
 fn marker<D: Disk>(dir: &LogDir<D>, salt: u64) -> PathBuf {

@@ -1,16 +1,20 @@
 //! Replay: after a crash, copies the journal's entries back into their segments. The log's own recovery follows, and derives the
 //! indexes, the leader epochs and the state of the producers from the batches.
 
-use std::collections::BTreeMap;
-use std::io::{self, IoSlice};
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
 use std::path::{Path, PathBuf};
 
-use protocol::ids::Offset;
+use bytes::Bytes;
+use protocol::ids::{Offset, TopicId};
 
 use super::block::{Extent, blocks};
+use super::target::Target;
 use super::{LogId, file_name};
-use crate::disk::{Disk, DiskFile, OpenMode, has_run_out, if_exists, read_exact_at};
-use crate::segment::name::FileKind;
+use crate::checkpoint::partition_metadata;
+use crate::disk::{Disk, DiskFile, OpenMode, if_exists, read_exact_at};
+use crate::files::OpenFiles;
+use crate::segment::name::{FileKind, FileName, FileState};
 
 /// The number of adjacent entries that one write restores.
 const ENTRIES_PER_WRITE: usize = 64;
@@ -37,7 +41,7 @@ struct Entry {
 pub(crate) struct Replayed {
     /// The offset below which all records were durable.
     pub(crate) durable: Offset,
-    /// True if the log has used a journal that is now damaged.
+    /// True if the log has used a journal that is now damaged, or if its entries do not fit its segments.
     pub(crate) is_incomplete: bool,
 }
 
@@ -81,55 +85,91 @@ impl Replay {
         names.iter().filter_map(|it| LogId::parse(&it.name)).any(|id| self.logs.contains_key(&id))
     }
 
-    /// Restores the segments in a partition's directory, and gives the log the id `fresh`, because recovery may rewrite them.
-    /// Recovery makes that id durable.
+    /// Restores the segments in a partition's directory, and revokes the log's id, because recovery may rewrite them. Recovery makes
+    /// that durable.
     pub(super) fn apply<D: Disk>(
         &self,
-        disk: &D,
+        files: &OpenFiles<D>,
         folder: &Path,
-        fresh: LogId,
     ) -> io::Result<Replayed> {
-        let mut replayed = Replayed::default();
-        let names = if_exists(disk.list(folder))?.unwrap_or_default();
-        for id in names.iter().filter_map(|entry| LogId::parse(&entry.name)) {
-            replayed.is_incomplete = self.damage.is_some();
-            let Some(entries) = self.logs.get(&id) else { continue };
-            for entries in entries.chunk_by(|one, next| one.extent.segment == next.extent.segment) {
-                let path = FileKind::Log.path(folder, entries[0].extent.segment);
-                // A segment's name is durable before its first entry, so retention has deleted a missing one.
-                if let Some(segment) = if_exists(disk.open(&path, OpenMode::Write))? {
-                    self.restore(disk, &segment, entries)?;
-                }
+        let disk = files.disk();
+        let listed = if_exists(disk.list(folder))?.unwrap_or_default();
+        let names = || listed.iter().map(|entry| entry.name.as_str());
+        let is_segment = |it: &FileName| (it.kind, it.state) == (FileKind::Log, FileState::Live);
+        let bases =
+            names().filter_map(FileName::parse).filter(is_segment).map(|it| it.base).collect();
+        let ids: Vec<_> = names().filter_map(LogId::parse).collect();
+        let is_incomplete = self.damage.is_some() && !ids.is_empty();
+        let mut replayed = Replayed { is_incomplete, ..Replayed::default() };
+        for (id, entries) in ids.iter().filter_map(|id| self.logs.get_key_value(id)) {
+            // The file of such an id is left over from an earlier copy of the directory.
+            if ids.iter().any(|other| other.succeeds(*id))
+                || has_other_topic(disk, folder, entries[0].extent.topic)
+            {
+                disk.remove_file(&id.path(folder))?;
+                continue;
             }
-            let ends = entries.iter().map(|entry| entry.extent.end);
-            replayed.durable = ends.fold(replayed.durable, Offset::max);
-            match disk.rename(&id.path(folder), &fresh.path(folder)) {
-                Err(error) if has_run_out(&error) => disk.remove_file(&id.path(folder))?,
-                renamed => renamed?,
+            if self.restore(files, folder, &bases, entries)? {
+                let ends = entries.iter().map(|entry| entry.extent.end);
+                replayed.durable = ends.fold(replayed.durable, Offset::max);
+            } else {
+                tracing::warn!(folder = %folder.display(), "the journal does not fit a segment, and is not applied to it");
+                replayed.is_incomplete = true;
             }
+            id.revoke(disk, folder)?;
         }
         Ok(replayed)
     }
 
-    /// Writes even the bytes that look right, because a page whose sync has failed is clean in the cache, but not on the disk.
-    fn restore<D: Disk>(&self, disk: &D, segment: &D::File, entries: &[Entry]) -> io::Result<()> {
+    /// Restores the segments of one log, which have these `bases`. Returns `false` at the first entry that does not fit.
+    fn restore<D: Disk>(
+        &self,
+        files: &OpenFiles<D>,
+        folder: &Path,
+        bases: &BTreeSet<Offset>,
+        entries: &[Entry],
+    ) -> io::Result<bool> {
         let are_adjacent = |one: &Entry, next: &Entry| {
             one.extent.position + one.extent.len == next.extent.position
         };
-        let mut bytes = Vec::new();
-        for run in entries.chunk_by(are_adjacent).flat_map(|run| run.chunks(ENTRIES_PER_WRITE)) {
-            bytes.clear();
-            for entries in run.chunk_by(|one, next| one.file == next.file) {
-                let file =
-                    disk.open(&self.path.join(file_name(entries[0].file)), OpenMode::Read)?;
-                for entry in entries {
-                    let start = bytes.len();
-                    bytes.resize(start + entry.extent.len as usize, 0);
-                    read_exact_at(&file, &mut bytes[start..], entry.at.into())?;
+        for entries in entries.chunk_by(|one, next| one.extent.segment == next.extent.segment) {
+            let base = entries[0].extent.segment;
+            // A segment's name is durable before its first entry, so retention has deleted a missing one.
+            if !bases.contains(&base) {
+                continue;
+            }
+            let next = bases.range(base..).nth(1).copied();
+            let mut target = Target::open(files, folder, (base, next), self.damage.is_some())?;
+            for run in entries.chunk_by(are_adjacent).flat_map(|run| run.chunks(ENTRIES_PER_WRITE))
+            {
+                if !target
+                    .restore(run[0].extent.position.into(), &self.bytes(files.disk(), run)?)?
+                {
+                    return target.sync().map(|()| false);
                 }
             }
-            segment.write_at(&[IoSlice::new(&bytes)], run[0].extent.position.into())?;
+            target.sync()?;
         }
-        segment.sync()
+        Ok(true)
     }
+
+    /// Reads the batches of adjacent entries.
+    fn bytes<D: Disk>(&self, disk: &D, run: &[Entry]) -> io::Result<Bytes> {
+        let mut bytes = Vec::new();
+        for entries in run.chunk_by(|one, next| one.file == next.file) {
+            let file = disk.open(&self.path.join(file_name(entries[0].file)), OpenMode::Read)?;
+            for entry in entries {
+                let start = bytes.len();
+                bytes.resize(start + entry.extent.len as usize, 0);
+                read_exact_at(&file, &mut bytes[start..], entry.at.into())?;
+            }
+        }
+        Ok(bytes.into())
+    }
+}
+
+/// Returns whether a partition's directory belongs to another topic. An unreadable topic id is reported when the log is opened.
+fn has_other_topic<D: Disk>(disk: &D, folder: &Path, topic: TopicId) -> bool {
+    let found = partition_metadata::read(disk, folder).ok().flatten();
+    topic != TopicId::ZERO && found.is_some_and(|found| found != topic)
 }

@@ -2,15 +2,17 @@
 
 use std::io;
 
-use protocol::ids::Offset;
+use protocol::ids::{Offset, TopicId};
 
 use super::Log;
-use crate::disk::{Disk, DiskFile, if_exists};
+use crate::disk::{Disk, DiskFile};
 use crate::journal::{Extent, JournalTask, Journaled, Limits, LogId};
 
 /// The state of a log that may use a journal.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Journaling {
+    /// The topic id, or zero if the log has none.
+    pub(super) topic: TopicId,
     /// The id whose file is durable. Without one, appends need a flush.
     pub(super) id: Option<LogId>,
     /// The id that this flush creates. `None` if the log has no journal.
@@ -30,7 +32,8 @@ impl<D: Disk> Log<D> {
             return None;
         }
         let len = u32::try_from(self.active.size() - position).ok()?;
-        let extent = Extent { log, segment, end, position: position.try_into().ok()?, len };
+        let (topic, position) = (self.journaling.topic, position.try_into().ok()?);
+        let extent = Extent { log, topic, segment, end, position, len };
         let segment = self.active.file().filter(|_| len <= limits.extent_bytes_max)?;
         Some(JournalTask { extent, segment })
     }
@@ -69,7 +72,7 @@ impl<D: Disk> Log<D> {
                 let sealed = self.unsynced.sealed.iter().filter_map(|(_, file)| file.clone());
                 sealed.chain(self.active.file()).try_for_each(|file| file.sync())?;
             }
-            if_exists(self.disk().remove_file(&id.path(&self.dir)))?;
+            id.revoke(self.disk(), &self.dir)?;
             sync_dir()
         };
         revoke().inspect_err(|_| self.fence())?;

@@ -5,7 +5,7 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-use protocol::ids::Offset;
+use protocol::ids::{Offset, TopicId};
 
 use super::open::Opening;
 use super::open_error::OpenError;
@@ -36,6 +36,7 @@ pub(super) struct Listing {
     /// Files that are no longer needed.
     pub(super) leftovers: Vec<String>,
     pub(super) identity: bool,
+    pub(super) topic_id: Option<TopicId>,
     pub(super) epochs: bool,
     pub(super) id: Option<LogId>,
     pub(super) suspects: Vec<Offset>,
@@ -58,10 +59,10 @@ impl Listing {
                 listing.identity |= entry.name == partition_metadata::FILE_NAME;
                 listing.suspects.extend(suspect::parse(&entry.name));
                 listing.epochs |= entry.name == epoch::FILE_NAME;
-                let id = LogId::parse(&entry.name);
-                let is_leftover = entry.name.ends_with(".tmp") || listing.id.and(id).is_some();
-                listing.id = listing.id.or(id);
-                listing.leftovers.extend(is_leftover.then_some(entry.name));
+                // Later ids sort last.
+                let earlier = LogId::parse(&entry.name).and_then(|id| listing.id.replace(id));
+                listing.leftovers.extend(earlier.map(LogId::file_name));
+                listing.leftovers.extend(entry.name.ends_with(".tmp").then_some(entry.name));
                 continue;
             };
             let len = || disk.info(&dir.join(&entry.name)).map(|info| info.len);
@@ -172,6 +173,7 @@ pub(super) fn prepare<D: Disk>(
     {
         return Err(OpenError::TopicId { expected, found });
     }
+    listing.topic_id = found.or(opening.topic_id);
     listing.fresh = listing.logs.is_empty();
     if listing.fresh {
         let base = opening.log_start_offset;

@@ -69,7 +69,7 @@ impl<D: Disk> Log<D> {
         opening: Opening,
         (journal, fresh): (&Journal<D, T>, LogId),
     ) -> Result<(Self, Recovery), OpenError> {
-        let replayed = journal.replay(files.disk(), dir, fresh)?;
+        let replayed = journal.replay(files, dir)?;
         let (dir, config, opening) = (&dir.into(), &config, &opening);
         Loader { files, dir, config, opening, fresh: Some(fresh), replayed, scans_all: false }
             .open()
@@ -174,8 +174,9 @@ impl<D: Disk> Loader<'_, D> {
             config: *self.config,
             offsets: LogOffsets { start: start.min(end), end, durable: end, flushed: end },
             journaling: Journaling {
+                topic: listing.topic_id.unwrap_or(TopicId::ZERO),
                 id: listing.id,
-                next_id: self.fresh.map(LogId::next),
+                next_id: self.fresh.map(|fresh| listing.id.unwrap_or(fresh).next()),
                 durable_end: Some((active.base(), active.size())),
             },
             sealed,

@@ -69,6 +69,7 @@ fn test_of(by: By) -> &'static str {
         By::Cluster => "clusters",
         By::Replicas => "replicas",
         By::Journal => "a_journal",
+        By::Copies => "mixed_copies",
         By::Careless => "a_careless",
         By::Budgets => "budgets_bound",
         By::Undelete => "deleted_topic",
@@ -78,8 +79,11 @@ fn test_of(by: By) -> &'static str {
 /// Runs the simulation that should notice the fault, until a seed fails. That seed must pass without the fault.
 fn first_failing_seed(tree: &Path, home: &Path, number: usize, by: By) -> Option<u64> {
     let test = test_of(by);
-    let [package, target] =
-        if by == By::Journal { ["-psapwood-storage", "log"] } else { ["--workspace", "sim"] };
+    let [package, target] = if matches!(by, By::Journal | By::Copies) {
+        ["-psapwood-storage", "log"]
+    } else {
+        ["--workspace", "sim"]
+    };
     let failing = |seeds: &str, switch: &str| {
         let output = Command::new(env!("CARGO"))
             .args(["test", "--profile", "sim", "--locked", package, "--test", target, test])

@@ -21,7 +21,7 @@ pub(super) const FAULTS: &[Planted] = &[
         fault: "the journal replays a truncated batch",
         by: By::Journal,
         file: "storage/src/log/journaling.rs",
-        place: "«if_exists(self.disk().remove_file(&id.path(&self.dir)))?;»",
+        place: "«id.revoke(self.disk(), &self.dir)?;»",
         wrong: "",
     },
     Planted {
@@ -44,5 +44,23 @@ pub(super) const FAULTS: &[Planted] = &[
         file: "storage/src/log/compact.rs",
         place: "«self.revoke_entries()».and_then(",
         wrong: "io::Result::Ok(())",
+    },
+];
+
+/// The faults that only a copy of a log dir reveals.
+pub(super) const FAULTS_OF_COPIES: &[Planted] = &[
+    Planted {
+        fault: "the journal replays an entry onto other batches (was a real bug)",
+        by: By::Copies,
+        file: "storage/src/journal/target.rs",
+        place: "if «self.has_other_batch(position, bytes)?» {",
+        wrong: "false",
+    },
+    Planted {
+        fault: "the journal trusts the id that an earlier copy has left (was a real bug)",
+        by: By::Copies,
+        file: "storage/src/journal/replay.rs",
+        place: "«other.succeeds(*id)»",
+        wrong: "false",
     },
 ];

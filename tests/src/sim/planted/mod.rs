@@ -21,8 +21,10 @@ pub enum By {
     Cluster,
     /// The replicas of one partition and the controller, with messages in any order.
     Replicas,
-    /// Logs that share a journal, with a power cut at every step (`storage/tests/log/test_journal.rs`).
+    /// Logs that share a journal, with a power cut at every step (`storage/tests/log/test_journal/mod.rs`).
     Journal,
+    /// Copies of such logs that mix older and newer files (`storage/tests/log/test_journal/copies.rs`).
+    Copies,
     /// Links with a careless operator.
     Careless,
     /// Budgets of topics and disks.
@@ -72,6 +74,7 @@ pub fn planted_faults() -> impl Iterator<Item = &'static Planted> {
         link::FAULTS,
         pipelines::FAULTS,
         queues::FAULTS,
+        journal::FAULTS_OF_COPIES,
     ]
     .into_iter()
     .flatten()

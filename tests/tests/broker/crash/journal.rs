@@ -1,14 +1,15 @@
 //! The write-ahead journal, as an operator meets it: after a crash, after a clean shutdown, and in a downgrade.
 
 use std::fs;
+use std::ops::Range;
 use std::process::Command;
 use std::time::Duration;
 
 use client::admin::NewTopic;
 use client::producer::Record;
-use protocol::ids::{PartitionIndex, TopicName};
+use protocol::ids::{PartitionIndex, TimestampMs, TopicName};
 use sapwood_tests::peers::earlier_release;
-use sapwood_tests::process::{CmdOutput, Properties, Sapwood};
+use sapwood_tests::process::{CmdOutput, Properties, Sapwood, wait};
 use sapwood_tests::test_client::TestClient;
 use storage::journal::DIR_NAME;
 
@@ -79,6 +80,50 @@ async fn a_journal_that_has_lost_its_name_is_refused_with_a_remedy() {
     fs::write(&file, text).expect("the file");
     broker.restart().expect("the broker starts");
     assert_complete(&broker, &topic).await;
+}
+
+/// Previously, the broker refused the copy, and its advice brought the old values back.
+#[tokio::test]
+async fn a_copy_over_an_earlier_copy_has_the_values_of_the_later_one() {
+    let broker = Sapwood::start_with(|properties| {
+        properties
+            .set("log.cleaner.backoff.ms", "100")
+            .set("log.cleaner.min.cleanable.ratio", "0.01");
+    });
+    let mut broker = broker.expect("a broker");
+    let client = TestClient::to(broker.address());
+    let topic = NewTopic::new("settings").partitions(1).config("cleanup.policy", "compact");
+    let topic = client.create(topic.config("segment.ms", "600000")).await.expect("a topic");
+    let write = async |value: &'static str, keys: Range<i32>, later_ms: i64| {
+        let timestamp = Some(TimestampMs(wait::wall_ms() + later_ms));
+        for key in keys {
+            let record = Record::new(topic.clone(), value).key(key.to_string());
+            client.write([Record { timestamp, ..record }]).await.expect("it is written");
+        }
+    };
+    let values = async |broker: &Sapwood| {
+        let read = TestClient::to(broker.address()).read_all(&topic, 1).await.expect("it is read");
+        read.into_values().flatten().filter_map(|record| record.value).collect::<Vec<_>>()
+    };
+    let (dir, copy) = (broker.properties().log_dir(), broker.properties().dir().join("copy"));
+    let cp =
+        || Command::new("cp").arg("-a").arg(dir.join(".")).arg(&copy).status().expect("cp runs");
+    write("old", 0..20, 0).await;
+    cp();
+    write("new", 0..20, 0).await;
+    // A record with a much later timestamp begins a new segment.
+    write("end", 20..21, 1_200_000).await;
+    let is_compacted = async || values(&broker).await.len() == 21;
+    wait::until_async("the compaction", Duration::from_secs(60), is_compacted)
+        .await
+        .expect("in time");
+    let expected = values(&broker).await;
+    broker.stop().expect("a clean shutdown");
+    assert!(cp().success());
+
+    broker.configure(|properties| _ = properties.set("log.dirs", &copy.display().to_string()));
+    broker.restart().expect("the broker starts on the copy");
+    assert_eq!(values(&broker).await, expected);
 }
 
 #[tokio::test]

@@ -1,17 +1,21 @@
 //! The journal: logs that share it are written, truncated, compacted and recreated, and the power fails at every step.
 
+mod copies;
+
 use std::collections::BTreeMap;
 use std::io::IoSlice;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use protocol::batch::{BatchBuilder, BatchOptions};
-use protocol::ids::{NodeId, Offset, PartitionIndex, TimestampMs, TopicName, TopicPartition};
+use protocol::ids::{
+    NodeId, Offset, PartitionIndex, TimestampMs, TopicId, TopicName, TopicPartition,
+};
 use storage::dir::{ClusterId, DirectoryId, LogDir, Owner, Retire};
 use storage::disk::{Disk, DiskFile, Fault, MemDisk, OpenMode, read_file};
 use storage::files::{Budget, OpenFiles};
 use storage::journal::{DIR_NAME, Journal, JournalTask, Limits, LogId};
-use storage::log::{Log, LogConfig};
+use storage::log::{Log, LogConfig, Opening};
 use uuid::Uuid;
 
 use crate::support::{by, mem_disk, opening, read_all};
@@ -29,6 +33,8 @@ struct Machine {
     disk: MemDisk,
     random: u64,
     epoch: i32,
+    /// The number of times that each log was recreated, if that gives it a new topic id.
+    topics: Option<[u128; LOGS]>,
     /// The timestamp of each record, which is unique, and determines its key.
     written: [BTreeMap<Offset, i64>; LOGS],
     acknowledged: [Offset; LOGS],
@@ -85,7 +91,7 @@ impl Process {
 impl Machine {
     fn new(seed: u64) -> Self {
         let (written, acknowledged) = Default::default();
-        Self { disk: mem_disk(), random: seed, epoch: 0, written, acknowledged }
+        Self { disk: mem_disk(), random: seed, epoch: 0, topics: None, written, acknowledged }
     }
 
     fn below(&mut self, limit: u64) -> u64 {
@@ -111,8 +117,10 @@ impl Machine {
             LogConfig { segment_bytes: 6000, compact: at == COMPACTED, ..LogConfig::default() };
         let files = OpenFiles::new(process.dir.disk().clone(), Budget::default());
         let path = process.dir.create_partition(&partition(at))?;
-        let journal = (&process.journal, LogId(self.below(u64::MAX)));
-        Ok(Log::open_journaled(&files, &path, config, opening(false, Offset::ZERO), journal)?.0)
+        let journal = (&process.journal, LogId(self.below(u64::MAX) << 24));
+        let topic_id = self.topics.map(|topics| TopicId(Uuid::from_u128(topics[at] + 2)));
+        let opening = Opening { topic_id, ..opening(false, Offset::ZERO) };
+        Ok(Log::open_journaled(&files, &path, config, opening, journal)?.0)
     }
 
     fn append(&mut self, process: &mut Process, at: usize, bytes: u64) -> Result {
@@ -163,6 +171,7 @@ impl Machine {
                 let unique = Uuid::from_u128(self.below(u64::MAX).into());
                 process.dir.retire(&partition(at), Retire::Delete, unique)?;
                 self.written[at].clear();
+                self.topics.iter_mut().for_each(|topics| topics[at] += 1);
                 process.logs[at] = self.open(process, at)?;
                 return Ok(());
             }

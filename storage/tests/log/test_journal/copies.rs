@@ -1,0 +1,114 @@
+//! Copies of a log dir that mix the files of two moments, as `cp`, `rsync` and restores leave them.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use protocol::ids::Offset;
+use storage::disk::{Disk, MemDisk, read_file, write_file};
+use storage::journal::{DIR_NAME, LogId};
+
+use super::{LOGS, Machine, partition, records, seeds};
+use crate::support::mem_disk;
+
+type Files = BTreeMap<PathBuf, Vec<u8>>;
+
+/// A log dir at one moment.
+struct Moment {
+    files: Files,
+    /// The records of each log, including those that a compaction has removed.
+    written: [BTreeMap<Offset, i64>; LOGS],
+}
+
+impl Moment {
+    fn of(machine: &Machine) -> Self {
+        let (root, mut files) = (Path::new("data"), Files::new());
+        let names = (0..LOGS).map(|at| partition(at).to_string()).chain([DIR_NAME.into()]);
+        for dir in names.map(|name| root.join(name)).chain([root.into()]) {
+            for entry in machine.disk.list(&dir).into_iter().flatten().filter(|it| !it.is_dir) {
+                let path = dir.join(entry.name);
+                files.insert(path.clone(), read_file(&machine.disk, &path).expect("the file"));
+            }
+        }
+        Self { files, written: machine.written.clone() }
+    }
+
+    fn only(&self, is_wanted: impl Fn(&Path) -> bool) -> impl Iterator<Item = (PathBuf, Vec<u8>)> {
+        self.files.clone().into_iter().filter(move |(path, _)| is_wanted(path))
+    }
+}
+
+fn is_id(path: &Path) -> bool {
+    path.file_name().and_then(|name| LogId::parse(name.to_str()?)).is_some()
+}
+
+fn is_journal(path: &Path) -> bool {
+    path.parent().is_some_and(|dir| dir.ends_with(DIR_NAME)) || path.ends_with("meta.properties")
+}
+
+/// Returns a disk with these files. A later file replaces an earlier one with its name.
+fn disk_with(files: impl Iterator<Item = (PathBuf, Vec<u8>)>) -> MemDisk {
+    let disk = mem_disk();
+    for (path, bytes) in files {
+        disk.create_dir(path.parent().expect("a directory")).expect("room");
+        write_file(&disk, &path, &bytes).expect("room");
+    }
+    disk
+}
+
+/// Returns a machine and two of its moments. The later one follows a power cut in a third of the cases, and a restart in another.
+fn history(seed: u64) -> (Machine, Moment, Moment) {
+    let mut machine = Machine { topics: Some([0; LOGS]), ..Machine::new(seed) };
+    let mut process = machine.restart("new");
+    machine.run(&mut process, 1 + seed as usize % 23).expect("no fault");
+    let earlier = Moment::of(&machine);
+    if seed % 3 == 1 {
+        machine.disk.kill();
+        process = machine.restart("between the copies");
+    }
+    machine.run(&mut process, 1 + seed as usize % 13).expect("no fault");
+    if seed % 3 == 2 {
+        machine.disk.crash(seed);
+    }
+    let later = Moment::of(&machine);
+    (machine, earlier, later)
+}
+
+/// Returns the records of the logs after a start on this disk.
+fn start_on(machine: &mut Machine, disk: MemDisk, case: &str) -> Vec<BTreeMap<Offset, i64>> {
+    machine.disk = disk;
+    let process = machine.start().unwrap_or_else(|error| panic!("{case}: {error}"));
+    process.logs.iter().map(records).collect()
+}
+
+#[test]
+fn mixed_copies_get_no_entry_that_was_written_for_other_bytes() {
+    for (seed, number) in seeds().flat_map(|seed| (0..100).map(move |it| (seed, seed * 100 + it))) {
+        let (mut machine, earlier, later) = history(number);
+        let case = |what: &str| format!("\nseed {seed}: history {number}, {what}");
+        let expected = start_on(&mut machine, disk_with(later.only(|_| true)), &case("no mix"));
+
+        // A copy over an earlier one keeps the ids and the files of the journal that have gone since.
+        let leftovers = earlier.only(|path| is_id(path) || is_journal(path));
+        // If only the earlier copy has a journal, the broker advises to name it in meta.properties.
+        let has_journal = later.files.keys().any(|path| path.extension() == Some("salt".as_ref()));
+        let advised = earlier.only(|path| !has_journal && path.ends_with("meta.properties"));
+        let disk = disk_with(leftovers.chain(later.only(|_| true)).chain(advised));
+        let what = case("leftovers");
+        assert_eq!(start_on(&mut machine, disk, &what), expected, "{what}");
+
+        // A restore brings back only the earlier journal and its ids.
+        let rest = || later.only(|path| !is_id(path) && !is_journal(path));
+        let alone = disk_with(rest().chain(later.only(|path| path.ends_with("meta.properties"))));
+        let alone = start_on(&mut machine, alone, &case("no journal"));
+        let restored = earlier.only(|path| is_id(path) || is_journal(path));
+        let (disk, what) = (disk_with(rest().chain(restored)), case("an earlier journal"));
+        for (at, found) in start_on(&mut machine, disk, &what).iter().enumerate() {
+            let is_kept = |(offset, time)| found.get(offset) == Some(time);
+            assert!(alone[at].iter().all(is_kept), "{what}: log {at} has lost a record");
+            let was_written = |(offset, time)| {
+                [&earlier, &later].iter().any(|it| it.written[at].get(offset) == Some(time))
+            };
+            assert!(found.iter().all(was_written), "{what}: log {at} has a foreign record");
+        }
+    }
+}
