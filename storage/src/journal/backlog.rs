@@ -30,6 +30,8 @@ pub struct DirtyLog<D: Disk, T> {
     since: u64,
     /// [`Backlog::written`] at that time.
     written_before: u64,
+    /// The number of logs at that time, all of which get their turn within a cycle.
+    queue: usize,
     /// The size of its entries since its segment was last written.
     bytes: u64,
     /// True if it has had its turn, and only waits for the sync.
@@ -84,11 +86,13 @@ impl<D: Disk, T: Clone> Backlog<D, T> {
         if self.logs.len() >= logs_max && !self.logs.contains_key(&task.extent.log) {
             return false;
         }
+        let queue = self.logs.len() + 1;
         let log = self.logs.entry(task.extent.log).or_insert_with(|| DirtyLog {
             owner: owner.clone(),
             segment: Weak::new(),
             since: block,
             written_before: self.written,
+            queue,
             bytes: 0,
             is_written: false,
         });
@@ -103,7 +107,9 @@ impl<D: Disk, T: Clone> Backlog<D, T> {
         let by_space = 2.0 * self.recent_bytes() as f64 / capacity.max(1) as f64;
         let share = elapsed.div_duration_f64(CYCLE).max(by_space);
         (self.checkpointed, self.unsynced_share) = (self.written, self.unsynced_share + share);
-        let count = (self.logs.len() as f64 * share).ceil() as usize;
+        // A pace that went by the remaining logs would slow down when appends end, and keep the last entries for minutes.
+        let queue = self.logs.values().map(|log| log.queue).max().unwrap_or(0);
+        let count = (queue as f64 * share).ceil() as usize;
         let mut logs: Vec<_> = self.logs.values_mut().collect();
         logs.sort_unstable_by_key(|log| (log.is_written, log.since));
         let mut segments = Vec::new();
@@ -129,5 +135,33 @@ impl<D: Disk, T: Clone> Backlog<D, T> {
     /// Releases the blocks that only the logs of [`Backlog::take_due`] have needed.
     pub(super) fn release(&mut self) {
         self.tail = self.logs.values().map(|log| log.since).min();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use protocol::ids::{Offset, TopicId};
+
+    use super::*;
+    use crate::disk::{MemDisk, OpenMode};
+    use crate::journal::Extent;
+
+    #[test]
+    fn all_logs_get_their_turn_within_a_cycle_after_the_appends_end() {
+        let segment =
+            Arc::new(MemDisk::new().open(Path::new("a"), OpenMode::Create).expect("room"));
+        let mut backlog = Backlog::<MemDisk, ()>::new();
+        for log in (0..2000).map(LogId) {
+            let (topic, at) = (TopicId::ZERO, Offset::ZERO);
+            let extent = Extent { log, topic, segment: at, end: at, position: 0, len: 1 };
+            backlog.add(&(), &JournalTask { extent, segment: segment.clone() }, 0, usize::MAX);
+        }
+        for _ in 0..225 {
+            backlog.advance(CYCLE / 200, u64::MAX);
+            backlog.take_due();
+        }
+        assert_eq!(backlog.logs.len(), 0);
     }
 }

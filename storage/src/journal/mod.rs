@@ -6,6 +6,7 @@
 //! without it           journal.append(..)                      copies those of many logs, and syncs once
 //! under the lock       log.journaled(..)                       the records may be acknowledged
 //! seconds later        journal.begin_checkpoint(..), a flush of each log, journal.finish_checkpoint(..)
+//!                      journal.erase(..)                       zeros the copies that are no longer needed
 //! ```
 //!
 //! The journal only saves time. Whenever it does not take an append, an ordinary flush makes that append durable. It exists from the
@@ -13,6 +14,7 @@
 
 mod backlog;
 mod block;
+mod eraser;
 mod log_id;
 mod naming;
 mod pool;
@@ -41,6 +43,9 @@ use crate::lock;
 
 /// The name of the journal's directory in a log dir.
 pub const DIR_NAME: &str = "sapwood-journal";
+
+/// The maximum number of files that one call erases.
+const FILES_ERASED_MAX: usize = 4;
 
 /// The bounds of a journal.
 #[derive(Clone, Copy, Debug)]
@@ -227,9 +232,9 @@ impl<D: Disk, T: Clone> Journal<D, T> {
         lock(&self.backlog).tail
     }
 
-    /// Returns whether no log waits for a checkpoint.
+    /// Returns whether no log waits for a checkpoint, and all records are erased.
     pub fn is_idle(&self) -> bool {
-        self.tail().is_none()
+        self.tail().is_none() && lock(&self.writer).as_ref().is_none_or(|it| it.eraser.is_done())
     }
 
     /// Adds the files that the next appends may need, so that they do not have to wait for them. Call this before each checkpoint.
@@ -257,11 +262,30 @@ impl<D: Disk, T: Clone> Journal<D, T> {
         backlog.release();
         let (tail, is_quiet) = (backlog.tail, backlog.recent_bytes() == 0);
         drop(backlog);
+        if !is_quiet || writer.is_sealed_at(tail) {
+            return Ok(());
+        }
         let mut seal = || match writer.make_room((dir, &self.pool), HEADER_LEN, tail)? {
-            true if !writer.is_sealed || tail.is_none() => writer.write_empty(&self.pool, tail),
-            _ => Ok(()),
+            true => writer.write_empty(&self.pool, tail),
+            false => Ok(()),
         };
-        if is_quiet { unless_run_out(seal()).map(drop) } else { Ok(()) }
+        unless_run_out(seal()).map(drop)
+    }
+
+    /// Erases some of the records that were released a while ago, `elapsed` after the previous call. Call this after each checkpoint.
+    pub fn erase(&self, dir: &LogDir<D>, elapsed: Duration) -> io::Result<()> {
+        if let Some(writer) = &mut *lock(&self.writer) {
+            writer.eraser.advance(elapsed, writer.saved_tail);
+        }
+        let path = dir.path().join(DIR_NAME);
+        for _ in 0..FILES_ERASED_MAX {
+            // Appends wait for one file at most.
+            let Some(writer) = &mut *lock(&self.writer) else { break };
+            if unless_run_out(writer.eraser.erase_next(dir.disk(), &path))? != Some(true) {
+                break;
+            }
+        }
+        Ok(())
     }
 }
 

@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 use std::io::{self, IoSlice};
 
 use super::block::{ALIGNMENT, BlockBuilder, HEADER_LEN, Header};
+use super::eraser::Eraser;
 use super::pool::Pool;
 use super::unless_run_out;
 use crate::dir::LogDir;
@@ -23,10 +24,11 @@ pub(super) struct Writer<D: Disk> {
     /// The number of the next block.
     pub(super) sequence: u64,
     /// The tail in the last block. A replay would report the loss of any block from there on.
-    saved_tail: u64,
+    pub(super) saved_tail: u64,
     /// True if the last block has no entries.
-    pub(super) is_sealed: bool,
+    is_sealed: bool,
     pub(super) block: BlockBuilder,
+    pub(super) eraser: Eraser,
 }
 
 impl<D: Disk> Writer<D> {
@@ -47,6 +49,7 @@ impl<D: Disk> Writer<D> {
             saved_tail: 0,
             is_sealed: true,
             block: BlockBuilder::default(),
+            eraser: Eraser::default(),
         })
     }
 
@@ -70,23 +73,29 @@ impl<D: Disk> Writer<D> {
         if bytes <= self.room() {
             return Ok(true);
         }
-        let reusable = self.used.front().filter(|(_, end)| tail.is_none_or(|tail| *end <= tail));
-        let (reusable, unused) = (reusable.copied(), self.used.len() as u32 + 1);
+        // The newest free file comes first, so that a busy journal overwrites its records before the eraser has to.
+        let reusable = self.used.iter().rposition(|(_, end)| tail.is_none_or(|tail| *end <= tail));
+        let unused = self.used.len() as u32 + 1;
         let number = match reusable {
-            Some((number, _)) => number,
+            Some(at) => self.used[at].0,
             None if pool.grow_to(dir, unused + 1)? => unused,
             None => return Ok(false),
         };
         let Some(file) = unless_run_out(pool.open(dir, number))? else { return Ok(false) };
-        if let Some((_, end)) = reusable {
-            if self.saved_tail < end {
+        if let Some(at) = reusable {
+            if self.saved_tail < self.used[at].1 {
                 self.write_empty(pool, tail)?;
             }
-            self.used.pop_front();
+            self.used.remove(at);
         }
         self.used.push_back((self.number, self.sequence));
         (self.file, self.number, self.position) = (file, number, 0);
         Ok(true)
+    }
+
+    /// Returns whether the last block is an empty one that says all that there is to say about this tail.
+    pub(super) fn is_sealed_at(&self, tail: Option<u64>) -> bool {
+        self.is_sealed && self.saved_tail >= tail.unwrap_or(self.sequence - 1)
     }
 
     pub(super) fn write_empty(&mut self, pool: &Pool, tail: Option<u64>) -> io::Result<()> {
@@ -104,7 +113,9 @@ impl<D: Disk> Writer<D> {
         self.file.write_at(&[IoSlice::new(bytes)], self.position as u64)?;
         // No error of a sync is temporary, not even a lack of space.
         self.file.sync().map_err(io::Error::other)?;
-        self.position += bytes.len();
+        let range = self.position..self.position + bytes.len();
+        self.position = range.end;
+        self.eraser.note(self.number, range, (!self.is_sealed).then_some(sequence));
         (self.sequence, self.saved_tail) = (sequence + 1, header.tail);
         Ok(bytes.len())
     }

@@ -180,7 +180,7 @@ impl Flusher {
         }
     }
 
-    /// Flushes the logs whose turn has come, so that the journal can reuse their space.
+    /// Flushes the logs whose turn has come, so that the journal can reuse or erase their space.
     async fn checkpoint(&self, elapsed: Duration) -> io::Result<()> {
         let (workers, journal) = (&self.broker.platform.workers, self.journal());
         workers.run_inline(|| journal.grow_ahead(self.dir())).await?;
@@ -193,10 +193,14 @@ impl Flusher {
                 }
             }
         }
-        match self.broker.partitions.has_failed(self.log_dir) {
-            true => Ok(()),
-            false => workers.run_inline(|| journal.finish_checkpoint(self.dir())).await,
+        if self.broker.partitions.has_failed(self.log_dir) {
+            return Ok(());
         }
+        let finish = || {
+            journal.finish_checkpoint(self.dir())?;
+            journal.erase(self.dir(), elapsed)
+        };
+        workers.run_inline(finish).await
     }
 
     /// Syncs the files of one log. Returns whether they are on disk.

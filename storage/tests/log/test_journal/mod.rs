@@ -1,6 +1,7 @@
 //! The journal: logs that share it are written, truncated, compacted and recreated, and the power fails at every step.
 
 mod copies;
+mod erasure;
 
 use std::collections::BTreeMap;
 use std::io::IoSlice;
@@ -84,7 +85,8 @@ impl Process {
     fn checkpoint(&mut self, elapsed: Duration) -> Result {
         self.journal.grow_ahead(&self.dir)?;
         self.journal.begin_checkpoint(elapsed).iter().try_for_each(|log| self.flush(log.owner))?;
-        Ok(self.journal.finish_checkpoint(&self.dir)?)
+        self.journal.finish_checkpoint(&self.dir)?;
+        Ok(self.journal.erase(&self.dir, elapsed)?)
     }
 }
 
@@ -182,6 +184,7 @@ impl Machine {
             4 => self.append(process, at, 2500)?,
             5..=7 => process.flush(at)?,
             8 => process.checkpoint(Duration::from_secs(1))?,
+            9 => process.journal.erase(&process.dir, Duration::MAX)?,
             _ => drop(self.round(process)?),
         }
         process.journal(&tasks)?;
