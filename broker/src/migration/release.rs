@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use cli::Failure;
+use cli::output::counted;
 use config::BrokerConfig;
 use engine::metadata::Image;
 use protocol::ids::NodeId;
@@ -16,6 +17,7 @@ use storage::dir::{
     self, ClusterId, DirectoryId, Folder, KEPT_METADATA_DIR, KafkaDir, METADATA_DIR, Owner, Stage,
 };
 use storage::disk::{Disk, OsDisk};
+use storage::log::remove_incomplete_indexes;
 
 use crate::migration::kraft::releases::{self, LATEST};
 use crate::migration::kraft::{self, Export, OLDEST_TARGET, Position, Voter};
@@ -113,6 +115,9 @@ impl Release {
                 out,
                 "Kafka also needs a controller listener, and this node in controller.quorum.voters."
             )?;
+        }
+        if !self.dry_run {
+            node.check_indexes(out)?;
         }
         self.conclude(node, log.members().count() > 1, out, || {
             let snapshot = kraft::write_snapshot(&export, position.epoch);
@@ -221,6 +226,30 @@ impl StoppedNode {
                 ))
             }
         }
+    }
+
+    /// Removes the indexes that would mislead Kafka.
+    fn check_indexes(&self, out: &mut dyn Write) -> Result<(), Failure> {
+        let mut removed = 0;
+        for dir in &self.log_dirs {
+            let is_partition =
+                |name: &str| matches!(Folder::parse(name), Some(Folder::Partition(_)));
+            let entries = OsDisk.list(&dir.path).map_err(unreadable)?;
+            for entry in entries.iter().filter(|it| it.is_dir && is_partition(&it.name)) {
+                let path = dir.path.join(&entry.name);
+                removed += remove_incomplete_indexes(&OsDisk, &path).map_err(|error| {
+                    Failure::other(&format!("check the indexes in {}", path.display()), &error)
+                })?;
+            }
+        }
+        if removed > 0 {
+            let segments = counted(removed, "segment");
+            writeln!(
+                out,
+                "removed           the incomplete indexes of {segments}; Kafka rebuilds them"
+            )?;
+        }
+        Ok(())
     }
 
     fn finish(&self, snapshot: &str) -> io::Result<()> {

@@ -2,10 +2,14 @@
 
 use super::live::{go_back, run_round};
 use super::{LIMIT, adopt, contents, node_with, server, start_all, three_nodes};
+use client::admin::NewTopic;
+use client::producer::Record;
+use protocol::ids::{PartitionIndex, TimestampMs};
 use sapwood_tests::peers::KafkaRelease;
 use sapwood_tests::peers::apache::ApacheKafka;
-use sapwood_tests::process::{Properties, Sapwood, sapwood_command};
+use sapwood_tests::process::{Properties, Sapwood, sapwood_command, wait};
 use sapwood_tests::raw_client::{RawClient, member};
+use sapwood_tests::test_client::TestClient;
 use std::{fs, slice};
 use tempfile::TempDir;
 
@@ -25,6 +29,46 @@ fn releasing_a_node_that_has_not_run_since_its_adoption_restores_every_file() {
     adopt(&node, &[]);
     assert!(release(&node, "4.4").contains("Kafka's own metadata log applies"));
     assert_eq!(contents(&node.log_dir()), before);
+}
+
+/// ext4 commits the length of a file before its data, so a power cut leaves zeros in an index.
+#[tokio::test]
+async fn a_release_leaves_no_index_that_a_power_cut_has_damaged() {
+    type Harm = fn(&mut Vec<u8>);
+    let harms: [(&str, Harm); 8] = [
+        ("timeindex", |_| ()),
+        ("timeindex", |bytes| bytes.fill(0)),
+        ("timeindex", |bytes| *bytes = vec![0; 12]),
+        ("timeindex", |bytes| bytes[24..48].fill(0)),
+        ("timeindex", |bytes| bytes.truncate(24)),
+        ("timeindex", Vec::clear),
+        ("index", |bytes| bytes.fill(0)),
+        ("index", |bytes| bytes.extend([0; 8])),
+    ];
+    let mut broker = Sapwood::start().expect("a broker");
+    let client = TestClient::to(broker.address());
+    let topic = client.create(NewTopic::new("logs").partitions(8)).await.expect("a topic");
+    for time in (wait::wall_ms()..).take(8) {
+        let record = |index| Record {
+            timestamp: Some(TimestampMs(time)),
+            ..Record::new(topic.clone(), "x".repeat(5000)).partition(PartitionIndex(index))
+        };
+        client.write((0..8).map(record)).await.expect("the records are written");
+    }
+    broker.stop().expect("a clean shutdown");
+    let dir = broker.properties().log_dir();
+    let path = |index, kind| dir.join(format!("logs-{index}/00000000000000000000.{kind}"));
+    for (index, (kind, harm)) in harms.iter().enumerate() {
+        let mut bytes = fs::read(path(index, *kind)).expect("the index");
+        harm(&mut bytes);
+        fs::write(path(index, *kind), bytes).expect("the index");
+    }
+    let report = release(broker.properties(), "4.3");
+    for index in 0..8 {
+        let kept = ["index", "timeindex"].map(|kind| path(index, kind).exists());
+        assert_eq!(kept, [index == 0; 2], "partition {index}");
+    }
+    assert!(report.contains("the incomplete indexes of 7 segments"), "{report}");
 }
 
 #[test]

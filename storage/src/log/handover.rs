@@ -1,0 +1,72 @@
+//! The handover of a log to Apache Kafka, which trusts the indexes that it finds.
+//!
+//! Sapwood does not sync indexes, so a power cut may have left them short, or full of zeros. Kafka would take the last entry of such a
+//! time index for the segment's largest timestamp, and delete the segment early. It rebuilds both indexes if `.index` is missing.
+
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+
+use crate::disk::{Disk, DiskFile, OpenMode, if_exists};
+use crate::files::{Budget, OpenFiles};
+use crate::segment::index::OffsetEntry;
+use crate::segment::name::{FileKind, FileName, FileState};
+use crate::segment::sparse::{Entry, read_entries};
+use crate::segment::time_index::TimeEntry;
+use crate::segment::{Access, Segment, Walk, WalkError, larger};
+
+const INDEXES: [FileKind; 2] = [FileKind::OffsetIndex, FileKind::TimeIndex];
+
+/// Syncs the indexes of a closed log that are complete, and removes the others. Returns the number of segments that have lost theirs.
+/// This blocks.
+pub fn remove_incomplete_indexes<D: Disk>(disk: &D, dir: &Path) -> io::Result<usize> {
+    let (files, mut removed) = (OpenFiles::new(disk.clone(), Budget::default()), 0);
+    let entries = disk.list(dir)?;
+    let names = entries.iter().filter_map(|entry| FileName::parse(&entry.name));
+    for name in names.filter(|it| (it.kind, it.state) == (FileKind::Log, FileState::Live)) {
+        let segment = Segment::new(&files, &dir.into(), name.base, 0, 0);
+        let open = |kind| if_exists(disk.open(&segment.path(kind), OpenMode::Write)).transpose();
+        let indexes = INDEXES.into_iter().filter_map(open).collect::<io::Result<Vec<_>>>()?;
+        if indexes.is_empty() {
+            continue;
+        }
+        match are_complete(&segment) {
+            Ok(true) => indexes.iter().try_for_each(DiskFile::sync)?,
+            Err(WalkError::Io(error)) => return Err(error),
+            Ok(false) | Err(_) => {
+                INDEXES.into_iter().try_for_each(|kind| segment.remove_file(kind))?;
+                removed += 1;
+            }
+        }
+    }
+    disk.sync_dir(dir).map(|()| removed)
+}
+
+/// Returns whether all entries ascend, and the last ones match their batches. It reads the headers from the largest timestamp on.
+fn are_complete<D: Disk>(segment: &Arc<Segment<D>>) -> Result<bool, WalkError> {
+    let offsets = all_entries::<D, OffsetEntry>(segment, FileKind::OffsetIndex)?;
+    let times = all_entries::<D, TimeEntry>(segment, FileKind::TimeIndex)?;
+    let (Some(offsets), Some(times)) = (offsets, times) else { return Ok(false) };
+    let claimed = times.last();
+    let from = offsets.iter().rfind(|it| claimed.is_some_and(|time| it.last_offset <= time.offset));
+    let size = segment.log().file()?.size()?;
+    let mut walk = Walk::new(segment, from.map_or(0, |it| it.position), size, Access::Blocking);
+    let (mut largest, mut unseen) = (None, offsets.last());
+    while let Some(batch) = walk.next()? {
+        largest = larger(largest, &batch);
+        unseen = unseen.filter(|entry| entry.position != batch.position);
+    }
+    let largest = largest.map(|it| it.timestamp).filter(|timestamp| timestamp.get() >= 0);
+    Ok(unseen.is_none() && largest == claimed.map(|it| it.timestamp))
+}
+
+/// Returns the entries of an index, or `None` if its file has anything else. A missing file has no entries.
+fn all_entries<D: Disk, E: Entry>(
+    segment: &Segment<D>,
+    kind: FileKind,
+) -> io::Result<Option<Vec<E>>> {
+    let (disk, path) = (segment.disk(), segment.path(kind));
+    let len = if_exists(disk.info(&path))?.map_or(0, |info| info.len);
+    let entries: Vec<E> = read_entries(disk, &path, segment.base(), usize::MAX, |_| true)?;
+    Ok(((entries.len() * E::LEN) as u64 == len).then_some(entries))
+}
