@@ -1,11 +1,11 @@
 //! The requests that only Sapwood has: clients, the use of quotas, the lag of groups as a time, and deleted topics.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::join_all;
 use protocol::extension::{
-    self, ClientActivity, DeletedTopic, Extension, ListDeletedTopics, PurgeTopic, TopicActivity,
-    UndeleteTopic,
+    self, ClientActivity, DeletedTopic, Extension, ListDeletedTopics, PurgeDeletedTopics,
+    TopicActivity, UndeleteTopic,
 };
 use protocol::ids::{NodeId, TopicId};
 use protocol::messages::DescribeClusterRequest;
@@ -61,6 +61,12 @@ impl Admin {
         Ok(topics.into_values().collect())
     }
 
+    /// Like [`Admin::deleted_topics`], but asks only the broker that takes this client's changes, and so knows of its deletions. The
+    /// sizes are those on that broker.
+    pub async fn deleted_topics_on_one_broker(&self) -> Result<Vec<DeletedTopic>, Error> {
+        call(&self.cluster.any().await?, &ListDeletedTopics {}, "list the deleted topics").await
+    }
+
     /// Brings a deleted topic back under this name.
     pub async fn undelete_topic(&self, id: TopicId, name: &str) -> Result<(), Error> {
         let request = UndeleteTopic { id: id.0, name: name.to_owned() };
@@ -69,7 +75,25 @@ impl Admin {
 
     /// Erases a deleted topic, so that it can no longer be undeleted.
     pub async fn purge_topic(&self, id: TopicId) -> Result<(), Error> {
-        call(&self.cluster.any().await?, &PurgeTopic { id: id.0 }, "purge a deleted topic").await
+        if self.purge_topics([id]).await?.is_empty() {
+            let why = format!("no deleted topic has the id {id}");
+            return Err(Error::refused(
+                "purge a deleted topic",
+                ErrorCode::UnknownTopicId,
+                Some(&why),
+            ));
+        }
+        Ok(())
+    }
+
+    /// Erases deleted topics with one request. Returns those that were in the trash.
+    pub async fn purge_topics(
+        &self,
+        ids: impl IntoIterator<Item = TopicId>,
+    ) -> Result<BTreeSet<TopicId>, Error> {
+        let request = PurgeDeletedTopics { ids: ids.into_iter().map(|id| id.0).collect() };
+        let purged = call(&self.cluster.any().await?, &request, "purge deleted topics").await?;
+        Ok(purged.into_iter().map(TopicId).collect())
     }
 }
 

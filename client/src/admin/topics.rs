@@ -113,6 +113,15 @@ impl Admin {
 
     /// Deletes topics and all their records.
     pub async fn delete_topics(&self, topics: &[TopicName]) -> Result<Each<String, ()>, Error> {
+        let each = self.delete_and_identify_topics(topics).await?;
+        Ok(each.into_iter().map(|(name, done)| (name, done.map(drop))).collect())
+    }
+
+    /// Like [`Admin::delete_topics`], but returns the id of each deleted topic. It is zero from brokers older than 2.8.
+    pub async fn delete_and_identify_topics(
+        &self,
+        topics: &[TopicName],
+    ) -> Result<Each<String, TopicId>, Error> {
         let name = |name: &TopicName| messages::TopicName::from(text(name));
         let state = |topic| DeleteTopicState::default().with_name(Some(name(topic)));
         let names = &|| topics.iter().map(name).collect::<Vec<_>>();
@@ -133,7 +142,7 @@ impl Admin {
                 let message = topic.error_message.as_deref();
                 let done =
                     Error::check(topic.error_code, message, || format!("delete topic \"{name}\""));
-                (name, done)
+                (name, done.map(|()| TopicId(topic.topic_id)))
             });
             Ok(each.collect())
         })

@@ -10,6 +10,7 @@ mod queue;
 mod trash;
 
 use bytes::Bytes;
+use uuid::Uuid;
 
 pub use self::backlog::{Backlog, DescribeBacklogs, Pace};
 pub use self::budget::{
@@ -20,7 +21,7 @@ pub use self::clients::{
     TopicActivity,
 };
 pub use self::queue::{DescribeQueues, Queue};
-pub use self::trash::{DeletedTopic, ListDeletedTopics, PurgeTopic, UndeleteTopic};
+pub use self::trash::{DeletedTopic, ListDeletedTopics, PurgeDeletedTopics, UndeleteTopic};
 use crate::fields::{Field, FieldError, Reader, Tags, Writer};
 
 /// The maximum size of an encoded request.
@@ -53,7 +54,7 @@ extensions! {
     10_052: DescribeBacklogs => Vec<Backlog>;
     10_053: ListDeletedTopics => Vec<DeletedTopic>;
     10_054: UndeleteTopic => ();
-    10_055: PurgeTopic => ();
+    10_055: PurgeDeletedTopics => Vec<Uuid>;
     10_056: DescribeSegments => Vec<PartitionSegments>;
     10_057: TrimToBudget => ();
     10_058: FreeSpace => ();

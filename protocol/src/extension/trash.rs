@@ -5,7 +5,7 @@ use uuid::Uuid;
 use super::messages;
 
 messages! {
-    /// Asks a broker for the deleted topics.
+    /// Asks a broker for the deleted topics that the user may purge.
     #[derive(Debug)]
     ListDeletedTopics {}
 
@@ -35,10 +35,10 @@ messages! {
         name: String,
     }
 
-    /// Erases a deleted topic.
+    /// Erases deleted topics. The response lists those that were in the trash.
     #[derive(Debug)]
-    PurgeTopic {
-        /// Its id.
-        id: Uuid,
+    PurgeDeletedTopics {
+        /// Their ids.
+        ids: Vec<Uuid>,
     }
 }

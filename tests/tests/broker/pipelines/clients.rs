@@ -53,16 +53,10 @@ fn users_see_only_the_clients_and_topics_that_they_may_describe() {
     let [own, all] = ["ada", "bob"].map(|user| run(user, "client list --all").out);
     assert!(own.contains("ada") && !own.contains("shipper"), "{own}");
     assert!(all.contains("shipper") && !all.contains("secret"), "{all}");
-    for words in [
-        "topic list --deleted",
-        "topic undelete open",
-        "topic purge --all -y",
-        "topic delete open --purge -y",
-        "quota list --usage",
-    ] {
+    for words in ["topic delete secret --purge -y", "quota list --usage"] {
         assert_eq!(run("bob", words).code, Some(4), "{words}");
     }
-    assert_has(&pipeline.run("topic list"), "open");
+    assert_has(&pipeline.run("topic list"), "secret");
 }
 
 #[test]

@@ -14,7 +14,7 @@ use crate::api::prelude::*;
 impl Api for DescribeClusterRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=2;
     const ON_CONTROLLERS: bool = true;
-    const NEEDS: &str = "Alter on Cluster, to describe the controllers; DescribeConfigs on Cluster, to describe links or the use of quotas; Alter on Cluster, to list, undelete or purge deleted topics; Describe on Cluster, to list the clients of other users; Alter and AlterConfigs on Cluster, to change a link or to import users";
+    const NEEDS: &str = "Alter on Cluster, to describe the controllers; DescribeConfigs on Cluster, to describe links or the use of quotas; Alter on Cluster, to undelete a topic; Delete on each Topic, or Alter or Delete on Cluster, to list or purge deleted topics; Describe on Cluster, to list the clients of other users; Alter and AlterConfigs on Cluster, to change a link or to import users";
 
     shape!(error_code, error_message);
 

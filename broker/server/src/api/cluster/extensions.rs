@@ -9,6 +9,7 @@ use protocol::extension::{self, *};
 use protocol::fields::Tags;
 use protocol::ids::TopicId;
 use protocol::messages::{BrokerId, DescribeClusterResponse};
+use uuid::Uuid;
 
 use crate::api::prelude::*;
 use crate::node::Broker;
@@ -25,6 +26,13 @@ impl Sender {
     fn may_describe(&self, resource: ResourceType, name: &str) -> bool {
         self.permissions.may_see(Operation::Describe, resource, name)
     }
+
+    /// Returns whether the sender may list and purge all deleted topics. Anyone else needs Delete on each of them.
+    fn owns_trash(&self) -> bool {
+        let may =
+            |operation| self.permissions.may_see(operation, ResourceType::Cluster, CLUSTER_NAME);
+        may(Operation::Alter) || may(Operation::Delete)
+    }
 }
 
 /// Handles a request, if its tagged fields contain an extension. Each line names the permission that it needs on the cluster.
@@ -39,9 +47,9 @@ pub(super) fn handle(call: &Call<'_>, fields: &Tags) -> Option<Stage<DescribeClu
                 serve(call, field, Some(DescribeConfigs), describe_quota_usage)
             }
             ListRefusedLogins::TAG => serve(call, field, Some(Describe), list_refused_logins),
-            ListDeletedTopics::TAG => serve(call, field, Some(Alter), list_deleted_topics),
+            ListDeletedTopics::TAG => serve(call, field, None, list_deleted_topics),
             UndeleteTopic::TAG => serve(call, field, Some(Alter), undelete_topic),
-            PurgeTopic::TAG => serve(call, field, Some(Alter), purge_topic),
+            PurgeDeletedTopics::TAG => serve(call, field, None, purge_topics),
             DescribeSegments::TAG => {
                 serve(call, field, Some(ClusterAction), |from, DescribeSegments {}| {
                     blocking(from, Broker::describe_segments)
@@ -169,7 +177,13 @@ async fn list_deleted_topics(
     from: Sender,
     _: ListDeletedTopics,
 ) -> Result<Vec<DeletedTopic>, ApiError> {
-    Ok(from.broker.deleted_topics())
+    let mut topics = from.broker.deleted_topics();
+    if !from.owns_trash() {
+        topics.retain(|it| {
+            from.permissions.may_see(Operation::Delete, ResourceType::Topic, &it.name)
+        });
+    }
+    Ok(topics)
 }
 
 async fn undelete_topic(
@@ -182,18 +196,27 @@ async fn undelete_topic(
     Ok(())
 }
 
-async fn purge_topic(
-    Sender { broker, principal, .. }: Sender,
-    request: PurgeTopic,
-) -> Result<(), ApiError> {
-    let id = TopicId(request.id);
-    let topics = Vec::from_iter(broker.image().trash().get(id).map(|it| (id, it.deleted_at)));
-    let Some(purged) = broker.controller.submit(PurgeTopics { topics }).await?.pop() else {
-        return Err(ApiError::new(
-            ErrorCode::UnknownTopicId,
-            format!("no deleted topic has the id {id}"),
-        ));
-    };
-    tracing::info!(topic = %purged.name, %id, %principal, "purged a deleted topic");
-    Ok(())
+/// Purges all of the topics that are in the trash, or none if the sender lacks the permission for one.
+async fn purge_topics(from: Sender, request: PurgeDeletedTopics) -> Result<Vec<Uuid>, ApiError> {
+    let (image, owns_trash, mut topics) = (from.broker.image(), from.owns_trash(), Vec::new());
+    for id in std::collections::BTreeSet::from_iter(request.ids).into_iter().map(TopicId) {
+        let Some(trashed) = image.trash().get(id) else { continue };
+        if !owns_trash {
+            let allowed = from.permissions.require(
+                Operation::Delete,
+                ResourceType::Topic,
+                &trashed.topic.name,
+            );
+            allowed.map_err(|denial| ApiError::new(denial.code(), denial.to_string()))?;
+        }
+        topics.push((id, trashed.deleted_at));
+    }
+    if topics.is_empty() {
+        return Ok(Vec::new());
+    }
+    let purged = from.broker.controller.submit(PurgeTopics { topics }).await?;
+    for topic in &purged {
+        tracing::info!(topic = %topic.name, id = %topic.id, principal = %from.principal, "purged a deleted topic");
+    }
+    Ok(purged.iter().map(|topic| topic.id.0).collect())
 }

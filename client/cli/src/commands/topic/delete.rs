@@ -1,15 +1,18 @@
 //! `sapwood topic delete`: deletes topics and all their records.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
+use std::sync::Arc;
 
 use clap::Args;
 use client::admin::{Admin, ConfigEntry};
 use client::cluster::Topic;
+use jiff::Timestamp;
 use protocol::ErrorCode;
-use protocol::extension::DeletedTopic;
-use protocol::ids::{Offset, TopicId, TopicName};
+use protocol::ids::{TopicId, TopicName};
+use tokio::sync::OnceCell;
 
-use super::{Selection, facts, require, with_nearest};
+use super::{Selection, all_names, facts, require};
 use crate::brokers::BrokerArgs;
 use crate::confirm::ConfirmArgs;
 use crate::failure::{Failure, Outcome};
@@ -44,33 +47,58 @@ impl Delete {
             let verb = if self.purge { "erase for good" } else { "delete" };
             self.confirm.ask(&self.brokers, &format!("{verb} {}?", losses.join(",\n  and ")))?;
         }
-        // This needs a permission of its own, so check that before anything is deleted.
-        let earlier = if self.purge { in_trash(&admin).await? } else { Vec::new() };
-        let (mut outcome, mut deleted) = (Outcome::default(), Vec::new());
-        for (name, result) in admin.delete_topics(&topics).await? {
+        let (mut outcome, mut deleted) = (Outcome::default(), BTreeSet::new());
+        let known = OnceCell::new();
+        for (name, result) in admin.delete_and_identify_topics(&topics).await? {
             match result {
-                Ok(()) => {
+                Ok(id) => {
                     writeln!(out, "deleted topic \"{name}\"")?;
-                    deleted.push(name);
+                    deleted.insert(id);
                 }
                 Err(error) => {
-                    outcome.failed(with_nearest(admin.cluster(), &name, error).await);
+                    let known =
+                        async { known.get_or_init(|| all_names(admin.cluster())).await.clone() };
+                    outcome.failed(Failure::with_nearest(error, &name, known).await);
                 }
             }
         }
-        if self.purge {
-            for topic in in_trash(&admin)
-                .await?
-                .iter()
-                .filter(|it| deleted.iter().any(|name| **name == *it.name))
-            {
-                if earlier.iter().all(|earlier| earlier.id != topic.id) {
-                    admin.purge_topic(TopicId(topic.id)).await?;
-                }
+        if !deleted.is_empty() {
+            match self.purge {
+                true => purge(&admin, deleted).await?,
+                false => explain_trash(&admin, &deleted, out).await?,
             }
         }
         outcome.done()
     }
+}
+
+/// Erases the topics that went to the trash. Kafka has none.
+async fn purge(admin: &Admin, deleted: BTreeSet<TopicId>) -> Result<(), Failure> {
+    match admin.purge_topics(deleted).await {
+        Err(error) if error.code() != Some(ErrorCode::UnsupportedVersion) => {
+            Err(Failure::from(error)
+                .so("the topics are deleted, but their records may still be on disk")
+                .advise("erase them with `sapwood topic purge`"))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Says for how long the topics stay in the trash, which a user of Kafka does not expect.
+async fn explain_trash(
+    admin: &Admin,
+    deleted: &BTreeSet<TopicId>,
+    out: &mut (dyn Write + Send),
+) -> Result<(), Failure> {
+    let mut kept = admin.deleted_topics_on_one_broker().await.unwrap_or_default();
+    kept.retain(|topic| deleted.contains(&TopicId(topic.id)));
+    let Some(until) = kept.iter().map(|topic| topic.purged_at).max() else { return Ok(()) };
+    let until = Timestamp::from_millisecond(until).unwrap_or(Timestamp::MAX);
+    let name = if let [topic] = &kept[..] { topic.name.as_str() } else { "TOPIC" };
+    Ok(writeln!(
+        out,
+        "the records stay in the trash until {until:.0}: `sapwood topic undelete {name}` brings them back, and `sapwood topic purge {name}` erases them now"
+    )?)
 }
 
 /// Fails if a topic has `deletion.protection`. The controller enforces it, but DeleteTopics has no dry run.
@@ -86,37 +114,33 @@ pub(crate) async fn check_unprotected(admin: &Admin, topics: &[TopicName]) -> Re
     }
 }
 
-/// Returns the topics that can be undeleted. Kafka has none.
-async fn in_trash(admin: &Admin) -> Result<Vec<DeletedTopic>, client::Error> {
-    match admin.deleted_topics().await {
-        Err(error) if error.code() == Some(ErrorCode::UnsupportedVersion) => Ok(Vec::new()),
-        listed => listed,
-    }
-}
-
-/// Describes each topic, with what its deletion destroys.
+/// Describes each topic, with what its deletion destroys. The number of requests does not depend on the number of topics.
 pub(crate) async fn losses(admin: &Admin, topics: &[TopicName]) -> Result<Vec<String>, Failure> {
-    let (view, mut losses) = (require(admin.cluster(), topics).await?, Vec::new());
-    let committed = facts::committed(admin).await;
-    for topic in topics.iter().filter_map(|name| view.topics.get(name)) {
-        let partitions = counted(topic.partitions.len(), "partition");
-        let offsets = offsets_of(admin, topic).await?;
-        let records = counted(usize::try_from(offsets).unwrap_or(0), "record");
-        let sizes = facts::sizes_on_leaders(admin, topic).await;
-        let bytes = (!sizes.is_empty())
-            .then(|| format!(" ({})", size(sizes.values().sum::<i64>().unsigned_abs())));
-        let readers = committed.iter().filter(|(_, of, _)| of.topic == topic.name);
-        let groups = facts::affected(readers.map(|(group, ..)| group), "would lose offsets");
-        let (name, bytes) = (&topic.name, bytes.unwrap_or_default());
-        losses
-            .push(format!("topic \"{name}\" with {partitions} and up to {records}{bytes}{groups}"));
+    let view = require(admin.cluster(), topics).await?;
+    let topics =
+        Vec::from_iter(topics.iter().filter_map(|name| view.topics.get(name)).map(Arc::as_ref));
+    let extents = facts::extents(admin, &topics).await?;
+    let sizes = facts::sizes_on_leaders(admin, &topics).await;
+    let mut readers = BTreeMap::<_, Vec<_>>::new();
+    for (group, of, _) in facts::committed(admin).await {
+        readers.entry(of.topic).or_default().push(group);
     }
-    Ok(losses)
-}
-
-/// Returns the number of offsets between start and end, which is at least the number of records.
-async fn offsets_of(admin: &Admin, topic: &Topic) -> Result<i64, Failure> {
-    let extents = facts::extents(admin, topic).await?;
-    let of = |offset: Option<Offset>| offset.map_or(0, Offset::get);
-    Ok(extents.values().map(|extent| of(extent.end) - of(extent.start)).sum())
+    let describe = |topic: &&Topic| {
+        let (name, partitions) = (&topic.name, counted(topic.partitions.len(), "partition"));
+        // The number of offsets is at least the number of records.
+        let offsets = topic.topic_partitions().filter_map(|of| {
+            let extent = extents.get(&of)?;
+            Some(extent.end?.get() - extent.start?.get())
+        });
+        let records = counted(usize::try_from(offsets.sum::<i64>()).unwrap_or(0), "record");
+        let bytes = topic.topic_partitions().filter_map(|of| sizes.get(&of).copied());
+        let bytes =
+            bytes.reduce(i64::saturating_add).map(|sum| format!(" ({})", size(sum.unsigned_abs())));
+        let groups = facts::affected(readers.get(name).into_iter().flatten(), "would lose offsets");
+        format!(
+            "topic \"{name}\" with {partitions} and up to {records}{}{groups}",
+            bytes.unwrap_or_default()
+        )
+    };
+    Ok(topics.iter().map(describe).collect())
 }

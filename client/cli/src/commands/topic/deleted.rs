@@ -10,7 +10,7 @@ use protocol::ids::{NodeId, TimestampMs, TopicId, TopicName};
 use super::name;
 use crate::brokers::BrokerArgs;
 use crate::confirm::ConfirmArgs;
-use crate::failure::Failure;
+use crate::failure::{Failure, Outcome};
 use crate::output::{Cell, Column, Listing, counted, shortened, size};
 
 /// The arguments of `undelete`.
@@ -92,7 +92,7 @@ fn find<'a>(
             .into_iter()
             .chain(id.map(|id| format!("the id {id}")));
         return Err(Failure::missing(format!("no deleted topic has {}", wanted.collect::<Vec<_>>().join(" and ")))
-            .because("it was never deleted, or it has been purged: on request, after topic.delete.delay.ms, or because a disk was under pressure")
+            .because("it was never deleted, you lack Delete on it, or it has been purged: on request, after topic.delete.delay.ms, or because a disk was under pressure")
             .advise("`sapwood topic list --deleted` lists the topics that can be undeleted"));
     }
     Ok(found)
@@ -218,11 +218,18 @@ impl Purge {
         }
         self.confirm
             .ask(&self.brokers, &format!("erase {} for good?", described.join(",\n  and ")))?;
-        for topic in topics {
-            admin.purge_topic(TopicId(topic.id)).await?;
-            writeln!(out, "purged topic \"{}\"", topic.name)?;
+        let purged = admin.purge_topics(topics.iter().map(|topic| TopicId(topic.id))).await?;
+        let mut outcome = Outcome::default();
+        for DeletedTopic { id, name, .. } in topics {
+            match purged.contains(&TopicId(*id)) {
+                true => writeln!(out, "purged topic \"{name}\"")?,
+                false => outcome.failed(
+                    Failure::missing(format!("cannot purge topic \"{name}\""))
+                        .because("it was undeleted or purged meanwhile"),
+                ),
+            }
         }
-        Ok(())
+        outcome.done()
     }
 }
 

@@ -104,7 +104,7 @@ impl Describe {
         topic: &Topic,
         outcome: &mut Outcome,
     ) -> Result<Listing, Failure> {
-        let extents = facts::extents(admin, topic).await?;
+        let extents = facts::extents(admin, &[topic]).await?;
         let is_unknown = |of: &TopicPartition| extents.get(of).is_none_or(|it| it.end.is_none());
         if let Some(of) = topic.topic_partitions().find(is_unknown) {
             outcome.failed(Failure::unknown_end(&of));
@@ -114,7 +114,7 @@ impl Describe {
             _ => last_stable(admin, extents.keys()).await?,
         };
         let sizes = match self.partitions {
-            true => Some(facts::sizes_on_leaders(admin, topic).await),
+            true => Some(facts::sizes_on_leaders(admin, &[topic]).await),
             false => None,
         };
         let mut listing = Listing::new(if sizes.is_some() { WITH_SIZES } else { PARTITIONS });

@@ -61,27 +61,30 @@ impl TopicConfigs {
 /// Returns the start and end of each partition that has a leader.
 pub(crate) async fn extents(
     admin: &Admin,
-    topic: &Topic,
+    topics: &[&Topic],
 ) -> Result<BTreeMap<TopicPartition, Extent>, Error> {
-    let led = |of: &TopicPartition| {
-        topic.partition(of.partition).is_some_and(|partition| partition.leader.is_some())
-    };
-    let led: Vec<TopicPartition> = topic.topic_partitions().filter(led).collect();
-    admin.extents(&led).await
+    admin.extents(by_leader(topics).values().flatten()).await
+}
+
+fn by_leader(topics: &[&Topic]) -> BTreeMap<NodeId, Vec<TopicPartition>> {
+    let mut led: BTreeMap<NodeId, Vec<TopicPartition>> = BTreeMap::new();
+    for topic in topics {
+        for partition in &topic.partitions {
+            let Some(leader) = partition.leader else { continue };
+            let of = TopicPartition { topic: topic.name.clone(), partition: partition.index };
+            led.entry(leader).or_default().push(of);
+        }
+    }
+    led
 }
 
 /// Returns the size of each partition on its leader. Sizes that a broker does not report are left out, since the rest
 /// is still worth printing.
 pub(crate) async fn sizes_on_leaders(
     admin: &Admin,
-    topic: &Topic,
+    topics: &[&Topic],
 ) -> BTreeMap<TopicPartition, i64> {
-    let mut led: BTreeMap<NodeId, Vec<TopicPartition>> = BTreeMap::new();
-    for partition in &topic.partitions {
-        let Some(leader) = partition.leader else { continue };
-        let of = TopicPartition { topic: topic.name.clone(), partition: partition.index };
-        led.entry(leader).or_default().push(of);
-    }
+    let led = by_leader(topics);
     let asking = led.iter().map(|(leader, partitions)| admin.sizes_on(*leader, partitions));
     join_all(asking).await.into_iter().filter_map(Result::ok).flatten().collect()
 }

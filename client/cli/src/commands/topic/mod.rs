@@ -143,9 +143,10 @@ pub(super) fn selected(
 
 /// Converts an error to a failure. If the topic does not exist, adds the most similar names.
 async fn with_nearest(cluster: &Cluster, typed: &str, error: Error) -> Failure {
-    let known = async {
-        let view = cluster.refresh(TopicSelection::All).await?;
-        Ok(view.topics.keys().map(TopicName::to_string).collect())
-    };
-    Failure::with_nearest(error, typed, known).await
+    Failure::with_nearest(error, typed, all_names(cluster)).await
+}
+
+async fn all_names(cluster: &Cluster) -> Result<Vec<String>, Error> {
+    let view = cluster.refresh(TopicSelection::All).await?;
+    Ok(view.topics.keys().map(TopicName::to_string).collect())
 }

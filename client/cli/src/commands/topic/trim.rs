@@ -1,7 +1,8 @@
 //! `sapwood topic trim`: deletes the oldest records of topics.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
+use std::sync::Arc;
 
 use clap::Args;
 use client::admin::{Admin, Extent, Isolation, OffsetAt};
@@ -14,7 +15,7 @@ use crate::args::OffsetArg;
 use crate::brokers::BrokerArgs;
 use crate::confirm::ConfirmArgs;
 use crate::failure::{Failure, Outcome};
-use crate::output::{counted, size};
+use crate::output::{counted, shortened, size};
 
 /// The arguments.
 #[derive(Debug, Args)]
@@ -113,10 +114,10 @@ impl Trim {
 
 /// Describes what the cuts destroy. The size assumes that the records of a partition are equally large.
 async fn loss(admin: &Admin, view: &ClusterView, cuts: &BTreeMap<TopicPartition, Cut>) -> String {
-    let mut sizes = BTreeMap::new();
-    for topic in view.topics.values().filter(|topic| cuts.keys().any(|of| of.topic == topic.name)) {
-        sizes.extend(facts::sizes_on_leaders(admin, topic).await);
-    }
+    let names = BTreeSet::from_iter(cuts.keys().map(|of| &of.topic));
+    let topics =
+        Vec::from_iter(names.iter().filter_map(|name| view.topics.get(*name)).map(Arc::as_ref));
+    let sizes = facts::sizes_on_leaders(admin, &topics).await;
     let offsets = |cut: &Cut| cut.to.get() - cut.from.get();
     let share = |cut: &Cut| offsets(cut) as f64 / (cut.end.get() - cut.from.get()) as f64;
     let bytes: f64 =
@@ -129,8 +130,6 @@ async fn loss(admin: &Admin, view: &ClusterView, cuts: &BTreeMap<TopicPartition,
     let groups = facts::affected(behind.map(|(group, ..)| group), "would miss some");
     let records =
         counted(usize::try_from(cuts.values().map(offsets).sum::<i64>()).unwrap_or(0), "record");
-    let mut topics: Vec<_> = cuts.keys().map(|of| format!("\"{}\"", of.topic)).collect();
-    topics.dedup();
-    let topics = crate::output::shortened(topics).join(", ");
+    let topics = shortened(names.iter().map(|name| format!("\"{name}\"")).collect()).join(", ");
     format!("up to {records}{bytes} in {} of {topics}{groups}", counted(cuts.len(), "partition"))
 }
