@@ -8,6 +8,7 @@ mod budget;
 mod clients;
 mod queue;
 mod trash;
+mod trim;
 
 use bytes::Bytes;
 use uuid::Uuid;
@@ -22,6 +23,7 @@ pub use self::clients::{
 };
 pub use self::queue::{DescribeQueues, Queue};
 pub use self::trash::{DeletedTopic, ListDeletedTopics, PurgeDeletedTopics, UndeleteTopic};
+pub use self::trim::{PlannedTrim, PredictTrim, TrimEffect};
 use crate::fields::{Field, FieldError, Reader, Tags, Writer};
 
 /// The maximum size of an encoded request.
@@ -60,6 +62,7 @@ extensions! {
     10_058: FreeSpace => ();
     10_059: ListRefusedLogins => Vec<i32>;
     10_060: DescribeQueues => Vec<Queue>;
+    10_061: PredictTrim => Vec<TrimEffect>;
 }
 
 /// Returns a request or a response as tagged fields.

@@ -17,6 +17,7 @@ pub(crate) mod disk_probe;
 pub(crate) mod flush;
 pub(crate) mod mover;
 mod pressure;
+mod reclaim;
 mod retention;
 pub(crate) mod scrubber;
 

@@ -1,19 +1,13 @@
 //! Retention: deletes old segments. It runs at its interval, after a trim or a change of configuration, and every second while a disk
 //! of the cluster is full, because only a leader can let its followers delete records.
 
-use std::sync::Arc;
-
 use engine::machine::Now;
-use storage::disk::{AnyDisk, Disk};
+use storage::disk::AnyDisk;
 use storage::log::{AppendError, Removal};
 use tracing::{info, warn};
 
-use super::cleaner::Cleaner;
 use crate::node::Broker;
 use crate::node::partitions::hosted::HostedPartition;
-
-/// The minimum size of the deleted records for which a full disk rewrites a segment.
-const RECLAIMED_MIN: u64 = 1 << 20;
 
 impl Broker {
     /// Deletes the old segments of a log dir. Their files stay until [`Self::remove_files`].
@@ -75,29 +69,5 @@ impl Broker {
             info!(partition = %hosted.id, segments, bytes, start, "deleted old segments");
         }
         Ok(retained.removal)
-    }
-
-    /// Frees the deleted records in the oldest segment of a partition on a full disk, if its other records fit into half of the free
-    /// space. The active segment needs two calls. Returns `None` if it does nothing.
-    pub(super) fn reclaim(&self, hosted: &Arc<HostedPartition>, cleaner: &Cleaner) -> Option<()> {
-        let mut partition = hosted.lock_blocking().ok().filter(|it| !it.has_unwritten_start())?;
-        let log = partition.log_mut();
-        let oldest = log.segment_snapshots().next().filter(|it| it.base() < log.start_offset())?;
-        let (live, free) = (oldest.live_bytes().ok()?, log.disk().free_bytes(log.dir()).ok()?);
-        if live.start < RECLAIMED_MIN || live.end - live.start > free / 2 {
-            return None;
-        }
-        if !oldest.is_sealed() {
-            log.roll_if_there_is_room().ok()?;
-        }
-        if !oldest.is_sealed() || !log.is_flushed() {
-            self.partitions.flush_queue.enqueue(hosted);
-            return None;
-        }
-        let truncations = log.truncations();
-        drop(partition);
-        let _reserved = cleaner.reserve(hosted)?;
-        let swap = oldest.without_deleted().ok()?;
-        crate::replication::swap_in(self, hosted, &swap, truncations).ok()
     }
 }

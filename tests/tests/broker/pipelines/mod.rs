@@ -4,6 +4,7 @@ mod clients;
 mod erasure;
 mod lag;
 mod limits;
+mod trim;
 mod undelete;
 
 use std::time::Duration;

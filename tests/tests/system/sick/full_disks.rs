@@ -99,3 +99,33 @@ fn a_lower_retention_frees_the_full_disk_of_a_follower() {
     soon("the follower to rejoin the ISR", || has_isr(3));
     probe.await_writes(TOPIC, 1);
 }
+
+/// Previously, the dry run announced the size of the records, although their segment was too large for a rewrite.
+#[test]
+fn a_trim_names_the_offset_that_frees_a_full_disk() {
+    let lab = Lab::start(1, |_, _| ()).expect("a lab");
+    let (probe, disk) = (Probe::via(&lab, Host(1)), &lab.machines[0].disk);
+    probe.create(TOPIC, 1, &[Host(1)]);
+    let record = requests::produce(TOPIC, 0, "old", RECORD_BYTES);
+    for _ in 0..120 {
+        soon("a write", || probe.write(&record));
+    }
+    let small = requests::produce(TOPIC, 0, "new", 1);
+    // A broker that runs out of space releases what it has preallocated.
+    for _ in 0..2 {
+        disk.fill(24).expect("the disk is full");
+        soon("a refusal", || probe.write(&small).is_none().then_some(()));
+        wait::pause(Duration::from_secs(2));
+    }
+    let answer = probe.run("topic trim logs -o 40 --dry-run");
+    assert!(answer.contains("would free no disk space"), "{answer}");
+    let better = answer.trim_end().trim_end_matches(')').rsplit(' ').next().expect("an offset");
+    assert!(better.parse().is_ok_and(|offset: i64| offset < 120), "{answer}");
+
+    let before = disk.free().expect("the free space");
+    let answer = probe.run(&format!("topic trim logs -o {better} --yes"));
+    let freed = answer.split_once("freed ").and_then(|(_, rest)| rest.split_once('.'));
+    let freed: u64 = freed.and_then(|(number, _)| number.parse().ok()).expect(&answer);
+    assert!(freed > 40, "{answer}");
+    soon("the space", || (disk.free().ok()? + 2 >= before + freed).then_some(()));
+}

@@ -50,6 +50,7 @@ pub(super) fn handle(call: &Call<'_>, fields: &Tags) -> Option<Stage<DescribeClu
             ListDeletedTopics::TAG => serve(call, field, None, list_deleted_topics),
             UndeleteTopic::TAG => serve(call, field, Some(Alter), undelete_topic),
             PurgeDeletedTopics::TAG => serve(call, field, None, purge_topics),
+            PredictTrim::TAG => serve(call, field, None, predict_trim),
             DescribeSegments::TAG => {
                 serve(call, field, Some(ClusterAction), |from, DescribeSegments {}| {
                     blocking(from, Broker::describe_segments)
@@ -162,6 +163,20 @@ async fn describe_queues(from: Sender, request: DescribeQueues) -> Result<Vec<Qu
     allowed.map_err(|denial| ApiError::new(denial.code(), denial.to_string()))?;
     let queues = from.broker.queues(Some(&request.group)).into_iter().map(|(_, queue)| queue);
     Ok(queues.filter(|it| from.may_describe(ResourceType::Topic, &it.topic)).collect())
+}
+
+async fn predict_trim(from: Sender, mut request: PredictTrim) -> Result<Vec<TrimEffect>, ApiError> {
+    let permissions = from.permissions.clone();
+    let predict = move |broker: &Broker| {
+        let image = broker.image();
+        request.partitions.retain(|it| {
+            image.topics().by_id(TopicId(it.topic_id)).is_some_and(|topic| {
+                permissions.may_see(Operation::Delete, ResourceType::Topic, &topic.name)
+            })
+        });
+        broker.predict_trims(&request.partitions)
+    };
+    blocking(from, predict).await
 }
 
 async fn list_refused_logins(from: Sender, _: ListRefusedLogins) -> Result<Vec<i32>, ApiError> {

@@ -13,6 +13,7 @@ mod describe;
 mod dump;
 mod elect;
 pub(crate) mod facts;
+mod freed;
 mod list;
 mod load;
 mod offsets;

@@ -9,6 +9,7 @@ use client::admin::{Admin, Extent, Isolation, OffsetAt};
 use client::cluster::ClusterView;
 use protocol::ids::{Offset, TopicPartition};
 
+use super::freed::Forecast;
 use super::selection::chosen;
 use super::{Selection, facts, require};
 use crate::args::OffsetArg;
@@ -16,6 +17,9 @@ use crate::brokers::BrokerArgs;
 use crate::confirm::ConfirmArgs;
 use crate::failure::{Failure, Outcome};
 use crate::output::{counted, shortened, size};
+
+/// The prediction if the brokers make none.
+const WHOLE_SEGMENTS: &str = "would free only the segments that hold no later records";
 
 /// The arguments.
 #[derive(Debug, Args)]
@@ -52,22 +56,35 @@ impl Trim {
         if cuts.is_empty() {
             return Ok(writeln!(out, "there are no records to delete")?);
         }
+        let forecast = Forecast::of(&admin, &view, cuts.iter().map(|(of, cut)| (of, cut.to))).await;
+        let prediction = forecast.as_ref().map_or(WHOLE_SEGMENTS.into(), Forecast::prediction);
         if self.confirm.dry_run {
             for (of, cut) in &cuts {
                 writeln!(out, "would trim {of} from {} to {}", cut.from, cut.to)?;
             }
-            return Ok(writeln!(out, "would delete {}", loss(&admin, &view, &cuts).await)?);
+            return Ok(writeln!(
+                out,
+                "would delete {}\n{prediction}",
+                loss(&admin, &view, &cuts).await
+            )?);
         }
         if self.confirm.asks() {
-            self.confirm
-                .ask(&self.brokers, &format!("delete {}?", loss(&admin, &view, &cuts).await))?;
+            let loss = loss(&admin, &view, &cuts).await;
+            self.confirm.ask(&self.brokers, &format!("this {prediction}. Delete {loss}?"))?;
         }
         let before = cuts.iter().map(|(of, cut)| (of.clone(), Some(cut.to))).collect();
-        let mut outcome = Outcome::default();
+        let (mut outcome, mut done) = (Outcome::default(), BTreeSet::new());
         for (of, trimmed) in admin.delete_records(&before).await? {
             if let Some(start) = outcome.note(trimmed) {
                 writeln!(out, "{of} now starts at {start}")?;
+                done.insert(of);
             }
+        }
+        out.flush()?;
+        if let Some(forecast) = forecast
+            && let Some(freed) = forecast.outcome(&admin, &done).await
+        {
+            writeln!(out, "{freed}")?;
         }
         outcome.done()
     }

@@ -1,0 +1,125 @@
+//! The disk space that a trim frees. Brokers remove whole segments, so it can be much less than the size of the deleted records.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use client::admin::Admin;
+use client::cluster::ClusterView;
+use protocol::extension::{PlannedTrim, PredictTrim, TrimEffect};
+use protocol::ids::{NodeId, Offset, TopicId, TopicPartition};
+use tokio::time::{sleep, timeout};
+
+use crate::output::{shortened, size};
+
+/// The longest wait for the brokers' answers. A trim must work while a broker hangs.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
+/// The pause between two checks whether the brokers have freed the space.
+const PAUSE: Duration = Duration::from_millis(250);
+/// The longest wait for that.
+const FREED_TIMEOUT: Duration = Duration::from_secs(15);
+
+type Effects = BTreeMap<(TopicPartition, NodeId), TrimEffect>;
+
+/// The prediction of the brokers for a trim.
+pub(super) struct Forecast {
+    request: PredictTrim,
+    partitions: BTreeMap<(TopicId, i32), TopicPartition>,
+    effects: Effects,
+}
+
+impl Forecast {
+    /// Asks the brokers what these start offsets would free. Returns `None` if none of them tells, as with Kafka.
+    pub(super) async fn of(
+        admin: &Admin,
+        view: &ClusterView,
+        starts: impl Iterator<Item = (&TopicPartition, Offset)>,
+    ) -> Option<Self> {
+        let (mut request, mut partitions) = (PredictTrim::default(), BTreeMap::new());
+        for (of, start) in starts {
+            let (id, partition) = (view.topics.get(&of.topic)?.id, of.partition.get());
+            request.partitions.push(PlannedTrim { topic_id: id.0, partition, start: start.get() });
+            partitions.insert((id, partition), of.clone());
+        }
+        let mut forecast = Self { request, partitions, effects: Effects::new() };
+        forecast.effects = forecast.ask(admin).await?;
+        Some(forecast)
+    }
+
+    async fn ask(&self, admin: &Admin) -> Option<Effects> {
+        let asking = admin.ask_all(&self.request, "predict a trim");
+        let answers = timeout(ANSWER_TIMEOUT, asking).await.ok()?.ok()?.items;
+        let named = answers.into_iter().filter_map(|(broker, effect)| {
+            let of = self.partitions.get(&(TopicId(effect.topic_id), effect.partition))?;
+            Some(((of.clone(), broker), effect))
+        });
+        Some(named.collect()).filter(|effects: &Effects| !effects.is_empty())
+    }
+
+    /// Says what the trim would free.
+    pub(super) fn prediction(&self) -> String {
+        let freed = sum(self.effects.values().map(|it| it.freed_bytes));
+        format!("would free {}{}", amount(freed, &self.effects), remainder(freed, &self.effects))
+    }
+
+    /// Waits until the brokers have freed what they can in the `trimmed` partitions, and says what that was.
+    pub(super) async fn outcome(
+        mut self,
+        admin: &Admin,
+        trimmed: &BTreeSet<TopicPartition>,
+    ) -> Option<String> {
+        self.partitions.retain(|_, of| trimmed.contains(of));
+        let pending = |effects: &Effects| sum(effects.values().map(|it| it.freed_bytes));
+        let mut now = self.ask(admin).await?;
+        let wait = async {
+            while pending(&now) > 0 {
+                sleep(PAUSE).await;
+                let Some(later) = self.ask(admin).await else { break };
+                now = later;
+            }
+        };
+        let _ = timeout(FREED_TIMEOUT, wait).await;
+        let freed = sum(now.iter().filter_map(|(replica, effect)| {
+            Some(self.effects.get(replica)?.deleted_bytes.saturating_sub(effect.deleted_bytes))
+        }));
+        let (amount, remainder) = (amount(freed, &self.effects), remainder(freed, &now));
+        Some(match pending(&now) {
+            0 => format!("freed {amount}{remainder}"),
+            more => format!("freed {amount} so far, and {} will follow{remainder}", size(more)),
+        })
+    }
+}
+
+fn sum(bytes: impl Iterator<Item = i64>) -> u64 {
+    bytes.filter_map(|bytes| u64::try_from(bytes).ok()).fold(0, u64::saturating_add)
+}
+
+fn amount(freed: u64, effects: &Effects) -> String {
+    match freed {
+        0 => "no disk space".into(),
+        _ if effects.values().any(|it| it.is_delayed) => {
+            format!("{} on all brokers (the files go after file.delete.delay.ms)", size(freed))
+        }
+        _ => format!("{} on all brokers", size(freed)),
+    }
+}
+
+/// Returns a clause that says why no more is freed, and which offsets would free more.
+fn remainder(freed: u64, effects: &Effects) -> String {
+    let kept = |it: &TrimEffect| it.deleted_bytes.saturating_sub(it.freed_bytes);
+    let mut better = BTreeMap::new();
+    for ((of, _), effect) in effects {
+        if effect.better_start >= 0 && (freed == 0 || kept(effect) > 0) {
+            let start = better.entry(of).or_insert(effect.better_start);
+            *start = effect.better_start.max(*start);
+        }
+    }
+    if better.is_empty() {
+        return String::new();
+    }
+    let better = shortened(better.iter().map(|(of, start)| format!("{of} to {start}")).collect());
+    format!(
+        "; {} of deleted records stay in segments that also hold later records (to free more, trim {})",
+        size(sum(effects.values().map(kept))),
+        better.join(", ")
+    )
+}

@@ -1,0 +1,65 @@
+//! A prefix: the part of a log before an offset, and the space that its deletion can free.
+
+use std::io;
+use std::ops::Range;
+
+use protocol::ids::Offset;
+
+use super::Log;
+use crate::disk::Disk;
+use crate::segment::{Access, View};
+
+/// The part of a log before an offset.
+#[derive(Debug)]
+pub struct Prefix<D: Disk> {
+    /// The size of the segments that end at or before the offset.
+    pub whole_bytes: u64,
+    /// The segment that has records on both sides of the offset.
+    pub shared: Option<SharedSegment<D>>,
+}
+
+/// A segment that has records on both sides of an offset.
+#[derive(Debug)]
+pub struct SharedSegment<D: Disk> {
+    view: View<D>,
+    offset: Offset,
+}
+
+impl<D: Disk> Log<D> {
+    /// Returns the part of the log before `offset`, including deleted records that are still in its segments.
+    pub fn prefix(&self, offset: Offset) -> Prefix<D> {
+        let mut prefix = Prefix { whole_bytes: 0, shared: None };
+        for view in self.views_from(Offset(-1)).take_while(|view| view.segment.base() < offset) {
+            match view.end <= offset {
+                true => prefix.whole_bytes += view.size,
+                false => {
+                    let view = View { recent: None, ..view };
+                    prefix.shared = Some(SharedSegment { view, offset });
+                }
+            }
+        }
+        prefix
+    }
+}
+
+impl<D: Disk> SharedSegment<D> {
+    /// Returns the offset after its last record.
+    pub fn end(&self) -> Offset {
+        self.view.end
+    }
+
+    /// Returns the bytes of the file that hold the records from the offset on. This blocks.
+    pub fn live_bytes(&self) -> io::Result<Range<u64>> {
+        let first = self.view.locate(self.offset, Access::Blocking)?;
+        Ok(first.map_or(self.view.size, |batch| batch.position)..self.view.size)
+    }
+
+    /// Returns the offset of the first batch that begins at or after a position, or the segment's end. This blocks.
+    pub fn offset_from(&self, position: u64) -> io::Result<Offset> {
+        let (view, access) = (&self.view, Access::Blocking);
+        let Some(first) = view.first_from(0, access, |_| true)? else { return Ok(view.end) };
+        let near = view.cut(&first, position, access)?;
+        let found = view.first_from(near, access, |batch| batch.position >= position)?;
+        Ok(found.map_or(view.end, |batch| batch.header.base_offset))
+    }
+}
