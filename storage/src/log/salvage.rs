@@ -50,9 +50,11 @@ pub(super) fn find_damage<F: DiskFile>(
     let header = BatchHeader::read(&read(&**file, at..len.min(at + HEADER_LEN as u64))?);
     let end = at + header.map_or(HEADER_LEN, |header| header.size_in_bytes()) as u64;
     let is_torn = end > hole || is_zeros(&read(&**file, end - TRAILING_ZEROS..end)?);
+    // A lost sector that ends within the length can clear a single bit of it, too.
+    let has_length = hole >= at + LOG_OVERHEAD as u64;
     let is_damage = !is_torn
         || (was_durable && hole > at)
-        || has_flipped_length(&**file, at..len.min(hole + SECTOR))?;
+        || (has_length && has_flipped_length(&**file, at..len.min(hole + SECTOR))?);
     Ok(is_damage.then_some(Damaged { bytes: at..hole, resumes_at: None }))
 }
 

@@ -94,3 +94,19 @@ fn an_offset_beyond_the_reach_of_the_indexes_is_damage() {
         assert_eq!(missed(clean, 0, flip), Some((9, 10)));
     }
 }
+
+#[test]
+fn a_lost_sector_that_ends_within_a_length_is_a_torn_tail() {
+    let disk = mem_disk();
+    let mut log = open(&disk, LogConfig::default());
+    // The second batch begins 11 bytes before the end of a sector, and its length has one bit in them.
+    let first = (0..501).map(|len| batch(&[1], len)).find(|it| it.size_in_bytes() == 501);
+    for batch in [first.expect("a batch of that size"), batch(&[1], 300)] {
+        append(&mut log, batch).expect("room");
+    }
+    drop(log);
+    let file = disk.open(&segment(0), OpenMode::Write);
+    file.and_then(|file| file.zero(501..512)).expect("the segment");
+    let log = open(&disk, LogConfig::default());
+    assert_eq!((log.end_offset(), log.suspect_from()), (Offset(1), None));
+}
