@@ -23,12 +23,7 @@ const BY: LeaderAppend = LeaderAppend {
 };
 
 fn config() -> LogConfig {
-    LogConfig {
-        retention_bytes: 1,
-        max_message_bytes: 2 << 20,
-        file_delete_delay_ms: 0,
-        ..LogConfig::default()
-    }
+    LogConfig { max_message_bytes: 2 << 20, file_delete_delay_ms: 0, ..LogConfig::default() }
 }
 
 fn open(dir: &Path, clean_shutdown: bool) -> Log<OsDisk> {
@@ -59,11 +54,11 @@ fn flush(log: &mut Log<OsDisk>) {
 
 /// Keeps the disk from filling up: applies retention once the log exceeds 3 GiB.
 fn expire(log: &mut Log<OsDisk>) {
-    let end = log.end_offset();
-    if log.size_bytes() > 3 << 30
-        && let Some(removal) = log.retention(TimestampMs(0), end).expect("deleted").removal
-    {
-        removal.run().expect("removed");
+    if log.size_bytes() > 3 << 30 {
+        let second = log.segments().nth(1).expect("a second segment").base_offset;
+        log.advance_start(second).expect("within the log");
+        let removal = log.delete_before_start().expect("deleted").removal;
+        removal.expect("a segment").run().expect("removed");
     }
 }
 

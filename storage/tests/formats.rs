@@ -202,14 +202,7 @@ fn compact(log: &mut Log<MemDisk>, to_end: bool) -> Files {
 
 fn config(topic: &str) -> LogConfig {
     let compact = topic.starts_with("compact");
-    LogConfig {
-        segment_bytes: 400,
-        index_interval_bytes: 100,
-        retention_ms: -1,
-        delete: !compact,
-        compact,
-        ..LogConfig::default()
-    }
+    LogConfig { segment_bytes: 400, index_interval_bytes: 100, compact, ..LogConfig::default() }
 }
 
 /// Returns the log dir that this release writes.

@@ -15,7 +15,7 @@ use super::row::{InheritedRow, Row, Update};
 use super::rows::{SECTIONS, broker_rows};
 use super::synonyms::{self, Synonym};
 use super::target::Target;
-use super::topic::{TOPIC_ROWS, TopicConfig};
+use super::topic::{EARLY_DELETION, TOPIC_ROWS, TopicConfig, inherits_retention};
 use super::value::Kind;
 
 /// A key in the response.
@@ -52,24 +52,23 @@ pub struct DescribedSynonym {
 
 /// Returns all keys of a topic with these overrides.
 pub fn topic(layers: &Layers, overrides: &impl Overrides) -> Vec<Described> {
-    all_inherited(layers, TOPIC_ROWS, overrides, ConfigSource::Topic)
+    let (nothing, inherits) = (Layers::default(), inherits_retention(overrides));
+    let describe = |key: &'static InheritedRow| {
+        let is_withheld = !inherits && EARLY_DELETION.contains(&key.row.key);
+        let layers = if is_withheld { &nothing } else { layers };
+        let own = overrides.value(key.row.key);
+        inherited(layers, &key.row, key.broker_key, own, ConfigSource::Topic)
+    };
+    TOPIC_ROWS.iter().map(describe).collect()
 }
 
 /// Returns all keys of a group with these overrides.
 pub fn group(layers: &Layers, overrides: &impl Overrides) -> Vec<Described> {
-    all_inherited(layers, GROUP_ROWS, overrides, ConfigSource::Group)
-}
-
-fn all_inherited(
-    layers: &Layers,
-    rows: &'static [InheritedRow],
-    overrides: &impl Overrides,
-    source: ConfigSource,
-) -> Vec<Described> {
     let describe = |key: &'static InheritedRow| {
-        inherited(layers, &key.row, key.broker_key, overrides.value(key.row.key), source)
+        let own = overrides.value(key.row.key);
+        inherited(layers, &key.row, key.broker_key, own, ConfigSource::Group)
     };
-    rows.iter().map(describe).collect()
+    GROUP_ROWS.iter().map(describe).collect()
 }
 
 /// Returns all keys of a client metrics subscription with these overrides.

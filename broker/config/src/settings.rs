@@ -36,7 +36,7 @@ impl Settings {
 
     /// Returns the configuration of a topic with these overrides.
     pub fn topic(&self, overrides: &impl Overrides) -> TopicConfig {
-        TopicConfig::resolve(&self.broker, overrides)
+        TopicConfig::of(&self.broker, overrides)
     }
 
     /// Returns these settings with new dynamic layers: the cluster-wide defaults, and the values for this broker.

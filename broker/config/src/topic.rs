@@ -6,6 +6,7 @@
 use super::broker::BrokerConfig;
 use super::check::{Check, at_least, between};
 use super::inherited::inherited_keys;
+use super::layers::Overrides;
 use super::row::InheritedRow;
 use super::rows::reasons::NO_TIERS;
 use super::throttled::ThrottledReplicas;
@@ -27,12 +28,10 @@ inherited_keys! {
     /// are deleted as long as the rest fills the budget, whichever partitions they are in. Segments roll at a tenth of a partition's
     /// share, but not below 1 MiB. Sapwood-specific.
     retention_topic_bytes: i64 = "retention.topic.bytes", at_least(-1), from("log.retention.topic.bytes", |broker| broker.log.retention_topic_bytes);
-    /// The time for which records are kept even if a disk is under pressure (`log.dir.usage.max.percent`), in milliseconds. Records that
-    /// were written longer ago may then be deleted before `retention.ms` ends. With −1, nothing is deleted early. Sapwood-specific.
+    /// The age below which no record is deleted for space, in milliseconds: neither for `retention.bytes` or `retention.topic.bytes`, nor
+    /// for a disk under pressure. Older records may be deleted for such a disk (`log.dir.usage.max.percent`) before `retention.ms`
+    /// ends. With −1, a disk never costs the topic a record. Sapwood-specific.
     retention_min_ms: i64 = "retention.min.ms", at_least(-1), from("log.retention.min.ms", |broker| broker.log.retention_min_ms);
-    /// For retention, a timestamp counts as at most this far after the time when its segment was written, in milliseconds; −1 to use
-    /// `message.timestamp.after.max.ms`. Sapwood-specific.
-    retention_timestamp_ahead_max_ms: i64 = "retention.timestamp.ahead.max.ms", at_least(-1), from("log.retention.timestamp.ahead.max.ms", |broker| broker.log.retention_timestamp_ahead_max_ms);
     /// If true, the topic cannot be deleted until this key is removed. Sapwood-specific.
     deletion_protection: bool = "deletion.protection", Check::Any, fixed("false");
     /// The maximum size of a segment, in bytes. Retention deletes whole segments, so it is more precise with smaller ones.
@@ -130,7 +129,30 @@ inherited_keys! {
     }
 }
 
+/// The keys that let the broker delete records early.
+pub(crate) const EARLY_DELETION: [&str; 2] = ["retention.topic.bytes", "retention.min.ms"];
+
+/// Returns whether a topic leaves its retention to the cluster. Otherwise, the broker's values for [`EARLY_DELETION`] do not apply to it:
+/// its owner has chosen what to keep.
+pub(crate) fn inherits_retention(overrides: &impl Overrides) -> bool {
+    let protection = overrides.value("deletion.protection");
+    !protection.is_some_and(|value| value.trim().eq_ignore_ascii_case("true"))
+        && !overrides.keys().any(|key| key.starts_with("retention."))
+}
+
 impl TopicConfig {
+    /// Like [`Self::resolve`], but keeps the broker's values for early deletion from a topic with a retention of its own.
+    pub(crate) fn of(broker: &BrokerConfig, overrides: &impl Overrides) -> Self {
+        let mut config = Self::resolve(broker, overrides);
+        let values = [&mut config.retention_topic_bytes, &mut config.retention_min_ms];
+        for (key, value) in EARLY_DELETION.into_iter().zip(values) {
+            if *value >= 0 && overrides.value(key).is_none() && !inherits_retention(overrides) {
+                *value = -1;
+            }
+        }
+        config
+    }
+
     /// Returns the row of a topic key.
     pub fn row(key: &str) -> Option<&'static InheritedRow> {
         TOPIC_ROWS.iter().find(|topic_row| topic_row.row.key == key)

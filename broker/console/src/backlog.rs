@@ -26,6 +26,8 @@ pub(crate) struct FirstUnread {
     expires_ms: Option<i64>,
     /// `retention.topic.bytes`.
     budget: Option<i64>,
+    /// The time for which `retention.min.ms` still protects it from that budget.
+    kept_ms: i64,
     later_bytes: i64,
 }
 
@@ -45,31 +47,29 @@ pub(crate) fn tail(
     index: PartitionIndex,
     committed: Offset,
 ) -> Option<Tail> {
-    let (topics, image, now) = (broker.registry().topics(), broker.image(), broker.date().get());
+    let (topics, now) = (broker.registry().topics(), broker.date().get());
     let hosted = topics.by_name(topic)?.partition(index)?;
     let partition = broker.partitions().observe(hosted).filter(|held| held.leader().is_ok())?;
     let search = partition.log().first_unread(committed, partition.offsets().high_watermark);
     drop(partition);
     let (config, rate) = (&topics.by_name(topic)?.config, broker.write_rate(hosted) as i64);
-    let budget = broker.budget(&image, (&hosted.id.topic, hosted.topic_id), config);
+    let policy = broker.policy(&hosted.id.topic, config);
     let first = search.run().ok()?.map(|unread| {
-        let (later_bytes, limit) = (unread.later_bytes as i64, |value: i64| {
-            (config.cleanup_policy.delete && value >= 0).then_some(value)
-        });
-        let by_time = limit(config.retention_ms)
-            .map(|ms| unread.retained_from.get().saturating_add(ms).saturating_sub(now));
-        let by_size = limit(config.retention_bytes)
-            .and_then(|bytes| (bytes - later_bytes).saturating_mul(1000).checked_div(rate));
-        let is_squeezed = broker.disk_space().is_squeezed(hosted.log_dir());
-        let by_pressure = budget
-            .kept_ms_min
-            .filter(|_| is_squeezed)
-            .map(|ms| unread.written_at.get().saturating_add(ms) - now);
+        let later_bytes = unread.later_bytes as i64;
+        let until_older = |ms: i64| unread.youngest.get().saturating_add(ms).saturating_sub(now);
+        let (by_time, kept) =
+            (policy.retention_ms.map(until_older), policy.min_ms.map(until_older));
+        let by_size = policy
+            .retention_bytes
+            .and_then(|bytes| (bytes - later_bytes).saturating_mul(1000).checked_div(rate))
+            .map(|ms| ms.max(kept.unwrap_or(0)));
+        let by_pressure = kept.filter(|_| broker.disk_space().is_squeezed(hosted.log_dir()));
         let expires_ms = [by_time, by_size, by_pressure].into_iter().flatten().min();
         FirstUnread {
             timestamp: unread.timestamp.get(),
             expires_ms,
-            budget: budget.bytes,
+            budget: policy.budget_bytes,
+            kept_ms: kept.unwrap_or(0),
             later_bytes,
         }
     });
@@ -186,7 +186,15 @@ impl TopicMemory {
             .sum::<i64>()
             .max(rate.saturating_mul(backlog.age_ms.unwrap_or(0) / 1000));
         let by_budget = firsts()
-            .find_map(|first| (first.budget? - newer).saturating_mul(1000).checked_div(rate));
+            .filter_map(|first| {
+                Some(
+                    (first.budget? - newer)
+                        .saturating_mul(1000)
+                        .checked_div(rate)?
+                        .max(first.kept_ms),
+                )
+            })
+            .min();
         backlog.expires_ms = firsts()
             .filter_map(|first| first.expires_ms)
             .chain(by_budget)

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use protocol::ids::{Offset, TimestampMs};
-use storage::disk::{Disk, DiskFile, OpenMode, OsDisk, OsFile, read_exact_at};
+use protocol::ids::Offset;
+use storage::disk::{Disk, OpenMode, OsDisk, OsFile};
 use storage::segment::name::{FileKind, FileName, FileState};
 use storage::segment::{Batches, Piece};
 
@@ -15,7 +15,6 @@ pub(super) struct Segment {
     path: PathBuf,
     pub(super) base: Offset,
     pub(super) bytes: u64,
-    pub(super) modified: TimestampMs,
 }
 
 impl Segment {
@@ -28,19 +27,10 @@ impl Segment {
             {
                 let path = dir.join(entry.name);
                 let info = OsDisk.info(&path)?;
-                segments.push(Self { path, base, bytes: info.len, modified: info.modified });
+                segments.push(Self { path, base, bytes: info.len });
             }
         }
         Ok(segments)
-    }
-
-    /// Returns the timestamp in the last entry of the time index, where Kafka stores the largest one when it closes a segment.
-    pub(super) fn largest_timestamp(&self) -> io::Result<i64> {
-        const ENTRY_BYTES: u64 = 12;
-        let (index, mut timestamp) =
-            (OsDisk.open(&self.path.with_extension("timeindex"), OpenMode::Read)?, [0; 8]);
-        read_exact_at(&index, &mut timestamp, index.size()?.saturating_sub(ENTRY_BYTES))?;
-        Ok(i64::from_be_bytes(timestamp))
     }
 
     /// Returns a reader for the start of the segment.

@@ -31,8 +31,8 @@ messages! {
         end: i64,
         /// The size of its records.
         bytes: i64,
-        /// The time of its last append, in milliseconds since 1970.
-        written_at: i64,
+        /// The timestamp of its youngest record, in milliseconds since 1970.
+        youngest: i64,
     }
 
     /// Asks a leader to delete the records that exceed the budget of their topic. A repeated request is harmless.
@@ -44,8 +44,8 @@ messages! {
         partitions: Vec<NewStart>,
     }
 
-    /// Asks a leader to delete records early, because the disk of a replica is under pressure. The leader deletes only what
-    /// `retention.min.ms` allows.
+    /// Tells a leader that the disk of a replica is under pressure, and asks it to delete records early. The response has the highest
+    /// log start that the leader would accept for each partition, so a request for the start 0 only asks for that.
     #[derive(Debug)]
     FreeSpace {
         /// The broker with that disk.

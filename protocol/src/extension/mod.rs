@@ -22,7 +22,9 @@ pub use self::clients::{
     TopicActivity,
 };
 pub use self::queue::{DescribeQueues, Queue};
-pub use self::trash::{DeletedTopic, ListDeletedTopics, PurgeDeletedTopics, UndeleteTopic};
+pub use self::trash::{
+    DeletedTopic, ListDeletedTopics, MARKED_TOPIC_TAG, PurgeDeletedTopics, UndeleteTopic,
+};
 pub use self::trim::{PlannedTrim, PredictTrim, TrimEffect};
 use crate::fields::{Field, FieldError, Reader, Tags, Writer};
 
@@ -59,7 +61,7 @@ extensions! {
     10_055: PurgeDeletedTopics => Vec<Uuid>;
     10_056: DescribeSegments => Vec<PartitionSegments>;
     10_057: TrimToBudget => ();
-    10_058: FreeSpace => ();
+    10_058: FreeSpace => Vec<NewStart>;
     10_059: ListRefusedLogins => Vec<i32>;
     10_060: DescribeQueues => Vec<Queue>;
     10_061: PredictTrim => Vec<TrimEffect>;

@@ -10,7 +10,7 @@ use uuid::Uuid;
 
 use super::folder::{parse_partition, retired_name};
 use super::{Folder, LogDir};
-use crate::disk::Disk;
+use crate::disk::{DirEntry, Disk};
 
 const SUFFIX: &str = "-trash";
 
@@ -91,14 +91,11 @@ impl<D: Disk> LogDir<D> {
         self.remove(&deleting)
     }
 
-    /// Returns the size of the files of a log in the trash.
-    pub fn trashed_bytes(&self, log: &TrashedLog) -> io::Result<u64> {
+    /// Returns the size of each file of a log in the trash.
+    pub fn trashed_files(&self, log: &TrashedLog) -> io::Result<Vec<u64>> {
         let path = self.path.join(log.folder().name());
-        self.disk
-            .list(&path)?
-            .iter()
-            .map(|entry| Ok(self.disk.info(&path.join(&entry.name))?.len))
-            .sum()
+        let size = |entry: DirEntry| Ok(self.disk.info(&path.join(entry.name))?.len);
+        self.disk.list(&path)?.into_iter().map(size).collect()
     }
 }
 

@@ -114,8 +114,8 @@ impl Disk for AnyDisk {
         either!(self, disk => disk.free_bytes(dir))
     }
 
-    fn used_bytes(&self, dir: &Path) -> io::Result<u64> {
-        either!(self, disk => disk.used_bytes(dir))
+    fn usage(&self, dir: &Path) -> io::Result<super::Usage> {
+        either!(self, disk => disk.usage(dir))
     }
 
     fn is_memory_short(&self) -> bool {

@@ -72,6 +72,19 @@ pub struct FileInfo {
     pub modified: TimestampMs,
 }
 
+/// The usage of a file system, as `df` and `df -i` show it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Usage {
+    /// The bytes that are in use.
+    pub used_bytes: u64,
+    /// The bytes that can still be allocated.
+    pub free_bytes: u64,
+    /// The number of files and directories.
+    pub used_inodes: u64,
+    /// The number of those that can still be created; `u64::MAX` if the file system has no such limit.
+    pub free_inodes: u64,
+}
+
 /// Syncs an open directory, like [`Disk::sync_dir`].
 pub type DirSync = Box<dyn Fn() -> io::Result<()>>;
 
@@ -102,8 +115,8 @@ pub trait Disk: Clone + fmt::Debug + Send + Sync + 'static {
     fn open_dir(&self, dir: &Path) -> io::Result<DirSync>;
     /// Returns the number of bytes that can still be allocated.
     fn free_bytes(&self, dir: &Path) -> io::Result<u64>;
-    /// Returns the number of bytes that are in use on the file system of a directory.
-    fn used_bytes(&self, dir: &Path) -> io::Result<u64>;
+    /// Returns the usage of the file system of a directory.
+    fn usage(&self, dir: &Path) -> io::Result<Usage>;
     /// Returns whether data that is read from the device displaces other data in the page cache.
     fn is_memory_short(&self) -> bool;
 }

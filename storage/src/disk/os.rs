@@ -107,9 +107,15 @@ impl Disk for OsDisk {
         Ok(stat.f_bavail.saturating_mul(stat.f_frsize))
     }
 
-    fn used_bytes(&self, dir: &Path) -> io::Result<u64> {
+    fn usage(&self, dir: &Path) -> io::Result<super::Usage> {
         let stat = statvfs(dir)?;
-        Ok(stat.f_blocks.saturating_sub(stat.f_bfree).saturating_mul(stat.f_frsize))
+        Ok(super::Usage {
+            used_bytes: stat.f_blocks.saturating_sub(stat.f_bfree).saturating_mul(stat.f_frsize),
+            free_bytes: stat.f_bavail.saturating_mul(stat.f_frsize),
+            used_inodes: stat.f_files.saturating_sub(stat.f_ffree),
+            // Btrfs and others create inodes as they need them, and report none.
+            free_inodes: if stat.f_files == 0 { u64::MAX } else { stat.f_ffree },
+        })
     }
 
     fn is_memory_short(&self) -> bool {

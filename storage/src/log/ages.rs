@@ -1,26 +1,30 @@
-//! The ages and sizes of the parts of a log, for the budgets of topics and disks, and for the lag of consumers.
+//! The ages and sizes of the parts of a log, for retention and for the lag of consumers.
+//!
+//! As in Kafka, a segment is as young as its largest timestamp (KIP-33). The time of its file counts only if its records have none.
 
+use std::collections::BTreeMap;
 use std::io;
+use std::path::Path;
 
 use protocol::batch::TimestampType;
 use protocol::ids::{Offset, TimestampMs};
 
-use super::retention::{capped, youngest};
-use super::{Log, LogConfig};
-use crate::disk::Disk;
-use crate::segment::{Access, PositionedHeader, View};
+use super::Log;
+use crate::disk::{Disk, has_run_out};
+use crate::segment::name::{FileKind, FileName, FileState};
+use crate::segment::{Access, PositionedHeader, Segment, View};
 
-/// A segment that is no longer written to.
+/// The age and the size of a segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct SealedSegment {
+pub struct SegmentAge {
     /// The offset after its last record.
     pub end: Offset,
     /// The size of its data.
     pub bytes: u64,
     /// The estimated size of its records from the log start offset on.
     pub live_bytes: u64,
-    /// The time of its last append.
-    pub written_at: TimestampMs,
+    /// The time of its youngest record; `None` if damage hides it.
+    pub youngest: Option<TimestampMs>,
 }
 
 /// The first record that a consumer has yet to read.
@@ -28,10 +32,8 @@ pub struct SealedSegment {
 pub struct Unread {
     /// Its timestamp, or that of its batch.
     pub timestamp: TimestampMs,
-    /// The time from which `retention.ms` is counted for its segment.
-    pub retained_from: TimestampMs,
-    /// The time of the last append to its segment.
-    pub written_at: TimestampMs,
+    /// The time of the youngest record in its segment.
+    pub youngest: TimestampMs,
     /// The size of the later segments.
     pub later_bytes: u64,
 }
@@ -44,25 +46,39 @@ pub struct UnreadSearch<D: Disk> {
     up_to: Offset,
     /// The largest timestamp in the active segment.
     largest: Option<TimestampMs>,
-    config: LogConfig,
 }
 
 impl<D: Disk> Log<D> {
-    /// Returns the sealed segments, oldest first. The first call after a start blocks.
-    pub fn sealed_segments(&self) -> io::Result<Vec<SealedSegment>> {
-        let describe = |view: View<D>| {
+    /// Returns the segments, oldest first, without an active one that is empty. The first step onto each segment after a start blocks.
+    /// The list ends early if a file cannot be opened for lack of descriptors.
+    pub fn segment_ages(&self) -> impl Iterator<Item = SegmentAge> + '_ {
+        let active = self.active.view(self.offsets.end, self.offsets.end);
+        let active = (active.size > 0).then_some(active);
+        self.sealed_views(0).chain(active).map_while(|view| {
+            let found = match view.segment.base() == self.active.base() {
+                true => or_write_time(self.active.largest().map(|it| it.timestamp), &view.segment),
+                false => youngest(&view),
+            };
+            let youngest = match found {
+                Err(error) if has_run_out(&error) => return None,
+                found => found.ok(),
+            };
             let offsets_from = |offset: Offset| (view.end.get() - offset.get()).max(0) as f64;
-            let all = offsets_from(view.segment.base()).max(1.0);
-            let live_bytes =
-                (view.size as f64 * (offsets_from(self.offsets.start) / all).min(1.0)) as u64;
-            Ok(SealedSegment {
-                end: view.end,
-                bytes: view.size,
-                live_bytes,
-                written_at: view.segment.write_time()?,
-            })
-        };
-        self.sealed_views(0).map(describe).collect()
+            let live =
+                offsets_from(self.offsets.start) / offsets_from(view.segment.base()).max(1.0);
+            let live_bytes = (view.size as f64 * live.min(1.0)) as u64;
+            Some(SegmentAge { end: view.end, bytes: view.size, live_bytes, youngest })
+        })
+    }
+
+    /// Gives segments the write times that they had before a recovery, which a clock that is behind has set back.
+    pub(super) fn keep_write_times(&self, times: &BTreeMap<Offset, TimestampMs>) {
+        for view in self.views_from(times.keys().next().copied().unwrap_or(self.offsets.end)) {
+            if let Some(time) = times.get(&view.segment.base()) {
+                // Only the file's owner may set the time. This process goes by the right one anyway.
+                drop(view.segment.restore_write_time(*time));
+            }
+        }
     }
 
     /// Returns the size of the active segment's data.
@@ -74,13 +90,7 @@ impl<D: Disk> Log<D> {
     pub fn first_unread(&self, from: Offset, up_to: Offset) -> UnreadSearch<D> {
         let from = from.max(self.offsets.start);
         let largest = self.active.largest().map(|largest| largest.timestamp);
-        UnreadSearch {
-            views: self.views_from(from).collect(),
-            from,
-            up_to,
-            largest,
-            config: self.config,
-        }
+        UnreadSearch { views: self.views_from(from).collect(), from, up_to, largest }
     }
 }
 
@@ -105,17 +115,52 @@ impl<D: Disk> UnreadSearch<D> {
             } else {
                 header.max_timestamp
             };
-            let written_at = view.segment.write_time()?;
+            let youngest = match later {
+                [] => or_write_time(self.largest, &view.segment)?,
+                _ => youngest(view)?,
+            };
             return Ok(Some(Unread {
-                timestamp: if timestamp.get() < 0 { written_at } else { timestamp },
-                retained_from: match later {
-                    [] => capped(self.largest, &view.segment, &self.config)?,
-                    _ => youngest(view, &self.config)?,
-                },
-                written_at,
+                timestamp: if timestamp.get() < 0 { youngest } else { timestamp },
+                youngest,
                 later_bytes: later.iter().map(|view| view.size).sum(),
             }));
         }
         Ok(None)
     }
+}
+
+/// Returns the file times of the newest segments, by base offset, as far as they lie after `now`.
+pub(super) fn times_after<D: Disk>(
+    disk: &D,
+    dir: &Path,
+    now: TimestampMs,
+) -> BTreeMap<Offset, TimestampMs> {
+    let names = disk.list(dir).unwrap_or_default().into_iter().rev();
+    let segments = names.filter_map(|entry| FileName::parse(&entry.name));
+    let segments = segments.filter(|it| it.kind == FileKind::Log && it.state == FileState::Live);
+    let time =
+        |it: FileName| Some((it.base, disk.info(&it.kind.path(dir, it.base)).ok()?.modified));
+    segments.map_while(time).take_while(|(_, time)| *time > now).collect()
+}
+
+/// Returns the time of the youngest record in a sealed segment. An empty segment is as old as can be.
+fn youngest<D: Disk>(view: &View<D>) -> io::Result<TimestampMs> {
+    if view.size == 0 {
+        return Ok(TimestampMs(0));
+    }
+    let was_known = view.segment.known_largest().is_some();
+    let largest = view.largest()?.map(|largest| largest.timestamp);
+    if !was_known {
+        // A pass over a large log must not keep all of its indexes in memory.
+        view.segment.cool_indexes();
+    }
+    or_write_time(largest, &view.segment)
+}
+
+/// Returns the largest timestamp, or the segment's write time if its records have none (−1).
+fn or_write_time<D: Disk>(
+    largest: Option<TimestampMs>,
+    segment: &Segment<D>,
+) -> io::Result<TimestampMs> {
+    largest.filter(|largest| largest.get() >= 0).map_or_else(|| segment.write_time(), Ok)
 }

@@ -16,12 +16,6 @@ pub struct LogConfig {
     pub segment_ms: i64,
     /// A random time within `segment.jitter.ms` that is subtracted from `segment_ms`, so that logs do not all roll at once.
     pub roll_jitter_ms: i64,
-    /// `retention.ms`: the age after which records may be deleted. −1: never.
-    pub retention_ms: i64,
-    /// `retention.bytes`: the size above which old segments may be deleted. −1: unlimited.
-    pub retention_bytes: i64,
-    /// `retention.timestamp.ahead.max.ms`: for retention, a timestamp counts as at most this far after its segment's write time.
-    pub timestamp_ahead_max_ms: i64,
     /// `index.interval.bytes`: the distance between index entries.
     pub index_interval_bytes: u32,
     /// `segment.index.bytes`: the maximum size of a segment's index. A segment that would need a larger one is rolled.
@@ -38,8 +32,6 @@ pub struct LogConfig {
     pub file_delete_delay_ms: i64,
     /// `message.timestamp.type`.
     pub timestamp_type: TimestampType,
-    /// True if `cleanup.policy` contains `delete`.
-    pub delete: bool,
     /// True if `cleanup.policy` contains `compact`. Offsets may have gaps.
     pub compact: bool,
 }
@@ -51,9 +43,6 @@ impl Default for LogConfig {
             segment_bytes: 1 << 30,
             segment_ms: 7 * DAY_MS,
             roll_jitter_ms: 0,
-            retention_ms: 7 * DAY_MS,
-            retention_bytes: -1,
-            timestamp_ahead_max_ms: i64::MAX,
             index_interval_bytes: 4096,
             segment_index_bytes: 10 << 20,
             max_message_bytes: (1 << 20) + 12,
@@ -62,7 +51,6 @@ impl Default for LogConfig {
             flush_ms: i64::MAX,
             file_delete_delay_ms: 60_000,
             timestamp_type: TimestampType::CreateTime,
-            delete: true,
             compact: false,
         }
     }

@@ -10,7 +10,7 @@
 //!   log.unflushed()     ─► FlushTask        run() ─► log.flushed(..)   makes appends durable
 //!   log.journal_task(..) ─► JournalTask     ─► log.journaled(..)       the same for small appends, with a shared sync
 //!   log.offset_for_timestamp(..) ─► TimestampSearch   run()            ListOffsets
-//!   log.retention(..)   ─► Removal          run()                      removes files
+//!   log.delete_before_start() ─► Removal    run()                      removes files
 //!   log.compaction(..)  ─► Compaction       run() ─► log.swap_in(..)   keeps the last record of every key
 //!   log.segment_snapshots() ─► SegmentSnapshot  repair() ─► log.swap_in(..) rewrites damaged segments
 //!   log.copy_source()   ─► LogCopy          advance() ─► log.relocate(..) moves the log to another disk
@@ -74,7 +74,7 @@ use crate::producer::snapshot::Snapshot;
 use crate::segment::writer::Writer;
 use crate::segment::{Segment, View};
 pub use aborted::AbortedSearch;
-pub use ages::{SealedSegment, Unread, UnreadSearch};
+pub use ages::{SegmentAge, Unread, UnreadSearch};
 pub use append::{AppendError, Appended, FollowerAppended, LeaderAppend};
 pub use close::CloseError;
 pub use compact::Compaction;

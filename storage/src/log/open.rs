@@ -12,6 +12,7 @@ use std::sync::Arc;
 use protocol::batch::BatchHeader;
 use protocol::ids::{Offset, TimestampMs, TopicId};
 
+use super::ages::times_after;
 use super::epoch::{self, EpochCache};
 use super::journaling::Journaling;
 use super::listing::{FoundSegment, Listing, prepare};
@@ -69,10 +70,12 @@ impl<D: Disk> Log<D> {
         opening: Opening,
         (journal, fresh): (&Journal<D, T>, LogId),
     ) -> Result<(Self, Recovery), OpenError> {
+        let times = (!opening.clean_shutdown).then(|| times_after(files.disk(), dir, opening.now));
         let replayed = journal.replay(files, dir)?;
         let (dir, config, opening) = (&dir.into(), &config, &opening);
-        Loader { files, dir, config, opening, fresh: Some(fresh), replayed, scans_all: false }
-            .open()
+        let loader =
+            Loader { files, dir, config, opening, fresh: Some(fresh), replayed, scans_all: false };
+        loader.open().inspect(|(log, _)| log.keep_write_times(&times.unwrap_or_default()))
     }
 
     /// Makes the epochs as durable as the data that recovery has kept.

@@ -125,7 +125,7 @@ impl<D: Disk> Log<D> {
         Ok(())
     }
 
-    pub(super) fn start_at(&mut self, offset: Offset) {
+    fn start_at(&mut self, offset: Offset) {
         self.offsets.start = offset;
         self.offsets.check();
         if self.epochs.truncate_from_start(offset) {

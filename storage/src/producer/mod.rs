@@ -166,6 +166,13 @@ impl Producers {
         }
     }
 
+    /// Forgets the batches of a producer, so that none of them has a duplicate, and its next batch must have the sequence 0.
+    pub fn forget_batches(&mut self, id: ProducerId) {
+        if let Some(state) = self.producers.get_mut(&id) {
+            state.forget_batches();
+        }
+    }
+
     /// Returns the state of a producer.
     pub fn get(&self, id: ProducerId) -> Option<&ProducerState> {
         self.producers.get(&id).map(AsRef::as_ref)

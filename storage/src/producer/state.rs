@@ -113,11 +113,14 @@ impl ProducerState {
         })
     }
 
-    /// Applies a batch of this producer. A different epoch, whether higher or (on a replica) lower, clears the tracked batches.
+    /// Applies a batch of this producer. A different epoch, whether higher or (on a replica) lower, clears the tracked batches. So does
+    /// a sequence that starts over: the leader has forgotten the earlier ones.
     pub(super) fn fold(&mut self, batch: &ProducedBatch) {
-        if self.epoch != batch.producer_epoch {
+        let starts_over =
+            batch.base_sequence == Sequence(0) && self.last_sequence().plus(1) != Sequence(0);
+        if self.epoch != batch.producer_epoch || starts_over {
             self.epoch = batch.producer_epoch;
-            self.window = Window::default();
+            self.forget_batches();
         }
         self.last_timestamp = batch.max_timestamp;
         match batch.kind {
@@ -132,6 +135,10 @@ impl ProducerState {
                 self.open_since = None;
             }
         }
+    }
+
+    pub(super) fn forget_batches(&mut self) {
+        self.window = Window::default();
     }
 
     /// Adds a batch from a snapshot.

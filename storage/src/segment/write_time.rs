@@ -1,7 +1,7 @@
 //! The write time of a segment: the time of its last append on this broker.
 //!
-//! Producers choose the timestamps of records, so retention cannot rely on those alone. The write time is stored as the modification
-//! time of the segment's file. A segment that is rewritten, or copied to a new replica, gets a later one, which keeps records longer.
+//! It is the age of records without a timestamp, as in Kafka, and decides nothing else. It is stored as the modification time of the
+//! segment's file. A segment that is rewritten, or copied to a new replica, gets a later one, which keeps such records longer.
 
 use std::io;
 use std::sync::atomic::{AtomicI64, Ordering};
@@ -10,7 +10,7 @@ use protocol::ids::TimestampMs;
 
 use super::Segment;
 use super::name::FileKind;
-use crate::disk::Disk;
+use crate::disk::{Disk, DiskFile, OpenMode};
 
 /// The write time, or 0 until it is known.
 #[derive(Debug, Default)]
@@ -26,6 +26,12 @@ impl<D: Disk> Segment<D> {
     /// Records an append. A clock that was set back does not make the earlier records seem older.
     pub(crate) fn note_write(&self, now: TimestampMs) {
         self.written.0.fetch_max(now.get(), Ordering::Relaxed);
+    }
+
+    /// Sets the write time, also in the file. This blocks.
+    pub(crate) fn restore_write_time(&self, time: TimestampMs) -> io::Result<()> {
+        self.note_write(time);
+        self.disk().open(&self.path(FileKind::Log), OpenMode::Write)?.set_modified(time)
     }
 
     /// Returns the write time. The first call after a start blocks.

@@ -342,8 +342,11 @@ impl<D: Disk> Writer<D> {
             // The map assumes the file's old length, so drop it. A new map is created when it is needed.
             self.map = None;
             drop(self.segment.log().take_map());
+            let written = self.segment.write_time()?;
             self.pinned()?.set_len(keep)?;
             self.allocated = keep;
+            // Only the file's owner may set the time.
+            drop(self.pinned()?.set_modified(written));
         }
         self.step = STEP_MIN;
         Ok(())

@@ -8,7 +8,7 @@ use protocol::ids::{LeaderEpoch, Offset, TimestampMs};
 use storage::disk::{Disk, MemDisk};
 use storage::files::{Budget, OpenFiles};
 use storage::log::{
-    AppendError, Appended, LeaderAppend, Log, LogConfig, Opening, ReadLimits, Recovery,
+    AppendError, Appended, LeaderAppend, Log, LogConfig, Opening, ReadLimits, Recovery, Retained,
 };
 use storage::producer::Origin;
 
@@ -115,4 +115,28 @@ pub(crate) fn read_all<D: Disk>(log: &Log<D>, from: Offset) -> Vec<RecordBatch> 
         batch.verify_crc().expect("the batch is intact");
     }
     found
+}
+
+/// Deletes the records before `start`, and their segments.
+pub(crate) fn delete_before<D: Disk>(
+    log: &mut Log<D>,
+    start: i64,
+) -> Result<Retained<D>, AppendError> {
+    log.advance_start(Offset(start)).expect("within the log");
+    log.delete_before_start()
+}
+
+/// Returns the base of the first segment that is needed to keep `bytes`, and the records from `kept` on.
+pub(crate) fn start_keeping<D: Disk>(log: &Log<D>, bytes: u64, kept: i64) -> i64 {
+    let mut left = log.size_bytes();
+    let needless = log.segment_ages().take_while(|segment| {
+        left -= segment.bytes;
+        left >= bytes && segment.end.get() <= kept
+    });
+    needless.last().map_or(0, |segment| segment.end.get())
+}
+
+/// Returns the time of the youngest record in each segment.
+pub(crate) fn ages<D: Disk>(log: &Log<D>) -> Vec<Option<i64>> {
+    log.segment_ages().map(|segment| segment.youngest.map(TimestampMs::get)).collect()
 }

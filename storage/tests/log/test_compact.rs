@@ -26,7 +26,6 @@ fn config() -> LogConfig {
     LogConfig {
         segment_bytes: 1000,
         index_interval_bytes: 100,
-        delete: false,
         compact: true,
         ..LogConfig::default()
     }
@@ -143,7 +142,7 @@ fn recovery_keeps_the_gaps_of_a_log_that_is_no_longer_compacted() {
     compact(&mut log).expect("no fault").expect("no segment has changed");
     let (before, end) = (last_of_each(&log), log.end_offset());
     drop(log);
-    let deleting = LogConfig { delete: true, compact: false, ..config() };
+    let deleting = LogConfig { compact: false, ..config() };
     let (log, report) = open_with(&disk, DIR.as_ref(), deleting, opening(false, Offset::ZERO));
     assert_eq!((log.end_offset(), report.cut), (end, None));
     assert_eq!(last_of_each(&log), before);

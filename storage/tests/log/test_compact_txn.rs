@@ -76,12 +76,10 @@ struct Written {
 type Keys = BTreeMap<u8, Offset>;
 
 fn config() -> LogConfig {
-    let (delete, compact) = (false, true);
     LogConfig {
         segment_bytes: 600,
         index_interval_bytes: 100,
-        delete,
-        compact,
+        compact: true,
         ..LogConfig::default()
     }
 }

@@ -12,12 +12,14 @@
 use std::path::Path;
 
 use protocol::batch::{BatchOptions, RecordBatch};
-use protocol::ids::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence, TimestampMs};
+use protocol::ids::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence};
 use storage::disk::{Fault, MemDisk};
 use storage::files::{Budget, OpenFiles};
 use storage::log::{Log, LogConfig, Recovery};
 
-use crate::support::{DIR, batch_of, by, mem_disk, open_with, opening, read_all};
+use crate::support::{
+    DIR, batch_of, by, delete_before, mem_disk, open_with, opening, read_all, start_keeping,
+};
 
 /// A seeded random generator.
 struct SeededRng(u64);
@@ -75,12 +77,8 @@ type Failed = ();
 
 impl Run {
     fn new(seed: u64) -> Self {
-        let config = LogConfig {
-            segment_bytes: 40_000,
-            index_interval_bytes: 300,
-            retention_ms: -1,
-            ..LogConfig::default()
-        };
+        let config =
+            LogConfig { segment_bytes: 40_000, index_interval_bytes: 300, ..LogConfig::default() };
         Self {
             disk: mem_disk(),
             config,
@@ -174,9 +172,8 @@ impl Run {
     }
 
     fn retain(&mut self, log: &mut Log<MemDisk>) -> Result<(), Failed> {
-        log.set_config(LogConfig { retention_bytes: 60_000, ..self.config });
-        let retained =
-            log.retention(TimestampMs(0), Offset(self.expected.flushed)).map_err(drop)?;
+        let start = start_keeping(log, 60_000, self.expected.flushed);
+        let retained = delete_before(log, start).map_err(drop)?;
         if let Some(removal) = retained.removal {
             removal.run().map_err(drop)?;
         }

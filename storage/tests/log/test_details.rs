@@ -10,7 +10,8 @@ use storage::log::{AppendError, CloseError, Log, LogConfig, OpenError, ReadError
 
 use crate::support::mem_disk;
 use crate::support::{
-    DIR, all, append, batch, batch_of, by, flush, open, open_with, opening, read,
+    DIR, ages, all, append, batch, batch_of, by, delete_before, flush, open, open_with, opening,
+    read,
 };
 
 fn names(disk: &MemDisk) -> Vec<String> {
@@ -290,77 +291,24 @@ fn offsets_outside_the_log_are_errors() {
 }
 
 #[test]
-fn segments_roll_and_expire_by_the_time_of_their_records() {
+fn segments_roll_and_age_by_the_time_of_their_records() {
     let disk = mem_disk();
-    let config = LogConfig { segment_ms: 1000, retention_ms: 5000, ..LogConfig::default() };
-    let mut log = open(&disk, config);
+    disk.set_time(TimestampMs(-5_000));
+    let mut log = open(&disk, LogConfig { segment_ms: 1000, ..LogConfig::default() });
     for time in [0, 500, 1500, 1600, 9000] {
         append(&mut log, batch(&[time], 10)).expect("appended");
     }
     let bases: Vec<_> = log.segments().map(|segment| segment.base_offset.get()).collect();
-    assert_eq!(bases, [0, 2, 4]);
-    let kept = log.retention(TimestampMs(6000), Offset(1)).expect("no fault");
-    assert_eq!(kept.segments, 0, "above the high watermark nothing is deleted");
-    let gone = log.retention(TimestampMs(6000), Offset(5)).expect("no fault");
-    assert_eq!((gone.segments, gone.start_offset), (1, Offset(2)));
+    assert_eq!((bases, ages(&log)), (vec![0, 2, 4], [500, 1600, 9000].map(Some).to_vec()));
+    assert_eq!(delete_before(&mut log, 0).expect("no fault").segments, 0);
+    let gone = delete_before(&mut log, 3).expect("no fault");
+    assert_eq!((gone.segments, log.start_offset()), (1, Offset(3)), "3 is within the second");
     let deleted = "00000000000000000000.log.deleted".to_owned();
     assert!(names(&disk).contains(&deleted));
     gone.removal.expect("something to remove").run().expect("removed");
     assert!(!names(&disk).contains(&deleted));
-    let gone = log.retention(TimestampMs(20_000), Offset(5)).expect("no fault");
-    assert_eq!((gone.segments, gone.start_offset), (2, Offset(5)), "the newest as well");
-    assert_eq!(log.size_bytes(), 0);
-}
-
-/// A follower whose clock was a week ahead used to delete records that its leader still had. Once they swapped roles, both lost them.
-#[test]
-fn a_follower_deletes_only_what_lies_before_its_leaders_start() {
-    let disk = mem_disk();
-    let config = LogConfig {
-        segment_ms: 1000,
-        retention_ms: 5000,
-        retention_bytes: 0,
-        ..LogConfig::default()
-    };
-    let mut log = open(&disk, config);
-    for time in [0, 500, 1500, 1600, 9000] {
-        append(&mut log, batch(&[time], 10)).expect("appended");
-    }
-    let mut delete_before = |start| {
-        log.advance_start(Offset(start)).expect("within the log");
-        let deleted = log.delete_before_start(Offset(5)).expect("no fault");
-        (deleted.segments, deleted.start_offset.get())
-    };
-    assert_eq!(delete_before(0), (0, 0));
-    assert_eq!(delete_before(3), (1, 3), "offset 3 lies within the second segment");
-    assert_eq!(delete_before(5), (2, 5), "the leader's log is empty");
-    assert_eq!(log.size_bytes(), 0);
-}
-
-#[test]
-fn a_leader_without_a_clock_deletes_by_size() {
-    let disk = mem_disk();
-    let config = LogConfig { segment_ms: 1000, retention_ms: 5000, ..LogConfig::default() };
-    let mut log = open(&disk, config);
-    for time in [0, 1500, 3000] {
-        append(&mut log, batch(&[time], 10)).expect("appended");
-    }
-    assert_eq!(log.retention_by_size(Offset(3)).expect("no fault").segments, 0);
-    let retention_bytes = i64::try_from(log.size_bytes() / 3).expect("small");
-    log.set_config(LogConfig { retention_bytes, ..config });
-    assert_eq!(log.retention_by_size(Offset(3)).expect("no fault").segments, 2);
-}
-
-/// This matches Kafka. Retention used to keep the newest segment.
-#[test]
-fn retention_bytes_of_zero_deletes_every_record() {
-    let disk = mem_disk();
-    let config = LogConfig { retention_bytes: 0, ..LogConfig::default() };
-    let mut log = open(&disk, config);
-    append(&mut log, batch(&[1, 2], 10)).expect("appended");
-    assert_eq!(log.retention(TimestampMs(2), Offset(1)).expect("no fault").segments, 0);
-    let gone = log.retention(TimestampMs(2), Offset(2)).expect("no fault");
-    assert_eq!((gone.segments, gone.start_offset), (1, Offset(2)));
+    assert_eq!(delete_before(&mut log, 5).expect("no fault").segments, 2, "the newest as well");
+    assert_eq!((log.size_bytes(), ages(&log)), (0, Vec::new()));
 }
 
 /// A timestamp of −1 used to count as a time before 1970: each retention pass rolled and deleted the newest segment, and each record
@@ -370,18 +318,14 @@ fn records_without_a_timestamp_are_as_old_as_the_last_write() {
     const WRITTEN: i64 = 1_700_000_000_000;
     let disk = mem_disk();
     disk.set_time(TimestampMs(WRITTEN));
-    let config = LogConfig { segment_ms: 1000, retention_ms: 5000, ..LogConfig::default() };
+    let config = LogConfig { segment_ms: 1000, ..LogConfig::default() };
     let mut log = open(&disk, config);
     for time in [-1, -1, WRITTEN, -1, WRITTEN] {
         append(&mut log, batch(&[time], 10)).expect("appended");
     }
     assert_eq!(log.segments().count(), 1);
     log.truncate_to(Offset(2), |_| Ok(())).expect("cut");
-    for (now, segments) in [(WRITTEN + 5000, 0), (WRITTEN + 5001, 1)] {
-        let gone = log.retention(TimestampMs(now), Offset(2)).expect("no fault");
-        assert_eq!(gone.segments, segments);
-    }
-    assert_eq!(log.start_offset(), Offset(2));
+    assert_eq!(ages(&log), [Some(WRITTEN)]);
 }
 
 #[test]

@@ -7,7 +7,8 @@ use protocol::ids::{Offset, ProducerEpoch, ProducerId, Sequence, TimestampMs};
 use storage::log::LogConfig;
 
 use crate::support::{
-    DIR, append, batch, batch_of, flush, mem_disk, open, open_with, opening, read_all,
+    DIR, append, batch, batch_of, delete_before, flush, mem_disk, open, open_with, opening,
+    read_all,
 };
 
 /// Retention can remove a segment from the unsynced list while a flush is syncing it. The flush then used to take the next segment off the
@@ -16,14 +17,14 @@ use crate::support::{
 fn a_segment_filled_during_a_flush_is_synced_by_the_next_one() {
     for seed in 0..16 {
         let disk = mem_disk();
-        let config = LogConfig { segment_bytes: 1000, retention_bytes: 1, ..LogConfig::default() };
+        let config = LogConfig { segment_bytes: 1000, ..LogConfig::default() };
         let mut log = open(&disk, config);
         for time in 0..4 {
             append(&mut log, batch(&[time], 200)).expect("appended");
         }
         let flushed = log.unflushed().expect("unsynced").run().expect("synced");
-        let retained = log.retention(TimestampMs(0), log.end_offset()).expect("deleted");
-        assert_eq!((retained.segments, retained.start_offset), (1, Offset(3)));
+        let retained = delete_before(&mut log, 3).expect("deleted");
+        assert_eq!(retained.segments, 1);
         for time in 4..7 {
             append(&mut log, batch(&[time], 200)).expect("appended");
         }
@@ -93,6 +94,6 @@ fn a_log_can_be_truncated_while_deleted_segments_wait_for_their_removal() {
     }
     let bases: Vec<Offset> = log.segments().map(|segment| segment.base_offset).collect();
     log.advance_start(bases[3]).expect("within the log");
-    assert_eq!(log.delete_before_start(bases[5]).expect("the disk works").segments, 3);
+    assert_eq!(log.delete_before_start().expect("the disk works").segments, 3);
     assert_eq!(log.truncate_to(bases[5], |_| Ok(())).expect("the disk works"), bases[5]);
 }

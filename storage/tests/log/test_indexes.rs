@@ -6,7 +6,9 @@ use protocol::ids::{Offset, TimestampMs};
 use storage::disk::{Disk, DiskFile, MemDisk, OpenMode};
 use storage::log::{Log, LogConfig};
 
-use crate::support::{DIR, all, append, batch, flush, mem_disk, open, open_with, opening, read};
+use crate::support::{
+    DIR, ages, all, append, batch, flush, mem_disk, open, open_with, opening, read,
+};
 
 fn path(name: &str) -> std::path::PathBuf {
     Path::new(DIR).join(name)
@@ -54,23 +56,19 @@ fn indexes_of_sealed_segments_are_unloaded_and_loaded_again() {
 #[test]
 fn a_time_index_that_lost_its_end_does_not_make_a_segment_older() {
     let (disk, log) = timed();
-    let mut log = reopen(&disk, log, || {
+    let log = reopen(&disk, log, || {
         let index = disk.open(&path("00000000000000000000.timeindex"), OpenMode::Write);
         index.expect("there").set_len(12).expect("cut");
     });
     let second = log.segments().nth(1).expect("a second segment").base_offset;
     let largest = (second.get() - 1) * 1000;
-    let retained = |log: &mut Log<MemDisk>, now| {
-        log.retention(TimestampMs(now), second).expect("looked").segments
-    };
-    assert_eq!(retained(&mut log, largest + 5000), 0);
-    assert_eq!(retained(&mut log, largest + 5001), 1);
+    assert_eq!(ages(&log)[0], Some(largest));
 }
 
 /// A start used to skip the batches that only the offset index covered. Retention then took the segment for older than it was.
 #[test]
 fn the_youngest_record_is_found_after_any_stop() {
-    let config = LogConfig { index_interval_bytes: 50, retention_ms: 5000, ..LogConfig::default() };
+    let config = LogConfig { index_interval_bytes: 50, ..LogConfig::default() };
     for seed in 0..100 {
         let (is_clean, loses_power) = (seed % 2 == 0, seed > 1);
         let disk = mem_disk();
@@ -86,38 +84,31 @@ fn the_youngest_record_is_found_after_any_stop() {
             index.expect("it was written").sync().expect("synced");
             disk.crash(seed);
         }
-        let mut log = open_with(&disk, Path::new(DIR), config, opening(is_clean, end)).0;
+        let log = open_with(&disk, Path::new(DIR), config, opening(is_clean, end)).0;
         let found = log.offset_for_timestamp(TimestampMs(9000)).run().expect("searched");
         assert_eq!(found.map(|found| found.offset), Some(Offset(100)), "seed {seed}");
-        let retained = log.retention(TimestampMs(10_000), end).expect("looked");
-        assert_eq!(retained.segments, 0, "seed {seed}");
+        assert_eq!(ages(&log), [Some(9000)], "seed {seed}");
     }
 }
 
 #[test]
-fn a_segment_whose_age_cannot_be_read_is_as_old_as_its_file() {
+fn a_segment_whose_age_cannot_be_read_has_none() {
     let (disk, log) = timed();
     let size = log.segments().next().expect("a segment").size_bytes;
     let last = size - batch(&[0], 200).size_in_bytes() as u64;
-    let mut log = reopen(&disk, log, || {
+    let log = reopen(&disk, log, || {
         let magic = last + 16;
         disk.corrupt(&path("00000000000000000000.log"), magic).expect("within");
     });
-    let end = log.end_offset();
-    assert_eq!(log.retention(TimestampMs(5000), end).expect("looked").segments, 0);
-    assert_eq!(log.retention(TimestampMs(5001), end).expect("looked").segments, 1);
+    assert!(matches!(ages(&log)[..], [None, Some(_), ..]), "{:?}", ages(&log));
     assert!(!log.is_failed(), "one damaged batch is no reason to refuse others");
 }
 
-/// Writes a record per second to several segments, each of which is kept for five seconds. The files' modification time is 0.
+/// Writes a record per second to several segments.
 fn timed() -> (MemDisk, Log<MemDisk>) {
     let disk = mem_disk();
-    let config = LogConfig {
-        segment_bytes: 3000,
-        index_interval_bytes: 100,
-        retention_ms: 5000,
-        ..LogConfig::default()
-    };
+    let config =
+        LogConfig { segment_bytes: 3000, index_interval_bytes: 100, ..LogConfig::default() };
     let mut log = open(&disk, config);
     for second in 0..30 {
         append(&mut log, batch(&[second * 1000], 200)).expect("appended");

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use protocol::ids::{Offset, TimestampMs};
+use protocol::ids::Offset;
 use storage::disk::{Disk, DiskFile, MemDisk, OpenMode};
 use storage::log::{LogConfig, Lost, Opening};
 
@@ -25,7 +25,7 @@ fn missed(clean: bool, start: i64, damage: impl Fn(&MemDisk)) -> Option<(i64, i6
     }
     log.advance_start(Offset(start)).expect("within the log");
     if start > 2 {
-        let removal = log.retention(TimestampMs(0), Offset(10)).expect("deleted").removal;
+        let removal = log.delete_before_start().expect("deleted").removal;
         removal.expect("a segment").run().expect("removed");
     }
     let end = log.close().expect("closed");

@@ -10,7 +10,7 @@ use storage::disk::{Disk, MemDisk, OsDisk};
 use storage::log::{AppendError, Log, LogConfig};
 
 use crate::model::Model;
-use crate::support::{DIR, batch, by, flush, open_with, opening};
+use crate::support::{DIR, batch, by, delete_before, flush, open_with, opening, start_keeping};
 
 #[derive(Clone, Debug)]
 pub(crate) enum Step {
@@ -57,7 +57,6 @@ pub(crate) fn config(small: bool) -> LogConfig {
         segment_bytes: if small { 6000 } else { 300_000 },
         index_interval_bytes: 256,
         max_message_bytes: 1 << 20,
-        retention_ms: -1,
         ..LogConfig::default()
     }
 }
@@ -123,14 +122,11 @@ impl<D: Disk> Pair<D> {
                 self.model.start = at;
             }
             Step::RetainBytes(bytes) => {
-                let bytes = bytes.index(20_000) as i64;
-                let config = self.config;
-                self.log().set_config(LogConfig { retention_bytes: bytes, ..config });
-                let retained = self.log().retention(TimestampMs(0), Offset(end)).expect("deleted");
-                self.log().set_config(config);
-                assert!(retained.start_offset <= Offset(end));
+                let start = start_keeping(self.log(), bytes.index(20_000) as u64, end);
+                let retained = delete_before(self.log(), start).expect("deleted");
                 let first = self.log().segments().next().expect("a segment").base_offset;
-                self.model.forget_before(first.get(), retained.start_offset.get());
+                let start = self.log().start_offset();
+                self.model.forget_before(first.get(), start.get());
                 if let Some(removal) = retained.removal {
                     removal.run().expect("removed");
                 }

@@ -6,10 +6,10 @@ use protocol::ids::{Offset, TimestampMs};
 use storage::disk::{Disk, Fault, MemDisk};
 use storage::log::{AppendError, Log, LogConfig, SyncError};
 
-use crate::support::{DIR, append, batch, by, flush, mem_disk, open, read_all};
+use crate::support::{DIR, append, batch, by, delete_before, flush, mem_disk, open, read_all};
 
 fn small() -> LogConfig {
-    LogConfig { segment_bytes: 1000, segment_ms: 1000, retention_ms: 1000, ..LogConfig::default() }
+    LogConfig { segment_bytes: 1000, segment_ms: 1000, ..LogConfig::default() }
 }
 
 /// Writes three batches per segment, with ascending timestamps.
@@ -93,17 +93,17 @@ fn a_full_disk_does_not_keep_retention_from_making_room() {
     disk.inject(Fault::Name, 1);
     assert!(!log.roll_if_due(TimestampMs(50_000)).expect("no fault"), "no room to roll");
     disk.inject(Fault::Name, 1);
-    let retained = log.retention(TimestampMs(50_000), Offset(7)).expect("deleted");
-    assert_eq!((retained.segments, retained.start_offset), (2, Offset(6)));
+    let retained = delete_before(&mut log, 7).expect("deleted");
+    assert_eq!((retained.segments, log.segments().count()), (2, 1));
     append(&mut log, batch(&[60_000], 200)).expect("appended");
 }
 
 #[test]
 fn files_that_cannot_be_renamed_are_removed_at_once() {
     let disk = mem_disk();
-    let mut log = written(&disk, LogConfig { retention_bytes: 1, ..small() }, 4);
+    let mut log = written(&disk, small(), 4);
     disk.inject(Fault::Name, 1);
-    let retained = log.retention(TimestampMs(0), Offset(4)).expect("deleted");
+    let retained = delete_before(&mut log, 3).expect("deleted");
     assert_eq!((retained.segments, log.is_failed()), (1, false));
     let names = disk.list(Path::new(DIR)).expect("listed").into_iter().map(|entry| entry.name);
     let logs: Vec<_> = names.filter(|name| name.contains(".log")).collect();

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use client::admin::NewTopic;
 use client::offsets::CommittedOffset;
 use client::producer::{Producer, ProducerOptions, Record};
-use protocol::ids::{Offset, TimestampMs, TopicName, TopicPartition};
+use protocol::ids::{NodeId, Offset, TimestampMs, TopicName, TopicPartition};
 use sapwood_tests::member::Member;
 use sapwood_tests::metrics::Samples;
 use sapwood_tests::peers::FakeClock;
@@ -348,4 +348,32 @@ async fn one_wrong_clock_among_three_deletes_nothing_and_is_reported() {
         })
         .await;
     }
+}
+
+/// Before, the follower noted its wrong time for the segment, and deleted all its records on all three brokers once it led.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_follower_whose_clock_was_behind_deletes_nothing_when_it_leads() {
+    let mut three = ThreeBrokers::begin().await;
+    let assignment = vec![[1, 2, 3].map(NodeId).to_vec()];
+    let new = NewTopic { assignment, ..NewTopic::new("week") }.config("min.insync.replicas", "1");
+    let of = partition(&three.client.create(new).await.expect("the topic"), 0);
+    three.cluster.brokers[2].stop().expect("a clean shutdown");
+    three.clock.set(-8 * DAY).expect("the clock is set");
+    three.until_wrong(true).await;
+    // The stopped broker's last reading must drop out of the comparisons.
+    tokio::time::sleep(Duration::from_secs(15)).await;
+    three.client.write([Record::new(of.topic.clone(), "fresh")]).await.expect("a record");
+    three.clock.set(0).expect("the clock is set");
+    three.cluster.brokers[2].restart().expect("the broker restarts");
+    three.cluster.brokers[0].stop().expect("a clean shutdown");
+    three.cluster.brokers[0].restart().expect("the broker restarts");
+
+    // Broker 2 leads both topics, so the second one shows that it has applied retention.
+    let new = NewTopic { assignment: vec![vec![NodeId(2)]], ..NewTopic::new("old") };
+    let old = partition(&three.client.create(new).await.expect("the topic"), 0);
+    let record = Record::new(old.topic.clone(), "old").timestamp(TimestampMs(1));
+    three.client.write([record]).await.expect("a record");
+    until("retention", async || three.client.extent(&old).await.is_ok_and(|it| it == (1, 1))).await;
+    three.some_rounds().await;
+    assert_eq!(three.client.extent(&of).await.expect("the extent"), (0, 1));
 }

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use sapwood_tests::peers::{Peer, STREAMS, Streams, apache};
-use sapwood_tests::process::{Cluster, Properties, Sapwood, run_sapwood, wait};
+use sapwood_tests::process::{Cluster, Properties, Sapwood, binary, run_sapwood, wait};
 
 const LIMIT: Duration = Duration::from_secs(300);
 const SECONDS: u32 = 60;
@@ -30,6 +30,20 @@ fn in_streams_groups(version: &str, scenarios: &[&str]) {
 fn kafka_streams_counts_exactly_in_a_streams_group() {
     let scenarios = ["admin", "standby", "warm-up", "static", "missing-source", "switch"];
     in_streams_groups(apache::VERSION, &scenarios);
+}
+
+/// Transactions abort, commit and stay open while the topic is in the trash.
+#[test]
+fn an_undeleted_output_topic_shows_exactly_the_committed_records() {
+    let broker = Sapwood::start_with(|properties| {
+        properties
+            .set("auto.create.topics.enable", "false")
+            .set("log.dir.usage.max.percent", "100");
+    });
+    let (broker, sapwood) = (broker.expect("a broker"), binary().expect("the binary"));
+    let peer = Peer::with_streams(apache::VERSION, "UndeletedOutput").expect("the peer");
+    peer.run_on(&broker.address().to_string(), sapwood, "", &["undelete".to_owned()])
+        .expect("Kafka Streams");
 }
 
 /// Static members and warm-ups need Kafka Streams 4.4.

@@ -46,17 +46,15 @@ section! {
     /// The maximum size of a partition before its oldest segments are deleted, in bytes; −1 for no limit. The limit applies to each
     /// partition, not to the whole topic.
     retention_bytes: i64 = "log.retention.bytes", "-1", Check::Any, CLUSTER_WIDE;
-    /// The budget of each topic, in bytes; −1 for no limit. It counts one replica of each partition. Sapwood-specific.
-    retention_topic_bytes: i64 = "log.retention.topic.bytes", "-1", at_least(-1), CLUSTER_WIDE;
-    /// The time for which records are kept even if a disk is under pressure, in milliseconds. Records that were written longer ago may
-    /// then be deleted before their retention time ends. With −1, nothing is deleted early. Sapwood-specific.
-    retention_min_ms: i64 = "log.retention.min.ms", "-1", at_least(-1), CLUSTER_WIDE;
-    /// For retention, a timestamp counts as at most this far after the time when its segment was written, in milliseconds; −1 to use
-    /// the topic's `message.timestamp.after.max.ms`. Sapwood-specific.
-    retention_timestamp_ahead_max_ms: i64 = "log.retention.timestamp.ahead.max.ms", "-1", at_least(-1), CLUSTER_WIDE;
-    /// The usage of a log directory's file system above which it is under pressure, until the usage is five points lower. The broker then
-    /// applies retention at once, purges deleted topics, and deletes the oldest records of topics with `retention.min.ms`.
+    /// The default of `retention.topic.bytes`. It applies only to topics that set no `retention.*` key and have no deletion protection.
     /// Sapwood-specific.
+    retention_topic_bytes: i64 = "log.retention.topic.bytes", "-1", at_least(-1), CLUSTER_WIDE;
+    /// The default of `retention.min.ms`. It applies only to topics that set no `retention.*` key and have no deletion protection.
+    /// Sapwood-specific.
+    retention_min_ms: i64 = "log.retention.min.ms", "-1", at_least(-1), CLUSTER_WIDE;
+    /// The usage of the bytes or inodes of a log directory's file system above which it is under pressure. The broker then applies
+    /// retention at once. If that can end the pressure, it also erases deleted topics, and the oldest records of topics with
+    /// `retention.min.ms`, until the usage is five points lower. Sapwood-specific.
     dir_usage_max_percent: i32 = "log.dir.usage.max.percent", "85", between(10, 100), CLUSTER_WIDE;
     /// The interval between checks for segments to delete, in milliseconds.
     retention_check_interval: Ms<i64> = "log.retention.check.interval.ms", "300000", at_least(1), READ_ONLY;

@@ -77,7 +77,7 @@ pub(super) async fn undelete(form: Form) -> Redirect {
             )
             .await?;
         let message = format!(
-            "Undeleted topic {name}. Retention resumes in an hour. The Transactions page shows any that were left open."
+            "Undeleted topic {name}. Its retention.ms applies again in an hour, or when you change it."
         );
         Ok(Done { message, next: format!("/topics?q={}", in_path(name)) })
     };

@@ -165,6 +165,9 @@ fn held(resource: &ConfigResource, draft: &Draft) -> Arc<ConfigValues> {
 fn set(resource: &ConfigResource, key: &Arc<str>, value: Option<Arc<str>>, draft: &mut Draft) {
     if draft.image().configs().value(resource, key) != value.as_ref() {
         draft.add(ConfigRecord { resource: resource.clone(), key: key.clone(), value });
+        if let Some(topic) = resource.as_topic().filter(|_| **key == *"retention.ms") {
+            super::deletions::resume_retention(&topic, draft);
+        }
     }
 }
 

@@ -3,19 +3,19 @@
 //! A topic returns from the trash with its ISR, like a topic whose brokers were all down. A broker that has lost its copy meanwhile
 //! reports that before it creates a log, and therefore never leads without the records.
 
+use std::sync::Arc;
+
 use protocol::ErrorCode;
-use protocol::ids::{TimestampMs, TopicId, TopicName};
+use protocol::ids::{LeaderEpoch, NodeId, TimestampMs, TopicId, TopicName};
 
 use super::draft::Draft;
 use super::leaders::{ClusterEvent, settle_each};
 use super::{ApiError, Controller, Duplicates, eligible, links, quotas, topics};
 use crate::metadata::codec::structs;
 use crate::metadata::{
-    RemoveTopicRecord, RestoreTopicRecord, STORAGE_VERSION, TopicRef, TrashTopicRecord,
+    MissedMarker, MissedMarkerRecord, Partition, RemoveTopicRecord, RestoreTopicRecord,
+    STORAGE_VERSION, TopicRef, TrashState, TrashStateRecord, TrashTopicRecord,
 };
-
-/// The maximum number of partitions in the trash. Beyond it, the oldest topics are purged.
-const TRASHED_PARTITIONS_MAX: usize = 100_000;
 
 /// A request to delete topics for good.
 #[derive(Clone, Debug, PartialEq)]
@@ -31,6 +31,8 @@ pub struct TrashTopics {
     pub topics: Vec<TopicRef>,
     /// The current time.
     pub at: TimestampMs,
+    /// The principal that deletes them.
+    pub by: Arc<str>,
 }
 
 /// A topic that was deleted.
@@ -60,36 +62,68 @@ pub struct PurgeTopics {
     pub topics: Vec<(TopicId, TimestampMs)>,
 }
 
+/// A broker needs the room of its copies of deleted topics. A topic is purged if that would leave a partition without a complete copy.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DropCopies {
+    /// The broker.
+    pub broker: NodeId,
+    /// The topics, as in [`PurgeTopics`].
+    pub topics: Vec<(TopicId, TimestampMs)>,
+}
+
+/// A coordinator has ended a transaction whose markers [some topics lack](crate::metadata::Image::lacking_marker).
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct KeepMarkers {
+    /// Each name in the transaction that such a topic had, with its marker.
+    pub markers: Vec<(TopicName, MissedMarker)>,
+}
+
+/// Topics have been back from the trash for longer than any transaction lasts.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SettleTopics {
+    /// The topics, as in [`PurgeTopics`].
+    pub topics: Vec<(TopicId, TimestampMs)>,
+}
+
+/// A broker has seen that deletions happened later than their times say.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RedateDeletions {
+    /// The topics, as in [`PurgeTopics`], each with the true time.
+    pub topics: Vec<((TopicId, TimestampMs), TimestampMs)>,
+}
+
 structs! {
+    RedateDeletions { topics }
+    DropCopies { broker, topics }
+    KeepMarkers { markers }
+    SettleTopics { topics }
     DeleteTopics { topics }
     DeletedTopic { name, id }
     PurgeTopics { topics }
     RestoreTopic { id, name, at }
-    TrashTopics { topics, at }
+    TrashTopics { topics, at, by }
 }
 
 impl Controller {
-    /// Deletes topics. If `at` is set, they go to the trash where possible.
+    /// Deletes topics. If `trash` is set, they go to the trash where possible.
     pub(super) fn delete_topics(
         &self,
         topics: &[TopicRef],
-        at: Option<TimestampMs>,
+        trash: Option<&TrashTopics>,
         draft: &mut Draft,
     ) -> Vec<Result<DeletedTopic, ApiError>> {
         let duplicates = Duplicates::among(topics.iter());
         let delete = |topic: &TopicRef| {
             duplicates.check(topic, || topic.to_string())?;
-            self.delete_topic(topic, at, draft)
+            self.delete_topic(topic, trash, draft)
         };
-        let outcomes = topics.iter().map(delete).collect();
-        limit_trash(draft);
-        outcomes
+        topics.iter().map(delete).collect()
     }
 
     fn delete_topic(
         &self,
         topic: &TopicRef,
-        at: Option<TimestampMs>,
+        trash: Option<&TrashTopics>,
         draft: &mut Draft,
     ) -> Result<DeletedTopic, ApiError> {
         if !self.options.delete_topics {
@@ -111,21 +145,39 @@ impl Controller {
             && image.links().topic(id).is_none();
         // The time identifies a deletion, so it must differ from the last one, whatever the clocks say.
         let earliest = TimestampMs(image.trash().deleted_at(id).map_or(0, TimestampMs::get) + 1);
-        match at.filter(|_| can_return) {
-            Some(at) => draft.add(TrashTopicRecord { id, deleted_at: at.max(earliest) }),
+        let epoch = topic.partitions.iter().map(|it| it.leader_epoch.get() + 1).max().unwrap_or(0);
+        match trash.filter(|_| can_return) {
+            Some(request) => {
+                draft.add(TrashTopicRecord { id, deleted_at: request.at.max(earliest) });
+                change_state(id, draft, |state| {
+                    state.deleted_by = Arc::clone(&request.by);
+                    state.redated = None;
+                    state.dropped.clear();
+                    state.names.retain(|former| *former != name);
+                    state.names.push(name.clone());
+                    state.epoch = LeaderEpoch(epoch);
+                });
+            }
             None => draft.add(RemoveTopicRecord { id }),
         }
         Ok(DeletedTopic { name, id })
     }
 }
 
-fn limit_trash(draft: &mut Draft) {
-    let (trash, mut partitions) = (draft.image().trash().clone(), 0);
-    for trashed in trash.oldest_first().into_iter().rev() {
-        partitions += trashed.topic.partitions.len();
-        if partitions > TRASHED_PARTITIONS_MAX {
-            draft.add(RemoveTopicRecord { id: trashed.topic.id });
-        }
+/// Changes the state of a topic's last deletion.
+fn change_state(id: TopicId, draft: &mut Draft, change: impl FnOnce(&mut TrashState)) {
+    let before = draft.image().trash().history(id).map(|it| it.state.clone()).unwrap_or_default();
+    let mut state = before.clone();
+    change(&mut state);
+    if state != before {
+        draft.add(TrashStateRecord { id, state });
+    }
+}
+
+/// Lets `retention.ms` apply to an undeleted topic, because its owner has set it.
+pub(super) fn resume_retention(topic: &str, draft: &mut Draft) {
+    if let Some(id) = draft.image().topic(topic).map(|topic| topic.id) {
+        change_state(id, draft, |state| state.spares_records = false);
     }
 }
 
@@ -149,6 +201,7 @@ pub(super) fn restore(request: &RestoreTopic, draft: &mut Draft) -> Result<(), A
     }
     quotas::check_partitions(&name, trashed.topic.partitions.len(), draft.image())?;
     draft.add(RestoreTopicRecord { id, name, restored_at: request.at });
+    change_state(id, draft, |state| state.spares_records = true);
     eligible::review(draft);
     settle_each(
         trashed.topic.numbered().map(|(index, _)| (id, index)),
@@ -172,4 +225,59 @@ pub(super) fn purge(request: &PurgeTopics, draft: &mut Draft) -> Vec<DeletedTopi
         Some(DeletedTopic { name, id })
     };
     request.topics.iter().filter_map(purge).collect()
+}
+
+/// Returns the topics that the broker has given up.
+pub(super) fn drop_copies(request: &DropCopies, draft: &mut Draft) -> Vec<DeletedTopic> {
+    let drop_copy = |&(id, deleted_at): &(TopicId, TimestampMs)| {
+        let image = draft.image();
+        let topic = &image.trash().get(id).filter(|it| it.deleted_at == deleted_at)?.topic;
+        let dropped = image.trash().history(id).map_or(&[][..], |it| &it.state.dropped);
+        if dropped.contains(&request.broker) {
+            return None;
+        }
+        let keeps = |other: &NodeId| {
+            *other != request.broker
+                && !dropped.contains(other)
+                && image.brokers().get(*other).is_some()
+        };
+        let survives = |it: &Arc<Partition>| {
+            !it.replicas.contains(&request.broker) || it.isr.iter().chain(&*it.eligible).any(keeps)
+        };
+        let name = topic.name.clone();
+        match topic.partitions.iter().all(survives) {
+            true => change_state(id, draft, |state| state.dropped.push(request.broker)),
+            false => draft.add(RemoveTopicRecord { id }),
+        }
+        Some(DeletedTopic { name, id })
+    };
+    request.topics.iter().filter_map(drop_copy).collect()
+}
+
+pub(super) fn redate(request: &RedateDeletions, draft: &mut Draft) {
+    for &((id, deleted_at), at) in &request.topics {
+        if draft.image().trash().get(id).is_some_and(|it| it.deleted_at == deleted_at) {
+            change_state(id, draft, |state| state.redated = state.redated.max(Some(at)));
+        }
+    }
+}
+
+pub(super) fn keep_markers(request: &KeepMarkers, draft: &mut Draft) {
+    for (name, marker) in &request.markers {
+        for (id, epoch) in Vec::from_iter(draft.image().lacking_marker(name, marker.producer)) {
+            draft.add(MissedMarkerRecord { id, epoch, marker: marker.clone() });
+        }
+    }
+}
+
+pub(super) fn settle_topics(request: &SettleTopics, draft: &mut Draft) {
+    for &(id, deleted_at) in &request.topics {
+        if draft.image().trash().restored(id).is_some_and(|it| it.deleted_at == deleted_at) {
+            change_state(id, draft, |state| {
+                state.names.clear();
+                state.settled = state.epoch;
+                state.spares_records = false;
+            });
+        }
+    }
 }

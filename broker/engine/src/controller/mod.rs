@@ -71,7 +71,10 @@ pub use config_rules::{AnyConfig, ConfigChange, ConfigRules, TopicRules};
 pub use configs::{AlterConfigs, IncrementalAlterConfigs, KeyValue};
 pub use cordons::BrokerCordoned;
 pub use credentials::{AlterCredentials, UserChange};
-pub use deletions::{DeleteTopics, DeletedTopic, PurgeTopics, RestoreTopic, TrashTopics};
+pub use deletions::{
+    DeleteTopics, DeletedTopic, DropCopies, KeepMarkers, PurgeTopics, RedateDeletions,
+    RestoreTopic, SettleTopics, TrashTopics,
+};
 pub use elections::{ElectLeaders, Election, UncleanElection, UncleanElections};
 pub use failures::{Condition, ReplicaConditions, ReplicasLost};
 pub use features::{

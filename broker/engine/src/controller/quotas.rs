@@ -95,19 +95,7 @@ pub(super) fn check_partitions(
     for (quota, entity) in
         image.quotas().of_topic(QuotaKey::Partitions, name).filter(|_| !name.is_internal())
     {
-        let used: usize = match entity.prefix() {
-            Some(prefix) => {
-                let sharing = image
-                    .topics()
-                    .iter_from(prefix)
-                    .take_while(|topic| topic.name.starts_with(prefix));
-                sharing
-                    .filter(|topic| !topic.name.is_internal())
-                    .map(|topic| topic.partitions.len())
-                    .sum()
-            }
-            None => image.topic(name).map_or(0, |topic| topic.partitions.len()),
-        };
+        let used = image.partitions_of(&entity);
         if (used + more) as f64 > quota.limit() {
             let message = format!(
                 "the quota of {entity} allows {} partitions; it has {used}, and cannot get {more} more",

@@ -12,7 +12,10 @@ use super::{
 };
 use super::{ChangeLinkState, FinishLink, PutLink, RaiseLeaderEpochs, StopLinkedTopic};
 use super::{Controller, Draft, completion, deletions, eligible, link_copies, links};
-use super::{CopiedTopics, CopyItems, CopyTopics, PurgeTopics, RestoreTopic, TrashTopics};
+use super::{
+    CopiedTopics, CopyItems, CopyTopics, DropCopies, KeepMarkers, PurgeTopics, RedateDeletions,
+    RestoreTopic, SettleTopics, TrashTopics,
+};
 use crate::machine::{Now, requests};
 use crate::metadata::codec::enums;
 use crate::metadata::{AclEntry, ResourcePattern};
@@ -44,6 +47,14 @@ numbered! {
     36: RestoreTopic => Result<(), ApiError>;
     /// Erases deleted topics.
     37: PurgeTopics => Vec<DeletedTopic>;
+    /// A broker gives up its copies of deleted topics. The reply lists those that it still had.
+    38: DropCopies => Vec<DeletedTopic>;
+    /// Keeps transaction markers for deleted topics.
+    39: KeepMarkers => ();
+    /// Ends the waiting of undeleted topics.
+    40: SettleTopics => ();
+    /// Corrects the times of deletions.
+    41: RedateDeletions => ();
     /// CreatePartitions: adds partitions to topics.
     3: CreatePartitions => Vec<Result<(), ApiError>>;
     /// AlterPartition: a leader proposes an ISR (KIP-497).
@@ -113,6 +124,10 @@ impl Request {
             Self::DeleteTopics(_)
             | Self::TrashTopics(_)
             | Self::PurgeTopics(_)
+            | Self::DropCopies(_)
+            | Self::KeepMarkers(_)
+            | Self::SettleTopics(_)
+            | Self::RedateDeletions(_)
             | Self::Bootstrap(_)
             | Self::BootstrapWithUsers(_)
             | Self::RegisterBroker(_)
@@ -171,9 +186,13 @@ impl Controller {
             BootstrapWithUsers(request) => self.bootstrap_with_users(request, draft),
             CreateTopics(request) => self.create_topics(request, draft),
             DeleteTopics(request) => self.delete_topics(&request.topics, None, draft),
-            TrashTopics(request) => self.delete_topics(&request.topics, Some(request.at), draft),
+            TrashTopics(request) => self.delete_topics(&request.topics, Some(&request), draft),
             RestoreTopic(request) => deletions::restore(&request, draft),
             PurgeTopics(request) => deletions::purge(&request, draft),
+            DropCopies(request) => deletions::drop_copies(&request, draft),
+            KeepMarkers(request) => deletions::keep_markers(&request, draft),
+            RedateDeletions(request) => deletions::redate(&request, draft),
+            SettleTopics(request) => deletions::settle_topics(&request, draft),
             CreatePartitions(request) => self.create_partitions(request, draft),
             AlterPartition(request) => self.alter_partition(&request, draft),
             ElectLeaders(request) => self.elect_leaders(request, draft),

@@ -213,7 +213,13 @@ pub(super) fn new_partition(
         let message = format!("all brokers of partition {partition} are fenced or shutting down");
         return Err(ApiError::new(ErrorCode::InvalidReplicaAssignment, message));
     }
-    Ok(PartitionRecord::new(topic_id, partition, replicas, &isr))
+    let record = PartitionRecord::new(topic_id, partition, replicas, &isr);
+    // In an undeleted topic, a lower leader epoch would mean that a transaction predates the deletion.
+    let history = draft.image().trash().history(topic_id);
+    Ok(PartitionRecord {
+        leader_epoch: history.map_or(record.leader_epoch, |it| it.state.epoch),
+        ..record
+    })
 }
 
 /// Returns the topic that a request refers to.

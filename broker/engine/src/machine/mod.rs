@@ -22,6 +22,7 @@
 //! - **forgetting**: the state that `apply` rebuilds is valid even though all soft state is lost.
 
 mod api_error;
+mod fate;
 pub mod fields;
 mod marker_cursor;
 mod partitioner;
@@ -35,6 +36,7 @@ use std::time::Duration;
 use protocol::ids::TimestampMs;
 
 pub use api_error::ApiError;
+pub use fate::Fate;
 pub use marker_cursor::MarkerCursor;
 pub use partitioner::partition_for;
 pub use producer::{BatchKind, Producer};

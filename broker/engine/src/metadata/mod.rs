@@ -23,6 +23,7 @@ mod acl_filter;
 pub mod codec;
 mod config_resource;
 mod diff;
+pub mod eviction;
 mod feature;
 pub mod framing;
 mod image;
@@ -43,8 +44,9 @@ pub use feature::{
     SHARE_VERSION, STORAGE_VERSION, UnknownFeature,
 };
 pub use image::{
-    Acls, Broker, Brokers, ConfigValues, Configs, Credentials, Entries, Image, Links, Partition,
-    ProducerIds, QuotaValues, Quotas, Restored, Tokens, Topic, Topics, Trash, TrashedTopic, Users,
+    Acls, Broker, Brokers, ConfigValues, Configs, Credentials, Entries, History, Image, Links,
+    MissedMarker, Partition, ProducerIds, QuotaValues, Quotas, Restored, Tokens, Topic, Topics,
+    Trash, TrashState, TrashedTopic, Users,
 };
 pub use link::{Link, LinkedItem, LinkedTopic};
 pub use map::{Change, ChunkedMap};
@@ -53,9 +55,10 @@ pub use reassignment::Reassignment;
 pub use record::{
     AclRecord, BrokerChangeRecord, BrokerEpochsRecord, BrokerRecord, ClusterRecord, ConfigRecord,
     DelegationTokenRecord, Endpoint, FeatureRecord, LeaderChange, LinkRecord, LinkedItemRecord,
-    LinkedTopicRecord, PartitionChangeRecord, PartitionRecord, ProducerIdsRecord, QuotaRecord,
-    Record, RemoveBrokerRecord, RemoveTopicRecord, RestoreTopicRecord, RestoredTopicRecord,
-    ScramCredentialRecord, TopicRecord, TrashTopicRecord,
+    LinkedTopicRecord, MissedMarkerRecord, PartitionChangeRecord, PartitionRecord,
+    ProducerIdsRecord, PurgedTopicRecord, QuotaRecord, Record, RemoveBrokerRecord,
+    RemoveTopicRecord, RestoreTopicRecord, RestoredTopicRecord, ScramCredentialRecord, TopicRecord,
+    TrashStateRecord, TrashTopicRecord,
 };
 pub use security::{AclEntry, DelegationToken, ResourcePattern, ScramCredential};
 pub use snapshot_schedule::SnapshotSchedule;

@@ -18,7 +18,7 @@ use uuid::Uuid;
 use super::codec::{CodecError, Field, Reader, structs};
 use super::config_resource::ConfigResource;
 use super::feature::MetadataVersion;
-use super::image::Restored;
+use super::image::{MissedMarker, Restored, TrashState};
 use super::link::{Link, LinkedItem, LinkedTopic};
 use super::quota::{Quota, QuotaEntity, QuotaKey};
 use super::reassignment::Reassignment;
@@ -290,7 +290,7 @@ records! {
         link: Option<Arc<str>>,
     }
 
-    /// The move of a topic into the trash, with its partitions and its configuration. This record and the next two also require the
+    /// The move of a topic into the trash, with its partitions and its configuration. This record and the next five also require the
     /// feature `sapwood.storage.version`.
     TrashTopic(TrashTopicRecord) = 20, since [30] {
         /// The topic, which exists.
@@ -299,8 +299,8 @@ records! {
         deleted_at: TimestampMs,
     }
 
-    /// The return of a topic from the trash, in one record so that it cannot be half done. Each partition has no leader, and both
-    /// of its epochs are one higher. The topic counts as [restored](RestoredTopicRecord).
+    /// The return of a topic from the trash, in one record so that it cannot be half done. Each partition has no leader, a higher
+    /// partition epoch, and the [epoch of the deletion](TrashState::epoch) as its leader epoch. The topic counts as [restored](RestoredTopicRecord).
     RestoreTopic(RestoreTopicRecord) = 21, since [30] {
         /// The topic, which is in the trash.
         id: TopicId,
@@ -316,6 +316,32 @@ records! {
         id: TopicId,
         /// Its last deletion and return.
         restored: Restored,
+    }
+
+    /// The state of a topic's last deletion.
+    TrashState(TrashStateRecord) = 23, since [30] {
+        /// The topic, which is in the trash or has been.
+        id: TopicId,
+        /// The state.
+        state: TrashState,
+    }
+
+    /// A transaction marker that could not reach a topic, because that was deleted.
+    MissedMarker(MissedMarkerRecord) = 24, since [30] {
+        /// The topic, which has a [state](TrashStateRecord).
+        id: TopicId,
+        /// The epoch of the deletion.
+        epoch: LeaderEpoch,
+        /// The marker.
+        marker: MissedMarker,
+    }
+
+    /// A topic that was erased for good. Written only to snapshots.
+    PurgedTopic(PurgedTopicRecord) = 25, since [30] {
+        /// The number of the purge. They count from 1.
+        number: u64,
+        /// The topic.
+        id: TopicId,
     }
 }
 

@@ -105,21 +105,38 @@ fn the_encoding_of_link_records_is_stable() {
 
 #[test]
 fn the_encoding_of_trash_records_is_stable() {
-    use protocol::ids::{TimestampMs, TopicName};
+    use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, ProducerId, TimestampMs, TopicName};
 
     let (deleted_at, restored_at, name) =
         (TimestampMs(2), TimestampMs(3), TopicName::new("t").expect("a name"));
     let restored = Restored { former_name: name.clone(), partitions: 4, deleted_at, restored_at };
-    let records: [Record; 3] = [
+    let state = TrashState {
+        deleted_by: "u".into(),
+        redated: None,
+        dropped: vec![NodeId(5)],
+        names: vec![name.clone()],
+        epoch: LeaderEpoch(7),
+        settled: LeaderEpoch(6),
+        spares_records: true,
+    };
+    let (producer, partitions) = (ProducerId(8), vec![PartitionIndex(1)]);
+    let marker = MissedMarker { producer, epoch: 9, bumps_epoch: true, commits: false, partitions };
+    let records: [Record; 6] = [
         TrashTopicRecord { id: id(1), deleted_at }.into(),
         RestoreTopicRecord { id: id(1), name, restored_at }.into(),
         RestoredTopicRecord { id: id(1), restored }.into(),
+        TrashStateRecord { id: id(1), state }.into(),
+        MissedMarkerRecord { id: id(1), epoch: LeaderEpoch(7), marker }.into(),
+        PurgedTopicRecord { number: 2, id: id(1) }.into(),
     ];
     let id1 = "00000000000000000000000000000001";
     let golden = [
         format!("1a1400 {id1} 0000000000000002"),
         format!("1c1500 {id1} 0174 0000000000000003"),
         format!("281600 {id1} 0174 00000004 0000000000000002 0000000000000003"),
+        format!("261700 {id1} 0175 00 0100000005 010174 00000007 00000006 01"),
+        format!("271800 {id1} 00000007 0000000000000008 0009 01 00 0100000001"),
+        format!("1a1900 0000000000000002 {id1}"),
     ];
     assert_eq!(
         records.clone().map(|record| hex(&encoded(&[record]))),

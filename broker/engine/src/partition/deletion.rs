@@ -1,15 +1,36 @@
-//! Deletion of records by offset (KIP-107). A deletion is complete once no possible leader can bring the records back.
+//! Deletion: the only code that advances the start of a log, as far as [the rule](super::retention) allows.
+//!
+//! A deletion is complete once no possible leader can bring the records back.
 //!
 //! The leader advances its log start at once. Its followers learn it from their next fetch response, after `replica.fetch.wait.max.ms` at
 //! the latest, write it to their checkpoint, and report it with a later fetch. The *low watermark* is the lowest log
 //! start offset that the in-sync and eligible replicas have on disk. Once it reaches the new start, the deletion
 //! survives any crash or election: no replica with a lower start can join the ISR.
 
+#![expect(clippy::disallowed_methods, reason = "each deletion here asks the rule first")]
+
+use std::io;
+use std::ops::Range;
+use std::time::Duration;
+
 use protocol::ErrorCode;
-use protocol::ids::{LeaderEpoch, Offset};
+use protocol::ids::{LeaderEpoch, NodeId, Offset};
 use storage::disk::Disk;
 
-use super::{Partition, Role, Waiter, WaiterId, Watch};
+use super::retention::{Circumstances, Facts, Reason, Standing, deletable};
+use super::{Partition, Role, TruncationError, Waiter, WaiterId, Watch};
+use crate::machine::Instant;
+
+/// The pause after which the reports of a replica no longer belong to one period of pressure. It reports every second.
+const REPORT_PAUSE_MAX: Duration = Duration::from_secs(4);
+
+/// A period in which the disk of a replica has been under pressure.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Pressure {
+    replica: NodeId,
+    first_report: Instant,
+    last_report: Instant,
+}
 
 /// A deletion that may not be complete yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -21,15 +42,86 @@ pub struct Deletion {
 }
 
 impl<D: Disk, W: Waiter> Partition<D, W> {
-    /// Deletes the records before `before`; −1 stands for the high watermark.
-    pub fn delete_records(&mut self, before: Offset) -> Result<Deletion, ErrorCode> {
-        let epoch = self.local_leader()?.epoch();
-        let before = if before == Offset(-1) { self.high_watermark } else { before };
-        if before < Offset::ZERO || before > self.high_watermark {
-            return Err(ErrorCode::OffsetOutOfRange);
+    /// Returns the log start offset that a reason allows, or the error for a client. Blocks if it needs the ages of segments.
+    pub fn deletable(&self, reason: Reason, broker: &Circumstances) -> Result<Offset, ErrorCode> {
+        let facts = Facts {
+            broker: *broker,
+            standing: match self.leader() {
+                Ok(_) if self.is_linked() => Standing::Linked,
+                Ok(_) => Standing::Original,
+                Err(code) => Standing::Follower(code),
+            },
+            is_damaged: self.log.suspect_from().is_some(),
+            offsets: self.offsets(),
+            bytes: self.log.size_bytes(),
+        };
+        deletable(reason, &facts, || self.log.segment_ages())
+    }
+
+    /// Deletes the records that a reason allows, and returns their offsets. Their files stay until the log is told to delete them.
+    pub fn delete(
+        &mut self,
+        reason: Reason,
+        broker: &Circumstances,
+    ) -> Result<Range<Offset>, ErrorCode> {
+        let deleted = self.log.start_offset()..self.deletable(reason, broker)?;
+        if !deleted.is_empty() {
+            self.log.advance_start(deleted.end).expect("the rule stays within the log");
+            self.high_watermark = self.high_watermark.max(deleted.end);
+            self.settle();
+            if matches!(reason, Reason::Pressure(_)) {
+                // Each replica must report again that this was not enough.
+                self.pressures.clear();
+            }
         }
-        self.log.advance_start(before).map_err(|_| ErrorCode::KafkaStorageError)?;
-        Ok(Deletion { epoch, start: before })
+        Ok(deleted)
+    }
+
+    /// Returns the handle with which a request waits until the records before `start` are deleted on all replicas.
+    pub fn deletion(&self, start: Offset) -> Result<Deletion, ErrorCode> {
+        Ok(Deletion { epoch: self.leader()?.epoch(), start })
+    }
+
+    /// Deletes the records that the original of this copy has deleted. Its log begins at `start`.
+    pub(super) fn follow_start(&mut self, start: Offset) {
+        if start > self.log.start_offset() {
+            let deleted = self.delete(Reason::Leader(start), &Circumstances::default());
+            deleted.expect("only requests fail");
+        }
+    }
+
+    /// Discards the whole log of a copy, because the original's begins at `start`. Blocks.
+    pub(super) fn start_over(
+        &mut self,
+        start: Offset,
+        lower_checkpoints: impl FnOnce(Offset) -> io::Result<()>,
+    ) -> Result<Offset, TruncationError> {
+        let allowed = self.deletable(Reason::Leader(start), &Circumstances::default());
+        if allowed != Ok(self.log.end_offset()) {
+            return Err(TruncationError::NotFollowing(ErrorCode::OffsetOutOfRange));
+        }
+        let restarted = self.log.truncate_fully_and_start_at(start, lower_checkpoints);
+        self.high_watermark = self.log.start_offset();
+        self.settle();
+        Ok(restarted.map(|()| start)?)
+    }
+
+    /// Notes that the disk of a replica is under pressure. Returns whether the partition [lacks room](Circumstances::lacks_room).
+    ///
+    /// A replica on a full disk leaves the ISR, so records are deleted only if too few others would remain. A replica that is down
+    /// counts as one with room, or a restart could cost records, unless no replica with room is in sync.
+    pub fn note_pressure(&mut self, replica: NodeId, min_in_sync: i32, now: Instant) -> bool {
+        self.pressures.retain(|it| now.since(it.last_report) < REPORT_PAUSE_MAX);
+        let own = self.pressures.extract_if(.., |it| it.replica == replica).next();
+        let first_report = own.map_or(now, |own| own.first_report);
+        self.pressures.push(Pressure { replica, first_report, last_report: now });
+        // A disk that has recovered before this one came under pressure has room.
+        let pressed = || self.pressures.iter().filter(|it| it.last_report >= first_report);
+        let is_pressed = |id: &NodeId| pressed().any(|it| it.replica == *id);
+        self.leader().is_ok_and(|leader| {
+            pressed().count() > leader.spare_replicas(min_in_sync)
+                || leader.replicas().in_sync().iter().all(is_pressed)
+        })
     }
 
     /// Returns the lowest log start that the possible leaders have on disk, or this broker's own if it is not the leader.

@@ -99,9 +99,8 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
     /// Deletes the records that all responding peers have deleted. A replica that has lost its log start offset would serve them again.
     pub fn restore_start(&mut self, peers: &[Option<IntactRange>]) {
         let start = peers.iter().flatten().map(|peer| peer.start.min(peer.end)).min();
-        if start.is_some_and(|start| self.log.advance_start(start).is_ok()) {
-            self.high_watermark = self.high_watermark.max(self.log.start_offset());
-            self.settle();
+        if let Some(start) = start.filter(|start| *start <= self.log.end_offset()) {
+            self.follow_start(start);
         }
     }
 

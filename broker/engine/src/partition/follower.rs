@@ -108,12 +108,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
     ) -> Result<Offset, AppendError> {
         self.check_following(epoch).map_err(AppendError::NotLeader)?;
         let end = self.log.append_follower(records, now)?.end_offset;
-        let start = leader.start.min(end);
-        if start > self.log.start_offset() {
-            self.log
-                .advance_start(start)
-                .map_err(|_| AppendError::Log(storage::log::AppendError::Fenced))?;
-        }
+        self.follow_start(leader.start);
         // Responses may arrive out of order, but the high watermark never decreases.
         let high_watermark = leader.high_watermark.min(end).max(self.high_watermark);
         self.high_watermark = high_watermark.max(self.log.start_offset());
@@ -144,13 +139,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
                 let agreed = self.agreed_end(theirs, end);
                 Ok(self.truncate(agreed, lower_checkpoints)?)
             }
-            Truncation::StartAt(start) => {
-                let restarted = self.log.truncate_fully_and_start_at(start, lower_checkpoints);
-                self.high_watermark = self.log.start_offset();
-                self.settle();
-                restarted?;
-                Ok(start)
-            }
+            Truncation::StartAt(start) => self.start_over(start, lower_checkpoints),
         }
     }
 

@@ -128,6 +128,11 @@ impl Leader {
         self.replicas.in_sync().len() >= required && self.eligible.is_empty()
     }
 
+    /// Returns the number of replicas that `acks=all` can do without.
+    pub(super) fn spare_replicas(&self, min_insync_replicas: i32) -> usize {
+        self.settled.saturating_sub(required_in_sync(min_insync_replicas, self.settled).max(1))
+    }
+
     /// Returns whether records appended now with `acks=all` can be acknowledged without the silent replicas.
     pub fn can_acknowledge(&self, min_insync_replicas: i32, silence: &Silence) -> bool {
         let responsive_in_sync = self.replicas.responsive_in_sync(silence);

@@ -120,10 +120,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         }
         let bytes = self.log.append_follower(records, now).map_err(AppendError::from)?.bytes;
         self.settle();
-        // Records beyond the high watermark stay until the followers have them; a later response advances the start again.
-        let start = source.start.min(self.high_watermark);
-        self.log.advance_start(start).expect("the high watermark is within the log");
-        self.settle();
+        self.follow_start(source.start);
         Ok(bytes)
     }
 
@@ -154,12 +151,11 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         if self.copy_position() != Some(at) {
             return Err(TruncationError::NotFollowing(ErrorCode::NotLeaderOrFollower));
         }
-        let aligned = if offset > at.end {
-            self.log.truncate_fully_and_start_at(offset, lower_checkpoints).map(|()| offset)
-        } else {
-            self.linked = Some(Linked { truncated_in: Some(at.leader_epoch), source_end: None });
-            self.log.truncate_to(offset, lower_checkpoints)
-        };
+        if offset > at.end {
+            return self.start_over(offset, lower_checkpoints);
+        }
+        self.linked = Some(Linked { truncated_in: Some(at.leader_epoch), source_end: None });
+        let aligned = self.log.truncate_to(offset, lower_checkpoints);
         // Needed after a partial failure too: the high watermark must stay within the log.
         self.high_watermark = self.high_watermark.min(self.log.end_offset());
         self.settle();
@@ -200,6 +196,7 @@ mod tests {
     use storage::producer::Origin;
 
     use super::super::Leadership;
+    use super::super::tests::trim;
     use super::super::tests::{Woken, led};
     use super::*;
     use crate::machine::Instant;
@@ -323,7 +320,7 @@ mod tests {
             appended.map(drop).map_err(|error| error.code())
         };
         assert_eq!(append(&mut partition), Err(ErrorCode::PolicyViolation));
-        assert_eq!(partition.delete_records(Offset::ZERO), Err(ErrorCode::PolicyViolation));
+        assert_eq!(trim(&mut partition, 0), Err(ErrorCode::PolicyViolation));
         partition.set_linked(false);
         assert_eq!(append(&mut partition), Ok(()));
     }

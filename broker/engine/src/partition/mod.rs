@@ -25,6 +25,9 @@ mod offsets;
 mod produce;
 mod recent_markers;
 mod replicas;
+mod restored;
+mod retention;
+mod upkeep;
 mod waiters;
 
 use std::io;
@@ -54,6 +57,8 @@ pub use offsets::Offsets;
 pub use produce::{AllReplicas, Awaited, ProduceError, Produced};
 pub use protocol::Isolation;
 pub use replicas::{LeaderPosition, Progress, Replicas, Silence};
+pub use retention::{Circumstances, Policy, Reason};
+pub use upkeep::Upkeep;
 pub use waiters::{Waiter, WaiterId, Waiters, Watch};
 
 /// The role of this broker for a partition.
@@ -85,6 +90,12 @@ pub struct Partition<D: Disk, W: Waiter> {
     deferred: DeferredBatches,
     recent_markers: RecentMarkers,
     past: Option<Box<PastLeadership>>,
+    /// The replicas whose disks are under pressure.
+    pressures: Vec<deletion::Pressure>,
+    /// The producers that must not write, because a transaction from before an undelete still lacks its marker.
+    held: Vec<ProducerId>,
+    /// The leader epoch with which the partition has last returned from the trash, if it has.
+    restored_in: LeaderEpoch,
 }
 
 /// The reason why nothing was appended.
@@ -138,6 +149,9 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
             deferred: DeferredBatches::default(),
             recent_markers: RecentMarkers::default(),
             past: None,
+            pressures: Vec::new(),
+            held: Vec::new(),
+            restored_in: LeaderEpoch::NONE,
         }
     }
 
@@ -164,9 +178,9 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         &self.log
     }
 
-    /// Returns the log for housekeeping: retention, rolls, configuration. Call [`Partition::settle`] afterwards.
-    pub fn log_mut(&mut self) -> &mut Log<D> {
-        &mut self.log
+    /// Returns the log for housekeeping: rolls, repairs, configuration. Call [`Partition::settle`] afterwards.
+    pub fn log_mut(&mut self) -> Upkeep<'_, D> {
+        Upkeep(&mut self.log)
     }
 
     /// Returns the current offsets.

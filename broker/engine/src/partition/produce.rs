@@ -86,8 +86,13 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         origin: Origin,
         all: Option<AllReplicas<W>>,
     ) -> Result<Produced, ProduceError> {
-        let (first, epoch) = (deferred::first(&batches), self.may_append(all.as_ref()));
+        let first = deferred::first(&batches);
+        let epoch = self.may_append(all.as_ref()).and_then(|epoch| match self.is_held(&batches) {
+            true => Err(ProduceError::NotEnoughReplicas),
+            false => Ok(epoch),
+        });
         let epoch = epoch.inspect_err(|_| self.deferred.note(first, self.log.producers(), now))?;
+        self.forget_old_batches(&batches);
         self.deferred.note_produce(now);
         let sequenced = first.filter(|(_, sequence)| *sequence != Sequence::NONE);
         if self.deferred.follows_failed(sequenced, self.log.producers(), now) {

@@ -319,7 +319,7 @@ fn a_deletion_is_complete_once_all_in_sync_replicas_have_stored_the_new_log_star
         partition.update_follower(NodeId(2), 0, &wanted, Instant::default()).expect("the leader");
     };
     fetch(&mut partition, 0, 0);
-    let deletion = partition.delete_records(Offset(3)).expect("deleted");
+    let deletion = trim(&mut partition, 3).expect("deleted");
     fetch(&mut partition, 3, 0);
     partition.start_written(Offset(3));
     let waits = Woken::default();
@@ -329,7 +329,7 @@ fn a_deletion_is_complete_once_all_in_sync_replicas_have_stored_the_new_log_star
     assert!(waits.get());
     assert_eq!(partition.deletion_outcome(&deletion), Some(Ok(Offset(3))));
 
-    let deletion = partition.delete_records(Offset(4)).expect("deleted");
+    let deletion = trim(&mut partition, 4).expect("deleted");
     partition.start_written(Offset(4));
     assert_eq!(partition.deletion_outcome(&deletion), None);
     partition.become_leader(leadership(2, &[ME]), Instant::default());
@@ -371,4 +371,15 @@ fn a_produce_times_out_if_a_follower_does_not_sync_but_not_due_to_the_local_disk
     assert_eq!(late_when(0, 0), Some(Err(ErrorCode::RequestTimedOut)));
     assert_eq!(late_when(1, 0), Some(Err(ErrorCode::RequestTimedOut)));
     assert_eq!(late_when(1, 1), None, "this broker has not synced it yet");
+}
+
+/// Deletes the records before an offset, as a request does.
+pub(super) fn trim<W: Waiter>(
+    partition: &mut Partition<MemDisk, W>,
+    before: i64,
+) -> Result<Deletion, ErrorCode> {
+    let policy = Policy { deletes: true, ..Policy::default() };
+    let broker = Circumstances { policy, ..Circumstances::default() };
+    partition.delete(Reason::Request(Offset(before)), &broker)?;
+    partition.deletion(Offset(before))
 }

@@ -1,12 +1,11 @@
-//! The tasks of the whole cluster, which the live broker with the lowest id runs: the budgets of topics, and the expiry of the trash.
+//! The budgets of topics, which the live broker with the lowest id enforces.
 //!
-//! Two brokers may briefly both run them. That is harmless, because leaders and the controller check every request.
+//! Two brokers may briefly both do that. It is harmless, because leaders check every request.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use engine::controller::PurgeTopics;
 use engine::metadata::{Image, Topic};
 use engine::partition::budget::{Excess, oldest_segments};
 use futures::future::join_all;
@@ -16,7 +15,6 @@ use protocol::extension::{
 use protocol::ids::{NodeId, TopicId};
 use protocol::messages::DescribeClusterRequest;
 use tokio::time::{sleep, timeout};
-use tracing::info;
 
 use crate::node::Broker;
 
@@ -31,10 +29,15 @@ pub(super) async fn run(broker: &Arc<Broker>) {
     loop {
         sleep(INTERVAL).await;
         let image = broker.image();
-        if image.brokers().active().next().is_some_and(|first| first.id == broker.node_id) {
-            tokio::join!(enforce_budgets(broker, &image), expire_trash(broker, &image));
+        if is_planner(broker, &image) {
+            enforce_budgets(broker, &image).await;
         }
     }
+}
+
+/// Returns whether this broker runs the tasks of the whole cluster.
+pub(super) fn is_planner(broker: &Broker, image: &Image) -> bool {
+    image.brokers().active().next().is_some_and(|first| first.id == broker.node_id)
 }
 
 /// Sends a request to a broker. This broker calls `local` instead, since it may be unable to reach its own advertised address.
@@ -59,16 +62,8 @@ async fn enforce_budgets(broker: &Arc<Broker>, image: &Arc<Image>) {
     let known = Arc::clone(image);
     let budgets = broker.blocking(move |broker| {
         let budget = |topic: &Arc<Topic>| {
-            Some((
-                topic.id,
-                broker
-                    .budget(
-                        &known,
-                        (&topic.name, topic.id),
-                        &broker.resolve_topic(&known, &topic.name),
-                    )
-                    .bytes?,
-            ))
+            let config = broker.resolve_topic(&known, &topic.name);
+            Some((topic.id, broker.policy(&topic.name, &config).budget_bytes?))
         };
         known.topics().iter().filter_map(budget).collect::<BTreeMap<_, _>>()
     });
@@ -113,26 +108,4 @@ async fn enforce_budgets(broker: &Arc<Broker>, image: &Arc<Image>) {
         call(broker, leader, TrimToBudget { budget, partitions }, Broker::trim_to_budget)
     };
     join_all(requests.into_iter().map(trim)).await;
-}
-
-async fn expire_trash(broker: &Broker, image: &Image) {
-    let (now, delay) = (broker.platform.clock.now(), broker.config().topics.topic_delete_delay_ms);
-    let expired = image
-        .trash()
-        .oldest_first()
-        .into_iter()
-        .take_while(|it| now.wall.get().saturating_sub(it.deleted_at.get()) >= delay);
-    let topics: Vec<_> = expired.map(|it| (it.topic.id, it.deleted_at)).collect();
-    if topics.is_empty() || !broker.peers.clock_check.is_trusted(now) {
-        return;
-    }
-    for purged in broker
-        .controller
-        .submit_within(PurgeTopics { topics }, RESPONSE_WAIT)
-        .await
-        .into_iter()
-        .flatten()
-    {
-        info!(topic = %purged.name, id = %purged.id, "purged a deleted topic, because topic.delete.delay.ms has passed");
-    }
 }

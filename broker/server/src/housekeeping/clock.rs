@@ -19,12 +19,18 @@ const WRONG_MAX: u32 = 3;
 
 /// Runs until it is aborted.
 pub(crate) async fn run(broker: Arc<Broker>) {
-    let mut wrong = 0;
+    let (mut wrong, mut had_jumped) = (0, false);
     loop {
         // Read the clock before sending the request, because it may jump before the response arrives.
         let sent_at = broker.platform.clock.now();
         let compared = broker.controller.compare_clocks(broker.platform.clock, PAUSE).await;
         broker.peers.clock_check.note(sent_at, &compared);
+        let has_jumped = broker.peers.clock_check.awaits_correction(sent_at);
+        if !std::mem::replace(&mut had_jumped, has_jumped) && has_jumped {
+            warn!(
+                "the clock has jumped forward, or the machine was suspended: nothing expires by age until a producer confirms the time, or for 15 minutes"
+            );
+        }
         match broker.peers.clock_check.wrong_by(broker.platform.clock.now()) {
             Some(skew) => {
                 wrong += 1;

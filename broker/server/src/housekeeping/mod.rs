@@ -1,7 +1,8 @@
 //! Housekeeping: the background work of a broker.
 //!
 //! [`flush`] syncs records, [`cleaner`] compacts logs, and [`mover`] moves them between log dirs. [`scrubber`] looks for damage,
-//! [`disk_probe`] for hung disks, and [`clock`] for a wrong clock. [`budgets`] and [`pressure`] bound the size of topics and disks.
+//! [`disk_probe`] for hung disks, and [`clock`] for a wrong clock. [`budgets`] and [`pressure`] bound the size of topics and disks,
+//! and [`trash`] erases deleted topics.
 //! This file runs the remaining tasks, each at its own interval. It
 //! deletes old segments, writes the checkpoints for the next start, and monitors free space. It also syncs records that no
 //! producer waits for, so that a power failure loses only seconds of them (a minute with `write.caching`). Left to itself, the kernel may
@@ -20,6 +21,7 @@ mod pressure;
 mod reclaim;
 mod retention;
 pub(crate) mod scrubber;
+mod trash;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -47,9 +49,6 @@ const GENERATION: Duration = Duration::from_secs(5);
 
 /// The interval at which the free space is checked.
 const SPACE_CHECK: Duration = Duration::from_secs(1);
-
-/// The number of those checks after which a disk that stays under pressure is relieved again, unless its records are being deleted early.
-const PRESSURE_ROUNDS: u64 = 5;
 
 /// The interval at which topics are compared with their storage quotas.
 const STORAGE_CHECK: Duration = Duration::from_millis(500);
@@ -119,12 +118,13 @@ async fn blocking(broker: &Arc<Broker>, work: impl FnOnce(&Broker) + Send + 'sta
 pub(crate) async fn run(broker: Arc<Broker>, cleaner: Arc<Cleaner>) {
     let log_dirs =
         (0..broker.partitions.disk_space.len()).map(|log_dir| maintain(&broker, &cleaner, log_dir));
-    let trash =
-        (0..broker.partitions.disk_space.len()).map(|log_dir| relieve_pressure(&broker, log_dir));
+    let pressure = (0..broker.partitions.disk_space.len()).map(|dir| pressure::run(&broker, dir));
     tokio::join!(
         sync_noted(&broker),
         join_all(log_dirs),
-        join_all(trash),
+        join_all(pressure),
+        trash::run(&broker),
+        revisit_undeleted(&broker),
         budgets::run(&broker),
         measure_storage(&broker)
     );
@@ -138,6 +138,16 @@ async fn sync_noted(broker: &Broker) {
     }
 }
 
+/// Ends the old transactions of undeleted partitions, as their outcomes become known.
+async fn revisit_undeleted(broker: &Arc<Broker>) {
+    loop {
+        tokio::time::sleep(LAZY_SYNC).await;
+        if !broker.partitions.undeleted.lock().is_empty() {
+            blocking(broker, Broker::revisit_undeleted).await;
+        }
+    }
+}
+
 /// Measures the topics that have a storage quota.
 async fn measure_storage(broker: &Arc<Broker>) {
     loop {
@@ -145,54 +155,6 @@ async fn measure_storage(broker: &Arc<Broker>) {
         if broker.image().quotas().has_any(QuotaKey::Storage) {
             blocking(broker, Broker::measure_storage).await;
         }
-    }
-}
-
-/// Empties the trash of a log dir, and frees more space while it is under pressure.
-async fn relieve_pressure(broker: &Arc<Broker>, log_dir: usize) {
-    let Broker { partitions, platform, .. } = &**broker;
-    for round in 0_u64.. {
-        tokio::time::sleep(SPACE_CHECK).await;
-        if partitions.has_failed(log_dir) {
-            return;
-        }
-        if !broker.needless_trash(log_dir).is_empty() {
-            blocking(broker, move |broker| broker.erase_trash(log_dir)).await;
-        }
-        if round % PRESSURE_ROUNDS == 0 || partitions.disk_space.is_squeezed(log_dir) {
-            blocking(broker, move |broker| broker.roll_expendable(log_dir)).await;
-        }
-        let measure = || {
-            let percent_max = broker.config().log.dir_usage_max_percent.unsigned_abs().into();
-            partitions.monitor.write(log_dir, || {
-                partitions.disk_space.measure_excess(
-                    log_dir,
-                    &platform.disk,
-                    percent_max,
-                    partitions.free_bytes_min(),
-                )
-            })
-        };
-        let has_begun = !partitions.disk_space.is_under_pressure(log_dir);
-        let is_urgent = has_begun
-            || partitions.disk_space.is_squeezed(log_dir)
-            || !partitions.disk_space.has_space(log_dir);
-        if measure() == 0 || !(is_urgent || round % PRESSURE_ROUNDS == 0) {
-            continue;
-        }
-        blocking(broker, move |broker| {
-            if has_begun {
-                broker.give_back_space(log_dir);
-            }
-            broker.delete_old_segments(log_dir);
-            Broker::remove_files(broker.partitions.removals.due(
-                log_dir,
-                broker.platform.clock.instant(),
-                true,
-            ));
-        })
-        .await;
-        pressure::relieve(broker, log_dir, measure()).await;
     }
 }
 

@@ -1,112 +1,147 @@
-//! Disk pressure: frees space on a file system that is fuller than `log.dir.usage.max.percent`.
+//! Disk pressure: frees bytes and inodes on a file system that is fuller than `log.dir.usage.max.percent`.
 //!
-//! Regular retention has run by then. This module purges deleted topics, oldest first. If that is not enough, it deletes the oldest
-//! segments of the topics that have opted in with `retention.min.ms`. Space comes free a moment later, so each round counts everything
-//! that is still on the disk, and arrives at the same decisions as the last one.
+//! Regular retention runs first. Then the broker gives up its copies of deleted topics, and after those the oldest segments of the topics
+//! that have opted in with `retention.min.ms`, as far as their leaders agree. It deletes nothing unless that
+//! [helps](Capacity::relief). Space comes free a moment later, so each round counts everything that is still on the disk, and arrives at
+//! the same decisions as the last one.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
-use engine::controller::PurgeTopics;
-use engine::metadata::{Image, QuotaEntity, QuotaKey};
-use engine::partition::budget::{Excess, oldest_segments};
+use engine::metadata::eviction;
+use engine::partition::budget::{Capacity, Excess, oldest_segments};
 use futures::future::join_all;
-use protocol::extension::{FreeSpace, NewStart};
-use protocol::ids::{NodeId, TopicId};
-use tracing::warn;
+use protocol::extension::{FreeSpace, NewStart, SegmentSize};
+use protocol::ids::{NodeId, PartitionIndex, TopicId};
 
 use super::budgets::call;
+use super::{SPACE_CHECK, blocking, trash};
 use crate::node::Broker;
-use crate::node::partitions::logs::TrashedCopy;
+use crate::node::partitions::deletion::segment_size;
 use crate::node::partitions::topic::BUDGET_SEGMENT_BYTES_MIN;
 
-/// The time for which a round waits for the controller.
-const CONTROLLER_WAIT: Duration = Duration::from_secs(2);
+/// The number of checks after which a disk that stays under pressure is relieved again, unless that is urgent.
+const PRESSURE_ROUNDS: u64 = 5;
 
-/// Tries to free `excess` bytes in a log dir.
-pub(super) async fn relieve(broker: &Arc<Broker>, log_dir: usize, excess: u64) {
-    let excess = purge_trash(broker, log_dir, excess).await;
-    let Ok(requests) =
-        broker.blocking(move |broker| broker.plan_early_deletions(log_dir, excess)).await
-    else {
-        return;
-    };
-    broker.partitions.disk_space.set_squeezed(log_dir, !requests.is_empty());
-    let replica = broker.node_id.get();
-    let send = |(leader, partitions)| {
-        call(broker, leader, FreeSpace { replica, partitions }, Broker::free_space)
-    };
-    join_all(requests.into_iter().map(send)).await;
-}
+/// Partitions, each with its leader.
+type Starts = Vec<(NodeId, NewStart)>;
 
-/// Returns the storage quotas that are exceeded on this broker if deleted topics count too.
-fn over_quota(broker: &Broker, image: &Image) -> BTreeSet<QuotaEntity> {
-    let (mut stored, mut exceeded) =
-        (BTreeMap::clone(&broker.access.quotas.stored.load()), BTreeSet::new());
-    for copy in broker.partitions.logs.trashed() {
-        let Some(trashed) = image.trash().get(copy.log.topic_id) else { continue };
-        for (quota, entity) in image.quotas().of_topic(QuotaKey::Storage, &trashed.topic.name) {
-            let bytes = stored.entry(entity.clone()).or_default();
-            *bytes += copy.bytes;
-            exceeded.extend((*bytes as f64 > quota.limit()).then_some(entity));
+/// Empties the trash of a log dir, and frees more while it is under pressure. Runs until the log dir fails.
+pub(super) async fn run(broker: &Arc<Broker>, log_dir: usize) {
+    let Broker { partitions, platform, .. } = &**broker;
+    let (disk_space, mut swept) = (&partitions.disk_space, 0);
+    let measure = || {
+        let percent_max = broker.config().log.dir_usage_max_percent.unsigned_abs().into();
+        partitions.monitor.write(log_dir, || {
+            disk_space.measure_pressure(
+                log_dir,
+                &platform.disk,
+                percent_max,
+                partitions.free_bytes_min(),
+            )
+        })
+    };
+    for round in 0_u64.. {
+        tokio::time::sleep(SPACE_CHECK).await;
+        if partitions.has_failed(log_dir) {
+            return;
+        }
+        trash::erase(broker, log_dir, &mut swept).await;
+        let is_due = round % PRESSURE_ROUNDS == 0 || disk_space.is_squeezed(log_dir);
+        if is_due {
+            blocking(broker, move |broker| broker.roll_expendable(log_dir)).await;
+        }
+        let has_begun = !disk_space.is_under_pressure(log_dir);
+        let Some([bytes, _]) = measure() else { continue };
+        if !(is_due || has_begun || disk_space.is_nearly_full(log_dir)) {
+            if bytes.is_short() {
+                report(broker, log_dir).await;
+            }
+            continue;
+        }
+        let retain = move |broker: &Broker| {
+            if has_begun {
+                broker.give_back_space(log_dir);
+            }
+            broker.delete_old_segments(log_dir);
+            let now = broker.platform.clock.instant();
+            Broker::remove_files(broker.partitions.removals.due(log_dir, now, true));
+        };
+        blocking(broker, retain).await;
+        let Some([bytes, inodes]) = measure() else { continue };
+        if inodes.is_short() {
+            free_inodes(broker, log_dir, inodes).await;
+        }
+        if bytes.is_short() {
+            Box::pin(free_bytes(broker, log_dir, bytes)).await;
         }
     }
-    exceeded
 }
 
-/// Purges the oldest deleted topics that have logs in this dir, but first those of tenants that are over their quotas. Returns the excess that remains.
-async fn purge_trash(broker: &Broker, log_dir: usize, mut excess: u64) -> u64 {
-    let mut sizes = BTreeMap::<TopicId, u64>::new();
-    let copies =
-        broker.partitions.logs.trashed().into_iter().filter(|copy| copy.log_dir == log_dir);
-    copies.for_each(|copy| *sizes.entry(copy.log.topic_id).or_default() += copy.bytes);
-    let (image, mut topics) = (broker.image(), Vec::new());
-    let mut order = image.trash().oldest_first();
-    let wasteful = over_quota(broker, &image);
-    order.sort_by_key(|it| {
-        !image
-            .quotas()
-            .of_topic(QuotaKey::Storage, &it.topic.name)
-            .any(|(_, of)| wasteful.contains(&of))
+/// Gives up deleted topics, beginning with those that have the fewest records for their files.
+async fn free_inodes(broker: &Broker, log_dir: usize, inodes: Capacity) {
+    let image = broker.image();
+    let sizes = broker.holdings(&image, |copy| copy.bytes).into_iter();
+    let sizes = BTreeMap::from_iter(sizes.map(|(it, bytes)| (it.topic.id, bytes)));
+    let mut holdings = broker.holdings(&image, |it| it.inodes * u64::from(it.log_dir == log_dir));
+    holdings.sort_by_key(|(it, inodes)| sizes.get(&it.topic.id).map(|bytes| bytes / inodes));
+    let excess = inodes.relief(holdings.iter().map(|(_, inodes)| inodes).sum());
+    let why = format!("a disk of broker {} is short of inodes", broker.node_id);
+    trash::drop_copies(broker, &eviction::choose(&image, &holdings, excess), &why).await;
+}
+
+async fn free_bytes(broker: &Arc<Broker>, log_dir: usize, bytes: Capacity) {
+    let limits = report(broker, log_dir).await;
+    let expendable = broker.blocking(|broker| broker.expendable_segments(limits)).await;
+    let Ok((limits, logs)) = expendable else { return };
+    let image = broker.image();
+    let holdings = broker.holdings(&image, |it| it.bytes * u64::from(it.log_dir == log_dir));
+    let in_trash: u64 = holdings.iter().map(|(_, bytes)| bytes).sum();
+    let in_logs: u64 = logs.iter().flatten().map(|segment| segment.bytes.unsigned_abs()).sum();
+    let excess = bytes.relief(in_trash + in_logs);
+    let why = format!("a disk of broker {} is under pressure", broker.node_id);
+    trash::drop_copies(broker, &eviction::choose(&image, &holdings, excess), &why).await;
+
+    let excess = Excess::AtLeast(excess.saturating_sub(in_trash) as i64);
+    let starts = oldest_segments(&Vec::from_iter(logs.iter().map(Vec::as_slice)), excess);
+    let wanted = limits.into_iter().zip(starts).filter_map(|((leader, limit), start)| {
+        Some((leader, NewStart { start: start?.get(), ..limit }))
     });
-    for trashed in order {
-        if let Some(bytes) = sizes.get(&trashed.topic.id).filter(|_| excess > 0) {
-            excess = excess.saturating_sub(*bytes);
-            topics.push((trashed.topic.id, trashed.deleted_at));
-        }
+    let wanted: Starts = wanted.collect();
+    broker.partitions.disk_space.set_squeezed(log_dir, !wanted.is_empty());
+    ask_leaders(broker, wanted).await;
+}
+
+/// Reports the pressure to the leaders of the partitions that have opted in, and returns the highest log starts that they would accept.
+async fn report(broker: &Arc<Broker>, log_dir: usize) -> Starts {
+    let opted_in = broker.blocking(move |broker| broker.opted_in(log_dir)).await;
+    ask_leaders(broker, opted_in.unwrap_or_default()).await
+}
+
+/// Asks the leaders for these log starts, and returns the highest ones that they would accept.
+async fn ask_leaders(broker: &Arc<Broker>, starts: Starts) -> Starts {
+    let mut requests = BTreeMap::<NodeId, Vec<NewStart>>::new();
+    for (leader, start) in starts {
+        requests.entry(leader).or_default().push(start);
     }
-    if topics.is_empty() {
-        return excess;
-    }
-    for purged in broker
-        .controller
-        .submit_within(PurgeTopics { topics }, CONTROLLER_WAIT)
-        .await
-        .into_iter()
-        .flatten()
-    {
-        broker.metrics.totals.topics_purged_early.increment();
-        let path = broker.partitions.logs.dir(log_dir).path().display();
-        warn!(topic = %purged.name, id = %purged.id, log_dir = %path, "purged a deleted topic early, because a disk is under pressure");
-        let text = format!(
-            "Purged the deleted topic {} early, because a disk of broker {} is under pressure.",
-            purged.name, broker.node_id
-        );
-        broker.notices.add(broker.date(), (&purged.name, None), text);
-    }
-    excess
+    let ask = async |(leader, partitions)| {
+        let request = FreeSpace { replica: broker.node_id.get(), partitions };
+        let limits = call(broker, leader, request, Broker::free_space).await;
+        limits.into_iter().flatten().map(move |limit| (leader, limit))
+    };
+    join_all(requests.into_iter().map(ask)).await.into_iter().flatten().collect()
 }
 
 impl Broker {
-    /// Keeps the active segments of topics with `retention.min.ms` small, because only a sealed segment grows old. Blocks.
-    pub(super) fn roll_expendable(&self, log_dir: usize) {
-        for (hosted, budget) in self.with_budgets() {
-            let is_concerned = hosted.log_dir() == log_dir && budget.kept_ms_min.is_some();
-            let Some(Ok(mut partition)) = is_concerned.then(|| hosted.lock_briefly()) else {
+    /// Keeps the active segments of topics with `retention.min.ms` small, because only a whole segment grows old. Blocks.
+    fn roll_expendable(&self, log_dir: usize) {
+        for (hosted, _) in self.partitions_with(|policy| policy.min_ms.is_some()) {
+            let Some(Ok(mut partition)) =
+                (hosted.log_dir() == log_dir).then(|| hosted.lock_briefly())
+            else {
                 continue;
             };
-            let log = partition.log_mut();
+            let mut log = partition.log_mut();
             if log.active_bytes() >= (log.size_bytes() / 10).max(BUDGET_SEGMENT_BYTES_MIN as u64) {
                 // A failure fences the log, which housekeeping reports.
                 drop(log.roll_if_there_is_room());
@@ -114,77 +149,30 @@ impl Broker {
         }
     }
 
-    /// Returns the requests to the leaders of the partitions that have opted in.
-    fn plan_early_deletions(&self, log_dir: usize, excess: u64) -> BTreeMap<NodeId, Vec<NewStart>> {
-        let (image, mut logs) = (self.image(), Vec::new());
-        for (hosted, budget) in self
-            .with_budgets()
-            .into_iter()
-            .filter(|(hosted, _)| hosted.log_dir() == log_dir && excess > 0)
-        {
-            let known = image
-                .topics()
-                .by_id(hosted.topic_id)
-                .and_then(|topic| topic.partition(hosted.id.partition));
-            let known = known.filter(|known| !known.reassignment.adding.contains(&self.node_id));
-            let (Some(known), Some(kept_ms), Ok(partition)) =
-                (known, budget.kept_ms_min, hosted.lock_briefly())
-            else {
-                continue;
-            };
-            let new = NewStart {
-                topic_id: hosted.topic_id.0,
-                partition: hosted.id.partition.get(),
-                leader_epoch: known.leader_epoch.get(),
-                start: 0,
-            };
-            logs.extend(
-                known
-                    .leader
-                    .map(|leader| (leader, new, self.expendable_segments(&partition, kept_ms))),
-            );
-        }
-        let excess = Excess::AtLeast(i64::try_from(excess).unwrap_or(i64::MAX));
-        let starts = oldest_segments(
-            &Vec::from_iter(logs.iter().map(|(.., segments)| &segments[..])),
-            excess,
-        );
-        let mut requests = BTreeMap::<_, Vec<_>>::new();
-        for ((leader, new, _), start) in logs.into_iter().zip(starts) {
-            requests
-                .entry(leader)
-                .or_default()
-                .push(NewStart { start: start.map_or(0, |start| start.get()), ..new });
-        }
-        requests
+    /// Returns the partitions in a log dir whose topics have `retention.min.ms`, each with the start 0.
+    fn opted_in(&self, log_dir: usize) -> Starts {
+        let (image, all) = (self.image(), self.partitions_with(|policy| policy.min_ms.is_some()));
+        let here = all.into_iter().filter(|(hosted, _)| hosted.log_dir() == log_dir);
+        let starts = here.filter_map(|(hosted, _)| {
+            let known = image.topics().by_id(hosted.topic_id)?.partition(hosted.id.partition)?;
+            let (topic_id, partition) = (hosted.topic_id.0, hosted.id.partition.get());
+            let leader_epoch = known.leader_epoch.get();
+            Some((known.leader?, NewStart { topic_id, partition, leader_epoch, start: 0 }))
+        });
+        starts.collect()
     }
 
-    /// Returns the logs in the trash of a log dir that no topic needs any more.
-    pub(super) fn needless_trash(&self, log_dir: usize) -> Vec<TrashedCopy> {
-        let mut copies = self.partitions.logs.trashed();
-        let image = self.image();
-        copies.retain(|copy| copy.log_dir == log_dir && !self.is_needed(&image, copy));
-        copies
-    }
-
-    /// Deletes such logs. Blocks.
-    pub(super) fn erase_trash(&self, log_dir: usize) {
-        for copy in self.needless_trash(log_dir) {
-            if let Err(error) = self.partitions.logs.erase(log_dir, copy.log.key()) {
-                return warn!(partition = %copy.log.partition, %error, "cannot remove the files of a purged topic");
-            }
-        }
-    }
-
-    fn is_needed(&self, image: &Image, copy: &TrashedCopy) -> bool {
-        let (id, index) = copy.log.key();
-        let is_assigned = || {
-            image
-                .topics()
-                .by_id(id)
-                .and_then(|topic| topic.partition(index))
-                .is_some_and(|it| it.replicas.contains(&self.node_id))
+    /// Returns the partitions that are open here, and for each one the local segments below its limit. Blocks.
+    fn expendable_segments(&self, limits: Starts) -> (Starts, Vec<Vec<SegmentSize>>) {
+        let topics = self.partitions.registry.topics();
+        let list = |(leader, limit): (NodeId, NewStart)| {
+            let topic = topics.by_id(TopicId(limit.topic_id))?;
+            let partition =
+                topic.partition(PartitionIndex(limit.partition))?.lock_briefly().ok()?;
+            let below = partition.log().segment_ages().take_while(|it| it.end.get() <= limit.start);
+            let segments = Vec::from_iter(below.map(|it| segment_size(&it, it.bytes)));
+            Some(((leader, limit), segments))
         };
-        image.trash().get(id).is_some() || (image.trash().restored(id).is_some() && is_assigned())
+        limits.into_iter().filter_map(list).unzip()
     }
 }

@@ -33,7 +33,7 @@ impl Broker {
     /// space. The active segment needs two calls. Returns `None` if it does nothing.
     pub(super) fn reclaim(&self, hosted: &Arc<HostedPartition>, cleaner: &Cleaner) -> Option<()> {
         let mut partition = hosted.lock_blocking().ok().filter(|it| !it.has_unwritten_start())?;
-        let log = partition.log_mut();
+        let mut log = partition.log_mut();
         let oldest = log.segment_snapshots().next().filter(|it| it.base() < log.start_offset())?;
         let (live, free) = (oldest.live_bytes().ok()?, log.disk().free_bytes(log.dir()).ok()?);
         if !is_rewritten(&live, free) {

@@ -286,6 +286,7 @@ impl Reconciler {
         }
         held.set_linked(image.links().is_copy(hosted.topic_id));
         held.become_leader(leadership.clone(), now);
+        self.broker.end_old_transactions(&self.broker.image(), &hosted, &mut held);
         drop(held);
         if !leadership.eligible.is_empty() {
             // After a crash, no follower would be there to restore the high watermark.

@@ -41,17 +41,16 @@ impl Reconciler {
         let topic = self.broker.partitions.registry.topics().by_name(name).cloned();
         if let Some(topic) = topic {
             self.broker.partitions.registry.configure(topic.id, &config);
+            let [old, new] = [&topic.config, &config].map(|it| self.broker.policy(name, it));
+            if old != new {
+                self.broker.partitions.want_retention();
+            }
             let mut configured = Ok(());
             for hosted in topic.partitions.iter().flatten() {
                 match lock(hosted) {
                     Ok(mut partition) => {
                         let (old, new) =
                             (partition.log().config(), log_config(&config, &hosted.id, &image));
-                        if (old.retention_ms, old.retention_bytes)
-                            != (new.retention_ms, new.retention_bytes)
-                        {
-                            self.broker.partitions.want_retention();
-                        }
                         if old.write_caching && !new.write_caching {
                             // Pending acknowledgements now wait for a sync that they have not requested.
                             self.broker.partitions.flush_queue.note(hosted);

@@ -63,6 +63,7 @@ impl Reconciler {
                 self.restoration.trashing.insert((topic_id, id.partition));
                 DiskTask::Trash(Trashing { hosted, topic_id, deleted_at, closed: OnceLock::new() })
             }
+            None if image.trash().is_purged(topic_id) => DiskTask::Remove(hosted, Retire::Delete),
             None => DiskTask::Remove(hosted, how),
         }
     }
@@ -81,6 +82,7 @@ impl Reconciler {
         };
         let key = (topic_id, id.partition);
         let copy = self.broker.partitions.logs.trashed_copy(key);
+        let copy = copy.filter(|_| !self.broker.has_dropped(image, topic_id));
         let is_complete =
             copy.as_ref().is_some_and(|copy| copy.log.complete_at == Some(restored.deleted_at));
         // In a single-node cluster, the controller has no other broker to elect.

@@ -6,6 +6,8 @@
 //!
 //! Each transactional id has one delivery at a time. Before `transaction.version` 2, a producer reuses its epoch for the next transaction,
 //! so a repeated marker would end that transaction.
+//!
+//! A topic in the trash cannot take a marker. Its [history](engine::metadata::History) keeps it instead, before the transaction completes.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,10 +15,14 @@ use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
+use engine::controller::KeepMarkers;
+use engine::metadata::{Image, MissedMarker};
 use engine::txn::{Markers, Output, TransactionalId};
 use futures::FutureExt;
 use futures::future::join_all;
 use protocol::control::Outcome;
+use protocol::extension::MARKED_TOPIC_TAG;
 use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicName, TopicPartition};
 use protocol::messages::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
 use protocol::messages::{
@@ -114,8 +120,12 @@ async fn write(
 ) -> BTreeSet<TopicPartition> {
     let image = broker.image();
     let mut leaders: BTreeMap<NodeId, BTreeSet<TopicPartition>> = BTreeMap::new();
-    let mut left = BTreeSet::new();
+    let (mut left, missed) = (BTreeSet::new(), missed(&image, markers));
     for one in partitions {
+        if missed.contains_key(&one.topic) {
+            left.insert(one);
+            continue;
+        }
         let known = image.topic(&one.topic).and_then(|topic| topic.partition(one.partition));
         match known.map(|partition| partition.leader) {
             Some(Some(leader)) => drop(leaders.entry(leader).or_default().insert(one)),
@@ -124,7 +134,7 @@ async fn write(
         }
     }
     let writes = leaders.into_iter().map(async |(leader, partitions)| {
-        let request = request(coordinator_epoch, markers, &partitions);
+        let request = request(&image, coordinator_epoch, markers, &partitions);
         match broker.peers.call(leader, &request, VERSION).await {
             Ok(response) => {
                 let topics = response.markers.iter().flat_map(|marker| &marker.topics);
@@ -140,8 +150,31 @@ async fn write(
             Err(_) => partitions,
         }
     });
-    left.extend(join_all(writes).await.into_iter().flatten());
+    let keep = async {
+        if !missed.is_empty() {
+            // The next attempt sees in the metadata whether this has worked.
+            drop(broker.controller.submit(KeepMarkers { markers: Vec::from_iter(missed) }).await);
+        }
+    };
+    let (unwritten, ()) = tokio::join!(join_all(writes), keep);
+    left.extend(unwritten.into_iter().flatten());
     left
+}
+
+/// Returns the marker for each name in a transaction under which a deleted topic still lacks it.
+fn missed(image: &Image, markers: &Markers) -> BTreeMap<TopicName, MissedMarker> {
+    let Markers { producer, outcome, bumps_epoch, .. } = *markers;
+    let topics = by_topic(&markers.partitions).into_iter();
+    let lacking =
+        topics.filter(|(name, _)| image.lacking_marker(name, producer.id).next().is_some());
+    let marker = |partitions: Vec<i32>| MissedMarker {
+        producer: producer.id,
+        epoch: producer.epoch.get(),
+        bumps_epoch,
+        commits: outcome == Outcome::Commit,
+        partitions: partitions.into_iter().map(PartitionIndex).collect(),
+    };
+    lacking.map(|(name, partitions)| (name.clone(), marker(partitions))).collect()
 }
 
 /// A partition with a newer producer epoch or coordinator epoch no longer needs this marker.
@@ -154,13 +187,16 @@ fn is_settled(code: i16) -> bool {
 }
 
 fn request(
+    image: &Image,
     coordinator_epoch: i32,
     markers: &Markers,
     partitions: &BTreeSet<TopicPartition>,
 ) -> WriteTxnMarkersRequest {
     let topics = by_topic(partitions).into_iter().map(|(topic, partitions)| {
         let name = WireTopicName(StrBytes::from_string(topic.to_string()));
-        WritableTxnMarkerTopic { name, partition_indexes: partitions, ..Default::default() }
+        let id = image.topic(topic).map(|known| Bytes::copy_from_slice(known.id.0.as_bytes()));
+        let unknown_tagged_fields = id.map(|id| (MARKED_TOPIC_TAG, id)).into_iter().collect();
+        WritableTxnMarkerTopic { name, partition_indexes: partitions, unknown_tagged_fields }
     });
     let marker = WritableTxnMarker {
         producer_id: WireProducerId(markers.producer.id.get()),

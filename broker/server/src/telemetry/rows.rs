@@ -131,7 +131,7 @@ counted! {
     storage_quota_refusals: Counter = "sapwood_storage_quota_refusals_total";
     /// Records that this leader has deleted before their retention time, because a replica's disk was under pressure.
     records_deleted_early: Counter = "sapwood_records_deleted_early_total";
-    /// Deleted topics that this broker has purged before `topic.delete.delay.ms`, because a disk was under pressure.
+    /// Deleted topics that this broker has purged before `topic.delete.delay.ms`, because live topics needed their room.
     topics_purged_early: Counter = "sapwood_topics_purged_early_total";
     /// Segments deleted by retention.
     segments_deleted: Counter = "sapwood_segments_deleted_total";

@@ -25,9 +25,6 @@ use crate::migration::segment::Segment;
 /// The maximum number of names in one problem.
 const NAMED_MAX: usize = 20;
 
-/// The default of `retention.timestamp.ahead.max.ms`.
-const AHEAD_MAX_MS: i64 = 3_600_000;
-
 /// The result of comparing the replicas on the node's disks with Kafka's metadata.
 #[derive(Debug, Default)]
 pub(super) struct Replicas {
@@ -40,8 +37,6 @@ pub(super) struct Replicas {
     /// The size of the segments that recovery reads. `None` if every dir with partitions was closed cleanly.
     pub(super) recovery_bytes: Option<u64>,
     old_formats: BTreeSet<TopicName>,
-    /// The topics with timestamps that lie far after the time when they were written.
-    future_timestamps: BTreeSet<TopicName>,
     /// All partitions on the disks, including unassigned ones.
     seen: BTreeSet<TopicPartition>,
     duplicates: Vec<TopicPartition>,
@@ -122,10 +117,6 @@ impl Replicas {
             if matches!(first, Some(Piece::Damage { problem: BatchError::Magic(0 | 1), .. })) {
                 self.old_formats.insert(topic.clone());
             }
-            let limit = segment.modified.get().saturating_add(AHEAD_MAX_MS);
-            if !topic.is_internal() && segment.largest_timestamp().is_ok_and(|it| it > limit) {
-                self.future_timestamps.insert(topic.clone());
-            }
             if topic.as_str() == TopicName::CONSUMER_OFFSETS {
                 keys.read(segment)?;
             }
@@ -175,14 +166,7 @@ impl Replicas {
                 "To be safe, start Kafka, wait until all replicas are in sync, and stop it cleanly",
             )
         });
-        let future = named(&self.future_timestamps).map(|topics| {
-            Problem::error(
-                format!("topics with timestamps in the future: {topics}"),
-                "Kafka keeps these records until their timestamps expire. Sapwood counts retention from the time when they were written, so it may delete them at once",
-                "To keep them, set a large log.retention.timestamp.ahead.max.ms in the configuration file of every broker",
-            )
-        });
-        [unclean, future].into_iter().flatten().map(|one| one.with_severity(Severity::Warning))
+        unclean.into_iter().map(|one| one.with_severity(Severity::Warning))
     }
 
     /// Checks that each partition has a replica that may lead it. The other nodes check their own disks.

@@ -40,7 +40,7 @@ use random::SplitMix64;
 use tree::Tree;
 use volume::Volume;
 
-use super::{DirEntry, DirSync, Disk, FileInfo, OpenMode};
+use super::{DirEntry, DirSync, Disk, FileInfo, OpenMode, Usage};
 use crate::lock;
 
 pub use content::Saved;
@@ -74,6 +74,8 @@ struct World {
     waited: Duration,
     /// The maximum total size of all files.
     capacity: Option<u64>,
+    /// The maximum number of files and directories.
+    inodes: Option<u64>,
     volumes: Vec<Volume>,
     /// The device whose syncs hang.
     hung: Option<Option<usize>>,
@@ -290,6 +292,7 @@ impl Disk for MemDisk {
             {
                 world.change();
                 world.check_names(path)?;
+                world.check_inodes()?;
                 let volume = world.volume_of(path);
                 world.tree.create_file(path, world.now, world.evictions, volume)?
             }
@@ -304,6 +307,9 @@ impl Disk for MemDisk {
         world.change();
         if world.is_broken(world.volume_of(path)) {
             return Err(eio());
+        }
+        if world.tree.list(path).is_err() {
+            world.check_inodes()?;
         }
         world.tree.create_dir(path)
     }
@@ -368,8 +374,8 @@ impl Disk for MemDisk {
         Ok(world.free(world.volume_of(dir)))
     }
 
-    fn used_bytes(&self, dir: &Path) -> io::Result<u64> {
-        Ok(self.powered()?.used(dir))
+    fn usage(&self, dir: &Path) -> io::Result<Usage> {
+        Ok(self.powered()?.usage(dir))
     }
 
     /// Always true, so that simulations exercise the code that handles memory pressure.

@@ -216,6 +216,13 @@ impl Tree {
         bytes
     }
 
+    /// Returns the number of named files and directories.
+    pub(super) fn inodes(&self) -> u64 {
+        let mut inodes = 0;
+        each_folder(&self.root, &mut |folder| inodes += folder.now.len() as u64);
+        inodes
+    }
+
     pub(super) fn crash(&mut self, random: &mut SplitMix64) {
         let journaled = &mut self.journaled;
         each_folder(&self.root, &mut |folder| *journaled = folder.crash(random).max(*journaled));

@@ -1,10 +1,12 @@
 //! Volumes: devices of a simulated machine that fill up, break or are restored independently.
 
+use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::tree::Copied;
 use super::{MemDisk, World};
+use crate::disk::Usage;
 
 /// A mounted device.
 #[derive(Debug)]
@@ -31,6 +33,12 @@ impl MemDisk {
         let mut world = self.world();
         let capacity = room.map(|room| world.tree.bytes(at) + room);
         world.mounted(at).capacity = capacity;
+    }
+
+    /// Limits the number of files and directories that can still be created, on all devices together.
+    pub fn set_free_inodes(&self, free: Option<u64>) {
+        let mut world = self.world();
+        world.inodes = free.map(|free| world.tree.inodes() + free);
     }
 
     /// Breaks or repairs the device mounted at `at`. While it is broken, allocations, name changes and syncs fail with EIO, and the data
@@ -90,10 +98,23 @@ impl World {
         volume.is_some_and(|number| self.volumes[number].is_broken)
     }
 
-    /// Returns the size of all files on the device of a path.
-    pub(super) fn used(&self, path: &Path) -> u64 {
-        self.tree
-            .bytes(self.volume_of(path).map_or(Path::new(""), |number| &self.volumes[number].at))
+    /// Returns the usage of the device of a path. Inodes are counted only if they are limited.
+    pub(super) fn usage(&self, path: &Path) -> Usage {
+        let volume = self.volume_of(path);
+        let used_inodes = self.inodes.map_or(0, |_| self.tree.inodes());
+        Usage {
+            used_bytes: self.tree.bytes(volume.map_or(Path::new(""), |at| &self.volumes[at].at)),
+            free_bytes: self.free(volume),
+            used_inodes,
+            free_inodes: self.inodes.map_or(u64::MAX, |most| most.saturating_sub(used_inodes)),
+        }
+    }
+
+    pub(super) fn check_inodes(&self) -> io::Result<()> {
+        match self.inodes.is_some_and(|most| self.tree.inodes() >= most) {
+            true => Err(io::Error::from_raw_os_error(libc::ENOSPC)),
+            false => Ok(()),
+        }
     }
 
     /// Returns the number of bytes that can still be allocated on a device.

@@ -26,7 +26,7 @@ pub(super) enum Case {
 }
 
 pub(super) const CASES: [Case; 4] =
-    [Case::SkewedTopic, Case::Pressure(&[3]), Case::Pressure(&[1, 2, 3]), Case::LongPromise];
+    [Case::SkewedTopic, Case::Pressure(&[2, 3]), Case::Pressure(&[1, 2, 3]), Case::LongPromise];
 
 const RECORD_BYTES: usize = 100 << 10;
 const PAUSE: Duration = Duration::from_millis(250);

@@ -167,9 +167,9 @@ pub(super) const FAULTS: &[Planted] = &[
     Planted {
         fault: "a leader with a wrong clock applies retention (was a real bug)",
         by: By::Cluster,
-        file: "broker/server/src/housekeeping/retention.rs",
-        place: "true if «self.peers.clock_check.is_trusted(now)» =>",
-        wrong: "true",
+        file: "broker/server/src/node/partitions/deletion.rs",
+        place: "date: «self.trusted_date()»,",
+        wrong: "Some(self.platform.clock.wall())",
     },
     Planted {
         fault: "DeleteRecords is answered before the followers have deleted the records (was a real bug)",
@@ -252,8 +252,12 @@ pub(super) const FAULTS: &[Planted] = &[
         fault: "a follower applies retention by its own clock (was a real bug)",
         by: By::Cluster,
         file: "broker/server/src/housekeeping/retention.rs",
-        place: "false => «log.delete_before_start(high_watermark)?»,",
-        wrong: "log.retention(now.wall, high_watermark)?",
+        place: "«partition.log_mut().roll_if_due(self.platform.clock.wall())?»;",
+        wrong: "let now = self.platform.clock.wall().get(); \
+                let is_old = |at: protocol::ids::TimestampMs| now - at.get() > config.retention_ms; \
+                let old = partition.log().segment_ages().take_while(|it| it.youngest.is_some_and(is_old)); \
+                let end = old.last().filter(|_| config.cleanup_policy.delete && config.retention_ms >= 0); \
+                end.is_some_and(|it| partition.delete(Reason::Leader(it.end), &circumstances).is_ok())",
     },
     Planted {
         fault: "a follower compacts its log with records that the leader has not synced (found by a seed)",

@@ -1,4 +1,4 @@
-//! The planted faults of budgets and of the trash (docs/decisions/budgets-and-trash.md).
+//! The planted faults of budgets and of the trash (docs/decisions/deletion.md).
 
 use super::{By, Planted};
 
@@ -6,16 +6,16 @@ pub(super) const FAULTS: &[Planted] = &[
     Planted {
         fault: "a disk under pressure takes records that are younger than retention.min.ms",
         by: By::Budgets,
-        file: "broker/server/src/node/partitions/budgets.rs",
-        place: "now.wall.get().saturating_sub(it.written_at.get()) >= «kept_ms»",
-        wrong: "0",
+        file: "broker/engine/src/partition/retention.rs",
+        place: "&& lacks_room => {\n            «keeping_young(wanted.min(last_stable))»",
+        wrong: "Some(wanted.min(last_stable))",
     },
     Planted {
         fault: "a disk under pressure goes by a clock that is in doubt",
         by: By::Budgets,
-        file: "broker/server/src/node/partitions/budgets.rs",
-        place: ".filter(|_| «self.peers.clock_check.is_trusted(now)»)",
-        wrong: "true",
+        file: "broker/server/src/node/partitions/deletion.rs",
+        place: "lacks_room, ..«self.circumstances(hosted, config)» }",
+        wrong: "Circumstances { date: Some(self.platform.clock.wall()), ..self.circumstances(hosted, config) }",
     },
     Planted {
         fault: "a budget takes the segment that the topic needs to fill it",

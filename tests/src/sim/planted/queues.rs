@@ -21,7 +21,7 @@ pub(super) const FAULTS: &[Planted] = &[
         fault: "pruning deletes the snapshots of share groups",
         by: By::Broker,
         file: "broker/server/src/node/coordinators/share_states.rs",
-        place: "partition.delete_records(«obsolete»)",
+        place: "Reason::Request(«obsolete»)",
         wrong: "end",
     },
     Planted {

@@ -9,37 +9,79 @@ use sapwood_tests::test_client::partition;
 
 use super::{LIMIT, Pipeline, assert_has, name};
 
+/// A boot with a wrong clock, a copy or a restore gives files other times. Before, that made fresh records expire.
 #[tokio::test]
-async fn a_segment_with_a_timestamp_in_2099_expires_by_its_write_time() {
+async fn the_time_of_a_file_makes_no_record_expire() {
     let mut pipeline = Pipeline::start();
-    pipeline
-        .run("topic create old recent restored -c message.timestamp.after.max.ms=9000000000000");
-    for topic in ["old", "recent", "restored"] {
-        pipeline
-            .client()
-            .write([Record::new(name(topic), "x").timestamp(TimestampMs(4_070_908_800_000))])
-            .await
-            .expect("a record");
-    }
+    pipeline.run("topic create fresh old");
+    pipeline.write("fresh", 1, 1).await;
+    let old =
+        Record::new(name("old"), "x").timestamp(TimestampMs(wait::wall_ms() - 3 * 86_400_000));
+    pipeline.client().write([old]).await.expect("a record");
     pipeline.0.stop().expect("it stops");
-    // A backup tool has reset the time of the last one.
-    for (topic, ms) in [("old", wait::wall_ms().unsigned_abs() - 3 * 86_400_000), ("restored", 1)] {
-        let path =
-            pipeline.0.properties().log_dir().join(format!("{topic}-0/00000000000000000000.log"));
-        let segment = std::fs::File::open(path).expect("a segment");
-        segment
-            .set_modified(SystemTime::UNIX_EPOCH + Duration::from_millis(ms))
-            .expect("it is backdated");
-    }
+    let path = pipeline.0.properties().log_dir().join("fresh-0/00000000000000000000.log");
+    let long_ago = Duration::from_millis(wait::wall_ms().unsigned_abs() - 8 * 86_400_000);
+    let segment = std::fs::File::open(path).expect("a segment");
+    segment.set_modified(SystemTime::UNIX_EPOCH + long_ago).expect("it is backdated");
     pipeline.0.restart().expect("it starts again");
-    pipeline.run(
-        "topic alter restored recent old --unset message.timestamp.after.max.ms -c retention.ms=2d",
-    );
-    wait::until_slowly("retention", LIMIT, || {
-        pipeline.run("topic consume old -e").is_empty().then_some(())
-    })
-    .expect("it expires");
-    assert_eq!(pipeline.run("topic consume recent restored -e"), "x\nx\n");
+    for topic in ["fresh", "old"] {
+        pipeline.run(&format!("topic alter {topic} -c retention.ms=2d"));
+    }
+    pipeline.await_empty("old");
+    assert_eq!(pipeline.run("topic consume fresh -e"), "x\n");
+}
+
+#[tokio::test]
+async fn no_limit_by_size_takes_records_that_are_younger_than_the_minimum() {
+    let mut pipeline = Pipeline::start();
+    pipeline.run("topic create budget -c retention.topic.bytes=1MB -c retention.min.ms=6h");
+    pipeline.run("topic create size -c segment.bytes=1MiB -c retention.min.ms=6h");
+    pipeline.run("topic create witness -c retention.topic.bytes=1MB");
+    for topic in ["budget", "size", "witness"] {
+        pipeline.write(topic, 40, 100_000).await;
+    }
+    pipeline.run("topic alter size -c retention.bytes=1MB");
+    let first = |topic| pipeline.run(&format!("topic consume {topic} -n 1 -f %o"));
+    wait::until_slowly("the budget", LIMIT, || (first("witness") != "0").then_some(()))
+        .expect("it applies");
+    assert_eq!([first("budget"), first("size")], ["0", "0"]);
+    assert_has(&pipeline.0.child().output(), r#""limit":"retention.topic.bytes""#);
+}
+
+#[tokio::test]
+async fn the_defaults_for_early_deletion_spare_a_topic_with_its_own_retention() {
+    let pipeline = Pipeline::start_with(|it| _ = it.set("log.retention.min.ms", "7654321"));
+    for (topic, setting, is_inherited) in [
+        ("plain", "segment.ms=1h", true),
+        ("forever", "retention.ms=-1", false),
+        ("protected", "deletion.protection=true", false),
+    ] {
+        pipeline.run(&format!("topic create {topic} -c {setting}"));
+        let listed = pipeline.run(&format!("topic config list {topic}"));
+        assert_eq!(listed.contains("7654321"), is_inherited, "{listed}");
+    }
+}
+
+#[tokio::test]
+async fn the_trash_of_a_tenant_counts_against_its_quotas() {
+    let mut pipeline = Pipeline::start();
+    pipeline.run("quota set --topic team-b.* --partitions 10 --storage 1MB");
+    for (topic, partitions, bytes) in
+        [("a.old", 8, 1), ("b.wide", 8, 1), ("b.large", 1, 900_000), ("b.new", 8, 1_020_000)]
+    {
+        pipeline.run(&format!("topic create team-{topic} -p {partitions}"));
+        pipeline.write(&format!("team-{topic}"), 1, bytes).await;
+        pipeline.run(&format!("topic delete team-{topic} -y"));
+    }
+    let is_trimmed = || {
+        (pipeline.run("topic list --deleted -o name") == "team-a.old\nteam-b.new\n").then_some(())
+    };
+    wait::until_slowly("the purges", LIMIT, is_trimmed).expect("the tenant yields");
+    let is_logged = || {
+        (pipeline.0.child().output().matches("purged a deleted topic early").count() == 2)
+            .then_some(())
+    };
+    wait::until_slowly("the log", LIMIT, is_logged).expect("both are logged");
 }
 
 #[tokio::test]

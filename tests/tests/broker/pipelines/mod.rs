@@ -60,6 +60,12 @@ impl Pipeline {
         row.unwrap_or_else(|late| panic!("{late}: {:?}", self.rows(words)))
     }
 
+    /// Waits until retention has deleted all records of a topic.
+    fn await_empty(&self, topic: &str) {
+        let is_empty = || self.run(&format!("topic consume {topic} -e")).is_empty().then_some(());
+        wait::until_slowly("retention", LIMIT, is_empty).expect(topic);
+    }
+
     /// Runs `topic produce` with these arguments and this input.
     fn produce(&self, arguments: &str, input: &[u8]) -> CmdOutput {
         let file = tempfile::NamedTempFile::new().expect("a file");

@@ -1,6 +1,7 @@
 //! Undelete and deletion protection. The simulation covers clusters and their faults.
 
 use client::producer::Record;
+use protocol::ids::{TimestampMs, TopicId};
 use sapwood_tests::process::{Cluster, run_sapwood, wait, write_numbers};
 
 use super::{LIMIT, Pipeline, assert_has, name};
@@ -70,38 +71,77 @@ async fn a_purge_leaves_no_file_and_protection_refuses_every_deletion() {
     wait::until("the files to go", LIMIT, is_gone).expect("no file remains");
 }
 
+/// No command takes part: the request is the one that the console sends.
 #[tokio::test]
-async fn undelete_aborts_the_transactions_that_ended_meanwhile() {
-    let pipeline = Pipeline::start();
+async fn a_transaction_that_ends_while_its_topic_is_deleted_has_its_outcome_there_too() {
+    let mut pipeline = Pipeline::start();
     pipeline.run("topic create logs");
-    let producer = pipeline
-        .client()
-        .leave_open("t", Record::new(name("logs"), "undecided"))
-        .await
-        .expect("a transaction");
-    pipeline.write("logs", 1, 3).await;
+    let mut producers = Vec::new();
+    for value in ["aborted", "committed", "open"] {
+        let record = Record::new(name("logs"), value);
+        producers.push(pipeline.client().leave_open(value, record).await.expect("a transaction"));
+    }
     pipeline.run("topic delete logs -y");
-    producer.abort_transaction().await.expect("it is aborted");
-    pipeline.await_row("txn list", |row| row["state"] == "CompleteAbort");
-    assert_has(&pipeline.run("topic undelete logs -y"), "aborted 1 transaction");
-    assert_eq!(pipeline.run("topic consume logs -e --read-committed"), "xxx\n");
+    producers[0].abort_transaction().await.expect("it is aborted");
+    producers[1].commit_transaction().await.expect("it is committed");
+    for state in ["CompleteAbort", "CompleteCommit"] {
+        pipeline.await_row("txn list", |row| row["state"] == state);
+    }
+    pipeline.0.kill();
+    pipeline.0.restart().expect("it starts again");
+    let admin = pipeline.client().admin();
+    let id = admin.deleted_topics().await.expect("the trash")[0].id;
+    admin.undelete_topic(TopicId(id), "logs").await.expect("it returns");
+
+    producers[0].begin_transaction().expect("the application retries");
+    producers[0].write(Record::new(name("logs"), "retried")).await.expect("a record");
+    for producer in [&producers[0], &producers[2]] {
+        producer.commit_transaction().await.expect("it is committed");
+    }
+    let read = || pipeline.run("topic consume logs -e --read-committed");
+    wait::until_slowly("the markers", LIMIT, || read().contains("retried").then_some(()))
+        .expect("no transaction hangs");
+    assert_eq!(read(), "committed\nopen\nretried\n");
 }
 
 #[tokio::test]
-async fn retention_leaves_an_undeleted_topic_alone() {
+async fn an_undeleted_topic_keeps_old_records_for_its_owner_but_obeys_its_size() {
     let pipeline = Pipeline::start();
-    pipeline.run("topic create logs witness");
-    for topic in ["logs", "witness"] {
-        pipeline.write(topic, 1, 3).await;
-    }
-    pipeline.run("topic delete logs -y");
-    pipeline.run("topic undelete logs");
-    pipeline.run("topic alter logs witness -c retention.ms=1");
-    wait::until_slowly("retention", LIMIT, || {
-        pipeline.run("topic consume witness -e").is_empty().then_some(())
-    })
-    .expect("it runs");
-    assert_eq!(pipeline.run("topic consume logs -e"), "xxx\n");
+    pipeline.run("topic create old -c retention.ms=1h");
+    pipeline.run("topic create large");
+    pipeline.write("large", 1, 3).await;
+    pipeline.run("topic delete old large -y");
+    pipeline.run("topic undelete old");
+    pipeline.run("topic undelete large");
+    let expired = Record::new(name("old"), "x").timestamp(TimestampMs(1));
+    pipeline.client().write([expired]).await.expect("a record");
+    pipeline.run("topic alter large -c retention.bytes=0");
+    pipeline.await_empty("large");
+    assert_eq!(pipeline.run("topic consume old -e"), "x\n");
+    pipeline.run("topic alter old -c retention.ms=2h");
+    pipeline.await_empty("old");
+}
+
+/// Before, the broker could not tell a purged topic from lost metadata, and set its copy aside for good.
+#[test]
+fn a_broker_that_has_missed_a_purge_erases_its_copy() {
+    let mut cluster = Cluster::start_with(3, |_, _| ()).expect("three brokers");
+    let bootstrap = cluster.brokers[0].address().to_string();
+    let run = |words: &str| run_sapwood(&bootstrap, words).expect(words);
+    run("topic create secret -r 3");
+    write_numbers(&bootstrap, "secret", 0..10).expect("records");
+    cluster.brokers[2].stop().expect("it stops");
+    run("topic delete secret --purge -y");
+    cluster.brokers[2].restart().expect("it starts again");
+    let is_gone = || {
+        let folders =
+            std::fs::read_dir(cluster.brokers[2].properties().log_dir()).expect("the log dir");
+        folders
+            .flatten()
+            .all(|it| !it.file_name().to_string_lossy().starts_with("secret-"))
+            .then_some(())
+    };
+    wait::until("the copy to go", LIMIT, is_gone).expect("no file remains");
 }
 
 /// Regression test: a replica left the ISR while it opened its log, so the shortened one had no peer to compare with.

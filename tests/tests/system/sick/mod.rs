@@ -4,6 +4,7 @@ mod blocked_ports;
 mod failed_disk;
 mod frozen_disk;
 mod full_disks;
+mod pressure;
 mod probe;
 mod requests;
 

@@ -170,7 +170,7 @@ impl<'a> Diagnosis<'a> {
             LogDir { is_full: true, .. } => (
                 "is full".to_owned(),
                 "Free some space, shorten the retention or move partitions. It accepts records again \
-                 when more than storage.min.free.bytes is free.",
+                 when more than storage.min.free.bytes is free, and it has inodes left (df -i).",
             ),
             _ => return None,
         };

@@ -14,6 +14,7 @@ mod acls;
 mod brokers;
 mod check;
 mod configs;
+mod history;
 mod links;
 mod producer_ids;
 mod quotas;
@@ -33,6 +34,7 @@ use crate::machine::partition_for;
 pub use acls::{Acls, Entries};
 pub use brokers::{Broker, Brokers};
 pub use configs::{ConfigValues, Configs};
+pub use history::{History, MissedMarker, TrashState};
 pub use links::Links;
 pub use producer_ids::ProducerIds;
 pub use quotas::{QuotaValues, Quotas};
@@ -76,13 +78,12 @@ impl Image {
     pub fn fold(&mut self, record: &Record) {
         match record {
             Record::Cluster(record) => self.cluster_id = Some(record.cluster_id.clone()),
-            Record::Feature(record) => Arc::make_mut(&mut self.features).fold(record),
-            Record::Topic(record) => self.topics.add(record),
-            Record::RemoveTopic(record) => {
-                if !self.trash.forget(record.id) {
-                    self.remove_topic(record.id);
-                }
+            Record::Feature(record) => self.set_feature(record),
+            Record::Topic(record) => {
+                self.trash.forget_purge(record.id);
+                self.topics.add(record);
             }
+            Record::RemoveTopic(record) => self.purge_topic(record.id),
             Record::Partition(record) => self.topics.add_partition(record),
             Record::PartitionChange(record) => self.topics.change_partition(record),
             Record::Config(record) => self.configs.fold(record),
@@ -101,6 +102,9 @@ impl Image {
             Record::TrashTopic(record) => self.trash_topic(record),
             Record::RestoreTopic(record) => self.restore_topic(record),
             Record::RestoredTopic(record) => self.trash.note_restored(record),
+            Record::TrashState(record) => self.trash.set_state(record),
+            Record::MissedMarker(record) => self.trash.note_marker(record),
+            Record::PurgedTopic(record) => self.trash.note_purged(record),
         }
     }
 

@@ -2,26 +2,35 @@
 //!
 //! A topic keeps its replicas, its ISR and its settings there, but nothing else sees it, and its name is free.
 
+use std::ops::Bound;
 use std::sync::Arc;
 
-use protocol::ids::{LeaderEpoch, TimestampMs, TopicId, TopicName};
+use protocol::ids::{LeaderEpoch, ProducerId, TimestampMs, TopicId, TopicName};
 
-use super::{ConfigValues, Image, Topic};
-use crate::metadata::ConfigResource;
+use super::{ConfigValues, History, Image, Topic};
 use crate::metadata::codec::structs;
 use crate::metadata::map::ChunkedMap;
 use crate::metadata::record::{
-    ConfigRecord, Record, RestoreTopicRecord, RestoredTopicRecord, TrashTopicRecord,
+    ConfigRecord, FeatureRecord, MissedMarkerRecord, PurgedTopicRecord, Record, RestoreTopicRecord,
+    RestoredTopicRecord, TrashStateRecord, TrashTopicRecord,
 };
+use crate::metadata::{ConfigResource, STORAGE_VERSION};
 
-/// The time for which a restored topic loses no records to retention, so that an operator can raise its limits first.
-const RETENTION_PAUSE_MS: i64 = 3_600_000;
+/// The number of purged topics that are remembered, for the brokers that were down meanwhile.
+const PURGED_MAX: u64 = 100_000;
 
-/// The deleted topics, and the history of those that have returned.
+/// The deleted topics, and the history of those that have returned or were purged.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Trash {
     deleted: ChunkedMap<TopicId, Arc<TrashedTopic>>,
     restored: ChunkedMap<TopicId, Restored>,
+    histories: ChunkedMap<TopicId, History>,
+    /// The names in those histories.
+    former_names: ChunkedMap<(TopicName, TopicId), ()>,
+    /// The last topics that were erased for good, each with its number.
+    purged: ChunkedMap<TopicId, u64>,
+    /// The same, by number.
+    purges: ChunkedMap<u64, TopicId>,
 }
 
 /// A deleted topic.
@@ -93,10 +102,25 @@ impl Trash {
         self.get(id).map(|it| it.deleted_at).or_else(|| Some(self.restored(id)?.deleted_at))
     }
 
-    /// Returns whether a topic has returned so recently that retention must leave it alone.
-    pub fn pauses_retention(&self, id: TopicId, now: TimestampMs) -> bool {
-        self.restored(id)
-            .is_some_and(|it| now.get().saturating_sub(it.restored_at.get()) < RETENTION_PAUSE_MS)
+    /// Returns the history of a topic that is in the trash, or has returned from it.
+    pub fn history(&self, id: TopicId) -> Option<&History> {
+        self.histories.get(&id)
+    }
+
+    /// Returns the time from which `topic.delete.delay.ms` counts.
+    pub fn kept_from(&self, trashed: &TrashedTopic) -> TimestampMs {
+        let redated = self.history(trashed.topic.id).and_then(|history| history.state.redated);
+        redated.unwrap_or(trashed.deleted_at)
+    }
+
+    /// Returns whether a topic is known to be erased for good. The metadata also lacks a topic if it has been lost.
+    pub fn is_purged(&self, id: TopicId) -> bool {
+        self.purged.get(&id).is_some()
+    }
+
+    /// Returns the number of the last purge, or 0.
+    pub fn last_purge(&self) -> u64 {
+        self.purges.last_below(&Bound::Unbounded).map_or(0, |(number, _)| *number)
     }
 
     /// Returns the topics that have entered or left the trash since `old`, or have passed through it.
@@ -114,8 +138,44 @@ impl Trash {
 
     /// Returns whether the topic was in the trash.
     pub(super) fn forget(&mut self, id: TopicId) -> bool {
+        for name in self.histories.remove(&id).into_iter().flat_map(|it| it.state.names) {
+            self.former_names.remove(&(name, id));
+        }
         self.restored.remove(&id);
         self.deleted.remove(&id).is_some()
+    }
+
+    pub(super) fn note_purged(&mut self, &PurgedTopicRecord { number, id }: &PurgedTopicRecord) {
+        self.forget_purge(id);
+        self.purged.insert(id, number);
+        self.purges.insert(number, id);
+        if let Some(oldest) = self.purges.get(&number.saturating_sub(PURGED_MAX)) {
+            self.forget_purge(*oldest);
+        }
+    }
+
+    /// Forgets that a topic was purged. A link may create it again with the same id.
+    pub(super) fn forget_purge(&mut self, id: TopicId) {
+        if let Some(number) = self.purged.remove(&id) {
+            self.purges.remove(&number);
+        }
+    }
+
+    pub(super) fn set_state(&mut self, TrashStateRecord { id, state }: &TrashStateRecord) {
+        let mut history = self.histories.remove(id).unwrap_or_default();
+        for name in &history.state.names {
+            self.former_names.remove(&(name.clone(), *id));
+        }
+        for name in &state.names {
+            self.former_names.insert((name.clone(), *id), ());
+        }
+        history.set_state(state.clone());
+        self.histories.insert(*id, history);
+    }
+
+    pub(super) fn note_marker(&mut self, record: &MissedMarkerRecord) {
+        let history = self.histories.get_mut(&record.id).expect("the topic has a history");
+        history.markers.insert((record.marker.producer, record.epoch), record.marker.clone());
     }
 
     pub(super) fn note_restored(&mut self, record: &RestoredTopicRecord) {
@@ -136,15 +196,58 @@ impl Trash {
             RestoredTopicRecord { id, restored: restored.clone() }.into()
         };
         records.extend(self.all_restored().map(row));
+        for (&id, history) in self.histories.iter() {
+            records.push(TrashStateRecord { id, state: history.state.clone() }.into());
+            for (&(_, epoch), marker) in history.markers.iter() {
+                records.push(MissedMarkerRecord { id, epoch, marker: marker.clone() }.into());
+            }
+        }
+        let purged = self.purges.iter().map(|(&number, &id)| PurgedTopicRecord { number, id });
+        records.extend(purged.map(Record::from));
     }
 }
 
 impl Image {
+    /// Returns the topics whose histories need the marker of a producer's transaction, which names the topic `name`. Each comes with the
+    /// epoch of its last deletion.
+    pub fn lacking_marker(
+        &self,
+        name: &TopicName,
+        producer: ProducerId,
+    ) -> impl Iterator<Item = (TopicId, LeaderEpoch)> {
+        let first = (name.clone(), TopicId::ZERO);
+        let named = self.trash.former_names.iter_from(&first).map(|(key, ())| key);
+        let ids = Vec::from_iter(named.take_while(|(former, _)| former == name).map(|(_, id)| *id));
+        ids.into_iter().filter_map(move |id| {
+            let (history, live) = (self.trash.history(id)?, self.topics.by_id(id));
+            let lacks = history.lacks_marker(producer, live.map(|topic| &topic.name));
+            lacks.then_some((id, history.state.epoch))
+        })
+    }
+
+    /// Erases a topic for good, whether or not it is in the trash.
+    pub(super) fn purge_topic(&mut self, id: TopicId) {
+        if !self.trash.forget(id) {
+            self.remove_topic(id);
+        }
+        if self.features.level(STORAGE_VERSION) > 0 {
+            self.trash.note_purged(&PurgedTopicRecord { number: self.trash.last_purge() + 1, id });
+        }
+    }
+
+    pub(super) fn set_feature(&mut self, record: &FeatureRecord) {
+        Arc::make_mut(&mut self.features).fold(record);
+        if self.features.level(STORAGE_VERSION) == 0 {
+            // An earlier release could not read them in a snapshot.
+            (self.trash.purged, self.trash.purges) = Default::default();
+        }
+    }
+
     pub(super) fn trash_topic(&mut self, record: &TrashTopicRecord) {
         let name = &self.topics.by_id(record.id).expect("only existing topics are deleted").name;
         let config = self.configs.of_topic(name).cloned().unwrap_or_default();
         let topic = self.remove_topic(record.id);
-        self.trash.forget(record.id);
+        self.trash.restored.remove(&record.id);
         self.trash.deleted.insert(
             record.id,
             Arc::new(TrashedTopic { topic, config, deleted_at: record.deleted_at }),
@@ -155,9 +258,10 @@ impl Image {
         let RestoreTopicRecord { id, name, restored_at } = record.clone();
         let trashed = self.trash.deleted.remove(&id).expect("only deleted topics are restored");
         let mut topic = Topic { name: name.clone(), ..Topic::clone(&trashed.topic) };
+        let epoch = self.trash.history(id).map_or(LeaderEpoch(0), |history| history.state.epoch);
         for partition in topic.partitions.iter_mut().map(Arc::make_mut) {
             partition.leader = None;
-            partition.leader_epoch = LeaderEpoch(partition.leader_epoch.get() + 1);
+            partition.leader_epoch = LeaderEpoch(partition.leader_epoch.get() + 1).max(epoch);
             partition.partition_epoch += 1;
         }
         let mut records = Vec::new();

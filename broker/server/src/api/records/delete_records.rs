@@ -5,10 +5,12 @@
 //! request's timeout, the partition reports REQUEST_TIMED_OUT, but its records are still deleted on this broker.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::sync::Arc;
 
+use engine::controller::Condition;
 use engine::metadata::TopicRef;
-use engine::partition::{Deletion, WaiterId};
+use engine::partition::{Deletion, Reason, WaiterId};
 use protocol::ids::{Offset, PartitionIndex, TopicName};
 use protocol::messages::delete_records_response::{
     DeleteRecordsPartitionResult, DeleteRecordsTopicResult,
@@ -105,8 +107,12 @@ async fn settle(
 ) -> DeleteRecordsResponse {
     let dirs: BTreeSet<_> = pending.iter().map(|one| one.hosted.log_dir()).collect();
     let write = move |broker: &Arc<Broker>| {
-        dirs.into_iter()
-            .all(|dir| broker.partitions.is_responsive(dir) && broker.write_checkpoints_in(dir))
+        // A disk that is too full for the checkpoint deletes the segments first, and writes it then.
+        let is_full = |dir| broker.partitions.dir_condition(dir) == Condition::Full;
+        dirs.into_iter().all(|dir| {
+            broker.partitions.is_responsive(dir)
+                && (broker.write_checkpoints_in(dir) || is_full(dir))
+        })
     };
     let written = broker.blocking(write).await;
     let mut late = (!written.unwrap_or(false)).then_some(ErrorCode::KafkaStorageError);
@@ -152,14 +158,15 @@ fn delete(
     let broker = call.broker;
     let topics = broker.partitions.registry.topics();
     let topic = TopicRef::Name(topic);
-    if topics.topic(topic).is_some_and(|topic| !topic.config.cleanup_policy.delete) {
-        // Deleting from a compact-only topic would lose values that compaction must keep.
-        return Err(ErrorCode::PolicyViolation);
-    }
     let hosted = broker.find(&topics, topic, index)?;
+    let config = &topics.topic(topic).ok_or(ErrorCode::UnknownTopicOrPartition)?.config;
+    let circumstances = broker.circumstances(hosted, config);
     let mut partition = hosted.lock()?;
-    let (from, deletion, to) =
-        (partition.offsets().start, partition.delete_records(before)?, partition.offsets().start);
+    let before = if before == Offset(-1) { partition.offsets().high_watermark } else { before };
+    let reason = Reason::Request(before);
+    let Range { start: from, end: to } =
+        broker.delete_records((hosted, &mut partition), reason, &circumstances)?;
+    let deletion = partition.deletion(before)?;
     drop(partition);
     // Kafka Streams trims its repartition topics all the time.
     if to > from && !hosted.id.topic.ends_with("-repartition") {

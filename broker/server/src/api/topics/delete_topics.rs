@@ -85,7 +85,9 @@ impl Api for DeleteTopicsRequest {
             let (admitted, at) = (admitted.collect(), broker.date());
             let outcomes = match is_kept {
                 true => {
-                    decide(&broker, admitted, |topics| controller::TrashTopics { topics, at }).await
+                    let by = Arc::clone(&principal);
+                    decide(&broker, admitted, |topics| controller::TrashTopics { topics, at, by })
+                        .await
                 }
                 false => {
                     decide(&broker, admitted, |topics| controller::DeleteTopics { topics }).await

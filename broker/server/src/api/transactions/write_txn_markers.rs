@@ -9,9 +9,10 @@ use engine::metadata::TopicRef;
 use engine::partition::{AllReplicas, ProduceError};
 use protocol::acl::CLUSTER_NAME;
 use protocol::control::{EndTransactionMarker, Outcome};
+use protocol::extension::MARKED_TOPIC_TAG;
 use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicName};
 use protocol::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
-use protocol::messages::write_txn_markers_request::WritableTxnMarker;
+use protocol::messages::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
 use protocol::messages::write_txn_markers_response::{
     WritableTxnMarkerPartitionResult, WritableTxnMarkerResult, WritableTxnMarkerTopicResult,
 };
@@ -84,8 +85,7 @@ impl Api for WriteTxnMarkersRequest {
                         ));
                         return PartitionProduceResponse::default().with_index(index.get());
                     }
-                    let outcome =
-                        append(&broker, marker, &topic.name, index, &mut pending, (place, at));
+                    let outcome = append(&broker, marker, topic, index, &mut pending, (place, at));
                     let code = outcome.err().unwrap_or(ErrorCode::None);
                     PartitionProduceResponse::default()
                         .with_index(index.get())
@@ -118,13 +118,18 @@ fn end(marker: &WritableTxnMarker) -> EndTransactionMarker {
 fn append(
     broker: &Broker,
     marker: &WritableTxnMarker,
-    topic: &str,
+    topic: &WritableTxnMarkerTopic,
     index: PartitionIndex,
     pending: &mut PendingAcks,
     place: (usize, usize),
 ) -> Result<(), ErrorCode> {
     let topics = broker.partitions.registry.topics();
-    let hosted = Arc::clone(broker.find(&topics, TopicRef::Name(topic), index)?);
+    let hosted = Arc::clone(broker.find(&topics, TopicRef::Name(&topic.name), index)?);
+    let meant = topic.unknown_tagged_fields.get(&MARKED_TOPIC_TAG);
+    if meant.is_some_and(|id| **id != *hosted.topic_id.0.as_bytes()) {
+        // The topic was recreated, and this broker or the coordinator does not know that yet.
+        return Err(ErrorCode::UnknownTopicOrPartition);
+    }
     let config = topics.by_id(hosted.topic_id).map(|topic| Arc::clone(&topic.config));
     let min_insync_replicas = config.map_or(1, |config| config.min_insync_replicas);
     let (producer, now) = (producer(marker.producer_id, marker.producer_epoch), broker.date());

@@ -4,6 +4,7 @@ use std::future::Future;
 use std::sync::Arc;
 
 use engine::group::GroupId;
+use engine::partition::Reason;
 use engine::share::{self, Input, Key, Output, Reply, Request};
 use protocol::ErrorCode;
 use protocol::ids::{Offset, PartitionIndex};
@@ -68,11 +69,14 @@ impl Broker {
             Input::Request(ticket, Key::default(), Request::Summarize)
         }))
         .await?;
+        let config = self.resolve_topic(&self.image(), &hosted.id.topic);
+        let circumstances = self.circumstances(hosted, &config);
         let mut partition = hosted.lock()?;
         if partition.compactable() < end || partition.leader()?.epoch() != coordinator.epoch {
             return Err(ErrorCode::NotEnoughReplicas);
         }
-        partition.delete_records(obsolete).map(|_| end)
+        let reason = Reason::Request(obsolete);
+        self.delete_records((hosted, &mut partition), reason, &circumstances).map(|_| end)
     }
 
     /// Returns the partitions of the share coordinators, each with whether it has a state of a topic that is gone for good.

@@ -2,21 +2,22 @@
 //!
 //! Below `storage.min.free.bytes` produce requests are refused, with an error that clients retry. The remaining
 //! space is reserved for offsets, metadata and deletions, which free space again. Produce requests are
-//! accepted again once free space is 25% above the limit, to avoid flapping.
+//! accepted again once free space is 25% above the limit, to avoid flapping. A file system without inodes is full too.
 
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use engine::partition::budget::Capacity;
 use parking_lot::Mutex;
 use protocol::ids::TimestampMs;
-use storage::disk::{AnyDisk, Disk};
+use storage::disk::{AnyDisk, Disk, Usage};
 use tracing::{info, warn};
 
 use super::growth::Growth;
 
-/// The number of percentage points by which the usage must fall to end the pressure on a disk.
-const RELIEF_PERCENT: u64 = 5;
+/// The inodes that are reserved for checkpoints, metadata and deletions.
+const FREE_INODES_MIN: u64 = 64;
 
 /// All log dirs, in the order of the configuration.
 #[derive(Debug)]
@@ -28,9 +29,11 @@ pub struct DiskSpace {
 struct LogDir {
     path: PathBuf,
     enough: AtomicBool,
-    /// True if its file system is fuller than `log.dir.usage.max.percent`, or has not recovered from that yet.
+    /// True if its file system is fuller than `log.dir.usage.max.percent`, or is nearly full.
     is_under_pressure: AtomicBool,
-    /// True if that pressure deletes the records of topics with `retention.min.ms`.
+    /// True if writes may stop soon.
+    is_nearly_full: AtomicBool,
+    /// True if the pressure deletes the records of topics with `retention.min.ms`.
     is_squeezed: AtomicBool,
     growth: Mutex<Growth>,
 }
@@ -41,6 +44,7 @@ impl DiskSpace {
             path: path.clone(),
             enough: AtomicBool::new(true),
             is_under_pressure: AtomicBool::new(false),
+            is_nearly_full: AtomicBool::new(false),
             is_squeezed: AtomicBool::new(false),
             growth: Mutex::default(),
         };
@@ -72,6 +76,11 @@ impl DiskSpace {
         self.dirs[log_dir].is_under_pressure.load(Ordering::Relaxed)
     }
 
+    /// Returns whether a log dir is so short of bytes or inodes that writes may stop soon.
+    pub(crate) fn is_nearly_full(&self, log_dir: usize) -> bool {
+        self.dirs[log_dir].is_nearly_full.load(Ordering::Relaxed)
+    }
+
     /// Returns whether the pressure on a log dir is deleting records early.
     pub fn is_squeezed(&self, log_dir: usize) -> bool {
         self.dirs[log_dir].is_squeezed.load(Ordering::Relaxed)
@@ -81,43 +90,38 @@ impl DiskSpace {
         self.dirs[log_dir].is_squeezed.store(is_squeezed, Ordering::Relaxed);
     }
 
-    /// Returns the number of bytes that must be freed to end the pressure on a log dir, and logs when it begins and ends. The usage is
-    /// calculated as `df` does. Free space close to `free_bytes_min` is pressure too, whatever the percentage.
-    pub(crate) fn measure_excess(
+    /// Returns the bytes and the inodes of a log dir if it is under pressure, and logs when that begins and ends.
+    pub(crate) fn measure_pressure(
         &self,
         log_dir: usize,
         disk: &AnyDisk,
         percent_max: u64,
         free_bytes_min: u64,
-    ) -> u64 {
+    ) -> Option<[Capacity; 2]> {
         let dir = &self.dirs[log_dir];
-        let (Ok(used), Ok(free)) = (disk.used_bytes(&dir.path), disk.free_bytes(&dir.path)) else {
-            return 0;
-        };
-        let was = dir.is_under_pressure.load(Ordering::Relaxed);
-        let allowed =
-            |percent: u64| (u128::from(used) + u128::from(free)) * u128::from(percent) / 100;
-        let is_above = u128::from(used) > allowed(percent_max) || (was && percent_max < 100);
-        let above = if is_above {
-            u128::from(used).saturating_sub(allowed(percent_max - RELIEF_PERCENT)) as u64
-        } else {
-            0
-        };
-        let lacking = if self.has_space(log_dir) {
-            0
-        } else {
-            free_bytes_min.saturating_mul(2).saturating_sub(free)
-        };
-        let is = above.max(lacking) > 0;
-        dir.is_under_pressure.store(is, Ordering::Relaxed);
+        let Usage { used_bytes, free_bytes, used_inodes, free_inodes } =
+            disk.usage(&dir.path).ok()?;
+        let capacities = [
+            Capacity { used: used_bytes, free: free_bytes, reserve: free_bytes_min, percent_max },
+            Capacity {
+                used: used_inodes,
+                free: free_inodes,
+                reserve: FREE_INODES_MIN,
+                percent_max,
+            },
+        ];
+        let is = capacities.iter().any(Capacity::is_short);
+        let was = dir.is_under_pressure.swap(is, Ordering::Relaxed);
+        dir.is_nearly_full
+            .store(capacities.iter().any(Capacity::is_nearly_full), Ordering::Relaxed);
         dir.is_squeezed.fetch_and(is, Ordering::Relaxed);
         let path = dir.path.display();
         if is && !was {
-            info!(log_dir = %path, free_bytes = free, "a disk is under pressure: deleted topics are purged, and topics with retention.min.ms lose their oldest records");
+            info!(log_dir = %path, free_bytes, free_inodes, "a disk is under pressure: if it helps, deleted topics are purged, and topics with retention.min.ms lose their oldest records");
         } else if was && !is {
-            tracing::debug!(log_dir = %path, free_bytes = free, "a disk is no longer under pressure");
+            tracing::debug!(log_dir = %path, free_bytes, "a disk is no longer under pressure");
         }
-        above.max(lacking)
+        is.then_some(capacities)
     }
 
     /// Checks whether a log dir has `free_bytes_min` left, and logs when space runs low and when
@@ -129,13 +133,17 @@ impl DiskSpace {
         free_bytes_min: u64,
     ) -> bool {
         let dir = &self.dirs[log_dir];
-        let Ok(free) = disk.free_bytes(&dir.path) else { return false };
+        let Ok(Usage { free_bytes: free, free_inodes, .. }) = disk.usage(&dir.path) else {
+            return false;
+        };
         let had_enough = dir.enough.load(Ordering::Relaxed);
-        let margin = if had_enough { 0 } else { free_bytes_min / 4 };
-        let enough = free >= free_bytes_min.saturating_add(margin);
+        let needed = |least: u64| least.saturating_add(if had_enough { 0 } else { least / 4 });
+        let enough = free >= needed(free_bytes_min) && free_inodes >= needed(FREE_INODES_MIN);
         dir.enough.store(enough, Ordering::Relaxed);
         let path = dir.path.display();
-        if had_enough && !enough {
+        if had_enough && free_inodes < FREE_INODES_MIN {
+            warn!(log_dir = %path, free_inodes, "the file system has run out of inodes (df -i): produce requests are refused until files are removed");
+        } else if had_enough && !enough {
             warn!(
                 log_dir = %path, free_bytes = free, needed = free_bytes_min,
                 "low disk space: produce requests are refused until there is more; fetches, offset commits and deletes still work"
@@ -152,12 +160,14 @@ impl DiskSpace {
 pub struct Space {
     /// The size of the file system, in bytes.
     pub total: u64,
-    /// The free bytes that the broker may use.
+    /// The free bytes that the broker may use: none if there are no inodes left.
     pub usable: u64,
 }
 
 /// Returns the space in the file system of a log dir.
 pub fn space(path: &Path) -> io::Result<Space> {
     let stats = rustix::fs::statvfs(path)?;
-    Ok(Space { total: stats.f_blocks * stats.f_frsize, usable: stats.f_bavail * stats.f_frsize })
+    let lacks_inodes = stats.f_files > 0 && stats.f_ffree < FREE_INODES_MIN + FREE_INODES_MIN / 4;
+    let usable = if lacks_inodes { 0 } else { stats.f_bavail * stats.f_frsize };
+    Ok(Space { total: stats.f_blocks * stats.f_frsize, usable })
 }

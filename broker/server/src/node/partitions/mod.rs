@@ -1,9 +1,9 @@
 //! The partitions that this broker hosts, and the log dirs that contain them.
 
-pub mod budgets;
 pub(crate) mod checkpoint_offsets;
 mod checkpoints;
 pub(crate) mod conditions;
+pub(crate) mod deletion;
 pub(crate) mod disk_monitor;
 pub mod disk_space;
 pub(crate) mod fetch_sessions;
@@ -22,8 +22,10 @@ mod saturation;
 pub(crate) mod signal;
 pub(crate) mod topic;
 mod traffic;
+mod trash;
 mod truncation;
 mod turns;
+mod undeleted;
 pub(crate) mod wake_queue;
 
 use std::collections::BTreeMap;
@@ -85,6 +87,8 @@ pub struct Partitions {
     pub(crate) flush_queue: Arc<FlushQueue>,
     /// The files of deleted segments.
     pub(crate) removals: Removals,
+    /// The undeleted partitions that this broker leads, and in which a transaction from before the deletion is open.
+    pub(crate) undeleted: Mutex<BTreeMap<TopicPartition, Arc<HostedPartition>>>,
     pub(crate) moves: Moves,
     pub(crate) fetch_sessions: Sessions,
     /// The requests whose records are slow to decompress.
@@ -136,6 +140,7 @@ impl Partitions {
             disk_space: DiskSpace::new(log_dirs),
             flush_queue: Arc::new(FlushQueue::new(log_dirs.len(), wakes)),
             removals: Removals::default(),
+            undeleted: Mutex::default(),
             moves: Moves::default(),
             fetch_sessions: Sessions::new(slots, platform.random.fork()),
             decompressions: WorkQueue::new(&platform.workers),

@@ -58,13 +58,6 @@ pub(crate) fn log_config(topic: &TopicConfig, id: &TopicPartition, image: &Image
         segment_ms,
         // Without this cap, the roll time could be negative, and every record would start a new segment.
         roll_jitter_ms: jitter(topic.segment_jitter_ms.min(segment_ms), id),
-        retention_ms: topic.retention_ms,
-        retention_bytes: topic.retention_bytes,
-        timestamp_ahead_max_ms: match topic.retention_timestamp_ahead_max_ms {
-            _ if id.topic.is_internal() => i64::MAX,
-            -1 => topic.message_timestamp_after_max_ms,
-            ahead => ahead,
-        },
         index_interval_bytes: size(topic.index_interval_bytes),
         segment_index_bytes: size(topic.segment_index_bytes),
         max_message_bytes: size(topic.max_message_bytes.max(snapshot)),
@@ -74,7 +67,6 @@ pub(crate) fn log_config(topic: &TopicConfig, id: &TopicPartition, image: &Image
         flush_ms: topic.flush_ms,
         file_delete_delay_ms: topic.file_delete_delay_ms,
         timestamp_type: timestamp_type(topic),
-        delete: topic.cleanup_policy.delete,
         compact: topic.cleanup_policy.compact,
     }
 }

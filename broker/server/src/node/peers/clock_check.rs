@@ -5,7 +5,8 @@
 //!
 //! - One wrong clock among three or five is detected, even if it is the active controller's.
 //! - Two nodes that disagree have no majority, and neither trusts its clock.
-//! - A single node has nothing to compare with, and trusts its own clock.
+//! - A single node has nothing to compare with, and trusts its own clock. After a jump forward, it first waits for a producer's
+//!   timestamp that agrees, or for `CORRECTION`.
 //!
 //! Between comparisons, the majority's time is extrapolated with the monotonic clock, so a jump of the wall clock is detected at once.
 //!
@@ -30,6 +31,9 @@ pub(crate) const SKEW_MAX: Duration = Duration::from_secs(120);
 /// The time that it takes for a clock's old readings to drop out of the comparisons after the clock is set.
 const SETTLING: Duration = Duration::from_secs(20);
 
+/// The time that a time service gets to correct the only clock after it has jumped forward. The machine may also have been suspended.
+const CORRECTION: Duration = Duration::from_secs(900);
+
 /// The minimum number of clocks for a unanimous majority, which is trusted without waiting for [`SETTLING`].
 const UNANIMOUS_MIN: usize = 3;
 
@@ -41,6 +45,8 @@ pub struct ClockCheck {
     majority_began_ms: AtomicI64,
     /// True if the last comparison found that this node's clock is wrong.
     is_wrong: AtomicBool,
+    /// A recent time of this node's clock with which a producer's timestamp has agreed, in milliseconds.
+    witnessed_ms: AtomicI64,
 }
 
 const NO_MAJORITY: i64 = i64::MIN;
@@ -53,8 +59,8 @@ const UNHEARD_MAX: u32 = 5;
 enum State {
     /// The clock has not been compared since the start. `unheard` counts the consecutive responses that reported no other clock.
     Unknown { unheard: u32 },
-    /// There is no other clock.
-    Alone,
+    /// There is no other clock. Ours was last trusted at this time.
+    Alone(Now),
     /// The clock was compared.
     Compared(Comparison),
 }
@@ -93,7 +99,12 @@ impl Default for ClockCheck {
     fn default() -> Self {
         let state = Mutex::new(State::Unknown { unheard: 0 });
         let majority_began_ms = AtomicI64::new(NO_MAJORITY);
-        Self { state, majority_began_ms, is_wrong: AtomicBool::new(false) }
+        Self {
+            state,
+            majority_began_ms,
+            is_wrong: AtomicBool::new(false),
+            witnessed_ms: AtomicI64::new(0),
+        }
     }
 }
 
@@ -101,20 +112,24 @@ impl ClockCheck {
     /// Records the result of a comparison.
     pub(crate) fn note(&self, now: Now, compared: &ClocksCompared) {
         match compared {
-            ClocksCompared::Alone => self.found_none(UNHEARD_MAX),
-            ClocksCompared::Unheard => self.found_none(1),
+            ClocksCompared::Alone => self.found_none(now, UNHEARD_MAX),
+            ClocksCompared::Unheard => self.found_none(now, 1),
             ClocksCompared::Unanswered => {}
             ClocksCompared::Ahead(others) => self.compared(now, others),
         }
     }
 
     /// Records `times` comparisons that found no other clock. A node that has compared its clock before keeps the earlier result.
-    fn found_none(&self, times: u32) {
+    fn found_none(&self, now: Now, times: u32) {
         let mut state = self.state.lock();
-        if let State::Unknown { unheard } = *state {
-            let unheard = unheard + times;
-            *state = if unheard < UNHEARD_MAX { State::Unknown { unheard } } else { State::Alone };
-        }
+        *state = match *state {
+            State::Unknown { unheard } if unheard + times < UNHEARD_MAX => {
+                State::Unknown { unheard: unheard + times }
+            }
+            State::Alone(last) if self.has_jumped(last, now) => return,
+            State::Unknown { .. } | State::Alone(_) => State::Alone(now),
+            State::Compared(_) => return,
+        };
     }
 
     /// Records how many milliseconds the other clocks are ahead of ours.
@@ -133,13 +148,14 @@ impl ClockCheck {
             if has_majority { state.majority(now, others, is_unanimous) } else { Majority::None };
         *state = State::Compared(Comparison { at: now.instant, others, majority });
 
-        // Timestamps follow the previous majority until a new one has settled.
+        // Timestamps follow the previous majority until a new one has settled. Without a majority, only a clock that falls behind does.
         let had_majority = self.majority_began_ms.load(Ordering::Relaxed) != NO_MAJORITY;
-        if !(had_majority && matches!(majority, Majority::Since(_))) {
+        if !has_majority {
+            self.is_wrong.store(false, Ordering::Relaxed);
+        } else if !(had_majority && matches!(majority, Majority::Since(_))) {
             let began_ms = others.get().saturating_sub(millis(now.instant.0));
-            let began_ms = if has_majority { began_ms } else { NO_MAJORITY };
             self.majority_began_ms.store(began_ms, Ordering::Relaxed);
-            self.is_wrong.store(has_majority && !is_close(ahead, 0), Ordering::Relaxed);
+            self.is_wrong.store(!is_close(ahead, 0), Ordering::Relaxed);
         }
     }
 
@@ -147,11 +163,33 @@ impl ClockCheck {
     pub(crate) fn is_trusted(&self, now: Now) -> bool {
         match *self.state.lock() {
             State::Unknown { .. } => false,
-            State::Alone => true,
+            State::Alone(last) => !self.has_jumped(last, now),
             State::Compared(comparison) => {
                 comparison.confirms(now) && comparison.majority == Majority::Settled
             }
         }
+    }
+
+    /// Notes the timestamp that a producer has given to a batch, which has arrived at `now`.
+    pub(crate) fn witness(&self, timestamp: TimestampMs, now: TimestampMs) {
+        // Each append calls this, so it rarely writes.
+        let is_news = now.get().abs_diff(self.witnessed_ms.load(Ordering::Relaxed)) > 10_000;
+        if is_news && is_close(timestamp.get(), now.get()) {
+            self.witnessed_ms.store(now.get(), Ordering::Relaxed);
+        }
+    }
+
+    /// Returns whether the wall clock has run ahead of the monotonic one since `last`, and nothing has confirmed it yet.
+    fn has_jumped(&self, last: Now, now: Now) -> bool {
+        let elapsed = now.instant.since(last.instant);
+        now.wall.get() - last.wall.get() > millis(elapsed + SKEW_MAX)
+            && elapsed < CORRECTION
+            && !is_close(self.witnessed_ms.load(Ordering::Relaxed), now.wall.get())
+    }
+
+    /// Returns whether this is the only clock, and it has just jumped forward.
+    pub(crate) fn awaits_correction(&self, now: Now) -> bool {
+        matches!(*self.state.lock(), State::Alone(last) if self.has_jumped(last, now))
     }
 
     /// Returns the time, with the majority's wall clock if our clock is wrong. A clock that seems to be ahead
@@ -171,7 +209,7 @@ impl ClockCheck {
     /// Returns the time of our clock and of the others, if they were compared.
     pub fn skew(&self, now: Now) -> Option<Skew> {
         match *self.state.lock() {
-            State::Unknown { .. } | State::Alone => None,
+            State::Unknown { .. } | State::Alone(_) => None,
             State::Compared(comparison) => Some(comparison.skew(now)),
         }
     }
@@ -187,7 +225,7 @@ impl State {
     /// Returns the state of the majority that agrees on `time`, given the previous comparison.
     fn majority(self, now: Now, time: TimestampMs, is_unanimous: bool) -> Majority {
         let before = match self {
-            Self::Unknown { .. } | Self::Alone => Majority::Since(now.instant),
+            Self::Unknown { .. } | Self::Alone(_) => Majority::Since(now.instant),
             Self::Compared(last) if is_close(last.skew(now).others.get(), time.get()) => {
                 last.majority
             }
@@ -260,7 +298,7 @@ mod tests {
         check.note(at(0, 0), &ClocksCompared::Unheard);
         assert!(!check.is_trusted(at(0, 0)), "the controller may be new");
         check.note(at(1, 0), &ClocksCompared::Alone);
-        assert!(check.is_trusted(at(1, WEEK_MS)));
+        assert!(check.is_trusted(at(1, 0)));
         check.compared(at(2, WEEK_MS), &[-WEEK_MS, -WEEK_MS]);
         check.note(at(3, WEEK_MS), &ClocksCompared::Alone);
         assert!(!check.is_trusted(at(3, WEEK_MS)), "the others have left, but were right");
@@ -279,6 +317,23 @@ mod tests {
         assert!(dated(4, WEEK_MS) && dated(5, 0));
         check.compared(at(6, WEEK_MS), &[-WEEK_MS]);
         assert!(!dated(7, WEEK_MS), "two clocks have no majority");
+        assert!(dated(7, -WEEK_MS), "a clock that falls behind follows the last majority");
+    }
+
+    #[test]
+    fn the_only_clock_gets_time_to_be_corrected_after_it_jumps_forward() {
+        let check = ClockCheck::default();
+        let trusts = |seconds, off_ms| {
+            check.note(at(seconds, off_ms), &ClocksCompared::Alone);
+            check.is_trusted(at(seconds, off_ms))
+        };
+        assert!(trusts(0, 0) && !trusts(2, WEEK_MS) && !trusts(890, WEEK_MS) && trusts(892, 0));
+        assert!(!trusts(894, WEEK_MS) && trusts(1_800, WEEK_MS), "the machine was suspended");
+        assert!(trusts(1_802, -WEEK_MS) && !trusts(1_804, 0));
+        check.witness(at(1_805, -WEEK_MS).wall, at(1_805, 0).wall);
+        assert!(!trusts(1_806, 0), "the producer disagrees");
+        check.witness(at(1_807, 0).wall, at(1_807, 0).wall);
+        assert!(trusts(1_808, 0));
     }
 
     /// Found in simulation: a stale reading from a just-corrected clock confirmed a leader's wrong clock, and records expired.

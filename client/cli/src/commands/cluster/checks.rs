@@ -206,7 +206,8 @@ pub(crate) fn full(dir: &LogDir, reserve: u64) -> Option<String> {
     let usable = u64::try_from(dir.usable_bytes?).ok()?;
     (usable < reserve.saturating_add(reserve / 4)).then(|| {
         let (free, reserve) = (size(usable), size(reserve));
-        format!("{} is full: {free} is free, and storage.min.free.bytes is {reserve}", dir.path)
+        let or = if usable == 0 { ", or it has no inodes left (df -i)" } else { "" };
+        format!("{} is full: {free} is free, and storage.min.free.bytes is {reserve}{or}", dir.path)
     })
 }
 

@@ -3,7 +3,7 @@
 use std::io::Write;
 
 use clap::Args;
-use client::admin::{Admin, open_transactions};
+use client::admin::Admin;
 use protocol::extension::{DeletedTopic, ListDeletedTopics};
 use protocol::ids::{NodeId, TimestampMs, TopicId, TopicName};
 
@@ -92,7 +92,7 @@ fn find<'a>(
             .into_iter()
             .chain(id.map(|id| format!("the id {id}")));
         return Err(Failure::missing(format!("no deleted topic has {}", wanted.collect::<Vec<_>>().join(" and ")))
-            .because("it was never deleted, you lack Delete on it, or it has been purged: on request, after topic.delete.delay.ms, or because a disk was under pressure")
+            .because("it was never deleted, you lack Delete on it, or it has been purged: on request, after topic.delete.delay.ms, or because live topics needed its room")
             .advise("`sapwood topic list --deleted` lists the topics that can be undeleted"));
     }
     Ok(found)
@@ -131,64 +131,15 @@ impl Undelete {
                 _ => error.into(),
             }
         })?;
-        writeln!(out, "undeleted {}{renamed}; retention resumes in an hour", describe(topic))?;
+        writeln!(out, "undeleted {}{renamed}", describe(topic))?;
+        writeln!(out, "its retention.ms applies again in an hour, or when you change it")?;
         out.flush()?;
-        self.abort_hanging(&admin, &name, out).await
-    }
-
-    /// Waits for the leaders, and aborts the transactions whose markers were sent while the topic was deleted.
-    async fn abort_hanging(
-        &self,
-        admin: &Admin,
-        name: &TopicName,
-        out: &mut (dyn Write + Send),
-    ) -> Result<(), Failure> {
         let unavailable = |error| {
             Failure::from(error).so(format!("topic \"{name}\" is back, but not all of its partitions are available")).advise(format!(
                 "start any brokers that are down. If no broker has a complete copy, accept the loss with `sapwood topic elect --unclean {name}`"
             ))
         };
-        let cluster = admin.cluster();
-        let view = soon(cluster, name).await.map_err(unavailable)?;
-        let mut open = Vec::new();
-        for (of, producers) in admin
-            .describe_producers(
-                view.topics.get(name).into_iter().flat_map(|it| it.topic_partitions()),
-            )
-            .await
-            .map_err(unavailable)?
-        {
-            open.extend(open_transactions(
-                [(of, producers.map_err(unavailable)?)],
-                TimestampMs(i64::MAX),
-            ));
-        }
-        let ids = admin.transactional_ids(open.iter().map(|one| one.producer.id)).await?;
-        let hanging = admin.hanging(open, &ids).await?;
-        if hanging.is_empty() {
-            return Ok(());
-        }
-        for one in &hanging {
-            writeln!(
-                out,
-                "the transaction of producer {} that begins at offset {} of {} will get no marker: it has ended while the topic was deleted, or knows only its former name",
-                one.producer.id, one.since, one.partition
-            )?;
-        }
-        out.flush()?;
-        let question = format!(
-            "abort {}? Until then, consumers with read_committed stop there",
-            counted(hanging.len(), "transaction")
-        );
-        self.confirm.ask(&self.brokers, &question).map_err(|failure| {
-            failure
-                .so(format!("topic \"{name}\" is back, but its open transactions were not aborted"))
-                .advise(format!("run `sapwood txn find-hanging {name} --open-for 0s`"))
-        })?;
-        for one in &hanging {
-            admin.abort_transaction(&one.partition, one.producer.transaction()).await?;
-        }
-        Ok(writeln!(out, "aborted {}", counted(hanging.len(), "transaction"))?)
+        await_leaders(&admin, &name).await.map_err(unavailable)
     }
 }
 
@@ -233,12 +184,12 @@ impl Purge {
     }
 }
 
-/// Returns the metadata of a topic that another broker may not know yet.
-async fn soon(
-    cluster: &client::Cluster,
-    name: &TopicName,
-) -> Result<std::sync::Arc<client::cluster::ClusterView>, client::Error> {
-    cluster.retrying(|| cluster.require(std::slice::from_ref(name))).await
+/// Waits until each partition of a topic has a leader that responds. Another broker may not know the topic yet.
+async fn await_leaders(admin: &Admin, name: &TopicName) -> Result<(), client::Error> {
+    let cluster = admin.cluster();
+    let view = cluster.retrying(|| cluster.require(std::slice::from_ref(name))).await?;
+    let partitions = view.topics.get(name).into_iter().flat_map(|it| it.topic_partitions());
+    admin.describe_producers(partitions).await?.into_iter().try_for_each(|(_, it)| it.map(drop))
 }
 
 /// Warns of the deleted topics that have records on a broker that is being drained.

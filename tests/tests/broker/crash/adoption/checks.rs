@@ -119,20 +119,6 @@ fn a_warning_needs_confirmation() {
 }
 
 #[test]
-fn timestamps_long_after_their_write_time_need_confirmation() {
-    let dir = TempDir::new().expect("a directory");
-    let [node, ..] = three_nodes(&dir);
-    assert!(!dry_run(&node).to_string().contains("in the future"));
-    let folders = fs::read_dir(node.log_dir()).expect("the log dir").flatten();
-    for segment in folders.flat_map(|it| File::open(it.path().join("00000000000000000000.log"))) {
-        segment
-            .set_modified(std::time::UNIX_EPOCH + std::time::Duration::from_secs(1_500_000_000))
-            .expect("it is backdated");
-    }
-    assert_finds(&dry_run(&node), "warning", "timestamps in the future");
-}
-
-#[test]
 fn a_directory_of_another_node_or_of_zookeeper_is_refused() {
     let dir = TempDir::new().expect("a directory");
     let node = node_with("4.4.0-stopped", dir.path());

@@ -70,6 +70,7 @@ impl ProduceContext {
         let all = silence.map(|silence| AllReplicas { min_insync_replicas, silence, waiter });
         let origin = Origin::Client { verified: verified_at.is_some() };
         let now = broker.date();
+        broker.peers.clock_check.witness(batch.header().max_timestamp, now);
         let over_quota = self.account.why_full(&hosted.id.topic, 1.0);
         // Tombstones can carry any amount of data in their keys and headers.
         let only_deletes = over_quota.is_some()
@@ -94,7 +95,10 @@ impl ProduceContext {
             let is_full = code == ErrorCode::KafkaStorageError
                 && !broker.partitions.disk_space.has_space(hosted.log_dir());
             let message = is_full.then(|| {
-                format!("the disk of broker {} is full (storage.min.free.bytes)", broker.node_id)
+                format!(
+                    "the disk of broker {} is full (storage.min.free.bytes), or has no inodes left",
+                    broker.node_id
+                )
             });
             return Err(Refused { message, ..code.into() });
         }

@@ -2,8 +2,10 @@
 
 use std::io;
 
+use engine::metadata::Trash;
 use protocol::ids::{TimestampMs, TopicPartition};
-use storage::dir::TrashedLog;
+use storage::checkpoint::partition_metadata;
+use storage::dir::{Folder, TrashedLog};
 use storage::disk::AnyDisk;
 use storage::log::{Log, LogConfig, OpenError, Opening};
 
@@ -17,6 +19,8 @@ pub(crate) struct TrashedCopy {
     pub(crate) log: TrashedLog,
     /// The size of its files.
     pub(crate) bytes: u64,
+    /// The number of its files, and one for its directory.
+    pub(crate) inodes: u64,
 }
 
 impl Logs {
@@ -59,25 +63,38 @@ impl Logs {
         self.erase(log_dir, log.key())?;
         let moved = self.dir(log_dir).trash(&log);
         // The rename may have succeeded although its sync has failed.
-        if self.dir(log_dir).trashed_bytes(&log).is_ok() {
+        if self.dir(log_dir).trashed_files(&log).is_ok() {
             self.note_trashed(log_dir, log);
         }
         moved
     }
 
     fn note_trashed(&self, log_dir: usize, log: TrashedLog) {
-        let bytes = self.dir(log_dir).trashed_bytes(&log).unwrap_or(0);
-        self.trash.lock().insert((log.key(), log_dir), TrashedCopy { log_dir, log, bytes });
+        let files = self.dir(log_dir).trashed_files(&log).unwrap_or_default();
+        let (bytes, inodes) = (files.iter().sum(), files.len() as u64 + 1);
+        self.trash.lock().insert((log.key(), log_dir), TrashedCopy { log_dir, log, bytes, inodes });
     }
 
     /// Deletes a partition's log in the trash of a log dir, if there is one. Blocks.
     pub(crate) fn erase(&self, log_dir: usize, key: Key) -> io::Result<()> {
         let Some(copy) = self.trash.lock().remove(&(key, log_dir)) else { return Ok(()) };
         let erased = self.dir(log_dir).erase(&copy.log, self.random.uuid());
-        if erased.is_err() && self.dir(log_dir).trashed_bytes(&copy.log).is_ok() {
+        if erased.is_err() && self.dir(log_dir).trashed_files(&copy.log).is_ok() {
             self.trash.lock().insert((key, log_dir), copy);
         }
         erased
+    }
+
+    /// Deletes the directories that were set aside in a log dir, and belong to topics that are now erased. Blocks.
+    pub(crate) fn erase_strays(&self, log_dir: usize, trash: &Trash) -> io::Result<()> {
+        let dir = self.dir(log_dir);
+        for folder in dir.folders()?.iter().filter(|folder| matches!(folder, Folder::Stray(_))) {
+            let id = partition_metadata::read(dir.disk(), &dir.path().join(folder.name()));
+            if id.ok().flatten().is_some_and(|id| trash.is_purged(id)) {
+                dir.remove(folder)?;
+            }
+        }
+        Ok(())
     }
 
     /// Takes a log out of the trash as `partition`, and opens it. This can be repeated after a failure. Blocks.
@@ -94,7 +111,7 @@ impl Logs {
         self.save(&guard, changed)?;
         match self.begun(partition) {
             None => dir.dir.restore(log, partition)?,
-            Some(number) if number == *log_dir && dir.dir.trashed_bytes(log).is_err() => {}
+            Some(number) if number == *log_dir && dir.dir.trashed_files(log).is_err() => {}
             Some(_) => return Err(io::Error::other("another directory has its name").into()),
         }
         self.mark_unopened(partition, *log_dir);

@@ -1,0 +1,15 @@
+//! The fate of an old transaction, which the metadata knows and an undeleted partition carries out.
+
+use protocol::control::Outcome;
+use protocol::ids::ProducerEpoch;
+
+/// The fate of a transaction that was open when its topic was deleted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Fate {
+    /// It needs a marker with this outcome and this producer epoch.
+    Ended(Outcome, ProducerEpoch),
+    /// It is still open, and its coordinator will send the marker as usual.
+    Continues,
+    /// It is still open, but knows the topic by another name. Its marker will appear in the history.
+    Awaited,
+}

@@ -1,0 +1,161 @@
+//! Eviction: chooses the deleted topics that leave the trash early.
+//!
+//! The trash is a favour, so it yields to live topics. The tenant that holds the most of it yields first: no tenant can push out the
+//! deleted topics of a more modest one.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BinaryHeap, VecDeque};
+use std::sync::Arc;
+
+use super::{Image, QuotaEntity, QuotaKey, TrashedTopic};
+
+/// The maximum number of partitions and missed markers in the trash.
+pub const TRASH_ENTRIES_MAX: u64 = 100_000;
+
+/// A deleted topic, and the amount that it holds of a resource.
+pub type Holding<'a> = (&'a Arc<TrashedTopic>, u64);
+
+/// Chooses deleted topics that together hold at least `excess`, or else all of them. Each tenant's topics go in the order given.
+pub fn choose<'a>(image: &Image, holdings: &[Holding<'a>], excess: u64) -> Vec<Holding<'a>> {
+    let mut tenants = BTreeMap::<String, VecDeque<Holding<'a>>>::new();
+    for holding in holdings {
+        tenants.entry(tenant(image, holding.0)).or_default().push_back(*holding);
+    }
+    let mut queues = Vec::from_iter(tenants.into_values());
+    let totals = queues.iter().map(|queue| queue.iter().map(|(_, amount)| amount).sum::<u64>());
+    let mut largest: BinaryHeap<_> = totals.zip(0_usize..).collect();
+    let (mut chosen, mut freed) = (Vec::new(), 0);
+    while let Some((total, tenant)) = largest.pop().filter(|_| freed < excess) {
+        if let Some((topic, amount)) = queues[tenant].pop_front() {
+            chosen.push((topic, amount));
+            freed += amount;
+            largest.push((total - amount, tenant));
+        }
+    }
+    // A large topic may have made the earlier choices needless.
+    chosen.retain(|(_, amount)| {
+        let is_needed = freed - amount < excess;
+        freed -= if is_needed { 0 } else { *amount };
+        is_needed
+    });
+    chosen
+}
+
+/// Returns the deleted topics that do not fit into a quota beside the live ones, oldest first. `used` returns the amount of those.
+///
+/// The newest one stays while live topics use less than a tenth of the quota: it may have exceeded the quota before its deletion.
+pub fn beyond_quotas<'a>(
+    image: &Image,
+    key: QuotaKey,
+    oldest_first: &[Holding<'a>],
+    used: impl Fn(&QuotaEntity) -> u64,
+) -> Vec<Holding<'a>> {
+    let mut accounts = BTreeMap::<QuotaEntity, (u64, Vec<Holding<'a>>)>::new();
+    for holding in oldest_first {
+        for (quota, entity) in image.quotas().of_topic(key, &holding.0.topic.name) {
+            accounts.entry(entity).or_insert((quota.limit() as u64, Vec::new())).1.push(*holding);
+        }
+    }
+    let beyond = accounts.into_iter().flat_map(|(entity, (limit, mut holdings))| {
+        let live = used(&entity);
+        let held = live + holdings.iter().map(|(_, amount)| amount).sum::<u64>();
+        holdings.pop_if(|_| live.saturating_mul(10) < limit);
+        choose(image, &holdings, held.saturating_sub(limit))
+    });
+    beyond.collect()
+}
+
+/// Returns the deleted topics that exceed the quotas of partitions.
+pub fn beyond_partition_quotas(image: &Image) -> Vec<Holding<'_>> {
+    let all = image.trash().oldest_first().into_iter();
+    let holdings = Vec::from_iter(all.map(|it| (it, it.topic.partitions.len() as u64)));
+    beyond_quotas(image, QuotaKey::Partitions, &holdings, |of| image.partitions_of(of) as u64)
+}
+
+/// Returns the deleted topics that exceed [`TRASH_ENTRIES_MAX`], largest first.
+pub fn beyond_capacity(image: &Image) -> Vec<Holding<'_>> {
+    let entries = |it: &TrashedTopic| {
+        let markers = image.trash().history(it.topic.id).map_or(0, |its| its.marker_count());
+        (it.topic.partitions.len() + markers) as u64
+    };
+    let all = image.trash().oldest_first().into_iter();
+    let mut holdings = Vec::from_iter(all.map(|it| (it, entries(it))));
+    let total: u64 = holdings.iter().map(|(_, amount)| amount).sum();
+    let Some(excess) = total.checked_sub(TRASH_ENTRIES_MAX) else { return Vec::new() };
+    holdings.sort_by_key(|(_, amount)| Reverse(*amount));
+    choose(image, &holdings, excess)
+}
+
+/// Returns the account of a deleted topic: its longest prefix with a quota, or else the principal that has deleted it.
+fn tenant(image: &Image, deleted: &TrashedTopic) -> String {
+    let prefix = image.quotas().prefixes_of(&deleted.topic.name).next().map(ToString::to_string);
+    let principal = || Some(image.trash().history(deleted.topic.id)?.state.deleted_by.to_string());
+    prefix.or_else(principal).unwrap_or_default()
+}
+
+impl Image {
+    /// Returns the number of live partitions that count against the quota of a topic or a prefix.
+    pub fn partitions_of(&self, entity: &QuotaEntity) -> usize {
+        let Some(prefix) = entity.prefix() else {
+            let QuotaEntity::Topic(super::EntityName::Name(name)) = entity else { return 0 };
+            return self.topic(name).map_or(0, |topic| topic.partitions.len());
+        };
+        let sharing = self.topics().iter_from(prefix).take_while(|it| it.name.starts_with(prefix));
+        sharing.filter(|topic| !topic.name.is_internal()).map(|topic| topic.partitions.len()).sum()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use protocol::ids::{NodeId, PartitionIndex, TimestampMs, TopicId, TopicName};
+    use uuid::Uuid;
+
+    use super::super::{
+        PartitionRecord, TopicRecord, TrashState, TrashStateRecord, TrashTopicRecord,
+    };
+    use super::*;
+
+    /// Returns an image in which these users have deleted topics with these numbers of partitions, in this order.
+    fn trash_of(deletions: impl IntoIterator<Item = (&'static str, i32)>) -> Image {
+        let mut image = Image::default();
+        for (number, (user, partitions)) in (1..).zip(deletions) {
+            let (id, name) =
+                (TopicId(Uuid::from_u128(number)), TopicName::new(user).expect("a name"));
+            image.fold(&TopicRecord { id, name }.into());
+            for index in (0..partitions).map(PartitionIndex) {
+                image.fold(&PartitionRecord::new(id, index, &[NodeId(1)], &[NodeId(1)]).into());
+            }
+            image.fold(&TrashTopicRecord { id, deleted_at: TimestampMs(number as i64) }.into());
+            let state = TrashState { deleted_by: user.into(), ..TrashState::default() };
+            image.fold(&TrashStateRecord { id, state }.into());
+        }
+        image
+    }
+
+    fn names(holdings: &[Holding<'_>]) -> Vec<(String, u64)> {
+        holdings.iter().map(|(it, amount)| (it.topic.name.to_string(), *amount)).collect()
+    }
+
+    /// Before, twenty empty topics erased the oldest deleted topic of another tenant.
+    #[test]
+    fn a_full_trash_takes_the_widest_topic_of_the_largest_holder() {
+        for victim in [("other", 8), ("other", 6_000), ("tenant", 8)] {
+            let image = trash_of([victim].into_iter().chain([("tenant", 5_000); 20]));
+            let evicted = names(&beyond_capacity(&image));
+            assert!(
+                !evicted.is_empty() && evicted.iter().all(|it| *it == ("tenant".into(), 5_000)),
+                "{evicted:?}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_small_topic_stays_if_a_large_one_must_go_anyway() {
+        let image = trash_of([("a", 1), ("a", 50), ("a", 50)]);
+        let all = image.trash().oldest_first().into_iter();
+        let holdings = Vec::from_iter(all.map(|it| (it, it.topic.partitions.len() as u64)));
+        let chosen =
+            |excess| Vec::from_iter(choose(&image, &holdings, excess).iter().map(|it| it.1));
+        assert_eq!([0, 1, 2, 51, 999].map(chosen), [&[][..], &[1], &[50], &[1, 50], &[1, 50, 50]]);
+    }
+}

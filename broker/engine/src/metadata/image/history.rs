@@ -1,0 +1,126 @@
+//! The history of a topic that is in the trash, or has been: above all, the transaction markers that it has missed.
+//!
+//! A coordinator completes no transaction before its marker is here, if it names a partition under a name that the topic had. A leader of
+//! the undeleted topic therefore knows the outcome of every transaction that has ended, and the others still get their markers.
+//!
+//! Each deletion has an epoch, which is above all leader epochs of the topic, and with which its partitions return. A transaction that
+//! began in an earlier leader epoch was open at that deletion. Only the first marker of its producer after the deletion can be its own.
+
+use std::sync::Arc;
+
+use protocol::control::Outcome;
+use protocol::ids::{
+    LeaderEpoch, NodeId, PartitionIndex, ProducerEpoch, ProducerId, TimestampMs, TopicName,
+    TopicPartition,
+};
+
+use crate::machine::{Fate, Producer};
+use crate::metadata::codec::structs;
+use crate::metadata::map::ChunkedMap;
+
+/// The maximum number of markers in a history. Further transactions count as aborted in this topic.
+const MARKERS_MAX: usize = 100_000;
+
+/// The history of one topic.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct History {
+    /// The state of its last deletion.
+    pub state: TrashState,
+    /// The missed markers, by producer and by the epoch of the deletion.
+    pub(super) markers: ChunkedMap<(ProducerId, LeaderEpoch), MissedMarker>,
+}
+
+/// The state of a topic's last deletion: in the trash, undeleted and settling, or settled.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct TrashState {
+    /// The principal that has deleted the topic.
+    pub deleted_by: Arc<str>,
+    /// The true time of the deletion, if a clock that was behind has dated it.
+    pub redated: Option<TimestampMs>,
+    /// The brokers that have given up their copies.
+    pub dropped: Vec<NodeId>,
+    /// The names under which it has been deleted since it last settled. Open transactions may still know it by them.
+    pub names: Vec<TopicName>,
+    /// The epoch of the deletion.
+    pub epoch: LeaderEpoch,
+    /// The epoch of the last deletion that has settled: every transaction that was open then has timed out by now.
+    pub settled: LeaderEpoch,
+    /// True if the topic has returned, and `retention.ms` waits so that its owner can raise it.
+    pub spares_records: bool,
+}
+
+impl TrashState {
+    /// Returns whether a topic that has returned still waits for its old transactions, or for its owner.
+    pub fn is_settling(&self) -> bool {
+        self.settled < self.epoch || self.spares_records
+    }
+}
+
+/// The end of a transaction that names a deleted topic.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct MissedMarker {
+    /// The producer.
+    pub producer: ProducerId,
+    /// The producer epoch of the marker.
+    pub epoch: i16,
+    /// True if that is one more than the epoch of the transaction's records (KIP-890).
+    pub bumps_epoch: bool,
+    /// True for a commit.
+    pub commits: bool,
+    /// The transaction's partitions in this topic.
+    pub partitions: Vec<PartitionIndex>,
+}
+
+structs! {
+    MissedMarker { producer, epoch, bumps_epoch, commits, partitions }
+    TrashState { deleted_by, redated, dropped, names, epoch, settled, spares_records }
+}
+
+impl History {
+    /// Returns the number of missed markers.
+    pub fn marker_count(&self) -> usize {
+        self.markers.len()
+    }
+
+    /// Returns the fate of a transaction that has been open in a partition since the leader epoch `began`, or `None` if it began after the
+    /// last undelete. A transaction whose outcome is no longer known is aborted.
+    pub fn fate(&self, open: Producer, of: &TopicPartition, began: LeaderEpoch) -> Option<Fate> {
+        let first = (open.id, LeaderEpoch(began.get() + 1));
+        let later = self.markers.iter_from(&first);
+        let mut own = later.take_while(|((id, _), _)| *id == open.id).map(|(_, marker)| marker);
+        let marker = own.find(|marker| marker.partitions.contains(&of.partition));
+        Some(match marker {
+            _ if began >= self.state.epoch => return None,
+            Some(it) if it.epoch.checked_sub(it.bumps_epoch.into()) == Some(open.epoch.get()) => {
+                let outcome = if it.commits { Outcome::Commit } else { Outcome::Abort };
+                Fate::Ended(outcome, ProducerEpoch(it.epoch))
+            }
+            None if began >= self.state.settled && self.markers.len() < MARKERS_MAX => {
+                if self.is_renamed(&of.topic) { Fate::Awaited } else { Fate::Continues }
+            }
+            _ => Fate::Ended(Outcome::Abort, open.epoch),
+        })
+    }
+
+    /// Returns whether the next marker of a producer belongs here. `name` is the topic's name, unless it is in the trash.
+    pub(super) fn lacks_marker(&self, producer: ProducerId, name: Option<&TopicName>) -> bool {
+        name.is_none_or(|name| self.is_renamed(name))
+            && self.markers.len() < MARKERS_MAX
+            && self.markers.get(&(producer, self.state.epoch)).is_none()
+    }
+
+    fn is_renamed(&self, name: &TopicName) -> bool {
+        self.state.names.iter().any(|former| former != name)
+    }
+
+    /// Replaces the state. A new deletion drops the markers of those that have settled.
+    pub(super) fn set_state(&mut self, state: TrashState) {
+        if state.epoch != self.state.epoch {
+            let keys = self.markers.iter().map(|(key, _)| *key);
+            for key in Vec::from_iter(keys.filter(|(_, epoch)| *epoch <= state.settled)) {
+                self.markers.remove(&key);
+            }
+        }
+        self.state = state;
+    }
+}

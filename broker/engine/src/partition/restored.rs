@@ -1,0 +1,89 @@
+//! A partition that has returned from the trash, and the producers that wrote to it before.
+//!
+//! The markers of their open transactions could not reach the trash, so the topic's history has kept them. A leader writes them before it takes any other
+//! record of those producers. Otherwise, the marker of a producer's next transaction would decide the old one too.
+
+use protocol::batch::RecordBatch;
+use protocol::control::EndTransactionMarker;
+use protocol::ids::{LeaderEpoch, Offset, TimestampMs};
+use storage::disk::Disk;
+use storage::producer::Origin;
+
+use super::{AppendError, Partition, Waiter};
+use crate::machine::{Fate, Producer};
+
+impl<D: Disk, W: Waiter> Partition<D, W> {
+    /// Writes the markers that this partition has missed. Call this under the same lock as [`Self::become_leader`], and again until it
+    /// returns `Ok(true)`: then no transaction from before the undelete is open.
+    ///
+    /// `restored_in` is the leader epoch of that undelete. `fate` gets each open transaction, and the leader epoch in which it began.
+    pub fn end_old_transactions(
+        &mut self,
+        restored_in: LeaderEpoch,
+        fate: impl Fn(Producer, LeaderEpoch) -> Option<Fate>,
+        now: TimestampMs,
+    ) -> Result<bool, AppendError> {
+        self.held.clear();
+        self.restored_in = restored_in;
+        if self.local_leader().is_err() {
+            return Ok(true);
+        }
+        let old = self.old_transactions(fate);
+        let pending = old.iter().filter(|(_, fate)| *fate != Fate::Continues);
+        self.held.extend(pending.map(|(producer, _)| producer.id));
+        let mut are_ended = true;
+        for (producer, fate) in old {
+            let Fate::Ended(outcome, epoch) = fate else {
+                are_ended = false;
+                continue;
+            };
+            let known = self.log.producers().get(producer.id);
+            let coordinator_epoch = known.map_or(0, |known| known.coordinator_epoch.max(0));
+            let marker = EndTransactionMarker { outcome, coordinator_epoch };
+            let batch = marker.batch(producer.id, epoch, now, LeaderEpoch(0), Offset::ZERO);
+            self.append(vec![batch], now, Origin::Markers { transaction_version: 0 })?;
+            self.held.retain(|id| *id != producer.id);
+        }
+        Ok(are_ended)
+    }
+
+    /// Returns whether these batches must wait for the marker of an old transaction.
+    pub(super) fn is_held(&self, batches: &[RecordBatch]) -> bool {
+        !self.held.is_empty()
+            && batches.iter().any(|it| self.held.contains(&it.header().producer_id))
+    }
+
+    /// Forgets the old batches of a producer that takes this partition for a new one, and numbers its records anew. They would otherwise
+    /// be dropped as duplicates. Only the timestamp tells such a batch from a retry.
+    pub(super) fn forget_old_batches(&mut self, batches: &[RecordBatch]) {
+        if self.restored_in == LeaderEpoch::NONE {
+            return;
+        }
+        for header in batches.iter().map(RecordBatch::header).filter(|it| !it.is_control()) {
+            let Some(state) = self.log.producers().get(header.producer_id) else { continue };
+            let Some(last) = state.last_batch() else { continue };
+            let is_old = self.log.epochs().epoch_at(last.last_offset) < Some(self.restored_in);
+            let is_retry = state.batches().iter().any(|known| {
+                (known.base_sequence(), known.timestamp)
+                    == (header.base_sequence, header.max_timestamp)
+            });
+            let goes_back = header.base_sequence <= last.last_sequence
+                && header.base_sequence != last.last_sequence.plus(1);
+            if is_old && goes_back && !is_retry && header.producer_epoch == state.epoch {
+                self.log.producers_mut().forget_batches(header.producer_id);
+            }
+        }
+    }
+
+    fn old_transactions(
+        &self,
+        fate: impl Fn(Producer, LeaderEpoch) -> Option<Fate>,
+    ) -> Vec<(Producer, Fate)> {
+        let old = self.log.producers().iter().filter_map(|(id, state)| {
+            let first = state.open_since?.max(self.log.start_offset());
+            let producer = Producer { id, epoch: state.epoch };
+            Some((producer, fate(producer, self.log.epochs().epoch_at(first)?)?))
+        });
+        old.collect()
+    }
+}

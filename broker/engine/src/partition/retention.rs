@@ -1,0 +1,280 @@
+//! The one rule that decides how far a log may be deleted (docs/decisions/deletion.md).
+//!
+//! | reason | deletes | waits for |
+//! |---|---|---|
+//! | age | the segments that are older than `retention.ms` | a trusted clock, a repair, and the hour after an undelete |
+//! | size | the oldest segments beyond `retention.bytes` | a repair, and `retention.min.ms` |
+//! | budget | up to an offset, if the topic has a budget | the same, and open transactions |
+//! | pressure | up to an offset, if the topic has `retention.min.ms` | the same, and a lack of replicas with room |
+//! | request | up to an offset | nothing |
+//! | leader | the records that the original has deleted | nothing |
+//!
+//! The last reason applies only to copies: followers, and leaders that copy over a link. The others apply only to the original, need
+//! `delete` in `cleanup.policy`, and end at the high watermark. Ages are those of the records' timestamps, as in Kafka.
+
+use protocol::ErrorCode;
+use protocol::ids::{Offset, TimestampMs};
+use storage::log::SegmentAge;
+
+use super::Offsets;
+
+/// A reason to delete the oldest records of a log. An offset is the first one to keep.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Reason {
+    /// `retention.ms`.
+    Age,
+    /// `retention.bytes`.
+    Size,
+    /// The topic exceeds `retention.topic.bytes`.
+    Budget(Offset),
+    /// The disk of a replica is under pressure.
+    Pressure(Offset),
+    /// DeleteRecords (KIP-107), or a coordinator that prunes its own log.
+    Request(Offset),
+    /// The log that this one copies starts there.
+    Leader(Offset),
+}
+
+/// The choices of a topic's owner. `None` stands for −1.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Policy {
+    /// True if `cleanup.policy` contains `delete`.
+    pub deletes: bool,
+    /// `retention.ms`.
+    pub retention_ms: Option<i64>,
+    /// `retention.bytes`.
+    pub retention_bytes: Option<i64>,
+    /// `retention.topic.bytes`.
+    pub budget_bytes: Option<i64>,
+    /// `retention.min.ms`.
+    pub min_ms: Option<i64>,
+}
+
+/// The facts that only the broker knows.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Circumstances {
+    /// The topic's settings.
+    pub policy: Policy,
+    /// The time; `None` while the clock is in doubt.
+    pub date: Option<TimestampMs>,
+    /// True if the topic has just left the trash, and its owner has had no chance to raise `retention.ms`.
+    pub is_undeleted: bool,
+    /// True if this broker's disk is nearly full, or another broker's is full.
+    pub is_space_short: bool,
+    /// True if the partition will take no writes once the disks that are under pressure have filled up.
+    pub lacks_room: bool,
+}
+
+/// The relation of a log to the original.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Standing {
+    /// It is the original: this broker leads, and takes records from producers.
+    Original,
+    /// This broker leads, but copies its records over a link.
+    Linked,
+    /// This broker does not lead. Clients get this error.
+    Follower(ErrorCode),
+}
+
+/// All facts that the rule needs, apart from the segments.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Facts {
+    pub(super) broker: Circumstances,
+    pub(super) standing: Standing,
+    /// True if the log is suspect, so that its sizes and timestamps may be wrong.
+    pub(super) is_damaged: bool,
+    pub(super) offsets: Offsets,
+    /// The size of all segments.
+    pub(super) bytes: u64,
+}
+
+/// Returns the log start offset that `reason` allows. `segments` lists the segments, oldest first, and is read only as far as needed.
+///
+/// # Errors
+///
+/// The code for a client, if the reason can never apply to this log, or if a request names an offset outside of it.
+pub(super) fn deletable<S: Iterator<Item = SegmentAge>>(
+    reason: Reason,
+    facts: &Facts,
+    segments: impl Fn() -> S,
+) -> Result<Offset, ErrorCode> {
+    let Facts { broker, standing, is_damaged, offsets, bytes } = *facts;
+    let Circumstances { policy, date, is_undeleted, is_space_short, lacks_room } = broker;
+    let Offsets { start, last_stable, high_watermark, end, .. } = offsets;
+    let older_than = |ms: i64| end_of_older(segments(), start, date?.get().saturating_sub(ms));
+    let keeping_young = |wanted: Offset| match policy.min_ms {
+        Some(ms) if ms > 0 && wanted > start => Some(wanted.min(older_than(ms)?)),
+        _ => Some(wanted),
+    };
+    let allowed = match (reason, standing) {
+        (Reason::Leader(_), Standing::Original) => None,
+        // A linked leader keeps the records that its followers lack, unless the whole log must start over.
+        (Reason::Leader(theirs), Standing::Linked) if theirs <= end => {
+            Some(theirs.min(high_watermark))
+        }
+        (Reason::Leader(theirs), _) => return Ok(theirs.clamp(start, end)),
+        (_, Standing::Follower(code)) => return Err(code),
+        (_, Standing::Linked) => return Err(ErrorCode::PolicyViolation),
+        _ if !policy.deletes => return Err(ErrorCode::PolicyViolation),
+        (Reason::Request(wanted), _) if (Offset::ZERO..=high_watermark).contains(&wanted) => {
+            Some(wanted)
+        }
+        (Reason::Request(_), _) => return Err(ErrorCode::OffsetOutOfRange),
+        _ if is_damaged => None,
+        (Reason::Age, _) if is_undeleted && !is_space_short => None,
+        (Reason::Age, _) => policy.retention_ms.and_then(older_than),
+        (Reason::Size, _) => {
+            let excess = policy.retention_bytes.and_then(|most| bytes.checked_sub(most as u64));
+            excess.and_then(|excess| end_within(segments(), excess)).and_then(keeping_young)
+        }
+        (Reason::Budget(wanted), _) if policy.budget_bytes.is_some() => {
+            keeping_young(wanted.min(last_stable))
+        }
+        (Reason::Pressure(wanted), _) if policy.min_ms.is_some() && lacks_room => {
+            keeping_young(wanted.min(last_stable))
+        }
+        (Reason::Budget(_) | Reason::Pressure(_), _) => None,
+    };
+    Ok(allowed.map_or(start, |allowed| allowed.clamp(start, high_watermark)))
+}
+
+/// Returns the end of the leading segments whose records all predate `time`. A segment of unknown age goes with the next one.
+fn end_of_older(
+    segments: impl Iterator<Item = SegmentAge>,
+    start: Offset,
+    time: i64,
+) -> Option<Offset> {
+    let dated = segments.filter_map(|it| Some((it.end, it.youngest?)));
+    let old = dated.take_while(|(end, youngest)| *end <= start || youngest.get() < time);
+    old.last().map(|(end, _)| end)
+}
+
+/// Returns the end of the leading segments that together have at most `bytes`.
+fn end_within(segments: impl Iterator<Item = SegmentAge>, mut bytes: u64) -> Option<Offset> {
+    let fitting = segments.map_while(|segment| {
+        bytes = bytes.checked_sub(segment.bytes)?;
+        Some(segment.end)
+    });
+    fitting.last()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NOT_LEADER: ErrorCode = ErrorCode::NotLeaderOrFollower;
+    const REASONS: [Reason; 6] = [
+        Reason::Age,
+        Reason::Size,
+        Reason::Budget(Offset(60)),
+        Reason::Pressure(Offset(60)),
+        Reason::Request(Offset(60)),
+        Reason::Leader(Offset(60)),
+    ];
+
+    /// Ten segments of ten records and ten bytes. The youngest record of each has its end offset as its timestamp.
+    fn segments() -> impl Iterator<Item = SegmentAge> {
+        (1..=10).map(|number| SegmentAge {
+            end: Offset(10 * number),
+            bytes: 10,
+            live_bytes: 10,
+            youngest: Some(TimestampMs(10 * number)),
+        })
+    }
+
+    /// Returns facts with which each reason of the original deletes up to offset 60.
+    fn willing() -> Facts {
+        let policy = Policy {
+            deletes: true,
+            retention_ms: Some(135),
+            retention_bytes: Some(35),
+            budget_bytes: Some(1),
+            min_ms: Some(1),
+        };
+        let date = Some(TimestampMs(200));
+        let [last_stable, high_watermark, end] = [Offset(100); 3];
+        Facts {
+            broker: Circumstances { policy, date, lacks_room: true, ..Circumstances::default() },
+            standing: Standing::Original,
+            is_damaged: false,
+            offsets: Offsets { last_stable, high_watermark, end, ..Offsets::default() },
+            bytes: 100,
+        }
+    }
+
+    /// The refusals in [`TABLE`].
+    const POLICY: i64 = -(ErrorCode::PolicyViolation as i64);
+    const ROLE: i64 = -(NOT_LEADER as i64);
+    const RANGE: i64 = -(ErrorCode::OffsetOutOfRange as i64);
+
+    type Fact = (&'static str, fn(&mut Facts), [i64; 6]);
+
+    /// Each fact, with the new log start for age, size, budget, pressure, a request and the leader.
+    #[rustfmt::skip]
+    const TABLE: &[Fact] = &[
+        ("none", |_| {}, [60, 60, 60, 60, 60, 0]),
+        ("a follower", |it| it.standing = Standing::Follower(NOT_LEADER), [ROLE, ROLE, ROLE, ROLE, ROLE, 60]),
+        ("a link", |it| it.standing = Standing::Linked, [POLICY, POLICY, POLICY, POLICY, POLICY, 60]),
+        ("damage", |it| it.is_damaged = true, [0, 0, 0, 0, 60, 0]),
+        ("an undelete", |it| it.broker.is_undeleted = true, [0, 60, 60, 60, 60, 0]),
+        ("an undelete on a full disk", |it| (it.broker.is_undeleted, it.broker.is_space_short) = (true, true), [60, 60, 60, 60, 60, 0]),
+        ("a transaction", |it| it.offsets.last_stable = Offset(25), [60, 60, 25, 25, 60, 0]),
+        ("a slow follower", |it| (it.offsets.last_stable, it.offsets.high_watermark) = (Offset(45), Offset(45)), [45, 45, 45, 45, RANGE, 0]),
+        ("a clock in doubt", |it| it.broker.date = None, [0, 0, 0, 0, 60, 0]),
+        ("the same without a minimum", |it| (it.broker.date, it.broker.policy.min_ms) = (None, None), [0, 60, 60, 0, 60, 0]),
+        ("young records", |it| it.broker.policy.min_ms = Some(165), [60, 30, 30, 30, 60, 0]),
+        ("replicas with room", |it| it.broker.lacks_room = false, [60, 60, 60, 0, 60, 0]),
+        ("no limits", |it| it.broker.policy = Policy { deletes: true, ..Policy::default() }, [0, 0, 0, 0, 60, 0]),
+        ("only compaction", |it| it.broker.policy.deletes = false, [POLICY, POLICY, POLICY, POLICY, POLICY, 0]),
+        ("a size of zero", |it| it.broker.policy.retention_bytes = Some(0), [60, 100, 60, 60, 60, 0]),
+    ];
+
+    fn decide(reason: Reason, facts: &Facts) -> i64 {
+        deletable(reason, facts, segments).map_or_else(|code| -(code as i64), Offset::get)
+    }
+
+    #[test]
+    fn every_reason_meets_every_fact() {
+        for (fact, change, expected) in TABLE {
+            let mut facts = willing();
+            change(&mut facts);
+            assert_eq!(REASONS.map(|reason| decide(reason, &facts)), *expected, "{fact}");
+        }
+    }
+
+    #[test]
+    fn no_combination_of_facts_lets_the_broker_delete_what_one_of_them_forbids() {
+        for chosen in 0..1_u32 << TABLE.len() {
+            let mut facts = willing();
+            let rows = TABLE.iter().enumerate().filter(|(row, _)| chosen >> row & 1 == 1);
+            rows.for_each(|(_, (_, change, _))| change(&mut facts));
+            let Facts { broker, offsets, .. } = facts;
+            let [age, size, budget, pressure, ..] = REASONS.map(|reason| decide(reason, &facts));
+            let most = age.max(size).max(budget).max(pressure);
+            assert!(most <= offsets.high_watermark.get(), "{facts:?}");
+            assert!(budget.max(pressure) <= offsets.last_stable.get(), "{facts:?}");
+            let is_barred = facts.is_damaged || facts.standing != Standing::Original;
+            assert!(most <= 0 || (!is_barred && broker.policy.deletes), "{facts:?}");
+            assert!(age.max(pressure) <= 0 || broker.date.is_some(), "{facts:?}");
+            let young_from = broker.policy.min_ms.map_or(100, |ms| 200 - ms);
+            assert!(size.max(budget).max(pressure) <= young_from, "{facts:?}");
+        }
+    }
+
+    #[test]
+    fn a_timestamp_in_the_future_keeps_later_segments_but_damage_does_not() {
+        for (third, start, expected) in
+            [(Some(999), 0, 20), (Some(999), 30, 60), (None, 0, 60), (Some(0), 0, 60)]
+        {
+            let youngest = third.map(TimestampMs);
+            let change = |it: SegmentAge| match it.end {
+                Offset(30) => SegmentAge { youngest, ..it },
+                _ => it,
+            };
+            let mut facts = willing();
+            facts.offsets.start = Offset(start);
+            let allowed = deletable(Reason::Age, &facts, || segments().map(change));
+            assert_eq!(allowed, Ok(Offset(expected)), "{third:?} from {start}");
+        }
+    }
+}

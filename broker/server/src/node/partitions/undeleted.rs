@@ -1,0 +1,49 @@
+//! Undeleted partitions: their leaders end the transactions that were open at the deletion, as the topic's history says.
+
+use std::sync::Arc;
+
+use engine::metadata::Image;
+
+use super::hosted::{HostedPartition, Partition};
+use crate::node::Broker;
+
+impl Broker {
+    /// Writes the markers that a locked partition has missed in the trash, and remembers it if some are still to come. Blocks.
+    pub(crate) fn end_old_transactions(
+        &self,
+        image: &Image,
+        hosted: &Arc<HostedPartition>,
+        partition: &mut Partition,
+    ) {
+        let Some(history) = image.trash().history(hosted.topic_id) else { return };
+        let (end, now) = (partition.offsets().end, self.date());
+        let fate = |producer, began| history.fate(producer, &hosted.id, began);
+        let are_ended =
+            hosted.write(|| partition.end_old_transactions(history.state.epoch, fate, now));
+        let markers = partition.offsets().end.get() - end.get();
+        if markers > 0 {
+            tracing::info!(partition = %hosted.id, markers, "ended the transactions that were open when the topic was deleted");
+            self.partitions.flush_queue.enqueue(hosted);
+        }
+        // A full disk may take the marker later. A failed one has fenced the log, which housekeeping reports.
+        if !are_ended.unwrap_or(false) {
+            self.partitions.undeleted.lock().insert(hosted.id.clone(), Arc::clone(hosted));
+        }
+    }
+
+    /// Visits the partitions that still have such a transaction. Blocks.
+    pub(crate) fn revisit_undeleted(&self) {
+        let waiting = std::mem::take(&mut *self.partitions.undeleted.lock());
+        for (id, hosted) in waiting.into_iter().filter(|(_, hosted)| !hosted.is_retired()) {
+            match hosted.lock_briefly() {
+                // The image must not be older than the one that has made this broker the leader.
+                Ok(mut partition) => {
+                    self.end_old_transactions(&self.image(), &hosted, &mut partition)
+                }
+                Err(_) => {
+                    _ = self.partitions.undeleted.lock().entry(id).or_insert(Arc::clone(&hosted))
+                }
+            }
+        }
+    }
+}
