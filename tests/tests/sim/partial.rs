@@ -1,6 +1,8 @@
 //! Partial failures: faults that last, and damaged files.
 
-use sapwood_tests::sim::PartialFailure::{Budgets, Damage, FullDisks, History, SickNode, Undelete};
+use sapwood_tests::sim::PartialFailure::{
+    Budgets, Damage, FullDisks, History, Losses, SickNode, Undelete,
+};
 use sapwood_tests::sim::Scale::Partial;
 
 use super::judge;
@@ -36,12 +38,18 @@ fn a_deleted_topic_returns_whole() {
 }
 
 #[test]
+fn every_loss_has_a_reason() {
+    judge("every_loss", &(0..2 * Losses.cases()), Partial(Losses));
+}
+
+#[test]
 #[ignore = "soak tier"]
 fn every_case_passes_with_many_seeds() {
     judge("sick_node", &(0..1_000), Partial(SickNode));
     judge("damaged_file", &(0..8_000), Partial(Damage));
     judge("budgets_bound", &(0..100), Partial(Budgets));
     judge("deleted_topic", &(0..1_000), Partial(Undelete));
+    judge("every_loss", &(0..5_000), Partial(Losses));
     judge("full_disks", &(0..500), Partial(FullDisks));
     judge("returning_broker", &(0..500), Partial(History));
 }

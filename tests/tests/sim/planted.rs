@@ -73,6 +73,7 @@ fn test_of(by: By) -> &'static str {
         By::Careless => "a_careless",
         By::Budgets => "budgets_bound",
         By::Undelete => "deleted_topic",
+        By::Losses => "every_loss",
     }
 }
 

@@ -7,6 +7,7 @@ mod budgets;
 mod damage;
 mod full;
 mod histories;
+mod losses;
 mod sickness;
 mod stage;
 mod undelete;
@@ -38,6 +39,8 @@ pub enum PartialFailure {
     Budgets,
     /// A topic is deleted and undeleted, and something goes wrong meanwhile.
     Undelete,
+    /// Clocks, file times, foreign files, tenants and undeletes tempt the brokers to lose records.
+    Losses,
 }
 
 impl PartialFailure {
@@ -50,6 +53,7 @@ impl PartialFailure {
             Self::History => histories::CASES,
             Self::Budgets => budgets::CASES.len(),
             Self::Undelete => undelete::CASES.len(),
+            Self::Losses => losses::CASES.len(),
         };
         cases as u64
     }
@@ -60,6 +64,7 @@ impl PartialFailure {
             Self::Damage | Self::History => "one replica never costs the others a record",
             Self::FullDisks => "full disks drain and recover",
             Self::Budgets | Self::Undelete => "no record is deleted before its promise ends",
+            Self::Losses => "every record that disappears has a reason that its owner chose",
         }
     }
 }
@@ -76,6 +81,7 @@ pub(super) async fn simulate(seed: u64, failure: PartialFailure) -> Outcome {
             PartialFailure::Budgets => {
                 Box::pin(budgets::run(&mut stage, budgets::CASES[case])).await
             }
+            PartialFailure::Losses => Box::pin(losses::run(&mut stage, losses::CASES[case])).await,
             PartialFailure::Undelete => {
                 Box::pin(undelete::run(&mut stage, undelete::CASES[case])).await
             }

@@ -6,6 +6,7 @@ mod broker;
 mod cluster;
 mod journal;
 mod link;
+mod losses;
 mod pipelines;
 mod queues;
 
@@ -31,6 +32,8 @@ pub enum By {
     Budgets,
     /// The deletion and return of a topic.
     Undelete,
+    /// Faults that tempt the brokers to lose records.
+    Losses,
 }
 
 /// A planted fault: an expression or statement in the production code, and the faulty version that replaces it.
@@ -75,6 +78,7 @@ pub fn planted_faults() -> impl Iterator<Item = &'static Planted> {
         pipelines::FAULTS,
         queues::FAULTS,
         journal::FAULTS_OF_COPIES,
+        losses::FAULTS,
     ]
     .into_iter()
     .flatten()

@@ -1,0 +1,175 @@
+//! A topic is deleted and undeleted while transactions write to it and to a witness. Each transaction has one outcome in both.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use client::admin::{FeatureChange, NewTopic, UpgradeType};
+use client::consumer::{Consumer, ConsumerOptions};
+use client::offsets::{Isolation, OffsetAt};
+use client::producer::{Producer, ProducerOptions, Record};
+use protocol::ids::{PartitionIndex, TopicPartition};
+use rand::RngExt;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::ledger::delete;
+use super::{any_node, halt};
+use crate::sim::partial::stage::{PATIENCE, Stage};
+use crate::sim::topics::topic;
+
+const WITNESS: &str = "witness";
+
+/// A transactional application.
+struct Application {
+    id: String,
+    producer: Producer,
+    /// The number of its transactions so far.
+    count: u32,
+    is_open: bool,
+    /// The values that the topic under test has acknowledged.
+    written: BTreeSet<String>,
+}
+
+impl Application {
+    async fn start(stage: &Stage, id: String) -> Result<Self> {
+        let options = ProducerOptions {
+            transactional_id: Some(id.clone()),
+            delivery_timeout: Duration::from_secs(20),
+            create_topics: false,
+            ..ProducerOptions::default()
+        };
+        let producer = stage.producer(options)?;
+        producer.init_transactions().await.context("init")?;
+        Ok(Self { id, producer, count: 0, is_open: false, written: BTreeSet::new() })
+    }
+
+    /// Begins a transaction with one value in the witness, and in `name` if there is one. Returns the value if both have taken it.
+    async fn begin(&mut self, name: Option<&str>) -> Option<String> {
+        self.count += 1;
+        self.is_open = self.producer.begin_transaction().is_ok();
+        let value = format!("{}-{}", self.id, self.count);
+        for name in name.into_iter().chain([WITNESS]) {
+            let record = Record::new(topic(name), value.clone());
+            timeout(PATIENCE, self.producer.write(record)).await.ok()?.ok()?;
+        }
+        Some(value)
+    }
+
+    /// Ends the open transaction, if there is one. The witness will show its outcome.
+    async fn end(&mut self, commits: bool) {
+        if std::mem::take(&mut self.is_open)
+            && !(commits && self.producer.commit_transaction().await.is_ok())
+        {
+            drop(self.producer.abort_transaction().await);
+        }
+    }
+
+    /// Runs a transaction that writes to the topic under test, and leaves it open.
+    async fn write(&mut self, name: &str) {
+        match self.begin(Some(name)).await {
+            Some(value) => drop(self.written.insert(value)),
+            None => self.end(false).await,
+        }
+    }
+}
+
+pub(super) async fn run(stage: &mut Stage) -> Result<()> {
+    let brokers = stage.world.shape.brokers();
+    if stage.rng.random() {
+        stage.note("all transactions of a producer share an epoch");
+        let level = FeatureChange { name: "transaction.version".into(), level: 1 };
+        stage.admin().update_features(&[level], UpgradeType::SafeDowngrade, false).await?;
+        sleep(Duration::from_secs(1)).await;
+    }
+    let mut name = "out".to_owned();
+    for name in [&*name, WITNESS] {
+        stage.create(NewTopic::new(name), &brokers).await?;
+    }
+    let mut applications = Vec::new();
+    for number in 0..3 {
+        applications.push(Application::start(stage, format!("app{number}")).await?);
+    }
+    for round in 0..stage.rng.random_range(1..=2) {
+        for application in applications.iter_mut().filter(|it| !it.is_open) {
+            application.write(&name).await;
+        }
+        name = Box::pin(pass_through_trash(stage, &mut applications, name, round)).await?;
+        for application in &mut applications {
+            if stage.rng.random_ratio(3, 4) {
+                application.end(stage.rng.random()).await;
+                application.write(&name).await;
+                application.end(stage.rng.random_ratio(3, 4)).await;
+            }
+        }
+    }
+    for application in &mut applications {
+        application.end(stage.rng.random()).await;
+    }
+    let written = BTreeSet::from_iter(applications.into_iter().flat_map(|it| it.written));
+    let (found, witnessed) = (read(stage, &name).await?, read(stage, WITNESS).await?);
+    let committed = &witnessed & &written;
+    ensure!(found == committed, "{name} shows {found:?}, but {committed:?} have committed");
+    Ok(())
+}
+
+/// Deletes the topic, lets some transactions end and others begin, and undeletes it. Returns its new name.
+async fn pass_through_trash(
+    stage: &mut Stage,
+    applications: &mut [Application],
+    name: String,
+    round: u32,
+) -> Result<String> {
+    let (id, is_recreated) = (delete(stage, &name).await?, stage.rng.random_ratio(1, 3));
+    if is_recreated {
+        stage.create(NewTopic::new(&name), &stage.world.shape.brokers()).await?;
+    }
+    for application in applications {
+        for _ in 0..stage.rng.random_range(0..3) {
+            // Only the first transaction has records in the deleted topic.
+            if !application.is_open {
+                application.begin(is_recreated.then_some(&*name)).await;
+            }
+            application.end(stage.rng.random()).await;
+        }
+    }
+    disturb(stage).await?;
+    let is_renamed = is_recreated || stage.rng.random_ratio(1, 4);
+    let name = if is_renamed { format!("old{round}") } else { name };
+    stage.note(format!("the topic returns as {name}"));
+    stage.admin().undelete_topic(id, &name).await?;
+    disturb(stage).await?;
+    Ok(name)
+}
+
+/// Restarts a node now and then.
+async fn disturb(stage: &mut Stage) -> Result<()> {
+    sleep(Duration::from_millis(stage.rng.random_range(0..300))).await;
+    if stage.rng.random_ratio(1, 4) {
+        let victim = any_node(stage);
+        halt(stage, victim).await;
+        stage.start_stopped().await?;
+        sleep(Duration::from_secs(2)).await;
+    }
+    Ok(())
+}
+
+/// Returns the committed values of a topic. No transaction may stay open in it.
+async fn read(stage: &mut Stage, name: &str) -> Result<BTreeSet<String>> {
+    let of = TopicPartition { topic: topic(name), partition: PartitionIndex(0) };
+    stage.write(&of, (1, 1), PATIENCE).await?;
+    let last = stage.acknowledged[&of].keys().next_back().copied();
+    let (reset, isolation) = (Some(OffsetAt::Start), Isolation::ReadCommitted);
+    let options = ConsumerOptions { reset, isolation, ..ConsumerOptions::default() };
+    let mut consumer = Consumer::new(stage.world.cluster_without(None), options);
+    consumer.assign([of]);
+    let (limit, mut values) = (Instant::now() + 2 * PATIENCE, BTreeSet::new());
+    loop {
+        ensure!(Instant::now() < limit, "a transaction stays open in {name}");
+        for record in consumer.poll(Duration::from_secs(1)).await? {
+            if Some(record.offset) == last {
+                return Ok(values);
+            }
+            values.extend(record.value.map(|value| String::from_utf8_lossy(&value).into_owned()));
+        }
+    }
+}
