@@ -26,7 +26,7 @@ fn a_foreign_file_on_one_follower_costs_no_record() {
     let topics = ["forever", "elastic", "deleted"];
     for (topic, setting) in topics.into_iter().zip(settings) {
         run(&format!(
-            "topic create {topic} --replica-assignment 1:2:3 -c segment.ms=100 -c {setting}"
+            "topic create {topic} --replica-assignment 1:2:3,1:2:3,1:2:3 -c segment.ms=100 -c {setting}"
         ));
         write_numbers(&bootstrap, topic, 0..100).expect("records");
     }
@@ -55,7 +55,7 @@ fn a_test_suite_does_not_use_up_the_inodes() {
     .expect("a broker");
     let address = broker.address().to_string();
     let run = |words: &str| run_sapwood(&address, words).expect(words);
-    run("topic create precious -p 1");
+    run("topic create precious -p 3");
     write_numbers(&address, "precious", 0..100).expect("records");
     run("topic delete precious -y");
     let inodes = rustix::fs::statvfs(disk.path()).expect("the file system").f_ffree;
@@ -90,7 +90,7 @@ fn a_trim_succeeds_on_a_disk_without_a_free_byte() {
     .expect("a broker");
     let address = broker.address().to_string();
     let run = |words: &str| run_sapwood(&address, words).expect(words);
-    run("topic create logs -p 1");
+    run("topic create logs -p 3");
     write_numbers(&address, "logs", 0..50_000).expect("records");
     let mut foreign = std::fs::File::create(disk.path().join("foreign")).expect("a file");
     let mut fill = || {
