@@ -52,7 +52,7 @@ const KNOWN: &[(&str, &[Row])] = &[
         (ApiVersions, 3..=5, ["", "finalized_features_epoch", "*", "*"]),
         (DescribeQuorum, 0..=2, ["", "*.{high_watermark,log_end_offset}", "*", "*"]),
     ]),
-    ("Sapwood has six more topic settings.", &[
+    ("Sapwood has five more topic settings.", &[
         (CreateTopics, 5..=7, ["{,validation}", "*.configs[{deletion.protection,message.downconversion.enable,retention.min.ms,retention.topic.bytes,write.caching}]", "present", "absent"]),
         (DescribeConfigs, 0..=4, ["", "*.configs[{deletion.protection,message.downconversion.enable,retention.min.ms,retention.topic.bytes,write.caching}]", "present", "absent"]),
     ]),
