@@ -1,7 +1,8 @@
 //! A partition that has returned from the trash, and the producers that wrote to it before.
 //!
-//! The markers of their open transactions could not reach the trash, so the topic's history has kept them. A leader writes them before it takes any other
-//! record of those producers. Otherwise, the marker of a producer's next transaction would decide the old one too.
+//! The markers of their open transactions could not reach the trash, so the topic's history has kept them. A leader writes
+//! them before it takes any other record of those producers. Otherwise, the marker of a producer's next transaction would
+//! decide the old one too.
 
 use protocol::batch::RecordBatch;
 use protocol::control::EndTransactionMarker;

@@ -83,7 +83,7 @@ impl History {
     }
 
     /// Returns the fate of a transaction that has been open in a partition since the leader epoch `began`, or `None` if it began after the
-    /// last undelete. A transaction whose outcome is no longer known is aborted.
+    /// last undelete. If the history has forgotten the outcome, the transaction counts as aborted.
     pub fn fate(&self, open: Producer, of: &TopicPartition, began: LeaderEpoch) -> Option<Fate> {
         let first = (open.id, LeaderEpoch(began.get() + 1));
         let later = self.markers.iter_from(&first);

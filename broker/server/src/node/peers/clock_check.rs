@@ -59,7 +59,7 @@ const UNHEARD_MAX: u32 = 5;
 enum State {
     /// The clock has not been compared since the start. `unheard` counts the consecutive responses that reported no other clock.
     Unknown { unheard: u32 },
-    /// There is no other clock. Ours was last trusted at this time.
+    /// The broker has no other clock to compare with. The value is the last reading that it trusted.
     Alone(Now),
     /// The clock was compared.
     Compared(Comparison),

@@ -10,7 +10,7 @@ use crate::commands::cluster::survey::Survey;
 
 const CHECK: &str = "hanging transactions";
 
-/// The idle time after which an open transaction is no longer recent. It exceeds the brokers' default maximum transaction timeout.
+/// An open transaction counts as old after this much idle time, which exceeds the default `transaction.max.timeout.ms`.
 const IDLE_MS: i64 = 20 * 60 * 1000;
 
 /// Checks every partition. `is_served` is false if a leader or coordinator has failed its probe.
