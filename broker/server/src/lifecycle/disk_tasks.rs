@@ -127,6 +127,11 @@ fn settle(broker: &Broker, hosted: &Arc<HostedPartition>) -> usize {
 
 fn trash(broker: &Broker, log_dir: usize, id: &TopicPartition, task: &Trashing) -> io::Result<()> {
     let log_dir = task.hosted.as_ref().map_or(log_dir, |hosted| settle(broker, hosted));
+    let earlier = broker.partitions.logs.trashed_copy((task.topic_id, id.partition));
+    if earlier.is_some_and(|copy| copy.log.complete_at == Some(task.deleted_at)) {
+        // The log is in the trash already, so this directory is left over from an earlier copy of the log dir.
+        return remove(broker, log_dir, id, Retire::Stray);
+    }
     let log = task.closed.get_or_init(|| {
         let closed = task.hosted.as_ref().and_then(|hosted| hosted.close_retired());
         let offset = |get: fn(&Offsets) -> Offset| {

@@ -1,11 +1,12 @@
 //! Opens the logs that exist in the log dirs, in parallel, when the broker starts.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use engine::metadata::Image;
 use engine::partition::Doubt;
 use engine::reconcile::{LocalPartition, Origin, Role};
-use protocol::ids::{LeaderEpoch, TopicId};
+use protocol::ids::{LeaderEpoch, TopicId, TopicPartition};
 use storage::dir::Retire;
 use storage::disk::AnyDisk;
 use storage::log::Log;
@@ -84,7 +85,10 @@ impl Reconciler {
     /// Opens logs. A log that cannot be opened still counts as existing, so that no new log is created in its place.
     pub(super) fn open_logs(&mut self, image: &Image, found: &[FoundLog]) {
         let mut hosted = Vec::with_capacity(found.len());
-        for Opened { found, topic_id, log } in open_all(&self.broker, image, found) {
+        let opened = open_all(&self.broker, image, found);
+        let all =
+            BTreeSet::from_iter(opened.iter().map(|it| (it.topic_id, it.found.partition.clone())));
+        for Opened { found, topic_id, log } in opened {
             let high_watermark = self.broker.partitions.logs.high_watermark(&found);
             let FoundLog { partition, log_dir } = found;
             let role = Role::Idle { epoch: LeaderEpoch::NONE };
@@ -94,6 +98,14 @@ impl Reconciler {
             let local = LocalPartition { topic_id, role, origin };
             topic.partitions.entry(partition.partition).or_insert(local);
             let Some(log) = log else { continue };
+            let successor = image.topics().by_id(topic_id).filter(|_| !is_wanted).map(|topic| {
+                TopicPartition { topic: topic.name.clone(), partition: partition.partition }
+            });
+            if successor.is_some_and(|successor| all.contains(&(topic_id, successor))) {
+                // An earlier copy of the log dir has left this log, which has returned from the trash under another name since.
+                self.broker.partitions.logs.mark_unopened(&partition, log_dir);
+                continue;
+            }
             if !self.broker.partitions.logs.lists(log_dir, &partition) {
                 self.folders.unlisted.insert(partition.clone());
             }

@@ -338,14 +338,14 @@ impl Reconciler {
         }
     }
 
-    /// Returns the partition only if its topic has this id. Another topic with the same name does not match.
+    /// Returns the partition only if its topic has both this name and this id.
     pub(super) fn hosted_of(
         &self,
         id: &TopicPartition,
         topic_id: TopicId,
     ) -> Option<Arc<HostedPartition>> {
         let topics = self.broker.partitions.registry.topics();
-        topics.by_id(topic_id)?.partition(id.partition).cloned()
+        topics.by_id(topic_id)?.partition(id.partition).filter(|it| it.id == *id).cloned()
     }
 
     fn hosted(&self, id: &TopicPartition) -> Result<Arc<HostedPartition>, String> {

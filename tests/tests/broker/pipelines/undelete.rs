@@ -1,5 +1,8 @@
 //! Undelete and deletion protection. The simulation covers clusters and their faults.
 
+use std::path::Path;
+use std::process::Command;
+
 use client::producer::Record;
 use protocol::ids::{TimestampMs, TopicId};
 use sapwood_tests::process::{Cluster, run_sapwood, wait, write_numbers};
@@ -120,6 +123,38 @@ async fn an_undeleted_topic_keeps_old_records_for_its_owner_but_obeys_its_size()
     assert_eq!(pipeline.run("topic consume old -e"), "x\n");
     pipeline.run("topic alter old -c retention.ms=2h");
     pipeline.await_empty("old");
+}
+
+/// Before, the directory from the first copy took the place of the complete log.
+#[tokio::test]
+async fn an_earlier_copy_of_a_log_dir_does_not_displace_a_deleted_or_renamed_topic() {
+    let mut pipeline = Pipeline::start();
+    let backup = tempfile::TempDir::new().expect("a directory");
+    let log_dir = pipeline.0.properties().log_dir();
+    let copy = |from: &Path, to: &Path| {
+        let status = Command::new("cp").arg("-a").arg(from).arg(to).status();
+        assert!(status.expect("cp runs").success());
+    };
+    pipeline.run("topic create deleted renamed");
+    for topic in ["deleted", "renamed"] {
+        pipeline.write(topic, 2, 1).await;
+        copy(&log_dir.join(format!("{topic}-0")), backup.path());
+        pipeline.write(topic, 2, 1).await;
+    }
+    pipeline.run("topic delete deleted renamed -y");
+    pipeline.run("topic undelete renamed --as other");
+    wait::until("the trash", LIMIT, || (!log_dir.join("deleted-0").exists()).then_some(()))
+        .expect("the log has moved");
+    pipeline.0.stop().expect("a clean shutdown");
+    for folder in ["deleted-0", "renamed-0"] {
+        copy(&backup.path().join(folder), &log_dir);
+    }
+    pipeline.0.restart().expect("it starts again");
+
+    pipeline.run("topic undelete deleted");
+    for topic in ["deleted", "other"] {
+        assert_eq!(pipeline.run(&format!("topic consume {topic} -e")), "x\nx\nx\nx\n", "{topic}");
+    }
 }
 
 /// Before, the broker could not tell a purged topic from lost metadata, and set its copy aside for good.
