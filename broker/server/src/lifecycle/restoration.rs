@@ -1,7 +1,10 @@
 //! The part of the reconciler that moves logs into the trash, and brings them back when their topic is undeleted.
 //!
 //! The controller assumes that every in-sync or eligible replica of an undeleted partition has all its records. A broker without a
-//! complete copy from the last deletion therefore has no log at all until the controller has taken it out of those sets.
+//! complete copy therefore has no log at all until the controller has taken it out of those sets.
+//!
+//! The copy may be from an earlier deletion, if the broker has missed the undelete after it. No record was committed without this replica
+//! in between, or the replica would have left those sets. But beside a second copy, it may be the older one.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
@@ -83,8 +86,9 @@ impl Reconciler {
         let key = (topic_id, id.partition);
         let copy = self.broker.partitions.logs.trashed_copy(key);
         let copy = copy.filter(|_| !self.broker.has_dropped(image, topic_id));
-        let is_complete =
-            copy.as_ref().is_some_and(|copy| copy.log.complete_at == Some(restored.deleted_at));
+        let is_only = self.broker.partitions.logs.trashed_count(key) == 1;
+        let complete_at = copy.as_ref().and_then(|copy| copy.log.complete_at);
+        let is_complete = complete_at.is_some_and(|at| at == restored.deleted_at || is_only);
         // In a single-node cluster, the controller has no other broker to elect.
         let is_lost = !is_complete
             && is_counted_on(&self.broker, image, key)

@@ -157,6 +157,30 @@ async fn an_earlier_copy_of_a_log_dir_does_not_displace_a_deleted_or_renamed_top
     }
 }
 
+/// Before, the broker distrusted its copy from the first deletion, and the partition had no leader.
+#[test]
+fn a_broker_that_has_missed_an_undelete_leads_after_the_next_one() {
+    let mut cluster = Cluster::start_with(3, |_, properties| {
+        properties.set("log.dir.usage.max.percent", "100");
+    })
+    .expect("three brokers");
+    let bootstrap = cluster.brokers[0].address().to_string();
+    let run = |words: &str| run_sapwood(&bootstrap, words).expect(words);
+    run("topic create logs --replica-assignment 3 -c min.insync.replicas=1");
+    write_numbers(&bootstrap, "logs", 0..3).expect("records");
+    run("topic delete logs -y");
+    let folder = cluster.brokers[2].properties().log_dir().join("logs-0");
+    wait::until("the trash", LIMIT, || (!folder.exists()).then_some(()))
+        .expect("the log has moved");
+    cluster.brokers[2].stop().expect("it stops");
+    let undeleted = run_sapwood(&bootstrap, "topic undelete logs --timeout 2s");
+    assert_has(&undeleted.expect_err("its only replica is down").to_string(), "is back");
+    run("topic delete logs -y");
+    cluster.brokers[2].restart().expect("it starts again");
+    run("topic undelete logs");
+    assert_eq!(run("topic consume logs -e").lines().count(), 3);
+}
+
 /// Before, the broker could not tell a purged topic from lost metadata, and set its copy aside for good.
 #[test]
 fn a_broker_that_has_missed_a_purge_erases_its_copy() {

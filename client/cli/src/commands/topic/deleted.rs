@@ -136,7 +136,7 @@ impl Undelete {
         out.flush()?;
         let unavailable = |error| {
             Failure::from(error).so(format!("topic \"{name}\" is back, but not all of its partitions are available")).advise(format!(
-                "start any brokers that are down. If no broker has a complete copy, accept the loss with `sapwood topic elect --unclean {name}`"
+                "start any brokers that are down, and free any disk that is full. If no broker has a complete copy, accept the loss with `sapwood topic elect --unclean {name}`"
             ))
         };
         await_leaders(&admin, &name).await.map_err(unavailable)

@@ -49,6 +49,11 @@ impl Logs {
             .cloned()
     }
 
+    /// Returns the number of log dirs that have a partition in their trash.
+    pub(crate) fn trashed_count(&self, key: Key) -> usize {
+        self.trash.lock().range((key, 0)..=(key, usize::MAX)).count()
+    }
+
     /// Adds a log that was found at startup. In a dir that was restored from a backup, it may be an earlier state of the log.
     pub(super) fn found_in_trash(&self, log_dir: usize, mut log: TrashedLog) -> io::Result<()> {
         if self.is_outdated(log_dir) && log.complete_at.is_some() {
