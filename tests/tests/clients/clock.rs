@@ -4,7 +4,7 @@ use bytes::Bytes;
 use client::admin::NewTopic;
 use client::offsets::CommittedOffset;
 use client::producer::{Producer, ProducerOptions, Record};
-use protocol::ids::{NodeId, Offset, TimestampMs, TopicName, TopicPartition};
+use protocol::ids::{NodeId, Offset, TimestampMs, TopicId, TopicName, TopicPartition};
 use sapwood_tests::member::Member;
 use sapwood_tests::metrics::Samples;
 use sapwood_tests::peers::FakeClock;
@@ -195,6 +195,43 @@ async fn clients_keep_working_when_the_wall_clock_jumps_by_a_day() {
     life.broker.restart().expect("the broker restarts with an earlier clock");
     life.nothing_is_missing().await;
     life.commits_are_kept().await;
+}
+
+/// Before, the hour for the topic's owner counted from the wrong date, and had passed at the next start.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_undelete_with_a_clock_that_is_behind_still_spares_old_records() {
+    let clock = FakeClock::new().expect("a clock");
+    clock.set(-DAY).expect("the clock is set");
+    let mut broker = Sapwood::start_in(clock.environment(), |properties| {
+        properties
+            .set("log.retention.check.interval.ms", "100")
+            .set("log.dir.usage.max.percent", "100");
+    })
+    .expect("a broker");
+    let client = TestClient::to(broker.address());
+    let spared = client.create(NewTopic::new("spared").partitions(1)).await.expect("the topic");
+    let admin = client.admin();
+    admin.delete_topics(std::slice::from_ref(&spared)).await.expect("it is deleted");
+    let id = admin.deleted_topics().await.expect("the trash")[0].id;
+    admin.undelete_topic(TopicId(id), "spared").await.expect("it returns");
+    let expired = Record::new(spared.clone(), "old").timestamp(TimestampMs(1));
+    client.write([expired]).await.expect("a record");
+    broker.stop().expect("a clean shutdown");
+    clock.set(0).expect("the clock is set");
+    broker.restart().expect("the broker restarts");
+
+    // The trash is checked every two seconds.
+    tokio::time::sleep(Duration::from_secs(8)).await;
+    let old = client.create(NewTopic::new("old").partitions(1)).await.expect("the topic");
+    client
+        .write([Record::new(old.clone(), "old").timestamp(TimestampMs(1))])
+        .await
+        .expect("a record");
+    until("retention", async || {
+        client.extent(&partition(&old, 0)).await.is_ok_and(|it| it == (1, 1))
+    })
+    .await;
+    assert_eq!(client.extent(&partition(&spared, 0)).await.expect("the extent"), (0, 1));
 }
 
 /// An open transaction blocks `read_committed` consumers. A clock jump does not time it out, so it is reported as overdue.

@@ -31,8 +31,9 @@ const SETTLING: Duration = Duration::from_secs(3_600);
 /// A topic, and the time of its last deletion.
 type Deletion = (TopicId, TimestampMs);
 
-/// The ages of deletions or undeletions. Their times come from the clock of one broker, which may have been wrong. So they count only
-/// for those that have happened before this process began, and the others are timed with the monotonic clock.
+/// The ages of deletions or undeletions, by the monotonic clock. Their dates come from the clock of one broker, which may have been wrong.
+/// So only a deletion from before this process goes by its date. Otherwise, frequent restarts would keep it for good.
+#[derive(Default)]
 struct Ages {
     /// The instant at which each was first seen, and its time if it predates this process.
     seen: BTreeMap<Deletion, (Instant, Option<TimestampMs>)>,
@@ -48,11 +49,11 @@ impl Ages {
     fn older_than(
         &mut self,
         broker: &Broker,
-        current: impl Iterator<Item = (Deletion, TimestampMs)>,
+        current: impl Iterator<Item = Deletion>,
         age: Duration,
     ) -> Vec<Deletion> {
         let (now, date) = (broker.platform.clock.instant(), broker.trusted_date());
-        let first_seen = |(it, _)| (it, self.seen.get(&it).copied().unwrap_or((now, None)));
+        let first_seen = |it| (it, self.seen.get(&it).copied().unwrap_or((now, None)));
         self.seen = current.map(first_seen).collect();
         let is_old = |(since, at): &(Instant, Option<TimestampMs>)| {
             let dated_ms =
@@ -85,21 +86,21 @@ fn deletions(image: &Image) -> impl Iterator<Item = (Deletion, TimestampMs)> {
     deleted.map(|it| ((it.topic.id, it.deleted_at), image.trash().kept_from(it)))
 }
 
-fn unsettled(image: &Image) -> impl Iterator<Item = (Deletion, TimestampMs)> {
+fn unsettled(image: &Image) -> impl Iterator<Item = Deletion> {
     let waits = |id| image.trash().history(id).is_some_and(|it| it.state.is_settling());
     let restored = image.trash().all_restored().filter(move |(id, _)| waits(*id));
-    restored.map(|(id, it)| ((id, it.deleted_at), it.restored_at))
+    restored.map(|(id, it)| (id, it.deleted_at))
 }
 
 /// Runs until it is aborted.
 pub(super) async fn run(broker: &Arc<Broker>) {
     let mut deleted = Ages::new(broker, deletions(&broker.image()));
-    let mut undeleted = Ages::new(broker, unsettled(&broker.image()));
+    let mut undeleted = Ages::default();
     loop {
         sleep(INTERVAL).await;
         let (image, config) = (broker.image(), broker.config());
         let delay = Duration::from_millis(config.topics.topic_delete_delay_ms.unsigned_abs());
-        let expired = deleted.older_than(broker, deletions(&image), delay);
+        let expired = deleted.older_than(broker, deletions(&image).map(|(it, _)| it), delay);
         let settling = SETTLING.max(2 * config.transactions.transaction_max_timeout);
         let settled = undeleted.older_than(broker, unsettled(&image), settling);
         if is_planner(broker, &image) {
