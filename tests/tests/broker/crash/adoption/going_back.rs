@@ -87,7 +87,9 @@ fn a_node_that_was_released_alone_is_not_told_to_empty_its_disk() {
     let mut alone =
         Sapwood::launch(&nodes[0], sapwood_command().expect("the binary")).expect("a node");
     alone.wait(LIMIT).expect("the node exits");
+    // The first start may have waited for the others, as a node with an empty disk.
     let output = alone.output();
+    let (_, output) = output.rsplit_once("SIGTERM").expect("the first start has ended");
     assert!(output.contains("keep this disk") && !output.contains("empty disk"), "{output}");
 }
 
