@@ -124,3 +124,40 @@ impl History {
         self.state = state;
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_full_history_keeps_its_outcomes_and_aborts_the_transactions_of_other_producers() {
+        let of = TopicPartition {
+            topic: TopicName::new("logs").expect("a name"),
+            partition: PartitionIndex(0),
+        };
+        let mut history = History::default();
+        history.set_state(TrashState { epoch: LeaderEpoch(1), ..TrashState::default() });
+        let fate = |history: &History, id| {
+            history.fate(
+                Producer { id: ProducerId(id), epoch: ProducerEpoch(0) },
+                &of,
+                LeaderEpoch(0),
+            )
+        };
+        let other = MARKERS_MAX as i64;
+        assert_eq!(fate(&history, other), Some(Fate::Continues));
+        for producer in (0..other).map(ProducerId) {
+            assert!(history.lacks_marker(producer, None));
+            let partitions = vec![of.partition];
+            let marker =
+                MissedMarker { producer, epoch: 0, bumps_epoch: false, commits: true, partitions };
+            history.markers.insert((producer, LeaderEpoch(1)), marker);
+        }
+        assert!(
+            !history.lacks_marker(ProducerId(other), None),
+            "no coordinator waits for a full history"
+        );
+        assert_eq!(fate(&history, other - 1), Some(Fate::Ended(Outcome::Commit, ProducerEpoch(0))));
+        assert_eq!(fate(&history, other), Some(Fate::Ended(Outcome::Abort, ProducerEpoch(0))));
+    }
+}
