@@ -42,7 +42,6 @@ transcripts!(
     offsets_are_asked_for_and_topics_trimmed,
     profiles_name_clusters,
     records_are_written_and_read_back,
-    settings_are_exported_and_imported,
     settings_come_from_either_client,
     topics_are_made_changed_and_deleted,
     what_is_mistyped_is_named,

@@ -199,6 +199,40 @@ fn only_prune_deletes_and_only_in_the_sections_of_the_file() {
 }
 
 #[test]
+fn the_settings_of_brokers_are_exported_changed_and_unset() {
+    let broker = Sapwood::start().expect("a broker");
+    let operator = Operator::at(broker.address());
+    let config = |words: &str| operator.run(&format!("cluster config {words}"), "", 0).out;
+    assert_eq!(
+        config("set log.retention.ms=86400000 log.cleaner.threads=2"),
+        "set log.retention.ms=86400000 on all brokers\nset log.cleaner.threads=2 on all brokers\n"
+    );
+    assert_eq!(
+        config("set --broker 1 log.retention.ms=3600000"),
+        "set log.retention.ms=3600000 on broker 1\n"
+    );
+    let exported = operator.run("cluster export --only brokers", "", 0).out;
+
+    let file = "brokers:\n  default: {log.retention.ms: null, log.cleaner.threads: 3}\n  \
+                1: {log.retention.ms: null}";
+    let plan = operator.run("cluster diff f -o csv --no-headers", file, 2).out;
+    let expected = [
+        "default,broker,set,log.cleaner.threads,2,3",
+        "default,broker,unset,log.retention.ms,86400000,",
+        "1,broker,unset,log.retention.ms,3600000,",
+    ];
+    assert_eq!(plan.lines().collect::<Vec<_>>(), expected);
+    operator.converge("", file);
+
+    operator.converge("", &exported);
+    assert_eq!(operator.run("cluster export --only brokers", "", 0).out, exported);
+    assert_eq!(
+        config("unset log.retention.ms log.cleaner.threads"),
+        "unset log.retention.ms on all brokers\nunset log.cleaner.threads on all brokers\n"
+    );
+}
+
+#[test]
 fn a_pause_of_moves_is_neither_exported_nor_pruned() {
     let broker = Sapwood::start().expect("a broker");
     let operator = Operator::at(broker.address());
@@ -284,7 +318,7 @@ fn mistakes_in_a_file_are_located_and_never_look_like_a_difference() {
         operator.refused("cluster diff f", text, 1, expected);
     }
     operator.run("cluster diff f --no-such-flag", "{}", 1);
-    operator.run("cluster diff none", "", 1);
+    operator.refused("cluster diff none", "", 1, "cannot read none");
     operator.run("cluster diff f --timeout 100ms", "topics: []", 5);
     operator.run("cluster apply f", "topic: []", 2);
 }

@@ -26,6 +26,7 @@ use std::io::Write;
 
 use clap::Subcommand;
 
+use crate::commands::configs::Config;
 use crate::failure::Failure;
 pub(super) use moves::registered;
 pub use own_node::node_can_stop;
@@ -43,9 +44,9 @@ pub enum Cluster {
     Brokers(brokers::Brokers),
     /// List the API versions that brokers support
     ApiVersions(api_versions::ApiVersions),
-    /// List, set, unset, export and import the settings of brokers
+    /// List, set and unset the settings of brokers
     #[command(subcommand)]
-    Config(config::BrokerConfig),
+    Config(Config<config::OfBroker>),
     /// Print the topics, settings, users, ACLs and quotas as a file, without secrets
     Export(file::Export),
     /// Show the changes that `apply` would make; exit with code 2 if there are any

@@ -9,8 +9,7 @@ use client::sasl::scram::ScramHash;
 use protocol::ErrorCode;
 use protocol::ids::TopicName;
 
-use super::state::{Section, State, Topic, User, Values};
-use crate::commands::cluster::config::document::Scope;
+use super::state::{Scope, Section, State, Topic, User, Values};
 use crate::commands::configs;
 use crate::terminal::note;
 

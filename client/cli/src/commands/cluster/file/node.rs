@@ -3,8 +3,10 @@
 use serde_json::{Map, Value};
 
 use super::state::Values;
-use crate::commands::cluster::config::document;
 use crate::failure::Failure;
+
+/// The number up to which floating point represents every whole number: 2⁵³.
+pub(super) const EXACT_MAX: f64 = (1u64 << 53) as f64;
 
 /// A value and its path, such as `topics[2].partitions`.
 #[derive(Debug)]
@@ -111,7 +113,7 @@ impl<'a> Node<'a> {
         &self,
         max: T,
     ) -> Result<T, Failure> {
-        let text = document::value("", self.value).ok().flatten();
+        let text = setting_text("", self.value).ok().flatten();
         let number = text.and_then(|text| text.parse::<i64>().ok()).filter(|number| *number > 0);
         number.and_then(|number| number.try_into().ok()).ok_or_else(|| {
             self.invalid(format!("{} is not a whole number from 1 to {max}", self.value))
@@ -124,7 +126,7 @@ impl<'a> Node<'a> {
             return Ok(Values::new());
         }
         let setting = |(key, value): (&String, &Value)| {
-            let value = document::value(key, value).map_err(|why| self.invalid(why))?;
+            let value = setting_text(key, value).map_err(|why| self.invalid(why))?;
             Ok((key.clone(), value.map(|value| crate::without_unit(key, &value))))
         };
         self.map()?.iter().map(setting).collect()
@@ -142,3 +144,20 @@ impl<'a> Node<'a> {
 
 /// The maximum length of a string in Kafka's protocol.
 const TEXT_BYTES_MAX: usize = i16::MAX as usize;
+
+/// Returns the text of a setting's value, or `None` for null.
+fn setting_text(key: &str, value: &Value) -> Result<Option<String>, String> {
+    match value {
+        Value::Null => Ok(None),
+        Value::String(text) => Ok(Some(text.clone())),
+        Value::Bool(_) | Value::Number(_) => {
+            // Templates such as Helm's write 604800000 as 6.048e+08.
+            let whole =
+                value.as_f64().filter(|number| number.fract() == 0.0 && number.abs() < EXACT_MAX);
+            Ok(Some(whole.map_or_else(|| value.to_string(), |number| number.to_string())))
+        }
+        Value::Array(_) | Value::Object(_) => {
+            Err(format!("the value of \"{key}\" must be a string or a number"))
+        }
+    }
+}

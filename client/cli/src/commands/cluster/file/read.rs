@@ -1,6 +1,8 @@
 //! Reads a file. Anything that is not understood is an error, since an ignored typo could prune what it was meant to keep.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fs::File;
+use std::io::Read;
 use std::path::Path;
 
 use client::admin::{Acl, QuotaEntity};
@@ -11,22 +13,36 @@ use regex::Regex;
 
 use super::node::Node;
 use super::state::{
-    DEFAULT_ENTITY, ENTITY_FIELDS, ESCAPED_ENTITY, Password, State, Topic, User, Values,
+    DEFAULT_ENTITY, ENTITY_FIELDS, ESCAPED_ENTITY, Password, Scope, State, Topic, User, Values,
 };
 use super::write::spelled;
-use crate::commands::cluster::config::document::{self, Scope};
 use crate::commands::{acl, quota};
 use crate::failure::Failure;
 use crate::yaml;
 
+/// The maximum size of a file.
+const FILE_BYTES_MAX: u64 = 64 << 20;
+
 /// Reads the state that a file describes.
 pub(super) fn read(path: &Path) -> Result<State, Failure> {
-    let parsed = match yaml::read(&document::text(path)?) {
+    let parsed = match yaml::read(&read_text(path)?) {
         Ok(document) if document.is_null() => Err(Failure::usage("the file is empty")),
         Ok(document) => state(&Node::root(&document)),
         Err(why) => Err(Failure::usage(why)),
     };
     parsed.map_err(|failure| failure.so(format!("{} is invalid", path.display())))
+}
+
+fn read_text(path: &Path) -> Result<String, Failure> {
+    let doing = format!("read {}", path.display());
+    let mut text = String::new();
+    let read =
+        File::open(path).and_then(|file| file.take(FILE_BYTES_MAX + 1).read_to_string(&mut text));
+    if read.map_err(|error| Failure::other(&doing, &error))? as u64 > FILE_BYTES_MAX {
+        let why = format!("it is larger than {FILE_BYTES_MAX} bytes");
+        return Err(Failure::failed(format!("cannot {doing}")).because(why));
+    }
+    Ok(text)
 }
 
 fn state(root: &Node<'_>) -> Result<State, Failure> {

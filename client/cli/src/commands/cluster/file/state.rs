@@ -6,10 +6,11 @@ use std::path::PathBuf;
 use clap::ValueEnum;
 use client::admin::{Acl, QuotaEntity};
 use client::sasl::scram::ScramHash;
-use protocol::ids::TopicName;
+use protocol::ids::{NodeId, TopicName};
 use regex::Regex;
 
-use crate::commands::cluster::config::document::Scope;
+/// The broker that a setting applies to; `None` for all brokers, which sorts first.
+pub(super) type Scope = Option<NodeId>;
 
 /// The state of a cluster. A section is `None` if the file does not manage it, or if it was not fetched.
 #[derive(Debug, Default)]

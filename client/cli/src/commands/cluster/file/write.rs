@@ -7,10 +7,10 @@ use protocol::acl::{ANY, Operation, PatternType, Permission, ResourceType};
 use protocol::ids::TopicName;
 use serde_json::{Map, Value, json};
 
+use super::node::EXACT_MAX;
 use super::state::{
-    DEFAULT_ENTITY, ENTITY_FIELDS, ESCAPED_ENTITY, State, Topic, User, Values, is_temporary,
+    DEFAULT_ENTITY, ENTITY_FIELDS, ESCAPED_ENTITY, Scope, State, Topic, User, Values, is_temporary,
 };
-use crate::commands::cluster::config::document::{EXACT_MAX, Scope};
 use crate::terminal::note;
 
 /// Returns the document for a state. Warns about everything that it cannot contain.

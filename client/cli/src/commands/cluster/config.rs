@@ -1,39 +1,12 @@
 //! `sapwood cluster config …`: the settings of one or all brokers, and the log levels of a single broker.
 
-pub(super) mod document;
-mod export;
-mod import;
-
-use std::io::Write;
-
-use clap::{Args, Subcommand};
+use clap::Args;
 use client::admin::{Admin, ConfigSource, Resource};
 use client::cluster::TopicSelection;
 use protocol::ids::NodeId;
 
-use crate::commands::configs::{Config, Owner};
+use crate::commands::configs::Owner;
 use crate::failure::Failure;
-
-/// Manage the settings of brokers.
-#[derive(Debug, Subcommand)]
-pub enum BrokerConfig {
-    #[command(flatten)]
-    Verbs(Config<OfBroker>),
-    /// Print the dynamic settings of brokers, for `import`
-    Export(export::Export),
-    /// Apply the settings in a file from `export`; others stay unchanged
-    Import(import::Import),
-}
-
-impl BrokerConfig {
-    pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
-        match self {
-            Self::Verbs(verbs) => verbs.run(out).await,
-            Self::Export(export) => export.run(out).await,
-            Self::Import(import) => import.run(out).await,
-        }
-    }
-}
 
 /// The broker whose settings are shown or changed.
 #[derive(Debug, Args)]
