@@ -7,7 +7,7 @@ from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, TopicPartition
 from aiokafka.admin import AIOKafkaAdminClient, NewTopic
 from aiokafka.helpers import create_ssl_context
 
-from common import Patience, Record, check, expect, headers_of, main, told
+from common import PATIENCE_SECONDS, Record, check, expect, headers_of, main, told
 
 ACCESS = told(
     security_protocol="PEER_PROTOCOL",
@@ -46,7 +46,7 @@ def consumer(bootstrap, topic, **settings):
 
 async def read(client, count):
     records = []
-    async with asyncio.timeout(Patience.seconds):
+    async with asyncio.timeout(PATIENCE_SECONDS):
         while len(records) < count:
             records.extend(await poll(client))
     return records
@@ -72,7 +72,7 @@ async def group(bootstrap, lines, topic):
     first, second = consumer(bootstrap, topic), consumer(bootstrap, topic)
     await asyncio.gather(first.start(), second.start())
     records = []
-    async with asyncio.timeout(Patience.seconds):
+    async with asyncio.timeout(PATIENCE_SECONDS):
         while not (first.assignment() and second.assignment() and len(first.assignment() | second.assignment()) == 6):
             for client in (first, second):
                 records.extend(await poll(client))
@@ -119,7 +119,7 @@ async def by_timestamp(bootstrap, lines, topic):
 async def transactions(bootstrap, lines, topic):
     await create(bootstrap, topic)
     producer = AIOKafkaProducer(bootstrap_servers=bootstrap, **ACCESS, transactional_id=topic)
-    async with asyncio.timeout(Patience.seconds):
+    async with asyncio.timeout(PATIENCE_SECONDS):
         await producer.start()
     async with producer.transaction():
         for line in lines:

@@ -1,7 +1,7 @@
 """Code shared by the Python peers: the records, the checks on what is read back, and the report of the outcome.
 
 A peer is run as `peer.py BOOTSTRAP LINES PREFIX SCENARIO...` and prints `ok NAME` or `fail NAME REASON` for each scenario.
-`PEER_IN_VAIN` lists the scenarios whose API the broker does not advertise. For a secured broker, the client is configured with
+For a secured broker, the client is configured with
 `PEER_PROTOCOL`, `PEER_CA`, `PEER_CERTIFICATE` (certificate and key), `PEER_MECHANISM`, `PEER_USER` and `PEER_PASSWORD`.
 """
 
@@ -59,26 +59,19 @@ def told(**variables):
     return {name: os.environ[variable] for name, variable in variables.items() if variable in os.environ}
 
 
-class Patience:
-    """How long the current scenario waits for any condition."""
-
-    # Only a safeguard: a wait ends as soon as its condition holds.
-    ENOUGH = 60.0
-    # For APIs that the broker lacks: some clients report an error, others retry forever.
-    IN_VAIN = 3.0
-
-    seconds = ENOUGH
+# Only a safeguard: a wait ends as soon as its condition holds.
+PATIENCE_SECONDS = 60.0
 
 
 def until(what, probe):
     """Polls `probe` until it returns something true, and returns that."""
-    end = time.monotonic() + Patience.seconds
+    end = time.monotonic() + PATIENCE_SECONDS
     while time.monotonic() < end:
         answer = probe()
         if answer:
             return answer
         time.sleep(0.02)
-    raise Fault(f"timed out after {Patience.seconds} s waiting for {what}")
+    raise Fault(f"timed out after {PATIENCE_SECONDS} s waiting for {what}")
 
 
 class Member(threading.Thread):
@@ -173,7 +166,6 @@ def main(scenarios):
     log = Log()
     for name in names:
         started = time.monotonic()
-        Patience.seconds = Patience.IN_VAIN if name in os.environ.get("PEER_IN_VAIN", "").split() else Patience.ENOUGH
         try:
             scenarios[name](bootstrap, lines, prefix + name)
             print(f"ok {name} {time.monotonic() - started:.1f} s", flush=True)

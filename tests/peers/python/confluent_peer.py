@@ -16,7 +16,7 @@ from confluent_kafka.admin import (
     ResourceType,
 )
 
-from common import Patience, Record, check, expect, headers_of, main, share, told, until
+from common import PATIENCE_SECONDS, Record, check, expect, headers_of, main, share, told, until
 
 LIMIT = 30.0
 # A member learns of a rebalance from its heartbeat response.
@@ -308,7 +308,7 @@ def administration(bootstrap, lines, topic):
 def transactions(bootstrap, lines, topic):
     create(bootstrap, topic)
     producer = Producer(configuration(bootstrap, **{"transactional.id": topic, "transaction.timeout.ms": 20000}))
-    producer.init_transactions(Patience.seconds)
+    producer.init_transactions(PATIENCE_SECONDS)
     half = len(lines) // 2
     producer.begin_transaction()
     send(producer, topic, lines[:half])

@@ -52,7 +52,7 @@ pub use kafka_release::KafkaRelease;
 pub use kafka_tools::{KafkaTools, ToolOutput};
 pub use kubernetes::{Kubernetes, custom_resource_definitions, helm};
 pub use librdkafka::Suite;
-pub use program::{CODECS, Peer, Scenario};
+pub use program::{CODECS, Peer};
 pub use releases::{Program, Releases, Step};
 pub use service::{Library, Service};
 pub use stored::{stored_batches, stored_codecs};

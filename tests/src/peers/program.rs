@@ -2,9 +2,8 @@
 
 use super::report::Report;
 use super::{Broker, commands, stored_codecs};
-use crate::process::{AccessLog, announced_apis, run};
+use crate::process::{AccessLog, run};
 use anyhow::{Context, Result};
-use protocol::ApiKey;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
@@ -19,31 +18,9 @@ const LINES: usize = 600;
 /// The number of records for a client that may be denied access: Java's client retries for each record, with growing delays.
 const FEW_LINES: usize = 4;
 
-/// A named test case that a peer program runs and verifies.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Scenario {
-    /// It must succeed.
-    Must(&'static str),
-    /// The scenario needs this API. It must succeed if the broker advertises the API, and fail otherwise.
-    Later(&'static str, ApiKey),
-}
-
-impl Scenario {
-    fn name(self) -> &'static str {
-        match self {
-            Self::Must(name) | Self::Later(name, _) => name,
-        }
-    }
-}
-
 /// Scenarios that write and read a topic with each codec: `codec-x` writes to `<prefix>codec-x` with that codec only.
-pub const CODECS: [Scenario; 5] = [
-    Scenario::Must("codec-none"),
-    Scenario::Must("codec-gzip"),
-    Scenario::Must("codec-snappy"),
-    Scenario::Must("codec-lz4"),
-    Scenario::Must("codec-zstd"),
-];
+pub const CODECS: [&str; 5] =
+    ["codec-none", "codec-gzip", "codec-snappy", "codec-lz4", "codec-zstd"];
 
 /// A peer program, ready to run.
 #[derive(Debug)]
@@ -112,27 +89,19 @@ impl Peer {
         self.command
     }
 
-    /// Starts the broker under test and runs the listed scenarios against it. Checks the outcome of each scenario, and that the stored
+    /// Starts the broker under test and runs the listed scenarios against it. Checks that each scenario succeeds, and that the stored
     /// batches have the expected codec.
-    pub fn run(mut self, lists: &[&[Scenario]]) -> Result<()> {
+    pub fn run(mut self, lists: &[&[&str]]) -> Result<()> {
         let scenarios = &lists.concat();
         let mut broker = Broker::start()?;
         let dir = TempDir::new().context("a directory for the peer")?;
         let lines = write_lines(dir.path(), LINES)?;
         // A broker that is used for several runs still has the topics of earlier ones.
         let prefix = format!("{}-{}-", self.name, std::process::id());
-        let announced = announced_apis(broker.address()).context("read the advertised APIs")?;
-        let (must, later) = expected(scenarios, &announced);
-        let vain: Vec<&str> = later.iter().map(|&(name, _)| name).collect();
-        self.command
-            .env("PEER_IN_VAIN", vain.join(" "))
-            .arg(broker.bootstrap())
-            .arg(lines)
-            .arg(&prefix)
-            .args(scenarios.iter().map(|scenario| scenario.name()));
+        self.command.arg(broker.bootstrap()).arg(lines).arg(&prefix).args(scenarios);
         let (_, output) = run(&self.name, self.command.current_dir(dir.path()), LIMIT)?;
         let verdict = Report::parse(&output)
-            .check(&must, &later)
+            .check(scenarios)
             .and_then(|()| check_codecs(&broker, &prefix, scenarios));
         verdict.with_context(|| format!("{}\n{output}\n{}", self.name, broker.output_tail()))
     }
@@ -170,7 +139,7 @@ impl Peer {
         let dir = TempDir::new().context("a directory for the peer")?;
         let (_, output) = run(&self.name, command.current_dir(dir.path()), LIMIT)?;
         let must: Vec<&str> = scenarios.iter().map(String::as_str).collect();
-        Report::parse(&output).check(&must, &[]).with_context(|| format!("{}\n{output}", self.name))
+        Report::parse(&output).check(&must).with_context(|| format!("{}\n{output}", self.name))
     }
 
     fn new_command(&self) -> Command {
@@ -187,28 +156,10 @@ fn write_lines(dir: &Path, count: usize) -> Result<PathBuf> {
     Ok(path)
 }
 
-/// Returns the scenarios that must succeed, and those that need an API that the broker does not advertise.
-fn expected(
-    scenarios: &[Scenario],
-    announced: &[i16],
-) -> (Vec<&'static str>, Vec<(&'static str, ApiKey)>) {
-    let (mut must, mut later) = (Vec::new(), Vec::new());
-    for &scenario in scenarios {
-        match scenario {
-            Scenario::Later(name, api) if !announced.contains(&(api as i16)) => {
-                later.push((name, api));
-            }
-            Scenario::Must(name) | Scenario::Later(name, _) => must.push(name),
-        }
-    }
-    (must, later)
-}
-
 /// Checks that the batches stored by each of the [`CODECS`] scenarios have its codec.
-fn check_codecs(broker: &Broker, prefix: &str, scenarios: &[Scenario]) -> Result<()> {
+fn check_codecs(broker: &Broker, prefix: &str, scenarios: &[&str]) -> Result<()> {
     let Some(log_dir) = broker.log_dir() else { return Ok(()) };
-    for (number, codec) in (0_u8..).zip(CODECS).filter(|(_, codec)| scenarios.contains(codec)) {
-        let name = codec.name();
+    for (number, name) in (0_u8..).zip(CODECS).filter(|(_, name)| scenarios.contains(name)) {
         let stored = stored_codecs(&log_dir, &format!("{prefix}{name}"));
         anyhow::ensure!(
             stored.into_iter().eq([number]),

@@ -1,7 +1,6 @@
 //! The output of a peer program: one line for each scenario, `ok name` or `fail name reason`.
 
 use anyhow::{Result, bail};
-use protocol::ApiKey;
 use std::collections::BTreeMap;
 
 /// The outcome of each scenario by name. `Err` holds the peer's error message.
@@ -28,24 +27,14 @@ impl Report {
         self.0.remove(name)
     }
 
-    /// Checks that every scenario in `must` has succeeded, and that every scenario in `later` has failed. The scenarios in `later` need an
-    /// API that the broker does not advertise, and such an API must not work. It is an error if the peer did not report one of these
-    /// scenarios.
-    pub fn check(&self, must: &[&str], later: &[(&str, ApiKey)]) -> Result<()> {
+    /// Checks that the peer has reported a success for each of these scenarios.
+    pub fn check(&self, scenarios: &[&str]) -> Result<()> {
         let mut faults = Vec::new();
-        for &name in must {
+        for &name in scenarios {
             match self.0.get(name) {
                 Some(Ok(())) => {}
                 Some(Err(reason)) => faults.push(format!("{name}: {reason}")),
                 None => faults.push(format!("{name}: not reported")),
-            }
-        }
-        for &(name, api) in later {
-            match self.0.get(name) {
-                Some(Err(reason)) => println!("{name} fails until {api:?} is supported: {reason}"),
-                other => faults.push(format!(
-                    "{name} needs {api:?}, which is not advertised, but reported {other:?}"
-                )),
             }
         }
         if faults.is_empty() {
@@ -63,15 +52,14 @@ mod tests {
     #[test]
     fn a_scenario_without_a_result_has_failed() {
         let report = Report::parse("noise\nok first\n");
-        assert!(report.check(&["first"], &[]).is_ok());
-        assert!(report.check(&["first", "second"], &[]).is_err());
+        assert!(report.check(&["first"]).is_ok());
+        assert!(report.check(&["first", "second"]).is_err());
     }
 
     #[test]
-    fn a_scenario_must_fail_while_its_api_is_not_advertised() {
+    fn a_scenario_that_reports_a_failure_has_failed() {
         let report = Report::parse("ok transactions\nfail other because of this\n");
-        assert!(report.check(&[], &[("other", ApiKey::EndTxn)]).is_ok());
-        assert!(report.check(&[], &[("transactions", ApiKey::EndTxn)]).is_err());
-        assert!(report.check(&["other"], &[]).is_err());
+        assert!(report.check(&["transactions"]).is_ok());
+        assert!(report.check(&["other"]).is_err());
     }
 }

@@ -30,7 +30,7 @@ pub use paths::{target_dir, workspace};
 pub use ports::free_port;
 pub use proc_stat::{cpu_seconds, forget_peak_bytes, peak_bytes, resident_bytes};
 pub use properties::Properties;
-pub use ready::{announced_apis, is_serving, wait_until_serving};
+pub use ready::{is_serving, wait_until_serving};
 pub use sapwood::{Environment, Sapwood, binary};
 
 /// Keeps the journal from restoring a segment of a killed broker, as if its entries had never reached the disk.

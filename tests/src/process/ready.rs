@@ -22,7 +22,7 @@ pub fn wait_until_serving(address: SocketAddr, limit: Duration) -> Result<(), Ti
 }
 
 /// Asks the broker for the keys of the APIs that it advertises.
-pub fn announced_apis(address: SocketAddr) -> io::Result<Vec<i16>> {
+fn announced_apis(address: SocketAddr) -> io::Result<Vec<i16>> {
     let mut stream = TcpStream::connect_timeout(&address, TIMEOUT)?;
     stream.set_read_timeout(Some(TIMEOUT))?;
     stream.write_all(&API_VERSIONS_V0)?;

@@ -1,20 +1,18 @@
 //! Go clients.
 
-use protocol::ApiKey;
-use sapwood_tests::peers::Scenario::{Later, Must};
 use sapwood_tests::peers::{Broker, CODECS, Peer, franz_go_tests};
 use sapwood_tests::process::Cluster;
 
 #[test]
 fn franz_go_produces_consumes_in_groups_and_administers() {
     let scenarios = [
-        Must("acks-1"),
-        Must("auto-create"),
-        Must("group-cooperative"),
-        Must("group-range"),
-        Must("commit-resume"),
-        Must("admin"),
-        Later("transactions", ApiKey::EndTxn),
+        "acks-1",
+        "auto-create",
+        "group-cooperative",
+        "group-range",
+        "commit-resume",
+        "admin",
+        "transactions",
     ];
     Peer::go("franz-go").expect("the peer").run(&[&CODECS, &scenarios]).expect("franz-go");
 }
@@ -40,21 +38,14 @@ fn franz_gos_own_tests_of_share_groups_pass_on_three_brokers() {
 #[test]
 #[ignore = "soak tier"]
 fn sarama_produces_and_consumes_in_groups() {
-    let scenarios = [
-        Must("oldest"),
-        Must("newest"),
-        Must("idempotent"),
-        Must("auto-create"),
-        Must("commit-resume"),
-        Must("admin"),
-        Must("transactions"),
-    ];
+    let scenarios =
+        ["oldest", "newest", "idempotent", "auto-create", "commit-resume", "admin", "transactions"];
     Peer::go("sarama").expect("the peer").run(&[&CODECS, &scenarios]).expect("sarama");
 }
 
 #[test]
 #[ignore = "soak tier"]
 fn kafka_go_produces_and_consumes_in_groups() {
-    let scenarios = [Must("group"), Must("commit-resume"), Must("admin")];
+    let scenarios = ["group", "commit-resume", "admin"];
     Peer::go("kafka-go").expect("the peer").run(&[&CODECS, &scenarios]).expect("kafka-go");
 }

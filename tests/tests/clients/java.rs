@@ -6,25 +6,23 @@ use std::os::unix::process::ExitStatusExt;
 use std::path::Path;
 use std::time::Duration;
 
-use protocol::ApiKey;
-use sapwood_tests::peers::Scenario::{Later, Must};
-use sapwood_tests::peers::{CODECS, Peer, Scenario, debian};
+use sapwood_tests::peers::{CODECS, Peer, debian};
 use sapwood_tests::process::{Cluster, Sapwood, run_sapwood, wait, write_numbers};
 
-const SCENARIOS: &[Scenario] = &[
-    Must("threads-range"),
-    Must("threads-round-robin"),
-    Must("threads-sticky"),
-    Must("threads-cooperative-sticky"),
-    Must("threads-static"),
-    Must("acks-all"),
-    Must("auto-create"),
-    Must("topics-pattern"),
-    Must("manual-commit"),
-    Must("fenced"),
-    Must("too-large"),
-    Later("transactions", ApiKey::EndTxn),
-    Later("group-kip848", ApiKey::ConsumerGroupHeartbeat),
+const SCENARIOS: &[&str] = &[
+    "threads-range",
+    "threads-round-robin",
+    "threads-sticky",
+    "threads-cooperative-sticky",
+    "threads-static",
+    "acks-all",
+    "auto-create",
+    "topics-pattern",
+    "manual-commit",
+    "fenced",
+    "too-large",
+    "transactions",
+    "group-kip848",
 ];
 
 #[test]
@@ -103,7 +101,7 @@ fn write_access_log(path: &Path) {
 #[ignore = "soak tier"]
 fn logstash_threads_share_partitions_in_the_consumer_protocol() {
     let peer = Peer::logstash("4.2.0").expect("the peer");
-    peer.run(&[&[Must("threads-consumer-protocol")]]).expect("the threads share the partitions");
+    peer.run(&[&["threads-consumer-protocol"]]).expect("the threads share the partitions");
 }
 
 #[test]
@@ -111,7 +109,7 @@ fn logstash_threads_share_partitions_in_the_consumer_protocol() {
 fn transactions_work_with_every_java_client_that_has_them() {
     for version in ["0.11.0.3", "1.1.1", "2.8.2", "3.9.2", "4.4.0"] {
         let peer = Peer::java(version, "Transactions").expect("the peer");
-        peer.run(&[&["commits", "copies", "fenced"].map(Must)])
+        peer.run(&[&["commits", "copies", "fenced"]])
             .unwrap_or_else(|error| panic!("{version}: {error:#}"));
     }
 }

@@ -1,41 +1,32 @@
 //! Python clients.
 
-use protocol::ApiKey;
-use sapwood_tests::peers::Scenario::{Later, Must};
-use sapwood_tests::peers::{CODECS, Peer, Scenario};
+use sapwood_tests::peers::{CODECS, Peer};
 
 #[test]
 fn confluent_kafka_produces_consumes_in_groups_and_administers() {
     let peer = Peer::confluent_kafka().expect("the peer");
     let scenarios = [
-        Must("acks-0"),
-        Must("acks-1"),
-        Must("idempotent"),
-        Must("group-eager"),
-        Must("group-cooperative"),
-        Must("static-member"),
-        Must("commit-resume"),
-        Must("by-timestamp"),
-        Must("odd-records"),
-        Must("auto-create"),
-        Must("admin"),
-        Later("transactions", ApiKey::EndTxn),
-        Later("group-kip848", ApiKey::ConsumerGroupHeartbeat),
+        "acks-0",
+        "acks-1",
+        "idempotent",
+        "group-eager",
+        "group-cooperative",
+        "static-member",
+        "commit-resume",
+        "by-timestamp",
+        "odd-records",
+        "auto-create",
+        "admin",
+        "transactions",
+        "group-kip848",
     ];
     peer.run(&[&CODECS, &scenarios]).expect("confluent-kafka");
 }
 
-fn kafka_python(version: &str, codecs: &[Scenario]) -> anyhow::Result<()> {
+fn kafka_python(version: &str, codecs: &[&str]) -> anyhow::Result<()> {
     let peer = Peer::kafka_python(version).expect("the peer");
-    let scenarios = [
-        Must("acks-0"),
-        Must("acks-1"),
-        Must("acks-all"),
-        Must("group"),
-        Must("commit-resume"),
-        Must("by-timestamp"),
-        Must("auto-create"),
-    ];
+    let scenarios =
+        ["acks-0", "acks-1", "acks-all", "group", "commit-resume", "by-timestamp", "auto-create"];
     peer.run(&[codecs, &scenarios])
 }
 
@@ -62,12 +53,6 @@ fn kafka_python_1_4_works_with_its_old_produce_api_versions() {
 #[ignore = "soak tier"]
 fn aiokafka_produces_and_consumes_in_groups() {
     let peer = Peer::aiokafka().expect("the peer");
-    let scenarios = [
-        Must("idempotent"),
-        Must("group"),
-        Must("commit-resume"),
-        Must("by-timestamp"),
-        Later("transactions", ApiKey::EndTxn),
-    ];
+    let scenarios = ["idempotent", "group", "commit-resume", "by-timestamp", "transactions"];
     peer.run(&[&CODECS, &scenarios]).expect("aiokafka");
 }

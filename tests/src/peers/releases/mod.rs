@@ -66,7 +66,7 @@ impl Releases {
         command.args([bootstrap, scram_address]).args(&names).current_dir(dir.path());
         let (_, output) = run(&jobs[0].0, &mut command, LIMIT)?;
         let names: Vec<&str> = names.iter().map(String::as_str).collect();
-        Report::parse(&output).check(&names, &[]).context(output)?;
+        Report::parse(&output).check(&names).context(output)?;
         jobs.iter().try_for_each(|(topic, step)| {
             step.verify(bootstrap, topic).with_context(|| format!("{topic}/{step}"))
         })
