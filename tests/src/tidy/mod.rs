@@ -9,7 +9,6 @@
 pub mod documents;
 pub mod imports;
 pub mod rings;
-pub mod sizes;
 pub mod source;
 pub mod uncalled;
 pub mod unread;

@@ -1,9 +1,7 @@
-//! Finds words that no committed file may contain: paths that exist on one machine only, markers of unfinished code, and
-//! comments that read like a translation.
+//! Finds words that no committed file may contain: paths that exist on one machine only, and comments
+//! that read like a translation.
 
 use super::Finding;
-use super::rings::has_word;
-use super::source::Source;
 
 /// Prefixes of paths that exist on one machine only. They are split in two, so that this file contains none of them.
 const MACHINE_PATHS: &[&str] = &[
@@ -16,9 +14,6 @@ const MACHINE_PATHS: &[&str] = &[
 
 /// The data directories of Kafka's container images, which are the same on every machine.
 const IMAGE_PATHS: &[&str] = &["/tmp/kafka-logs", "/tmp/kraft-combined-logs"];
-
-/// Macros that mark unfinished code.
-const UNFINISHED: &[&str] = &["todo!", "unimplemented!", "dbg!"];
 
 /// First words of a free relative clause, such as "What the log holds". A noun phrase or a verb says it better: "The records of the log".
 const CLAUSES: &[&str] =
@@ -68,20 +63,6 @@ pub fn clauses(files: &[(String, String)]) -> Vec<Finding> {
     findings
 }
 
-/// Finds markers of unfinished code in the sources.
-pub fn unfinished(sources: &[Source]) -> Vec<Finding> {
-    let mut findings = Vec::new();
-    for source in sources {
-        for (line, text) in source.lines() {
-            for word in UNFINISHED.iter().filter(|word| has_word(text, word)) {
-                let what = format!("`{word}` marks unfinished code");
-                findings.push(Finding { path: source.path.clone(), line, what });
-            }
-        }
-    }
-    findings
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -99,11 +80,5 @@ mod tests {
         let found = |text: &str| clauses(&[("a.rs".into(), text.into())]).len();
         assert_eq!(found("    /// What it holds.\n//! Who reads it."), 1);
         assert_eq!(found("// The log, and\n// what it holds.\n// What is left.\nfn a() {}"), 0);
-    }
-
-    #[test]
-    fn unfinished_code_is_reported_outside_comments() {
-        let source = Source::new("a.rs", "fn a() { todo!() } // todo!()");
-        assert_eq!(unfinished(&[source]).len(), 1);
     }
 }

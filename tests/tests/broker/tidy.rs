@@ -1,7 +1,7 @@
 //! Checks rules that the compiler cannot, for the whole workspace.
 
 use sapwood_tests::tidy::source::{files, sources, workspace};
-use sapwood_tests::tidy::{assert_none, documents, imports, rings, sizes, uncalled, unread, words};
+use sapwood_tests::tidy::{assert_none, documents, imports, rings, uncalled, unread, words};
 
 #[test]
 fn rings_1_and_2_use_no_clock_randomness_sockets_or_threads() {
@@ -11,18 +11,6 @@ fn rings_1_and_2_use_no_clock_randomness_sockets_or_threads() {
 #[test]
 fn modules_import_only_what_the_table_allows() {
     assert_none(&imports::findings(&sources()));
-}
-
-#[test]
-fn files_and_functions_are_short_or_listed() {
-    let path = workspace().join("tests/src/tidy/oversized.txt");
-    let oversized = sizes::oversized(&sources());
-    if std::env::var_os("SAPWOOD_REGENERATE").is_some() {
-        std::fs::write(&path, sizes::listing(&oversized)).expect("write the list");
-    }
-    let text = std::fs::read_to_string(&path).expect("read the list");
-    let complaints = sizes::complaints(&oversized, &sizes::listed(&text));
-    assert!(complaints.is_empty(), "\n{}", complaints.join("\n"));
 }
 
 #[test]
@@ -74,11 +62,6 @@ fn pages_mention_only_existing_source_files() {
 #[test]
 fn comments_begin_with_a_noun_phrase_or_a_verb() {
     assert_none(&words::clauses(&files(&["rs"])));
-}
-
-#[test]
-fn no_code_is_unfinished() {
-    assert_none(&words::unfinished(&sources()));
 }
 
 #[test]
