@@ -2,6 +2,7 @@
 //! clusters. It needs Linux and root.
 
 mod cluster;
+mod comparison;
 mod crash;
 mod hostile;
 mod hung_disk;

@@ -1,50 +1,56 @@
-"""Workloads of log pipelines, run with `sapwood bench`: very many topics, and a consumer that returns after an hour."""
+"""Log pipelines: a thousand topics, and a consumer that returns after an hour.
+
+`day` requires root, because it drops the page cache, and 25 GB of disk space.
+"""
 
 import json
-import os
 import signal
-import subprocess
+import time
 
-from .brokers import GB, TARGET, built, level_ground, run
-from .lifetime import wait_for
+from ..loads import GB, bench, command, warm_up_records
+from ..machine import drop_page_cache, level_ground
+from ..options import fixed, scaled
+from ..programs import background
 
-SAPWOOD = TARGET / "release" / "sapwood"
+BROKERS = ["sapwood", "kafka"]
+ROUNDS = 1
 TOPICS, SIZE = 1000, 1000
 RATE, BACKLOG_SECONDS, QUIET_SECONDS = 5000, 3600, 540
-OFTEN = ["--reporting-interval", "1h"]
+QUIETLY = ["--reporting-interval", "1h"]
 
 
-def begin(broker):
-    built("sapwood")
+def warm_broker(trial):
+    broker = trial.broker().start()
+    warm_up_records(broker)
     level_ground()
-    broker.begin(lambda: wait_for(broker, 0))
+    return broker
 
 
-def measured(broker, name, *words):
+def measured(broker, *words):
     """Runs `sapwood bench`. Returns its result, and the broker's CPU time during the run."""
-    result, before = broker.directory / f"{name}.json", broker.cpu()
-    run(SAPWOOD, "bench", *map(str, words), "-b", f"127.0.0.1:{broker.port}", "--json", result, *OFTEN)
-    return json.loads(result.read_text()), broker.cpu() - before
+    before = broker.cpu()
+    return bench(broker, *words, *QUIETLY), broker.cpu() - before
 
 
-def topics(broker, scale):
+def topics(trial):
     """Produces to 1,000 single-partition topics: one record per second each, then at full speed; with and without syncs."""
-    begin(broker)
+    broker = warm_broker(trial)
+    count = fixed(TOPICS, 10)
     figures = {}
     for label, settings in (("synced", broker.sync), ("unsynced", broker.nosync)):
         driver = broker.directory / f"{label}.yaml"
         lines = "".join(f"  {key}={value}\n" for key, value in settings.items())
         driver.write_text(f"name: {broker.name}\ntopicConfig: |\n{lines or '  cleanup.policy=delete'}\n")
         workload = broker.directory / "topics.yaml"
-        for what, rate, minutes in (("a record a second", TOPICS, 0.5), ("full speed", 0, 0.25)):
+        for what, rate, seconds in (("a record a second", count, scaled(30, 1)), ("full speed", 0, scaled(15, 1))):
             workload.write_text(
-                f"name: {TOPICS} topics\ntopics: {TOPICS}\npartitionsPerTopic: 1\nmessageSize: {SIZE}\nproducersPerTopic: 1\n"
-                f"producerRate: {rate}\nwarmupDurationMinutes: 0.1\ntestDurationMinutes: {minutes * scale}\n"
+                f"name: {count} topics\ntopics: {count}\npartitionsPerTopic: 1\nmessageSize: {SIZE}\nproducersPerTopic: 1\n"
+                f"producerRate: {rate}\nwarmupDurationMinutes: {fixed(0.1, 0)}\ntestDurationMinutes: {seconds / 60}\n"
             )
             # A thousand producers with the default buffer size would compete for memory.
             words = ["run", workload, "--driver", driver, "--acks", "all", "--linger", "0ms", "--buffer", "256KiB"]
-            result, _ = measured(broker, "topics", *words)
-            cpu, name = result["broker"]["cpuSeconds"], f"{TOPICS} topics {label}, {what}"
+            result, _ = measured(broker, *words)
+            cpu, name = result["broker"]["cpuSeconds"], f"{count} topics {label}, {what}"
             if rate:
                 figures[f"{name}: p50 ms"] = result["aggregatedResponseLatency50pct"]
                 figures[f"{name}: p99 ms"] = result["aggregatedResponseLatency99pct"]
@@ -55,27 +61,25 @@ def topics(broker, scale):
     return figures
 
 
-def day(broker, scale):
+def day(trial):
     """Produces 5,000 records per second. Then an indexer that was away for an hour catches up, with a cold page cache."""
-    begin(broker)
+    broker = warm_broker(trial)
     broker.create("logs", broker.nosync)
-    count = int(RATE * BACKLOG_SECONDS * scale)
-    measured(broker, "backlog", "produce", "-t", "logs", "--no-create", "-n", count, "-s", SIZE, "--acks", "1", "--batch", "1MB")
+    count = scaled(RATE * BACKLOG_SECONDS, RATE)
+    measured(broker, "produce", "-t", "logs", "--no-create", "-n", count, "-s", SIZE, "--acks", "1", "--batch", "1MB")
     ship = ["produce", "-t", "logs", "--no-create", "-r", RATE, "-s", SIZE, "--acks", "all", "--linger", "0ms"]
-    forget()
-    quiet, cpu = measured(broker, "quiet", *ship, "-d", f"{max(QUIET_SECONDS * scale, 10):.0f}s")
+    drop_page_cache()
+    quiet, cpu = measured(broker, *ship, "-d", f"{scaled(QUIET_SECONDS, fixed(10, 1))}s")
     figures = {
         "pipeline, quiet: p50 ms": quiet["aggregatedResponseLatency50pct"],
         "pipeline, quiet: p99 ms": quiet["aggregatedResponseLatency99pct"],
         "pipeline, quiet: CPU us/record": cpu * 1e6 / quiet["records"],
     }
-    forget()
+    drop_page_cache()
     result, before = broker.directory / "busy.json", broker.cpu()
-    command = [SAPWOOD, "bench", *map(str, ship), "-d", "1h", "-b", f"127.0.0.1:{broker.port}", "--json", result, *OFTEN]
-    shipper = subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-    try:
-        read, _ = measured(broker, "read", "consume", "-t", "logs", "--assign", "-n", count)
-    finally:
+    with background(*command(broker, "bench", *ship, "-d", "1h", "--json", result, *QUIETLY)) as shipper:
+        time.sleep(fixed(0, 3))  # A brief read would end before the shipper has begun.
+        read, _ = measured(broker, "consume", "-t", "logs", "--assign", "-n", count)
         shipper.send_signal(signal.SIGINT)  # It writes its results so far, and exits.
         shipper.wait(60)
     busy, cpu = json.loads(result.read_text()), broker.cpu() - before
@@ -86,9 +90,4 @@ def day(broker, scale):
     return figures
 
 
-def forget():
-    """Drops the page cache. Requires root."""
-    os.sync()  # Dirty pages cannot be dropped.
-    with open("/proc/sys/vm/drop_caches", "w") as caches:
-        caches.write("3")
-    level_ground()
+PARTS = {"topics": topics, "day": day}

@@ -1,4 +1,4 @@
-"""The load of disks.py with librdkafka: sends keyed records at a fixed rate, and measures each from the time at which it was due.
+"""The load of the suite `disk` with librdkafka: sends keyed records at a fixed rate, and measures each from the time at which it was due.
 
     steady.py BOOTSTRAP TOPIC FILE_OF_VALUES COMPRESSION RATE WARM_UP_SECONDS SECONDS
 
@@ -9,12 +9,12 @@ import pathlib
 import sys
 import time
 
-from .clusters import client
+from .programs import confluent_kafka
 
 bootstrap, topic, file, compression = sys.argv[1:5]
 rate, warm_up, seconds = map(int, sys.argv[5:])
 values, took = pathlib.Path(file).read_bytes().splitlines(), []
-producer = client().Producer({"bootstrap.servers": bootstrap, "compression.type": compression, "queue.buffering.max.messages": 0})
+producer = confluent_kafka().Producer({"bootstrap.servers": bootstrap, "compression.type": compression, "queue.buffering.max.messages": 0})
 producer.list_topics(topic, timeout=60)
 start = time.monotonic()
 for number in range(rate * (warm_up + seconds)):

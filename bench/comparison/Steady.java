@@ -4,7 +4,7 @@ import java.util.concurrent.locks.LockSupport;
 import org.apache.kafka.clients.producer.*;
 import org.apache.kafka.common.serialization.*;
 
-/** The load of disks.py with Kafka's Java producer. It takes the same arguments as steady.py, and prints the same lines. */
+/** The load of the suite `disk` with Kafka's Java producer. It takes the same arguments as steady.py, and prints the same lines. */
 public class Steady {
     public static void main(String[] args) throws Exception {
         String topic = args[1];

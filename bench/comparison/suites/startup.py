@@ -1,23 +1,49 @@
-"""W7 and W8: very many connections, and a group of very many members."""
+"""W6 to W11: a new broker's start, idle connections, a large classic group, and the cost of idling.
+
+These parts measure a broker that has just started, so they have no warm-up.
+"""
 
 import selectors
 import socket
 import struct
 import time
 
-from . import wire
-from .lifetime import wait_for
+from .. import wire
+from ..machine import level_ground
+from ..options import fixed, scaled
 
+BROKERS = ["sapwood", "kafka"]
+# ext4 without a journal skips recently deleted inodes one by one, so deleting a thousand files slows down the creation
+# of the next thousand.
+KEEPS_FILES = True
 CONNECTIONS = 9000
 MEMBERS, PARTITIONS = 500, 1000
 SESSION_MS, REBALANCE_MS = 10_000, 60_000
 
 
-def w7(broker, scale):
+def w6(trial):
+    """Measures the time to the first Metadata response with an empty directory, and the restart after kill -9 with 5 KB per partition."""
+    broker = trial.broker()
+    count = scaled(2000, 10)
+    level_ground()
+    figures = {"W6 empty start ms": broker.begin(broker.await_leaders) * 1000}
+    wire.create_topic(broker.port, "many", {}, count)
+    broker.await_leaders(count)
+    batch = wire.batch(b"x" * 5000)
+    with wire.connect(broker.port) as connection:
+        for first in range(0, count, 50):
+            wire.produce(connection, "many", range(first, min(first + 50, count)), batch)
+    broker.kill()
+    figures[f"W6 start after kill -9, {count} partitions, ms"] = broker.begin(lambda: broker.await_leaders(count)) * 1000
+    return figures
+
+
+def w7(trial):
     """Measures the cost of accepting idle connections, and of keeping them open."""
-    broker.begin(lambda: wait_for(broker, 0))
+    broker = trial.broker()
+    broker.begin(broker.await_leaders)
     time.sleep(2)
-    count = max(int(CONNECTIONS * scale), 100)
+    count = scaled(CONNECTIONS, 100)
     cpu, memory = broker.cpu(), broker.resident()
     connections = []
     try:
@@ -88,7 +114,7 @@ def shared(members):
     """Assigns the partitions round-robin, and encodes the assignment of each member."""
     shares = []
     for place, member in enumerate(members):
-        own = range(place, PARTITIONS, len(members))
+        own = range(place, fixed(PARTITIONS, 20), len(members))
         share = struct.pack(">hi", 0, 1) + wire.text("crowd") + struct.pack(">i", len(own))
         shares.append((member, share + b"".join(struct.pack(">i", index) for index in own) + b"\xff\xff\xff\xff"))
     return shares
@@ -107,13 +133,15 @@ def settle(members, generation):
                     member.heartbeat()
 
 
-def w8(broker, scale):
+def w8(trial):
     """Measures the rebalance of a classic group: after the last member has joined, and after one member has died."""
-    broker.begin(lambda: wait_for(broker, 0))
-    wire.create_topic(broker.port, "crowd", {}, PARTITIONS)
-    wait_for(broker, PARTITIONS)
-    await_coordinator(broker, "crowd")
-    members = [Member(broker.port, "crowd") for _ in range(max(int(MEMBERS * scale), 10))]
+    broker = trial.broker()
+    broker.begin(broker.await_leaders)
+    partitions = fixed(PARTITIONS, 20)
+    broker.create("crowd", {}, partitions)
+    broker.await_leaders(partitions)
+    wire.await_coordinator(broker.port, "crowd")
+    members = [Member(broker.port, "crowd") for _ in range(scaled(MEMBERS, 10))]
     for member in members:
         member.join()
     started = time.monotonic()
@@ -130,15 +158,21 @@ def w8(broker, scale):
     return figures
 
 
-def await_coordinator(broker, group):
-    """Waits for the coordinator. The first FindCoordinator request makes the broker create the offsets topic."""
-    while True:
-        with wire.connect(broker.port) as connection:
-            if wire.ask(connection, wire.FIND_COORDINATOR, 0, wire.text(group)).int16() == 0:
-                break
-        time.sleep(0.05)
-    # A coordinator that is still loading would reject the first join.
-    with wire.connect(broker.port) as connection:
-        body = wire.text(group) + struct.pack(">i", -1) + wire.text("nobody")
-        while wire.ask(connection, wire.HEARTBEAT, 0, body).int16() in (14, 15, 16):
-            time.sleep(0.05)
+def w11(trial):
+    """Measures the memory of an idle broker, and its CPU usage over a minute."""
+    broker = trial.broker()
+    broker.begin(broker.await_leaders)
+    time.sleep(fixed(10, 0))
+    before = broker.cpu()
+    seconds = scaled(60, 5)
+    time.sleep(seconds)
+    figures = {
+        "W11 idle RSS MB": broker.resident() / 1e6,
+        "W11 idle CPU % of a core": (broker.cpu() - before) / seconds * 100,
+    }
+    if size := broker.size():
+        figures["W11 program MB"] = size / 1e6
+    return figures
+
+
+PARTS = {"W6": w6, "W7": w7, "W8": w8, "W11": w11}

@@ -1,10 +1,6 @@
-#!/usr/bin/env python3
-"""Measures a large consumer protocol group (KIP-848): the time to reassign a dead member's partitions, and the cost of idle members.
+"""A large group of the consumer protocol (KIP-848): joining, idling, and replacing a dead member.
 
-    bench/groups [--rounds 3] [--brokers sapwood,kafka] [--program PATH]
-
-500 members share 1,000 partitions, and each sends one heartbeat per second. This script simulates them, and reads no records. PATH is
-an existing Sapwood binary; without it, the script builds the release binary.
+500 members share 1,000 partitions, and each sends one heartbeat per second. The suite simulates them, and reads no records.
 """
 
 import struct
@@ -12,33 +8,20 @@ import sys
 import threading
 import time
 
-sys.dont_write_bytecode = True
-from workloads import brokers, rounds, wire
+from .. import wire
+from ..loads import new_name
+from ..options import fixed, scaled
+from ..warm_up import warm_up
 
-MEMBERS, PARTITIONS, INTERVAL, SESSION, REST = 500, 1000, 1.0, 10.0, 20.0
+BROKERS = ["sapwood", "kafka"]
+INTERVAL, SESSION = 1, 10
 CONSUMER_GROUP_HEARTBEAT = 68
-SETTINGS = f"""
-group.consumer.heartbeat.interval.ms={INTERVAL * 1000:.0f}
-group.consumer.min.heartbeat.interval.ms={INTERVAL * 1000:.0f}
-group.consumer.session.timeout.ms={SESSION * 1000:.0f}
-group.consumer.min.session.timeout.ms={SESSION * 1000:.0f}
-"""
-
-
-class Configured:
-    def properties(self):
-        path = super().properties()
-        path.write_text(path.read_text() + SETTINGS)
-        return path
-
-
-class Sapwood(Configured, brokers.Sapwood):
-    def command(self):
-        return [GIVEN.program, "server", "start", "--config", self.properties()]
-
-
-class Kafka(Configured, brokers.Kafka):
-    pass
+SETTINGS = {
+    "group.consumer.heartbeat.interval.ms": INTERVAL * 1000,
+    "group.consumer.min.heartbeat.interval.ms": INTERVAL * 1000,
+    "group.consumer.session.timeout.ms": SESSION * 1000,
+    "group.consumer.min.session.timeout.ms": SESSION * 1000,
+}
 
 
 def compact(value):
@@ -67,8 +50,9 @@ def count(number):
 
 
 class Member:
-    def __init__(self, port, number):
+    def __init__(self, port, group, number):
         self.connection = wire.connect(port)
+        self.group = group
         self.id, self.epoch, self.places, self.beat, self.lives = f"member-{number}", 0, {}, 0.0, True
 
     def live(self):
@@ -76,6 +60,7 @@ class Member:
         while self.lives:
             if not self.heartbeat():
                 time.sleep(max(self.beat + INTERVAL - time.monotonic(), 0))
+        self.connection.close()
 
     def heartbeat(self):
         """Sends a heartbeat with the owned partitions. Returns whether the assignment has changed."""
@@ -83,7 +68,7 @@ class Member:
         joins = self.epoch == 0
         topics = count(1) + compact("load") if joins else b"\0"
         held = b"".join(topic + count(len(all)) + struct.pack(f">{len(all)}i", *all) + b"\0" for topic, all in self.places.items())
-        body = b"\0" + compact("readers") + compact(self.id) + struct.pack(">i", self.epoch) + b"\0\0"
+        body = b"\0" + compact(self.group) + compact(self.id) + struct.pack(">i", self.epoch) + b"\0\0"
         body += struct.pack(">i", 60_000 if joins else -1) + topics + b"\0\0" + count(len(self.places)) + held + b"\0"
         answer = wire.ask(self.connection, CONSUMER_GROUP_HEARTBEAT, 1, body)
         answer.int8(), answer.int32()
@@ -107,8 +92,9 @@ class Member:
 class Crowd:
     """All members, each in a thread of its own."""
 
-    def __init__(self, port):
-        self.members = [Member(port, number) for number in range(MEMBERS)]
+    def __init__(self, port, group, size):
+        self.partitions = 2 * size
+        self.members = [Member(port, group, number) for number in range(size)]
         for member in self.members:
             threading.Thread(target=member.live, daemon=True).start()
 
@@ -116,47 +102,56 @@ class Crowd:
         """Waits until every partition is assigned, and every member has at least one."""
         end = time.monotonic() + limit
         shares = lambda: [sum(map(len, list(member.places.values()))) for member in self.members]
-        while sum(shares()) != PARTITIONS or min(shares()) == 0:
+        while sum(shares()) != self.partitions or min(shares()) == 0:
             if time.monotonic() > end:
                 sys.exit("the group does not settle")
             time.sleep(0.005)
 
-
-def measured(kind, directory, _):
-    broker = kind(directory / kind.name).start()
-    try:
-        return look(broker)
-    finally:
-        broker.stop()
+    def stop(self):
+        for member in self.members:
+            member.lives = False
+        time.sleep(INTERVAL)
 
 
-def look(broker):
-    wire.create_topic(broker.port, "load", {}, PARTITIONS)
-    with wire.connect(broker.port) as connection:
-        while wire.ask(connection, wire.FIND_COORDINATOR, 0, wire.text("readers")).int16() != 0:
-            time.sleep(0.2)
-    before, began, crowd = broker.cpu(), time.monotonic(), Crowd(broker.port)
+def rehearse(broker, size):
+    """Runs another group, and waits until the sessions of its members have expired."""
+    group = new_name()
+    wire.await_coordinator(broker.port, group)
+    crowd = Crowd(broker.port, group, size)
+    crowd.await_all()
+    time.sleep(fixed(20, 0))
+    crowd.stop()
+    time.sleep(fixed(SESSION + 2, 0))
+
+
+def large_group(trial):
+    size = scaled(500, 5)
+    rest = fixed(20, 1)
+    broker = trial.broker(SETTINGS).start()
+    broker.create("load", {}, 2 * size)
+    warm_up(broker, lambda: rehearse(broker, size))
+    wire.await_coordinator(broker.port, "readers")
+    before = broker.cpu()
+    began = time.monotonic()
+    crowd = Crowd(broker.port, "readers", size)
     crowd.await_all()
     joined, joining = time.monotonic() - began, broker.cpu() - before
-    time.sleep(5 * INTERVAL)
+    time.sleep(fixed(5, 1) * INTERVAL)
     before = broker.cpu()
-    time.sleep(REST)
+    time.sleep(rest)
     cpu = broker.cpu() - before
     dead = crowd.members.pop()
     dead.lives = False
     time.sleep(INTERVAL)
     crowd.await_all()
     took = time.monotonic() - dead.beat - SESSION
-    for member in crowd.members:
-        member.lives = False
-    time.sleep(INTERVAL)
+    crowd.stop()
     return {
-        f"{MEMBERS} members join: s until all partitions are read": joined,
-        f"{MEMBERS} members join: CPU seconds": joining,
-        "at rest: CPU, % of a processor": 100 * cpu / REST,
+        f"{size} members join: s until all partitions are read": joined,
+        f"{size} members join: CPU seconds": joining,
+        "at rest: CPU, % of a processor": 100 * cpu / rest,
         "a member dies: s from the end of its session until others have its partitions": took,
     }
 
 
-GIVEN = rounds.options(__doc__)
-rounds.play(GIVEN, {"sapwood": Sapwood, "kafka": Kafka}, measured)
+PARTS = {"group": large_group}

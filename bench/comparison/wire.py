@@ -135,6 +135,20 @@ def delete_topic(port, topic):
     check(answer.int16(), f"delete {topic}")
 
 
+def await_coordinator(port, group):
+    """Waits for the coordinator. The first FindCoordinator request makes the broker create the offsets topic."""
+    while True:
+        with connect(port) as connection:
+            if ask(connection, FIND_COORDINATOR, 0, text(group)).int16() == 0:
+                break
+        time.sleep(0.05)
+    # A coordinator that is still loading would reject the first join.
+    with connect(port) as connection:
+        body = text(group) + struct.pack(">i", -1) + text("nobody")
+        while ask(connection, HEARTBEAT, 0, body).int16() in (14, 15, 16):
+            time.sleep(0.05)
+
+
 def produce(connection, topic, partitions, batch):
     """Writes the same batch to each partition (Produce v3, acks=1). Retries partitions that Metadata lists but that are not open yet."""
     each = b"".join(struct.pack(">i", index) + data(batch) for index in partitions)

@@ -1,0 +1,1 @@
+"""The code of bench/compare. `suites/` has the measurements, and the other modules are shared by them."""

@@ -1,0 +1,76 @@
+//! The suites of `bench/compare`. Each runs briefly on all its brokers, so that it still works when somebody needs it.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::PathBuf;
+use std::process::Command;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use sapwood_tests::peers::apache;
+use sapwood_tests::process::{binary, ran, target_dir, workspace};
+
+/// The first run of a suite may build librdkafka or inferno.
+const LIMIT: Duration = Duration::from_secs(1800);
+
+/// Declares a test for each suite.
+macro_rules! suites {
+    ($($name:ident),* $(,)?) => {
+        $(#[test]
+        #[ignore = "soak tier"]
+        fn $name() {
+            run_briefly(stringify!($name));
+        })*
+
+        const SUITES: &[&str] = &[$(stringify!($name)),*];
+    };
+}
+
+suites!(
+    accounting,
+    clusters,
+    cold,
+    commands,
+    disk,
+    flames,
+    groups,
+    pipelines,
+    queues,
+    secured,
+    startup,
+    tester,
+    throughput,
+    transactions,
+);
+
+#[test]
+fn every_suite_has_a_test() {
+    let files = fs::read_dir(workspace().join("bench/comparison/suites")).expect("the suites");
+    let names: Vec<String> =
+        files.map(|file| file.expect("a file").file_name().to_string_lossy().into()).collect();
+    let modules = names.iter().filter(|name| !name.starts_with("__"));
+    let suites: BTreeSet<&str> = modules.map(|name| name.trim_end_matches(".py")).collect();
+    assert_eq!(Vec::from_iter(suites), SUITES);
+}
+
+fn run_briefly(suite: &str) {
+    // The suites install their tools into the same directories, without locks.
+    static RUNNING: Mutex<()> = Mutex::new(());
+    let _one_at_a_time = RUNNING.lock();
+    apache::jars().expect("Kafka's jars");
+    let mut compare = Command::new(workspace().join("bench/compare"));
+    compare.args([suite, "--brief", "--program"]).arg(binary().expect("the binary"));
+    compare.arg("--null-broker").arg(null_broker());
+    let output = ran("bench/compare", &mut compare, LIMIT).expect("the suite runs");
+    let rows = output.lines().filter(|line| line.starts_with('|'));
+    assert!(rows.count() > 2, "the table has no figures\n{output}");
+}
+
+/// Builds the null broker. As for [`binary`], these flags reuse the build of the tests.
+fn null_broker() -> PathBuf {
+    let mut cargo = Command::new(env!("CARGO"));
+    cargo.current_dir(workspace()).args(["build", "--quiet", "--profile=test"]);
+    cargo.args(["--workspace", "--example", "null-broker", "--test", "cost"]);
+    ran("cargo build of the null broker", &mut cargo, LIMIT).expect("the null broker");
+    target_dir().join("debug/examples/null-broker")
+}
