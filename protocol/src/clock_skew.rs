@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use bytes::{Buf, Bytes};
 
+use crate::tags;
+
 /// The clock skew of a broker whose clock disagrees with the other nodes' clocks. Such a broker does not delete records by age.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ClockSkew {
@@ -12,18 +14,15 @@ pub struct ClockSkew {
 }
 
 impl ClockSkew {
-    /// The field's tag in the response. Kafka numbers its own tags from 0.
-    const TAG: i32 = 10_003;
-
     /// Reads the skew from the tagged fields of a response.
     pub fn of(fields: &BTreeMap<i32, Bytes>) -> Option<Self> {
-        let ahead_ms = fields.get(&Self::TAG)?.clone().try_get_i64().ok()?;
+        let ahead_ms = fields.get(&tags::CLOCK_SKEW)?.clone().try_get_i64().ok()?;
         Some(Self { ahead_ms })
     }
 
     /// Returns the skew as tagged fields.
     pub fn to_fields(self) -> BTreeMap<i32, Bytes> {
         let field = Bytes::copy_from_slice(&self.ahead_ms.to_be_bytes());
-        BTreeMap::from([(Self::TAG, field)])
+        BTreeMap::from([(tags::CLOCK_SKEW, field)])
     }
 }

@@ -6,6 +6,7 @@
 use bytes::Bytes;
 
 use crate::messages::describe_log_dirs_response::DescribeLogDirsResult;
+use crate::tags;
 
 /// The broker setting that lists the cordoned directories.
 pub const KEY: &str = "cordoned.log.dirs";
@@ -13,16 +14,13 @@ pub const KEY: &str = "cordoned.log.dirs";
 /// The value of [`KEY`] that cordons all directories of a broker.
 pub const ALL: &str = "*";
 
-/// The flag's tag. Kafka numbers its own tags from 0.
-pub(crate) const TAG: i32 = 10_066;
-
 /// Returns whether a log directory is cordoned.
 pub fn is_cordoned(dir: &DescribeLogDirsResult) -> bool {
-    dir.unknown_tagged_fields.contains_key(&TAG)
+    dir.unknown_tagged_fields.contains_key(&tags::CORDON)
 }
 
 /// Sets the flag of a log directory.
 pub fn with_cordon(mut dir: DescribeLogDirsResult, is_cordoned: bool) -> DescribeLogDirsResult {
-    dir.unknown_tagged_fields.extend(is_cordoned.then(|| (TAG, Bytes::new())));
+    dir.unknown_tagged_fields.extend(is_cordoned.then(|| (tags::CORDON, Bytes::new())));
     dir
 }

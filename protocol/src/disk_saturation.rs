@@ -5,6 +5,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
+use crate::tags;
+
 /// The share of the last ten seconds or so in which appends were waiting for a [slow sync](Self::SLOW_SYNC).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct DiskSaturation {
@@ -16,18 +18,20 @@ impl DiskSaturation {
     /// The wait from which a sync counts as slow. Even an idle hard disk is faster.
     pub const SLOW_SYNC: Duration = Duration::from_millis(20);
 
-    /// The field's tag in a directory of the response.
-    const TAG: i32 = 10_011;
-
     /// Reads the saturation from a directory's tagged fields. Without the field, it is 0.
     pub fn of(fields: &BTreeMap<i32, Bytes>) -> Self {
-        Self { percent: fields.get(&Self::TAG).and_then(|it| it.first().copied()).unwrap_or(0) }
+        Self {
+            percent: fields
+                .get(&tags::DISK_SATURATION)
+                .and_then(|it| it.first().copied())
+                .unwrap_or(0),
+        }
     }
 
     /// Adds the saturation to a directory's tagged fields, unless it is 0.
     pub fn put(self, fields: &mut BTreeMap<i32, Bytes>) {
         if self.percent > 0 {
-            fields.insert(Self::TAG, vec![self.percent].into());
+            fields.insert(tags::DISK_SATURATION, vec![self.percent].into());
         }
     }
 }

@@ -7,6 +7,8 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 
+use crate::tags;
+
 /// The user on whose behalf a connection sends its requests.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Impersonation {
@@ -17,20 +19,22 @@ pub struct Impersonation {
 }
 
 impl Impersonation {
-    /// The field's tag in the request and in the response. Kafka numbers its own tags from 0.
-    const TAG: i32 = 10_020;
     /// The maximum size of the field, which holds the address, a space and the principal.
     const BYTES_MAX: usize = 1024;
 
     /// Reads the user from tagged fields. Returns `None` if the field is missing or invalid.
     pub fn of(fields: &BTreeMap<i32, Bytes>) -> Option<Self> {
-        let field = fields.get(&Self::TAG).filter(|field| field.len() <= Self::BYTES_MAX)?;
+        let field =
+            fields.get(&tags::IMPERSONATION).filter(|field| field.len() <= Self::BYTES_MAX)?;
         let (address, principal) = str::from_utf8(field).ok()?.split_once(' ')?;
         Some(Self { principal: principal.to_owned(), address: address.parse().ok()? })
     }
 
     /// Returns the user as tagged fields.
     pub fn to_fields(&self) -> BTreeMap<i32, Bytes> {
-        BTreeMap::from([(Self::TAG, format!("{} {}", self.address, self.principal).into())])
+        BTreeMap::from([(
+            tags::IMPERSONATION,
+            format!("{} {}", self.address, self.principal).into(),
+        )])
     }
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 
 use crate::ids::{LeaderEpoch, Offset};
+use crate::tags;
 
 /// The end of a replica's log. Electing the replica with the greater value loses fewer records: the latest leader epoch
 /// takes precedence over the length of the log.
@@ -19,13 +20,11 @@ pub struct LogEnd {
 }
 
 impl LogEnd {
-    /// The field's tag in a partition of the response. Kafka numbers its own tags from 0.
-    const TAG: i32 = 10_002;
     const LEN: usize = 20;
 
     /// Reads the log end from a partition's tagged fields.
     pub fn of(fields: &BTreeMap<i32, Bytes>) -> Option<Self> {
-        let mut field = fields.get(&Self::TAG)?.clone();
+        let mut field = fields.get(&tags::LOG_END)?.clone();
         let epoch = LeaderEpoch(field.try_get_i32().ok()?);
         let offset = Offset(field.try_get_i64().ok()?);
         Some(Self { epoch, offset, high_watermark: Offset(field.try_get_i64().ok()?) })
@@ -40,7 +39,7 @@ impl LogEnd {
         field.put_i64(intact.start.get());
         field.put_i64(intact.end.get());
         field.put_u8(intact.is_trusted.into());
-        fields.insert(Self::TAG, field.freeze());
+        fields.insert(tags::LOG_END, field.freeze());
     }
 }
 
@@ -59,7 +58,7 @@ impl IntactRange {
     /// Reads the range from a partition's tagged fields, where it follows the [`LogEnd`]. Earlier releases send only that.
     pub fn of(fields: &BTreeMap<i32, Bytes>) -> Option<Self> {
         let end = LogEnd::of(fields)?.offset;
-        let mut field = fields.get(&LogEnd::TAG)?.slice(LogEnd::LEN..);
+        let mut field = fields.get(&tags::LOG_END)?.slice(LogEnd::LEN..);
         if field.is_empty() {
             return Some(Self { start: Offset::ZERO, end, is_trusted: true });
         }

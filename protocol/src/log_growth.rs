@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use bytes::{Buf, Bytes};
 
+use crate::tags;
+
 /// The sustained growth of the logs in a directory, after retention. The field is absent if they do not grow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LogGrowth {
@@ -12,18 +14,15 @@ pub struct LogGrowth {
 }
 
 impl LogGrowth {
-    /// The field's tag in a directory of the response. Kafka numbers its own tags from 0.
-    const TAG: i32 = 10_010;
-
     /// Reads the growth from a directory's tagged fields.
     pub fn of(fields: &BTreeMap<i32, Bytes>) -> Option<Self> {
-        let bytes_per_day = fields.get(&Self::TAG)?.clone().try_get_u64().ok()?;
+        let bytes_per_day = fields.get(&tags::LOG_GROWTH)?.clone().try_get_u64().ok()?;
         Some(Self { bytes_per_day })
     }
 
     /// Returns the growth as tagged fields.
     pub fn to_fields(self) -> BTreeMap<i32, Bytes> {
         let field = Bytes::copy_from_slice(&self.bytes_per_day.to_be_bytes());
-        BTreeMap::from([(Self::TAG, field)])
+        BTreeMap::from([(tags::LOG_GROWTH, field)])
     }
 }

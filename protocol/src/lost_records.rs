@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 
 use crate::ids::Offset;
+use crate::tags;
 
 /// Records that had been on disk, but were missing when the partition was opened.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -16,12 +17,9 @@ pub struct LostRecords {
 }
 
 impl LostRecords {
-    /// The field's tag in a partition of the response. Kafka numbers its own tags from 0.
-    const TAG: i32 = 10_001;
-
     /// Reads the range of lost records from a partition's tagged fields.
     pub fn of(fields: &BTreeMap<i32, Bytes>) -> Option<Self> {
-        let mut field = fields.get(&Self::TAG)?.clone();
+        let mut field = fields.get(&tags::LOST_RECORDS)?.clone();
         let (from, up_to) = (field.try_get_i64().ok()?, field.try_get_i64().ok()?);
         Some(Self { from: Offset(from), up_to: Offset(up_to) })
     }
@@ -31,6 +29,6 @@ impl LostRecords {
         let mut field = BytesMut::with_capacity(16);
         field.put_i64(self.from.get());
         field.put_i64(self.up_to.get());
-        BTreeMap::from([(Self::TAG, field.freeze())])
+        BTreeMap::from([(tags::LOST_RECORDS, field.freeze())])
     }
 }

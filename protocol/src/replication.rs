@@ -11,15 +11,7 @@ use bytes::Bytes;
 use crate::ids::Offset;
 use crate::messages::fetch_request::FetchPartition;
 use crate::messages::fetch_response::PartitionData;
-
-/// The first of these tags: "SW" read as a number, which is greater than all tags that Kafka uses.
-const TAG: i32 = i16::from_be_bytes(*b"SW") as i32;
-
-/// The tag of the log start offset. Brokers of earlier releases do not send it.
-const START_TAG: i32 = TAG + 1;
-
-/// The tag of the offset up to which all replicas have synced. Brokers of earlier releases do not send it.
-const ALL_SYNCED_TAG: i32 = TAG + 2;
+use crate::tags;
 
 /// Returns the number of in-sync replicas that `acks=all` requires: the topic's `min.insync.replicas`, but at most the
 /// number of replicas (KIP-966). Otherwise, a topic with fewer replicas could never be written to.
@@ -33,19 +25,19 @@ pub fn with_on_disk(
     start: Option<Offset>,
     synced: Offset,
 ) -> FetchPartition {
-    let start = start.map(|start| (START_TAG, field(start)));
-    let fields = [(TAG, field(synced))].into_iter().chain(start);
+    let start = start.map(|start| (tags::LOG_START, field(start)));
+    let fields = [(tags::SYNCED, field(synced))].into_iter().chain(start);
     partition.with_unknown_tagged_fields(fields.collect())
 }
 
 /// Returns the end of the follower's log on disk, or 0 if the field is missing.
 pub fn synced(partition: &FetchPartition) -> Offset {
-    offset(&partition.unknown_tagged_fields, TAG).unwrap_or(Offset::ZERO)
+    offset(&partition.unknown_tagged_fields, tags::SYNCED).unwrap_or(Offset::ZERO)
 }
 
 /// Returns the start of the follower's log on disk, if the field is there.
 pub fn start_on_disk(partition: &FetchPartition) -> Option<Offset> {
-    offset(&partition.unknown_tagged_fields, START_TAG)
+    offset(&partition.unknown_tagged_fields, tags::LOG_START)
 }
 
 fn field(offset: Offset) -> Bytes {
@@ -59,25 +51,25 @@ fn offset(fields: &BTreeMap<i32, Bytes>, tag: i32) -> Option<Offset> {
 
 /// Adds the field that signals that a producer is waiting for all in-sync followers to sync the records to disk.
 pub fn with_sync_awaited(partition: PartitionData) -> PartitionData {
-    partition.with_unknown_tagged_field(TAG, Bytes::new())
+    partition.with_unknown_tagged_field(tags::SYNCED, Bytes::new())
 }
 
 /// Returns whether a producer is waiting for the followers to sync.
 pub fn is_sync_awaited(partition: &PartitionData) -> bool {
-    partition.unknown_tagged_fields.contains_key(&TAG)
+    partition.unknown_tagged_fields.contains_key(&tags::SYNCED)
 }
 
 /// Adds the offset up to which all replicas that may be elected leader have synced, if it is below the high watermark.
 pub fn with_all_synced(partition: PartitionData, synced: Offset) -> PartitionData {
     match synced.get() < partition.high_watermark {
-        true => partition.with_unknown_tagged_field(ALL_SYNCED_TAG, field(synced)),
+        true => partition.with_unknown_tagged_field(tags::ALL_SYNCED, field(synced)),
         false => partition,
     }
 }
 
 /// Returns the offset up to which all replicas have synced, or the high watermark if the field is missing.
 pub fn all_synced(partition: &PartitionData) -> Offset {
-    let synced = offset(&partition.unknown_tagged_fields, ALL_SYNCED_TAG);
+    let synced = offset(&partition.unknown_tagged_fields, tags::ALL_SYNCED);
     synced.unwrap_or(Offset(partition.high_watermark))
 }
 

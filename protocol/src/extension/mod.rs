@@ -23,7 +23,7 @@ pub use self::clients::{
 };
 pub use self::queue::{DescribeQueues, Queue};
 pub use self::trash::{
-    DeletedTopic, ListDeletedTopics, MARKED_TOPIC_TAG, PurgeDeletedTopics, UndeleteTopic,
+    DeletedTopic, ListDeletedTopics, PurgeDeletedTopics, UndeleteTopic,
 };
 pub use self::trim::{PlannedTrim, PredictTrim, TrimEffect};
 use crate::fields::{Field, FieldError, Reader, Tags, Writer};

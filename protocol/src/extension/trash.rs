@@ -4,9 +4,6 @@ use uuid::Uuid;
 
 use super::messages;
 
-/// The tag of a topic's id in WriteTxnMarkers, which has only its name. A marker must not reach a later topic with that name.
-pub const MARKED_TOPIC_TAG: i32 = 10_070;
-
 messages! {
     /// Asks a broker for the deleted topics that the user may purge.
     #[derive(Debug)]

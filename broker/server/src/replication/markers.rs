@@ -22,12 +22,12 @@ use engine::txn::{Markers, Output, TransactionalId};
 use futures::FutureExt;
 use futures::future::join_all;
 use protocol::control::Outcome;
-use protocol::extension::MARKED_TOPIC_TAG;
 use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicName, TopicPartition};
 use protocol::messages::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
 use protocol::messages::{
     ProducerId as WireProducerId, TopicName as WireTopicName, WriteTxnMarkersRequest,
 };
+use protocol::tags;
 use protocol::{ErrorCode, StrBytes};
 use tokio::task::JoinSet;
 
@@ -195,7 +195,7 @@ fn request(
     let topics = by_topic(partitions).into_iter().map(|(topic, partitions)| {
         let name = WireTopicName(StrBytes::from_string(topic.to_string()));
         let id = image.topic(topic).map(|known| Bytes::copy_from_slice(known.id.0.as_bytes()));
-        let unknown_tagged_fields = id.map(|id| (MARKED_TOPIC_TAG, id)).into_iter().collect();
+        let unknown_tagged_fields = id.map(|id| (tags::MARKED_TOPIC, id)).into_iter().collect();
         WritableTxnMarkerTopic { name, partition_indexes: partitions, unknown_tagged_fields }
     });
     let marker = WritableTxnMarker {

@@ -67,7 +67,7 @@ fn put_log_dir(out: &mut Writer, log_dir: &LogDir) {
     out.write(&log_dir.total_bytes);
     out.write(&log_dir.usable_bytes);
     let mut tags = log_dir.unknown_tagged_fields.clone();
-    out.write(&tags.remove(&cordon::TAG).is_some());
+    out.write(&tags.remove(&crate::tags::CORDON).is_some());
     out.tags(&tags);
 }
 

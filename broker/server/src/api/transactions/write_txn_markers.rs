@@ -9,7 +9,6 @@ use engine::metadata::TopicRef;
 use engine::partition::{AllReplicas, ProduceError};
 use protocol::acl::CLUSTER_NAME;
 use protocol::control::{EndTransactionMarker, Outcome};
-use protocol::extension::MARKED_TOPIC_TAG;
 use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicName};
 use protocol::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
 use protocol::messages::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
@@ -17,6 +16,7 @@ use protocol::messages::write_txn_markers_response::{
     WritableTxnMarkerPartitionResult, WritableTxnMarkerResult, WritableTxnMarkerTopicResult,
 };
 use protocol::messages::{ProduceResponse, WriteTxnMarkersRequest, WriteTxnMarkersResponse};
+use protocol::tags;
 use storage::producer::Origin;
 use tokio::time::Instant;
 
@@ -125,7 +125,7 @@ fn append(
 ) -> Result<(), ErrorCode> {
     let topics = broker.partitions.registry.topics();
     let hosted = Arc::clone(broker.find(&topics, TopicRef::Name(&topic.name), index)?);
-    let meant = topic.unknown_tagged_fields.get(&MARKED_TOPIC_TAG);
+    let meant = topic.unknown_tagged_fields.get(&tags::MARKED_TOPIC);
     if meant.is_some_and(|id| **id != *hosted.topic_id.0.as_bytes()) {
         // The topic was recreated, and this broker or the coordinator does not know that yet.
         return Err(ErrorCode::UnknownTopicOrPartition);
