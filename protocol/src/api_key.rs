@@ -1,11 +1,25 @@
-//! The numbers of Kafka's APIs. The list of the `kafka-protocol` crate lacks those of streams groups.
+//! The numbers of Kafka's APIs and of our extensions. The list of the `kafka-protocol` crate lacks those of streams groups.
 
 macro_rules! keys {
     ($($name:ident = $key:literal,)*) => {
-        /// One of Kafka's APIs. [`versions`](crate::versions) lists those that the codec supports.
+        /// One of Kafka's APIs, or an [extension](crate::extension), whose number is its tag and is never the key in a request header.
+        /// [`versions`](crate::versions) lists the keys that the codec supports.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
         pub enum ApiKey {
             $(#[doc = concat!("Key ", $key, ".")] $name = $key,)*
+        }
+
+        impl ApiKey {
+            /// All APIs, in the order of their numbers.
+            pub const ALL: &[Self] = &[$(Self::$name,)*];
+
+            /// Returns its position in [`Self::ALL`].
+            pub const fn index(self) -> usize {
+                enum Index { $($name,)* }
+                match self {
+                    $(Self::$name => Index::$name as usize,)*
+                }
+            }
         }
 
         impl TryFrom<i16> for ApiKey {
@@ -21,26 +35,30 @@ macro_rules! keys {
     };
 }
 
-keys! {
-    Produce = 0, Fetch = 1, ListOffsets = 2, Metadata = 3, OffsetCommit = 8, OffsetFetch = 9, FindCoordinator = 10,
-    JoinGroup = 11, Heartbeat = 12, LeaveGroup = 13, SyncGroup = 14, DescribeGroups = 15, ListGroups = 16,
-    SaslHandshake = 17, ApiVersions = 18, CreateTopics = 19, DeleteTopics = 20, DeleteRecords = 21, InitProducerId = 22,
-    OffsetForLeaderEpoch = 23, AddPartitionsToTxn = 24, AddOffsetsToTxn = 25, EndTxn = 26, WriteTxnMarkers = 27,
-    TxnOffsetCommit = 28, DescribeAcls = 29, CreateAcls = 30, DeleteAcls = 31, DescribeConfigs = 32, AlterConfigs = 33,
-    AlterReplicaLogDirs = 34, DescribeLogDirs = 35, SaslAuthenticate = 36, CreatePartitions = 37,
-    CreateDelegationToken = 38, RenewDelegationToken = 39, ExpireDelegationToken = 40, DescribeDelegationToken = 41,
-    DeleteGroups = 42, ElectLeaders = 43, IncrementalAlterConfigs = 44, AlterPartitionReassignments = 45,
-    ListPartitionReassignments = 46, OffsetDelete = 47, DescribeClientQuotas = 48, AlterClientQuotas = 49,
-    DescribeUserScramCredentials = 50, AlterUserScramCredentials = 51, Vote = 52, BeginQuorumEpoch = 53,
-    EndQuorumEpoch = 54, DescribeQuorum = 55, AlterPartition = 56, UpdateFeatures = 57, Envelope = 58,
-    FetchSnapshot = 59, DescribeCluster = 60, DescribeProducers = 61, BrokerRegistration = 62, BrokerHeartbeat = 63,
-    UnregisterBroker = 64, DescribeTransactions = 65, ListTransactions = 66, AllocateProducerIds = 67,
-    ConsumerGroupHeartbeat = 68, ConsumerGroupDescribe = 69, ControllerRegistration = 70,
-    GetTelemetrySubscriptions = 71, PushTelemetry = 72, AssignReplicasToDirs = 73, ListConfigResources = 74,
-    DescribeTopicPartitions = 75, ShareGroupHeartbeat = 76, ShareGroupDescribe = 77, ShareFetch = 78,
-    ShareAcknowledge = 79, AddRaftVoter = 80, RemoveRaftVoter = 81, UpdateRaftVoter = 82,
-    InitializeShareGroupState = 83, ReadShareGroupState = 84, WriteShareGroupState = 85, DeleteShareGroupState = 86,
-    ReadShareGroupStateSummary = 87, StreamsGroupHeartbeat = 88, StreamsGroupDescribe = 89,
-    DescribeShareGroupOffsets = 90, AlterShareGroupOffsets = 91, DeleteShareGroupOffsets = 92,
-    StreamsGroupTopologyDescriptionUpdate = 93,
+macro_rules! kafka_and {
+    ($($extension:ident = $tag:literal => $response:ty;)+) => { keys! {
+        Produce = 0, Fetch = 1, ListOffsets = 2, Metadata = 3, OffsetCommit = 8, OffsetFetch = 9, FindCoordinator = 10,
+        JoinGroup = 11, Heartbeat = 12, LeaveGroup = 13, SyncGroup = 14, DescribeGroups = 15, ListGroups = 16,
+        SaslHandshake = 17, ApiVersions = 18, CreateTopics = 19, DeleteTopics = 20, DeleteRecords = 21, InitProducerId = 22,
+        OffsetForLeaderEpoch = 23, AddPartitionsToTxn = 24, AddOffsetsToTxn = 25, EndTxn = 26, WriteTxnMarkers = 27,
+        TxnOffsetCommit = 28, DescribeAcls = 29, CreateAcls = 30, DeleteAcls = 31, DescribeConfigs = 32, AlterConfigs = 33,
+        AlterReplicaLogDirs = 34, DescribeLogDirs = 35, SaslAuthenticate = 36, CreatePartitions = 37,
+        CreateDelegationToken = 38, RenewDelegationToken = 39, ExpireDelegationToken = 40, DescribeDelegationToken = 41,
+        DeleteGroups = 42, ElectLeaders = 43, IncrementalAlterConfigs = 44, AlterPartitionReassignments = 45,
+        ListPartitionReassignments = 46, OffsetDelete = 47, DescribeClientQuotas = 48, AlterClientQuotas = 49,
+        DescribeUserScramCredentials = 50, AlterUserScramCredentials = 51, Vote = 52, BeginQuorumEpoch = 53,
+        EndQuorumEpoch = 54, DescribeQuorum = 55, AlterPartition = 56, UpdateFeatures = 57, Envelope = 58,
+        FetchSnapshot = 59, DescribeCluster = 60, DescribeProducers = 61, BrokerRegistration = 62, BrokerHeartbeat = 63,
+        UnregisterBroker = 64, DescribeTransactions = 65, ListTransactions = 66, AllocateProducerIds = 67,
+        ConsumerGroupHeartbeat = 68, ConsumerGroupDescribe = 69, ControllerRegistration = 70,
+        GetTelemetrySubscriptions = 71, PushTelemetry = 72, AssignReplicasToDirs = 73, ListConfigResources = 74,
+        DescribeTopicPartitions = 75, ShareGroupHeartbeat = 76, ShareGroupDescribe = 77, ShareFetch = 78,
+        ShareAcknowledge = 79, AddRaftVoter = 80, RemoveRaftVoter = 81, UpdateRaftVoter = 82,
+        InitializeShareGroupState = 83, ReadShareGroupState = 84, WriteShareGroupState = 85, DeleteShareGroupState = 86,
+        ReadShareGroupStateSummary = 87, StreamsGroupHeartbeat = 88, StreamsGroupDescribe = 89,
+        DescribeShareGroupOffsets = 90, AlterShareGroupOffsets = 91, DeleteShareGroupOffsets = 92,
+        StreamsGroupTopologyDescriptionUpdate = 93,
+        $($extension = $tag,)+
+    }};
 }
+crate::with_extensions!(kafka_and);

@@ -1,14 +1,14 @@
 //! The requests that only Sapwood has: clients, the use of quotas, the lag of groups as a time, and deleted topics.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use futures::future::join_all;
 use protocol::extension::{
-    self, ClientActivity, DeletedTopic, Extension, ListDeletedTopics, PurgeDeletedTopics,
-    TopicActivity, UndeleteTopic,
+    ClientActivity, DeletedTopic, Extension, ListDeletedTopics, PurgeDeletedTopics, TopicActivity,
+    UndeleteTopic,
 };
 use protocol::ids::{NodeId, TopicId};
-use protocol::messages::DescribeClusterRequest;
 use protocol::{ApiKey, ErrorCode};
 
 use super::{Admin, PartialList};
@@ -106,12 +106,20 @@ async fn call<E: Extension>(
     let why = format!("{address} does not support this; it needs a current release of Sapwood");
     let unsupported = || Error::refused(doing, ErrorCode::UnsupportedVersion, Some(&why));
     connection.versions().pick(ApiKey::DescribeCluster, &address).map_err(|_| unsupported())?;
-    let request = DescribeClusterRequest::default()
-        .with_unknown_tagged_fields(extension::encode(E::TAG, request));
-    let mut response = connection.call(&request).await?;
-    Error::check(response.error_code, response.error_message.as_deref(), || doing.to_owned())?;
-    let field = response.unknown_tagged_fields.remove(&E::TAG).ok_or_else(unsupported)?;
-    extension::decode(field).map_err(|error| Error::Malformed { address, cause: error.to_string() })
+    call_if_known(connection, request, doing, Duration::ZERO).await?.ok_or_else(unsupported)
+}
+
+/// Sends an extension, on which the broker may spend `wait` beyond the request timeout. Returns `None` if the broker does not know it.
+pub(super) async fn call_if_known<E: Extension>(
+    connection: &Connection,
+    request: &E,
+    doing: &str,
+    wait: Duration,
+) -> Result<Option<E::Response>, Error> {
+    let version = connection.versions().pick(ApiKey::DescribeCluster, connection.address())?;
+    let reply = connection.send(request, version, wait).await?.await?;
+    Error::check(reply.error_code, reply.error_message.as_deref(), || doing.to_owned())?;
+    Ok(reply.content)
 }
 
 /// Adds up what several brokers report about the same clients, and keeps only their traffic with `topic`, if it is given. The busiest

@@ -3,15 +3,16 @@
 use std::time::Duration;
 
 use futures::future::join_all;
+use protocol::ErrorCode;
+use protocol::extension::Extension;
 use protocol::ids::NodeId;
 use protocol::link::{
-    LinkChange, LinkCheck, LinkDescription, LinkMessage, LinkRequest, LinkResponse, LinkSpec,
-    LinkUser, TAG,
+    ChangeLink, DefineLink, DescribeLinks, ImportUsers, LinkChange, LinkCheck, LinkDescription,
+    LinkSpec, LinkUser,
 };
-use protocol::messages::DescribeClusterRequest;
-use protocol::{ApiKey, ErrorCode};
 
 use super::Admin;
+use super::extensions::call_if_known;
 use crate::cluster::{Lane, TopicSelection};
 use crate::connection::Connection;
 use crate::error::Error;
@@ -26,39 +27,39 @@ impl Admin {
     /// Creates a link. The broker connects to the source first, and fails if it cannot.
     pub async fn create_link(&self, spec: LinkSpec) -> Result<(), Error> {
         let doing = format!("create link \"{}\"", spec.name);
-        self.change_links(&LinkRequest::Create(spec), &doing).await.map(drop)
+        self.change_links(&DefineLink { spec, is_new: true }, &doing).await
     }
 
     /// Replaces the definition of a link, for example to change its credentials or its topics.
     pub async fn update_link(&self, spec: LinkSpec) -> Result<(), Error> {
         let doing = format!("update link \"{}\"", spec.name);
-        self.change_links(&LinkRequest::Update(spec), &doing).await.map(drop)
+        self.change_links(&DefineLink { spec, is_new: false }, &doing).await
     }
 
     /// Changes the state of linked topics, and returns the checks. If one of them has failed, nothing was changed.
     pub async fn change_link(&self, change: LinkChange) -> Result<Vec<LinkCheck>, Error> {
         let doing = format!("{} link \"{}\"", change.action, change.link);
-        Ok(self.change_links(&LinkRequest::Change(change), &doing).await?.checks)
+        self.change_links(&ChangeLink { change }, &doing).await
     }
 
     /// Stores SCRAM credentials that were read from the metadata of another cluster. They replace existing ones.
     pub async fn import_users(&self, users: &[LinkUser]) -> Result<(), Error> {
         for users in users.chunks(USERS_PER_REQUEST) {
-            self.change_links(&LinkRequest::ImportUsers(users.to_vec()), "import users").await?;
+            self.change_links(&ImportUsers { users: users.to_vec() }, "import users").await?;
         }
         Ok(())
     }
 
     /// Describes one link, or all of them. Asks every broker, and lists those that do not respond among the problems.
     pub async fn describe_links(&self, name: Option<&str>) -> Result<Vec<LinkDescription>, Error> {
-        let request = LinkRequest::Describe(name.map(str::to_owned));
+        let request = DescribeLinks { name: name.map(str::to_owned) };
         let view = self.cluster.refresh(TopicSelection::Brokers).await?;
         let responses = join_all(view.brokers.keys().map(|id| self.links_of(*id, &request))).await;
         let (mut links, mut failures, mut has_response) = (Vec::new(), Vec::new(), false);
         for (id, response) in view.brokers.keys().zip(responses) {
             has_response |= response.is_ok();
             match response {
-                Ok(response) => response.links.into_iter().for_each(|link| merge(&mut links, link)),
+                Ok(response) => response.into_iter().for_each(|link| merge(&mut links, link)),
                 Err(error) => failures.push((id, error)),
             }
         }
@@ -74,38 +75,36 @@ impl Admin {
         Ok(links)
     }
 
-    async fn links_of(&self, broker: NodeId, request: &LinkRequest) -> Result<LinkResponse, Error> {
+    async fn links_of(
+        &self,
+        broker: NodeId,
+        request: &DescribeLinks,
+    ) -> Result<Vec<LinkDescription>, Error> {
         let connection = self.cluster.node(broker, Lane::Ordinary).await?;
         call(&connection, request, "describe links", Duration::ZERO).await
     }
 
     /// Sends a change to any broker. It is not retried, because the first attempt may have succeeded.
-    async fn change_links(
+    async fn change_links<E: Extension>(
         &self,
-        request: &LinkRequest,
+        request: &E,
         doing: &str,
-    ) -> Result<LinkResponse, Error> {
+    ) -> Result<E::Response, Error> {
         call(&self.cluster.any().await?, request, doing, CHANGE_WAIT).await
     }
 }
 
-async fn call(
+async fn call<E: Extension>(
     connection: &Connection,
-    request: &LinkRequest,
+    request: &E,
     doing: &str,
     wait: Duration,
-) -> Result<LinkResponse, Error> {
-    let address = connection.address().clone();
-    let version = connection.versions().pick(ApiKey::DescribeCluster, &address)?;
-    let request = DescribeClusterRequest::default().with_unknown_tagged_fields(request.to_fields());
-    let mut response = connection.send(&request, version, wait).await?.await?;
-    Error::check(response.error_code, response.error_message.as_deref(), || doing.to_owned())?;
-    let Some(field) = response.unknown_tagged_fields.remove(&TAG) else {
+) -> Result<E::Response, Error> {
+    call_if_known(connection, request, doing, wait).await?.ok_or_else(|| {
+        let address = connection.address();
         let why = format!("{address} has no links; connect to the Sapwood cluster, not to Kafka");
-        return Err(Error::refused(doing, ErrorCode::UnsupportedVersion, Some(&why)));
-    };
-    LinkResponse::from_field(field)
-        .map_err(|error| Error::Malformed { address, cause: error.to_string() })
+        Error::refused(doing, ErrorCode::UnsupportedVersion, Some(&why))
+    })
 }
 
 /// Adds one broker's description of a link to those of the other brokers.

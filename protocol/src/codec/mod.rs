@@ -28,6 +28,8 @@ use crate::{ApiKey, versions};
 pub trait ApiBody: Wire {
     /// The API that the body belongs to.
     const KEY: ApiKey;
+    /// The API under which a request is counted and audited. It differs from `KEY` only for an [extension](crate::extension).
+    const NAME: ApiKey = Self::KEY;
     /// True for a request, false for a response.
     const IS_REQUEST: bool;
 }
@@ -211,6 +213,11 @@ impl<B: ApiBody> Checked<'_, B> {
     /// Returns the total number of elements in all lists.
     pub fn elements(&self) -> usize {
         self.elements
+    }
+
+    /// Returns the size of the body in bytes, with anything that follows it in the frame.
+    pub fn size(&self) -> usize {
+        self.body.len()
     }
 
     /// Decodes the body and removes it from the front of the bytes.

@@ -10,14 +10,14 @@ const ABANDONED_AFTER_MS: i64 = 24 * 3_600_000;
 
 messages! {
     /// Asks a broker for the backlogs of the groups that it coordinates.
-    #[derive(Debug)]
+    #[derive(Debug, Default)]
     DescribeBacklogs {
         /// The groups; empty for all.
         groups: Vec<String>,
     }
 
     /// The unread records of a group in a topic.
-    #[derive(Debug)]
+    #[derive(Debug, Default)]
     Backlog {
         /// The group.
         group: String,

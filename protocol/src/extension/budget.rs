@@ -6,11 +6,11 @@ use super::messages;
 
 messages! {
     /// Asks a broker for the partitions that it leads in topics with a budget (`retention.topic.bytes`).
-    #[derive(Debug)]
+    #[derive(Debug, Default)]
     DescribeSegments {}
 
     /// The segments of a partition on its leader.
-    #[derive(Debug)]
+    #[derive(Debug, Default)]
     PartitionSegments {
         /// The topic.
         topic_id: Uuid,
@@ -25,7 +25,7 @@ messages! {
     }
 
     /// A segment that may be deleted.
-    #[derive(Debug)]
+    #[derive(Debug, Default)]
     SegmentSize {
         /// The offset after its last record.
         end: i64,
@@ -36,7 +36,7 @@ messages! {
     }
 
     /// Asks a leader to delete the records that exceed the budget of their topic. A repeated request is harmless.
-    #[derive(Debug)]
+    #[derive(Debug, Default)]
     TrimToBudget {
         /// The budget for which the deletion was planned, in bytes. A leader that knows another one ignores the request.
         budget: i64,
@@ -46,7 +46,7 @@ messages! {
 
     /// Tells a leader that the disk of a replica is under pressure, and asks it to delete records early. The response has the highest
     /// log start that the leader would accept for each partition, so a request for the start 0 only asks for that.
-    #[derive(Debug)]
+    #[derive(Debug, Default)]
     FreeSpace {
         /// The broker with that disk.
         replica: i32,
@@ -55,7 +55,7 @@ messages! {
     }
 
     /// A log start offset that a leader is asked for.
-    #[derive(Debug)]
+    #[derive(Debug, Default)]
     NewStart {
         /// The topic.
         topic_id: Uuid,

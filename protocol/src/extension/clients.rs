@@ -4,11 +4,11 @@ use super::messages;
 
 messages! {
     /// Asks a broker for its clients.
-    #[derive(Debug)]
+    #[derive(Debug, Default)]
     ListClients {}
 
     /// The activity of all connections that have the same user, address, client id and software.
-    #[derive(Debug)]
+    #[derive(Debug, Default)]
     ClientActivity {
         /// The principal, such as `User:ada`.
         principal: String,
@@ -35,7 +35,7 @@ messages! {
     }
 
     /// The traffic between a client and a topic.
-    #[derive(Debug)]
+    #[derive(Debug, Default)]
     TopicActivity {
         /// The topic. Empty for all those that are not listed, or that the user may not describe.
         topic: String,
@@ -46,7 +46,7 @@ messages! {
     }
 
     /// An error that a client was sent.
-    #[derive(Debug)]
+    #[derive(Debug, Default)]
     ClientError {
         /// The key of the API.
         api: i16,
@@ -59,15 +59,15 @@ messages! {
     }
 
     /// Asks a broker for the ids of the other brokers that refuse its login.
-    #[derive(Debug)]
+    #[derive(Debug, Default)]
     ListRefusedLogins {}
 
     /// Asks a broker how its quotas are used.
-    #[derive(Debug)]
+    #[derive(Debug, Default)]
     DescribeQuotaUsage {}
 
     /// The use of one quota on one broker.
-    #[derive(Debug)]
+    #[derive(Debug, Default)]
     QuotaUsage {
         /// The user whose clients share the quota; empty if it applies regardless of the user. The next three fields are alike.
         user: String,

@@ -1,11 +1,12 @@
-//! Extensions: requests that only Sapwood has.
+//! Extensions: requests that only Sapwood has. docs/decisions/extensions.md explains their design.
 //!
-//! Like the requests of [links](crate::link), each travels in a tagged field of DescribeCluster (KIP-482), and its response in the field
-//! with the same tag. Other brokers skip the field, and respond without it.
+//! Each travels in a tagged field of DescribeCluster (KIP-482), and its response in the field with the same tag. Other brokers skip the
+//! field, and respond without it. An extension is a [`RequestBody`](crate::codec::RequestBody), so it is sent like any other request.
 
 mod backlog;
 mod budget;
 mod clients;
+mod codec;
 mod queue;
 mod trash;
 mod trim;
@@ -21,79 +22,74 @@ pub use self::clients::{
     ClientActivity, ClientError, DescribeQuotaUsage, ListClients, ListRefusedLogins, QuotaUsage,
     TopicActivity,
 };
+pub use self::codec::Reply;
 pub use self::queue::{DescribeQueues, Queue};
-pub use self::trash::{
-    DeletedTopic, ListDeletedTopics, PurgeDeletedTopics, UndeleteTopic,
-};
+pub use self::trash::{DeletedTopic, ListDeletedTopics, PurgeDeletedTopics, UndeleteTopic};
 pub use self::trim::{PlannedTrim, PredictTrim, TrimEffect};
-use crate::fields::{Field, FieldError, Reader, Tags, Writer};
+use crate::ApiKey;
+use crate::fields::Field;
+pub use crate::link::{ChangeLink, CoordinateSwitch, DefineLink, DescribeLinks, ImportUsers};
+use crate::link::{LinkCheck, LinkDescription, Progress};
 
-/// The maximum size of an encoded request.
-pub const REQUEST_BYTES_MAX: usize = 4 << 20;
-
-/// The version of the encoding.
-const VERSION: i16 = 0;
-
-/// A request in a tagged field.
-pub trait Extension: Field + Send + Sync + 'static {
-    /// The tag of the field. Kafka numbers its own tags from 0.
-    const TAG: i32;
-    /// The content of the response's field.
-    type Response: Field + Send + 'static;
+/// Passes the table of extensions to another macro. Each row has the request, its tag, which is never reused, and its response.
+#[macro_export]
+macro_rules! with_extensions {
+    ($then:ident) => {
+        $then! {
+            ListClients = 10_100 => Vec<ClientActivity>;
+            DescribeQuotaUsage = 10_101 => Vec<QuotaUsage>;
+            DescribeBacklogs = 10_102 => Vec<Backlog>;
+            DescribeQueues = 10_103 => Vec<Queue>;
+            ListRefusedLogins = 10_104 => Vec<i32>;
+            ListDeletedTopics = 10_105 => Vec<DeletedTopic>;
+            UndeleteTopic = 10_106 => ();
+            PurgeDeletedTopics = 10_107 => Vec<Uuid>;
+            PredictTrim = 10_108 => Vec<TrimEffect>;
+            DescribeLinks = 10_109 => Vec<LinkDescription>;
+            DefineLink = 10_110 => ();
+            ChangeLink = 10_111 => Vec<LinkCheck>;
+            ImportUsers = 10_112 => ();
+            CoordinateSwitch = 10_113 => Vec<Progress>;
+            DescribeSegments = 10_114 => Vec<PartitionSegments>;
+            TrimToBudget = 10_115 => ();
+            FreeSpace = 10_116 => Vec<NewStart>;
+            QueryConsole = 10_117 => Option<Bytes>;
+        }
+    };
 }
 
-/// Assigns the tags, which are never reused.
+/// A request that only Sapwood has.
+pub trait Extension: Field + Default + Send + Sync + 'static {
+    /// Its name, whose number is the tag of its field.
+    const API: ApiKey;
+    /// The content of the response's field.
+    type Response: Field + Send + Sync + 'static;
+}
+
 macro_rules! extensions {
-    ($($tag:literal: $request:ident => $response:ty;)+) => {$(
+    ($($request:ident = $tag:literal => $response:ty;)+) => {$(
         impl Extension for $request {
-            const TAG: i32 = $tag;
+            const API: ApiKey = ApiKey::$request;
             type Response = $response;
         }
     )+};
 }
+with_extensions!(extensions);
 
-extensions! {
-    10_050: ListClients => Vec<ClientActivity>;
-    10_051: DescribeQuotaUsage => Vec<QuotaUsage>;
-    10_052: DescribeBacklogs => Vec<Backlog>;
-    10_053: ListDeletedTopics => Vec<DeletedTopic>;
-    10_054: UndeleteTopic => ();
-    10_055: PurgeDeletedTopics => Vec<Uuid>;
-    10_056: DescribeSegments => Vec<PartitionSegments>;
-    10_057: TrimToBudget => ();
-    10_058: FreeSpace => Vec<NewStart>;
-    10_059: ListRefusedLogins => Vec<i32>;
-    10_060: DescribeQueues => Vec<Queue>;
-    10_061: PredictTrim => Vec<TrimEffect>;
-}
-
-/// Returns a request or a response as tagged fields.
-pub fn encode(tag: i32, message: &impl Field) -> Tags {
-    Tags::from([(tag, Writer::versioned(VERSION, true, message))])
-}
-
-/// Decodes the content of a tagged field.
-pub fn decode<T: Field>(field: Bytes) -> Result<T, FieldError> {
-    let mut input = Reader::versioned(field, Some(VERSION))?;
-    match input.version() {
-        VERSION => input.read(),
-        version => Err(FieldError::Version { what: "extension", version, newest: VERSION }),
+messages! {
+    /// Asks the console of another broker a question. The response has the answer, unless that release does not know the question.
+    #[derive(Debug, Default)]
+    QueryConsole {
+        /// The question, in the console's own format.
+        question: Bytes,
     }
-}
-
-impl Field for () {
-    fn read(_: &mut Reader) -> Result<Self, FieldError> {
-        Ok(())
-    }
-
-    fn write(&self, _: &mut Writer) {}
 }
 
 /// Declares structs that are encoded field by field, in the order of their declaration.
 macro_rules! messages {
     ($($(#[$attribute:meta])* $name:ident { $($(#[$doc:meta])* $field:ident: $type:ty,)* })+) => {$(
         $(#[$attribute])*
-        #[derive(Clone, Default, PartialEq, Eq)]
+        #[derive(Clone, PartialEq, Eq)]
         pub struct $name {
             $($(#[$doc])* pub $field: $type,)*
         }

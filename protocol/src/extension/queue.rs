@@ -4,14 +4,14 @@ use super::messages;
 
 messages! {
     /// Asks a broker about the partitions that it delivers to a share group.
-    #[derive(Debug)]
+    #[derive(Debug, Default)]
     DescribeQueues {
         /// The group.
         group: String,
     }
 
     /// The unfinished records of a share group in one partition.
-    #[derive(Debug)]
+    #[derive(Debug, Default)]
     Queue {
         /// The topic.
         topic: String,

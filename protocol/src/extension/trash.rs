@@ -6,11 +6,11 @@ use super::messages;
 
 messages! {
     /// Asks a broker for the deleted topics that the user may purge.
-    #[derive(Debug)]
+    #[derive(Debug, Default)]
     ListDeletedTopics {}
 
     /// A deleted topic.
-    #[derive(Debug)]
+    #[derive(Debug, Default)]
     DeletedTopic {
         /// Its id.
         id: Uuid,
@@ -27,7 +27,7 @@ messages! {
     }
 
     /// Brings a deleted topic back.
-    #[derive(Debug)]
+    #[derive(Debug, Default)]
     UndeleteTopic {
         /// Its id.
         id: Uuid,
@@ -36,7 +36,7 @@ messages! {
     }
 
     /// Erases deleted topics. The response lists those that were in the trash.
-    #[derive(Debug)]
+    #[derive(Debug, Default)]
     PurgeDeletedTopics {
         /// Their ids.
         ids: Vec<Uuid>,

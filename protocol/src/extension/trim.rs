@@ -6,14 +6,14 @@ use super::messages;
 
 messages! {
     /// Asks a broker what a deletion of records would free in its replicas. It leaves out the topics on which the user lacks Delete.
-    #[derive(Debug)]
+    #[derive(Debug, Default)]
     PredictTrim {
         /// The partitions.
         partitions: Vec<PlannedTrim>,
     }
 
     /// The deletion of the records before an offset, which may have happened already.
-    #[derive(Debug)]
+    #[derive(Debug, Default)]
     PlannedTrim {
         /// The topic.
         topic_id: Uuid,
@@ -24,7 +24,7 @@ messages! {
     }
 
     /// The effect of such a deletion on one replica.
-    #[derive(Debug)]
+    #[derive(Debug, Default)]
     TrimEffect {
         /// The topic.
         topic_id: Uuid,

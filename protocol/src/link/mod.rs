@@ -1,16 +1,16 @@
-//! Links: the requests that manage a link to another cluster, and their responses.
-//!
-//! Both travel in a tagged field of DescribeCluster (KIP-482), so they need no API key that Kafka might assign later. Other brokers skip
-//! the field and respond without it. Each struct ends with tagged fields, which leaves room for additions.
+//! Links: the [extensions](crate::extension) that manage a link to another cluster, and their responses.
 
-mod codec;
 mod request;
 mod response;
 mod state;
+mod switch;
 
-pub use codec::{LinkMessage, REQUEST_BYTES_MAX, TAG};
-pub use request::{LinkAction, LinkChange, LinkRequest, LinkSetting, LinkSpec, LinkUser};
+pub use request::{
+    ChangeLink, DefineLink, DescribeLinks, ImportUsers, LinkAction, LinkChange, LinkSetting,
+    LinkSpec, LinkUser,
+};
 pub use response::{
-    LinkCheck, LinkDescription, LinkResponse, LinkedPartitionDescription, LinkedTopicDescription,
+    LinkCheck, LinkDescription, LinkedPartitionDescription, LinkedTopicDescription,
 };
 pub use state::LinkState;
+pub use switch::{CoordinateSwitch, ImportedProducer, MovingGroup, Progress};

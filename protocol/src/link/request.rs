@@ -6,26 +6,40 @@ use bytes::Bytes;
 
 use crate::enums::wire_enum;
 use crate::extension::messages;
-use crate::fields::{Field, FieldError, Reader, Writer};
-
-/// A request about links.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum LinkRequest {
-    /// Creates a link, after the broker has reached its source.
-    Create(LinkSpec),
-    /// Replaces the definition of a link. The source must be the same cluster.
-    Update(LinkSpec),
-    /// Describes one link, or all of them. A broker reports only the partitions that it leads, and only its own notices.
-    Describe(Option<String>),
-    /// Changes the state of a link.
-    Change(LinkChange),
-    /// Stores SCRAM credentials of the source's users. Kafka's own API requires the salted password, which no broker keeps.
-    ImportUsers(Vec<LinkUser>),
-}
 
 messages! {
+    /// Describes links. A broker reports only the partitions that it leads, and only its own notices.
+    #[derive(Debug, Default)]
+    DescribeLinks {
+        /// The name of the link; `None` for all.
+        name: Option<String>,
+    }
+
+    /// Creates a link or replaces its definition, after the broker has reached its source.
+    #[derive(Debug, Default)]
+    DefineLink {
+        /// The definition. The source of an existing link must stay the same cluster.
+        spec: LinkSpec,
+        /// True to create the link.
+        is_new: bool,
+    }
+
+    /// Changes the state of a link. The response has the checks. If one has failed, nothing was changed.
+    #[derive(Debug, Default)]
+    ChangeLink {
+        /// The change.
+        change: LinkChange,
+    }
+
+    /// Stores SCRAM credentials of the source's users. Kafka's own API requires the salted password, which no broker keeps.
+    #[derive(Debug, Default)]
+    ImportUsers {
+        /// The credentials.
+        users: Vec<LinkUser>,
+    }
+
     /// The definition of a link. Patterns are regular expressions that must match the whole name.
-    #[derive(Debug)]
+    #[derive(Debug, Default)]
     LinkSpec {
         /// The name of the link.
         name: String,
@@ -54,6 +68,7 @@ messages! {
     }
 
     /// A client setting.
+    #[derive(Default)]
     LinkSetting {
         /// The key, as the Java client or librdkafka names it.
         key: String,
@@ -62,7 +77,7 @@ messages! {
     }
 
     /// A change to the state of a link.
-    #[derive(Debug)]
+    #[derive(Debug, Default)]
     LinkChange {
         /// The name of the link.
         link: String,
@@ -77,6 +92,7 @@ messages! {
     }
 
     /// A SCRAM credential, as brokers store it.
+    #[derive(Default)]
     LinkUser {
         /// The user's name.
         name: String,
@@ -121,34 +137,6 @@ impl fmt::Display for LinkAction {
             Self::Finish => "finish",
         })
     }
-}
-
-impl Field for LinkRequest {
-    fn read(input: &mut Reader) -> Result<Self, FieldError> {
-        match input.read::<i8>()? {
-            0 => input.read().map(Self::Create),
-            1 => input.read().map(Self::Update),
-            2 => input.read().map(Self::Describe),
-            3 => input.read().map(Self::Change),
-            4 => input.read().map(Self::ImportUsers),
-            unknown => Err(FieldError::State(unknown)),
-        }
-    }
-
-    fn write(&self, out: &mut Writer) {
-        match self {
-            Self::Create(spec) => write_variant(0, spec, out),
-            Self::Update(spec) => write_variant(1, spec, out),
-            Self::Describe(name) => write_variant(2, name, out),
-            Self::Change(change) => write_variant(3, change, out),
-            Self::ImportUsers(users) => write_variant(4, users, out),
-        }
-    }
-}
-
-fn write_variant(code: i8, content: &impl Field, out: &mut Writer) {
-    out.write(&code);
-    out.write(content);
 }
 
 impl fmt::Debug for LinkSetting {

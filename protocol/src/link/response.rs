@@ -1,20 +1,11 @@
-//! The responses to link requests. An error is reported in the error code and the message of DescribeCluster.
+//! The responses to link requests.
 
 use super::{LinkAction, LinkSpec, LinkState};
 use crate::extension::messages;
 
 messages! {
-    /// The response to any link request.
-    #[derive(Debug)]
-    LinkResponse {
-        /// The links that were to be described, sorted by name.
-        links: Vec<LinkDescription>,
-        /// The checks of a change. If one has failed, nothing was changed.
-        checks: Vec<LinkCheck>,
-    }
-
     /// The result of a check before a change.
-    #[derive(Debug)]
+    #[derive(Debug, Default)]
     LinkCheck {
         /// The condition, such as "no client writes to the source directly".
         check: String,
@@ -27,7 +18,7 @@ messages! {
     }
 
     /// A link and its topics.
-    #[derive(Debug)]
+    #[derive(Debug, Default)]
     LinkDescription {
         /// The definition, without secrets.
         spec: LinkSpec,
@@ -46,7 +37,7 @@ messages! {
     }
 
     /// A linked topic.
-    #[derive(Debug)]
+    #[derive(Debug, Default)]
     LinkedTopicDescription {
         /// The name, which is the same in both clusters.
         name: String,
@@ -63,7 +54,7 @@ messages! {
     }
 
     /// A partition of a linked topic, as its leader sees it.
-    #[derive(Debug)]
+    #[derive(Debug, Default)]
     LinkedPartitionDescription {
         /// The index.
         index: i32,

@@ -8,9 +8,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
+use protocol::link::MovingGroup;
 
 use crate::machine::Instant;
-use crate::metadata::codec::structs;
 
 /// The maximum time for which a group waits for its members. It is twice the longest heartbeat interval that Kafka allows by default.
 const WAIT_MAX: Duration = Duration::from_secs(30);
@@ -22,19 +22,6 @@ const VALIDATION_TIME: Duration = Duration::from_secs(5);
 /// The groups that are arriving, or will arrive if the switch in progress succeeds.
 #[derive(Debug, Default)]
 pub struct Arrivals(BTreeMap<String, ArrivingGroup>);
-
-/// A group as its old coordinator knew it.
-#[derive(Clone, Debug)]
-pub struct MovingGroup {
-    /// The group id.
-    pub id: String,
-    /// The member ids, each with true if the member may own partitions.
-    pub members: Vec<(String, bool)>,
-}
-
-structs! {
-    MovingGroup { id, members }
-}
 
 /// A group that waits for its members to release their partitions.
 #[derive(Debug)]

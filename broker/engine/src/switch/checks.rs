@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use protocol::ids::{Offset, ProducerId};
 
-use super::observation::{DirectMember, Observation, Progress, SourceEnd};
+use super::Progress;
+use super::observation::{DirectMember, Observation, SourceEnd};
 use super::plan::{Direction, Plan};
 use crate::link::{Check, Obstacle};
 

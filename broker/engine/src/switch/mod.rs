@@ -14,9 +14,10 @@ mod plan;
 #[cfg(test)]
 mod tests;
 
-pub use arrivals::{Arrivals, ArrivingGroup, MovingGroup};
+pub use arrivals::{Arrivals, ArrivingGroup};
 pub use checks::connected_members;
 pub use ledger::Ledger;
 pub use machine::{Event, HOLD_MAX, Outcome, Step, Switch};
-pub use observation::{DirectMember, Observation, Progress, SourceEnd};
+pub use observation::{DirectMember, Observation, SourceEnd};
 pub use plan::{Direction, Plan};
+pub use protocol::link::{MovingGroup, Progress};

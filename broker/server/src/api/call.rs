@@ -28,6 +28,8 @@ pub(super) trait Api:
     /// The maximum total number of elements in the lists of a request. An element takes a few bytes, but its result
     /// may take a thousand times as many. The default is enough for all partitions of a broker and their topics.
     const ITEMS_MAX: usize = 120_000;
+    /// The maximum size of a request, beyond which it is not even decoded. By default, only the limit on frames applies.
+    const BYTES_MAX: usize = usize::MAX;
     /// True if controller listeners serve the API too, for administrators (KIP-919).
     const ON_CONTROLLERS: bool = false;
     /// True if the API is served before the client has authenticated.

@@ -2,7 +2,7 @@
 //!
 //! Each file implements `Api` for one request type: the versions, the limits, the shape of the messages, the required permissions, and
 //! the handler. The `mod.rs` of each directory lists the APIs in that directory. Those lists drive ApiVersions, the `pipeline` and
-//! `docs/protocol.md`.
+//! `docs/protocol.md`. Sapwood's own requests are in `extensions`.
 //!
 //! A version is listed only if its requests decode, its handler does what Kafka documents for that version, and its responses
 //! encode. A test checks every version.
@@ -13,6 +13,7 @@ mod call;
 mod cluster;
 mod configs;
 mod convert;
+mod extensions;
 mod forward;
 mod groups;
 mod meter;

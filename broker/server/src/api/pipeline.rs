@@ -19,8 +19,8 @@ use super::meter::Meter;
 use super::peer::{ClientConnection, EndpointType};
 use super::relay::Relayed;
 use super::security::sasl_authenticate;
-use super::served;
 use super::shape::Rejection;
+use super::{extensions, served};
 use crate::node::Broker;
 use crate::node::access::LoginThrottle;
 use crate::node::access::audit::Interface;
@@ -50,7 +50,7 @@ pub(super) struct Row {
 /// Returns the entry for an API.
 pub(super) const fn row<A: Api>() -> Row {
     Row {
-        key: A::KEY,
+        key: A::NAME,
         versions: A::VERSIONS,
         on_controllers: A::ON_CONTROLLERS,
         is_forwarded: false,
@@ -121,6 +121,12 @@ impl Dispatcher {
         if !row.versions.contains(&head.version) {
             return unsupported(row, &head);
         }
+        let row = match row.key {
+            ApiKey::DescribeCluster => {
+                extensions::carried(peer.endpoint_type, head.version, &frame).unwrap_or(row)
+            }
+            _ => row,
+        };
         let client_id = head.client_id.as_deref().unwrap_or_default();
         let permissions =
             Permissions::new(&self.broker, || peer.client(client_id, Interface::Api(row.key)));
@@ -176,15 +182,17 @@ fn process<A: Api>(
 ) -> Result<RawResponse, DecodeError> {
     let (version, correlation_id) = (call.version(), call.head.correlation_id);
     let items = checked.elements();
-    let mut request = checked.decode()?;
+    let fits = check_size::<A>(version, checked.size());
+    let mut request = if fits.is_ok() { checked.decode()? } else { A::default() };
     // The first ApiVersions request precedes the name of the client's software.
     let is_named =
         A::KEY != ApiKey::ApiVersions && call.peer.endpoint_type == EndpointType::Brokers;
     let client_id = call.head.client_id.as_deref().unwrap_or_default();
     let activity = if is_named { call.peer.track(call.broker, client_id) } else { None };
-    let stopwatch = Stopwatch::start(call.broker, A::KEY, activity);
-    let within_limits = check_limit(&call, A::KEY, items, A::ITEMS_MAX)
-        .and_then(|()| check_limit(&call, A::KEY, request.descriptions(), DESCRIPTIONS_MAX))
+    let stopwatch = Stopwatch::start(call.broker, A::NAME, activity);
+    let within_limits = fits
+        .and_then(|()| check_limit(&call, A::NAME, items, A::ITEMS_MAX))
+        .and_then(|()| check_limit(&call, A::NAME, request.descriptions(), DESCRIPTIONS_MAX))
         .and_then(|()| check_feature::<A>(&call));
     let admitted = within_limits.and_then(|()| {
         request.deduplicate();
@@ -244,6 +252,15 @@ fn check_feature<A: Api>(call: &Call<'_>) -> Result<(), Rejection> {
         }
         _ => Ok(()),
     }
+}
+
+fn check_size<A: Api>(version: i16, size: usize) -> Result<(), Rejection> {
+    if size <= A::BYTES_MAX {
+        return Ok(());
+    }
+    let message =
+        format!("The request has {size} bytes, but at most {} are allowed.", A::BYTES_MAX);
+    Err(Rejection::new(version, ErrorCode::InvalidRequest, &message))
 }
 
 fn check_limit(call: &Call<'_>, api: ApiKey, items: usize, most: usize) -> Result<(), Rejection> {

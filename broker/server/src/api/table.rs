@@ -4,7 +4,7 @@ use std::fmt::Write;
 use std::path::Path;
 
 use super::peer::EndpointType;
-use super::served;
+use super::{extensions, served};
 
 const HEAD: &str = "# The protocol\n\n\
     Kafka's wire protocol as this broker supports it, with the versions of each API. This page is generated from the code; \
@@ -19,6 +19,11 @@ const HEAD: &str = "# The protocol\n\n\
     enabled. If several are separated by semicolons, all of them are required.\n\n\
     | key | API | versions | controllers | permissions |\n|---:|---|---|---|---|\n";
 
+const EXTENSIONS_HEAD: &str = "\n## Sapwood's own requests\n\n\
+    Each of these [extensions](decisions/extensions.md) travels in a tagged field of DescribeCluster, and ApiVersions does not \
+    list it. Metrics and the audit log use its name.\n\n\
+    | tag | request | controllers | permissions |\n|---:|---|---|---|\n";
+
 #[test]
 fn the_protocol_page_matches_the_code() {
     let mut page = HEAD.to_owned();
@@ -29,6 +34,13 @@ fn the_protocol_page_matches_the_code() {
         let (first, last) = (row.versions.start(), row.versions.end());
         let also = if row.on_controllers { "yes" } else { "" };
         writeln!(page, "| {key} | {:?} | {first} to {last} | {also} | {needs} |", row.key)
+            .expect("writing to a string cannot fail");
+    }
+    page.push_str(EXTENSIONS_HEAD);
+    for row in extensions::APIS {
+        let needs = row.needs.trim_end_matches("; ");
+        let also = if row.on_controllers { "yes" } else { "" };
+        writeln!(page, "| {} | {:?} | {also} | {needs} |", row.key as i16, row.key)
             .expect("writing to a string cannot fail");
     }
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/protocol.md");

@@ -9,11 +9,8 @@ use std::time::Duration;
 use engine::metadata::{Image, Topic};
 use engine::partition::budget::{Excess, oldest_segments};
 use futures::future::join_all;
-use protocol::extension::{
-    self, DescribeSegments, Extension, NewStart, PartitionSegments, TrimToBudget,
-};
+use protocol::extension::{DescribeSegments, Extension, NewStart, PartitionSegments, TrimToBudget};
 use protocol::ids::{NodeId, TopicId};
-use protocol::messages::DescribeClusterRequest;
 use tokio::time::{sleep, timeout};
 
 use crate::node::Broker;
@@ -50,12 +47,10 @@ pub(super) async fn call<E: Extension>(
     if to == broker.node_id {
         return broker.blocking(move |broker| local(broker, &request)).await.ok();
     }
-    let request = DescribeClusterRequest::default()
-        .with_unknown_tagged_fields(extension::encode(E::TAG, &request));
     let response =
         timeout(RESPONSE_WAIT, Box::pin(broker.peers.call_for_task("budgets", to, &request, 0)))
             .await;
-    extension::decode(response.ok()?.ok()?.unknown_tagged_fields.remove(&E::TAG)?).ok()
+    response.ok()?.ok()?.content
 }
 
 async fn enforce_budgets(broker: &Arc<Broker>, image: &Arc<Image>) {

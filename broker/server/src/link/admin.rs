@@ -1,20 +1,17 @@
 //! The requests of operators. Any broker handles them.
 
-use std::sync::Arc;
-
 use engine::controller::{
     AlterCredentials, ApiError, FeatureUpdate, PutLink, UpdateFeatures, UserChange, linked_topics,
 };
 use engine::link::{Check, Command};
 use engine::metadata::{LINK_VERSION, ScramCredential};
 use protocol::ids::TopicName;
-use protocol::link::{LinkRequest, LinkResponse, LinkSpec, LinkState, LinkUser};
+use protocol::link::{LinkSpec, LinkState, LinkUser};
 use protocol::sasl::scram::{Keys, ScramHash};
 use protocol::{ApiKey, ErrorCode};
 use tracing::info;
 
 use super::survey::Survey;
-use super::{change, describe};
 use crate::node::Broker;
 use crate::node::links::LinkSource;
 use crate::node::links::settings;
@@ -25,24 +22,8 @@ const FETCH_VERSION_MIN: i16 = 9;
 /// The highest value of `fetch_bytes_max`: Kafka's default for `fetch.max.bytes` on brokers.
 const FETCH_BYTES_LIMIT: i64 = 55 << 20;
 
-/// Handles a request that has been authorized.
-pub(crate) async fn handle(
-    broker: &Arc<Broker>,
-    request: LinkRequest,
-) -> Result<LinkResponse, ApiError> {
-    let mut response = LinkResponse::default();
-    match request {
-        LinkRequest::Create(spec) => put(broker, spec, true).await?,
-        LinkRequest::Update(spec) => put(broker, spec, false).await?,
-        LinkRequest::Describe(name) => response.links = describe::here(broker, name.as_deref())?,
-        LinkRequest::Change(change) => response.checks = change::run(broker, change).await?,
-        LinkRequest::ImportUsers(users) => import_users(broker, &users).await?,
-    }
-    Ok(response)
-}
-
 /// Stores the definition of a link, once this broker has reached the source with it.
-async fn put(broker: &Broker, mut spec: LinkSpec, is_new: bool) -> Result<(), ApiError> {
+pub(crate) async fn put(broker: &Broker, mut spec: LinkSpec, is_new: bool) -> Result<(), ApiError> {
     let invalid = |message: String| ApiError::new(ErrorCode::InvalidConfig, message);
     check_limits(&spec).map_err(invalid)?;
     let (config, platform) = (broker.config(), &broker.platform);
@@ -132,7 +113,8 @@ async fn probe(broker: &Broker, source: &LinkSource) -> Result<String, String> {
     Ok(id)
 }
 
-async fn import_users(broker: &Broker, users: &[LinkUser]) -> Result<(), ApiError> {
+/// Stores the credentials of users, and replaces existing ones.
+pub(crate) async fn import_users(broker: &Broker, users: &[LinkUser]) -> Result<(), ApiError> {
     let users = users.iter().map(user_change).collect::<Result<_, _>>()?;
     broker.controller.submit(AlterCredentials { users }).await?.into_iter().collect()
 }

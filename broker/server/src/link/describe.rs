@@ -10,17 +10,15 @@ use engine::metadata::{Image, Link, LinkedTopic, Topic};
 use futures::future::join_all;
 use protocol::ids::{NodeId, Offset, PartitionIndex, TopicName, TopicPartition};
 use protocol::link::{
-    LinkDescription, LinkMessage, LinkRequest, LinkResponse, LinkedPartitionDescription,
-    LinkedTopicDescription, TAG,
+    DescribeLinks, LinkDescription, LinkedPartitionDescription, LinkedTopicDescription,
 };
-use protocol::messages::DescribeClusterRequest;
 
 use crate::node::Broker;
 use crate::node::links::LinkSource;
 use crate::node::partitions::hosted::HostedPartition;
 
 /// Describes one link, or all of them, as this broker sees them.
-pub(super) fn here(broker: &Broker, name: Option<&str>) -> Result<Vec<LinkDescription>, ApiError> {
+pub(crate) fn here(broker: &Broker, name: Option<&str>) -> Result<Vec<LinkDescription>, ApiError> {
     let image = broker.image();
     match name {
         Some(name) => Ok(vec![link(broker, find_link(name, &image)?, &image)]),
@@ -52,10 +50,8 @@ async fn on_broker(broker: &Broker, id: NodeId, name: &str) -> Option<LinkDescri
     if id == broker.node_id {
         return here(broker, Some(name)).ok()?.pop();
     }
-    let fields = LinkRequest::Describe(Some(name.to_owned())).to_fields();
-    let request = DescribeClusterRequest::default().with_unknown_tagged_fields(fields);
-    let mut response = broker.peers.call_for_task("link", id, &request, 0).await.ok()?;
-    LinkResponse::from_field(response.unknown_tagged_fields.remove(&TAG)?).ok()?.links.pop()
+    let request = DescribeLinks { name: Some(name.to_owned()) };
+    broker.peers.call_for_task("link", id, &request, 0).await.ok()?.content?.pop()
 }
 
 fn link(broker: &Broker, link: &Link, image: &Image) -> LinkDescription {

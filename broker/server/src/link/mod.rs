@@ -15,11 +15,11 @@
 
 pub(crate) mod access;
 pub(crate) mod admin;
-mod change;
+pub(crate) mod change;
 mod compare;
 mod copier;
 mod copy_back;
-mod describe;
+pub(crate) mod describe;
 pub mod metrics;
 mod offsets;
 pub(crate) mod peer;

@@ -1,121 +1,58 @@
-//! The requests that the broker that changes a link sends to the other brokers, in a tagged field of DescribeCluster.
+//! The requests that the broker that changes a link sends to the other brokers.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
+use engine::controller::ApiError;
 use engine::machine::Producer;
 use engine::metadata::Image;
-use engine::metadata::codec::{Field, Reader, enums, structs};
-use engine::switch::{MovingGroup, Progress};
 use engine::txn::{ImportProducer, TransactionalId};
+use protocol::ErrorCode;
 use protocol::control::Outcome;
-use protocol::fields::Tags;
-use protocol::ids::{NodeId, ProducerEpoch, ProducerId, TimestampMs, TopicId, TopicName};
-use protocol::messages::{DescribeClusterRequest, DescribeClusterResponse};
+use protocol::ids::{NodeId, ProducerEpoch, TimestampMs, TopicId, TopicName};
+use protocol::link::{CoordinateSwitch, ImportedProducer, Progress};
 use tokio::time::{sleep, timeout};
 
 use crate::node::Broker;
 use crate::node::coordinators::groups::in_turn;
 use crate::node::partitions::hosted::HostedPartition;
 
-/// The tag of the field in the request and in the response.
-pub(crate) const TAG: i32 = protocol::link::TAG + 1;
-/// The maximum size of a request.
-const REQUEST_BYTES_MAX: usize = 8 << 20;
 /// The time limit for handling a request. New requests for linked topics wait meanwhile, if an earlier one is slow to finish.
 const HANDLE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The delay before an import is repeated at a coordinator that is still loading.
 const IMPORT_BACKOFF: Duration = Duration::from_millis(20);
 
-/// A request of the broker that runs a switch.
-#[derive(Debug)]
-pub(super) enum PeerRequest {
-    /// Asks for the progress of the partitions that the broker leads.
-    Report(Report),
-    /// Stores transactional ids that the broker coordinates.
-    Import(Vec<ImportedProducer>),
-    /// Waits until the broker has finished its current round of copying this link's group offsets.
-    AwaitOffsets(String),
-    /// Announces the groups that move if the switch succeeds, with true if they move to the source.
-    Announce((Vec<MovingGroup>, bool)),
-    /// Starts a round of copying this link's settings, if the broker is the one that copies them.
-    CopySettings(String),
-}
-
-#[derive(Debug)]
-pub(super) struct Report {
-    /// The topics, each with the change of state that the broker must have seen before it reports.
-    pub(super) topics: Vec<(TopicId, TimestampMs)>,
-    /// True if the broker must first finish the requests that it admitted before that change.
-    pub(super) drains: bool,
-}
-
-/// A transactional id at the source.
-#[derive(Clone, Debug)]
-pub(super) struct ImportedProducer {
-    pub(super) id: String,
-    pub(super) producer: ProducerId,
-    pub(super) epoch: i16,
-    pub(super) timeout_ms: i32,
-    /// The outcome of its last transaction, if it had one.
-    pub(super) committed: Option<bool>,
-}
-
-type Reply = Result<Vec<Progress>, String>;
-
-structs! {
-    Report { topics, drains }
-    ImportedProducer { id, producer, epoch, timeout_ms, committed }
-}
-
-enums! {
-    PeerRequest: "unknown request of a switch" {
-        0 => Report(it),
-        1 => Import(it),
-        2 => AwaitOffsets(it),
-        3 => Announce(it),
-        4 => CopySettings(it),
-    }
-}
-
 /// Sends a request to a broker, which may be this one.
-pub(super) async fn call(broker: &Broker, to: NodeId, request: &PeerRequest) -> Reply {
-    let request = DescribeClusterRequest::default().with_unknown_tagged_fields(to_fields(request));
-    let response = Box::pin(broker.peers.call(to, &request, 0)).await;
-    let response = response.map_err(|_| format!("broker {to} does not respond"))?;
-    let Some(field) = response.unknown_tagged_fields.get(&TAG) else {
-        let why = response.error_message.as_deref().unwrap_or("it cannot take part in a switch");
-        return Err(format!("broker {to}: {why}"));
-    };
-    let reply = Reply::take(&mut Reader::new(field)).unwrap_or_else(|error| Err(error.to_string()));
-    reply.map_err(|why| format!("broker {to}: {why}"))
+pub(super) async fn call(
+    broker: &Broker,
+    to: NodeId,
+    request: &CoordinateSwitch,
+) -> Result<Vec<Progress>, String> {
+    let reply = Box::pin(broker.peers.call(to, request, 0)).await;
+    let reply = reply.map_err(|_| format!("broker {to} does not respond"))?;
+    let why = reply.error_message.as_deref().unwrap_or("it cannot take part in a switch");
+    reply.content.ok_or_else(|| format!("broker {to}: {why}"))
 }
 
 /// Handles a request that has been authorized.
-pub(crate) async fn handle(broker: &Arc<Broker>, field: Bytes) -> DescribeClusterResponse {
+pub(crate) async fn handle(
+    broker: &Arc<Broker>,
+    request: CoordinateSwitch,
+) -> Result<Vec<Progress>, ApiError> {
     let handling = async {
-        if field.len() > REQUEST_BYTES_MAX {
-            return Err(format!("the request exceeds {REQUEST_BYTES_MAX} bytes"));
-        }
-        let request = PeerRequest::take(&mut Reader::new(&field));
-        match request.map_err(|error| error.to_string())? {
-            PeerRequest::Report(request) => report(broker, request).await,
-            PeerRequest::Import(producers) => import(broker, &producers).await.map(|()| Vec::new()),
-            PeerRequest::AwaitOffsets(link) => {
-                let source = broker.link_source(&link).map_err(|refusal| refusal.message)?;
+        match request {
+            CoordinateSwitch::Report { topics, drains } => {
+                return report(broker, topics, drains).await;
+            }
+            CoordinateSwitch::Import(producers) => import(broker, &producers).await?,
+            CoordinateSwitch::AwaitOffsets(link) => {
+                let source = broker.link_source(&link)?;
                 drop(source.offsets.lock().await);
-                Ok(Vec::new())
             }
-            PeerRequest::CopySettings(link) => {
-                broker
-                    .link_source(&link)
-                    .map_err(|refusal| refusal.message)?
-                    .wants_settings
-                    .notify_one();
-                Ok(Vec::new())
+            CoordinateSwitch::CopySettings(link) => {
+                broker.link_source(&link)?.wants_settings.notify_one()
             }
-            PeerRequest::Announce((mut groups, to_source)) => {
+            CoordinateSwitch::Announce((mut groups, to_source)) => {
                 let (image, now) = (broker.image(), broker.platform.clock.instant());
                 // A later coordinator would not know which members have released their partitions, and would revoke the new ones.
                 groups.retain(|group| {
@@ -123,36 +60,34 @@ pub(crate) async fn handle(broker: &Arc<Broker>, field: Bytes) -> DescribeCluste
                     coordinator.is_some_and(|(_, leader)| leader == Some(broker.node_id))
                 });
                 broker.switching.arrivals.lock().announce(groups, to_source, now);
-                Ok(Vec::new())
             }
         }
+        Ok(Vec::new())
     };
-    let late = |_| Err("earlier requests did not finish in time".to_owned());
-    let reply: Reply = timeout(HANDLE_TIMEOUT, handling).await.unwrap_or_else(late);
-    DescribeClusterResponse::default().with_unknown_tagged_fields(to_fields(&reply))
+    let late =
+        |_| ApiError::new(ErrorCode::RequestTimedOut, "earlier requests did not finish in time");
+    timeout(HANDLE_TIMEOUT, handling).await.map_err(late)?
 }
 
-fn to_fields(message: &impl Field) -> Tags {
-    let mut bytes = Vec::new();
-    message.put(&mut bytes);
-    Tags::from([(TAG, Bytes::from(bytes))])
-}
-
-async fn report(broker: &Arc<Broker>, request: Report) -> Reply {
+async fn report(
+    broker: &Arc<Broker>,
+    topics: Vec<(TopicId, TimestampMs)>,
+    drains: bool,
+) -> Result<Vec<Progress>, ApiError> {
     let has_seen = |image: &Arc<Image>| {
-        let mut topics = request.topics.iter();
+        let mut topics = topics.iter();
         topics.all(|(id, since)| image.links().topic(*id).is_some_and(|it| it.since >= *since))
     };
     let mut images = broker.controller.subscribe();
     if images.wait_for(has_seen).await.is_err() {
-        return Err("it is shutting down".into());
+        return Err(ApiError::new(ErrorCode::BrokerNotAvailable, "it is shutting down"));
     }
     let gate = Arc::clone(&broker.switching.gate);
-    let drained = if request.drains { Some(gate.write_owned().await) } else { None };
+    let drained = if drains { Some(gate.write_owned().await) } else { None };
     // A hung disk delays the lock of a partition.
     let reported = broker.blocking(move |broker| {
         let (registry, mut reported) = (broker.partitions.registry.topics(), Vec::new());
-        for topic in request.topics.iter().filter_map(|(id, _)| registry.by_id(*id)) {
+        for topic in topics.iter().filter_map(|(id, _)| registry.by_id(*id)) {
             let (replicas_min, hosted) =
                 (topic.config.min_insync_replicas, topic.partitions.iter());
             let of = |hosted: &Arc<HostedPartition>| {
@@ -162,7 +97,7 @@ async fn report(broker: &Arc<Broker>, request: Report) -> Reply {
         }
         reported
     });
-    reported.await.map_err(|error| error.to_string())
+    reported.await.map_err(|error| ApiError::new(ErrorCode::UnknownServerError, error.to_string()))
 }
 
 /// Returns the progress of a partition, if this broker leads it.
@@ -209,18 +144,19 @@ fn progress(
     })
 }
 
-async fn import(broker: &Broker, producers: &[ImportedProducer]) -> Result<(), String> {
+async fn import(broker: &Broker, producers: &[ImportedProducer]) -> Result<(), ApiError> {
     let mut left: Vec<&ImportedProducer> = producers.iter().collect();
     while !left.is_empty() {
-        let send =
-            |one: &&ImportedProducer| broker.coordinators.transactions.call(one.to_request());
+        let send = |one: &&ImportedProducer| broker.coordinators.transactions.call(to_request(one));
         let calls: Vec<_> = left.iter().map(send).collect();
         let replies = in_turn(calls).await;
         for (one, reply) in std::mem::take(&mut left).into_iter().zip(replies) {
             match reply {
                 Ok(()) => {}
                 Err(code) if code.is_retriable() => left.push(one),
-                Err(code) => return Err(format!("cannot import {:?}: {code}", one.id)),
+                Err(code) => {
+                    return Err(ApiError::new(code, format!("cannot import {:?}: {code}", one.id)));
+                }
             }
         }
         if !left.is_empty() {
@@ -230,13 +166,11 @@ async fn import(broker: &Broker, producers: &[ImportedProducer]) -> Result<(), S
     Ok(())
 }
 
-impl ImportedProducer {
-    fn to_request(&self) -> ImportProducer {
-        ImportProducer {
-            id: TransactionalId::new(&self.id),
-            producer: Producer { id: self.producer, epoch: ProducerEpoch(self.epoch) },
-            timeout: Duration::from_millis(self.timeout_ms.max(0).unsigned_abs().into()),
-            outcome: self.committed.map(|it| if it { Outcome::Commit } else { Outcome::Abort }),
-        }
+fn to_request(imported: &ImportedProducer) -> ImportProducer {
+    ImportProducer {
+        id: TransactionalId::new(&imported.id),
+        producer: Producer { id: imported.producer, epoch: ProducerEpoch(imported.epoch) },
+        timeout: Duration::from_millis(imported.timeout_ms.max(0).unsigned_abs().into()),
+        outcome: imported.committed.map(|it| if it { Outcome::Commit } else { Outcome::Abort }),
     }
 }

@@ -137,9 +137,6 @@ impl<C: Choice, T: Metric> Metric for ByChoice<C, T> {
     }
 }
 
-/// The size of the array, which is larger than the number of Kafka's API keys.
-const APIS: usize = 128;
-
 /// A metric for each API. APIs without requests are not shown.
 #[derive(Debug)]
 pub struct ByApi<T>(Box<[T]>);
@@ -147,8 +144,7 @@ pub struct ByApi<T>(Box<[T]>);
 impl<T> ByApi<T> {
     /// Returns the metric of this API.
     pub fn of(&self, api: ApiKey) -> &T {
-        let index = usize::try_from(api as i16).unwrap_or_default();
-        &self.0[index.min(APIS - 1)]
+        &self.0[api.index()]
     }
 }
 
@@ -162,17 +158,14 @@ impl ByApi<Sharded> {
 impl<T: Metric> ByApi<T> {
     /// Returns the metrics of APIs that had requests, by name.
     pub fn used(&self) -> impl Iterator<Item = (String, &T)> {
-        let used = self.0.iter().enumerate().filter(|(_, metric)| metric.is_used());
-        used.map(|(index, metric)| {
-            let api = i16::try_from(index).ok().and_then(|key| ApiKey::try_from(key).ok());
-            (api.map_or_else(|| "unknown".to_owned(), |api| format!("{api:?}")), metric)
-        })
+        let used = ApiKey::ALL.iter().zip(&self.0).filter(|(_, metric)| metric.is_used());
+        used.map(|(api, metric)| (format!("{api:?}"), metric))
     }
 }
 
 impl<T: Default> Default for ByApi<T> {
     fn default() -> Self {
-        Self((0..APIS).map(|_| T::default()).collect())
+        Self(ApiKey::ALL.iter().map(|_| T::default()).collect())
     }
 }
 

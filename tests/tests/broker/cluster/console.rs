@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 
 use protocol::ErrorCode;
-use protocol::messages::DescribeLogDirsRequest;
+use protocol::extension::QueryConsole;
 use sapwood_tests::fixtures::cluster_console::{HEALTHY, Watched, first};
 use sapwood_tests::process::free_port;
 use sapwood_tests::raw_client::RawClient;
@@ -67,11 +67,10 @@ async fn a_user_sees_who_changed_a_topic_but_no_topic_or_group_that_is_hidden() 
         assert!(!text.contains("secret") && !text.contains("7654321"), "{path}: {text}");
     }
 
-    let question = [(10_100, r#""Report""#.into())].into();
-    let request = DescribeLogDirsRequest::default().with_unknown_tagged_fields(question);
-    let refused = RawClient::log_in(users, "ada", "hers").call(4, &request);
+    let request = QueryConsole { question: r#""Report""#.into() };
+    let refused = RawClient::log_in(users, "ada", "hers").call(0, &request);
     assert_eq!(refused.error_code, ErrorCode::ClusterAuthorizationFailed.code());
-    assert!(refused.unknown_tagged_fields.is_empty());
-    let allowed = RawClient::connect(watched.cluster.brokers[0].address()).call(4, &request);
-    assert_eq!(allowed.unknown_tagged_fields.len(), 1);
+    assert!(refused.content.is_none());
+    let allowed = RawClient::connect(watched.cluster.brokers[0].address()).call(0, &request);
+    assert!(allowed.content.flatten().is_some());
 }

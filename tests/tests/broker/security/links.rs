@@ -8,8 +8,9 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use protocol::ErrorCode;
-use protocol::link::{LinkChange, LinkMessage, LinkRequest, LinkSpec, LinkUser, TAG};
-use protocol::messages::DescribeClusterRequest;
+use protocol::link::{
+    ChangeLink, CoordinateSwitch, DefineLink, DescribeLinks, ImportUsers, LinkUser,
+};
 use sapwood_tests::fixtures::acls::AUTHORIZER;
 use sapwood_tests::fixtures::logins::{add_logins, login, with};
 use sapwood_tests::process::{CmdOutput, Properties, Sapwood, run_sapwood, wait, write_numbers};
@@ -39,15 +40,6 @@ fn await_output(broker: &Sapwood, words: &str, is_wanted: impl Fn(&str) -> bool)
 
 fn await_text(broker: &Sapwood, words: &str, text: &str) {
     await_output(broker, words, |output| output.contains(text));
-}
-
-fn call(client: &mut RawClient, tag: i32, field: Bytes) -> i16 {
-    let request = DescribeClusterRequest::default().with_unknown_tagged_field(tag, field);
-    client.call(0, &request).error_code
-}
-
-fn encoded(request: &LinkRequest) -> Bytes {
-    request.to_fields().remove(&TAG).expect("the field is set")
 }
 
 /// Starts a source with records, and a user for the link that may only read. Returns it with the flags of the link.
@@ -89,12 +81,6 @@ fn describing_links_takes_one_permission_and_changing_them_takes_two() {
     let broker = broker.expect("a broker");
     run(&broker, "user create ada --password hers");
     let mut ada = RawClient::log_in(address.parse().expect("an address"), "ada", "hers");
-    let changes = [
-        LinkRequest::Create(LinkSpec::default()),
-        LinkRequest::Update(LinkSpec::default()),
-        LinkRequest::Change(LinkChange::default()),
-        LinkRequest::ImportUsers(Vec::new()),
-    ];
     let denied = ErrorCode::ClusterAuthorizationFailed.code();
     for (operations, may_describe, may_change) in [
         ("describe", false, false),
@@ -104,11 +90,17 @@ fn describing_links_takes_one_permission_and_changing_them_takes_two() {
         ("alter,alter-configs", true, true),
     ] {
         run(&broker, &format!("acl create --allow ada --cluster --operation {operations}"));
-        let mut may = |request: &LinkRequest| call(&mut ada, TAG, encoded(request)) != denied;
-        assert_eq!(may(&LinkRequest::Describe(None)), may_describe, "{operations}");
-        assert_eq!(changes.each_ref().map(may), [may_change; 4], "{operations}");
+        let described = ada.call(0, &DescribeLinks::default()).error_code;
+        assert_eq!(described != denied, may_describe, "{operations}");
+        let changed = [
+            ada.call(0, &DefineLink { is_new: true, ..DefineLink::default() }).error_code,
+            ada.call(0, &DefineLink::default()).error_code,
+            ada.call(0, &ChangeLink::default()).error_code,
+            ada.call(0, &ImportUsers::default()).error_code,
+        ];
+        assert_eq!(changed.map(|code| code != denied), [may_change; 4], "{operations}");
         assert_eq!(
-            call(&mut ada, TAG + 1, Bytes::new()),
+            ada.call(0, &CoordinateSwitch::default()).error_code,
             denied,
             "only brokers coordinate a switch"
         );
@@ -176,15 +168,17 @@ fn an_imported_user_has_the_password_the_acls_and_the_quotas_of_the_source() {
     run(&here, &format!("link create old {flags}"));
     // The credential in the example of RFC 7677.
     let bytes = |text: &str| Bytes::from(STANDARD.decode(text).expect("Base64"));
-    let import = LinkRequest::ImportUsers(vec![LinkUser {
-        name: "ada".into(),
-        mechanism: 1,
-        iterations: 4_096,
-        salt: bytes("W22ZaJ0SNY7soEsUEjb6gQ=="),
-        stored_key: bytes("WG5d8oPm3OtcPnkdi4Uo7BkeZkBFzpcXkuLmtbsT4qY="),
-        server_key: bytes("wfPLwcE6nTWhTAmQ7tl2KeoiWGPlZqQxSrmfPwDl2dU="),
-    }]);
-    assert_eq!(call(&mut RawClient::connect(here.address()), TAG, encoded(&import)), 0);
+    let import = ImportUsers {
+        users: vec![LinkUser {
+            name: "ada".into(),
+            mechanism: 1,
+            iterations: 4_096,
+            salt: bytes("W22ZaJ0SNY7soEsUEjb6gQ=="),
+            stored_key: bytes("WG5d8oPm3OtcPnkdi4Uo7BkeZkBFzpcXkuLmtbsT4qY="),
+            server_key: bytes("wfPLwcE6nTWhTAmQ7tl2KeoiWGPlZqQxSrmfPwDl2dU="),
+        }],
+    };
+    assert_eq!(RawClient::connect(here.address()).call(0, &import).error_code, 0);
     await_text(&here, "topic list", "orders");
     let ada = login(here.properties().scram_address(), "SCRAM-SHA-256", "ada", "pencil");
     let describe = || with(&ada, &["topic", "describe", "orders"]).code;

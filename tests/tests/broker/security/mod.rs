@@ -5,6 +5,7 @@ mod audit;
 mod cluster_file;
 mod controllers;
 mod doctor;
+mod extensions;
 mod limits;
 mod links;
 mod logins;

@@ -1,5 +1,5 @@
 //! DescribeCluster (key 60): returns the cluster's id, its controller, and its brokers or its controllers (KIP-700, KIP-919).
-//! It also carries the requests that manage [links](super::links), and [other extensions](super::extensions).
+//! The pipeline hands a request that carries an [extension](crate::api::extensions) to that extension instead.
 
 use engine::metadata::Endpoint;
 use protocol::acl::CLUSTER_NAME;
@@ -14,7 +14,7 @@ use crate::api::prelude::*;
 impl Api for DescribeClusterRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=2;
     const ON_CONTROLLERS: bool = true;
-    const NEEDS: &str = "Alter on Cluster, to describe the controllers; DescribeConfigs on Cluster, to describe links or the use of quotas; Alter on Cluster, to undelete a topic; Delete on each Topic, or Alter or Delete on Cluster, to list or purge deleted topics; Describe on Cluster, to list the clients of other users; Alter and AlterConfigs on Cluster, to change a link or to import users";
+    const NEEDS: &str = "Alter on Cluster, to describe the controllers";
 
     shape!(error_code, error_message);
 
@@ -33,15 +33,6 @@ impl Api for DescribeClusterRequest {
     }
 
     fn handle(call: Call<'_>, request: Self) -> Stage<DescribeClusterResponse> {
-        if let Some(field) = request.unknown_tagged_fields.get(&protocol::link::TAG) {
-            return super::links::handle(&call, field.clone());
-        }
-        if let Some(field) = request.unknown_tagged_fields.get(&crate::link::peer::TAG) {
-            return super::links::handle_peer(&call, field.clone());
-        }
-        if let Some(stage) = super::extensions::handle(&call, &request.unknown_tagged_fields) {
-            return stage;
-        }
         let allowed =
             operations::CLUSTER.if_requested(request.include_cluster_authorized_operations);
         let here = call.peer.endpoint_type;

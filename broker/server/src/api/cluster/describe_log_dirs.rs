@@ -1,12 +1,10 @@
 //! DescribeLogDirs (key 35): returns the log dirs of this broker, with their partitions and free space (KIP-827). For
 //! Sapwood's own clients it adds the end and the traffic of each log, the records that were lost, the growth of each log dir, and the skew
-//! of the broker's clock. It also carries the [reports](crate::node::peers::reports) that brokers give to each other.
+//! of the broker's clock.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use bytes::Bytes;
-use protocol::acl::CLUSTER_NAME;
 use protocol::clock_skew::ClockSkew;
 use protocol::cordon::with_cordon;
 use protocol::ids::TopicName;
@@ -26,7 +24,6 @@ use crate::node::Broker;
 use crate::node::partitions::disk_space::space;
 use crate::node::partitions::hosted::HostedPartition;
 use crate::node::partitions::moves::PendingMove;
-use crate::node::peers::reports::REPORT_TAG;
 
 impl Api for DescribeLogDirsRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=5;
@@ -45,9 +42,6 @@ impl Api for DescribeLogDirsRequest {
     }
 
     fn handle(call: Call<'_>, request: Self) -> Stage<DescribeLogDirsResponse> {
-        if let Some(question) = request.unknown_tagged_fields.get(&REPORT_TAG) {
-            return report(&call, question.clone());
-        }
         let broker = Arc::clone(call.broker);
         // Querying the free space of a file system may wait for the disk.
         Stage::waiting(async move {
@@ -56,21 +50,6 @@ impl Api for DescribeLogDirsRequest {
             described.await.expect("describing log dirs does not panic")
         })
     }
-}
-
-/// Answers another broker's question. Answers name topics and groups, so the permission to describe the cluster is not enough.
-fn report(call: &Call<'_>, question: Bytes) -> Stage<DescribeLogDirsResponse> {
-    let allowed =
-        call.permissions.require(Operation::ClusterAction, ResourceType::Cluster, CLUSTER_NAME);
-    if let Err(denial) = allowed {
-        let rejection = Rejection::new(call.version(), denial.code(), &denial);
-        return DescribeLogDirsRequest::default().refuse(&rejection);
-    }
-    let answer = Arc::clone(call.broker).report(question);
-    Stage::waiting(async move {
-        let fields = answer.await.map(|answer| (REPORT_TAG, answer));
-        DescribeLogDirsResponse::default().with_unknown_tagged_fields(fields.into_iter().collect())
-    })
 }
 
 fn describe(broker: &Broker, wanted: Option<&[DescribableLogDirTopic]>) -> DescribeLogDirsResponse {

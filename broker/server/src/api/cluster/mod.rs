@@ -6,8 +6,6 @@ pub(super) mod api_versions;
 mod describe_cluster;
 mod describe_log_dirs;
 mod describe_quorum;
-mod extensions;
-mod links;
 mod remove_raft_voter;
 mod unregister_broker;
 mod update_features;

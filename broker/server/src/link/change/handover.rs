@@ -10,12 +10,13 @@ use engine::switch::Direction;
 use futures::future::join_all;
 use parking_lot::Mutex;
 use protocol::ids::{LeaderEpoch, NodeId, Offset, TopicName, TopicPartition};
+use protocol::link::{CoordinateSwitch, ImportedProducer};
 use protocol::{ErrorCode, Isolation};
 
 use super::groups::{CONCURRENT_MAX, link_groups, transactions};
 use super::observe::ends;
 use super::scope::Scope;
-use crate::link::peer::{self, ImportedProducer, PeerRequest};
+use crate::link::peer;
 use crate::link::queues::{Pass, QueueCopier};
 use crate::node::links::LinkSource;
 
@@ -45,7 +46,7 @@ impl Scope {
     ) -> Result<(), String> {
         let (from, to) = self.sides(direction);
         // A periodic round that began before the logs were equal could overwrite the final offsets with older ones.
-        self.call_all(&PeerRequest::AwaitOffsets(self.change.link.clone())).await?;
+        self.call_all(&CoordinateSwitch::AwaitOffsets(self.change.link.clone())).await?;
         let (moves, partitions) = (self.transition.moves_coordinators(), self.partitions());
         let mode =
             if moves && direction == Direction::Forward { Mode::Mirror } else { Mode::Rewind };
@@ -101,7 +102,8 @@ impl Scope {
         }
         for (coordinator, producers) in by_coordinator {
             for some in producers.chunks(IMPORTS_MAX) {
-                peer::call(&self.broker, coordinator, &PeerRequest::Import(some.to_vec())).await?;
+                peer::call(&self.broker, coordinator, &CoordinateSwitch::Import(some.to_vec()))
+                    .await?;
             }
         }
         Ok(())

@@ -10,12 +10,12 @@ use engine::switch::{Direction, MovingGroup};
 use futures::future::join_all;
 use protocol::ApiKey;
 use protocol::fields::text;
+use protocol::link::CoordinateSwitch;
 use protocol::messages::{ConsumerGroupHeartbeatRequest, LeaveGroupRequest};
 
 use super::groups::{CONCURRENT_MAX, movable_groups};
 use super::observe::is_relayed;
 use super::scope::Scope;
-use crate::link::peer::PeerRequest;
 
 /// The last version of LeaveGroup that names a single member.
 const SINGLE_MEMBER_MAX: i16 = 2;
@@ -35,8 +35,11 @@ impl Scope {
         let mut groups = groups.map_err(|error| format!("cannot describe the groups: {error}"))?;
         let to_source = direction == Direction::Back;
         groups.retain(|group| to_source || group.members.iter().all(is_relayed));
-        self.call_all(&PeerRequest::Announce((groups.iter().map(moving).collect(), to_source)))
-            .await?;
+        self.call_all(&CoordinateSwitch::Announce((
+            groups.iter().map(moving).collect(),
+            to_source,
+        )))
+        .await?;
         Ok(groups)
     }
 

@@ -14,14 +14,13 @@ use std::time::Duration;
 use engine::controller::{ApiError, ChangeLinkState, FinishLink, LinkVersion, linked_topics};
 use engine::link::{Check, Command, Obstacle, Transition};
 use engine::switch::Direction;
-use protocol::link::{LinkAction, LinkChange, LinkCheck};
+use protocol::link::{CoordinateSwitch, LinkAction, LinkChange, LinkCheck};
 use protocol::{ErrorCode, Isolation};
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 
 use self::observe::ends;
 use self::scope::{Scope, own_client, partitions_of};
-use super::peer::{PeerRequest, Report};
 use super::survey;
 use crate::node::Broker;
 
@@ -30,7 +29,7 @@ const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(20);
 const PROPAGATION_BACKOFF: Duration = Duration::from_millis(500);
 
 /// Runs the checks of a change, and makes the change if all of them pass.
-pub(super) async fn run(
+pub(crate) async fn run(
     broker: &Arc<Broker>,
     change: LinkChange,
 ) -> Result<Vec<LinkCheck>, ApiError> {
@@ -119,7 +118,7 @@ async fn await_brokers(scope: &Scope) {
     let Ok(LinkVersion { topics, .. }) = LinkVersion::of(link, &scope.broker.image()) else {
         return;
     };
-    let request = PeerRequest::Report(Report { topics, drains: false });
+    let request = CoordinateSwitch::Report { topics, drains: false };
     let confirming = async {
         while scope.call_all(&request).await.is_err() {
             sleep(PROPAGATION_BACKOFF).await;

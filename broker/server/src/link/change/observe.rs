@@ -10,10 +10,10 @@ use client::offsets::{OffsetAt, ReadEpoch, epoch_ends};
 use engine::switch::{DirectMember, Direction, Observation, Progress, SourceEnd};
 use protocol::Isolation;
 use protocol::ids::{Offset, TopicPartition};
+use protocol::link::CoordinateSwitch;
 
 use super::groups::{movable_groups, transactions};
 use super::scope::Scope;
-use crate::link::peer::{PeerRequest, Report};
 use crate::node::links::switching::RELAY_PREFIX;
 
 /// Kafka's names for the states of a transaction whose markers have not all been written.
@@ -49,7 +49,7 @@ impl Scope {
         drains: bool,
     ) -> Result<BTreeMap<TopicPartition, Progress>, String> {
         let image = self.broker.image();
-        let request = PeerRequest::Report(Report { topics: self.version.topics.clone(), drains });
+        let request = CoordinateSwitch::Report { topics: self.version.topics.clone(), drains };
         let replies = self.call_all(&request).await?;
         let mut all = BTreeMap::new();
         for (id, reported) in replies {

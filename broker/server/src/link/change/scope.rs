@@ -14,10 +14,10 @@ use engine::switch::{Direction, Progress};
 use futures::future::join_all;
 use protocol::StrBytes;
 use protocol::ids::{NodeId, TopicName, TopicPartition};
-use protocol::link::{LinkAction, LinkChange, LinkState};
+use protocol::link::{CoordinateSwitch, LinkAction, LinkChange, LinkState};
 
 use super::invalid;
-use crate::link::peer::{self, PeerRequest};
+use crate::link::peer;
 use crate::node::Broker;
 use crate::node::links::LinkSource;
 use crate::node::links::switching::SWITCH_CLIENT_ID;
@@ -90,7 +90,7 @@ impl Scope {
     /// Sends a request to the active brokers, and to those that were fenced during the change, which may not know it yet.
     pub(in crate::link) async fn call_all(
         &self,
-        request: &PeerRequest,
+        request: &CoordinateSwitch,
     ) -> Result<Vec<(NodeId, Vec<Progress>)>, String> {
         let mut brokers = self.brokers.clone();
         brokers.extend(self.broker.image().brokers().active().map(|it| it.id));

@@ -10,11 +10,10 @@ use std::time::Duration;
 use client::Error;
 use config::selects_old_format;
 use engine::link::{Check, Command, Obstacle};
-use protocol::link::{LinkAction, LinkState};
+use protocol::link::{CoordinateSwitch, LinkAction, LinkState};
 use tokio::time::sleep;
 
 use super::change::scope::Scope;
-use super::peer::PeerRequest;
 use super::survey::Survey;
 
 /// The number of times that a command asks for a round of copying settings before it reports a difference.
@@ -60,7 +59,7 @@ impl Scope {
                 self.refresh()?;
                 return Ok(survey);
             }
-            self.call_all(&PeerRequest::CopySettings(self.change.link.clone())).await?;
+            self.call_all(&CoordinateSwitch::CopySettings(self.change.link.clone())).await?;
             sleep(ROUND_WAIT).await;
             rounds += 1;
         }

@@ -3,14 +3,13 @@
 use std::fs;
 use std::path::Path;
 
-use protocol::link::{LinkRequest, LinkSetting, LinkSpec, TAG};
-use protocol::messages::DescribeClusterRequest;
+use protocol::link::{DefineLink, LinkSetting, LinkSpec};
 use sapwood_tests::authority::{Authority, text};
 use sapwood_tests::fixtures::listeners::{MODULE, add, key_store, start_with_tls};
 use sapwood_tests::process::{CmdOutput, Sapwood, run_sapwood, write_numbers};
 use sapwood_tests::raw_client::RawClient;
 
-use super::{PASSWORD, WIDER, assert_no_file_has, await_output, await_text, encoded, run};
+use super::{PASSWORD, WIDER, assert_no_file_has, await_output, await_text, run};
 
 fn start_target() -> Sapwood {
     let broker = Sapwood::start_with(|properties| {
@@ -86,8 +85,7 @@ fn a_link_copies_over_tls_only_if_it_trusts_the_authority_of_the_source() {
         settings: vec![LinkSetting { key, value }],
         ..LinkSpec::default()
     };
-    let request = DescribeClusterRequest::default()
-        .with_unknown_tagged_field(TAG, encoded(&LinkRequest::Create(with_file)));
+    let request = DefineLink { spec: with_file, is_new: true };
     let refused = RawClient::connect(here.address()).call(0, &request).error_message;
     assert!(refused.is_some_and(|why| why.as_str().contains("cannot have ssl.keystore.location")));
 }

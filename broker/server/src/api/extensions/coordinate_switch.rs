@@ -1,0 +1,15 @@
+//! CoordinateSwitch: takes part in the change of a link that another broker runs.
+
+use protocol::link::Progress;
+
+use super::prelude::*;
+
+impl Handler for CoordinateSwitch {
+    const BYTES_MAX: usize = 8 << 20;
+
+    needs!(ClusterAction on Cluster);
+
+    async fn handle(self, from: Sender) -> Result<Vec<Progress>, ApiError> {
+        crate::link::peer::handle(&from.broker, self).await
+    }
+}

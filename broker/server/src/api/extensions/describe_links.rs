@@ -1,0 +1,18 @@
+//! DescribeLinks: returns links as this broker sees them.
+
+use protocol::link::LinkDescription;
+
+use super::prelude::*;
+
+impl Handler for DescribeLinks {
+    const BYTES_MAX: usize = 1 << 20;
+    const NEEDS: &str = "DescribeConfigs or ClusterAction on Cluster";
+
+    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
+        may_describe_links(gate.permissions)
+    }
+
+    async fn handle(self, from: Sender) -> Result<Vec<LinkDescription>, ApiError> {
+        crate::link::describe::here(&from.broker, self.name.as_deref())
+    }
+}

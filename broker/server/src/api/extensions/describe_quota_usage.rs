@@ -1,0 +1,11 @@
+//! DescribeQuotaUsage: returns the use of each quota on this broker.
+
+use super::prelude::*;
+
+impl Handler for DescribeQuotaUsage {
+    needs!(DescribeConfigs on Cluster);
+
+    async fn handle(self, from: Sender) -> Result<Vec<QuotaUsage>, ApiError> {
+        from.blocking(|from| from.broker.quota_usage()).await
+    }
+}

@@ -1,0 +1,11 @@
+//! DescribeSegments: returns the segments of the partitions that this broker leads in topics with a budget.
+
+use super::prelude::*;
+
+impl Handler for DescribeSegments {
+    needs!(ClusterAction on Cluster);
+
+    async fn handle(self, from: Sender) -> Result<Vec<PartitionSegments>, ApiError> {
+        from.blocking(|from| from.broker.describe_segments()).await
+    }
+}

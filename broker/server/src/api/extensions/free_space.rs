@@ -1,0 +1,11 @@
+//! FreeSpace: deletes records early, for a replica whose disk is under pressure.
+
+use super::prelude::*;
+
+impl Handler for FreeSpace {
+    needs!(ClusterAction on Cluster);
+
+    async fn handle(self, from: Sender) -> Result<Vec<NewStart>, ApiError> {
+        from.blocking(move |from| from.broker.free_space(&self)).await
+    }
+}

@@ -1,0 +1,16 @@
+//! ImportUsers: stores the SCRAM credentials of another cluster's users.
+
+use super::prelude::*;
+
+impl Handler for ImportUsers {
+    changes_links!();
+
+    async fn handle(self, from: Sender) -> Result<(), ApiError> {
+        let outcome = crate::link::admin::import_users(&from.broker, &self.users).await;
+        for user in &self.users {
+            let change = format!("import user {}", user.name);
+            from.broker.access.record_link_change(&from.client, &change, outcome.is_ok());
+        }
+        outcome
+    }
+}

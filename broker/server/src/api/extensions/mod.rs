@@ -1,0 +1,107 @@
+//! The requests that only Sapwood has, one file each. [`protocol::extension`] has their table and their encoding.
+//!
+//! Each file implements [`Handler`], which makes its request an [`Api`]. So it passes the same pipeline as Kafka's requests.
+
+mod change_link;
+mod coordinate_switch;
+mod define_link;
+mod describe_backlogs;
+mod describe_links;
+mod describe_queues;
+mod describe_quota_usage;
+mod describe_segments;
+mod free_space;
+mod import_users;
+mod list_clients;
+mod list_deleted_topics;
+mod list_refused_logins;
+mod predict_trim;
+mod purge_deleted_topics;
+mod query_console;
+mod sender;
+mod trim_to_budget;
+mod undelete_topic;
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use protocol::codec;
+use protocol::messages::DescribeClusterRequest;
+
+use self::prelude::*;
+use super::peer::EndpointType;
+use super::pipeline::{Row, row};
+use crate::node::access::audit::Interface;
+
+/// The imports that all extension files share.
+mod prelude {
+    pub(super) use engine::controller::ApiError;
+    pub(super) use protocol::acl::CLUSTER_NAME;
+    pub(super) use protocol::extension::*;
+    pub(super) use protocol::ids::TopicId;
+
+    pub(super) use super::Handler;
+    pub(super) use super::sender::{Sender, changes_links, may_describe_links};
+    pub(super) use crate::api::prelude::*;
+}
+
+macro_rules! rows {
+    ($($request:ident = $tag:literal => $response:ty;)+) => {
+        pub(super) const APIS: &[Row] = &[$(row::<$request>(),)+];
+    };
+}
+protocol::with_extensions!(rows);
+
+/// The limits, the permissions and the handler of an extension. The items that [`Api`] has too mean the same here.
+trait Handler: Extension {
+    const BYTES_MAX: usize = 4 << 20;
+    const ON_CONTROLLERS: bool = true;
+    const NEEDS: &str;
+    /// True if the connection's later requests wait for this one.
+    const IS_ORDERED: bool = true;
+
+    /// Denies the whole request. The default is for a handler that checks the resources that it finds.
+    fn authorize(&mut self, _: &mut Gate<'_, Self>) -> Result<(), Denial> {
+        Ok(())
+    }
+
+    fn handle(self, from: Sender) -> impl Future<Output = Result<Self::Response, ApiError>> + Send;
+}
+
+impl<E: Handler> Api for E {
+    const VERSIONS: RangeInclusive<i16> = DescribeClusterRequest::VERSIONS;
+    const BYTES_MAX: usize = <E as Handler>::BYTES_MAX;
+    const ON_CONTROLLERS: bool = <E as Handler>::ON_CONTROLLERS;
+    const NEEDS: &str = <E as Handler>::NEEDS;
+
+    shape!(error_code, error_message);
+
+    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
+        Handler::authorize(self, gate)
+    }
+
+    fn handle(call: Call<'_>, request: Self) -> Stage<Reply<E>> {
+        let client = call.peer.client(call.client_id(), Interface::Api(E::API));
+        let from =
+            Sender { broker: Arc::clone(call.broker), client, permissions: call.permissions };
+        let reply = async move {
+            match Handler::handle(request, from).await {
+                Ok(content) => Reply { content: Some(content), ..Reply::default() },
+                Err(ApiError { code, message }) => Reply {
+                    error_code: code.code(),
+                    error_message: Some(wire(&message)),
+                    content: None,
+                },
+            }
+        };
+        if E::IS_ORDERED { Stage::running(reply) } else { Stage::waiting(reply) }
+    }
+}
+
+/// Returns the extension in the body of a DescribeCluster request, if there is one that this listener serves.
+pub(super) fn carried(on: EndpointType, version: i16, body: &Bytes) -> Option<&'static Row> {
+    let request: DescribeClusterRequest = codec::decode_request(version, &mut body.clone()).ok()?;
+    let row =
+        APIS.iter().find(|row| request.unknown_tagged_fields.contains_key(&(row.key as i32)))?;
+    (on == EndpointType::Brokers || row.on_controllers).then_some(row)
+}

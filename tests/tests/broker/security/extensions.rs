@@ -1,0 +1,139 @@
+//! Sapwood's own requests: their permissions, their limits, and their names in metrics and the audit log.
+
+use std::fs;
+use std::net::{Ipv4Addr, SocketAddr};
+
+use protocol::extension::*;
+use protocol::messages::MetadataRequest;
+use protocol::{ApiKey, ErrorCode};
+use sapwood_tests::fixtures::acls::AUTHORIZER;
+use sapwood_tests::fixtures::logins::add_logins;
+use sapwood_tests::metrics::Samples;
+use sapwood_tests::process::{Sapwood, free_port, run_sapwood, wait, write_numbers};
+use sapwood_tests::raw_client::RawClient;
+use serde_json::{Value, json};
+
+use super::LIMIT;
+
+/// Sends the default request of an extension, and returns the error code.
+type Probe = fn(&mut RawClient) -> i16;
+
+macro_rules! probes {
+    ($($request:ident = $tag:literal => $response:ty;)+) => {
+        const PROBES: &[(ApiKey, Probe)] =
+            &[$((ApiKey::$request, |client| client.call(0, &$request::default()).error_code),)+];
+    };
+}
+protocol::with_extensions!(probes);
+
+/// A broker with the topic `logs` in its trash, and connections of a super user and of a user without permissions.
+struct Secured {
+    broker: Sapwood,
+    http: SocketAddr,
+    root: RawClient,
+    eve: RawClient,
+}
+
+impl Secured {
+    fn start() -> Self {
+        let http = SocketAddr::from((Ipv4Addr::LOCALHOST, free_port()));
+        let mut logins = String::new();
+        let broker = Sapwood::start_with(|properties| {
+            logins = add_logins(properties);
+            let audit = properties.dir().join("audit.log").display().to_string();
+            properties
+                .set("authorizer.class.name", AUTHORIZER)
+                .set("super.users", "User:ANONYMOUS");
+            properties.set("audit.log.file", &audit).set("http.listener", &http.to_string());
+        });
+        let broker = broker.expect("a broker");
+        for words in
+            ["user create eve --password hers", "topic create logs", "topic delete logs -y"]
+        {
+            run_sapwood(&broker.address().to_string(), words).expect(words);
+        }
+        let eve = RawClient::log_in(logins.parse().expect("an address"), "eve", "hers");
+        Self { root: RawClient::connect(broker.address()), eve, http, broker }
+    }
+
+    /// Checks that the super user gets a list with items, and the other user an empty one.
+    fn assert_hides<T, E: Extension<Response = Vec<T>>>(&mut self, request: &E) {
+        let count = |client: &mut RawClient| client.call(0, request).content.map(|all| all.len());
+        let listed = wait::until("an item", LIMIT, || count(&mut self.root).filter(|it| *it > 0));
+        assert!(listed.is_ok(), "{:?}", E::API);
+        assert_eq!(count(&mut self.eve), Some(0), "{:?}", E::API);
+    }
+}
+
+#[test]
+fn each_extension_is_refused_without_its_permission_and_is_counted_under_its_own_name() {
+    let mut secured = Secured::start();
+    let count = |api: ApiKey| {
+        let samples = Samples::of(secured.http).expect("the metrics");
+        samples.get(&format!("sapwood_requests_total{{api=\"{api:?}\"}}")).unwrap_or(0.0)
+    };
+    let described = count(ApiKey::DescribeCluster);
+    for &(api, probe) in PROBES {
+        let expected = match api {
+            // These check each resource that they find. The next two tests cover them.
+            ApiKey::ListClients
+            | ApiKey::DescribeBacklogs
+            | ApiKey::ListDeletedTopics
+            | ApiKey::PurgeDeletedTopics
+            | ApiKey::PredictTrim => 0,
+            ApiKey::DescribeQueues => ErrorCode::GroupAuthorizationFailed.code(),
+            _ => ErrorCode::ClusterAuthorizationFailed.code(),
+        };
+        let before = count(api);
+        assert_eq!(probe(&mut secured.eve), expected, "{api:?}");
+        assert_eq!(count(api), before + 1.0, "{api:?}");
+    }
+    assert_eq!(count(ApiKey::DescribeCluster), described);
+}
+
+#[test]
+fn the_extensions_that_list_resources_leave_out_those_without_permission() {
+    let mut secured = Secured::start();
+    let address = secured.broker.address().to_string();
+    run_sapwood(&address, "topic create orders").expect("a topic");
+    write_numbers(&address, "orders", 0..3).expect("records");
+    run_sapwood(&address, "group seek readers -t orders --to end --execute").expect("a group");
+    let topics = secured.root.call(12, &MetadataRequest::default().with_topics(None)).topics;
+    let trim = |topic_id| PlannedTrim { topic_id, partition: 0, start: 1 };
+    let partitions = topics.iter().map(|topic| trim(topic.topic_id)).collect();
+    secured.assert_hides(&PredictTrim { partitions });
+    secured.assert_hides(&DescribeBacklogs::default());
+    secured.assert_hides(&ListDeletedTopics {});
+    let clients = secured.eve.call(0, &ListClients {}).content.expect("the clients");
+    assert!(clients.iter().all(|it| it.principal == "User:eve"), "{clients:?}");
+}
+
+#[test]
+fn a_purge_is_audited_as_a_purge() {
+    let mut secured = Secured::start();
+    let deleted = secured.root.call(0, &ListDeletedTopics {}).content.expect("the trash");
+    let purge = PurgeDeletedTopics { ids: vec![deleted[0].id] };
+    assert_eq!(secured.eve.call(0, &purge).error_code, ErrorCode::TopicAuthorizationFailed.code());
+    assert_eq!(secured.root.call(0, &purge).content, Some(purge.ids));
+
+    let file = secured.broker.properties().dir().join("audit.log");
+    let purges = wait::until("the audit log", LIMIT, || {
+        let log = fs::read_to_string(&file).unwrap_or_default();
+        let lines = log.lines().flat_map(serde_json::from_str::<Value>);
+        let purges = lines.filter(|it| it["api"] == "PurgeDeletedTopics" && it["name"] == "logs");
+        let purges = purges.map(|it| json!([it["principal"], it["operation"], it["allowed"]]));
+        Some(purges.collect::<Vec<_>>()).filter(|purges| purges.len() >= 2)
+    });
+    let expected =
+        [json!(["User:eve", "DELETE", false]), json!(["User:ANONYMOUS", "DELETE", true])];
+    assert_eq!(purges.expect("both attempts are logged"), expected);
+}
+
+#[test]
+fn an_extension_beyond_its_limit_is_refused() {
+    let broker = Sapwood::start().expect("a broker");
+    let request = DescribeLinks { name: Some("x".repeat(1 << 20)) };
+    let refused = RawClient::connect(broker.address()).call(0, &request);
+    assert_eq!(refused.error_code, ErrorCode::InvalidRequest.code());
+    assert!(refused.error_message.is_some_and(|why| why.as_str().contains("at most 1048576")));
+}
