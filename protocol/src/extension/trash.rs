@@ -4,16 +4,13 @@ use uuid::Uuid;
 
 use super::messages;
 
-/// The tag of a topic's id in WriteTxnMarkers, which has only its name. A marker must not reach a later topic with that name.
-pub const MARKED_TOPIC_TAG: i32 = 10_070;
-
 messages! {
     /// Asks a broker for the deleted topics that the user may purge.
-    #[derive(Debug)]
+    #[derive(Debug, Default)]
     ListDeletedTopics {}
 
     /// A deleted topic.
-    #[derive(Debug)]
+    #[derive(Debug, Default)]
     DeletedTopic {
         /// Its id.
         id: Uuid,
@@ -30,7 +27,7 @@ messages! {
     }
 
     /// Brings a deleted topic back.
-    #[derive(Debug)]
+    #[derive(Debug, Default)]
     UndeleteTopic {
         /// Its id.
         id: Uuid,
@@ -39,7 +36,7 @@ messages! {
     }
 
     /// Erases deleted topics. The response lists those that were in the trash.
-    #[derive(Debug)]
+    #[derive(Debug, Default)]
     PurgeDeletedTopics {
         /// Their ids.
         ids: Vec<Uuid>,
