@@ -3,8 +3,8 @@
 use std::fmt::Write;
 use std::time::Duration;
 
-use cli::coordinator_topics::CoordinatorTopic;
 use client::consumer::Record;
+use client::coordinator_topics::CoordinatorTopic;
 use protocol::ids::TimestampMs;
 use serde::de::IgnoredAny;
 use tokio::time::Instant;

@@ -14,7 +14,6 @@ mod closed_pipe;
 pub mod commands;
 pub mod complete;
 mod confirm;
-pub mod coordinator_topics;
 mod dump_file;
 mod escape;
 mod failure;
@@ -27,8 +26,6 @@ pub mod output;
 mod parse;
 mod profiles;
 mod progress;
-mod quantity;
-mod record_json;
 mod signals;
 pub mod terminal;
 mod unprinted;
@@ -48,9 +45,6 @@ pub use commands::Commands;
 pub use failure::{Exit, Failure};
 pub use leading_flags::move_leading_flags;
 pub use parse::{key_value, setting};
-pub use quantity::scaled;
-pub use quantity::without_unit;
-pub use record_json::print as print_record_as_json;
 pub use signals::Signals;
 
 /// Runs a command on its own runtime, with standard output and standard error.

@@ -12,7 +12,7 @@ pub fn key_value(text: &str) -> Result<(String, String), String> {
 
 /// Parses `KEY=VALUE` for a setting of a topic or a broker. The value may have a unit.
 pub fn setting(text: &str) -> Result<(String, String), String> {
-    key_value(text).map(|(key, value)| (key.clone(), crate::quantity::without_unit(&key, &value)))
+    key_value(text).map(|(key, value)| (key.clone(), client::quantity::without_unit(&key, &value)))
 }
 
 /// Parses a record header, `NAME=VALUE` or `NAME:VALUE`, and keeps all whitespace.

@@ -86,7 +86,7 @@ async fn next_page(
         found
             .records
             .iter()
-            .try_for_each(|record| cli::print_record_as_json(record, &mut lines))
+            .try_for_each(|record| client::record_json::print(record, &mut lines))
             .map(|()| lines)
     };
     Ok(Some((on_worker(print).await.ok_or(io::ErrorKind::Other)??, ranges)))

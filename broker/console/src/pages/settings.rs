@@ -302,7 +302,10 @@ async fn change(form: &Form, resource: Resource, page: &str) -> Result<Done, Err
     let key = form.fields.text("key");
     let (verb, change) = match form.fields.get("reset") {
         Some(_) => ("Reset", ConfigChange::Delete),
-        None => ("Changed", ConfigChange::Set(cli::without_unit(key, form.fields.text("value")))),
+        None => (
+            "Changed",
+            ConfigChange::Set(client::quantity::without_unit(key, form.fields.text("value"))),
+        ),
     };
     form.admin.alter_configs(&resource, &[(key.to_owned(), change)], false).await?;
     Ok(Done { message: format!("{verb} {key} of {resource}."), next: page.to_owned() })

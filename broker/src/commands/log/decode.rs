@@ -1,7 +1,7 @@
 //! Decodes keys and values for display, either as text or as coordinator records.
 
 use bytes::Bytes;
-use cli::coordinator_topics::CoordinatorTopic;
+use client::coordinator_topics::CoordinatorTopic;
 use protocol::batch::Record;
 use serde_json::{Value, json};
 

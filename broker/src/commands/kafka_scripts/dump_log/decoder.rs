@@ -1,8 +1,8 @@
 //! The decoders for keys and values.
 
 use bytes::Bytes;
-use cli::coordinator_topics::{CoordinatorTopic, Undecodable};
 use cli::kafka_scripts::{JavaException, Parsed, double};
+use client::coordinator_topics::{CoordinatorTopic, Undecodable};
 use protocol::batch::Record;
 use protocol::kraft::MetadataRecord;
 use serde_json::json;

@@ -13,8 +13,8 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use cli::Failure;
-use cli::coordinator_topics::CoordinatorTopic;
 use cli::output::{OutputArgs, OutputFormat};
+use client::coordinator_topics::CoordinatorTopic;
 use storage::segment::name::FileKind;
 
 use super::decode::Decoder;

@@ -5,12 +5,12 @@ use std::str::FromStr;
 
 use client::admin::{Admin, ConfigChange, Resource};
 use client::cluster::TopicSelection;
+use client::quantity::bytes;
 use futures::future::select_ok;
 
 use crate::commands::placement;
 use crate::failure::Failure;
 use crate::output::size;
-use crate::quantity::bytes;
 
 const RATE: &str = "cluster.moves.max.bytes.per.second";
 const PAUSED: &str = "cluster.moves.paused";

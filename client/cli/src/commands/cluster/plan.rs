@@ -3,12 +3,12 @@
 use std::io::Write;
 
 use clap::{Args, value_parser};
+use client::quantity::scaled;
 use client::warnings::{Facts, Load, REPLICAS_PER_BROKER, Replication};
 
 use crate::args::DurationArg;
 use crate::failure::Failure;
 use crate::output::{Cell, Column, Listing, OutputArgs, counted, size};
-use crate::quantity::scaled;
 use crate::terminal::note;
 
 const MIB: f64 = 1024.0 * 1024.0;

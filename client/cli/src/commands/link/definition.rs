@@ -5,12 +5,12 @@ use std::path::PathBuf;
 use clap::Args;
 use client::address::Address;
 use client::admin::{LinkSetting, LinkSpec};
+use client::quantity::bytes;
 use client::settings::Settings;
 
 use crate::brokers::warn_of_unknown_keys;
 use crate::failure::Failure;
 use crate::parse::key_value;
-use crate::quantity::bytes;
 
 const BOOTSTRAP_SERVERS: &str = "bootstrap.servers";
 

@@ -3,12 +3,12 @@
 use std::io::Write;
 
 use clap::Args;
+use client::quantity::bytes;
 
 use super::entity::EntityArgs;
 use super::{CONNECTIONS, FETCHED, MUTATIONS, PARTITIONS, PRODUCED, REQUEST_TIME, STORAGE};
 use crate::brokers::BrokerArgs;
 use crate::failure::Failure;
-use crate::quantity::bytes;
 
 /// The arguments.
 #[derive(Debug, Args)]

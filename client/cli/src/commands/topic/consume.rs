@@ -9,6 +9,7 @@ use clap::Args;
 use client::admin::Extent;
 use client::consumer::{Consumer, ConsumerOptions, Isolation, Record};
 use client::offsets::OffsetAt;
+use client::record_json;
 use client::untrusted::command_line;
 use protocol::ids::{Offset, TopicPartition};
 
@@ -23,7 +24,6 @@ use crate::complete;
 use crate::failure::Failure;
 use crate::filter::FilterArgs;
 use crate::format::Format;
-use crate::record_json;
 use crate::terminal::note;
 use crate::unprinted::put_back;
 

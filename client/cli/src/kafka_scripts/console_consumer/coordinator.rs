@@ -1,9 +1,9 @@
 //! The formatters for the coordinators' topics, which print records as JSON.
 
 use client::consumer::Record;
+use client::coordinator_topics::{CoordinatorTopic, Undecodable};
 use serde_json::{Value, json};
 
-use crate::coordinator_topics::{CoordinatorTopic, Undecodable};
 use crate::kafka_scripts::{JavaException, Output};
 
 /// The kinds of records to print.

@@ -125,7 +125,7 @@ impl<'a> Node<'a> {
         }
         let setting = |(key, value): (&String, &Value)| {
             let value = document::value(key, value).map_err(|why| self.invalid(why))?;
-            Ok((key.clone(), value.map(|value| crate::without_unit(key, &value))))
+            Ok((key.clone(), value.map(|value| client::quantity::without_unit(key, &value))))
         };
         self.map()?.iter().map(setting).collect()
     }

@@ -13,8 +13,8 @@ pub fn scaled(text: &str) -> Option<f64> {
     number.parse::<f64>().ok().map(|number| number * f64::powi(base, power as i32))
 }
 
-/// Parses a number of bytes, with an optional unit.
-pub(crate) fn bytes(text: &str) -> Result<u64, String> {
+/// Parses a positive number of bytes, with an optional unit. The error says which forms are allowed.
+pub fn bytes(text: &str) -> Result<u64, String> {
     let bytes =
         scaled(text.trim_end_matches(['B', 'b'])).filter(|bytes| (1.0..1e15).contains(bytes));
     bytes

@@ -4,12 +4,12 @@ use std::io::{self, Write};
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use bytes::Bytes;
-use serde_json::{Value, json};
-
-use client::consumer::Record;
-use client::producer;
 use protocol::batch::Header;
 use protocol::ids::TimestampMs;
+use serde_json::{Value, json};
+
+use crate::consumer::Record;
+use crate::producer;
 
 /// Prints a record on one line.
 pub fn print(record: &Record, out: &mut (dyn Write + Send)) -> io::Result<()> {
@@ -18,7 +18,7 @@ pub fn print(record: &Record, out: &mut (dyn Write + Send)) -> io::Result<()> {
 }
 
 /// Prints a record on several lines. Keys and values that are valid JSON are expanded.
-pub(super) fn print_pretty(record: &Record, out: &mut (dyn Write + Send)) -> io::Result<()> {
+pub fn print_pretty(record: &Record, out: &mut (dyn Write + Send)) -> io::Result<()> {
     let opened = |text: &str| serde_json::from_str(text).unwrap_or_else(|_| text.into());
     serde_json::to_writer_pretty(&mut *out, &document(record, opened))?;
     writeln!(out)
@@ -55,7 +55,8 @@ fn add(object: &mut Value, fields: [Option<&Bytes>; 2], shown: fn(&str) -> Value
 }
 
 /// Reads a line that [`print`] has written. `template` supplies the topic, the partition, further headers, and a missing key.
-pub(super) fn parse(line: &[u8], template: &producer::Record) -> Result<producer::Record, String> {
+/// The error says what is wrong with the line.
+pub fn parse(line: &[u8], template: &producer::Record) -> Result<producer::Record, String> {
     let document: Value = serde_json::from_slice(line).map_err(|error| error.to_string())?;
     if document.get("value").is_none() {
         return Err("it must be an object with the field \"value\"".into());
