@@ -50,6 +50,7 @@ pub mod connection;
 pub mod consumer;
 pub mod coordinator_topics;
 pub mod error;
+pub mod health;
 pub mod nearest;
 pub mod offsets;
 pub mod pattern;

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use client::Error;
-use client::admin::{GroupDescription, Isolation, ListedGroup, ShareOffset};
+use client::admin::{Extent, GroupDescription, Isolation, ListedGroup, ShareOffset};
 use client::cluster::TopicSelection;
+use client::{Error, health};
 use futures::future::join;
 use protocol::ErrorCode;
 use protocol::extension::{Backlog, DescribeBacklogs};
@@ -45,14 +45,9 @@ pub(crate) struct Position {
 impl Position {
     /// Returns the number of records after the committed offset.
     pub(crate) fn lag(&self) -> Option<i64> {
-        self.extent
-            .map(|extent| between(self.committed, extent).min(self.unfinished.unwrap_or(i64::MAX)))
+        let (start, end) = self.extent.unzip();
+        health::lag(Some(self.committed), self.unfinished, Extent { start, end })
     }
-}
-
-/// Returns the lag of a committed offset. Records that retention has deleted do not count, and the offset may be past the end of the log.
-pub(crate) fn between(committed: Offset, (start, end): (Offset, Offset)) -> i64 {
-    (end.get() - committed.max(start).get()).max(0)
 }
 
 impl GroupLag {

@@ -12,7 +12,6 @@ use serde::{Deserialize, Serialize};
 use server::node::Broker;
 
 use super::backlog::{self, Tail};
-use super::consumers::between;
 use super::groups::Group;
 
 /// The maximum number of groups in a report. It keeps those with the most lag.
@@ -85,7 +84,7 @@ pub(crate) fn fill(groups: &mut [Group], answers: &[Extents], tails: &[Tails]) {
             .copied();
         at.start = extent.map(|&(start, _)| Offset(start));
         at.lag = extent.map(|&(start, end)| {
-            (between(at.committed, (Offset(start), Offset(end))) - at.finished).max(0)
+            (client::health::unread(at.committed, (Offset(start), Offset(end))) - at.finished).max(0)
         });
     }
 }

@@ -7,7 +7,6 @@ use engine::group::consumer::ConsumerGroupState;
 use engine::metadata::{Image, Partition};
 use engine::txn;
 use protocol::ids::NodeId;
-use protocol::replication::required_in_sync;
 use server::node::Broker;
 use server::node::partitions::disk_space::space;
 use server::node::partitions::hosted::HostedPartition;
@@ -19,6 +18,7 @@ use server::telemetry::queues::{
 use server::telemetry::rows::*;
 use server::telemetry::{MetricRow, Page, observe_process};
 
+use super::condition::replicas_of;
 use super::groups::Group;
 use super::state::Console;
 use super::transactions::{Coordinated, blocking_transactions};
@@ -64,11 +64,12 @@ fn hosted(broker: &Broker, image: &Image, page: &mut Page) {
         }
         leaders += 1;
         let Some(known) = known else { continue };
-        let wanted = broker.registry().topics().by_id(hosted.topic_id).map_or(1, |topic| {
-            required_in_sync(topic.config.min_insync_replicas, known.settled_replicas())
-        });
-        let (is_under, is_at) = (known.isr.len() < wanted, known.isr.len() == wanted);
-        under_replicated += usize::from(known.is_under_replicated());
+        let topics = broker.registry().topics();
+        let min_isr = topics.by_id(hosted.topic_id).map_or(1, |it| it.config.min_insync_replicas);
+        let replicas = replicas_of(known);
+        let is_under = replicas.is_under_min_isr(min_isr);
+        let is_at = replicas.is_at_min_isr(min_isr);
+        under_replicated += usize::from(replicas.is_under_replicated(|_| false));
         reassigning += usize::from(!known.reassignment.is_none());
         under_min += usize::from(is_under);
         at_min += usize::from(is_at);
@@ -180,7 +181,7 @@ fn cluster(broker: &Broker, image: &Image, page: &mut Page) {
     let imbalanced = topics
         .iter()
         .flat_map(|topic| &topic.partitions)
-        .filter(|partition| partition.leader != partition.replicas.first().copied());
+        .filter(|partition| !replicas_of(partition).has_preferred_leader());
     page.sample(&PREFERRED_IMBALANCE, &[], imbalanced.count() as f64);
     let brokers = image.brokers();
     let active = brokers.active().count();
@@ -196,16 +197,13 @@ fn cluster(broker: &Broker, image: &Image, page: &mut Page) {
 }
 
 fn replicas(labels: &[&str], partition: &Partition, page: &mut Page) {
-    let (replicas, in_sync) = (partition.replicas.len(), partition.isr.len());
-    let leader = partition.leader.map_or(-1, NodeId::get);
-    let preferred =
-        partition.leader.is_some() && partition.replicas.first().copied() == partition.leader;
+    let replicas = replicas_of(partition);
     for (row, value) in [
-        (&PARTITION_LEADER, f64::from(leader)),
-        (&PARTITION_LEADER_PREFERRED, f64::from(preferred)),
-        (&PARTITION_REPLICAS, replicas as f64),
-        (&PARTITION_IN_SYNC, in_sync as f64),
-        (&PARTITION_UNDER_REPLICATED, f64::from(partition.is_under_replicated())),
+        (&PARTITION_LEADER, f64::from(replicas.leader.map_or(-1, NodeId::get))),
+        (&PARTITION_LEADER_PREFERRED, f64::from(replicas.has_preferred_leader())),
+        (&PARTITION_REPLICAS, replicas.assigned.len() as f64),
+        (&PARTITION_IN_SYNC, replicas.in_sync.len() as f64),
+        (&PARTITION_UNDER_REPLICATED, f64::from(replicas.is_under_replicated(|_| false))),
     ] {
         page.sample(row, labels, value);
     }

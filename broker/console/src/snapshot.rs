@@ -9,11 +9,10 @@ use std::time::Duration;
 
 use engine::metadata::{self, Image, Topic};
 use protocol::ids::{NodeId, TimestampMs, TopicPartition};
-use protocol::replication::required_in_sync;
 use raft::{QuorumInfo, RaftHost};
 use server::node::Broker;
 
-use super::condition::{Condition, UnhealthyPartition};
+use super::condition::{self, UnhealthyPartition};
 use super::observer::{PeerResponse, Question, query_all};
 use super::report::Report;
 
@@ -183,9 +182,9 @@ impl ClusterSnapshot {
         for (index, partition) in topic.numbered() {
             let leader = partition.leader.and_then(|id| self.member(id)?.report.as_ref());
             let usage = leader.and_then(|report| report.usage.as_ref()?.topics.get(&*topic.name));
-            let required = || required_in_sync(*min_in_sync, partition.settled_replicas());
-            let found = Condition::of_leader(partition, index, usage)
-                .or_else(|| Condition::of_replicas(partition, required, |id| self.is_down(id)));
+            let found = condition::of_leader(partition, index, usage).or_else(|| {
+                condition::of_replicas(partition, || *min_in_sync, |id| self.is_down(id))
+            });
             let Some((condition, blamed)) = found else { continue };
             let id = TopicPartition { topic: topic.name.clone(), partition: index };
             self.troubled.push(UnhealthyPartition { id, condition, blamed });

@@ -7,6 +7,7 @@ use protocol::ids::TopicName;
 use super::{Admin, ListedGroup, ListedTransaction, TransactionFilter};
 use crate::cluster::{ClusterView, Partition, TopicSelection};
 use crate::error::Error;
+use crate::health::Replicas;
 
 /// The items of the coordinators that answered.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -60,7 +61,8 @@ impl Admin {
 
 /// Returns an error if a partition of a coordinators' topic has no leader. No broker reports that.
 fn offline(view: &ClusterView, topic: &str) -> Option<Error> {
-    let is_offline = |one: &&Partition| one.leader.is_none_or(|id| !view.brokers.contains_key(&id));
+    let is_offline =
+        |one: &&Partition| Replicas::of(one).is_offline(|id| !view.brokers.contains_key(&id));
     let index = view.topics.get(topic)?.partitions.iter().find(is_offline)?.index;
     let why = format!("{topic}-{index} has no leader");
     Some(Error::refused("reach all coordinators", ErrorCode::CoordinatorNotAvailable, Some(&why)))

@@ -6,6 +6,7 @@ use axum::extract::Path;
 use axum::response::Redirect;
 use client::Error;
 use client::admin::{Committed, CommittedOffset, Isolation, OffsetAt};
+use client::health::unread;
 use maud::{Markup, html};
 use protocol::ErrorCode;
 use protocol::acl::{Operation, ResourceType};
@@ -16,7 +17,7 @@ use super::form::{Done, Form};
 use super::group::{find, heading};
 use super::layout::{in_path, scrolling_table};
 use super::numbers;
-use crate::consumers::{GroupLag, between};
+use crate::consumers::GroupLag;
 use crate::query::{ClusterQuery, sentence};
 use crate::submissions::Fields;
 
@@ -119,7 +120,7 @@ async fn plan(
             _ => return Err(needs("the position to move to")),
         };
         let to = to.clamp(start, end);
-        steps.push(Step { partition, from, to, lag: between(to, (start, end)) });
+        steps.push(Step { partition, from, to, lag: unread(to, (start, end)) });
     }
     if steps.is_empty() {
         return Err(Error::Invalid("no partition of the group's topics is selected".into()));

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use axum::extract::Path;
 use client::admin::Isolation;
 use client::cluster::{Partition, Topic};
+use client::health::Replicas;
 use client::untrusted::command_line;
 use futures::future::join5;
 use maud::{Markup, html};
@@ -98,8 +99,7 @@ fn tiles(topic: &Topic, extents: &Extents, sizes: &Sizes) -> Markup {
     let records: i64 = extents.values().map(|(start, end)| end.get() - start.get()).sum();
     let count = topic.partitions.len();
     let at_least = |known: usize| if known < count { "≥\u{a0}" } else { "" };
-    let in_sync =
-        topic.partitions.iter().filter(|one| one.in_sync.len() == one.replicas.len()).count();
+    let in_sync = topic.partitions.iter().filter(|one| Replicas::of(one).are_all_in_sync()).count();
     html! {
         div { dt { "Records" } dd { (at_least(extents.len())) (numbers::whole(records)) } }
         div { dt { "Size without replicas" } dd { (at_least(sizes.len())) (numbers::bytes(sizes.values().sum::<i64>() as f64)) } }

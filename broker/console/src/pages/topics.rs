@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use axum::extract::{Query, State};
 use axum::response::{IntoResponse, Response};
+use client::health::Condition;
 use maud::{Markup, html};
 use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
 use protocol::ids::TopicName;
@@ -13,7 +14,6 @@ use super::layout::{in_path, layout, scrolling_table, starting};
 use super::viewer::Viewer;
 use super::widgets::{health, or_dash, overloaded, size};
 use super::{numbers, paging, words};
-use crate::condition::Condition;
 use crate::history::Rates;
 use crate::snapshot::{ClusterSnapshot, Member};
 use crate::state::{Console, SURVEY_WAIT};

@@ -2,11 +2,11 @@
 
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
+use client::health::Condition;
 use maud::{Markup, Render, html};
 
 use super::layout::layout;
 use super::numbers;
-use crate::condition::Condition;
 use crate::report::Disk;
 
 /// Renders the heading of a page, after a link to the list that leads to it.

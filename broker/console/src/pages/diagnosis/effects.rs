@@ -1,9 +1,10 @@
 //! The effects of a cause on partitions, as sentences.
 
+use client::health::Condition;
 use protocol::ids::TopicPartition;
 
 use super::Severity;
-use crate::condition::{Condition, UnhealthyPartition};
+use crate::condition::UnhealthyPartition;
 use crate::pages::words::{self, agree, count};
 
 /// The predicate for each condition, in the singular and in the plural.

@@ -7,11 +7,12 @@ mod effects;
 #[cfg(test)]
 mod tests;
 
+use client::health::Condition;
 use protocol::ids::{NodeId, PartitionIndex, TopicName, TopicPartition};
 
 use self::effects::Effects;
 use super::words::{self, agree, count, list};
-use crate::condition::{Condition, UnhealthyPartition};
+use crate::condition::UnhealthyPartition;
 use crate::report::LogDir;
 use crate::snapshot::{ClusterSnapshot, Member, Status};
 

@@ -183,12 +183,6 @@ impl Partition {
         self.replicas.len().saturating_sub(self.reassignment.adding.len())
     }
 
-    /// Returns whether fewer replicas are in sync than the partition should have. A reassignment does not raise that number until it
-    /// completes (KIP-352).
-    pub fn is_under_replicated(&self) -> bool {
-        self.isr.len() < self.settled_replicas()
-    }
-
     /// Returns a record that only bumps the partition epoch. Callers override the fields that they change.
     pub fn next_change(&self, topic_id: TopicId, index: PartitionIndex) -> PartitionChangeRecord {
         PartitionChangeRecord {

@@ -1,10 +1,12 @@
 //! The health checks of a cluster.
 
 use client::admin::{Admin, LogDir, Quorum};
-use client::cluster::{Partition, Topic, TopicSelection};
+use client::cluster::{Topic, TopicSelection};
 use client::error::Error;
+use client::health::{Condition, Replicas};
 use futures::future::{join, join_all};
 use protocol::ids::NodeId;
+use protocol::replication::required_in_sync;
 
 use super::probes;
 use super::survey::{self, Survey};
@@ -46,7 +48,8 @@ pub(crate) async fn of_requests(admin: &Admin, survey: &Survey) -> Vec<Check> {
     let both = join(probes::leaders(admin, survey), probes::coordinators(admin, survey));
     let (leaders, mut coordinators) = Box::pin(both).await;
     let leaders = leaders.unwrap_or_else(|error| vec![error.to_string()]);
-    coordinators.extend(partitions(survey, |topic, one| topic.internal && !survey.has_leader(one)));
+    let is_down = |id| survey.is_stale(id);
+    coordinators.extend(partitions(survey, |topic, one| topic.internal && one.is_offline(is_down)));
     vec![
         Check { name: "leaders serve requests", problems: leaders },
         Check { name: "coordinators serve requests", problems: coordinators },
@@ -81,42 +84,39 @@ pub(crate) fn of_nodes(survey: &Survey) -> Vec<Check> {
 
 /// Checks the leaders and replicas of all partitions.
 pub(crate) async fn of_partitions(admin: &Admin, survey: &Survey) -> Result<Vec<Check>, Error> {
-    let factor = |topic: &Topic, partition: &Partition| {
-        survey.reassignments.replication_factor(&topic.name, partition.index, &partition.replicas)
-    };
-    let is_under_replicated =
-        |topic: &Topic, partition: &Partition| survey.in_sync(partition) < factor(topic, partition);
+    let is_down = |id| survey.is_stale(id);
     // Only fetch the configurations of under-replicated topics. The others meet any min.insync.replicas.
-    let topics = survey.view.topics.values();
-    let suspects: Vec<_> = topics
-        .filter(|topic| topic.partitions.iter().any(|one| is_under_replicated(topic, one)))
-        .map(|topic| &topic.name)
-        .collect();
+    let mut suspects = Vec::new();
+    for topic in survey.view.topics.values() {
+        let mut all = topic.partitions.iter().map(|one| survey.reassignments.replicas(topic, one));
+        if all.any(|one| one.is_under_replicated(is_down)) {
+            suspects.push(&topic.name);
+        }
+    }
     let configs = TopicConfigs::of(admin, suspects.into_iter()).await?;
-    let rejects_writes = |topic: &Topic, partition: &Partition| {
-        let required = configs.required_in_sync(&topic.name, factor(topic, partition));
-        // A write waits for every in-sync replica, and only a controller can remove one that is down.
-        let awaited = required.max(partition.in_sync.len());
-        !survey.has_leader(partition) || survey.in_sync(partition) < awaited
-    };
-    let leaderless = partitions(survey, |_, partition| !survey.has_leader(partition));
+    let leaderless = partitions(survey, |_, one| one.is_offline(is_down));
+    let behind = partitions(survey, |_, one| one.is_under_replicated(is_down));
+    let rejecting = partitions(survey, |topic, one| {
+        let condition = one.condition(|| configs.min_isr(&topic.name), is_down);
+        condition.is_some_and(Condition::rejects_writes)
+    });
     Ok(vec![
         Check { name: "partitions have a leader", problems: leaderless },
-        Check { name: "replicas are in sync", problems: partitions(survey, is_under_replicated) },
-        Check {
-            name: "acks=all writes are possible",
-            problems: partitions(survey, rejects_writes),
-        },
+        Check { name: "replicas are in sync", problems: behind },
+        Check { name: "acks=all writes are possible", problems: rejecting },
     ])
 }
 
 /// Lists the partitions with a problem: the first ones by name, the others as a count. Internal topics come last.
-fn partitions(survey: &Survey, is_affected: impl Fn(&Topic, &Partition) -> bool) -> Vec<String> {
+fn partitions(survey: &Survey, is_affected: impl Fn(&Topic, Replicas<'_>) -> bool) -> Vec<String> {
     let mut topics: Vec<&Topic> = survey.view.topics.values().map(AsRef::as_ref).collect();
     topics.sort_by_key(|topic| topic.internal);
     let mut named = Vec::new();
     for topic in topics {
-        let affected = topic.partitions.iter().filter(|partition| is_affected(topic, partition));
+        let affected = topic
+            .partitions
+            .iter()
+            .filter(|one| is_affected(topic, survey.reassignments.replicas(topic, one)));
         named.extend(affected.map(|partition| format!("{}-{}", topic.name, partition.index)));
     }
     shortened(named)
@@ -136,7 +136,7 @@ pub(crate) async fn can_stop(admin: &Admin, id: NodeId) -> Result<Vec<Check>, Er
     for topic in view.topics.values() {
         for partition in topic.partitions.iter().filter(|one| one.in_sync.contains(&id)) {
             // Replicas that are being added count here, which can only raise the requirement.
-            let required = configs.required_in_sync(&topic.name, partition.replicas.len());
+            let required = required_in_sync(configs.min_isr(&topic.name), partition.replicas.len());
             let left = partition.in_sync.iter().filter(stays).count();
             let name = format!("{}-{}", topic.name, partition.index);
             match left {

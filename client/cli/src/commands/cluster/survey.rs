@@ -9,9 +9,10 @@ use std::time::Duration;
 
 use client::address::Address;
 use client::admin::{Admin, Quorum, QuorumReplica, RegisteredBroker};
-use client::cluster::{Broker, Cluster, ClusterView, Lane, Partition, TopicSelection};
+use client::cluster::{Broker, Cluster, ClusterView, Lane, TopicSelection};
 use client::connection::Connection;
 use client::error::Error;
+use client::health::Replicas;
 use futures::future::{join_all, select_ok};
 use protocol::ids::NodeId;
 use tokio::time::timeout;
@@ -54,7 +55,7 @@ impl Survey {
     pub(crate) async fn of(admin: &Admin) -> Result<Self, Error> {
         let view = admin.cluster().refresh(TopicSelection::All).await?;
         let partitions = view.topics.values().flat_map(|topic| &topic.partitions);
-        let is_complete = partitions.into_iter().all(|one| one.in_sync.len() == one.replicas.len());
+        let is_complete = partitions.map(Replicas::of).all(Replicas::are_all_in_sync);
         let (unreachable, reassignments) =
             tokio::join!(unreachable(admin, &view), Reassignments::unless(is_complete, admin));
         // The quorum is described last: it has had time to notice the brokers that did not respond.
@@ -101,19 +102,9 @@ impl Survey {
         matches!(self.controller, Ok(None))
     }
 
-    /// Returns whether a partition has a leader that is not down.
-    pub(crate) fn has_leader(&self, partition: &Partition) -> bool {
-        partition.leader.is_some_and(|leader| !self.is_stale(leader))
-    }
-
-    /// Returns the number of in-sync replicas that are not down.
-    pub(crate) fn in_sync(&self, partition: &Partition) -> usize {
-        partition.in_sync.iter().filter(|replica| !self.is_stale(**replica)).count()
-    }
-
     /// Returns whether a broker is down although the metadata lists it as live. With an active controller the metadata is current, and
     /// the broker may only be unreachable from this machine.
-    fn is_stale(&self, broker: NodeId) -> bool {
+    pub(crate) fn is_stale(&self, broker: NodeId) -> bool {
         self.lacks_controller() && self.unreachable.contains_key(&broker)
     }
 

@@ -8,6 +8,7 @@ use std::time::Duration;
 use client::address::Address;
 use client::admin::{Admin, ConfigEntry, Resource};
 use client::cluster::{Broker, ClusterOptions};
+use client::health::Replicas;
 use client::warnings::{Advertised, Certificate, Clock, Facts, Listener, Load, Replication, Topic};
 use futures::future::join_all;
 use protocol::ids::NodeId;
@@ -55,14 +56,8 @@ pub(super) async fn of_topics(admin: &Admin, survey: &Survey) -> Vec<Finding> {
     }
     let configs = TopicConfigs::of(admin, topics.keys()).await.ok();
     let topics = topics.values().filter_map(|topic| {
-        let factors = topic.partitions.iter().map(|partition| {
-            survey.reassignments.replication_factor(
-                &topic.name,
-                partition.index,
-                &partition.replicas,
-            )
-        });
-        let factor = factors.min()?;
+        let replicas = topic.partitions.iter().map(|one| survey.reassignments.replicas(topic, one));
+        let factor = replicas.map(Replicas::factor).min()?;
         let min_in_sync = configs.as_ref().and_then(|configs| configs.min_in_sync(&topic.name));
         Some(Topic {
             name: topic.name.to_string(),

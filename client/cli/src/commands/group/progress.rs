@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use protocol::ids::{Offset, TopicPartition};
+use protocol::ids::TopicPartition;
 
 use client::admin::{Admin, CommittedOffset, Extent, GroupDescription, GroupMember, GroupOffsets};
 use client::cluster::TopicSelection;
 use client::error::Error;
+use client::health;
 
 use crate::failure::Failure;
 
@@ -56,18 +57,9 @@ impl<'a> Progress<'a> {
         Ok(partitions.into_iter().map(line).collect())
     }
 
-    /// Returns the lag: the number of records from the committed offset to the end. An offset before the start of the partition
-    /// counts as the start. Without a committed offset the lag is unknown, unless the partition is empty.
+    /// Returns the lag in records, if it is known.
     pub(super) fn lag(&self) -> Option<i64> {
-        let end = self.extent.end?;
-        if self.extent.start == Some(end) {
-            return Some(0);
-        }
-        if let Some(unfinished) = self.unfinished {
-            return Some(unfinished.min(end.get() - self.extent.start.map_or(0, Offset::get)));
-        }
-        let from = self.committed.as_ref()?.offset.max(self.extent.start.unwrap_or(Offset::ZERO));
-        Some((end.get() - from.get()).max(0))
+        health::lag(self.committed.as_ref().map(|it| it.offset), self.unfinished, self.extent)
     }
 
     /// The metadata of the committed offset.
@@ -87,31 +79,4 @@ pub(super) fn unanswered(admin: &Admin, lines: &[Progress<'_>]) -> Option<Failur
     let unknown = lines.iter().filter(|line| line.extent.end.is_none());
     let of = unknown.map(|line| &line.partition).find(|of| view.partition(of).is_some());
     of.map(Failure::unknown_end)
-}
-
-#[cfg(test)]
-mod tests {
-    use protocol::ids::{PartitionIndex, TopicName};
-
-    use super::*;
-
-    fn line(committed: Option<i64>, start: i64, end: i64) -> Progress<'static> {
-        let topic = TopicName::new("t").expect("a valid name");
-        Progress {
-            partition: TopicPartition { topic, partition: PartitionIndex(0) },
-            committed: committed.map(|offset| CommittedOffset::at(Offset(offset))),
-            extent: Extent { start: Some(Offset(start)), end: Some(Offset(end)) },
-            unfinished: None,
-            member: None,
-        }
-    }
-
-    #[test]
-    fn lag_counts_only_records_that_exist() {
-        assert_eq!(line(Some(3), 0, 10).lag(), Some(7));
-        assert_eq!(line(Some(3), 8, 10).lag(), Some(2), "deleted records do not count");
-        assert_eq!(line(Some(12), 0, 10).lag(), Some(0), "there is no lag beyond the end");
-        assert_eq!(line(None, 0, 10).lag(), None, "without a committed offset it is unknown");
-        assert_eq!(line(None, 10, 10).lag(), Some(0), "an empty partition has no lag");
-    }
 }

@@ -4,6 +4,7 @@ use std::io::Write;
 
 use clap::Args;
 use client::admin::Election;
+use client::health::Replicas;
 use protocol::ErrorCode;
 
 use super::candidates::list;
@@ -38,9 +39,9 @@ impl Elect {
         let view = require(admin.cluster(), &topics).await?;
         let mut wanted = chosen(&view, &topics, &self.partitions)?;
         wanted.retain(|of| {
-            view.partition(of).is_some_and(|partition| match self.unclean {
-                true => partition.leader.is_none(),
-                false => partition.leader != partition.replicas.first().copied(),
+            view.partition(of).map(Replicas::of).is_some_and(|replicas| match self.unclean {
+                true => replicas.is_offline(|_| false),
+                false => !replicas.has_preferred_leader(),
             })
         });
         if wanted.is_empty() {

@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use client::admin::{Admin, ConfigEntry, Extent, LogDirPartition, Reassignment, Resource};
-use client::cluster::Topic;
+use client::cluster::{Partition, Topic};
 use client::error::Error;
+use client::health::Replicas;
 use futures::future::join_all;
 use protocol::ids::Offset;
 use protocol::ids::{NodeId, PartitionIndex, TopicName, TopicPartition};
@@ -52,9 +53,9 @@ impl TopicConfigs {
         config.value.as_ref()?.parse().ok()
     }
 
-    /// Returns the number of in-sync replicas that `acks=all` requires. Brokers cap `min.insync.replicas` at the replication factor.
-    pub(crate) fn required_in_sync(&self, topic: &TopicName, replication_factor: usize) -> usize {
-        self.min_in_sync(topic).unwrap_or(1).min(replication_factor)
+    /// Returns `min.insync.replicas` of a topic, or Kafka's default if it is unknown.
+    pub(crate) fn min_isr(&self, topic: &TopicName) -> i32 {
+        self.min_in_sync(topic).map_or(1, |count| count as i32)
     }
 }
 
@@ -171,14 +172,10 @@ impl Reassignments {
         self.0.get(&TopicPartition { topic: topic.clone(), partition })
     }
 
-    /// Returns the number of `replicas` without those that are being added (KIP-352).
-    pub(crate) fn replication_factor(
-        &self,
-        topic: &TopicName,
-        partition: PartitionIndex,
-        replicas: &[NodeId],
-    ) -> usize {
-        let adding = self.of(topic, partition).map_or(&[][..], |moving| &moving.adding);
-        replicas.iter().filter(|replica| !adding.contains(replica)).count()
+    /// Returns the replicas of a partition, with those that are being added or removed.
+    pub(crate) fn replicas<'a>(&'a self, topic: &Topic, partition: &'a Partition) -> Replicas<'a> {
+        let replicas = Replicas::of(partition);
+        let Some(moving) = self.of(&topic.name, partition.index) else { return replicas };
+        Replicas { adding: &moving.adding, removing: &moving.removing, ..replicas }
     }
 }

@@ -5,7 +5,8 @@ use std::io::Write;
 
 use clap::Args;
 use client::admin::{Admin, ConfigSource};
-use client::cluster::{Partition, Topic, TopicSelection};
+use client::cluster::{Topic, TopicSelection};
+use client::health::Replicas;
 use protocol::ids::TopicName;
 use regex::Regex;
 
@@ -102,18 +103,16 @@ impl List {
     ) -> Result<Vec<&'a Topic>, Failure> {
         let mut partitions = topics.iter().flat_map(|topic| &topic.partitions);
         let is_irrelevant = !(self.under_replicated || self.under_min_isr || self.at_min_isr)
-            || partitions.all(|partition| partition.in_sync.len() == partition.replicas.len());
+            || partitions.all(|partition| Replicas::of(partition).are_all_in_sync());
         let reassignments = Reassignments::unless(is_irrelevant, admin).await;
-        let factor = |topic: &Topic, partition: &Partition| {
-            reassignments.replication_factor(&topic.name, partition.index, &partition.replicas)
+        let any = |topic: &Topic, test: &dyn Fn(Replicas<'_>) -> bool| {
+            topic.partitions.iter().any(|one| test(reassignments.replicas(topic, one)))
         };
         if self.under_replicated {
-            topics.retain(|topic| {
-                topic.partitions.iter().any(|p| p.in_sync.len() < factor(topic, p))
-            });
+            topics.retain(|topic| any(topic, &|one| one.is_under_replicated(|_| false)));
         }
         if self.unavailable {
-            topics.retain(|topic| topic.partitions.iter().any(|p| p.leader.is_none()));
+            topics.retain(|topic| any(topic, &|one| one.is_offline(|_| false)));
         }
         if !(self.with_overrides || self.under_min_isr || self.at_min_isr) {
             return Ok(topics);
@@ -125,14 +124,9 @@ impl List {
             topics.retain(|topic| own(&topic.name));
         }
         topics.retain(|topic| {
-            let any = |test: fn(usize, usize) -> bool| {
-                topic.partitions.iter().any(|partition| {
-                    let wanted = settings.required_in_sync(&topic.name, factor(topic, partition));
-                    test(partition.in_sync.len(), wanted)
-                })
-            };
-            (!self.under_min_isr || any(|have, wanted| have < wanted))
-                && (!self.at_min_isr || any(|have, wanted| have == wanted))
+            let min_isr = settings.min_isr(&topic.name);
+            (!self.under_min_isr || any(topic, &|one| one.is_under_min_isr(min_isr)))
+                && (!self.at_min_isr || any(topic, &|one| one.is_at_min_isr(min_isr)))
         });
         Ok(topics)
     }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use client::admin::{ConfigEntry, ConfigSource, PartitionDescription, Resource, TopicDescription};
 use client::cluster::TopicSelection;
+use client::health::Replicas;
 use protocol::ids::{TopicId, TopicName};
 
 use super::options::{
@@ -30,8 +31,8 @@ pub(super) async fn describe(
         None => by_name(parsed, client, output).await?,
     };
     let configs = configs(client, &topics).await?;
-    let mut partitions = topics.iter().flat_map(|topic| &topic.partitions);
-    let all_in_sync = partitions.all(|one| one.in_sync.len() == one.replicas.len());
+    let partitions = topics.iter().flat_map(|topic| &topic.partitions);
+    let all_in_sync = partitions.map(replicas).all(Replicas::are_all_in_sync);
     let reassignments = &Reassignments::unless(all_in_sync, &client.admin).await;
     let no_configs = Vec::new();
     for topic in &topics {
@@ -47,6 +48,11 @@ pub(super) async fn describe(
         }
     }
     Ok(())
+}
+
+fn replicas(partition: &PartitionDescription) -> Replicas<'_> {
+    let PartitionDescription { leader, replicas, in_sync, .. } = partition;
+    Replicas { leader: *leader, assigned: replicas, in_sync, ..Replicas::default() }
 }
 
 fn wanted_id(parsed: &Parsed) -> Result<Option<TopicId>, JavaException> {
@@ -134,7 +140,7 @@ impl TopicPrinter<'_> {
             true => String::new(),
             false => format!("\tTopicId: {}", topic.id),
         };
-        let replicas = topic.partitions.first().map_or(0, |first| self.replication_factor(first));
+        let replicas = topic.partitions.first().map_or(0, |first| self.replicas(first).factor());
         format!(
             "Topic: {}{id}\tPartitionCount: {}\tReplicationFactor: {replicas}\tConfigs: {}",
             topic.name,
@@ -169,20 +175,17 @@ impl TopicPrinter<'_> {
     fn shows(&self, partition: &PartitionDescription) -> bool {
         let has = |option| self.parsed.has(option);
         let (in_sync, least) = (partition.in_sync.len(), self.min_in_sync());
-        let alive = |id| self.client.admin.cluster().view().brokers.contains_key(&id);
+        let is_down = |id| !self.client.admin.cluster().view().brokers.contains_key(&id);
         self.whole_topics()
-            || has(UNDER_REPLICATED) && self.replication_factor(partition) > in_sync
-            || has(UNAVAILABLE) && !partition.leader.is_some_and(alive)
+            || has(UNDER_REPLICATED) && self.replicas(partition).is_under_replicated(|_| false)
+            || has(UNAVAILABLE) && replicas(partition).is_offline(is_down)
             || has(UNDER_MIN_ISR) && (partition.leader.is_none() || in_sync < least)
             || has(AT_MIN_ISR) && in_sync == least
     }
 
-    fn replication_factor(&self, partition: &PartitionDescription) -> usize {
-        self.reassignments.replication_factor(
-            &self.topic.name,
-            partition.index,
-            &partition.replicas,
-        )
+    fn replicas<'a>(&'a self, partition: &'a PartitionDescription) -> Replicas<'a> {
+        let moving = self.reassignments.of(&self.topic.name, partition.index);
+        Replicas { adding: moving.map_or(&[], |it| &it.adding), ..replicas(partition) }
     }
 
     /// Kafka's script does not cap this value at the replication factor, although brokers do.
