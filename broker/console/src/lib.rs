@@ -5,8 +5,6 @@
 //! It listens on the loopback address by default, because it requires no login unless access control lists are enabled (`guard`).
 
 mod avro;
-mod backlog;
-mod cached;
 mod changes;
 mod condition;
 mod consumers;
@@ -16,7 +14,6 @@ mod events;
 mod exposure;
 mod filter;
 mod graphite;
-mod groups;
 mod guard;
 mod health;
 mod history;

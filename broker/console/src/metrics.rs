@@ -5,12 +5,12 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use server::link;
 use server::node::Broker;
+use server::node::coordinators::positions::Group;
 use server::telemetry::rows::*;
 use server::telemetry::{Compat, Page};
 use tokio::task::JoinError;
 
 use super::derived::Threads;
-use super::groups::Group;
 use super::observer::ANSWER_WAIT;
 use super::state::Console;
 use super::{observe, transactions};
@@ -34,7 +34,7 @@ pub(crate) async fn text(console: &Console, compat: &[Compat]) -> Result<String,
         observe::process(console, &mut page);
         return Ok(page.finish(&DROPPED_SERIES));
     };
-    let groups = console.observer.groups_with_lag(broker, ANSWER_WAIT).await;
+    let groups = broker.groups_with_lag(ANSWER_WAIT).await;
     let transactions = transactions::coordinated(broker).await;
     let (broker, compat, console) = (broker.clone(), compat.to_vec(), console.clone());
     let threads = Threads::now();

@@ -8,6 +8,7 @@ use engine::metadata::{Image, Partition};
 use engine::txn;
 use protocol::ids::NodeId;
 use server::node::Broker;
+use server::node::coordinators::positions::Group;
 use server::node::partitions::disk_space::space;
 use server::node::partitions::hosted::HostedPartition;
 use server::node::peers::clock_check::Skew;
@@ -19,7 +20,6 @@ use server::telemetry::rows::*;
 use server::telemetry::{MetricRow, Page, observe_process};
 
 use super::condition::replicas_of;
-use super::groups::Group;
 use super::state::Console;
 use super::transactions::{Coordinated, blocking_transactions};
 

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use engine::machine::Instant;
 use futures::future::{BoxFuture, join_all};
 use parking_lot::Mutex;
-use protocol::extension::{Backlog, Pace};
+use platform::Cached;
 use protocol::ids::NodeId;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -17,19 +17,16 @@ use server::node::peers::clock_check::Skew;
 use server::node::peers::reports::Reporter;
 use tokio::time::timeout;
 
-use super::backlog::Backlogs;
-use super::cached::Cached;
 use super::events::{Events, EventsCopy};
-use super::groups::{self, Group};
 use super::history::{History, SAMPLE_INTERVAL, Track};
-use super::lag::{self, Committed, Extents, LagReport, Tails, Wanted};
+use super::lag::{self, GroupLag};
 use super::lag_history::LagHistory;
 use super::report::{LogDir, Report, Usage};
 
 /// The time that a broker waits for its own disks and coordinators before it answers without them.
 const MEASURE_WAIT: Duration = Duration::from_millis(800);
 
-/// The time that a [`LagReport`] waits for the leaders. It is shorter than [`MEASURE_WAIT`], so that a silent leader hides no group.
+/// The time that a [`lag::report`] waits for the leaders. It is shorter than [`MEASURE_WAIT`], so that a silent leader hides no group.
 const EXTENTS_WAIT: Duration = Duration::from_millis(500);
 
 /// The time that a broker may take to answer.
@@ -47,13 +44,11 @@ pub(crate) struct Observer {
     pub(crate) history: Arc<Mutex<History>>,
     pub(crate) events: Mutex<Events>,
     pub(crate) lag_history: Mutex<LagHistory>,
-    backlogs: Mutex<Backlogs>,
     /// The time when the broker began to serve clients.
     pub(crate) since: OnceLock<Instant>,
     http: Option<SocketAddr>,
     usage: Cached<Usage>,
-    lag: Cached<LagReport>,
-    measured_backlogs: Cached<Vec<Backlog>>,
+    lag: Cached<Vec<GroupLag>>,
 }
 
 /// A question to a broker.
@@ -61,12 +56,8 @@ pub(crate) struct Observer {
 pub(crate) enum Question {
     /// Asks for its [`Report`].
     Report,
-    /// Asks for its [`LagReport`].
+    /// Asks for its [`lag::report`].
     Lag,
-    /// Asks for the [`Extents`] of these partitions.
-    Extents(Wanted),
-    /// Asks for the [`Tails`] after these offsets.
-    Tails(Committed),
     /// Asks for its notices.
     Notices,
     /// Asks for its samples of the lag of this group.
@@ -119,17 +110,11 @@ async fn query_broker<T: DeserializeOwned>(
     question: &Question,
     wait: Duration,
 ) -> PeerResponse<T> {
-    // Extents have their own connection, because they would otherwise queue behind a `Lag` question that waits for a silent broker.
-    let task = match question {
-        Question::Extents(_) => "lag",
-        Question::Tails(_) => "backlog",
-        _ => "console",
-    };
     let question = encode(question).unwrap_or_default();
     let answer = async {
         match id == broker.node_id() {
             true => Ok(Arc::clone(broker).report(question).await),
-            false => Box::pin(broker.fetch_report(task, id, question)).await,
+            false => Box::pin(broker.fetch_report("console", id, question)).await,
         }
     };
     let Ok(Ok(json)) = timeout(wait, answer).await else { return PeerResponse::Silence };
@@ -138,47 +123,6 @@ async fn query_broker<T: DeserializeOwned>(
         broker.platform().workers.block_in_place_if(json.len() > INLINE_BYTES_MAX, parse)
     });
     answer.map_or(PeerResponse::Withheld, PeerResponse::Given)
-}
-
-impl Observer {
-    /// Returns the groups that this broker coordinates, with their lag in each partition whose leader answers within `wait`.
-    pub(crate) async fn groups_with_lag(&self, broker: &Arc<Broker>, wait: Duration) -> Vec<Group> {
-        let mut groups = groups::snapshot(broker).await;
-        let call_leader = |(id, committed): (NodeId, Committed)| async move {
-            let wanted = committed
-                .iter()
-                .map(|(topic, partitions)| (topic.clone(), partitions.keys().copied().collect()))
-                .collect();
-            let (extents, tails) = (Question::Extents(wanted), Question::Tails(committed));
-            let (extents, tails) = tokio::join!(
-                query_broker::<Extents>(broker, id, &extents, wait),
-                query_broker::<Tails>(broker, id, &tails, wait)
-            );
-            (extents.given().unwrap_or_default(), tails.given().unwrap_or_default())
-        };
-        let committed = lag::by_leader(&broker.image(), &groups);
-        let (extents, tails): (Vec<_>, Vec<_>) =
-            join_all(committed.into_iter().map(call_leader)).await.into_iter().unzip();
-        lag::fill(&mut groups, &extents, &tails);
-        let now = broker.date();
-        self.backlogs.lock().fill(&mut groups, now.get(), |backlog, records| {
-            if backlog.pace() != Pace::Abandoned {
-                let Backlog { group, topic, .. } = backlog;
-                tracing::warn!(
-                    group,
-                    topic,
-                    records,
-                    "records were deleted before a group had committed them"
-                );
-                broker.notices().add(
-                    now,
-                    (topic, Some(group)),
-                    format!("Group {group} has lost {records} unread records of {topic}."),
-                );
-            }
-        });
-        groups
-    }
 }
 
 /// Asks all brokers, and returns the answers that they give.
@@ -203,18 +147,10 @@ impl Reporter for Observer {
             match serde_json::from_slice(&question).ok()? {
                 Question::Report => encode(&self.report(&broker).await),
                 Question::Lag => {
-                    let observer = Arc::clone(&self);
                     let measure = move || async move {
-                        Some(LagReport::of(observer.groups_with_lag(&broker, EXTENTS_WAIT).await))
+                        Some(lag::report(broker.groups_with_lag(EXTENTS_WAIT).await))
                     };
                     encode(&self.lag.get(MEASURE_WAIT, measure).await?)
-                }
-                Question::Extents(wanted) => {
-                    let answer = broker.blocking(|broker| encode(&lag::extents(broker, wanted)));
-                    answer.await.ok()?
-                }
-                Question::Tails(committed) => {
-                    broker.blocking(|broker| encode(&lag::tails(broker, committed))).await.ok()?
                 }
                 Question::Notices => encode(&broker.notices().all()),
                 Question::LagHistory(group) => encode(&self.lag_history.lock().of(&group)),
@@ -232,27 +168,6 @@ impl Reporter for Observer {
                     encode(&aged.collect::<Vec<_>>())
                 }
             }
-        })
-    }
-
-    fn backlogs(self: Arc<Self>, broker: Arc<Broker>) -> BoxFuture<'static, Vec<Backlog>> {
-        Box::pin(async move {
-            let observer = Arc::clone(&self);
-            let measure = move || async move {
-                Some(
-                    observer
-                        .groups_with_lag(&broker, ANSWER_WAIT)
-                        .await
-                        .into_iter()
-                        .flat_map(|group| group.backlogs)
-                        .collect(),
-                )
-            };
-            self.measured_backlogs
-                .get(2 * ANSWER_WAIT, measure)
-                .await
-                .map(Arc::unwrap_or_clone)
-                .unwrap_or_default()
         })
     }
 }

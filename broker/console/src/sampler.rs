@@ -33,7 +33,7 @@ pub(crate) async fn run_for_lag(broker: &Arc<Broker>, observer: &Observer) {
     samples.tick().await;
     loop {
         samples.tick().await;
-        let groups = observer.groups_with_lag(broker, ANSWER_WAIT).await;
+        let groups = broker.groups_with_lag(ANSWER_WAIT).await;
         let complete = groups.iter().filter(|group| group.is_complete());
         let lags = complete.map(|group| (group.id.to_string(), group.lag())).collect();
         observer.lag_history.lock().add(broker.date(), lags);

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use client::platform::Connector;
 use config::BrokerConfig;
-use platform::watch;
+use platform::{Cached, watch};
 use raft::RaftHost;
 use server::node::Broker;
 use server::telemetry::Compat;
@@ -14,7 +14,6 @@ use tokio::sync::Semaphore;
 use tokio::task::JoinHandle;
 use tracing::info;
 
-use super::cached::Cached;
 use super::derived::Derived;
 use super::exposure::Exposure;
 use super::observer::Observer;

@@ -11,10 +11,9 @@ use engine::txn::ListTransactions;
 use protocol::ids::{Offset, ProducerId, TopicPartition};
 use server::node::Broker;
 use server::node::coordinators::groups::in_turn;
+use server::node::coordinators::positions::COORDINATOR_TIMEOUT;
 use server::node::partitions::hosted::HostedPartition;
 use tokio::time::timeout;
-
-use super::groups::COORDINATOR_TIMEOUT;
 
 /// An open transaction counts as hanging once it has been idle for the maximum transaction timeout plus this time, as in Kafka.
 const GRACE: Duration = Duration::from_secs(5 * 60);

@@ -5,12 +5,14 @@
 //! has one thread, a clock that jumps from event to event (tokio's paused clock), seeded randomness, and a disk whose
 //! delays pass in virtual time. So the simulator tests the code that ships, and a failure can be reproduced from its seed.
 
+mod cached;
 mod clock;
 mod random;
 mod vital;
 pub mod watch;
 mod workers;
 
+pub use self::cached::Cached;
 pub use self::clock::Clock;
 pub use self::random::Random;
 pub use self::vital::{Vital, pass_on};

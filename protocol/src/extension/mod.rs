@@ -7,6 +7,7 @@ mod backlog;
 mod budget;
 mod clients;
 mod queue;
+mod tail;
 mod trash;
 mod trim;
 
@@ -22,6 +23,7 @@ pub use self::clients::{
     TopicActivity,
 };
 pub use self::queue::{DescribeQueues, Queue};
+pub use self::tail::{CommittedOffsets, DescribeTails, FirstUnread, PartitionTails, Tail};
 pub use self::trash::{
     DeletedTopic, ListDeletedTopics, MARKED_TOPIC_TAG, PurgeDeletedTopics, UndeleteTopic,
 };
@@ -65,6 +67,7 @@ extensions! {
     10_059: ListRefusedLogins => Vec<i32>;
     10_060: DescribeQueues => Vec<Queue>;
     10_061: PredictTrim => Vec<TrimEffect>;
+    10_070: DescribeTails => Vec<PartitionTails>;
 }
 
 /// Returns a request or a response as tagged fields.

@@ -124,7 +124,7 @@ fn lagging(groups: &[GroupLag]) -> Markup {
                 td.number.wide { (group.members) }
                 td.number.wide { (super::groups::time(group.age_ms)) }
                 td.number {
-                    @match (group.is_complete(), group.lag) {
+                    @match (group.is_complete, group.lag) {
                         (true, lag) => (numbers::whole(lag)),
                         (false, 0) => "unknown",
                         (false, lag) => { "at least " (numbers::whole(lag)) }

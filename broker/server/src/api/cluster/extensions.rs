@@ -64,6 +64,11 @@ pub(super) fn handle(call: &Call<'_>, fields: &Tags) -> Option<Stage<DescribeClu
             FreeSpace::TAG => serve(call, field, Some(ClusterAction), |from, it: FreeSpace| {
                 blocking(from, move |broker| broker.free_space(&it))
             }),
+            DescribeTails::TAG => {
+                serve(call, field, Some(ClusterAction), |from, it: DescribeTails| {
+                    blocking(from, move |broker| broker.describe_tails(&it))
+                })
+            }
             _ => return None,
         })
     };
@@ -146,8 +151,7 @@ async fn describe_backlogs(
     from: Sender,
     request: DescribeBacklogs,
 ) -> Result<Vec<Backlog>, ApiError> {
-    let Some(reporter) = from.broker.peers.reporter.get() else { return Ok(Vec::new()) };
-    let mut backlogs = Arc::clone(reporter).backlogs(Arc::clone(&from.broker)).await;
+    let mut backlogs = from.broker.backlogs().await;
     let wanted = std::collections::BTreeSet::from_iter(&request.groups);
     backlogs.retain(|it| {
         (wanted.is_empty() || wanted.contains(&it.group))

@@ -1,10 +1,13 @@
 //! The group, transaction and share coordinators of this broker.
 
+mod backlogs;
 pub(crate) mod coordinator_map;
 pub mod groups;
 mod loading;
+pub mod positions;
 pub(crate) mod producer_ids;
 mod share_states;
+mod tails;
 mod transaction_verification;
 pub(crate) mod transactions;
 
@@ -16,8 +19,11 @@ use engine::group::consumer::known_assignor;
 use engine::share::ShareConfig;
 use engine::txn::{self, TransactionConfig};
 use parking_lot::Mutex;
+use platform::Cached;
+use protocol::extension::Backlog;
 use protocol::ids::{PartitionIndex, TopicName};
 
+use self::backlogs::Backlogs;
 use self::coordinator_map::{Outbox, Services};
 use self::groups::Groups;
 use self::producer_ids::ProducerIds;
@@ -33,6 +39,8 @@ pub(crate) struct Coordinators {
     /// Receives the transaction markers that the coordinators send to partitions. The task that delivers them takes this receiver.
     pub(crate) markers: Mutex<Option<Outbox<txn::Output>>>,
     pub(crate) producer_ids: ProducerIds,
+    backlogs: Mutex<Backlogs>,
+    measured_backlogs: Cached<Vec<Backlog>>,
 }
 
 impl Coordinators {
@@ -51,6 +59,8 @@ impl Coordinators {
             share_states: Arc::new(share_states),
             markers: Mutex::new(Some(markers)),
             producer_ids: ProducerIds::new(controller, config.cluster.node_id),
+            backlogs: Mutex::default(),
+            measured_backlogs: Cached::default(),
         }
     }
 

@@ -28,12 +28,6 @@ pub trait Reporter: Debug + Send + Sync {
         broker: Arc<Broker>,
         question: Bytes,
     ) -> BoxFuture<'static, Option<Bytes>>;
-
-    /// Returns the backlogs of the groups that this broker coordinates.
-    fn backlogs(
-        self: Arc<Self>,
-        broker: Arc<Broker>,
-    ) -> BoxFuture<'static, Vec<protocol::extension::Backlog>>;
 }
 
 /// The error when a broker cannot be reached.

@@ -14,7 +14,7 @@ const USABLE: Duration = Duration::from_secs(30);
 
 /// At most one computation runs at a time, so a hung disk blocks one thread, however often a page is reloaded.
 #[derive(Debug)]
-pub(crate) struct Cached<T> {
+pub struct Cached<T> {
     latest: Arc<Mutex<Option<Computed<T>>>>,
     /// Locked during a computation.
     running: Arc<tokio::sync::Mutex<()>>,
@@ -30,7 +30,7 @@ impl<T> Default for Cached<T> {
 
 impl<T: Send + Sync + 'static> Cached<T> {
     /// Returns a fresh value. If that takes longer than `wait`, returns a recent one or `None`, and the computation continues.
-    pub(crate) async fn get<F: Future<Output = Option<T>> + Send + 'static>(
+    pub async fn get<F: Future<Output = Option<T>> + Send + 'static>(
         &self,
         wait: Duration,
         compute: impl FnOnce() -> F,

@@ -2,14 +2,19 @@
 //! of each group over time; that memory is soft, and a new coordinator starts from the times of the last commits.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
 
-use protocol::extension::Backlog;
+use futures::future::BoxFuture;
+use protocol::extension::{Backlog, Pace};
 use protocol::ids::{Offset, PartitionIndex, TopicName};
-use serde::{Deserialize, Serialize};
-use server::node::Broker;
 
-use super::groups::{Group, Position};
+use super::positions::{self, Group, Position};
+use super::tails;
+use crate::node::Broker;
 
+/// The time that the leaders may take to respond when a client asks for backlogs.
+const LEADERS_WAIT: Duration = Duration::from_secs(2);
 /// The time over which the pace of a group is measured.
 const PACE_WINDOW_MS: i64 = 60_000;
 /// The minimum time between two samples of the lag, and thus the shortest measurement.
@@ -17,68 +22,50 @@ const SAMPLE_MS: i64 = 2_000;
 /// The time for which a group that is missing from the samples is remembered. Its coordinator may only have been slow.
 const MEMORY_MS: i64 = 300_000;
 
-/// A leader's knowledge of the first record after a committed offset. Times are in milliseconds since 1970.
-#[derive(Clone, Copy, Debug, Default, Deserialize, Serialize)]
-#[serde(default)]
-pub(crate) struct FirstUnread {
-    timestamp: i64,
-    /// The time until the limits of its partition delete it.
-    expires_ms: Option<i64>,
-    /// `retention.topic.bytes`.
-    budget: Option<i64>,
-    /// The time for which `retention.min.ms` still protects it from that budget.
-    kept_ms: i64,
-    later_bytes: i64,
-}
+impl Broker {
+    /// Returns the groups that this broker coordinates, with their lag in each partition whose leader responds within `wait`.
+    /// Each call is a sample for the pace of the groups, and reports the records that they have lost since the last one.
+    pub fn groups_with_lag(self: &Arc<Self>, wait: Duration) -> BoxFuture<'_, Vec<Group>> {
+        Box::pin(async move {
+            let mut groups = positions::snapshot(self).await;
+            tails::fill(self, &mut groups, wait).await;
+            let now = self.date().get();
+            let report_loss = |backlog: &Backlog, records| self.report_loss(backlog, records);
+            self.coordinators.backlogs.lock().fill(&mut groups, now, report_loss);
+            groups
+        })
+    }
 
-/// A leader's answer for one committed offset.
-#[derive(Clone, Copy, Debug, Default, Deserialize, Serialize)]
-#[serde(default)]
-pub(crate) struct Tail {
-    first: Option<FirstUnread>,
-    /// The recent rate at which the partition grows.
-    bytes_per_second: i64,
-}
+    /// Returns the backlogs of the groups that this broker coordinates. Concurrent requests share one measurement.
+    pub(crate) async fn backlogs(self: &Arc<Self>) -> Vec<Backlog> {
+        let broker = Arc::clone(self);
+        let measure = || async move {
+            let groups = broker.groups_with_lag(LEADERS_WAIT).await;
+            Some(groups.into_iter().flat_map(|group| group.backlogs).collect())
+        };
+        let measured = self.coordinators.measured_backlogs.get(2 * LEADERS_WAIT, measure).await;
+        measured.map(Arc::unwrap_or_clone).unwrap_or_default()
+    }
 
-/// Describes the records after an offset, if this broker leads their partition. Blocks.
-pub(crate) fn tail(
-    broker: &Broker,
-    topic: &str,
-    index: PartitionIndex,
-    committed: Offset,
-) -> Option<Tail> {
-    let (topics, now) = (broker.registry().topics(), broker.date().get());
-    let hosted = topics.by_name(topic)?.partition(index)?;
-    let partition = broker.partitions().observe(hosted).filter(|held| held.leader().is_ok())?;
-    let search = partition.log().first_unread(committed, partition.offsets().high_watermark);
-    drop(partition);
-    let (config, rate) = (&topics.by_name(topic)?.config, broker.write_rate(hosted) as i64);
-    let policy = broker.policy(&hosted.id.topic, config);
-    let first = search.run().ok()?.map(|unread| {
-        let later_bytes = unread.later_bytes as i64;
-        let until_older = |ms: i64| unread.youngest.get().saturating_add(ms).saturating_sub(now);
-        let (by_time, kept) =
-            (policy.retention_ms.map(until_older), policy.min_ms.map(until_older));
-        let by_size = policy
-            .retention_bytes
-            .and_then(|bytes| (bytes - later_bytes).saturating_mul(1000).checked_div(rate))
-            .map(|ms| ms.max(kept.unwrap_or(0)));
-        let by_pressure = kept.filter(|_| broker.disk_space().is_squeezed(hosted.log_dir()));
-        let expires_ms = [by_time, by_size, by_pressure].into_iter().flatten().min();
-        FirstUnread {
-            timestamp: unread.timestamp.get(),
-            expires_ms,
-            budget: policy.budget_bytes,
-            kept_ms: kept.unwrap_or(0),
-            later_bytes,
+    fn report_loss(&self, backlog: &Backlog, records: i64) {
+        if backlog.pace() == Pace::Abandoned {
+            return;
         }
-    });
-    Some(Tail { first, bytes_per_second: rate })
+        let Backlog { group, topic, .. } = backlog;
+        tracing::warn!(
+            group,
+            topic,
+            records,
+            "records were deleted before a group had committed them"
+        );
+        let text = format!("Group {group} has lost {records} unread records of {topic}.");
+        self.notices.add(self.date(), (topic, Some(group)), text);
+    }
 }
 
 /// The memory of a coordinator, by group.
 #[derive(Debug, Default)]
-pub(crate) struct Backlogs(BTreeMap<String, GroupMemory>);
+pub(super) struct Backlogs(BTreeMap<String, GroupMemory>);
 
 #[derive(Debug, Default)]
 struct GroupMemory {
@@ -108,12 +95,7 @@ struct PartitionMemory {
 
 impl Backlogs {
     /// Sets the backlogs of the groups. `report_loss` gets a group, a topic and the number of records that it has just lost there.
-    pub(crate) fn fill(
-        &mut self,
-        groups: &mut [Group],
-        now: i64,
-        mut report_loss: impl FnMut(&Backlog, i64),
-    ) {
+    fn fill(&mut self, groups: &mut [Group], now: i64, mut report_loss: impl FnMut(&Backlog, i64)) {
         for group in groups {
             let memory = self.0.entry(group.id.to_string()).or_default();
             // A share group stores no time of its last progress, so this coordinator can only count from its first sample.
@@ -225,7 +207,7 @@ impl TopicMemory {
 #[cfg(test)]
 mod tests {
     use engine::group::GroupId;
-    use protocol::extension::Pace;
+    use protocol::extension::{FirstUnread, Tail};
 
     use super::*;
 
@@ -251,7 +233,7 @@ mod tests {
             committed_at: committed_at * 1000,
             start: Some(Offset(start)),
             lag: Some(end - from),
-            tail: Some(Tail { first: (from < end).then_some(first), bytes_per_second: 0 }),
+            tail: Some(Tail { first: (from < end).then_some(first), ..Tail::default() }),
         };
         let mut groups = [Group {
             id: GroupId::new("g"),

@@ -10,70 +10,75 @@ use engine::group::{
     ListGroups, ListedGroup, OffsetFetch, OffsetFetchReply,
 };
 use futures::future;
-use protocol::extension::Backlog;
+use protocol::extension::{Backlog, Tail};
 use protocol::ids::{Offset, PartitionIndex, TopicName};
-use server::node::Broker;
-use server::node::coordinators::groups::in_turn;
 use tokio::time::timeout;
 
-use super::backlog::Tail;
+use super::groups::in_turn;
+use crate::node::Broker;
 
 /// The maximum time to wait for a coordinator. A coordinator responds only after its last write has been synced, and a hung disk
 /// must not block the page that would report the problem.
-pub(crate) const COORDINATOR_TIMEOUT: Duration = Duration::from_secs(1);
+pub const COORDINATOR_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The current state of a group.
 #[derive(Debug)]
-pub(crate) struct Group {
-    pub(crate) id: GroupId,
+pub struct Group {
+    /// Its id.
+    pub id: GroupId,
     /// Kafka's name of the type.
-    pub(crate) kind: &'static str,
+    pub kind: &'static str,
     /// Kafka's name of the state.
-    pub(crate) state: &'static str,
+    pub state: &'static str,
     /// The number of members.
-    pub(crate) members: usize,
-    pub(crate) positions: Vec<Position>,
+    pub members: usize,
+    /// Its positions, sorted by topic and partition.
+    pub positions: Vec<Position>,
     /// False if a share coordinator has not responded.
-    pub(crate) has_all_positions: bool,
+    pub(super) has_all_positions: bool,
     /// The backlog in each topic whose leaders have all answered.
-    pub(crate) backlogs: Vec<Backlog>,
+    pub backlogs: Vec<Backlog>,
 }
 
 impl Group {
-    pub(crate) fn is_share(&self) -> bool {
+    /// Returns whether it is a share group.
+    pub fn is_share(&self) -> bool {
         self.kind == "share"
     }
 
     /// Returns the number of records that the group has yet to read, summed over the partitions whose lag is known.
-    pub(crate) fn lag(&self) -> i64 {
+    pub fn lag(&self) -> i64 {
         self.positions.iter().filter_map(|position| position.lag).sum()
     }
 
     /// Returns whether the lag is known in every partition.
-    pub(crate) fn is_complete(&self) -> bool {
+    pub fn is_complete(&self) -> bool {
         self.has_all_positions && self.positions.iter().all(|position| position.lag.is_some())
     }
 }
 
 /// The committed offset of a group in a partition, or the start offset of a share group.
 #[derive(Debug)]
-pub(crate) struct Position {
-    pub(crate) topic: TopicName,
-    pub(crate) partition: PartitionIndex,
-    pub(crate) committed: Offset,
+pub struct Position {
+    /// The topic.
+    pub topic: TopicName,
+    /// The partition's index.
+    pub partition: PartitionIndex,
+    /// The offset.
+    pub committed: Offset,
     /// The number of later records that a share group has finished.
-    pub(crate) finished: i64,
+    pub(super) finished: i64,
     /// The number of unfinished records after the committed offset; `None` unless the partition's leader has reported its extent.
-    pub(crate) lag: Option<i64>,
+    pub lag: Option<i64>,
     /// The time of the commit, in milliseconds since 1970.
-    pub(crate) committed_at: i64,
+    pub(super) committed_at: i64,
     /// The log start offset, if the leader has reported it.
-    pub(crate) start: Option<Offset>,
-    pub(crate) tail: Option<Tail>,
+    pub(super) start: Option<Offset>,
+    pub(super) tail: Option<Tail>,
 }
 
 /// Returns all groups of this broker, sorted by name. Groups whose coordinator is loading or does not respond in time are left out.
-pub(crate) async fn snapshot(broker: &Arc<Broker>) -> Vec<Group> {
+pub(super) async fn snapshot(broker: &Arc<Broker>) -> Vec<Group> {
     let listed = broker.groups().call_all(&ListGroups::default()).into_iter();
     let listed = in_turn(listed.map(|reply| timeout(COORDINATOR_TIMEOUT, reply))).await;
     let groups = listed.into_iter().flatten().flat_map(|reply| reply.groups);
