@@ -8,6 +8,7 @@ mod budget;
 mod clients;
 mod codec;
 mod queue;
+mod tail;
 mod trash;
 mod trim;
 
@@ -24,6 +25,7 @@ pub use self::clients::{
 };
 pub use self::codec::Reply;
 pub use self::queue::{DescribeQueues, Queue};
+pub use self::tail::{CommittedOffsets, DescribeTails, FirstUnread, PartitionTails, Tail};
 pub use self::trash::{DeletedTopic, ListDeletedTopics, PurgeDeletedTopics, UndeleteTopic};
 pub use self::trim::{PlannedTrim, PredictTrim, TrimEffect};
 use crate::ApiKey;
@@ -54,6 +56,7 @@ macro_rules! with_extensions {
             TrimToBudget = 10_115 => ();
             FreeSpace = 10_116 => Vec<NewStart>;
             QueryConsole = 10_117 => Option<Bytes>;
+            DescribeTails = 10_118 => Vec<PartitionTails>;
         }
     };
 }

@@ -1,7 +1,6 @@
 //! DescribeBacklogs: returns the lag, as a time, of the groups that this broker coordinates.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use super::prelude::*;
 
@@ -9,8 +8,7 @@ impl Handler for DescribeBacklogs {
     const NEEDS: &str = "Describe on each Group and each Topic, to list it";
 
     async fn handle(self, from: Sender) -> Result<Vec<Backlog>, ApiError> {
-        let Some(reporter) = from.broker.peers.reporter.get() else { return Ok(Vec::new()) };
-        let mut backlogs = Arc::clone(reporter).backlogs(Arc::clone(&from.broker)).await;
+        let mut backlogs = from.broker.backlogs().await;
         let wanted = BTreeSet::from_iter(&self.groups);
         backlogs.retain(|it| {
             (wanted.is_empty() || wanted.contains(&it.group))

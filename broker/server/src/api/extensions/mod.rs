@@ -10,6 +10,7 @@ mod describe_links;
 mod describe_queues;
 mod describe_quota_usage;
 mod describe_segments;
+mod describe_tails;
 mod free_space;
 mod import_users;
 mod list_clients;
