@@ -136,7 +136,7 @@ mod tests {
 
     use super::*;
 
-    /// The text before the table of codes in docs/errors.md.
+    /// The text before the table of codes in docs/reference/errors.md.
     const MARK: &str = "<!-- codes -->\n";
 
     /// Formats a table of all codes that have an explanation.
@@ -160,7 +160,7 @@ mod tests {
 
     #[test]
     fn the_error_index_has_every_code_with_its_meaning() {
-        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/errors.md");
+        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/reference/errors.md");
         let page = std::fs::read_to_string(&path).expect("the page is committed");
         let (before, committed) = page.split_once(MARK).expect("the page has the mark");
         if std::env::var_os("SAPWOOD_REGENERATE").is_some() {
@@ -168,6 +168,6 @@ mod tests {
             std::fs::write(&path, page).expect("the page can be written");
             return;
         }
-        assert!(committed == table(), "docs/errors.md differs from advice.rs");
+        assert!(committed == table(), "docs/reference/errors.md differs from advice.rs");
     }
 }

@@ -5,7 +5,7 @@
 #
 # Clients on this machine connect to 127.0.0.1:9092 (to 9094), and other containers to broker-1:19092 (to broker-3). The console is at
 # http://127.0.0.1:9644/ (to 9646), Grafana at http://127.0.0.1:3000/, and Prometheus at http://127.0.0.1:9090/.
-# IMAGE names the image; docs/installing.md explains how to get one.
+# IMAGE names the image; docs/operating/installing.md explains how to get one.
 name: sapwood-cluster
 
 x-broker: &broker

@@ -3,7 +3,7 @@
 #   docker compose --file packaging/compose/single.yaml up
 #
 # Clients on this machine connect to 127.0.0.1:9092, and other containers to broker:19092. The console is at http://127.0.0.1:9644/.
-# IMAGE names the image; docs/installing.md explains how to get one.
+# IMAGE names the image; docs/operating/installing.md explains how to get one.
 name: sapwood-single
 
 services:

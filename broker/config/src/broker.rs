@@ -22,7 +22,7 @@ use super::rows::{
 /// The class name of Kafka's own authorizer, which Sapwood's authorizer replaces.
 const STANDARD_AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 
-/// All keys that the broker supports, typed and validated, grouped as in `docs/configuration.md`. Rebuilt when a dynamic value changes.
+/// All keys that the broker supports, typed and validated, grouped as in `docs/reference/configuration.md`. Rebuilt when a dynamic value changes.
 ///
 /// Durations and sizes have types of their own. Values that topics inherit remain plain numbers, because logs compute
 /// with timestamps; the field's name gives the unit. Where several keys form one setting

@@ -34,7 +34,7 @@ pub enum Owner {
 pub struct Page {
     /// The kind of resource that the key belongs to.
     pub owner: Owner,
-    /// The chapter of `docs/configuration.md` that describes the key.
+    /// The chapter of `docs/reference/configuration.md` that describes the key.
     pub chapter: &'static str,
     /// The row of the key.
     pub row: &'static Row,

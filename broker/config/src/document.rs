@@ -1,4 +1,4 @@
-//! Generates `docs/configuration.md` from the rows.
+//! Generates `docs/reference/configuration.md` from the rows.
 //!
 //! A test compares the committed document with this text, so that it cannot become outdated.
 //! To regenerate it: `SAPWOOD_REGENERATE=1 cargo test -p sapwood-config document`.
@@ -38,7 +38,7 @@ Some settings have several keys with different units (`log.retention.ms`, `.minu
 the finest unit takes precedence, whatever its source.
 
 Values in the file, the environment and the command line can refer to
-[secrets in other files or variables](operating.md#configuration-providers).
+[secrets in other files or variables](../operating/broker.md#configuration-providers).
 
 ## Support
 
@@ -192,14 +192,15 @@ mod tests {
 
     #[test]
     fn the_committed_document_is_up_to_date() {
-        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/configuration.md");
+        let path =
+            Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/reference/configuration.md");
         if std::env::var_os("SAPWOOD_REGENERATE").is_some() {
             std::fs::write(&path, document()).expect("the document is writable");
         }
         let committed = std::fs::read_to_string(&path).expect("the document exists");
         assert!(
             committed == document(),
-            "docs/configuration.md is out of date; its first lines say how to regenerate it"
+            "docs/reference/configuration.md is out of date; its first lines say how to regenerate it"
         );
     }
 }

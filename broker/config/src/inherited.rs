@@ -63,7 +63,7 @@ macro_rules! inherited_keys {
             }
         }
 
-        /// All of these keys, in the order of `docs/configuration.md`.
+        /// All of these keys, in the order of `docs/reference/configuration.md`.
         $visibility const $rows: &[$crate::InheritedRow] = &[
             $($crate::InheritedRow {
                 row: $crate::Row {

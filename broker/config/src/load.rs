@@ -41,7 +41,7 @@ pub struct Entry {
 /// The result of checking a configuration.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Report {
-    /// All broker keys, in the order of `docs/configuration.md`, and then the keys of single listeners.
+    /// All broker keys, in the order of `docs/reference/configuration.md`, and then the keys of single listeners.
     pub entries: Vec<Entry>,
     /// The problems that were found.
     pub problems: Vec<Problem>,

@@ -1,8 +1,8 @@
 //! The definition of a configuration key.
 //!
 //! [`section!`] turns a table of rows into a struct with a typed field for each supported key, and into the list of [`Row`]s
-//! that the loader, DescribeConfigs, `check-config` and `docs/configuration.md` use. The doc comment of a row is also the
-//! key's paragraph in `docs/configuration.md` and the text that DescribeConfigs sends.
+//! that the loader, DescribeConfigs, `check-config` and `docs/reference/configuration.md` use. The doc comment of a row is also the
+//! key's paragraph in `docs/reference/configuration.md` and the text that DescribeConfigs sends.
 
 use super::check::Check;
 use super::value::Kind;
@@ -67,7 +67,7 @@ pub(crate) const PER_BROKER: Update = Update::PerBroker;
 /// The key may be altered for a single broker or for all brokers.
 pub(crate) const CLUSTER_WIDE: Update = Update::ClusterWide;
 
-/// A chapter of the configuration: one struct, and one chapter of `docs/configuration.md`.
+/// A chapter of the configuration: one struct, and one chapter of `docs/reference/configuration.md`.
 #[derive(Clone, Copy, Debug)]
 pub struct Section {
     /// The title.

@@ -131,7 +131,7 @@ impl StaleDiskCheck {
             return Err(format!(
                 "this node was released and adopted again, but node {by} still belongs to the cluster from before the release. The \
                  partitions are unchanged; keep this disk. Stop all nodes, and run `sapwood server release` and `sapwood server adopt` on \
-                 the others too. See \"Troubleshooting\" in docs/adoption.md"
+                 the others too. See \"Troubleshooting\" in docs/migrating/adoption.md"
             ));
         }
         let (here, there) = (described(on_disk), described(confirmed));

@@ -42,7 +42,7 @@ pub struct OutputFile {
 /// The arguments of `alerts`.
 #[derive(Clone, Debug, Args)]
 pub struct Alerts {
-    /// The address of the runbooks: /runbooks on a node's HTTP port, or your copy of docs/runbooks.md [default: any node that is up]
+    /// The address of the runbooks: /runbooks on a node's HTTP port, or your copy of docs/operating/runbooks.md [default: any node that is up]
     #[arg(long, value_name = "URL", value_parser = page_url)]
     runbook_url: Option<String>,
     #[command(flatten)]

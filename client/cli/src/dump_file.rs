@@ -1,4 +1,4 @@
-//! The files of `sapwood topic dump` and `sapwood topic load`. `docs/command-line.md` describes the format.
+//! The files of `sapwood topic dump` and `sapwood topic load`. `docs/reference/command-line.md` describes the format.
 
 use std::io::{self, Read, Write};
 

@@ -2,7 +2,7 @@
 
 use super::Warning;
 
-/// The number of replicas to plan for on one broker. This is a rule of thumb (docs/capacity.md).
+/// The number of replicas to plan for on one broker. This is a rule of thumb (docs/operating/capacity.md).
 pub const REPLICAS_PER_BROKER: usize = 4_000;
 /// The number of replicas above which the rule warns.
 const REPLICAS_MAX: usize = 5 * REPLICAS_PER_BROKER;

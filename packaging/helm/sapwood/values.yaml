@@ -1,4 +1,4 @@
-# docs/kubernetes.md explains these values, and values.schema.json checks them.
+# docs/operating/kubernetes.md explains these values, and values.schema.json checks them.
 
 # A parent chart can name this value in the `condition` of its dependency.
 enabled: true

@@ -77,10 +77,11 @@ fn normalized(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-/// Checks the messages in the first column of the tables in docs/errors.md. A `…` in a message stands for any text.
+/// Checks the messages in the first column of the tables in docs/reference/errors.md. A `…` in a message stands for any text.
 #[test]
 fn every_message_in_the_error_index_exists_in_the_code() {
-    let page = fs::read_to_string(workspace().join("docs/errors.md")).expect("docs/errors.md");
+    let page = fs::read_to_string(workspace().join("docs/reference/errors.md"))
+        .expect("docs/reference/errors.md");
     let (messages, _) = page.split_once("<!-- codes -->").expect("the messages precede the codes");
     let sources = sources();
     let mut count = 0;
@@ -89,7 +90,7 @@ fn every_message_in_the_error_index_exists_in_the_code() {
         for part in message.split('…').map(normalized).filter(|part| part.len() > 3) {
             let is_in_code =
                 sources.contains(&part) || sources.contains(&part.replace('"', "\\\""));
-            assert!(is_in_code, "docs/errors.md: {part:?} is not in the code");
+            assert!(is_in_code, "docs/reference/errors.md: {part:?} is not in the code");
         }
         count += 1;
     }

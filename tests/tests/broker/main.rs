@@ -1,5 +1,5 @@
 //! The default tier: real brokers with our own client. Only the ignored tests, which belong to the
-//! soak tier, may need root, the network or another toolchain (docs/testing.md).
+//! soak tier, may need root, the network or another toolchain (docs/internals/testing.md).
 
 mod answers;
 mod bench;

@@ -37,9 +37,9 @@ fn lines_of(path: &Path) -> BTreeSet<String> {
     fs::read_to_string(path).unwrap_or_default().lines().map(str::to_owned).collect()
 }
 
-/// Returns the two configurations of `docs/clients/rsyslog.md`, for files in `dir` and this broker.
+/// Returns the two configurations of `docs/clients/log-shippers.md`, for files in `dir` and this broker.
 fn documented(dir: &Path, bootstrap: &str) -> [String; 2] {
-    let examples = page(Path::new("docs/clients/rsyslog.md")).expect("the page");
+    let examples = page(Path::new("docs/clients/log-shippers.md")).expect("the page");
     let local = format!("{}/", dir.display());
     let configs = examples.iter().filter(|example| example.language == "rsyslog").map(|example| {
         let text = example.text.replace("localhost:9092", bootstrap);

@@ -1,4 +1,4 @@
-//! Runs brokers under simulation (docs/testing.md): whatever goes wrong, they keep all promises to clients.
+//! Runs brokers under simulation (docs/internals/testing.md): whatever goes wrong, they keep all promises to clients.
 
 mod partial;
 mod planted;

@@ -36,7 +36,7 @@ fn every_planted_fault_is_detected() {
     for (number, planted) in planted_faults().enumerate() {
         if wanted.is_none_or(|wanted| wanted == number) {
             match first_failing_seed(&tree, &home, number, planted.by) {
-                // A row of the table in docs/testing.md.
+                // A row of the table in docs/internals/testing.md.
                 Some(seed) => {
                     let simulation = test_of(planted.by).replace('_', " ");
                     println!("| {number} | {} | {simulation} | {} |", planted.fault, seed + 1);

@@ -46,7 +46,7 @@ fn the_package_is_reproducible_and_its_files_have_the_right_modes() {
     assert!(manual.iter().all(|page| page.mode == "-rw-r--r-- root/root"));
     let (pages, others): (Vec<Packed>, Vec<Packed>) =
         others.into_iter().partition(|file| file.path.ends_with(".md"));
-    assert!(pages.iter().any(|page| page.path == "/usr/share/doc/sapwood/operating.md"));
+    assert!(pages.iter().any(|page| page.path == "/usr/share/doc/sapwood/operating/broker.md"));
     assert!(pages.iter().all(|page| page.mode == "-rw-r--r-- root/root"));
     let shown: Vec<String> =
         others.iter().map(|file| format!("{} {}", file.mode, file.path)).collect();

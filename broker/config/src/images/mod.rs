@@ -1,7 +1,7 @@
 //! Translates the conventions of Kafka's container images into configuration keys.
 //!
 //! `apache/kafka`, `confluentinc/cp-kafka` and `bitnami/kafka` have start-up scripts that turn variables and mounted files into a
-//! `server.properties`. This module follows their rules, so the rest of the broker knows only keys (docs/containers.md).
+//! `server.properties`. This module follows their rules, so the rest of the broker knows only keys (docs/migrating/container-images.md).
 //!
 //! Conventions that depend on paths apply only in Sapwood's own images, which set [`ROOT`].
 

@@ -22,7 +22,7 @@ const OPERATIONS: &[&str] = &[
 
 section! {
     /// The audit log records operations and logins, each with the user, the address, the resource, and whether it was allowed. Each entry
-    /// is a line of JSON, written to a file, a topic, or both. [Security](security.md#who-did-what) has an example.
+    /// is a line of JSON, written to a file, a topic, or both. [Security](../operating/security.md#who-did-what) has an example.
     Audit, "Audit log";
 
     /// The file for the audit log; empty for none. It is reopened for each write, so that it can be rotated at any time. Sapwood-specific.

@@ -6,7 +6,7 @@ use crate::row::{READ_ONLY, section};
 section! {
     /// With `authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer`, Kafka's own authorizer, users can only do what
     /// the access control lists (ACLs) allow. `sapwood acl` and `kafka-acls.sh` manage them. Brokers connect to each other as users, too,
-    /// and must be among the super users. [Security](security.md#rights) lists the permissions that each operation requires.
+    /// and must be among the super users. [Security](../operating/security.md#rights) lists the permissions that each operation requires.
     Authorization, "Authorization";
 
     /// The authorizer. If it is empty, every client can perform all operations.

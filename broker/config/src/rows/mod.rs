@@ -54,7 +54,7 @@ pub use zookeeper::Zookeeper;
 
 use super::row::{Row, Section};
 
-/// All chapters of broker keys, in the order of `docs/configuration.md`.
+/// All chapters of broker keys, in the order of `docs/reference/configuration.md`.
 pub const SECTIONS: &[Section] = &[
     Node::SECTION,
     Network::SECTION,

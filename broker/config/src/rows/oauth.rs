@@ -33,7 +33,7 @@ const RETRIEVERS: &[&str] = &[
 section! {
     /// With the mechanism `OAUTHBEARER`, clients authenticate with tokens that a provider has signed with a known key (RFC 7628). The
     /// expected audience and issuer must be set, as in Kafka 4.4; otherwise, tokens that were issued for other services would be accepted.
-    /// [Security](security.md#tokens-of-a-provider) has an example.
+    /// [Security](../operating/security.md#tokens-of-a-provider) has an example.
     Oauth, "OAuth";
 
     /// The URL of the provider's keys, a JWK set (RFC 7517): `https://…`, or `file://…` for a file that another program keeps up to date.

@@ -9,7 +9,7 @@ section! {
     /// `SCRAM-SHA-512` are created with `sapwood user create`, and can also authenticate with `PLAIN`. Further users for `PLAIN` are set in
     /// the configuration, as in Kafka: `listener.name.<name>.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule
     /// required username="broker" password="…" user_broker="…" user_ada="…";`, with the listener's name in lower case. `username` and
-    /// `password` are the credentials that this broker presents to other brokers. [Security](security.md#logins) has an example.
+    /// `password` are the credentials that this broker presents to other brokers. [Security](../operating/security.md#logins) has an example.
     Sasl, "SASL authentication";
 
     /// The enabled mechanisms: `PLAIN`, `SCRAM-SHA-256`, `SCRAM-SHA-512`, `OAUTHBEARER`, and, in builds with Kerberos, `GSSAPI`, which is

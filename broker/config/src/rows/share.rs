@@ -6,7 +6,7 @@ use crate::row::{CLUSTER_WIDE, READ_ONLY, section};
 use crate::value::{Count, Ms};
 
 section! {
-    /// The defaults and limits of [share groups](queues.md) (KIP-932) and streams groups (KIP-1071), and the topic `__share_group_state`.
+    /// The defaults and limits of [share groups](../guides/queues.md) (KIP-932) and streams groups (KIP-1071), and the topic `__share_group_state`.
     Queues, "Share groups and streams groups";
 
     /// The time without a heartbeat after which a member is removed from a share group, in milliseconds.

@@ -12,7 +12,7 @@ section! {
 
     /// The address for metrics, health checks and web pages, as `host:port` or `https://host:port`; empty to disable the listener. HTTPS
     /// uses the certificate in `ssl.keystore.location` or `listener.name.http.ssl.keystore.location`. Without `authorizer.class.name`, the
-    /// listener requires no authentication: anyone who can reach it can [read all topics](console.md#who-can-see-it). If the default port is
+    /// listener requires no authentication: anyone who can reach it can [read all topics](../guides/console.md#who-can-see-it). If the default port is
     /// in use, the broker logs a warning and starts without this listener. Sapwood-specific.
     http_listener: HttpListener = "http.listener", "127.0.0.1:9644", Check::Any, READ_ONLY;
     /// Controls whether the web console can make changes: `read-only`, `read-write`, or `auto`, which allows changes if users must log in
@@ -20,7 +20,7 @@ section! {
     /// mode. `metrics-only` serves metrics and health checks, but no pages. Sapwood-specific.
     http_console_mode: String = "http.console.mode", "auto", Check::OneOf(&["auto", "read-only", "read-write", "metrics-only"]), READ_ONLY;
     /// Further host names under which browsers may open the console, such as that of a proxy. Unless users must log in, the console
-    /// [answers only to these names](console.md#who-can-see-it), to IP addresses, and to the broker's own names. Sapwood-specific.
+    /// [answers only to these names](../guides/console.md#who-can-see-it), to IP addresses, and to the broker's own names. Sapwood-specific.
     http_allowed_hosts: Vec<String> = "http.allowed.hosts", "", Check::Any, READ_ONLY;
     /// The sets of additional metric names that existing dashboards use: `jmx` for the JMX exporter with Strimzi's rules, `exporter` for
     /// kafka_exporter. Sapwood-specific.

@@ -29,7 +29,7 @@ section! {
     /// On listeners with the protocol `SSL` or `SASL_SSL`, the node presents the certificate in its keystore, and trusts the certificates
     /// in its truststore. Both are files in PEM, PKCS12 or JKS format, or PEM text in the configuration. Changed files are reloaded for
     /// new connections. Each key applies to all listeners; `listener.name.<name>.<key>`, with the name in lower case, applies to one.
-    /// Brokers and controllers use the same keys to connect to each other over such a listener. [Security](security.md) has an example.
+    /// Brokers and controllers use the same keys to connect to each other over such a listener. [Security](../operating/security.md) has an example.
     Tls, "TLS";
 
     /// The file with this node's private key and certificate chain: PEM, PKCS12 or JKS.

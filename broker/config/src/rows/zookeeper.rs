@@ -6,7 +6,7 @@ use crate::row::{READ_ONLY, section};
 use crate::value::Count;
 
 section! {
-    /// A broker can [speak ZooKeeper's protocol](zookeeper.md) to old clients and tools. Sapwood itself does not use ZooKeeper.
+    /// A broker can [speak ZooKeeper's protocol](../clients/zookeeper.md) to old clients and tools. Sapwood itself does not use ZooKeeper.
     Zookeeper, "The ZooKeeper service";
 
     /// The address for ZooKeeper clients, as `host:port`, usually with port 2181; empty to disable the service. Its clients do not

@@ -1,4 +1,4 @@
-//! The runbooks, to which the alerts link. The page is `docs/runbooks.md`, so operators need no other web site.
+//! The runbooks, to which the alerts link. The page is `docs/operating/runbooks.md`, so operators need no other web site.
 
 use maud::{Markup, PreEscaped, html};
 use pulldown_cmark::HeadingLevel::H3;
@@ -6,7 +6,7 @@ use pulldown_cmark::{Event, Parser, Tag, TagEnd, TextMergeStream};
 
 use super::layout::layout;
 
-const RUNBOOKS: &str = include_str!("../../../../docs/runbooks.md");
+const RUNBOOKS: &str = include_str!("../../../../docs/operating/runbooks.md");
 
 pub(super) async fn page() -> Markup {
     layout("Runbooks", "/runbooks", &html! { article { (render(RUNBOOKS)) } })
@@ -28,7 +28,7 @@ fn render(markdown: &str) -> Markup {
             // The broker does not serve the other pages of the documentation.
             (Event::Start(Tag::Link { dest_url, .. }), _) if !dest_url.starts_with('#') => {
                 output.extend(input.by_ref().take_while(|next| *next != Event::End(TagEnd::Link)));
-                let file = html! { " " small { "(docs/" (&*dest_url) ")" } };
+                let file = html! { " " small { "(" (path_in_repository(&dest_url)) ")" } };
                 output.push(Event::InlineHtml(file.into_string().into()));
             }
             (Event::Html(text) | Event::InlineHtml(text), _) => output.push(Event::Text(text)),
@@ -41,6 +41,14 @@ fn render(markdown: &str) -> Markup {
     PreEscaped(page.replace("\n<p>", "<p>"))
 }
 
+/// Resolves a link that is relative to the page of the runbooks.
+fn path_in_repository(link: &str) -> String {
+    match link.strip_prefix("../") {
+        Some(path) => format!("docs/{path}"),
+        None => format!("docs/operating/{link}"),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -48,9 +56,10 @@ mod tests {
     #[test]
     fn alerts_get_anchors_and_other_pages_are_only_named() {
         assert_eq!(
-            render("### Down\n\n[a](#b) [`c`](d.md) <e>").into_string(),
+            render("### Down\n\n[a](#b) [`c`](../d.md) <e>").into_string(),
             "<h3 id=\"down\">Down</h3><p><a href=\"#b\">a</a> \
              <code>c</code> <small>(docs/d.md)</small> &lt;e&gt;</p>\n"
         );
+        assert_eq!(path_in_repository("disks.md#backups"), "docs/operating/disks.md#backups");
     }
 }

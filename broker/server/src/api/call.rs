@@ -32,7 +32,7 @@ pub(super) trait Api:
     const ON_CONTROLLERS: bool = false;
     /// True if the API is served before the client has authenticated.
     const BEFORE_AUTHENTICATION: bool = false;
-    /// The required permissions, as `docs/protocol.md` lists them.
+    /// The required permissions, as `docs/reference/protocol.md` lists them.
     const NEEDS: &str;
     /// The feature that the cluster must have enabled, and the function that checks this.
     const FEATURE: Option<Feature> = None;

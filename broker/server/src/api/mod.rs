@@ -2,7 +2,7 @@
 //!
 //! Each file implements `Api` for one request type: the versions, the limits, the shape of the messages, the required permissions, and
 //! the handler. The `mod.rs` of each directory lists the APIs in that directory. Those lists drive ApiVersions, the `pipeline` and
-//! `docs/protocol.md`.
+//! `docs/reference/protocol.md`.
 //!
 //! A version is listed only if its requests decode, its handler does what Kafka documents for that version, and its responses
 //! encode. A test checks every version.

@@ -1,4 +1,4 @@
-//! Generates `docs/protocol.md` from the list of APIs.
+//! Generates `docs/reference/protocol.md` from the list of APIs.
 
 use std::fmt::Write;
 use std::path::Path;
@@ -12,10 +12,10 @@ const HEAD: &str = "# The protocol\n\n\
     Versions outside this table are not supported. If a client sends one, the broker closes the connection, and its log \
     names the client id, the API and the version. The exception is an unknown version of ApiVersions, which is answered \
     in the oldest format, with error 35 and the supported range. The table includes the versions that Kafka dropped in 4.0, \
-    which [old clients](clients/old.md) need.\n\n\
+    which [old clients](../clients/old-clients.md) need.\n\n\
     APIs marked in the column *controllers* are also served by controllers, on their own listener, for administrators \
     (KIP-919).\n\n\
-    The last column lists the permissions that a user needs if [access control lists](security.md#access-control) are \
+    The last column lists the permissions that a user needs if [access control lists](../operating/security.md#access-control) are \
     enabled. If several are separated by semicolons, all of them are required.\n\n\
     | key | API | versions | controllers | permissions |\n|---:|---|---|---|---|\n";
 
@@ -31,13 +31,13 @@ fn the_protocol_page_matches_the_code() {
         writeln!(page, "| {key} | {:?} | {first} to {last} | {also} | {needs} |", row.key)
             .expect("writing to a string cannot fail");
     }
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/protocol.md");
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/reference/protocol.md");
     if std::env::var_os("SAPWOOD_REGENERATE").is_some() {
         std::fs::write(&path, &page).expect("the page is writable");
     }
     let committed = std::fs::read_to_string(&path).unwrap_or_default();
     assert_eq!(
         committed, page,
-        "docs/protocol.md is out of date: run SAPWOOD_REGENERATE=1 cargo test -p sapwood-server protocol_page"
+        "docs/reference/protocol.md is out of date: run SAPWOOD_REGENERATE=1 cargo test -p sapwood-server protocol_page"
     );
 }

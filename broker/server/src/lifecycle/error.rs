@@ -21,7 +21,7 @@ pub enum StartError {
     /// This node has adopted Kafka's data, but its controllers have not.
     #[error(
         "the cluster has none of the topics that this node has adopted from Apache Kafka, so its controllers were probably started \
-         with empty directories. The partitions are unchanged. See \"Troubleshooting\" in docs/adoption.md"
+         with empty directories. The partitions are unchanged. See \"Troubleshooting\" in docs/migrating/adoption.md"
     )]
     NotAdopted,
     /// The controller refused to register this broker.

@@ -1,4 +1,4 @@
-//! Generates `docs/metrics.md` from the metric definitions.
+//! Generates `docs/reference/metrics.md` from the metric definitions.
 //!
 //! To regenerate it: `SAPWOOD_REGENERATE=1 cargo test -p sapwood-server --lib telemetry::document`.
 
@@ -82,14 +82,14 @@ mod tests {
 
     #[test]
     fn the_committed_document_is_up_to_date() {
-        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/metrics.md");
+        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/reference/metrics.md");
         if std::env::var_os("SAPWOOD_REGENERATE").is_some() {
             std::fs::write(&path, document()).expect("the document is writable");
         }
         let committed = std::fs::read_to_string(&path).expect("the document exists");
         assert!(
             committed == document(),
-            "docs/metrics.md is out of date; its first lines say how to regenerate it"
+            "docs/reference/metrics.md is out of date; its first lines say how to regenerate it"
         );
     }
 }

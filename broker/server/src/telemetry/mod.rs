@@ -1,7 +1,7 @@
 //! Metrics and log levels.
 //!
 //! Each metric is defined by one row in [`rows`]. The row provides the counter that the code updates, the lines in
-//! `/metrics`, and the entry in `docs/metrics.md`. There are two kinds of rows:
+//! `/metrics`, and the entry in `docs/reference/metrics.md`. There are two kinds of rows:
 //!
 //! - *Counted* metrics are fields of a struct ([`Metrics`], [`TopicMetrics`], [`ListenerMetrics`]). The code that does the
 //!   work holds the struct and updates the field: one relaxed atomic add, without a lookup or lock. A partition keeps a

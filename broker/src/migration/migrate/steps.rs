@@ -82,7 +82,7 @@ fn link(source: &Source, endpoints: &Endpoints) -> Vec<Step> {
                 "The link needs password.encoder.secret to encrypt its credentials. `sapwood server secure` and the Helm chart set it. \
                  Otherwise, set it to the same long random string on all Sapwood brokers, and restart them.",
             ),
-            Step::manual("Create a user for the link in Kafka. docs/moving-in.md lists the permissions that it needs."),
+            Step::manual("Create a user for the link in Kafka. docs/migrating/moving-in.md lists the permissions that it needs."),
         ]);
     }
     if endpoints.is_secured {

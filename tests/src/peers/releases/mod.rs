@@ -1,4 +1,4 @@
-//! Many releases of each client library, which all run the same few steps. The results are the tables of `docs/compatibility.md`.
+//! Many releases of each client library, which all run the same few steps. The results are the tables of `docs/clients/tested-releases.md`.
 //!
 //! The programs are under `tests/peers/releases/`. Their arguments are the address of a plaintext listener, the address of a listener on
 //! which `ada` logs in with SCRAM-SHA-256 and the password `secret`, and a list of jobs. A job is `TOPIC/STEP`, and its topic is named

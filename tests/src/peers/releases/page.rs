@@ -1,4 +1,4 @@
-//! The tables of `docs/compatibility.md`. Each lies between two comments with the name of its library.
+//! The tables of `docs/clients/tested-releases.md`. Each lies between two comments with the name of its library.
 
 use super::{Releases, Step};
 use crate::process::workspace;
@@ -6,7 +6,7 @@ use anyhow::{Context, Result, ensure};
 use parking_lot::Mutex;
 use std::fs;
 
-const PAGE: &str = "docs/compatibility.md";
+const PAGE: &str = "docs/clients/tested-releases.md";
 
 /// Tests run in parallel, and each may rewrite the page.
 static EDITING: Mutex<()> = Mutex::new(());

@@ -1,4 +1,4 @@
-//! Share groups, through the wire (docs/queues.md).
+//! Share groups, through the wire (docs/guides/queues.md).
 
 mod access;
 mod admin;

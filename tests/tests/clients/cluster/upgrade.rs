@@ -1,4 +1,4 @@
-//! Two releases in one cluster, during an upgrade as described in docs/clusters.md.
+//! Two releases in one cluster, during an upgrade as described in docs/operating/clusters.md.
 
 use sapwood_tests::fixtures::cluster::{run_cli, succeeds_in_time};
 use sapwood_tests::peers::{Copiers, Endurance, earlier_release};

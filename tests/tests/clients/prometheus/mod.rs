@@ -19,7 +19,7 @@ use std::process::Command;
 use tempfile::TempDir;
 
 /// Metrics that the JMX exporter exports for Kafka with Strimzi's rules, in the form that dashboards use. Metrics that our broker lacks are
-/// listed in docs/metrics.md, with the reasons.
+/// listed in docs/reference/metrics.md, with the reasons.
 const JMX: &[&str] = &[
     "kafka_server_brokertopicmetrics_messagesin_total",
     "kafka_server_brokertopicmetrics_bytesin_total",
@@ -234,7 +234,7 @@ async fn each_alert_links_to_its_runbook() {
     for markdown in ["`", "**", "](", "<p>#", "<p>- ", "<p>|", "<p>1. "] {
         assert!(!page.contains(markdown), "the page does not render {markdown}");
     }
-    let runbooks = committed("docs/runbooks.md");
+    let runbooks = committed("docs/operating/runbooks.md");
     let generate = |url| CmdOutput::by_sapwood(&["generate", "alerts", "--runbook-url", url]);
     assert_eq!(generate("wiki/kafka").expect("sapwood runs").code, Some(2));
     let rules = generate("https://wiki/$kafka").expect("sapwood runs").out;
@@ -245,7 +245,7 @@ async fn each_alert_links_to_its_runbook() {
         assert!(rule.contains(&url), "{alert} needs {url}");
         let severity = if rule.contains("severity: critical") { "Critical" } else { "Warning" };
         let section = format!("\n### {alert}\n\n**{severity}.**");
-        assert!(runbooks.contains(&section), "docs/runbooks.md needs {section}");
+        assert!(runbooks.contains(&section), "docs/operating/runbooks.md needs {section}");
         let section = format!("<h3 id=\"{anchor}\">{alert}</h3><p><strong>{severity}.</strong>");
         assert!(page.contains(&section), "/runbooks needs {section}");
     }
@@ -254,7 +254,7 @@ async fn each_alert_links_to_its_runbook() {
 
 #[test]
 fn the_commands_and_metrics_in_the_runbooks_exist() {
-    let runbooks = committed("docs/runbooks.md");
+    let runbooks = committed("docs/operating/runbooks.md");
     let quoted = runbooks.split('`').skip(1).step_by(2);
     let commands: BTreeSet<&str> =
         quoted.filter_map(|code| code.strip_prefix("sapwood ")).collect();

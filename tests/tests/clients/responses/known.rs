@@ -101,7 +101,7 @@ const KNOWN: &[(&str, &[Row])] = &[
         (StreamsGroupHeartbeat, 0..=1, ["missing changelog", "heartbeat_interval_ms", "200", "5000"]),
         (StreamsGroupDescribe, 0..=1, ["not ready", "*.state_changelog_topics[changelog].partitions", "2", "0"]),
     ]),
-    ("Kafka needs ZooKeeper for version 0. Sapwood serves it for [old clients](clients/old.md), and reports a missing offset as Kafka did with ZooKeeper.", &[
+    ("Kafka needs ZooKeeper for version 0. Sapwood serves it for [old clients](../clients/old-clients.md), and reports a missing offset as Kafka did with ZooKeeper.", &[
         (OffsetCommit, 0..=0, ["in ZooKeeper", "*.error_code", "0", "35"]),
         (OffsetFetch, 0..=0, ["in ZooKeeper", "*.error_code", "{0,3}", "35"]),
         (OffsetFetch, 0..=0, ["in ZooKeeper", "*.partitions[0].{committed_offset,metadata}", "{5,\"note\"}", "{-1,\"\"}"]),
@@ -174,7 +174,7 @@ fn compile(pattern: &str) -> Regex {
 }
 
 const HEAD: &str = "# Responses that differ from Kafka's\n\n\
-    A [test](testing.md#responses) sends the same requests to Sapwood and to Apache Kafka, and compares the responses field by \
+    A [test](../internals/testing.md#responses) sends the same requests to Sapwood and to Apache Kafka, and compares the responses field by \
     field. This page lists every difference that it finds. It is generated from the test's table; \
     `SAPWOOD_REGENERATE=1 tests/run clients responses::known` updates it.\n\n\
     The column *case* names the request in the test, and is empty for the ordinary, successful request. `*` stands for any \
@@ -195,13 +195,13 @@ fn the_page_matches_the_table() {
                 .expect("writing to a string cannot fail");
         }
     }
-    let path = workspace().join("docs/responses.md");
+    let path = workspace().join("docs/reference/response-fields.md");
     if std::env::var_os("SAPWOOD_REGENERATE").is_some() {
         std::fs::write(&path, &page).expect("the page is writable");
     }
     let committed = std::fs::read_to_string(&path).unwrap_or_default();
     assert_eq!(
         committed, page,
-        "docs/responses.md is out of date: its first lines say how to update it"
+        "docs/reference/response-fields.md is out of date: its first lines say how to update it"
     );
 }

@@ -206,7 +206,9 @@ fn brokers_on_kubernetes_advertise_their_external_addresses() {
 fn helm_explains_mistakes_and_a_new_installation_keeps_the_credentials() {
     let node = Kubernetes::start().expect("Kubernetes");
     let example = |first: &str| {
-        format!("sed -n '/^{first}/,/^```/p' $CHART/../../../docs/kubernetes.md | sed '$d'")
+        format!(
+            "sed -n '/^{first}/,/^```/p' $CHART/../../../docs/operating/kubernetes.md | sed '$d'"
+        )
     };
     node.shell("kubectl config set-context --current --namespace kafka");
     node.shell(&format!("{} > values.yaml", example("security: ")));

@@ -1,4 +1,4 @@
-//! Runs the commands of docs/first-cluster.md, unchanged, against three machines with systemd.
+//! Runs the commands of docs/operating/first-cluster.md, unchanged, against three machines with systemd.
 
 use std::fs;
 use std::path::Path;
@@ -20,7 +20,7 @@ fn the_guide_leads_to_a_secured_cluster_that_prometheus_scrapes() {
     let packages = Packages::around_the_tested_binary("1.0.0").expect("packaging/build");
     let deb = packages.deb().expect("a deb");
     fs::copy(deb, dir.path().join("sapwood_1.0.0.deb")).expect("a copy");
-    let steps = page(Path::new("docs/first-cluster.md")).expect("the page");
+    let steps = page(Path::new("docs/operating/first-cluster.md")).expect("the page");
     let steps: String = steps.into_iter().map(|example| example.text).collect();
     fs::write(dir.path().join("steps"), steps).expect("a file");
 

@@ -109,7 +109,7 @@ fn the_package_can_be_installed_upgraded_removed_and_purged() {
     );
 }
 
-/// Follows docs/security.md. Previously, the service could not read the files that root had created.
+/// Follows docs/operating/security.md. Previously, the service could not read the files that root had created.
 #[test]
 #[ignore = "soak tier"]
 fn the_service_starts_with_the_files_of_server_secure() {

@@ -1,5 +1,5 @@
 #!/bin/bash
-# The workstation of docs/first-cluster.md. It connects three machines, runs the commands in the file `steps`, and checks the result.
+# The workstation of docs/operating/first-cluster.md. It connects three machines, runs the commands in the file `steps`, and checks the result.
 # The arguments are the process ids of the machines. The script runs in the network of the first, and has its own mounts.
 set -eu
 declare -A machines=([one]=$1 [two]=$2 [three]=$3)

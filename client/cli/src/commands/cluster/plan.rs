@@ -1,4 +1,4 @@
-//! `sapwood cluster plan`: computes the resources that each broker needs for a workload. docs/capacity.md explains the figures.
+//! `sapwood cluster plan`: computes the resources that each broker needs for a workload. docs/operating/capacity.md explains the figures.
 
 use std::io::Write;
 

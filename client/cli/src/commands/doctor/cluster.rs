@@ -71,7 +71,7 @@ async fn refused_login(admin: &Admin, survey: &Survey) -> Option<Finding> {
             let detail = format!(
                 "broker {other} refuses the login of broker {id}: the brokers' own password or user has changed"
             );
-            let advice = "restore it with `sapwood user passwd`, or update sasl.jaas.config and restart each broker; docs/security.md shows how to change it without an outage";
+            let advice = "restore it with `sapwood user passwd`, or update sasl.jaas.config and restart each broker; docs/operating/security.md shows how to change it without an outage";
             return Some(Finding::error("cause", detail, Some(advice.into())));
         }
     }

@@ -142,7 +142,7 @@ async fn such_groups_return_with_a_switch_back() {
     Box::pin(switch_and_return(&from_sapwood().await, true)).await;
 }
 
-/// The link's user has only the permissions that docs/moving-in.md lists.
+/// The link's user has only the permissions that docs/migrating/moving-in.md lists.
 #[tokio::test]
 #[ignore = "slow: switches twice between clusters of three brokers"]
 async fn such_groups_move_between_clusters_with_acls_and_back() {

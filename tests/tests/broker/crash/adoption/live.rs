@@ -107,7 +107,7 @@ pub(super) fn run_round(round: usize, nodes: &[Properties], release: &str) {
     output.unwrap_or_else(|error| panic!("round {round}: {error:#}"));
 }
 
-/// Follows the steps of `docs/going-back.md`, and returns the processes of Kafka.
+/// Follows the steps of `docs/migrating/going-back.md`, and returns the processes of Kafka.
 pub(super) fn go_back(kafka: &KafkaRelease, nodes: &[Properties], release: &str) -> Vec<Child> {
     let snapshot_name = |node: &Properties| {
         let output = server("release", node, &["--kafka", release]);
