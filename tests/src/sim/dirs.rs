@@ -63,7 +63,7 @@ pub(super) async fn fail(
     fleet.start().await;
 }
 
-/// Replaces one of several disks, as `docs/operating/broker.md` describes. The new disk is empty or holds an older copy of the data. The broker
+/// Replaces one of several disks, as `docs/operating/disks.md` describes. The new disk is empty or holds an older copy of the data. The broker
 /// may be unregistered first. Returns whether the disk was replaced.
 pub(super) async fn replace(
     world: &World,

@@ -22,7 +22,7 @@ fn sapwood(words: &str) {
         .unwrap_or_else(|_| panic!("{words}: {:?}", run()));
 }
 
-/// Follows "Scraping a secured cluster" in docs/operating/broker.md.
+/// Follows "Scraping a secured cluster" in docs/operating/monitoring.md.
 #[test]
 #[ignore = "slow: Prometheus has to scrape the broker several times"]
 fn a_secured_broker_is_scraped_with_a_password_over_tls() {

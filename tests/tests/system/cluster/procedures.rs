@@ -1,4 +1,4 @@
-//! The procedures of docs/operating/clusters.md and docs/operating/broker.md, followed step by step.
+//! The procedures of docs/operating/, followed step by step.
 
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};

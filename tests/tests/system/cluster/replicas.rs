@@ -52,7 +52,7 @@ async fn an_empty_replica_on_a_replaced_disk_does_not_become_leader() {
     write(&client, &topic, PARTITIONS, 0..400).await;
     leave_broker_2_alone(&mut cluster, &client, &topic).await;
     cluster.brokers[1].kill();
-    // As docs/operating/broker.md describes for a disk that is permanently lost.
+    // As docs/operating/disks.md describes for a disk that is permanently lost.
     assert!(holds_partitions(&first) && holds_partitions(&second));
     replace_disk(&mut cluster.brokers[1], &second);
     restart_both(&mut cluster, &client, &topic).await;
@@ -140,7 +140,7 @@ async fn a_replica_on_a_snapshot_of_a_running_broker_does_not_become_leader() {
     assert_eq!(count(&client, &topic, PARTITIONS).await, 200);
 }
 
-/// This is the first remedy that docs/operating/clusters.md recommends for a partition without a leader.
+/// This is the first remedy that docs/operating/troubleshooting.md recommends for a partition without a leader.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_eligible_replica_leads_as_soon_as_its_broker_is_started() {
     let mut cluster = Cluster::with_controllers(3).expect("three brokers");
