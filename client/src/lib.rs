@@ -71,6 +71,9 @@ mod wire;
 pub mod wording;
 
 pub use address::Address;
+/// Makes an `async fn` return a boxed future, so that it is compiled in its own crate instead of in each one that calls it
+/// (docs/decisions/build-profiles.md). It costs an allocation, so it is not for code that runs for each record.
+pub use async_recursion::async_recursion as boxed;
 pub use cluster::{Cluster, ClusterOptions};
 pub use error::Error;
 pub use platform::Platform;

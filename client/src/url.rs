@@ -14,6 +14,7 @@ use reqwest::{Client, ClientBuilder, RequestBuilder, StatusCode};
 use rustls::crypto::aws_lc_rs::default_provider;
 use rustls::{ClientConfig, RootCertStore};
 
+use crate::boxed;
 use crate::tls::TlsOptions;
 
 /// The time limit for a response.
@@ -67,6 +68,7 @@ pub struct Form<'a> {
 
 impl Url {
     /// Returns the content.
+    #[boxed]
     pub async fn read(&self) -> io::Result<Bytes> {
         match self {
             Self::File(path) => tokio::fs::read(path).await.map(Bytes::from),

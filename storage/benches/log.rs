@@ -11,7 +11,7 @@ use std::path::Path;
 use criterion::{BatchSize, BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
 use protocol::batch::{BatchBuilder, BatchOptions, RecordBatch};
 use protocol::ids::{LeaderEpoch, Offset, TimestampMs};
-use storage::disk::OsDisk;
+use storage::disk::AnyDisk;
 use storage::files::{Budget, OpenFiles};
 use storage::log::{LeaderAppend, Log, LogConfig, Opening, ReadLimits};
 use storage::producer::Origin;
@@ -26,7 +26,7 @@ fn config() -> LogConfig {
     LogConfig { max_message_bytes: 2 << 20, file_delete_delay_ms: 0, ..LogConfig::default() }
 }
 
-fn open(dir: &Path, clean_shutdown: bool) -> Log<OsDisk> {
+fn open(dir: &Path, clean_shutdown: bool) -> Log {
     let opening = Opening {
         topic_id: None,
         clean_shutdown,
@@ -34,7 +34,7 @@ fn open(dir: &Path, clean_shutdown: bool) -> Log<OsDisk> {
         log_start_offset: Offset::ZERO,
         now: TimestampMs(0),
     };
-    let files = OpenFiles::new(OsDisk, Budget::default());
+    let files = OpenFiles::new(AnyDisk::OS, Budget::default());
     Log::open(&files, &dir.join("bench-0"), config(), opening).expect("the log opens").0
 }
 
@@ -45,7 +45,7 @@ fn batch(len: usize) -> RecordBatch {
     builder.build(Offset::ZERO).expect("a batch")
 }
 
-fn flush(log: &mut Log<OsDisk>) {
+fn flush(log: &mut Log) {
     if let Some(task) = log.unflushed() {
         let flushed = task.run().expect("synced");
         log.flushed(flushed);
@@ -53,7 +53,7 @@ fn flush(log: &mut Log<OsDisk>) {
 }
 
 /// Keeps the disk from filling up: applies retention once the log exceeds 3 GiB.
-fn expire(log: &mut Log<OsDisk>) {
+fn expire(log: &mut Log) {
     if log.size_bytes() > 3 << 30 {
         let second = log.segments().nth(1).expect("a second segment").base_offset;
         log.advance_start(second).expect("within the log");
@@ -99,7 +99,7 @@ fn reads(c: &mut Criterion) {
         log.append_leader(vec![batch.clone()], BY).expect("appended");
     }
     let end = log.end_offset();
-    let read = |log: &Log<OsDisk>, from: Offset, max_bytes: usize| {
+    let read = |log: &Log, from: Offset, max_bytes: usize| {
         let limits = ReadLimits { max_bytes, up_to: end, at_least_one: true };
         let plan = log.read(from, limits).expect("within the log");
         black_box(plan.try_resident().expect("it was just written"))

@@ -15,12 +15,11 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, Weak};
 
-use crate::disk::{Disk, DiskFile, OpenMode};
+use crate::disk::{AnyDisk, AnyFile, AnyMap, Disk, DiskFile, OpenMode};
 use crate::lock;
 
 /// The types of a disk's files and maps.
-type FileOf<D> = <D as Disk>::File;
-type MapOf<D> = <<D as Disk>::File as DiskFile>::Map;
+type FileOf = AnyFile;
 
 /// Half of the slots that one sweep visits at most.
 const SWEEP_MAX: usize = 128;
@@ -43,45 +42,45 @@ impl Default for Budget {
 
 /// The open files of all logs of a process. Clones share the budget.
 #[derive(Debug)]
-pub struct OpenFiles<D: Disk>(Arc<Shared<D>>);
+pub struct OpenFiles(Arc<Shared>);
 
-struct Shared<D: Disk> {
-    disk: D,
+struct Shared {
+    disk: AnyDisk,
     budget: Budget,
-    clock: Mutex<Clock<D>>,
+    clock: Mutex<Clock>,
 }
 
 /// The slots with an open file or a map, oldest first.
-struct Clock<D: Disk> {
-    open: VecDeque<Weak<Slot<D>>>,
-    mapped: VecDeque<Weak<Slot<D>>>,
+struct Clock {
+    open: VecDeque<Weak<Slot>>,
+    mapped: VecDeque<Weak<Slot>>,
 }
 
 /// A file that is opened on demand.
-pub(crate) struct Slot<D: Disk> {
-    files: OpenFiles<D>,
+pub(crate) struct Slot {
+    files: OpenFiles,
     path: PathBuf,
     /// True if the slot was used since the clock's hand last passed it.
     used: AtomicBool,
-    state: Mutex<State<D>>,
+    state: Mutex<State>,
 }
 
-struct State<D: Disk> {
-    file: Option<Arc<FileOf<D>>>,
-    map: Option<Arc<MapOf<D>>>,
+struct State {
+    file: Option<Arc<FileOf>>,
+    map: Option<Arc<AnyMap>>,
     /// True if the file is about to be replaced or removed. An open file can still be read, but is not opened again.
     retired: bool,
 }
 
-impl<D: Disk> OpenFiles<D> {
+impl OpenFiles {
     /// Creates a cache without open files.
-    pub fn new(disk: D, budget: Budget) -> Self {
+    pub fn new(disk: AnyDisk, budget: Budget) -> Self {
         let clock = Clock { open: VecDeque::new(), mapped: VecDeque::new() };
         Self(Arc::new(Shared { disk, budget, clock: Mutex::new(clock) }))
     }
 
     /// Returns the disk that holds the files.
-    pub fn disk(&self) -> &D {
+    pub fn disk(&self) -> &AnyDisk {
         &self.0.disk
     }
 
@@ -92,18 +91,18 @@ impl<D: Disk> OpenFiles<D> {
     }
 
     /// Creates a closed slot for a file.
-    pub(crate) fn slot(&self, path: PathBuf) -> Arc<Slot<D>> {
+    pub(crate) fn slot(&self, path: PathBuf) -> Arc<Slot> {
         let state = Mutex::new(State { file: None, map: None, retired: false });
         Arc::new(Slot { files: self.clone(), path, used: AtomicBool::new(false), state })
     }
 
-    fn opened(&self, slot: &Arc<Slot<D>>) {
+    fn opened(&self, slot: &Arc<Slot>) {
         let mut clock = lock(&self.0.clock);
         clock.open.push_back(Arc::downgrade(slot));
         sweep(&mut clock.open, self.0.budget.files_max, Slot::close_idle);
     }
 
-    fn mapped(&self, slot: &Arc<Slot<D>>) {
+    fn mapped(&self, slot: &Arc<Slot>) {
         let mut clock = lock(&self.0.clock);
         clock.mapped.push_back(Arc::downgrade(slot));
         sweep(&mut clock.mapped, self.0.budget.maps_max, Slot::unmap_idle);
@@ -112,11 +111,7 @@ impl<D: Disk> OpenFiles<D> {
 
 /// Moves the clock's hand until the circle is within its limit, or the hand has gone round twice. It gives up earlier in a large
 /// circle, where thousands of files may be in use until their next sync.
-fn sweep<D: Disk>(
-    circle: &mut VecDeque<Weak<Slot<D>>>,
-    max: usize,
-    empty: fn(&Slot<D>) -> Emptied,
-) {
+fn sweep(circle: &mut VecDeque<Weak<Slot>>, max: usize, empty: fn(&Slot) -> Emptied) {
     let mut steps = circle.len().min(SWEEP_MAX) * 2;
     while circle.len() > max && steps > 0 {
         steps -= 1;
@@ -135,9 +130,9 @@ enum Emptied {
     InUse,
 }
 
-impl<D: Disk> Slot<D> {
+impl Slot {
     /// Returns the file, and opens it if necessary. It stays open while the caller holds it.
-    pub(crate) fn file(self: &Arc<Self>) -> io::Result<Arc<FileOf<D>>> {
+    pub(crate) fn file(self: &Arc<Self>) -> io::Result<Arc<FileOf>> {
         let mut state = lock(&self.state);
         if !self.used.load(Ordering::Relaxed) {
             self.used.store(true, Ordering::Relaxed);
@@ -156,12 +151,12 @@ impl<D: Disk> Slot<D> {
     }
 
     /// Returns the file if it is open.
-    pub(crate) fn file_if_open(&self) -> Option<Arc<FileOf<D>>> {
+    pub(crate) fn file_if_open(&self) -> Option<Arc<FileOf>> {
         lock(&self.state).file.clone()
     }
 
     /// Returns the map if there is one.
-    pub(crate) fn map(&self) -> Option<Arc<MapOf<D>>> {
+    pub(crate) fn map(&self) -> Option<Arc<AnyMap>> {
         let map = lock(&self.state).map.clone();
         if map.is_some() && !self.used.load(Ordering::Relaxed) {
             self.used.store(true, Ordering::Relaxed);
@@ -174,7 +169,7 @@ impl<D: Disk> Slot<D> {
         self: &Arc<Self>,
         len: u64,
         readable: u64,
-    ) -> io::Result<Option<Arc<MapOf<D>>>> {
+    ) -> io::Result<Option<Arc<AnyMap>>> {
         let file = self.file()?;
         let mut state = lock(&self.state);
         if let Some(map) = &state.map {
@@ -189,7 +184,7 @@ impl<D: Disk> Slot<D> {
     }
 
     /// Removes the map from the slot, and returns it. Slices of it stay valid.
-    pub(crate) fn take_map(&self) -> Option<Arc<MapOf<D>>> {
+    pub(crate) fn take_map(&self) -> Option<Arc<AnyMap>> {
         lock(&self.state).map.take()
     }
 
@@ -227,13 +222,13 @@ impl<D: Disk> Slot<D> {
     }
 }
 
-impl<D: Disk> Clone for OpenFiles<D> {
+impl Clone for OpenFiles {
     fn clone(&self) -> Self {
         Self(self.0.clone())
     }
 }
 
-impl<D: Disk> fmt::Debug for Shared<D> {
+impl fmt::Debug for Shared {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let clock = lock(&self.clock);
         f.debug_struct("OpenFiles")
@@ -244,7 +239,7 @@ impl<D: Disk> fmt::Debug for Shared<D> {
     }
 }
 
-impl<D: Disk> fmt::Debug for Slot<D> {
+impl fmt::Debug for Slot {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_tuple("Slot").field(&self.path).finish()
     }
@@ -255,7 +250,7 @@ mod tests {
     use super::*;
     use crate::disk::MemDisk;
 
-    fn slots(files: &OpenFiles<MemDisk>, count: usize) -> Vec<Arc<Slot<MemDisk>>> {
+    fn slots(files: &OpenFiles, count: usize) -> Vec<Arc<Slot>> {
         let path = |number: usize| PathBuf::from(format!("{number}"));
         (0..count)
             .map(|number| {
@@ -267,7 +262,7 @@ mod tests {
 
     #[test]
     fn the_budget_closes_only_files_that_were_not_used_recently() {
-        let files = OpenFiles::new(MemDisk::new(), Budget { files_max: 2, maps_max: 2 });
+        let files = OpenFiles::new(MemDisk::new().any(), Budget { files_max: 2, maps_max: 2 });
         let slots = slots(&files, 4);
         let held = slots[0].file().expect("opened");
         for slot in &slots {
@@ -283,7 +278,7 @@ mod tests {
 
     #[test]
     fn files_in_use_may_exceed_the_budget() {
-        let files = OpenFiles::new(MemDisk::new(), Budget { files_max: 1, maps_max: 1 });
+        let files = OpenFiles::new(MemDisk::new().any(), Budget { files_max: 1, maps_max: 1 });
         let slots = slots(&files, 3);
         let held: Vec<_> = slots.iter().map(|slot| slot.file().expect("opened")).collect();
         assert_eq!(files.open().0, held.len());

@@ -124,8 +124,8 @@ impl BrokerConfig {
     }
 
     /// Returns whether the entry of `log.dirs` with this index is cordoned.
-    pub fn is_cordoned(&self, log_dir: usize) -> bool {
-        let path = &self.cluster.log_dirs[log_dir];
+    pub fn is_cordoned(&self, index: usize) -> bool {
+        let path = &self.cluster.log_dirs[index];
         self.log.cordoned_log_dirs.iter().any(|one| one == cordon::ALL || Path::new(one) == path)
     }
 

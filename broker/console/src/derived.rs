@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use server::node::Broker;
+use server::Broker;
 use server::telemetry::foreign::{HANDLER_IDLE, NETWORK_IDLE, RAFT_APPENDS, REQUEST_TIMES};
 use server::telemetry::rows::{SERVING_THREADS, THREADS_BUSY};
 use server::telemetry::{Compat, Page, Recent, quantile};

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use parking_lot::Mutex;
 use protocol::ids::{NodeId, PartitionIndex, TimestampMs, TopicName, TopicPartition};
 use serde::{Deserialize, Serialize};
-use server::node::Broker;
+use server::Broker;
 
 use super::changes::{BrokerChange, Change, Changes, PartitionChange};
 use super::history::SAMPLE_INTERVAL;

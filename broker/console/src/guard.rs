@@ -17,11 +17,11 @@ use config::SecurityProtocol;
 use parking_lot::Mutex;
 use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
 use protocol::impersonation::Impersonation;
-use server::auth::is_password;
-use server::node::Broker;
-use server::node::access::LoginThrottle;
-use server::node::access::audit::{ANONYMOUS, Client, Interface};
-use server::node::access::permissions::Permissions;
+use server::Broker;
+use server::access::LoginThrottle;
+use server::access::audit::{ANONYMOUS, Client, Interface};
+use server::access::auth::is_password;
+use server::access::permissions::Permissions;
 
 use super::exposure::BYPASS;
 use super::state::Console;

@@ -15,7 +15,7 @@ use axum::response::{IntoResponse, Response};
 use jiff::SignedDuration;
 use protocol::ids::TopicPartition;
 use serde::Serialize;
-use server::node::Broker;
+use server::Broker;
 use storage::log::Lost;
 
 use super::state::Console;
@@ -128,9 +128,9 @@ fn replicas(broker: &Broker) -> Check {
 
 /// Passes as long as one log directory works, because its partitions are still served. The detail lists the failed directories.
 fn log_dirs(broker: &Broker) -> Check {
-    let failed = broker.logs().dirs().filter(|dir| dir.health().failure().is_some());
+    let failed = broker.partitions().dirs().iter().filter(|dir| dir.has_failed());
     let failed: Vec<String> = failed.map(|dir| dir.path().display().to_string()).collect();
-    let ok = failed.len() < broker.logs().dirs().len();
+    let ok = failed.len() < broker.partitions().dirs().iter().len();
     let detail = match failed.is_empty() {
         true => "no log dir has failed".to_owned(),
         false => format!("failed and offline until a restart: {}", failed.join(", ")),

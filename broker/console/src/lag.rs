@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use serde::{Deserialize, Serialize};
-use server::node::coordinators::positions::Group;
+use server::coordinators::positions::Group;
 
 /// The maximum number of groups in a report. It keeps those with the most lag.
 const GROUPS_MAX: usize = 1_000;

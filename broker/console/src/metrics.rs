@@ -3,9 +3,9 @@
 use axum::extract::State;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use server::Broker;
+use server::coordinators::positions::Group;
 use server::link;
-use server::node::Broker;
-use server::node::coordinators::positions::Group;
 use server::telemetry::rows::*;
 use server::telemetry::{Compat, Page};
 use tokio::task::JoinError;

@@ -7,11 +7,11 @@ use engine::group::consumer::ConsumerGroupState;
 use engine::metadata::{Image, Partition};
 use engine::txn;
 use protocol::ids::NodeId;
-use server::node::Broker;
-use server::node::coordinators::positions::Group;
-use server::node::partitions::disk_space::space;
-use server::node::partitions::hosted::HostedPartition;
-use server::node::peers::clock_check::Skew;
+use server::Broker;
+use server::coordinators::positions::Group;
+use server::logs::dirs::space::space;
+use server::logs::hosted::HostedPartition;
+use server::peers::clock_check::Skew;
 use server::telemetry::foreign::*;
 use server::telemetry::queues::{
     SHARE_ARCHIVING, SHARE_BLOCKED, SHARE_HELD, SHARE_SESSIONS, SHARE_WAITING,
@@ -124,22 +124,22 @@ fn partition(
 
 fn log_dirs(broker: &Broker, page: &mut Page) {
     let mut all_offline = 0;
-    for (number, dir) in broker.logs().dirs().enumerate() {
+    for dir in broker.partitions().dirs().iter() {
         let path = dir.path().display().to_string();
-        let offline = dir.health().failure().is_some();
+        let offline = dir.has_failed();
         all_offline += u32::from(offline);
         page.sample(&DIR_OFFLINE, &[&path], f64::from(offline));
-        let is_hung = !broker.partitions().is_responsive(number);
+        let is_hung = !dir.is_responsive();
         page.sample(&DIR_HUNG, &[&path], f64::from(is_hung));
-        let saturation = f64::from(broker.partitions().saturation(number).percent) / 100.0;
+        let saturation = f64::from(dir.saturation().percent) / 100.0;
         page.sample(&DIR_SATURATION, &[&path], saturation);
+        page.sample(&DIR_PRESSURE, &[&path], f64::from(dir.space.is_under_pressure()));
         page.sample(
-            &DIR_PRESSURE,
+            &DIR_TRASH,
             &[&path],
-            f64::from(broker.disk_space().is_under_pressure(number)),
+            broker.partitions().dirs().trashed_bytes(dir.id()) as f64,
         );
-        page.sample(&DIR_TRASH, &[&path], broker.logs().trashed_bytes(number) as f64);
-        page.sample(&DIR_JOURNAL, &[&path], broker.logs().journal_bytes(number) as f64);
+        page.sample(&DIR_JOURNAL, &[&path], dir.journal_bytes() as f64);
         if !is_hung && let Ok(space) = space(dir.path()) {
             page.sample(&DISK_FREE, &[&path], space.usable as f64);
             page.sample(&DISK_TOTAL, &[&path], space.total as f64);
@@ -177,7 +177,7 @@ fn cluster(broker: &Broker, image: &Image, page: &mut Page) {
     let topics = image.topics();
     page.sample(&TOPICS, &[], topics.len() as f64);
     page.sample(&CLUSTER_PARTITIONS, &[], topics.partition_count() as f64);
-    page.sample(&OFFLINE_PARTITIONS, &[], broker.offline_partitions(image) as f64);
+    page.sample(&OFFLINE_PARTITIONS, &[], broker.partitions().offline_partitions(image) as f64);
     let imbalanced = topics
         .iter()
         .flat_map(|topic| &topic.partitions)

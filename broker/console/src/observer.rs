@@ -12,9 +12,9 @@ use platform::Cached;
 use protocol::ids::NodeId;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use server::node::Broker;
-use server::node::peers::clock_check::Skew;
-use server::node::peers::reports::Reporter;
+use server::Broker;
+use server::peers::clock_check::Skew;
+use server::peers::reports::Reporter;
 use tokio::time::timeout;
 
 use super::events::{Events, EventsCopy};

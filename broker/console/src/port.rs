@@ -12,7 +12,7 @@ use hyper::server::conn::http1;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
 use platform::watch;
-use server::auth::PrincipalCell;
+use server::access::auth::PrincipalCell;
 use server::net::port::Port;
 use server::net::tls::ServerTls;
 use tokio::io::{AsyncRead, AsyncWrite};

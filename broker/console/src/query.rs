@@ -17,7 +17,7 @@ use parking_lot::Mutex;
 use protocol::extension::Extension;
 use protocol::ids::{NodeId, Offset, TopicName, TopicPartition};
 use protocol::messages::MetadataRequest;
-use server::node::Broker;
+use server::Broker;
 use tokio::time::{Instant, timeout, timeout_at};
 
 /// The time limit for all requests of a page.

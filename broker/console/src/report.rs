@@ -7,8 +7,8 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use server::node::Broker;
-use server::node::partitions::disk_space::space;
+use server::Broker;
+use server::logs::dirs::space::space;
 
 use super::history::Rates;
 use super::transactions::blocking_transactions;
@@ -77,13 +77,13 @@ pub(crate) struct LogDir {
 impl LogDir {
     /// Returns the log dirs of this broker.
     pub(crate) fn all(broker: &Broker) -> Vec<Self> {
-        let dirs = broker.logs().dirs().enumerate().map(|(number, dir)| Self {
+        let dirs = broker.partitions().dirs().iter().map(|dir| Self {
             path: dir.path().display().to_string(),
-            failure: dir.health().failure().map(|failure| failure.error.clone()),
-            is_full: !broker.disk_space().has_space(number),
-            is_hung: !broker.partitions().is_responsive(number),
-            growth_bytes_per_day: broker.disk_space().growth_bytes_per_day(number),
-            saturation_percent: broker.partitions().saturation(number).percent,
+            failure: dir.store.health().failure().map(|failure| failure.error.clone()),
+            is_full: !dir.space.has_space(),
+            is_hung: !dir.is_responsive(),
+            growth_bytes_per_day: dir.space.growth_bytes_per_day(),
+            saturation_percent: dir.saturation().percent,
         });
         dirs.collect()
     }
@@ -134,7 +134,8 @@ impl Usage {
             let (total_bytes, free_bytes) = space(path).map_or((0, 0), |of| (of.total, of.usable));
             Disk { total_bytes, free_bytes, ..Disk::default() }
         };
-        let mut disks: Vec<Disk> = broker.logs().dirs().map(|dir| disk(dir.path())).collect();
+        let mut disks: Vec<Disk> =
+            broker.partitions().dirs().iter().map(|dir| disk(dir.path())).collect();
         let (hosted, mut topics) = (broker.registry().topics(), BTreeMap::new());
         for topic in image.topics().iter() {
             let unloaded = broker.unloaded_coordinators(&topic.name);
@@ -145,8 +146,8 @@ impl Usage {
                 let open = replica.and_then(|one| Some((one.log_dir(), one.lock().ok()?)));
                 if let Some((dir, held)) = &open {
                     usage.bytes += held.log().size_bytes();
-                    disks[*dir].stored_bytes += held.log().size_bytes();
-                    disks[*dir].replicas += 1;
+                    disks[dir.index()].stored_bytes += held.log().size_bytes();
+                    disks[dir.index()].replicas += 1;
                 }
                 if partition.leader != Some(broker.node_id()) {
                     continue;
@@ -157,14 +158,14 @@ impl Usage {
                     continue;
                 };
                 usage.records += held.offsets().high_watermark.get() - held.offsets().start.get();
-                if !broker.disk_space().has_space(dir) && !topic.name.is_internal() {
+                if !broker.partitions().dirs()[dir].space.has_space() && !topic.name.is_internal() {
                     usage.full.push(index.get());
                 }
             }
         }
         let late = blocking_transactions(broker).into_iter().filter(|one| one.is_late(broker));
         let hanging = late.map(|one| (one.partition.topic.to_string(), one.partition.partition.0));
-        let paths = broker.logs().dirs().map(|dir| dir.path().display().to_string());
+        let paths = broker.partitions().dirs().iter().map(|dir| dir.path().display().to_string());
         Self {
             disks: paths.zip(disks).collect(),
             topics,

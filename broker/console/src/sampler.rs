@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use server::node::Broker;
+use server::Broker;
 use server::telemetry::{Metrics, TopicMetrics};
 use tokio::time::MissedTickBehavior;
 

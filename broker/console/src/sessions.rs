@@ -11,7 +11,7 @@ use std::time::Duration;
 use client::Cluster;
 use parking_lot::Mutex;
 use protocol::impersonation::Impersonation;
-use server::node::Broker;
+use server::Broker;
 
 /// The maximum number of sessions that are kept. A session has at most two connections to each broker, and a third one to this broker.
 const SESSIONS_MAX: usize = 16;

@@ -10,7 +10,7 @@ use std::time::Duration;
 use engine::metadata::{self, Image, Topic};
 use protocol::ids::{NodeId, TimestampMs, TopicPartition};
 use raft::{QuorumInfo, RaftHost};
-use server::node::Broker;
+use server::Broker;
 
 use super::condition::{self, UnhealthyPartition};
 use super::observer::{PeerResponse, Question, query_all};
@@ -177,7 +177,7 @@ impl ClusterSnapshot {
 
     fn examine(&mut self, broker: &Broker, topic: &Topic) {
         let min_in_sync = std::cell::LazyCell::new(|| {
-            broker.resolve_topic(&broker.image(), &topic.name).min_insync_replicas
+            broker.partitions().resolve_topic(&broker.image(), &topic.name).min_insync_replicas
         });
         for (index, partition) in topic.numbered() {
             let leader = partition.leader.and_then(|id| self.member(id)?.report.as_ref());

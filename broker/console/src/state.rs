@@ -8,7 +8,7 @@ use client::platform::Connector;
 use config::BrokerConfig;
 use platform::{Cached, watch};
 use raft::RaftHost;
-use server::node::Broker;
+use server::Broker;
 use server::telemetry::Compat;
 use tokio::sync::Semaphore;
 use tokio::task::JoinHandle;

@@ -9,10 +9,10 @@ use std::time::Duration;
 
 use engine::txn::ListTransactions;
 use protocol::ids::{Offset, ProducerId, TopicPartition};
-use server::node::Broker;
-use server::node::coordinators::groups::in_turn;
-use server::node::coordinators::positions::COORDINATOR_TIMEOUT;
-use server::node::partitions::hosted::HostedPartition;
+use server::Broker;
+use server::coordinators::groups::in_turn;
+use server::coordinators::positions::COORDINATOR_TIMEOUT;
+use server::logs::hosted::HostedPartition;
 use tokio::time::timeout;
 
 /// An open transaction counts as hanging once it has been idle for the maximum transaction timeout plus this time, as in Kafka.

@@ -8,14 +8,14 @@
 mod cached;
 mod clock;
 mod random;
-mod vital;
+mod tasks;
 pub mod watch;
 mod workers;
 
 pub use self::cached::Cached;
 pub use self::clock::Clock;
 pub use self::random::Random;
-pub use self::vital::{Vital, pass_on};
+pub use self::tasks::{OnPanic, Task, Tasks, pass_on, restart_after_panics};
 pub use self::workers::Workers;
 
 use std::sync::Arc;
@@ -45,7 +45,7 @@ impl Platform {
             clock: Clock::system(),
             random: Random::system(),
             workers: Workers::threads(),
-            disk: AnyDisk::default(),
+            disk: AnyDisk::OS,
             connector: Arc::new(Tcp),
         }
     }

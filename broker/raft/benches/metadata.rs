@@ -20,7 +20,7 @@ use platform::{Clock, Platform, Random};
 use protocol::ids::{NodeId, TopicId};
 use sapwood_raft::{Deps, Lane, Member, RaftHost, RaftOptions, Transport};
 use storage::dir::DirectoryId;
-use storage::disk::OsDisk;
+use storage::disk::AnyDisk;
 use tokio::task::JoinHandle;
 use tokio::time::sleep;
 use uuid::Uuid;
@@ -90,7 +90,7 @@ async fn open(home: &Path, id: i32, hosts: &Hosts) -> Arc<RaftHost> {
         platform: Platform::system(),
         transport: Arc::new(Wires(Arc::clone(hosts))),
     };
-    let host = RaftHost::open(OsDisk, options, deps).await.expect("the log opens");
+    let host = RaftHost::open(AnyDisk::OS, options, deps).await.expect("the log opens");
     hosts.lock().insert(endpoint(id).port, Arc::clone(&host));
     host
 }

@@ -26,7 +26,7 @@ use engine::metadata::{Image, framing};
 use protocol::ids::{LeaderEpoch, NodeId, Offset};
 use storage::checkpoint::{read_if_exists, replace};
 use storage::dir::{DirectoryId, METADATA_DIR};
-use storage::disk::Disk;
+use storage::disk::{AnyDisk, Disk};
 
 use super::snapshot::{AppliedState, DecodeError, Snapshot, SnapshotBytes, seal, unseal};
 use super::types::{LeaderId, LogId, Member, Membership, StoredMembership, Vote, error_text};
@@ -78,7 +78,7 @@ impl Field for AdoptedEnd {
 
 impl Adopted {
     /// Stores the metadata durably in a metadata dir, which must have the directory of the log.
-    pub fn write<D: Disk>(&self, disk: &D, log_dir: &Path) -> io::Result<()> {
+    pub fn write(&self, disk: &AnyDisk, log_dir: &Path) -> io::Result<()> {
         let mut content = vec![VERSION];
         self.end.put(&mut content);
         self.voters.put(&mut content);
@@ -88,7 +88,7 @@ impl Adopted {
     }
 
     /// Reads the metadata that a metadata dir has adopted. Returns `None` if there is none.
-    pub fn read<D: Disk>(disk: &D, log_dir: &Path) -> io::Result<Option<Self>> {
+    pub fn read(disk: &AnyDisk, log_dir: &Path) -> io::Result<Option<Self>> {
         let path = path(log_dir);
         let Some(bytes) = read_if_exists(disk, &path)? else { return Ok(None) };
         let invalid = |why: DecodeError| {
@@ -98,7 +98,7 @@ impl Adopted {
     }
 
     /// Removes the file once the node has joined its cluster, so that the outdated image can never bootstrap another one.
-    pub fn remove<D: Disk>(disk: &D, log_dir: &Path) -> io::Result<()> {
+    pub fn remove(disk: &AnyDisk, log_dir: &Path) -> io::Result<()> {
         disk.remove_file(&path(log_dir))?;
         disk.sync_dir(&log_dir.join(METADATA_DIR))
     }
@@ -174,7 +174,7 @@ mod tests {
 
     async fn start(disk: &MemDisk, voters: &[i32]) -> Result<Arc<RaftHost>, StartError> {
         let options = RaftOptions { adopted: Some(Arc::new(adopted(voters))), ..options() };
-        RaftHost::start(disk.clone(), options, deps()).await
+        RaftHost::start(disk.any(), options, deps()).await
     }
 
     #[test]
@@ -183,12 +183,12 @@ mod tests {
         make_log_dir(&disk);
         disk.create_dir(&dir.join(METADATA_DIR)).expect("room");
         disk.sync_dir(dir).expect("no fault");
-        adopted(&[1, 2, 3]).write(&disk, dir).expect("room");
+        adopted(&[1, 2, 3]).write(&disk.any(), dir).expect("room");
         disk.crash(1);
-        assert_eq!(Adopted::read(&disk, dir).expect("readable"), Some(adopted(&[1, 2, 3])));
-        Adopted::remove(&disk, dir).expect("no fault");
+        assert_eq!(Adopted::read(&disk.any(), dir).expect("readable"), Some(adopted(&[1, 2, 3])));
+        Adopted::remove(&disk.any(), dir).expect("no fault");
         disk.crash(2);
-        assert_eq!(Adopted::read(&disk, dir).expect("readable"), None);
+        assert_eq!(Adopted::read(&disk.any(), dir).expect("readable"), None);
     }
 
     #[tokio::test(start_paused = true)]

@@ -8,7 +8,6 @@ use std::time::Duration;
 use engine::controller::{LogSpace, Proposal};
 use openraft::errors::{ClientWriteError, ForwardToLeader, LinearizableReadError, RaftError};
 use openraft::{ReadPolicy, ServerState};
-use storage::disk::Disk;
 use tokio::time::timeout;
 
 use super::state_machine::Raft;
@@ -42,8 +41,8 @@ pub(crate) enum Outcome {
 }
 
 /// Commits a proposal if the log has room for it.
-pub(crate) async fn commit<D: Disk>(
-    raft: Raft<D>,
+pub(crate) async fn commit(
+    raft: Raft,
     writer: Writer,
     headroom: u64,
     proposal: Proposal,
@@ -65,7 +64,7 @@ pub(crate) async fn commit<D: Disk>(
 
 /// Confirms with a quorum that this node is the leader, and waits until everything committed so far is applied. This costs nothing
 /// if there is only one voter.
-pub(crate) async fn confirm<D: Disk>(raft: Raft<D>) -> Outcome {
+pub(crate) async fn confirm(raft: Raft) -> Outcome {
     match raft.ensure_linearizable(ReadPolicy::ReadIndex).await {
         Ok(_) => Outcome::Done,
         Err(error) => error.into(),
@@ -95,7 +94,7 @@ impl From<RaftError<Types, LinearizableReadError<Types>>> for Outcome {
 }
 
 /// Transfers the leadership to the most up-to-date voter, so that the others need not wait for a timeout.
-pub(crate) async fn hand_over<D: Disk>(raft: &Raft<D>) {
+pub(crate) async fn hand_over(raft: &Raft) {
     let mut metrics = raft.metrics();
     let now = metrics.borrow().clone();
     let voters: BTreeSet<_> = now.membership_config.membership().voter_ids().collect();

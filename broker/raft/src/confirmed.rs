@@ -19,7 +19,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use storage::dir::DirectoryId;
-use storage::disk::{Disk, read_file};
+use storage::disk::{AnyDisk, read_file};
 use tokio::time::Instant;
 
 use super::types::DurableState;
@@ -38,7 +38,7 @@ pub(crate) struct Known {
 
 impl Known {
     /// Reads the file of an earlier run. Damaged lines are ignored.
-    pub(crate) fn read<D: Disk>(disk: &D, dir: &Path) -> io::Result<Self> {
+    pub(crate) fn read(disk: &AnyDisk, dir: &Path) -> io::Result<Self> {
         let text = match read_file(disk, &dir.join(CONFIRMED_FILE)) {
             Ok(text) => text,
             Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
@@ -150,9 +150,10 @@ mod tests {
         assert_eq!(known.members, expected);
 
         let (disk, folder) = (MemDisk::new(), Path::new("/"));
-        assert!(Known::read(&disk, folder).expect("no file").members.is_empty());
+        assert!(Known::read(&disk.any(), folder).expect("no file").members.is_empty());
         let text = known.to_text() + "damaged\n";
-        write_file(&disk, &folder.join(CONFIRMED_FILE), text.as_bytes()).expect("the disk works");
-        assert_eq!(Known::read(&disk, folder).expect("the file exists").members, expected);
+        write_file(&disk.any(), &folder.join(CONFIRMED_FILE), text.as_bytes())
+            .expect("the disk works");
+        assert_eq!(Known::read(&disk.any(), folder).expect("the file exists").members, expected);
     }
 }

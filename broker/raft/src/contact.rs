@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use engine::controller::Request;
 use parking_lot::Mutex;
-use storage::disk::Disk;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::warn;
 
@@ -54,12 +53,7 @@ impl Contact {
     }
 
     /// Calls the leader, or checks that others call this node. Runs for as long as the controller's loop.
-    pub(crate) async fn watch<D: Disk>(
-        self,
-        raft: Raft<D>,
-        peers: FailureDetector,
-        session: Duration,
-    ) {
+    pub(crate) async fn watch(self, raft: Raft, peers: FailureDetector, session: Duration) {
         let FailureDetector { node, images, mut quorum, transport, .. } = peers;
         let votes = |now: &super::QuorumInfo| {
             now.voters.len() > 1 && now.voters.iter().any(|voter| voter.id == node)

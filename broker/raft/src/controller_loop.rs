@@ -12,7 +12,6 @@ use engine::metadata::SnapshotSchedule;
 use openraft::ServerState;
 use platform::watch;
 use protocol::ids::NodeId;
-use storage::disk::Disk;
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
 
@@ -44,9 +43,9 @@ pub(crate) const CLOSE_WAIT_MAX: Duration = Duration::from_secs(30);
 const LAST_COMMIT_WAIT_MAX: Duration = Duration::from_secs(5);
 
 /// Commits the active controller's proposals through Raft, and reports the results to it.
-pub(crate) struct ControllerLoop<D: Disk> {
+pub(crate) struct ControllerLoop {
     failure_detector: FailureDetector,
-    pub(crate) parts: Parts<D>,
+    pub(crate) parts: Parts,
     deps: Deps,
     node: NodeId,
     submissions: mpsc::Receiver<Submission<ReplyTo>>,
@@ -81,9 +80,9 @@ enum Role {
     Active(u64, Box<ActiveController<ReplyTo>>),
 }
 
-impl<D: Disk> ControllerLoop<D> {
+impl ControllerLoop {
     /// Creates the loop and its handle.
-    pub(crate) fn new(parts: Parts<D>, options: &RaftOptions, deps: Deps) -> (RaftHost, Self) {
+    pub(crate) fn new(parts: Parts, options: &RaftOptions, deps: Deps) -> (RaftHost, Self) {
         let (submissions, waiting) = mpsc::channel(WAITING_MAX);
         let (heartbeats, beats) = mpsc::channel(WAITING_MAX);
         let (close, closing) = watch::channel(false);

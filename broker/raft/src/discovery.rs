@@ -15,6 +15,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use client::boxed;
 use client::platform::is_loopback;
 use engine::metadata::Endpoint;
 use futures::future::{join, join_all};
@@ -51,6 +52,7 @@ const FETCH_WAIT_MAX: Duration = Duration::from_secs(15);
 impl RaftHost {
     /// Creates a cluster, or waits until this node is a member of one. A node that is a member already only checks that
     /// the controllers in its configuration belong to the same cluster.
+    #[boxed]
     pub async fn join_quorum(&self, options: &JoinOptions) -> Result<(), StartError> {
         let mut is_participating = self.is_participating.clone();
         let mut me = self.unless_stopped(self.local.introduction().await).await?;
@@ -106,6 +108,7 @@ impl RaftHost {
     }
 
     /// Keeps this node's entry in the membership up to date, until the host stops.
+    #[boxed]
     pub async fn maintain_membership(&self, options: &JoinOptions) {
         let (mut last_logged, mut failed_checks) = (String::new(), 0);
         let has_joined = || self.has_joined.load(Ordering::Acquire);
@@ -220,6 +223,7 @@ impl RaftHost {
     }
 
     /// Fetches relayed messages from controllers that cannot connect to this node. Runs until the host stops.
+    #[boxed]
     pub async fn fetch_relayed_messages(self: Arc<Self>, options: &JoinOptions) {
         let Ok(me) = self.local.introduction().await else { return };
         let mut quorum = self.quorum.clone();

@@ -6,7 +6,6 @@
 use std::time::Duration;
 
 use openraft::ServerState;
-use storage::disk::Disk;
 use tokio::time::{sleep, timeout};
 use tracing::warn;
 
@@ -16,7 +15,7 @@ use super::writer::Writer;
 
 /// Runs while this node leads in this term and has followers. It hands over within one broker session timeout, because the
 /// successor needs another one to fence this broker.
-pub(crate) async fn watch<D: Disk>(raft: Raft<D>, writer: Writer, term: u64, session: Duration) {
+pub(crate) async fn watch(raft: Raft, writer: Writer, term: u64, session: Duration) {
     let metrics = raft.metrics();
     let leads_others = || {
         let now = metrics.borrow();

@@ -111,7 +111,7 @@ fn a_journal_of_the_first_release_is_readable() {
     ];
     let disk = MemDisk::new();
     let small = JournalOptions { segment_bytes: 1 << 20, step_bytes: 512, headroom_bytes: 512 };
-    let (mut journal, _) = Journal::open(disk.clone(), Path::new(DIR), small).expect("it is new");
+    let (mut journal, _) = Journal::open(disk.any(), Path::new(DIR), small).expect("it is new");
     let written = entries.iter().cloned().map(JournalRecord::Entry);
     let before = [JournalRecord::Vote(Vote::new(3, me()))].into_iter().chain(written);
     let after = [
@@ -123,10 +123,10 @@ fn a_journal_of_the_first_release_is_readable() {
         journal.write(&records).expect("the disk works");
         journal.sync().expect("the disk works");
     }
-    let written = read_file(&disk, &Path::new(DIR).join(name)).expect("the file exists");
+    let written = read_file(&disk.any(), &Path::new(DIR).join(name)).expect("the file exists");
 
     let disk = disk_with(&[(name, held(name, &written))]);
-    let (_, contents) = Journal::open(disk, Path::new(DIR), small).expect("it is readable");
+    let (_, contents) = Journal::open(disk.any(), Path::new(DIR), small).expect("it is readable");
     let expected = Contents {
         vote: Some(Vote::new_committed(3, me())),
         purged: Some(at(0)),
@@ -144,7 +144,7 @@ fn a_snapshot_of_the_first_release_is_readable() {
         image: Image::default().apply(&known_to_the_first(one_of_each_that_stays())),
     };
     let disk = disk_with(&[(name, held(name, &state.encode()))]);
-    let (_, found) = Snapshots::open(disk, Path::new(DIR)).expect("it is readable");
+    let (_, found) = Snapshots::open(disk.any(), Path::new(DIR)).expect("it is readable");
     assert_eq!(found, Some(state));
 }
 
@@ -155,17 +155,17 @@ fn a_log_dir_of_the_first_release_keeps_its_owner_and_siblings() {
     let owner =
         Owner { node_id: NodeId(1), cluster_id: cluster_id.clone(), fresh_directory_id: me() };
     let disk = MemDisk::new();
-    let dir = LogDir::open(&disk, path, &owner).expect("it is new");
+    let dir = LogDir::open(&disk.any(), path, &owner).expect("it is new");
     note_siblings(&[&dir], path, None).expect("the disk works");
     let file = |name| {
-        let written = read_file(&disk, &path.join(name)).expect("the file exists");
+        let written = read_file(&disk.any(), &path.join(name)).expect("the file exists");
         (name, held(name, &written))
     };
     let disk = disk_with(&["meta.properties", SIBLINGS_FILE_NAME].map(file));
 
     let other = DirectoryId::from_random(1 << 100);
     let later = Owner { cluster_id: None, fresh_directory_id: other, ..owner };
-    let dir = LogDir::open(&disk, path, &later).expect("it is this node's");
+    let dir = LogDir::open(&disk.any(), path, &later).expect("it is this node's");
     assert_eq!(dir.identity().directory_id, Some(me()));
     assert_eq!(dir.identity().cluster_id, cluster_id);
     check_siblings(&[&dir], true, &[]).expect("all siblings exist");

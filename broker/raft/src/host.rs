@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
+use client::boxed;
 use engine::controller::{Reply, Request, SubmitError, TypedRequest};
 use engine::metadata::Image;
 use parking_lot::Mutex;
@@ -73,6 +74,7 @@ impl RaftHost {
     }
 
     /// Sends the request to the current leader, and retries until a controller accepts it.
+    #[boxed]
     async fn call(&self, request: Request, wait: Duration) -> Result<Reply, SubmitError> {
         let mut quorum = self.quorum.clone();
         loop {
@@ -159,6 +161,7 @@ impl RaftHost {
     }
 
     /// Answers a message that another controller has sent over its [`Transport`](super::Transport).
+    #[boxed]
     pub async fn receive(&self, message: Vec<u8>) -> Vec<u8> {
         self.local.receive(message).await
     }
@@ -169,6 +172,7 @@ impl RaftHost {
     }
 
     /// Handles the end of a connection from another node. If its process has ended too, other nodes take over its roles.
+    #[boxed]
     pub async fn connection_closed(&self, node: NodeId) {
         self.failure_detector.connection_closed(node).await;
     }
@@ -179,6 +183,7 @@ impl RaftHost {
     }
 
     /// Returns the leader's view of the quorum, or this node's own view if the leader does not respond in time.
+    #[boxed]
     pub async fn describe_quorum(&self) -> QuorumInfo {
         let here = self.quorum();
         let Some(leader) = here.leading().filter(|leader| leader.id != self.node) else {
@@ -214,6 +219,7 @@ impl RaftHost {
 
     /// Stops the host. The current commit is completed, and all other requests fail with [`SubmitError::Stopped`].
     /// Everything acknowledged is already durable.
+    #[boxed]
     pub async fn shutdown(&self) {
         self.close.send_replace(true);
         // A failure was logged when it happened.
@@ -236,6 +242,7 @@ impl RaftHost {
     }
 
     /// Compares this node's wall clock with those of the other nodes, using the readings that the active controller has collected.
+    #[boxed]
     pub async fn compare_clocks(&self, clock: Clock, wait: Duration) -> ClocksCompared {
         if self.is_alone() {
             return ClocksCompared::Alone;

@@ -171,7 +171,7 @@ mod tests {
     /// Returns a log with entries of these sizes, without a running writer.
     fn log(sizes: &[usize]) -> LogStore {
         let dir = Path::new("/log");
-        let journal = Journal::open(MemDisk::new(), dir, JournalOptions::default());
+        let journal = Journal::open(MemDisk::new().any(), dir, JournalOptions::default());
         let (journal, mut contents) = journal.expect("it is new");
         for (index, size) in (0..).zip(sizes) {
             let records = vec![0; *size].into();

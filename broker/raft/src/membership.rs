@@ -16,7 +16,6 @@ use openraft::{ChangeMembers, Instant as _, ServerState};
 use platform::Clock;
 use protocol::ids::NodeId;
 use storage::dir::DirectoryId;
-use storage::disk::Disk;
 use tokio::sync::{Mutex, MutexGuard};
 use tokio::time::{sleep, timeout};
 use tracing::{debug, info};
@@ -49,8 +48,8 @@ const NO_CONTROLLER: &str =
     "there is no active controller, and nodes with empty disks cannot elect one";
 
 /// Makes all changes to the membership.
-pub(crate) struct Members<D: Disk> {
-    raft: Raft<D>,
+pub(crate) struct Members {
+    raft: Raft,
     addresses: Addresses,
     clock: Clock,
     /// Locked for the duration of a [`Turn`].
@@ -67,8 +66,8 @@ struct Turn<'a> {
     membership: Membership,
 }
 
-impl<D: Disk> Members<D> {
-    pub(crate) fn new(raft: Raft<D>, addresses: Addresses, clock: Clock) -> Self {
+impl Members {
+    pub(crate) fn new(raft: Raft, addresses: Addresses, clock: Clock) -> Self {
         Self { raft, addresses, clock, candidates: Mutex::default() }
     }
 

@@ -8,7 +8,6 @@ use futures::future::BoxFuture;
 use openraft::errors::{InitializeError, RaftError};
 use platform::watch;
 use storage::dir::DirectoryId;
-use storage::disk::Disk;
 
 use super::addresses::Addresses;
 use super::adopted::Adopted;
@@ -23,13 +22,13 @@ use super::types::{Member, error_text};
 use super::writer::Writer;
 
 /// The Raft instance and the other components that the controller loop uses.
-pub(crate) struct Parts<D: Disk> {
-    pub(crate) raft: Raft<D>,
-    pub(crate) state_machine: StateMachine<D>,
+pub(crate) struct Parts {
+    pub(crate) raft: Raft,
+    pub(crate) state_machine: StateMachine,
     pub(crate) log: LogStore,
     pub(crate) writer: Writer,
     pub(crate) addresses: Addresses,
-    pub(crate) members: Arc<Members<D>>,
+    pub(crate) members: Arc<Members>,
     pub(crate) contact: Contact,
     pub(crate) mailboxes: Mailboxes,
     pub(crate) confirmations: Confirmations,
@@ -42,7 +41,7 @@ pub(crate) struct Parts<D: Disk> {
     pub(crate) headroom: u64,
 }
 
-impl<D: Disk> Parts<D> {
+impl Parts {
     /// Joins the quorum, unless the disk is stale. The returned future repeats the check with controllers that
     /// did not respond, and fails if one of them finds the disk stale.
     pub(crate) async fn begin(
@@ -58,8 +57,8 @@ impl<D: Disk> Parts<D> {
 }
 
 /// Initializes an empty log with the initial voters. A single voter stands for election at once, without waiting for an election timeout.
-async fn begin<D: Disk>(
-    raft: &Raft<D>,
+async fn begin(
+    raft: &Raft,
     founders: &BTreeMap<DirectoryId, Member>,
     adopted: Option<&Adopted>,
 ) -> Result<(), String> {
@@ -78,8 +77,8 @@ async fn begin<D: Disk>(
 }
 
 /// Writes the first entry of the log, which lists the voters of a new cluster, or the first snapshot if metadata was adopted.
-pub(crate) async fn initialize<D: Disk>(
-    raft: &Raft<D>,
+pub(crate) async fn initialize(
+    raft: &Raft,
     voters: BTreeMap<DirectoryId, Member>,
     adopted: Option<&Adopted>,
 ) -> Result<(), String> {

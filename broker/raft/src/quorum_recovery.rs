@@ -34,7 +34,7 @@ const LEADER_EPOCHS_SKIPPED: i32 = 100_000;
 /// The size of the largest cluster in which the loss of a majority leaves only one node.
 const MEMBERS_MAX: usize = 3;
 
-impl<D: Disk> StoppedLog<D> {
+impl StoppedLog {
     /// Returns whether the loss of a majority leaves no node but this one: all members are voters, and there are at most three.
     pub fn has_single_survivor(&self) -> bool {
         let members = self.membership.nodes().count();

@@ -146,7 +146,7 @@ impl Quorum {
         let (id, mut deps) = (options.node_id.get(), deps());
         deps.platform.random = Random::seeded(self.starts);
         deps.transport = Arc::new(SimulatedTransport(id, self.network.clone()));
-        let host = RaftHost::open(self.disks[&id].clone(), options, deps).await?;
+        let host = RaftHost::open(self.disks[&id].any(), options, deps).await?;
         self.network.0.lock().hosts.insert(id, Arc::clone(&host));
         Ok(host)
     }
@@ -260,8 +260,8 @@ fn copied(disk: &MemDisk) -> MemDisk {
     copy.create_dir(&dir).expect("the disk is new");
     for entry in disk.list(&dir).expect("the directory exists") {
         let path = dir.join(entry.name);
-        let bytes = read_file(disk, &path).expect("the file exists");
-        write_file(&copy, &path, &bytes).expect("the disk works");
+        let bytes = read_file(&disk.any(), &path).expect("the file exists");
+        write_file(&copy.any(), &path, &bytes).expect("the disk works");
     }
     copy.sync_dir(&dir).expect("the disk works");
     copy

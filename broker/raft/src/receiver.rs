@@ -13,7 +13,6 @@ use parking_lot::Mutex;
 use platform::{Clock, watch};
 use protocol::ids::NodeId;
 use storage::dir::DirectoryId;
-use storage::disk::Disk;
 
 use super::adopted::{Adopted, AdoptedEnd};
 use super::clocks::Clocks;
@@ -64,10 +63,10 @@ const INTRODUCTIONS_MAX: usize = 64;
 const SNAPSHOT_BYTES_MAX: usize = 1 << 30;
 
 /// Answers the messages of the quorum's other members.
-struct Receiver<D: Disk> {
+struct Receiver {
     node_id: NodeId,
     me: DirectoryId,
-    raft: Raft<D>,
+    raft: Raft,
     inbox: ControllerInbox,
     images: watch::Receiver<Arc<Image>>,
     quorum: watch::Receiver<QuorumInfo>,
@@ -78,7 +77,7 @@ struct Receiver<D: Disk> {
     /// The features that this release supports.
     features: Vec<KnownFeature>,
     mailboxes: Mailboxes,
-    members: Arc<Members<D>>,
+    members: Arc<Members>,
     clock: Clock,
     clocks: Clocks,
     heard: Heard,
@@ -101,8 +100,8 @@ struct IncomingSnapshot {
 }
 
 /// Creates the receiver, which answers other members.
-pub(crate) fn new<D: Disk>(
-    parts: &Parts<D>,
+pub(crate) fn new(
+    parts: &Parts,
     options: &RaftOptions,
     deps: &Deps,
     inbox: &ControllerInbox,
@@ -133,7 +132,7 @@ pub(crate) fn new<D: Disk>(
     })
 }
 
-impl<D: Disk> LocalMember for Receiver<D> {
+impl LocalMember for Receiver {
     fn receive(&self, message: Vec<u8>) -> BoxFuture<'_, Vec<u8>> {
         async move {
             let answer = match Message::decode(&message) {
@@ -217,7 +216,7 @@ impl<D: Disk> LocalMember for Receiver<D> {
     }
 }
 
-impl<D: Disk> Receiver<D> {
+impl Receiver {
     async fn answer(&self, message: Message) -> Result<Response, String> {
         if message.is_raft_protocol() && !*self.is_participating.borrow() {
             return Err(

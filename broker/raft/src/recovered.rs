@@ -6,7 +6,7 @@ use std::sync::Arc;
 use engine::metadata::Endpoint;
 use openraft::EntryPayload;
 use storage::dir::DirectoryId;
-use storage::disk::Disk;
+use storage::disk::AnyDisk;
 
 use super::addresses::Addresses;
 use super::confirmed::Known;
@@ -19,19 +19,19 @@ use super::types::{Member, Membership};
 use super::writer::CONFIRMED_FILE;
 
 /// The state recovered from the disk.
-pub(crate) struct Recovered<D: Disk> {
-    pub(crate) journal: Journal<D>,
+pub(crate) struct Recovered {
+    pub(crate) journal: Journal,
     pub(crate) contents: Contents,
-    pub(crate) snapshots: Snapshots<D>,
+    pub(crate) snapshots: Snapshots,
     pub(crate) saved: Option<AppliedState>,
     /// The states that other members have confirmed to this node.
     pub(crate) known: Known,
 }
 
-impl<D: Disk> Recovered<D> {
+impl Recovered {
     /// Reads the log, and checks that it is complete and belongs to this node.
     pub(crate) async fn load(
-        disk: D,
+        disk: AnyDisk,
         options: &RaftOptions,
         deps: &Deps,
     ) -> Result<Self, StartError> {
@@ -62,7 +62,11 @@ impl<D: Disk> Recovered<D> {
     }
 
     /// Reads the journal, the confirmed states and the snapshot. Blocks on the disk.
-    pub(crate) fn read(disk: D, dir: &Path, options: JournalOptions) -> Result<Self, StartError> {
+    pub(crate) fn read(
+        disk: AnyDisk,
+        dir: &Path,
+        options: JournalOptions,
+    ) -> Result<Self, StartError> {
         if snapshot::is_in(&disk, dir) && !journal::is_in(&disk, dir) {
             return Err(missing_file(dir, "has a snapshot but no journal"));
         }

@@ -26,7 +26,7 @@ use engine::metadata::codec::{CodecError, Field, Reader};
 use engine::metadata::{Image, Record, framing};
 use parking_lot::Mutex;
 use storage::dir::DirectoryId;
-use storage::disk::{self, Disk, DiskFile, OpenMode};
+use storage::disk::{self, AnyDisk, Disk, DiskFile, OpenMode};
 
 use super::types::{LeaderId, LogId, Member, SnapshotMeta, StoredMembership};
 
@@ -143,8 +143,8 @@ impl fmt::Debug for SnapshotBytes {
 
 /// The snapshots in a node's directory: normally one, except while it is being replaced. Clones share their state.
 #[derive(Clone, Debug)]
-pub(crate) struct Snapshots<D> {
-    disk: D,
+pub(crate) struct Snapshots {
+    disk: AnyDisk,
     dir: PathBuf,
     saved: Saved,
     /// Locked while a snapshot is written or opened. False once the directory may be in use by another host.
@@ -172,10 +172,13 @@ pub(crate) enum SnapshotError {
     },
 }
 
-impl<D: Disk> Snapshots<D> {
+impl Snapshots {
     /// Opens an existing directory, and returns the content of the newest snapshot. Removes leftovers of an
     /// interrupted [`Snapshots::save`].
-    pub(crate) fn open(disk: D, dir: &Path) -> Result<(Self, Option<AppliedState>), SnapshotError> {
+    pub(crate) fn open(
+        disk: AnyDisk,
+        dir: &Path,
+    ) -> Result<(Self, Option<AppliedState>), SnapshotError> {
         let open = Arc::new(Mutex::new(true));
         let snapshots = Self { disk, dir: dir.into(), saved: Saved::default(), open };
         let names = snapshots.names().map_err(|source| snapshots.error(dir, source))?;
@@ -274,7 +277,7 @@ impl<D: Disk> Snapshots<D> {
 }
 
 /// Returns whether a directory contains a snapshot.
-pub(crate) fn is_in<D: Disk>(disk: &D, dir: &Path) -> bool {
+pub(crate) fn is_in(disk: &AnyDisk, dir: &Path) -> bool {
     disk.list(dir).unwrap_or_default().iter().any(|entry| entry.name.ends_with(SUFFIX))
 }
 
@@ -295,8 +298,8 @@ mod tests {
         AppliedState { last_applied, ..AppliedState::default() }
     }
 
-    fn open(disk: &MemDisk) -> (Snapshots<MemDisk>, Option<AppliedState>) {
-        Snapshots::open(disk.clone(), Path::new("/")).expect("the snapshots are readable")
+    fn open(disk: &MemDisk) -> (Snapshots, Option<AppliedState>) {
+        Snapshots::open(disk.any(), Path::new("/")).expect("the snapshots are readable")
     }
 
     #[test]
@@ -348,7 +351,7 @@ mod tests {
         let disk = MemDisk::new();
         let (snapshots, _) = open(&disk);
         snapshots.write(&Path::new("/").join(name(None)), &bytes).expect("the disk works");
-        let why = Snapshots::open(disk, Path::new("/")).map(drop).expect_err("too new");
+        let why = Snapshots::open(disk.any(), Path::new("/")).map(drop).expect_err("too new");
         assert_eq!(
             why.to_string(),
             "/00000000000000000000-0000000000.checkpoint: the metadata snapshot has version 1, but this release supports up to 0: it \

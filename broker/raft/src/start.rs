@@ -4,11 +4,12 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use client::boxed;
 use engine::controller::{Bootstrap, BootstrapWithUsers, SubmitError, UserChange};
 use openraft::{Config, SnapshotPolicy};
 use platform::{Platform, Random};
 use storage::dir::ClusterId;
-use storage::disk::Disk;
+use storage::disk::AnyDisk;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
@@ -33,7 +34,7 @@ use super::types::error_text;
 use super::writer::Writer;
 
 /// Returns whether a log dir contains a metadata log.
-pub fn has_log<D: Disk>(disk: &D, log_dir: &Path) -> bool {
+pub fn has_log(disk: &AnyDisk, log_dir: &Path) -> bool {
     journal::is_in(disk, &log_dir.join(METADATA_DIR_NAME))
 }
 
@@ -43,8 +44,9 @@ type Started = oneshot::Sender<Result<Arc<RaftHost>, StartError>>;
 impl RaftHost {
     /// Opens the metadata log on `disk` and runs it on its own thread. Returns when there is an active controller and the
     /// cluster has an id. If this node is the active controller, its image has everything that was ever acknowledged.
-    pub async fn start<D: Disk>(
-        disk: D,
+    #[boxed]
+    pub async fn start(
+        disk: AnyDisk,
         options: RaftOptions,
         deps: Deps,
     ) -> Result<Arc<Self>, StartError> {
@@ -60,8 +62,9 @@ impl RaftHost {
     }
 
     /// Runs the first half of startup: opens the log, and starts answering other controllers ([`RaftHost::receive`]).
-    pub async fn open<D: Disk>(
-        disk: D,
+    #[boxed]
+    pub async fn open(
+        disk: AnyDisk,
         options: RaftOptions,
         deps: Deps,
     ) -> Result<Arc<Self>, StartError> {
@@ -76,6 +79,7 @@ impl RaftHost {
 
     /// Runs the second half of startup: waits for an active controller, and creates or rejoins the cluster.
     /// `cluster_id` is the expected one, if known. `users` are the users of a new cluster.
+    #[boxed]
     pub async fn join_cluster(
         &self,
         cluster_id: Option<Arc<str>>,
@@ -128,7 +132,7 @@ impl RaftHost {
 }
 
 /// Opens a node's metadata log and runs it. When this returns, the directory may be opened again.
-async fn open_and_run<D: Disk>(disk: D, options: RaftOptions, deps: Deps, started: Started) {
+async fn open_and_run(disk: AnyDisk, options: RaftOptions, deps: Deps, started: Started) {
     match open(disk, &options, deps).await {
         Ok((host, controller)) => {
             let _ = started.send(Ok(Arc::new(host)));
@@ -139,11 +143,11 @@ async fn open_and_run<D: Disk>(disk: D, options: RaftOptions, deps: Deps, starte
 }
 
 /// Reads the log, and starts Raft with its contents.
-pub(crate) async fn open<D: Disk>(
-    disk: D,
+pub(crate) async fn open(
+    disk: AnyDisk,
     options: &RaftOptions,
     deps: Deps,
-) -> Result<(RaftHost, ControllerLoop<D>), StartError> {
+) -> Result<(RaftHost, ControllerLoop), StartError> {
     options.check()?;
     let recovered = Recovered::load(disk, options, &deps).await?;
     let (addresses, mailboxes) = (Addresses::new(options.addresses.clone()), Mailboxes::default());

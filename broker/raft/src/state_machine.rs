@@ -12,7 +12,6 @@ use openraft::{EntryPayload, OptionalSend};
 use parking_lot::Mutex;
 use platform::Workers;
 use platform::watch;
-use storage::disk::Disk;
 
 use super::options::Deps;
 use super::snapshot::{AppliedState, Snapshot, SnapshotBytes, Snapshots};
@@ -21,9 +20,9 @@ use super::writer::Writer;
 
 /// Applies committed entries to the image and publishes it. Clones share their state.
 #[derive(Clone, Debug)]
-pub(crate) struct StateMachine<D: Disk> {
+pub(crate) struct StateMachine {
     applied: Arc<Mutex<AppliedState>>,
-    snapshots: Snapshots<D>,
+    snapshots: Snapshots,
     writer: Writer,
     workers: Workers,
     /// The controller's options, which list the features that this release supports.
@@ -35,10 +34,10 @@ pub(crate) struct StateMachine<D: Disk> {
     unsaved: Arc<AtomicU64>,
 }
 
-impl<D: Disk> StateMachine<D> {
+impl StateMachine {
     /// Continues from the snapshot, if there is one. `writer` writes the corresponding log.
     pub(crate) fn new(
-        snapshots: Snapshots<D>,
+        snapshots: Snapshots,
         saved: Option<AppliedState>,
         writer: Writer,
         deps: &Deps,
@@ -100,7 +99,7 @@ impl<D: Disk> StateMachine<D> {
     }
 }
 
-impl<D: Disk> RaftStateMachine<Types> for StateMachine<D> {
+impl RaftStateMachine<Types> for StateMachine {
     type SnapshotData = SnapshotBytes;
     type SnapshotBuilder = Self;
 
@@ -163,7 +162,7 @@ impl<D: Disk> RaftStateMachine<Types> for StateMachine<D> {
     }
 }
 
-impl<D: Disk> RaftSnapshotBuilder<Types> for StateMachine<D> {
+impl RaftSnapshotBuilder<Types> for StateMachine {
     type SnapshotData = SnapshotBytes;
 
     /// A failure to write a snapshot, for example on a full disk, is not fatal: the log is only purged up to an
@@ -180,12 +179,12 @@ impl<D: Disk> RaftSnapshotBuilder<Types> for StateMachine<D> {
                 tracing::warn!(%error, "cannot write a metadata snapshot; the log keeps growing");
             }
         }
-        Ok(newest?.unwrap_or_else(Snapshots::<D>::nothing))
+        Ok(newest?.unwrap_or_else(Snapshots::nothing))
     }
 }
 
 /// A Raft node with this state machine.
-pub(crate) type Raft<D> = openraft::Raft<Types, StateMachine<D>>;
+pub(crate) type Raft = openraft::Raft<Types, StateMachine>;
 
 #[cfg(test)]
 mod tests {
@@ -210,7 +209,7 @@ mod tests {
     /// Returns a leader's snapshot of an empty image after this entry.
     fn snapshot_after(last: LogId) -> Snapshot {
         let disk = MemDisk::new();
-        let (snapshots, _) = Snapshots::open(disk, Path::new("/")).expect("it is new");
+        let (snapshots, _) = Snapshots::open(disk.any(), Path::new("/")).expect("it is new");
         let state = AppliedState { last_applied: Some(last), ..AppliedState::default() };
         snapshots.save(&state).expect("the disk works");
         snapshots.newest().expect("it opens").expect("it was just saved")
@@ -221,7 +220,7 @@ mod tests {
         let deps = deps();
         for cut in 0..20 {
             let disk = MemDisk::new();
-            let open = || Journal::open(disk.clone(), Path::new(DIR), JournalOptions::default());
+            let open = || Journal::open(disk.any(), Path::new(DIR), JournalOptions::default());
             let (mut journal, mut contents) = open().expect("it is new");
             for index in 0..10 {
                 let entry = Entry { log_id: at(1, index), payload: EntryPayload::Blank };
@@ -232,7 +231,7 @@ mod tests {
             journal.sync().expect("the disk works");
             let (writer, task) = Writer::new(journal, deps.platform.workers.clone());
             let writing = tokio::spawn(task.run());
-            let (snapshots, _) = Snapshots::open(disk.clone(), Path::new(DIR)).expect("it is new");
+            let (snapshots, _) = Snapshots::open(disk.any(), Path::new(DIR)).expect("it is new");
             let mut log = LogStore::new(contents, writer.clone(), snapshots.saved());
             let mut state_machine = StateMachine::new(snapshots, None, writer, &deps);
 
@@ -246,7 +245,7 @@ mod tests {
             disk.crash(cut);
 
             let (_, contents) = open().expect("it is readable");
-            let (_, saved) = Snapshots::open(disk.clone(), Path::new(DIR)).expect("it is readable");
+            let (_, saved) = Snapshots::open(disk.any(), Path::new(DIR)).expect("it is readable");
             assert!(installed.is_err() || saved.is_some());
             assert!(saved.is_none() || contents.last() == Some(at(1, 2)), "after a cut at {cut}");
         }

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use engine::metadata::{Endpoint, Image, framing};
 use protocol::ids::NodeId;
 use storage::dir::DirectoryId;
-use storage::disk::Disk;
+use storage::disk::AnyDisk;
 
 use super::journal::JournalOptions;
 use super::options::METADATA_DIR_NAME;
@@ -18,17 +18,17 @@ use super::types::{LogId, Member, Membership, Payload};
 
 /// The metadata log of a stopped node. The caller holds the lock of its directory.
 #[expect(missing_debug_implementations, reason = "it holds the whole metadata log")]
-pub struct StoppedLog<D: Disk> {
-    pub(crate) disk: D,
+pub struct StoppedLog {
+    pub(crate) disk: AnyDisk,
     pub(crate) dir: PathBuf,
-    pub(crate) log: Recovered<D>,
+    pub(crate) log: Recovered,
     pub(crate) last: LogId,
     pub(crate) membership: Membership,
 }
 
-impl<D: Disk> StoppedLog<D> {
+impl StoppedLog {
     /// Reads the metadata log in this log dir. Blocks on the disk.
-    pub fn open(disk: D, log_dir: &Path) -> Result<Self, StartError> {
+    pub fn open(disk: AnyDisk, log_dir: &Path) -> Result<Self, StartError> {
         let dir = log_dir.join(METADATA_DIR_NAME);
         let log = Recovered::read(disk.clone(), &dir, JournalOptions::default())?;
         let (contents, saved) = (&log.contents, log.saved.as_ref());

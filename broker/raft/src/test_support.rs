@@ -30,7 +30,7 @@ pub(crate) fn deps_with(delay: Arc<AtomicU64>) -> Deps {
         clock: Clock::simulated(TimestampMs(0), &CLOCK_ERROR),
         random: Random::seeded(1),
         workers: Workers::simulated(move || Duration::from_millis(delay.load(Ordering::Relaxed))),
-        disk: AnyDisk::default(),
+        disk: AnyDisk::OS,
         connector: Arc::new(client::platform::Tcp),
     };
     let transport = Arc::new(NoTransport);
@@ -53,7 +53,7 @@ pub(crate) fn make_log_dir(disk: &MemDisk) {
 
 pub(crate) async fn start(disk: &MemDisk) -> Arc<RaftHost> {
     make_log_dir(disk);
-    let host = RaftHost::start(disk.clone(), options(), deps()).await;
+    let host = RaftHost::start(disk.any(), options(), deps()).await;
     host.expect("the metadata log opens")
 }
 

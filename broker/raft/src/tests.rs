@@ -72,7 +72,7 @@ async fn snapshots_replace_the_log_and_restore_everything_at_the_next_start() {
     let disk = MemDisk::new();
     make_log_dir(&disk);
     let small = RaftOptions { snapshot_bytes: 2_000, segment_bytes: 4_000, ..options() };
-    let host = RaftHost::start(disk.clone(), small.clone(), deps()).await.expect("opens");
+    let host = RaftHost::start(disk.any(), small.clone(), deps()).await.expect("opens");
     register(&host).await;
     for n in 0..100 {
         host.submit(create(&format!("t{n}"))).await.expect("a reply")[0].clone().expect("new");
@@ -83,7 +83,7 @@ async fn snapshots_replace_the_log_and_restore_everything_at_the_next_start() {
     assert!(names.iter().any(|entry| entry.name.ends_with(".checkpoint")), "{names:?}");
     let image = host.image();
     disk.crash(3);
-    let host = RaftHost::start(disk.clone(), small, deps()).await.expect("opens");
+    let host = RaftHost::start(disk.any(), small, deps()).await.expect("opens");
     assert_eq!(*host.image(), *image);
 }
 
@@ -131,14 +131,14 @@ async fn a_log_of_another_cluster_or_another_node_is_rejected() {
     let disk = MemDisk::new();
     start(&disk).await.shutdown().await;
     let other = RaftOptions { cluster_id: Some("another".into()), ..options() };
-    let refused = RaftHost::start(disk.clone(), other, deps()).await;
+    let refused = RaftHost::start(disk.any(), other, deps()).await;
     assert!(matches!(refused, Err(StartError::OtherCluster { .. })), "{refused:?}");
     let other = RaftOptions::alone("/log", directory(1), NodeId(2));
-    let refused = RaftHost::start(disk.clone(), other, deps()).await;
+    let refused = RaftHost::start(disk.any(), other, deps()).await;
     assert!(matches!(refused, Err(StartError::OtherVoter { .. })), "{refused:?}");
     // The same node.id, but another directory: a node that has lost its log is a new member.
     let other = RaftOptions::alone("/log", directory(2), ME);
-    let refused = RaftHost::start(disk.clone(), other, deps()).await.expect_err("another voter");
+    let refused = RaftHost::start(disk.any(), other, deps()).await.expect_err("another voter");
     assert!(refused.to_string().contains("Restore the original meta.properties"), "{refused}");
 }
 
@@ -147,7 +147,7 @@ async fn a_log_whose_snapshot_is_missing_is_rejected() {
     let disk = MemDisk::new();
     make_log_dir(&disk);
     let small = RaftOptions { snapshot_bytes: 2_000, segment_bytes: 4_000, ..options() };
-    let host = RaftHost::start(disk.clone(), small.clone(), deps()).await.expect("opens");
+    let host = RaftHost::start(disk.any(), small.clone(), deps()).await.expect("opens");
     register(&host).await;
     for n in 0..100 {
         host.submit(create(&format!("t{n}"))).await.expect("a reply")[0].clone().expect("new");
@@ -159,7 +159,7 @@ async fn a_log_whose_snapshot_is_missing_is_rejected() {
             disk.remove_file(&dir.join(entry.name)).expect("the file exists");
         }
     }
-    let refused = RaftHost::start(disk, small, deps()).await.expect_err("topics are missing");
+    let refused = RaftHost::start(disk.any(), small, deps()).await.expect_err("topics are missing");
     assert!(refused.to_string().contains("no snapshot covers earlier ones"), "{refused}");
 }
 
@@ -168,19 +168,19 @@ async fn a_snapshot_without_its_journal_is_rejected_and_no_new_journal_is_create
     let disk = MemDisk::new();
     make_log_dir(&disk);
     let small = RaftOptions { snapshot_bytes: 1, ..options() };
-    let host = RaftHost::start(disk.clone(), small, deps()).await.expect("opens");
+    let host = RaftHost::start(disk.any(), small, deps()).await.expect("opens");
     register(&host).await;
     host.shutdown().await;
     let dir = Path::new("/log").join(METADATA_DIR_NAME);
     let journal = dir.join("00000000000000000000.journal");
     disk.remove_file(&journal).expect("the file exists");
-    let refused = RaftHost::start(disk.clone(), options(), deps()).await.expect_err("no vote");
+    let refused = RaftHost::start(disk.any(), options(), deps()).await.expect_err("no vote");
     assert!(refused.to_string().contains("has a snapshot but no journal"), "{refused}");
     assert!(disk.info(&journal).is_err());
 
     // Replace the missing journal with an empty one.
-    drop(Journal::open(disk.clone(), &dir, JournalOptions::default()).expect("it is new"));
-    let refused = RaftHost::start(disk, options(), deps()).await.expect_err("no vote");
+    drop(Journal::open(disk.any(), &dir, JournalOptions::default()).expect("it is new"));
+    let refused = RaftHost::start(disk.any(), options(), deps()).await.expect_err("no vote");
     assert!(refused.to_string().contains("older than its snapshot"), "{refused}");
 }
 
@@ -189,7 +189,7 @@ async fn without_space_for_a_snapshot_the_log_continues() {
     let disk = MemDisk::new();
     make_log_dir(&disk);
     let small = RaftOptions { snapshot_bytes: 2_000, ..options() };
-    let host = RaftHost::start(disk.clone(), small, deps()).await.expect("opens");
+    let host = RaftHost::start(disk.any(), small, deps()).await.expect("opens");
     register(&host).await;
     let dir = Path::new("/log").join(METADATA_DIR_NAME);
     for (capacity, has_snapshot) in [(Some(0), false), (None, true)] {
@@ -210,7 +210,7 @@ async fn requests_are_answered_in_time_while_the_disk_hangs() {
     make_log_dir(&disk);
     let delay = Arc::new(AtomicU64::new(1));
     let deps = deps_with(Arc::clone(&delay));
-    let host = RaftHost::start(disk, options(), deps).await.expect("opens");
+    let host = RaftHost::start(disk.any(), options(), deps).await.expect("opens");
     let epoch = register(&host).await;
     delay.store(3_600_000, Ordering::Relaxed);
     let begun = tokio::time::Instant::now();
@@ -235,7 +235,8 @@ async fn requests_are_answered_in_time_while_the_disk_hangs() {
 async fn a_start_waits_a_minute_for_the_disk_to_store_a_vote() {
     let disk = MemDisk::new();
     make_log_dir(&disk);
-    let refused = RaftHost::start(disk, options(), deps_with(Arc::new(AtomicU64::new(40_000))));
+    let refused =
+        RaftHost::start(disk.any(), options(), deps_with(Arc::new(AtomicU64::new(40_000))));
     let refused = refused.await.expect_err("the disk hangs");
     assert!(refused.to_string().contains("the disk did not store a vote within 60s"), "{refused}");
 }
@@ -246,7 +247,7 @@ async fn a_controller_without_a_quorum_does_not_answer_from_stale_metadata() {
     let disk = MemDisk::new();
     make_log_dir(&disk);
     let life = async {
-        let (host, controller) = start::open(disk, &options(), deps()).await.expect("opens");
+        let (host, controller) = start::open(disk.any(), &options(), deps()).await.expect("opens");
         let raft = controller.parts.raft.clone();
         let requests = async {
             let mut quorum = host.quorum.clone();
@@ -279,10 +280,10 @@ async fn a_log_with_an_unsupported_feature_level_is_rejected() {
     make_log_dir(&disk);
     let deps_then = Deps { controller: Arc::new(newer), ..deps() };
     let small = RaftOptions { snapshot_bytes: 1, ..options() };
-    let host = RaftHost::start(disk.clone(), small, deps_then).await.expect("a newer release");
+    let host = RaftHost::start(disk.any(), small, deps_then).await.expect("a newer release");
     register(&host).await;
     host.shutdown().await;
-    let refused = RaftHost::start(disk, options(), deps()).await.expect_err("too old");
+    let refused = RaftHost::start(disk.any(), options(), deps()).await.expect_err("too old");
     assert!(refused.to_string().contains("metadata.version at level 34"), "{refused}");
 }
 
@@ -295,7 +296,7 @@ async fn a_log_that_has_lost_confirmed_entries_is_rejected() {
     host.shutdown().await;
     let path = Path::new("/log").join(METADATA_DIR_NAME).join("00000000000000000000.journal");
     disk.corrupt(&path, 200).expect("the file exists");
-    let refused = RaftHost::start(disk.clone(), options(), deps()).await;
+    let refused = RaftHost::start(disk.any(), options(), deps()).await;
     assert!(matches!(refused, Err(StartError::Unreadable(_))), "{refused:?}");
 }
 
@@ -334,7 +335,7 @@ async fn after_a_power_cut_no_acknowledged_topic_is_missing_or_duplicated() {
     for (cut, seed) in (1..400).step_by(19).zip(1..) {
         let disk = MemDisk::new();
         make_log_dir(&disk);
-        let host = RaftHost::start(disk.clone(), small.clone(), deps()).await.expect("opens");
+        let host = RaftHost::start(disk.any(), small.clone(), deps()).await.expect("opens");
         register(&host).await;
         disk.cut_power_after(cut);
         let mut acknowledged = create_until_power_fails(&host, 0).await;
@@ -343,12 +344,12 @@ async fn after_a_power_cut_no_acknowledged_topic_is_missing_or_duplicated() {
 
         // The power fails again during the start, at a different point each time.
         disk.cut_power_after(seed % 12);
-        if let Ok(host) = RaftHost::start(disk.clone(), small.clone(), deps()).await {
+        if let Ok(host) = RaftHost::start(disk.any(), small.clone(), deps()).await {
             host.shutdown().await;
         }
         disk.crash(seed + 1_000);
 
-        let host = RaftHost::start(disk.clone(), small.clone(), deps()).await;
+        let host = RaftHost::start(disk.any(), small.clone(), deps()).await;
         let host = host.unwrap_or_else(|error| panic!("after a cut at {cut}: {error}"));
         register(&host).await;
         for name in &acknowledged {
@@ -363,7 +364,7 @@ async fn after_a_power_cut_no_acknowledged_topic_is_missing_or_duplicated() {
         acknowledged.extend(create_until_power_fails(&host, 100).await);
         host.shutdown().await;
         disk.crash(seed + 2_000);
-        let host = RaftHost::start(disk, small.clone(), deps()).await.expect("opens");
+        let host = RaftHost::start(disk.any(), small.clone(), deps()).await.expect("opens");
         assert!(acknowledged.iter().all(|name| host.image().topic(name).is_some()));
     }
 }
@@ -384,7 +385,7 @@ async fn files_after_a_run() -> Vec<(String, Vec<u8>)> {
     let disk = MemDisk::new();
     make_log_dir(&disk);
     let small = RaftOptions { snapshot_bytes: 1_500, segment_bytes: 2_500, ..options() };
-    let host = RaftHost::start(disk.clone(), small, deps()).await.expect("opens");
+    let host = RaftHost::start(disk.any(), small, deps()).await.expect("opens");
     register(&host).await;
     for round in 0..5 {
         let names: Vec<String> = (0..20).map(|n| format!("t{round}-{n}")).collect();
@@ -394,7 +395,7 @@ async fn files_after_a_run() -> Vec<(String, Vec<u8>)> {
     let dir = Path::new("/log").join(METADATA_DIR_NAME);
     let names = disk.list(&dir).expect("the directory exists").into_iter().map(|entry| entry.name);
     let read = |name: String| {
-        let bytes = read_file(&disk, &dir.join(&name)).expect("the file exists");
+        let bytes = read_file(&disk.any(), &dir.join(&name)).expect("the file exists");
         (name, bytes)
     };
     names.map(read).collect()

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use client::boxed;
 use engine::controller::ApiError;
 use protocol::ErrorCode;
 use protocol::ids::NodeId;
@@ -19,6 +20,7 @@ const REMOVE_RETRY_DELAY: Duration = Duration::from_millis(500);
 
 impl RaftHost {
     /// Makes a controller a voter. The controller must be running, and receives the whole log before it becomes a voter.
+    #[boxed]
     pub async fn add_voter(&self, id: DirectoryId, member: Member) -> Result<(), ApiError> {
         let voters = self.describe_quorum().await.voters;
         let node = member.node_id;
@@ -32,6 +34,7 @@ impl RaftHost {
     }
 
     /// Demotes a voter to an observer. It still receives the log until it stops.
+    #[boxed]
     pub async fn remove_voter(&self, node: NodeId, id: DirectoryId) -> Result<(), ApiError> {
         let voters = self.describe_quorum().await.voters;
         if !voters.iter().any(|voter| (voter.id, voter.directory_id) == (node, id)) {
@@ -49,6 +52,7 @@ impl RaftHost {
     /// Removes a node that is permanently gone, unless it is a voter.
     ///
     /// A node that has just stopped may still count as alive, so the request is retried for a few seconds.
+    #[boxed]
     pub async fn forget(&self, node: NodeId) -> Result<(), ApiError> {
         let until = Instant::now() + 2 * HEARD_WITHIN;
         loop {

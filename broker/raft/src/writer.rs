@@ -10,7 +10,6 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use openraft::storage::IOFlushed;
 use parking_lot::Mutex;
 use platform::Workers;
-use storage::disk::Disk;
 use tokio::sync::{mpsc, oneshot};
 
 use super::journal::{Journal, JournalRecord};
@@ -56,8 +55,8 @@ pub(crate) struct Writer {
 type Synced = Arc<Mutex<Option<DurableState>>>;
 
 /// The task that performs the writes. It must be running for [`Writer`] handles to work.
-pub(crate) struct WriterTask<D: Disk> {
-    journal: Journal<D>,
+pub(crate) struct WriterTask {
+    journal: Journal,
     tasks: mpsc::UnboundedReceiver<Task>,
     room: Arc<AtomicU64>,
     synced: Synced,
@@ -66,7 +65,7 @@ pub(crate) struct WriterTask<D: Disk> {
 
 impl Writer {
     /// Creates a writer for this journal. Nothing is written until the task runs.
-    pub(crate) fn new<D: Disk>(journal: Journal<D>, workers: Workers) -> (Self, WriterTask<D>) {
+    pub(crate) fn new(journal: Journal, workers: Workers) -> (Self, WriterTask) {
         let (sender, tasks) = mpsc::unbounded_channel();
         let room = Arc::new(AtomicU64::new(journal.room()));
         let synced = Arc::new(Mutex::new(journal.state()));
@@ -142,7 +141,7 @@ struct Round {
     closed: Vec<oneshot::Sender<()>>,
 }
 
-impl<D: Disk> WriterTask<D> {
+impl WriterTask {
     /// Writes until it is told to stop, or all handles are dropped.
     pub(crate) async fn run(self) {
         let Self { mut journal, mut tasks, room, synced, workers } = self;
@@ -185,13 +184,13 @@ impl Round {
     }
 
     /// Executes the requests and reports the results. Returns the journal, or `None` if a panic has dropped it.
-    async fn write<D: Disk>(
+    async fn write(
         self,
-        mut journal: Journal<D>,
+        mut journal: Journal,
         room: &AtomicU64,
         synced: &Synced,
         workers: &Workers,
-    ) -> Option<Journal<D>> {
+    ) -> Option<Journal> {
         let Self { records, confirmed, reserve, is_touched, written, reserved, .. } = self;
         let purges = records.iter().any(|record| matches!(record, JournalRecord::Purge(_)));
         let work = move || (write(&mut journal, &records, reserve, is_touched), Some(journal));
@@ -217,8 +216,8 @@ impl Round {
     }
 }
 
-fn write<D: Disk>(
-    journal: &mut Journal<D>,
+fn write(
+    journal: &mut Journal,
     records: &[JournalRecord],
     reserve: u64,
     is_touched: bool,
@@ -242,7 +241,7 @@ fn tell(waiting: oneshot::Sender<()>) {
 }
 
 /// Removes purged segments, and writes the confirmed states of the members.
-fn tidy<D: Disk>(mut journal: Journal<D>, purges: bool, confirmed: Option<String>) -> Journal<D> {
+fn tidy(mut journal: Journal, purges: bool, confirmed: Option<String>) -> Journal {
     if purges && let Err(error) = journal.remove_purged() {
         tracing::warn!(%error, "cannot remove an obsolete part of the metadata log");
     }

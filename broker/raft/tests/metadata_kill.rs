@@ -14,7 +14,7 @@ use platform::Platform;
 use protocol::ids::{NodeId, TopicId};
 use sapwood_raft::{Deps, NoTransport, RaftHost, RaftOptions};
 use storage::dir::DirectoryId;
-use storage::disk::OsDisk;
+use storage::disk::AnyDisk;
 use uuid::Uuid;
 
 const VICTIM_DIR: &str = "SAPWOOD_TEST_VICTIM_DIR";
@@ -111,7 +111,7 @@ fn live(dir: PathBuf) {
             platform: Platform::system(),
             transport: Arc::new(NoTransport),
         };
-        let host = RaftHost::start(OsDisk, options, deps).await.expect("the log opens");
+        let host = RaftHost::start(AnyDisk::OS, options, deps).await.expect("the log opens");
         host.image().topics().iter().for_each(|topic| say(&format!("found {}", topic.name)));
         register(&host).await;
         say("serving");

@@ -1,14 +1,20 @@
 //! Serves Kafka's protocol: the sockets, tasks and threads around the state machines of `engine`.
 //!
-//! A request arrives in [`net`], and its handler in [`api`] acts on the state in [`node`].
-//! [`lifecycle`] starts and stops all of them.
+//! A request arrives in [`net`], and its handler in [`api`] acts on the parts of a [`Broker`]. Each part has a module, which holds its
+//! state and its tasks. [`lifecycle`] starts and stops all of them.
 
+pub mod access;
 pub mod api;
-pub mod auth;
-mod housekeeping;
+mod broker;
+pub mod coordinators;
 pub mod lifecycle;
 pub mod link;
+pub mod logs;
 pub mod net;
-pub mod node;
+pub mod peers;
+mod queues;
 mod replication;
+mod scheduling;
 pub mod telemetry;
+
+pub use self::broker::Broker;

@@ -11,7 +11,7 @@ use client::admin::{Admin, LinkUser};
 use engine::metadata::ScramCredential;
 use protocol::sasl::scram::ScramHash;
 use storage::dir::METADATA_DIR;
-use storage::disk::OsDisk;
+use storage::disk::AnyDisk;
 
 use crate::migration::kraft::{self, KafkaMetadata};
 
@@ -93,7 +93,7 @@ fn read(path: &Path) -> Result<KafkaMetadata, Failure> {
     let path = if inner.is_dir() { inner.as_path() } else { path };
     let doing = format!("read Kafka's metadata from {}", path.display());
     if path.is_dir() {
-        return kraft::read_dir(&OsDisk, path).map_err(|error| Failure::other(&doing, &error));
+        return kraft::read_dir(&AnyDisk::OS, path).map_err(|error| Failure::other(&doing, &error));
     }
     let bytes = std::fs::read(path).map_err(|error| Failure::other(&doing, &error))?;
     kraft::read_snapshot(bytes.into()).map_err(|error| Failure::other(&doing, &error))

@@ -12,7 +12,7 @@ use futures::future::join_all;
 use raft::StoppedLog;
 use server::lifecycle::metadata_dir;
 use storage::dir::{self, DirectoryId, Identity};
-use storage::disk::OsDisk;
+use storage::disk::AnyDisk;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
@@ -48,16 +48,16 @@ impl RecoverQuorum {
         config: &BrokerConfig,
         out: &mut (dyn Write + Send),
     ) -> Result<(), Failure> {
-        let (node, path) = (config.cluster.node_id, metadata_dir::path(&OsDisk, config));
-        if !raft::has_log(&OsDisk, &path) {
+        let (node, path) = (config.cluster.node_id, metadata_dir::path(&AnyDisk::OS, config));
+        if !raft::has_log(&AnyDisk::OS, &path) {
             return Err(Failure::failed(format!("{} has no metadata log", path.display()))
                 .advise("run the command on a node that still has its disk"));
         }
-        let _lock = dir::lock(&OsDisk, &path).map_err(|error| {
+        let _lock = dir::lock(&AnyDisk::OS, &path).map_err(|error| {
             Failure::other("lock the metadata log", &error).advise("stop all nodes first")
         })?;
         let me = directory_id(&path)?;
-        let log = StoppedLog::open(OsDisk, &path)
+        let log = StoppedLog::open(AnyDisk::OS, &path)
             .map_err(|error| Failure::other("recover the quorum", &error))?;
         let voters = log.voters();
         if voters.keys().eq([&me]) {

@@ -12,7 +12,7 @@ use engine::metadata::Image;
 use engine::share::{Coordinator, Record, ShareConfig};
 use protocol::ids::TopicName;
 use storage::dir::Folder;
-use storage::disk::{Disk, OsDisk};
+use storage::disk::{AnyDisk, Disk};
 
 use super::groups::GroupKeys;
 use super::kraft::releases::Release;
@@ -31,7 +31,7 @@ pub(super) fn check(dirs: &[PathBuf], image: &Image, target: Release) -> Result<
     let (release, level, _) = target;
     let (mut groups, mut archiving) = (BTreeSet::new(), BTreeSet::new());
     let mut scan = |dir: &Path| {
-        for entry in OsDisk.list(dir)?.into_iter().filter(|entry| entry.is_dir) {
+        for entry in AnyDisk::OS.list(dir)?.into_iter().filter(|entry| entry.is_dir) {
             let Some(Folder::Partition(id)) = Folder::parse(&entry.name) else { continue };
             let path = dir.join(entry.name);
             if id.topic.as_str() == TopicName::CONSUMER_OFFSETS && level < GROUPS_LEVEL {

@@ -16,7 +16,7 @@ use storage::compact::swap;
 use storage::dir::{
     self, ClusterId, DirectoryId, Folder, KEPT_METADATA_DIR, KafkaDir, METADATA_DIR, Owner, Stage,
 };
-use storage::disk::{Disk, OsDisk};
+use storage::disk::{AnyDisk, AnyFile, Disk};
 use storage::log::remove_incomplete_indexes;
 
 use crate::migration::kraft::releases::{self, LATEST};
@@ -65,7 +65,7 @@ impl Release {
             ))
         })?;
         let node = StoppedNode::open(config)?;
-        if let Some(name) = dir::pending_release(&OsDisk, node.home()).map_err(unreadable)? {
+        if let Some(name) = dir::pending_release(&AnyDisk::OS, node.home()).map_err(unreadable)? {
             writeln!(out, "An earlier release was interrupted after it had written {name}.")?;
             return self.conclude(&node, true, out, || node.finish(&name));
         }
@@ -76,7 +76,7 @@ impl Release {
                     out,
                     "Sapwood has not run on this node, so Kafka's own metadata log applies."
                 )?;
-                let undo = || dir::undo_adoption(&OsDisk, node.home(), &node.paths);
+                let undo = || dir::undo_adoption(&AnyDisk::OS, node.home(), &node.paths);
                 self.conclude(&node, true, out, undo)
             }
         }
@@ -86,7 +86,7 @@ impl Release {
         &self,
         config: &BrokerConfig,
         node: &StoppedNode,
-        log: &StoppedLog<OsDisk>,
+        log: &StoppedLog,
         target: releases::Release,
         out: &mut dyn Write,
     ) -> Result<(), Failure> {
@@ -121,7 +121,7 @@ impl Release {
         }
         self.conclude(node, log.members().count() > 1, out, || {
             let snapshot = kraft::write_snapshot(&export, position.epoch);
-            dir::begin_release(&OsDisk, node.home(), &name, position.offset, &snapshot)?;
+            dir::begin_release(&AnyDisk::OS, node.home(), &name, position.offset, &snapshot)?;
             node.finish(&name)
         })
     }
@@ -161,12 +161,13 @@ struct StoppedNode {
     /// The paths of all dirs, each once.
     paths: Vec<PathBuf>,
     /// Never read: the locks are held while the files are open.
-    _locks: Vec<<OsDisk as Disk>::File>,
+    _locks: Vec<AnyFile>,
 }
 
 impl StoppedNode {
     fn open(config: &BrokerConfig) -> Result<Self, Failure> {
-        let (home, found) = (&config.cluster.metadata_log_dir, metadata_dir::path(&OsDisk, config));
+        let (home, found) =
+            (&config.cluster.metadata_log_dir, metadata_dir::path(&AnyDisk::OS, config));
         if *home != found {
             let (home, found) = (home.display(), found.display());
             return Err(Failure::failed(format!(
@@ -180,7 +181,7 @@ impl StoppedNode {
         let real = log_dirs.iter().chain([&home]).map(|one| one.path.canonicalize());
         let paths = real.collect::<io::Result<BTreeSet<PathBuf>>>().map_err(unreadable)?;
         let locks =
-            paths.iter().map(|path| dir::lock(&OsDisk, path)).collect::<Result<Vec<_>, _>>();
+            paths.iter().map(|path| dir::lock(&AnyDisk::OS, path)).collect::<Result<Vec<_>, _>>();
         let locks = locks.map_err(|error| {
             Failure::other("lock the data", &error).advise("stop all nodes first")
         })?;
@@ -192,7 +193,7 @@ impl StoppedNode {
             .advise("start the node, and stop it cleanly"));
         }
         let all = log_dirs.iter().chain([&home]);
-        if let Some(path) = dir::missing_sibling(&OsDisk, all).map_err(unreadable)? {
+        if let Some(path) = dir::missing_sibling(&AnyDisk::OS, all).map_err(unreadable)? {
             return Err(Failure::failed(format!(
                 "the log dir that was last at {path} is not in log.dirs, and Kafka would start its partitions empty"
             ))
@@ -206,16 +207,18 @@ impl StoppedNode {
     }
 
     /// Returns Sapwood's metadata log, or `None` if the node was adopted and has not joined a cluster since.
-    fn log(&self) -> Result<Option<StoppedLog<OsDisk>>, Failure> {
+    fn log(&self) -> Result<Option<StoppedLog>, Failure> {
         let home = self.home();
-        if raft::has_log(&OsDisk, home) {
-            return match StoppedLog::open(OsDisk, home) {
+        if raft::has_log(&AnyDisk::OS, home) {
+            return match StoppedLog::open(AnyDisk::OS, home) {
                 Ok(log) => Ok(Some(log)),
-                Err(_) if Adopted::read(&OsDisk, home).map_err(unreadable)?.is_some() => Ok(None),
+                Err(_) if Adopted::read(&AnyDisk::OS, home).map_err(unreadable)?.is_some() => {
+                    Ok(None)
+                }
                 Err(error) => Err(Failure::other("read the metadata log", &error)),
             };
         }
-        match Stage::of(&OsDisk, &self.log_dirs, &self.home).map_err(unreadable)? {
+        match Stage::of(&AnyDisk::OS, &self.log_dirs, &self.home).map_err(unreadable)? {
             Stage::Begun => Ok(None),
             Stage::NotBegun | Stage::Ambiguous => {
                 Err(Failure::failed(format!("{} already belongs to Apache Kafka", home.display())))
@@ -234,10 +237,10 @@ impl StoppedNode {
         for dir in &self.log_dirs {
             let is_partition =
                 |name: &str| matches!(Folder::parse(name), Some(Folder::Partition(_)));
-            let entries = OsDisk.list(&dir.path).map_err(unreadable)?;
+            let entries = AnyDisk::OS.list(&dir.path).map_err(unreadable)?;
             for entry in entries.iter().filter(|it| it.is_dir && is_partition(&it.name)) {
                 let path = dir.path.join(&entry.name);
-                removed += remove_incomplete_indexes(&OsDisk, &path).map_err(|error| {
+                removed += remove_incomplete_indexes(&AnyDisk::OS, &path).map_err(|error| {
                     Failure::other(&format!("check the indexes in {}", path.display()), &error)
                 })?;
             }
@@ -253,7 +256,7 @@ impl StoppedNode {
     }
 
     fn finish(&self, snapshot: &str) -> io::Result<()> {
-        dir::finish_release(&OsDisk, self.home(), &self.paths, snapshot)
+        dir::finish_release(&AnyDisk::OS, self.home(), &self.paths, snapshot)
     }
 }
 
@@ -265,7 +268,7 @@ fn read_dir(path: &Path, config: &BrokerConfig) -> Result<KafkaDir, Failure> {
         // A release writes no identity, so this id is never stored.
         fresh_directory_id: DirectoryId::from_random(0),
     };
-    let found = KafkaDir::read(&OsDisk, path, &owner);
+    let found = KafkaDir::read(&AnyDisk::OS, path, &owner);
     found.map_err(|error| Failure::other("read the data", &error))?.ok_or_else(|| {
         Failure::failed(format!("{} is missing or empty", path.display()))
             .advise("use the configuration that the node is started with, and mount all its disks")
@@ -274,11 +277,12 @@ fn read_dir(path: &Path, config: &BrokerConfig) -> Result<KafkaDir, Failure> {
 
 /// Refuses the directories in a log dir that Kafka cannot take over.
 fn check_folders(log_dir: &Path) -> Result<(), Failure> {
-    for entry in OsDisk.list(log_dir).map_err(unreadable)?.iter().filter(|entry| entry.is_dir) {
+    for entry in AnyDisk::OS.list(log_dir).map_err(unreadable)?.iter().filter(|entry| entry.is_dir)
+    {
         let path = log_dir.join(&entry.name);
         let (problem, advice) = match Folder::parse(&entry.name) {
             Some(Folder::Partition(_))
-                if swap::is_unfinished(&OsDisk, &path).map_err(unreadable)? =>
+                if swap::is_unfinished(&AnyDisk::OS, &path).map_err(unreadable)? =>
             {
                 ("has an interrupted compaction", "start the node, and stop it cleanly")
             }
@@ -301,7 +305,7 @@ fn check_folders(log_dir: &Path) -> Result<(), Failure> {
 }
 
 /// Returns the voters for the snapshot. There are none if Kafka takes them from `controller.quorum.voters`.
-fn voters(config: &BrokerConfig, log: &StoppedLog<OsDisk>) -> Result<Vec<Voter>, Failure> {
+fn voters(config: &BrokerConfig, log: &StoppedLog) -> Result<Vec<Voter>, Failure> {
     let actual = log.voters();
     if config.cluster.voters.is_empty() {
         // A standalone broker has no controller listener.
@@ -326,7 +330,7 @@ fn voters(config: &BrokerConfig, log: &StoppedLog<OsDisk>) -> Result<Vec<Voter>,
 }
 
 /// Returns the position of the snapshot. Voters get the same one if and only if their logs end with the same entry.
-fn position(node: NodeId, log: &StoppedLog<OsDisk>) -> Result<Position, Failure> {
+fn position(node: NodeId, log: &StoppedLog) -> Result<Position, Failure> {
     let (term, index) = log.end();
     let position = Position::of_voter(term, index).ok_or_else(|| {
         Failure::failed(format!("Raft term {term} exceeds Kafka's highest epoch"))

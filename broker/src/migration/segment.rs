@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use protocol::ids::Offset;
-use storage::disk::{Disk, OpenMode, OsDisk, OsFile};
+use storage::disk::{AnyDisk, Disk, OpenMode};
 use storage::segment::name::{FileKind, FileName, FileState};
 use storage::segment::{Batches, Piece};
 
@@ -21,12 +21,12 @@ impl Segment {
     /// Lists the segments of a log, oldest first.
     pub(super) fn list(dir: &Path) -> io::Result<Vec<Self>> {
         let mut segments = Vec::new();
-        for entry in OsDisk.list(dir)? {
+        for entry in AnyDisk::OS.list(dir)? {
             if let Some(FileName { base, kind: FileKind::Log, state: FileState::Live }) =
                 FileName::parse(&entry.name)
             {
                 let path = dir.join(entry.name);
-                let info = OsDisk.info(&path)?;
+                let info = AnyDisk::OS.info(&path)?;
                 segments.push(Self { path, base, bytes: info.len });
             }
         }
@@ -34,8 +34,8 @@ impl Segment {
     }
 
     /// Returns a reader for the start of the segment.
-    pub(super) fn batches(&self, bytes_max: u64) -> io::Result<Batches<OsFile>> {
-        let file = OsDisk.open(&self.path, OpenMode::Read)?;
+    pub(super) fn batches(&self, bytes_max: u64) -> io::Result<Batches> {
+        let file = AnyDisk::OS.open(&self.path, OpenMode::Read)?;
         Ok(Batches::new(Arc::new(file), 0, self.bytes.min(bytes_max)))
     }
 

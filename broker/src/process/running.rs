@@ -55,7 +55,7 @@ impl Running {
         // Started before clients are served, so that the console includes all requests. Until then, connections wait in the backlog.
         let console = console.opened(&node.broker);
         node.enter().await;
-        let mut listeners = serve_clients(&node.broker, bound, &shutdown);
+        let mut listeners = serve_clients(&node, bound, &shutdown);
         listeners.extend(zookeeper.map(|port| port.serve(&node.broker, shutdown.subscribe())));
         info!(node_id = node.broker.node_id().get(), cluster_id = %node.broker.cluster_id(), http = http_address.map(tracing::field::display), took = ?clock.instant().0, "the broker is ready");
         let for_controllers = last;

@@ -9,9 +9,9 @@ use client::Cluster;
 use client::admin::Admin;
 use parking_lot::Mutex;
 use protocol::impersonation::Impersonation;
-use server::node::Broker;
-use server::node::access::audit::{ANONYMOUS, Client, Interface};
-use server::node::access::permissions::Permissions;
+use server::Broker;
+use server::access::audit::{ANONYMOUS, Client, Interface};
+use server::access::permissions::Permissions;
 use tokio::time::{Instant, sleep_until};
 
 use super::service::client_options;

@@ -7,8 +7,8 @@ use std::sync::Arc;
 
 use config::HostPort;
 use platform::watch;
+use server::Broker;
 use server::net::port;
-use server::node::Broker;
 use tokio::task::{JoinHandle, JoinSet};
 use tracing::info;
 

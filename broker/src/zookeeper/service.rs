@@ -13,7 +13,7 @@ use parking_lot::{Mutex, MutexGuard};
 use protocol::acl::{ANY, ANY_USER, Operation, PatternType, Permission, ResourceType};
 use protocol::ids::{PartitionIndex, TopicName, TopicPartition};
 use protocol::zookeeper::Code;
-use server::node::Broker;
+use server::Broker;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout};
 use tracing::warn;

@@ -6,6 +6,7 @@ use protocol::messages::delete_acls_request::DeleteAclsFilter;
 use protocol::messages::{CreateAclsRequest, DeleteAclsRequest, DescribeAclsRequest};
 
 use super::{Admin, text};
+use crate::boxed;
 use crate::error::Error;
 
 /// An entry that allows or denies an operation on a resource.
@@ -63,6 +64,7 @@ const ANY: i8 = 1;
 
 impl Admin {
     /// Returns the entries that match a filter.
+    #[boxed]
     pub async fn describe_acls(&self, filter: &AclFilter) -> Result<Vec<Acl>, Error> {
         let wire = filter.to_wire();
         let request = DescribeAclsRequest::default()
@@ -93,6 +95,7 @@ impl Admin {
     }
 
     /// Adds entries. Returns an outcome for each.
+    #[boxed]
     pub async fn create_acls(&self, acls: &[Acl]) -> Result<Vec<Result<(), Error>>, Error> {
         let creations = acls.iter().map(|acl| {
             AclCreation::default()
@@ -117,6 +120,7 @@ impl Admin {
     }
 
     /// Deletes the entries that match any of the filters, and returns them.
+    #[boxed]
     pub async fn delete_acls(&self, filters: &[AclFilter]) -> Result<Vec<Acl>, Error> {
         let filters = filters.iter().map(AclFilter::to_wire).collect();
         let request = &DeleteAclsRequest::default().with_filters(filters);

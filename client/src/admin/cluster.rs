@@ -5,6 +5,7 @@ use protocol::messages::{ApiKey, DescribeClusterRequest};
 
 use super::Admin;
 use crate::address::Address;
+use crate::boxed;
 use crate::cluster::{Lane, TopicSelection};
 use crate::connection::handshake::Versions;
 use crate::error::Error;
@@ -38,6 +39,7 @@ const WITH_FENCED: i16 = 2;
 
 impl Admin {
     /// Asks any broker for a description of the cluster.
+    #[boxed]
     pub async fn describe_cluster(&self) -> Result<ClusterDescription, Error> {
         let describe = || async {
             let connection = self.cluster.any().await?;
@@ -93,6 +95,7 @@ impl Admin {
     }
 
     /// Returns the API versions of one broker. Connects to the address that it advertises.
+    #[boxed]
     pub async fn api_versions(&self, broker: NodeId) -> Result<Versions, Error> {
         Ok(self.cluster.node(broker, Lane::Ordinary).await?.versions().clone())
     }

@@ -4,6 +4,7 @@ pub use protocol::ConfigResourceKind;
 use protocol::messages::{ApiKey, ListConfigResourcesRequest};
 
 use super::Admin;
+use crate::boxed;
 use crate::error::Error;
 
 impl Admin {
@@ -11,6 +12,7 @@ impl Admin {
     ///
     /// # Errors
     /// [`Error::Unsupported`] if the broker cannot list this kind. Kafka before 4.1 lists only client metrics.
+    #[boxed]
     pub async fn config_resources(&self, kind: ConfigResourceKind) -> Result<Vec<String>, Error> {
         let connection = self.cluster.any().await?;
         let version =

@@ -12,6 +12,7 @@ use protocol::messages::incremental_alter_configs_request::{
 use protocol::messages::{DescribeConfigsRequest, IncrementalAlterConfigsRequest};
 
 use super::{Admin, Each, text};
+use crate::boxed;
 use crate::cluster::Lane;
 use crate::connection::Connection;
 use crate::error::Error;
@@ -123,6 +124,7 @@ impl ConfigChange {
 
 impl Admin {
     /// Describes the configuration of each resource. A broker's own configuration comes from that broker.
+    #[boxed]
     pub async fn describe_configs(
         &self,
         resources: &[Resource],
@@ -143,6 +145,7 @@ impl Admin {
     }
 
     /// Describes the configuration of a resource, including the synonyms of each entry.
+    #[boxed]
     pub async fn describe_configs_with_synonyms(
         &self,
         resource: &Resource,
@@ -153,6 +156,7 @@ impl Admin {
     }
 
     /// Changes entries of one resource atomically.
+    #[boxed]
     pub async fn alter_configs(
         &self,
         resource: &Resource,
@@ -181,6 +185,7 @@ impl Admin {
     }
 
     /// Makes the same changes to several topics or groups with one request. Returns the outcome for each, in their order.
+    #[boxed]
     pub async fn alter_configs_of(
         &self,
         resources: &[Resource],

@@ -9,6 +9,7 @@ use protocol::messages::describe_topic_partitions_response::{
 use protocol::messages::{ApiKey, BrokerId, DescribeTopicPartitionsRequest};
 
 use super::{Admin, Each, text};
+use crate::boxed;
 use crate::cluster::{Topic, TopicSelection};
 use crate::error::Error;
 
@@ -86,6 +87,7 @@ impl PartitionDescription {
 
 impl Admin {
     /// Describes topics, with at most `partitions_max` partitions per response.
+    #[boxed]
     pub async fn describe_topics(
         &self,
         topics: &[TopicName],

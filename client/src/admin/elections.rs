@@ -7,6 +7,7 @@ use protocol::messages::elect_leaders_request::TopicPartitions;
 
 use super::reassignments::named;
 use super::{Admin, Each, text};
+use crate::boxed;
 use crate::error::Error;
 
 /// The kind of election.
@@ -30,6 +31,7 @@ impl Election {
 impl Admin {
     /// Elects leaders for these partitions, or for all partitions that need an election if `None`. A partition that
     /// needs no election fails with `ElectionNotNeeded` if it is in `partitions`, and is omitted from the result otherwise.
+    #[boxed]
     pub async fn elect_leaders(
         &self,
         election: Election,

@@ -12,6 +12,7 @@ use protocol::ids::{NodeId, TopicId};
 use protocol::{ApiKey, ErrorCode};
 
 use super::{Admin, PartialList};
+use crate::boxed;
 use crate::cluster::{Lane, TopicSelection};
 use crate::connection::Connection;
 use crate::error::Error;
@@ -47,6 +48,7 @@ impl Admin {
     }
 
     /// Lists the topics that can be undeleted, oldest deletion first. Their sizes include the replicas on all brokers that respond.
+    #[boxed]
     pub async fn deleted_topics(&self) -> Result<Vec<DeletedTopic>, Error> {
         let mut topics = BTreeMap::new();
         for (_, topic) in
@@ -63,17 +65,20 @@ impl Admin {
 
     /// Like [`Admin::deleted_topics`], but asks only the broker that takes this client's changes, and so knows of its deletions. The
     /// sizes are those on that broker.
+    #[boxed]
     pub async fn deleted_topics_on_one_broker(&self) -> Result<Vec<DeletedTopic>, Error> {
         call(&self.cluster.any().await?, &ListDeletedTopics {}, "list the deleted topics").await
     }
 
     /// Brings a deleted topic back under this name.
+    #[boxed]
     pub async fn undelete_topic(&self, id: TopicId, name: &str) -> Result<(), Error> {
         let request = UndeleteTopic { id: id.0, name: name.to_owned() };
         call(&self.cluster.any().await?, &request, &format!("undelete topic \"{name}\"")).await
     }
 
     /// Erases a deleted topic, so that it can no longer be undeleted.
+    #[boxed]
     pub async fn purge_topic(&self, id: TopicId) -> Result<(), Error> {
         if self.purge_topics([id]).await?.is_empty() {
             let why = format!("no deleted topic has the id {id}");

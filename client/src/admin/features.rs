@@ -7,6 +7,7 @@ use protocol::messages::UpdateFeaturesRequest;
 use protocol::messages::update_features_request::FeatureUpdateKey;
 
 use super::{Admin, text};
+use crate::boxed;
 use crate::cluster::Lane;
 use crate::connection::api_versions_request;
 use crate::error::Error;
@@ -53,6 +54,7 @@ pub enum UpgradeType {
 
 impl Admin {
     /// Returns the features of a node, or of any broker if `None`.
+    #[boxed]
     pub async fn features(&self, node: Option<NodeId>) -> Result<Features, Error> {
         let connection = match node {
             Some(node) => self.cluster.node(node, Lane::Ordinary).await?,
@@ -78,6 +80,7 @@ impl Admin {
     }
 
     /// Changes feature levels atomically. Every node must support the new levels.
+    #[boxed]
     pub async fn update_features(
         &self,
         changes: &[FeatureChange],

@@ -10,6 +10,7 @@ use protocol::messages::{
 use protocol::{ErrorCode, StrBytes};
 
 use super::{Admin, Each, share_groups, streams_groups, text};
+use crate::boxed;
 use crate::cluster::{CoordinatorType, Lane};
 use crate::connection::Connection;
 use crate::error::Error;
@@ -113,11 +114,13 @@ pub struct GroupMember {
 
 impl Admin {
     /// Lists the groups of all coordinators. Fails if one has no broker, and the user may describe their topic.
+    #[boxed]
     pub async fn list_groups(&self) -> Result<Vec<ListedGroup>, Error> {
         self.known_groups().await?.complete()
     }
 
     /// Lists the groups that one broker coordinates.
+    #[boxed]
     pub async fn list_groups_of(&self, id: NodeId) -> Result<Vec<ListedGroup>, Error> {
         self.cluster
             .retrying(|| async {
@@ -140,6 +143,7 @@ impl Admin {
 
     /// Describes classic and consumer groups. Any other group, or one that does not exist, fails with GROUP_ID_NOT_FOUND, even with brokers older than 4.0,
     /// which describe it as `Dead`.
+    #[boxed]
     pub async fn describe_groups(
         &self,
         groups: &[&str],
@@ -162,6 +166,7 @@ impl Admin {
     }
 
     /// Describes a group of any type.
+    #[boxed]
     pub async fn describe_any_group(&self, group: &str) -> Result<GroupDescription, Error> {
         let is_absent = |result: &Result<_, Error>| {
             result.as_ref().is_err_and(|error| {
@@ -188,6 +193,7 @@ impl Admin {
     }
 
     /// Deletes groups and their offsets. A group with members is refused (NON_EMPTY_GROUP).
+    #[boxed]
     pub async fn delete_groups(&self, groups: &[&str]) -> Result<Each<String, ()>, Error> {
         let mut each = Each::new();
         for group in groups {

@@ -9,6 +9,7 @@ use protocol::ErrorCode;
 use protocol::ids::{Offset, ProducerId, TimestampMs, TopicPartition};
 
 use super::{ActiveProducer, Admin, TransactionFilter};
+use crate::boxed;
 use crate::error::Error;
 
 /// The maximum number of producer ids in a filter. Sapwood refuses more.
@@ -63,6 +64,7 @@ impl Admin {
     }
 
     /// Returns those open transactions that are hanging, given the transactional ids of their producers.
+    #[boxed]
     pub async fn hanging(
         &self,
         open: Vec<OpenTransaction>,

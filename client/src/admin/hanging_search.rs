@@ -11,10 +11,12 @@ use protocol::ids::TimestampMs;
 use protocol::messages::DescribeTransactionsRequest;
 
 use super::{Admin, OpenTransaction, open_transactions, text};
+use crate::boxed;
 use crate::error::Error;
 
 impl Admin {
     /// Returns those open transactions that are hanging. One with writes since `recent_since` is included only if that is certain.
+    #[boxed]
     pub async fn find_hanging(
         &self,
         open: Vec<OpenTransaction>,

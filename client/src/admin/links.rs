@@ -13,6 +13,7 @@ use protocol::link::{
 
 use super::Admin;
 use super::extensions::call_if_known;
+use crate::boxed;
 use crate::cluster::{Lane, TopicSelection};
 use crate::connection::Connection;
 use crate::error::Error;
@@ -25,24 +26,28 @@ const USERS_PER_REQUEST: usize = 500;
 
 impl Admin {
     /// Creates a link. The broker connects to the source first, and fails if it cannot.
+    #[boxed]
     pub async fn create_link(&self, spec: LinkSpec) -> Result<(), Error> {
         let doing = format!("create link \"{}\"", spec.name);
         self.change_links(&DefineLink { spec, is_new: true }, &doing).await
     }
 
     /// Replaces the definition of a link, for example to change its credentials or its topics.
+    #[boxed]
     pub async fn update_link(&self, spec: LinkSpec) -> Result<(), Error> {
         let doing = format!("update link \"{}\"", spec.name);
         self.change_links(&DefineLink { spec, is_new: false }, &doing).await
     }
 
     /// Changes the state of linked topics, and returns the checks. If one of them has failed, nothing was changed.
+    #[boxed]
     pub async fn change_link(&self, change: LinkChange) -> Result<Vec<LinkCheck>, Error> {
         let doing = format!("{} link \"{}\"", change.action, change.link);
         self.change_links(&ChangeLink { change }, &doing).await
     }
 
     /// Stores SCRAM credentials that were read from the metadata of another cluster. They replace existing ones.
+    #[boxed]
     pub async fn import_users(&self, users: &[LinkUser]) -> Result<(), Error> {
         for users in users.chunks(USERS_PER_REQUEST) {
             self.change_links(&ImportUsers { users: users.to_vec() }, "import users").await?;
@@ -51,6 +56,7 @@ impl Admin {
     }
 
     /// Describes one link, or all of them. Asks every broker, and lists those that do not respond among the problems.
+    #[boxed]
     pub async fn describe_links(&self, name: Option<&str>) -> Result<Vec<LinkDescription>, Error> {
         let request = DescribeLinks { name: name.map(str::to_owned) };
         let view = self.cluster.refresh(TopicSelection::Brokers).await?;

@@ -22,6 +22,7 @@ use protocol::messages::{
 use protocol::traffic::Traffic;
 
 use super::{Admin, Each};
+use crate::boxed;
 use crate::cluster::{Lane, TopicSelection};
 use crate::error::Error;
 use crate::wire::by_topic;
@@ -66,6 +67,7 @@ pub struct LogDirPartition {
 
 impl Admin {
     /// Describes the log directories of every live broker. A failed directory appears in the list as a KAFKA_STORAGE_ERROR.
+    #[boxed]
     pub async fn log_dirs(&self) -> Result<Each<NodeId, Vec<Result<LogDir, Error>>>, Error> {
         let each = self.log_dirs_by_path().await?.into_iter();
         let without_paths =
@@ -74,6 +76,7 @@ impl Admin {
     }
 
     /// Like [`Admin::log_dirs`], but also returns the path of each directory, even if it failed.
+    #[boxed]
     pub async fn log_dirs_by_path(&self) -> Result<Each<NodeId, Each<String, LogDir>>, Error> {
         let view = self.cluster.refresh(TopicSelection::Brokers).await?;
         let each = view.brokers.keys().map(async |id| (*id, self.described(*id, None).await));
@@ -81,11 +84,13 @@ impl Admin {
     }
 
     /// Describes one broker's log directories by path, with all their partitions.
+    #[boxed]
     pub async fn log_dirs_on(&self, broker: NodeId) -> Result<Each<String, LogDir>, Error> {
         self.described(broker, None).await
     }
 
     /// Returns the sizes of these partitions on one broker. Leaves out those that are missing or in a failed directory.
+    #[boxed]
     pub async fn sizes_on(
         &self,
         broker: NodeId,
@@ -98,6 +103,7 @@ impl Admin {
     }
 
     /// Describes one broker's log directories by path, limited to these partitions.
+    #[boxed]
     pub async fn log_dirs_with(
         &self,
         broker: NodeId,
@@ -123,6 +129,7 @@ impl Admin {
 
     /// Starts to move replicas of one broker to the log directories with these paths. Naming a replica's current directory
     /// cancels its move. If the broker does not have a replica yet, it returns REPLICA_NOT_AVAILABLE and creates the replica there later.
+    #[boxed]
     pub async fn move_replicas(
         &self,
         broker: NodeId,
@@ -154,6 +161,7 @@ impl Admin {
     }
 
     /// Returns the clock skew of a broker, if its clock is wrong. Only Sapwood reports it.
+    #[boxed]
     pub async fn clock_skew(&self, broker: NodeId) -> Result<Option<ClockSkew>, Error> {
         let response = self.describe_log_dirs(broker, Some(Vec::new())).await?;
         Ok(ClockSkew::of(&response.unknown_tagged_fields))

@@ -11,6 +11,7 @@ use protocol::messages::offset_delete_request::{
 use protocol::messages::{OffsetCommitRequest, OffsetDeleteRequest};
 
 use super::{Admin, Each, text};
+use crate::boxed;
 use crate::cluster::CoordinatorType;
 use crate::error::Error;
 use crate::offsets::{
@@ -32,6 +33,7 @@ pub struct Extent {
 
 impl Admin {
     /// Lists the start, the end, or the offset at a timestamp of each partition.
+    #[boxed]
     pub async fn list_offsets(
         &self,
         wanted: &BTreeMap<TopicPartition, OffsetAt>,
@@ -66,6 +68,7 @@ impl Admin {
     }
 
     /// Returns all committed offsets of a group. A group that does not exist has none.
+    #[boxed]
     pub async fn committed_offsets(&self, group: &str) -> Result<GroupOffsets, Error> {
         self.cluster
             .on_coordinator(CoordinatorType::Group, group, |_, connection| async move {
@@ -75,6 +78,7 @@ impl Admin {
     }
 
     /// Returns the committed offsets of a group, or the start offsets of a share group.
+    #[boxed]
     pub async fn positions(&self, group: &str, is_share: bool) -> Result<GroupOffsets, Error> {
         if !is_share {
             return self.committed_offsets(group).await;
@@ -84,6 +88,7 @@ impl Admin {
     }
 
     /// Sets the offsets that [`Admin::positions`] returns.
+    #[boxed]
     pub async fn set_positions(
         &self,
         group: &str,
@@ -101,6 +106,7 @@ impl Admin {
     }
 
     /// Like [`Admin::committed_offsets`], with the times of the commits. It needs Sapwood, or Kafka 3.0, which reports no times.
+    #[boxed]
     pub async fn timed_offsets(&self, group: &str) -> Result<(GroupOffsets, CommitTimes), Error> {
         self.cluster
             .on_coordinator(CoordinatorType::Group, group, |_, connection| async move {
@@ -110,11 +116,13 @@ impl Admin {
     }
 
     /// Commits offsets for a group, and creates the group if necessary. Fails with UNKNOWN_MEMBER_ID if the group has members.
+    #[boxed]
     pub async fn commit_offsets(&self, group: &str, offsets: &Committed) -> Result<(), Error> {
         self.commit_offsets_for(group, offsets, None).await
     }
 
     /// Like [`Admin::commit_offsets`], but `retention` can replace the broker's `offsets.retention.minutes` for these offsets.
+    #[boxed]
     pub async fn commit_offsets_for(
         &self,
         group: &str,
@@ -147,6 +155,7 @@ impl Admin {
 
     /// Deletes a group's offsets for these partitions, unless the group is subscribed to the topic
     /// (GROUP_SUBSCRIBED_TO_TOPIC).
+    #[boxed]
     pub async fn delete_offsets(
         &self,
         group: &str,

@@ -5,6 +5,7 @@ use protocol::ErrorCode;
 use protocol::ids::TopicName;
 
 use super::{Admin, ListedGroup, ListedTransaction, TransactionFilter};
+use crate::boxed;
 use crate::cluster::{ClusterView, Partition, TopicSelection};
 use crate::error::Error;
 use crate::health::Replicas;
@@ -38,6 +39,7 @@ impl<T> PartialList<T> {
 
 impl Admin {
     /// Like [`Admin::list_groups`], but keeps the known groups after a failure.
+    #[boxed]
     pub async fn known_groups(&self) -> Result<PartialList<ListedGroup>, Error> {
         // A request that names the internal topic would be logged as a denial for most users.
         let view = self.cluster.refresh(TopicSelection::All).await?;
@@ -48,6 +50,7 @@ impl Admin {
     }
 
     /// Like [`Admin::known_groups`], for transactional ids.
+    #[boxed]
     pub async fn known_transactions(
         &self,
         filter: &TransactionFilter,

@@ -12,6 +12,7 @@ use protocol::messages::write_txn_markers_request::{WritableTxnMarker, WritableT
 use protocol::messages::{self, DescribeProducersRequest, WriteTxnMarkersRequest};
 
 use super::{Admin, text};
+use crate::boxed;
 use crate::cluster::Lane;
 use crate::cluster::leaders::{Answers, call_leaders_with_retries};
 use crate::error::Error;
@@ -77,6 +78,7 @@ impl Admin {
     }
 
     /// Asks one broker for the producers of these partitions. The broker must have a replica of each.
+    #[boxed]
     pub async fn describe_producers_on(
         &self,
         broker: NodeId,
@@ -108,6 +110,7 @@ impl Admin {
     }
 
     /// Aborts a transaction in one partition without asking its coordinator, for hanging transactions that no coordinator tracks.
+    #[boxed]
     pub async fn abort_transaction(
         &self,
         of: &TopicPartition,

@@ -6,6 +6,7 @@ use protocol::extension::Queue;
 use protocol::ids::{PartitionIndex, TopicName, TopicPartition};
 
 use super::{Admin, GroupDescription, ShareOffset};
+use crate::boxed;
 use crate::error::Error;
 
 /// The state of a share group in one partition.
@@ -31,6 +32,7 @@ pub struct Queues {
 impl Admin {
     /// Returns what the coordinators and the leaders know about a share group. Either may be the cause of a problem, so one's failure
     /// does not hide the answers of the others.
+    #[boxed]
     pub async fn queues(&self, group: &str) -> Queues {
         let (offsets, records) =
             tokio::join!(self.share_offsets(group), self.describe_queues(group));

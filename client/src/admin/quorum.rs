@@ -8,6 +8,7 @@ use protocol::messages::{AddRaftVoterRequest, DescribeQuorumRequest, RemoveRaftV
 use uuid::Uuid;
 
 use super::{Admin, text};
+use crate::boxed;
 use crate::error::Error;
 
 /// The topic name of the metadata log.
@@ -47,6 +48,7 @@ pub struct QuorumReplica {
 
 impl Admin {
     /// Asks the active controller for the state of the metadata log.
+    #[boxed]
     pub async fn quorum(&self) -> Result<Quorum, Error> {
         let partition = Asked::default().with_partition_index(0);
         let topic = TopicData::default()
@@ -69,6 +71,7 @@ impl Admin {
 
     /// Returns the active controller. The Metadata response does not identify it: in a KRaft cluster, the response names a broker,
     /// since any broker forwards requests to the controller (KIP-590).
+    #[boxed]
     pub async fn active_controller(&self) -> Result<Option<NodeId>, Error> {
         match self.quorum().await {
             Err(Error::Unsupported { .. }) => Ok(self.cluster.view().controller),
@@ -88,6 +91,7 @@ pub struct RaftVoter {
 
 impl Admin {
     /// Adds a running controller to the voters. `endpoints` are its listeners for other controllers, each with a listener name.
+    #[boxed]
     pub async fn add_voter(
         &self,
         voter: &RaftVoter,
@@ -111,6 +115,7 @@ impl Admin {
     }
 
     /// Removes a controller from the voters.
+    #[boxed]
     pub async fn remove_voter(&self, voter: &RaftVoter) -> Result<(), Error> {
         let request = &RemoveRaftVoterRequest::default()
             .with_cluster_id(None)

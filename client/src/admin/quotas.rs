@@ -6,6 +6,7 @@ use protocol::messages::describe_client_quotas_request::ComponentData;
 use protocol::messages::{AlterClientQuotasRequest, DescribeClientQuotasRequest};
 
 use super::{Admin, text};
+use crate::boxed;
 use crate::error::Error;
 
 /// The entity that a quota applies to, as pairs of a type (`user`, `client-id`, `ip` or `topic`) and a name (`None` for the default).
@@ -16,6 +17,7 @@ pub type QuotaValues = Vec<(String, f64)>;
 
 impl Admin {
     /// Returns the quotas of all entities that consist of exactly these types and names. An empty filter matches every quota.
+    #[boxed]
     pub async fn describe_quotas(
         &self,
         filter: &[(String, Option<Option<String>>)],
@@ -45,6 +47,7 @@ impl Admin {
     }
 
     /// Changes an entity's quotas atomically. `None` removes a quota.
+    #[boxed]
     pub async fn alter_quotas(
         &self,
         entity: &QuotaEntity,
@@ -54,6 +57,7 @@ impl Admin {
     }
 
     /// Checks that [`Admin::alter_quotas`] would succeed, without changing anything.
+    #[boxed]
     pub async fn validate_quotas(
         &self,
         entity: &QuotaEntity,

@@ -12,6 +12,7 @@ use protocol::messages::{
 };
 
 use super::{Admin, Each, broker_id, text};
+use crate::boxed;
 use crate::error::Error;
 
 /// The number of partitions per request. Controllers reject requests that are too large.
@@ -43,6 +44,7 @@ pub struct Reassignment {
 impl Admin {
     /// Starts reassignments; each list of replicas begins with the preferred leader. Returns as soon as the controller
     /// has accepted them. Old replicas are removed when the new ones are in sync.
+    #[boxed]
     pub async fn reassign(&self, moves: &[(TopicPartition, Vec<NodeId>)]) -> Result<(), Error> {
         for moves in moves.chunks(PARTITIONS_MAX) {
             let targets: Vec<(TopicPartition, Target)> =
@@ -54,6 +56,7 @@ impl Admin {
     }
 
     /// Starts or cancels reassignments. Returns an outcome for each partition.
+    #[boxed]
     pub async fn reassign_each(
         &self,
         targets: &[(TopicPartition, Target)],
@@ -106,6 +109,7 @@ impl Admin {
     }
 
     /// Lists all reassignments in progress.
+    #[boxed]
     pub async fn reassignments(&self) -> Result<BTreeMap<TopicPartition, Reassignment>, Error> {
         let request = &ListPartitionReassignmentsRequest::default()
             .with_topics(None)

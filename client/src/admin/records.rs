@@ -7,6 +7,7 @@ use protocol::messages::DeleteRecordsRequest;
 use protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 
 use super::{Admin, Each};
+use crate::boxed;
 use crate::cluster::Lane;
 use crate::error::Error;
 use crate::wire::by_topic;
@@ -14,6 +15,7 @@ use crate::wire::by_topic;
 impl Admin {
     /// Deletes the records before the given offset of each partition, or all records if it is `None`. Returns the new
     /// start offset of each partition.
+    #[boxed]
     pub async fn delete_records(
         &self,
         before: &BTreeMap<TopicPartition, Option<Offset>>,

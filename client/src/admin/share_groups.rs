@@ -11,6 +11,7 @@ use protocol::messages::share::{
 
 use super::groups::{not_found, partitions_of};
 use super::{Admin, Each, GroupDescription, GroupMember, GroupType, PartialList, text};
+use crate::boxed;
 use crate::cluster::CoordinatorType;
 use crate::connection::Connection;
 use crate::error::Error;
@@ -29,6 +30,7 @@ pub struct ShareOffset {
 
 impl Admin {
     /// Describes share groups. Any other group fails with GROUP_ID_NOT_FOUND.
+    #[boxed]
     pub async fn describe_share_groups(
         &self,
         groups: &[&str],
@@ -49,6 +51,7 @@ impl Admin {
     }
 
     /// Returns the progress of a share group in all of its partitions.
+    #[boxed]
     pub async fn share_offsets(
         &self,
         group: &str,
@@ -90,6 +93,7 @@ impl Admin {
     }
 
     /// Sets the start offsets of a share group, and creates the group if necessary. A group with members is refused (NON_EMPTY_GROUP).
+    #[boxed]
     pub async fn alter_share_offsets(
         &self,
         group: &str,
@@ -123,6 +127,7 @@ impl Admin {
     }
 
     /// Deletes the progress of a share group in whole topics. A group with members is refused (NON_EMPTY_GROUP).
+    #[boxed]
     pub async fn delete_share_offsets(
         &self,
         group: &str,
@@ -150,6 +155,7 @@ impl Admin {
 
     /// Asks all brokers about the unfinished records of a share group, and returns each answer with the leader that gave it. A leader
     /// knows only the partitions that it is delivering. Fails with Apache Kafka.
+    #[boxed]
     pub async fn describe_queues(
         &self,
         group: &str,

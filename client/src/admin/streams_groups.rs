@@ -9,12 +9,14 @@ use protocol::messages::streams::{
 
 use super::groups::{not_found, partitions_of};
 use super::{Admin, Each, GroupDescription, GroupMember, GroupType, text};
+use crate::boxed;
 use crate::cluster::CoordinatorType;
 use crate::connection::Connection;
 use crate::error::Error;
 
 impl Admin {
     /// Describes streams groups. Any other group fails with GROUP_ID_NOT_FOUND.
+    #[boxed]
     pub async fn describe_streams_groups(
         &self,
         groups: &[&str],

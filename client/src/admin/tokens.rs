@@ -9,6 +9,7 @@ use protocol::messages::{
 };
 
 use super::{Admin, text};
+use crate::boxed;
 use crate::error::Error;
 
 /// A delegation token. To authenticate with it, use SCRAM with the `tokenauth` extension. The user name is the token's id, and the
@@ -41,6 +42,7 @@ fn parts(principal: &str) -> (&str, &str) {
 
 impl Admin {
     /// Creates a token for the caller or another owner. `lifetime` is its maximum lifetime in milliseconds, or −1 for the brokers' maximum.
+    #[boxed]
     pub async fn create_token(
         &self,
         owner: Option<&str>,
@@ -77,6 +79,7 @@ impl Admin {
     }
 
     /// Renews a token for `period` milliseconds, or for the brokers' default if −1. Returns the new expiry time.
+    #[boxed]
     pub async fn renew_token(&self, secret: Vec<u8>, period: i64) -> Result<i64, Error> {
         let request = RenewDelegationTokenRequest::default()
             .with_hmac(secret.into())
@@ -87,6 +90,7 @@ impl Admin {
     }
 
     /// Expires a token in `period` milliseconds, or now if −1. Returns the new expiry time.
+    #[boxed]
     pub async fn expire_token(&self, secret: Vec<u8>, period: i64) -> Result<i64, Error> {
         let request = ExpireDelegationTokenRequest::default()
             .with_hmac(secret.into())
@@ -97,6 +101,7 @@ impl Admin {
     }
 
     /// Lists the tokens of these owners, or of all owners if `owners` is empty. Includes only tokens that the caller may describe.
+    #[boxed]
     pub async fn describe_tokens(&self, owners: &[String]) -> Result<Vec<DelegationToken>, Error> {
         let owner = |principal: &String| {
             let (kind, name) = parts(principal);

@@ -15,6 +15,7 @@ use protocol::messages::{
 use protocol::{ErrorCode, messages};
 
 use super::{Admin, Each, broker_id, text};
+use crate::boxed;
 use crate::error::Error;
 
 /// A topic to create.
@@ -93,6 +94,7 @@ pub struct CreatedTopic {
 
 impl Admin {
     /// Creates topics. With `validate_only`, the broker only checks the request.
+    #[boxed]
     pub async fn create_topics(
         &self,
         topics: &[NewTopic],
@@ -112,12 +114,14 @@ impl Admin {
     }
 
     /// Deletes topics and all their records.
+    #[boxed]
     pub async fn delete_topics(&self, topics: &[TopicName]) -> Result<Each<String, ()>, Error> {
         let each = self.delete_and_identify_topics(topics).await?;
         Ok(each.into_iter().map(|(name, done)| (name, done.map(drop))).collect())
     }
 
     /// Like [`Admin::delete_topics`], but returns the id of each deleted topic. It is zero from brokers older than 2.8.
+    #[boxed]
     pub async fn delete_and_identify_topics(
         &self,
         topics: &[TopicName],
@@ -150,11 +154,13 @@ impl Admin {
     }
 
     /// Increases the number of partitions to `count`. Records with the same key may then be in two partitions.
+    #[boxed]
     pub async fn create_partitions(&self, topic: &TopicName, count: i32) -> Result<(), Error> {
         self.create_partitions_at(topic, count, None).await
     }
 
     /// Like [`Admin::create_partitions`], but `brokers` can specify the replicas of each new partition.
+    #[boxed]
     pub async fn create_partitions_at(
         &self,
         topic: &TopicName,
@@ -165,6 +171,7 @@ impl Admin {
     }
 
     /// Checks that [`Admin::create_partitions`] would succeed, without changing anything.
+    #[boxed]
     pub async fn validate_partitions(&self, topic: &TopicName, count: i32) -> Result<(), Error> {
         self.send_partitions(topic, count, None, true).await
     }

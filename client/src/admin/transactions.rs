@@ -13,6 +13,7 @@ use protocol::messages::{
 use protocol::{ErrorCode, messages};
 
 use super::{Admin, Each, text};
+use crate::boxed;
 use crate::cluster::{CoordinatorType, Lane};
 use crate::error::Error;
 
@@ -68,6 +69,7 @@ pub struct TransactionDescription {
 
 impl Admin {
     /// Lists the transactional ids of all coordinators.
+    #[boxed]
     pub async fn list_transactions(
         &self,
         filter: &TransactionFilter,
@@ -76,6 +78,7 @@ impl Admin {
     }
 
     /// Lists the transactional ids that one broker coordinates.
+    #[boxed]
     pub async fn list_transactions_of(
         &self,
         id: NodeId,
@@ -105,6 +108,7 @@ impl Admin {
     }
 
     /// Describes transactional ids. An unknown id fails with TRANSACTIONAL_ID_NOT_FOUND.
+    #[boxed]
     pub async fn describe_transactions(
         &self,
         ids: &[&str],
@@ -113,10 +117,11 @@ impl Admin {
             let described = self.describe_transaction(id).await;
             ((*id).to_owned(), described)
         });
-        stream::iter(describing).buffered(CONCURRENT_MAX).collect().await
+        stream::iter(Vec::from_iter(describing)).buffered(CONCURRENT_MAX).collect().await
     }
 
     /// Describes one transactional id.
+    #[boxed]
     pub async fn describe_transaction(&self, id: &str) -> Result<TransactionDescription, Error> {
         let request =
             &DescribeTransactionsRequest::default().with_transactional_ids(vec![text(id).into()]);
@@ -138,6 +143,7 @@ impl Admin {
     }
 
     /// Fences the producer of a transactional id, which aborts its open transaction. Creates the id if it is unknown.
+    #[boxed]
     pub async fn fence_producer(&self, id: &str) -> Result<(), Error> {
         let request = &InitProducerIdRequest::default()
             .with_transactional_id(Some(text(id).into()))

@@ -4,10 +4,12 @@ use protocol::ids::NodeId;
 use protocol::messages::UnregisterBrokerRequest;
 
 use super::{Admin, broker_id};
+use crate::boxed;
 use crate::error::Error;
 
 impl Admin {
     /// Unregisters a broker.
+    #[boxed]
     pub async fn unregister_broker(&self, id: NodeId) -> Result<(), Error> {
         let request = &UnregisterBrokerRequest::default().with_broker_id(broker_id(id));
         self.on_controller(|connection| async move {

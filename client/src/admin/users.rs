@@ -12,6 +12,7 @@ use protocol::messages::describe_user_scram_credentials_request::UserName;
 use protocol::messages::{AlterUserScramCredentialsRequest, DescribeUserScramCredentialsRequest};
 
 use super::{Admin, Each, text};
+use crate::boxed;
 use crate::error::Error;
 use crate::sasl::scram::ScramHash;
 
@@ -45,6 +46,7 @@ pub type Credentials = Vec<(ScramHash, u32)>;
 
 impl Admin {
     /// Returns the credentials of these users, or of all users that have any if `users` is empty.
+    #[boxed]
     pub async fn describe_users(&self, users: &[&str]) -> Result<Each<String, Credentials>, Error> {
         let names = users.iter().map(|name| UserName::default().with_name(text(name)));
         let names = (!users.is_empty()).then(|| names.collect());
@@ -66,6 +68,7 @@ impl Admin {
 
     /// Changes a user's credentials. Sapwood applies the changes atomically. Kafka with KRaft accepts only one change for a user in each
     /// request, so it gets them one by one.
+    #[boxed]
     pub async fn alter_user(&self, user: &str, changes: &[CredentialChange]) -> Result<(), Error> {
         let count = |hash| changes.iter().filter(|change| change.hash() == hash).count();
         let are_distinct = ScramHash::ALL.into_iter().all(|hash| count(hash) <= 1);

@@ -10,6 +10,7 @@ use protocol::messages::{MetadataRequest, MetadataResponse};
 
 use super::view::ClusterView;
 use super::{Cluster, EndpointType, controllers};
+use crate::boxed;
 use crate::error::Error;
 
 /// The topics to request.
@@ -47,11 +48,13 @@ impl TopicSelection {
 
 impl Cluster {
     /// Fetches metadata and updates the view with it.
+    #[boxed]
     pub async fn refresh(&self, wanted: TopicSelection) -> Result<Arc<ClusterView>, Error> {
         Ok(self.fetch_metadata(&wanted).await?.0)
     }
 
     /// Fetches metadata of topics that must exist. Fails if one is missing, or if the client is not authorized to describe it.
+    #[boxed]
     pub async fn require(&self, topics: &[TopicName]) -> Result<Arc<ClusterView>, Error> {
         let (view, response) =
             self.fetch_metadata(&TopicSelection::Topics(topics.to_vec())).await?;
@@ -63,6 +66,7 @@ impl Cluster {
     }
 
     /// Fetches metadata of a topic that the broker may create, and waits until at least one of its partitions has a leader.
+    #[boxed]
     pub async fn require_or_create(&self, topic: &TopicName) -> Result<Arc<ClusterView>, Error> {
         self.retrying(|| async {
             let (view, response) =
@@ -82,11 +86,13 @@ impl Cluster {
     }
 
     /// Refreshes the topics in the view. Ignores failures: the next request that needs metadata will report them.
+    #[boxed]
     pub(crate) async fn refresh_known(&self) {
         self.refresh_known_and(Vec::new()).await;
     }
 
     /// Like `refresh_known`, but also requests the `lost` topics. A topic can drop out of the view while it is being recreated.
+    #[boxed]
     pub(crate) async fn refresh_known_and(&self, lost: Vec<TopicName>) {
         let mut known = lost;
         known.extend(self.view().topics.keys().cloned());

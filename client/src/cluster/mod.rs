@@ -25,6 +25,7 @@ use protocol::ErrorCode;
 use protocol::ids::{NodeId, TopicPartition};
 
 use crate::address::Address;
+use crate::boxed;
 use crate::connection::{Connection, ConnectionOptions};
 use crate::error::Error;
 use crate::platform::Platform;
@@ -102,6 +103,7 @@ struct Shared {
 
 impl Cluster {
     /// Connects to the first bootstrap address that answers.
+    #[boxed]
     pub async fn connect(options: ClusterOptions) -> Result<Self, Error> {
         let cluster = Self::lazily(options);
         cluster.any().await?;
@@ -176,6 +178,7 @@ impl Cluster {
     }
 
     /// Returns an ordinary connection to any broker.
+    #[boxed]
     pub async fn any(&self) -> Result<Connection, Error> {
         if let Some(connection) = self.shared.nodes.lock().any() {
             return Ok(connection);
@@ -223,6 +226,7 @@ impl Cluster {
     }
 
     /// Opens a connection to one broker, at its advertised address.
+    #[boxed]
     async fn open(&self, id: NodeId, lane: Lane) -> Result<Connection, Error> {
         let view = self.view();
         let Some(broker) = view.brokers.get(&id) else {

@@ -6,6 +6,7 @@ use protocol::ids::NodeId;
 use protocol::messages::{ApiKey, FindCoordinatorRequest};
 
 use super::{Cluster, Lane, TopicSelection};
+use crate::boxed;
 use crate::connection::Connection;
 use crate::error::Error;
 
@@ -48,6 +49,7 @@ impl Cluster {
     }
 
     /// Asks any broker for a coordinator, and caches it.
+    #[boxed]
     async fn find_coordinator(&self, of: CoordinatorType, id: &str) -> Result<NodeId, Error> {
         let connection = self.any().await?;
         let version = connection.versions().pick(ApiKey::FindCoordinator, connection.address())?;

@@ -37,6 +37,7 @@ use tokio::task::AbortHandle;
 use tokio::time::Instant;
 
 use crate::address::Address;
+use crate::boxed;
 use crate::error::Error;
 use crate::platform::{Connector, Stream};
 use crate::sasl::{self, Login};
@@ -129,6 +130,7 @@ struct Waiting {
 
 impl Connection {
     /// Connects to `address`, negotiates versions, and authenticates if configured.
+    #[boxed]
     pub async fn connect(
         connector: &dyn Connector,
         address: &Address,
@@ -151,6 +153,7 @@ impl Connection {
     }
 
     /// Creates a connection over an open stream. `address` only identifies the peer in errors.
+    #[boxed]
     pub async fn over(
         stream: Stream,
         address: Address,

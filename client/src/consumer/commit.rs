@@ -8,6 +8,7 @@ use protocol::{ErrorCode, StrBytes};
 use tokio::time::Instant;
 
 use super::Consumer;
+use crate::boxed;
 use crate::cluster::{Cluster, CoordinatorType, Lane};
 use crate::connection::Connection;
 use crate::error::Error;
@@ -21,6 +22,7 @@ impl Consumer {
     ///
     /// Errors: [`Error::Invalid`] without a group; ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID or
     /// REBALANCE_IN_PROGRESS if the group has rebalanced or is about to. Records may then be delivered again.
+    #[boxed]
     pub async fn commit(&mut self) -> Result<(), Error> {
         self.commit_offsets(&self.positions.to_commit()).await
     }
@@ -28,6 +30,7 @@ impl Consumer {
     /// Commits these offsets. Each is the offset of the next record to read.
     ///
     /// Errors: those of [`Consumer::commit`].
+    #[boxed]
     pub async fn commit_offsets(&mut self, offsets: &Committed) -> Result<(), Error> {
         if offsets.is_empty() {
             return Ok(());

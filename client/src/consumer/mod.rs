@@ -36,6 +36,7 @@ use std::time::Duration;
 use protocol::ids::{LeaderEpoch, Offset, TopicName, TopicPartition};
 use tokio::time::Instant;
 
+use crate::boxed;
 use crate::cluster::Cluster;
 use crate::error::Error;
 use crate::offsets::OffsetAt;
@@ -142,6 +143,7 @@ impl Consumer {
     ///
     /// An error applies to the consumer as a whole or to the first partition that fails. Temporary failures are not reported.
     /// The consumer can be polled again after any error.
+    #[boxed]
     pub async fn poll(&mut self, max_wait: Duration) -> Result<Vec<Record>, Error> {
         let deadline = Instant::now() + max_wait;
         if let Some(membership) = &self.membership {
@@ -254,6 +256,7 @@ impl Consumer {
     ///
     /// Errors: those of [`Consumer::commit`], unless the group is rebalancing or has removed this member. In that case
     /// other members may read some records again, which every group must be prepared for.
+    #[boxed]
     pub async fn close(mut self) -> Result<(), Error> {
         let committed = match self.options.auto_commit {
             Some(_) if self.options.group.is_some() => self.commit_on_close().await,

@@ -12,6 +12,7 @@ use protocol::{ErrorCode, Isolation};
 use super::completed_fetch::{Aborted, CompletedFetch};
 use super::fetch::BY_NAME_MAX;
 use super::record::Record;
+use crate::boxed;
 use crate::cluster::{Cluster, Lane};
 use crate::error::Error;
 use crate::wire::by_topic;
@@ -31,6 +32,7 @@ impl Peek {
     const HEADERS_MAX: usize = 100;
 
     /// Fetches up to `bytes_max` from the partition's leader, without waiting for new records. A larger first batch is returned anyway.
+    #[boxed]
     pub async fn fetch(
         cluster: &Cluster,
         of: &TopicPartition,
@@ -52,6 +54,7 @@ impl Peek {
 
     /// Returns the header of the batch that contains an offset, or else of the next one, even if its transaction is open or aborted.
     /// Returns `None` if the offset is outside the log.
+    #[boxed]
     pub async fn batch_header(
         cluster: &Cluster,
         of: &TopicPartition,

@@ -8,6 +8,7 @@ use protocol::messages::offset_for_leader_epoch_request::{
 };
 use protocol::messages::{BrokerId, OffsetForLeaderEpochRequest};
 
+use crate::boxed;
 use crate::cluster::leaders::{Answers, call_leaders};
 use crate::cluster::{Cluster, Lane};
 use crate::error::Error;
@@ -42,6 +43,7 @@ pub struct ReadEpoch {
 pub(crate) type EpochEnds = Answers<Option<EpochEnd>>;
 
 /// Requests the end offsets of these epochs from all leaders concurrently, without retries.
+#[boxed]
 pub async fn epoch_ends(
     cluster: &Cluster,
     wanted: &BTreeMap<TopicPartition, ReadEpoch>,

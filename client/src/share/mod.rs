@@ -22,6 +22,7 @@ use tokio::time::{Instant, sleep_until, timeout};
 
 use self::membership::Membership;
 use self::session::{Exchange, Purpose, Session};
+use crate::boxed;
 use crate::cluster::Cluster;
 use crate::consumer::Record;
 use crate::error::Error;
@@ -160,6 +161,7 @@ impl ShareConsumer {
     /// # Errors
     ///
     /// Fails if the cluster refuses the group or a topic for good, or if a batch is damaged. Temporary failures are retried.
+    #[boxed]
     pub async fn poll(&mut self, max_wait: Duration) -> Result<Vec<Delivery>, Error> {
         let deadline = Instant::now() + max_wait;
         loop {
@@ -209,6 +211,7 @@ impl ShareConsumer {
     /// # Errors
     ///
     /// Returns the first failure, such as INVALID_RECORD_STATE for a lock that has expired.
+    #[boxed]
     pub async fn commit(&mut self) -> Result<(), Error> {
         self.drain(Purpose::Acknowledge).await
     }
@@ -218,6 +221,7 @@ impl ShareConsumer {
     /// # Errors
     ///
     /// As for [`Self::commit`].
+    #[boxed]
     pub async fn close(mut self) -> Result<(), Error> {
         let committed = self.drain(Purpose::Close).await;
         self.heartbeats.shutdown().await;

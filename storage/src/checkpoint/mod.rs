@@ -20,7 +20,7 @@ use std::path::{Path, PathBuf};
 
 pub use self::lines::Malformed;
 pub use self::offsets::{Checkpoint, Offsets};
-use crate::disk::{Disk, if_exists, read_file, write_file};
+use crate::disk::{AnyDisk, Disk, if_exists, read_file, write_file};
 
 /// An error when reading a checkpoint.
 #[derive(Debug, thiserror::Error)]
@@ -49,13 +49,13 @@ pub enum ReadError {
 ///
 /// # Errors
 /// After a failed write, the old content is still there. After a failed sync, the content is unknown: the log dir has failed.
-pub fn replace<D: Disk>(disk: &D, dir: &Path, name: &str, content: &[u8]) -> io::Result<()> {
+pub fn replace(disk: &AnyDisk, dir: &Path, name: &str, content: &[u8]) -> io::Result<()> {
     write_file(disk, &dir.join(name), content)?;
     disk.sync_dir(dir)
 }
 
 /// Reads a small file. Returns `None` if it does not exist.
-pub fn read_if_exists<D: Disk>(disk: &D, path: &Path) -> io::Result<Option<Vec<u8>>> {
+pub fn read_if_exists(disk: &AnyDisk, path: &Path) -> io::Result<Option<Vec<u8>>> {
     if_exists(read_file(disk, path))
 }
 
@@ -72,19 +72,20 @@ mod tests {
                 let disk = MemDisk::new();
                 disk.create_dir(dir).expect("room");
                 disk.sync_dir(Path::new("/")).expect("no fault");
-                replace(&disk, dir, "meta", b"old").expect("no fault");
+                replace(&disk.any(), dir, "meta", b"old").expect("no fault");
                 disk.cut_power_after(cut);
-                let replaced = replace(&disk, dir, "meta", b"new and longer").is_ok();
+                let replaced = replace(&disk.any(), dir, "meta", b"new and longer").is_ok();
                 disk.crash(seed);
-                let found =
-                    read_if_exists(&disk, &dir.join("meta")).expect("readable").expect("there");
+                let found = read_if_exists(&disk.any(), &dir.join("meta"))
+                    .expect("readable")
+                    .expect("there");
                 let good = if replaced {
                     found == b"new and longer"
                 } else {
                     found == b"old" || found == b"new and longer"
                 };
                 assert!(good, "seed {seed}, power cut after {cut} changes: {found:?}");
-                replace(&disk, dir, "meta", b"last").expect("leftovers do no harm");
+                replace(&disk.any(), dir, "meta", b"last").expect("leftovers do no harm");
             }
         }
     }
@@ -96,7 +97,7 @@ mod tests {
             let disk = MemDisk::new();
             disk.create_dir(dir).expect("room");
             disk.inject(fault, 1);
-            assert!(replace(&disk, dir, "meta", b"content").is_err(), "{fault:?}");
+            assert!(replace(&disk.any(), dir, "meta", b"content").is_err(), "{fault:?}");
         }
     }
 }

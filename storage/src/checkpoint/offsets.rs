@@ -14,7 +14,7 @@ use protocol::ids::{Offset, PartitionIndex, TopicName, TopicPartition};
 
 use super::lines::{self, Malformed};
 use super::{ReadError, read_if_exists, replace};
-use crate::disk::Disk;
+use crate::disk::AnyDisk;
 
 /// One offset for each partition.
 pub type Offsets = BTreeMap<TopicPartition, Offset>;
@@ -53,7 +53,7 @@ impl Checkpoint {
     ///
     /// # Errors
     /// See [`ReadError`]. The offsets are not compared with the logs here.
-    pub fn read<D: Disk>(self, disk: &D, log_dir: &Path) -> Result<Offsets, ReadError> {
+    pub fn read(self, disk: &AnyDisk, log_dir: &Path) -> Result<Offsets, ReadError> {
         let path = log_dir.join(self.file_name());
         let content = match read_if_exists(disk, &path) {
             Ok(content) => content.unwrap_or_default(),
@@ -63,12 +63,7 @@ impl Checkpoint {
     }
 
     /// Replaces the file durably.
-    pub fn write<D: Disk>(
-        self,
-        disk: &D,
-        log_dir: &Path,
-        offsets: &Offsets,
-    ) -> std::io::Result<()> {
+    pub fn write(self, disk: &AnyDisk, log_dir: &Path, offsets: &Offsets) -> std::io::Result<()> {
         replace(disk, log_dir, self.file_name(), to_text(offsets).as_bytes())
     }
 }
@@ -99,7 +94,7 @@ pub fn parse(content: &[u8]) -> Result<Offsets, Malformed> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::disk::MemDisk;
+    use crate::disk::{Disk, MemDisk};
 
     fn offsets(of: &[(&str, i32, i64)]) -> Offsets {
         let entry = |(topic, partition, offset): &(&str, i32, i64)| {
@@ -116,9 +111,12 @@ mod tests {
         disk.create_dir(dir).expect("room");
         let written = offsets(&[("a-b", 0, 17), ("a-b", 1, 0), ("z", 0, i64::MAX)]);
         for checkpoint in Checkpoint::ALL {
-            assert_eq!(checkpoint.read(&disk, dir).expect("missing is empty"), Offsets::new());
-            checkpoint.write(&disk, dir, &written).expect("room");
-            assert_eq!(checkpoint.read(&disk, dir).expect("just written"), written);
+            assert_eq!(
+                checkpoint.read(&disk.any(), dir).expect("missing is empty"),
+                Offsets::new()
+            );
+            checkpoint.write(&disk.any(), dir, &written).expect("room");
+            assert_eq!(checkpoint.read(&disk.any(), dir).expect("just written"), written);
         }
     }
 
@@ -144,8 +142,9 @@ mod tests {
         let disk = MemDisk::new();
         let dir = Path::new("/data");
         disk.create_dir(dir).expect("room");
-        replace(&disk, dir, Checkpoint::RecoveryPoint.file_name(), b"99\n0\n").expect("room");
-        let refused = Checkpoint::RecoveryPoint.read(&disk, dir).expect_err("an unknown version");
+        replace(&disk.any(), dir, Checkpoint::RecoveryPoint.file_name(), b"99\n0\n").expect("room");
+        let refused =
+            Checkpoint::RecoveryPoint.read(&disk.any(), dir).expect_err("an unknown version");
         let said = "/data/recovery-point-offset-checkpoint: line 1 has version \"99\", but only version 0 is supported";
         assert_eq!(refused.to_string(), said);
     }

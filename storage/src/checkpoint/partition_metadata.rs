@@ -13,7 +13,7 @@ use std::path::Path;
 use protocol::ids::TopicId;
 
 use super::{Malformed, ReadError, read_if_exists, replace};
-use crate::disk::Disk;
+use crate::disk::AnyDisk;
 
 /// The file's name in a partition's directory.
 pub const FILE_NAME: &str = "partition.metadata";
@@ -22,7 +22,7 @@ pub const FILE_NAME: &str = "partition.metadata";
 ///
 /// # Errors
 /// See [`ReadError`]. Do not treat a malformed file as missing: it is unknown which topic the records belong to.
-pub fn read<D: Disk>(disk: &D, partition_dir: &Path) -> Result<Option<TopicId>, ReadError> {
+pub fn read(disk: &AnyDisk, partition_dir: &Path) -> Result<Option<TopicId>, ReadError> {
     let path = partition_dir.join(FILE_NAME);
     match read_if_exists(disk, &path) {
         Ok(None) => Ok(None),
@@ -35,7 +35,7 @@ pub fn read<D: Disk>(disk: &D, partition_dir: &Path) -> Result<Option<TopicId>, 
 }
 
 /// Writes the topic ID durably.
-pub fn write<D: Disk>(disk: &D, partition_dir: &Path, id: TopicId) -> std::io::Result<()> {
+pub fn write(disk: &AnyDisk, partition_dir: &Path, id: TopicId) -> std::io::Result<()> {
     replace(disk, partition_dir, FILE_NAME, to_text(id).as_bytes())
 }
 
@@ -64,7 +64,7 @@ pub fn parse(content: &[u8]) -> Result<TopicId, Malformed> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::disk::MemDisk;
+    use crate::disk::{Disk, MemDisk};
 
     const TEXT: &str = "version: 0\ntopic_id: Pk_tH4BjTZq3833ZltVaQA";
 
@@ -75,9 +75,9 @@ mod tests {
         let disk = MemDisk::new();
         let dir = Path::new("/data/a-0");
         disk.create_dir(dir).expect("room");
-        assert_eq!(read(&disk, dir).expect("no fault"), None);
-        write(&disk, dir, id).expect("room");
-        assert_eq!(read(&disk, dir).expect("just written"), Some(id));
+        assert_eq!(read(&disk.any(), dir).expect("no fault"), None);
+        write(&disk.any(), dir, id).expect("room");
+        assert_eq!(read(&disk.any(), dir).expect("just written"), Some(id));
     }
 
     #[test]

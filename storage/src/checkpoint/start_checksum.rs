@@ -6,13 +6,13 @@ use std::path::Path;
 
 use super::Offsets;
 use super::offsets::to_text;
-use crate::disk::{Disk, read_file, write_file};
+use crate::disk::{AnyDisk, read_file, write_file};
 
 /// The name of the file in a log dir.
 pub const FILE_NAME: &str = ".log-start-checksum";
 
 /// Stores the checksum. It becomes durable with the checkpoint, which must be written next.
-pub fn write<D: Disk>(disk: &D, log_dir: &Path, starts: &Offsets) -> io::Result<()> {
+pub fn write(disk: &AnyDisk, log_dir: &Path, starts: &Offsets) -> io::Result<()> {
     if matches(disk, log_dir, starts) != Some(true) {
         write_file(disk, &log_dir.join(FILE_NAME), checksum(starts).as_bytes())?;
     }
@@ -20,7 +20,7 @@ pub fn write<D: Disk>(disk: &D, log_dir: &Path, starts: &Offsets) -> io::Result<
 }
 
 /// Returns whether the stored checksum matches, or `None` if there is none.
-pub fn matches<D: Disk>(disk: &D, log_dir: &Path, starts: &Offsets) -> Option<bool> {
+pub fn matches(disk: &AnyDisk, log_dir: &Path, starts: &Offsets) -> Option<bool> {
     Some(read_file(disk, &log_dir.join(FILE_NAME)).ok()? == checksum(starts).as_bytes())
 }
 

@@ -28,7 +28,7 @@ use super::retain::{Kept, LastRecord, Retain};
 use super::schedule::{DirtyRange, Segment, groups};
 use super::swap::{self, Swap, cleaned_path, live_path};
 use super::transactions::Transactions;
-use crate::disk::{Disk, DiskFile, OpenMode};
+use crate::disk::{AnyDisk, AnyFile, Disk, DiskFile, OpenMode};
 use crate::segment::txn_index::AbortedTransaction;
 use crate::segment::{Batches, WalkError};
 
@@ -81,9 +81,9 @@ impl fmt::Debug for Pace<'_> {
 
 /// A compaction round of one log. The fields hold the state at the time of planning; sealed segments do not change.
 #[derive(Clone, Debug)]
-pub struct Round<'a, D: Disk> {
+pub struct Round<'a> {
     /// The log's disk.
-    pub disk: &'a D,
+    pub disk: &'a AnyDisk,
     /// The partition's directory.
     pub dir: &'a Path,
     /// All sealed segments, in order.
@@ -146,7 +146,7 @@ pub enum Step {
     Unchanged,
 }
 
-impl<'a, D: Disk> Round<'a, D> {
+impl<'a> Round<'a> {
     /// Reads the dirty part into a map, as far as the map's memory allows. The last segment may be read only in part.
     pub fn read(&self) -> Result<OffsetMap, CompactError> {
         let dirty = || {
@@ -209,7 +209,7 @@ impl<'a, D: Disk> Round<'a, D> {
     }
 
     /// Prepares to rewrite the segments, keeping the latest records according to `map`.
-    pub fn rewriter(&self, map: &'a OffsetMap) -> Rewriter<'a, D> {
+    pub fn rewriter(&self, map: &'a OffsetMap) -> Rewriter<'a> {
         Rewriter {
             round: self.clone(),
             groups: groups(self.segments, map.end(), self.rules.segment_bytes).into_iter(),
@@ -229,13 +229,13 @@ impl<'a, D: Disk> Round<'a, D> {
 
 /// Rewrites the groups of segments one by one.
 #[derive(Debug)]
-pub struct Rewriter<'a, D: Disk> {
-    round: Round<'a, D>,
+pub struct Rewriter<'a> {
+    round: Round<'a>,
     groups: std::vec::IntoIter<Range<usize>>,
     retain: Retain<'a>,
 }
 
-impl<D: Disk> Rewriter<'_, D> {
+impl Rewriter<'_> {
     /// Rewrites the next group durably. Returns `None` after the last group.
     ///
     /// # Errors
@@ -290,15 +290,15 @@ impl<D: Disk> Rewriter<'_, D> {
 
 /// A segment file that is being written.
 #[derive(Debug)]
-pub(crate) struct Output<F> {
-    file: F,
+pub(crate) struct Output {
+    file: AnyFile,
     buffer: Vec<u8>,
     written: u64,
     changed: bool,
 }
 
-impl<F: DiskFile> Output<F> {
-    pub(crate) fn create<D: Disk<File = F>>(disk: &D, path: &Path) -> io::Result<Self> {
+impl Output {
+    pub(crate) fn create(disk: &AnyDisk, path: &Path) -> io::Result<Self> {
         let file = disk.open(path, OpenMode::Create)?;
         // A file may be left over from a round that ended early.
         file.set_len(0)?;

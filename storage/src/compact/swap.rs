@@ -22,7 +22,7 @@ use std::sync::Arc;
 use protocol::ids::Offset;
 
 use super::rewrite::{CompactError, Stats};
-use crate::disk::{DirSync, Disk, DiskFile, OpenMode, if_exists};
+use crate::disk::{AnyDisk, DirSync, Disk, DiskFile, OpenMode, if_exists};
 use crate::producer::snapshot;
 use crate::segment::Batches;
 use crate::segment::name::FileKind::{self, Log, OffsetIndex, TimeIndex, TransactionIndex};
@@ -55,8 +55,8 @@ pub enum Old {
 
 impl Swap {
     /// Writes the transaction index of a rewritten segment. Its log file is already durable, with the suffix `.cleaned`.
-    pub(crate) fn prepare<D: Disk>(
-        disk: &D,
+    pub(crate) fn prepare(
+        disk: &AnyDisk,
         dir: &Path,
         replaced: Vec<Offset>,
         end: Offset,
@@ -73,7 +73,7 @@ impl Swap {
     }
 
     /// Commits the swap durably.
-    pub fn commit<D: Disk>(&self, disk: &D, sync_dir: &DirSync) -> io::Result<()> {
+    pub fn commit(&self, disk: &AnyDisk, sync_dir: &DirSync) -> io::Result<()> {
         for kind in [TransactionIndex, Log] {
             disk.rename(&self.path(kind, Cleaned), &self.path(kind, FileState::Swap))?;
             sync_dir()?;
@@ -83,7 +83,7 @@ impl Swap {
 
     /// Puts the rewritten segment in place. Call this under the log's lock, and replace the segments in memory before you release it. This
     /// takes only a few file operations, but each waits for the device.
-    pub fn install<D: Disk>(&self, disk: &D, sync_dir: &DirSync, old: Old) -> io::Result<()> {
+    pub fn install(&self, disk: &AnyDisk, sync_dir: &DirSync, old: Old) -> io::Result<()> {
         if exists(disk, &self.path(TransactionIndex, FileState::Swap))? {
             self.clear(disk, old)?;
             sync_dir()?;
@@ -98,7 +98,7 @@ impl Swap {
     }
 
     /// Removes the rewritten segment. Call this only before [`Swap::commit`].
-    pub fn discard<D: Disk>(&self, disk: &D) -> io::Result<()> {
+    pub fn discard(&self, disk: &AnyDisk) -> io::Result<()> {
         remove_cleaned(disk, &self.dir, self.base())
     }
 
@@ -129,7 +129,7 @@ impl Swap {
     }
 
     /// Removes or renames the files of the old segments, and removes the producer snapshots at the boundaries between those segments.
-    fn clear<D: Disk>(&self, disk: &D, old: Old) -> io::Result<()> {
+    fn clear(&self, disk: &AnyDisk, old: Old) -> io::Result<()> {
         for base in &self.replaced {
             for kind in KINDS {
                 let path = path(&self.dir, *base, kind, Live);
@@ -158,7 +158,7 @@ impl Swap {
 
 /// Prepares a partition's directory before its log is opened: completes a committed swap, and removes the files of other swaps. Can be
 /// repeated after any crash.
-pub fn finish<D: Disk>(disk: &D, dir: &Path) -> Result<(), CompactError> {
+pub fn finish(disk: &AnyDisk, dir: &Path) -> Result<(), CompactError> {
     let names: Vec<String> = disk.list(dir)?.into_iter().map(|entry| entry.name).collect();
     let live: Vec<_> = names.iter().filter_map(|name| log_base(name, Live)).collect();
     for base in names.iter().filter_map(|name| log_base(name, FileState::Swap)) {
@@ -184,12 +184,12 @@ pub fn finish<D: Disk>(disk: &D, dir: &Path) -> Result<(), CompactError> {
 
 /// Returns whether a partition's directory has `.swap` files. Kafka swaps segments in different steps, so only the program that wrote
 /// these files can complete the swap safely.
-pub fn is_unfinished<D: Disk>(disk: &D, dir: &Path) -> io::Result<bool> {
+pub fn is_unfinished(disk: &AnyDisk, dir: &Path) -> io::Result<bool> {
     Ok(disk.list(dir)?.iter().any(|entry| entry.name.ends_with(FileState::Swap.suffix())))
 }
 
 /// Removes the files of an unfinished rewrite, if there are any.
-pub(crate) fn remove_cleaned<D: Disk>(disk: &D, dir: &Path, base: Offset) -> io::Result<()> {
+pub(crate) fn remove_cleaned(disk: &AnyDisk, dir: &Path, base: Offset) -> io::Result<()> {
     for kind in [Log, TransactionIndex] {
         let path = path(dir, base, kind, Cleaned);
         if exists(disk, &path)? {
@@ -200,7 +200,7 @@ pub(crate) fn remove_cleaned<D: Disk>(disk: &D, dir: &Path, base: Offset) -> io:
 }
 
 /// Returns the end offset of the segment in this file, or `None` if the segment is empty.
-fn end_of<D: Disk>(disk: &D, path: &Path) -> Result<Option<Offset>, CompactError> {
+fn end_of(disk: &AnyDisk, path: &Path) -> Result<Option<Offset>, CompactError> {
     let file = disk.open(path, OpenMode::Read)?;
     let size = file.size()?;
     let mut batches = Batches::new(Arc::new(file), 0, size);
@@ -230,6 +230,6 @@ fn log_base(name: &str, state: FileState) -> Option<Offset> {
         .map(|name| name.base)
 }
 
-fn exists<D: Disk>(disk: &D, path: &Path) -> io::Result<bool> {
+fn exists(disk: &AnyDisk, path: &Path) -> io::Result<bool> {
     Ok(if_exists(disk.info(path))?.is_some())
 }

@@ -188,7 +188,7 @@ impl World {
         let segments = self.segments.clone();
         let disk = self.disk.clone();
         let round = Round {
-            disk: &disk,
+            disk: &disk.any(),
             dir: dir(),
             segments: &segments,
             dirty_range: self.dirty_range(from),
@@ -203,8 +203,8 @@ impl World {
         while let Some(step) = rewriter.next_group()? {
             let Step::Swap(swap) = step else { continue };
             let sync_dir = disk.open_dir(dir())?;
-            swap.commit(&disk, &sync_dir)?;
-            swap.install(&disk, &sync_dir, Old::Retire)?;
+            swap.commit(&disk.any(), &sync_dir)?;
+            swap.install(&disk.any(), &sync_dir, Old::Retire)?;
             self.segments.retain(|segment| !swap.replaced().contains(&segment.base));
             self.segments.push(segment(swap.base(), swap.end(), swap.stats().bytes_after));
             self.segments.sort_unstable_by_key(|segment| segment.base);
@@ -221,7 +221,8 @@ impl World {
         let mut next = Offset::ZERO;
         for base in bases.into_iter().map(Offset) {
             assert_eq!(base, next, "segments are contiguous");
-            let file = self.disk.open(&live_path(dir(), base), OpenMode::Read).expect("there");
+            let file =
+                self.disk.any().open(&live_path(dir(), base), OpenMode::Read).expect("there");
             let size = file.size().expect("readable");
             let mut batches = Batches::new(Arc::new(file), 0, size);
             while let Some(batch) = batches.next_intact().expect("whole") {
@@ -445,9 +446,9 @@ fn a_power_cut_loses_no_records_and_the_next_round_continues() {
             world.disk.crash(seed);
             // The next start may crash too.
             world.disk.cut_power_after(seed);
-            let _ = finish(&world.disk, dir());
+            let _ = finish(&world.disk.any(), dir());
             world.disk.crash(seed + 100);
-            finish(&world.disk, dir()).expect("no fault");
+            finish(&world.disk.any(), dir()).expect("no fault");
             assert_eq!(latest(&world.committed()), before, "cut {cut}, seed {seed}");
             let names = world.disk.list(dir()).expect("readable");
             let odd = |name: &str| name.ends_with(".swap") || name.ends_with(".cleaned");
@@ -471,7 +472,8 @@ fn assert_index_lists_aborted_transactions(world: &World) {
         );
         return;
     };
-    let bytes = crate::disk::read_file(&world.disk, &dir().join("00000000000000000000.txnindex"));
+    let bytes =
+        crate::disk::read_file(&world.disk.any(), &dir().join("00000000000000000000.txnindex"));
     drop(file);
     let index = TxnIndex::parse(Offset(0), &bytes.expect("readable")).expect("whole");
     assert_eq!(index.entries(), world.aborted, "the marker is still there");

@@ -19,7 +19,7 @@ use super::{
     OpenError, Owner, SIBLINGS_FILE_NAME, clean_shutdown, foreign, last_process, siblings,
 };
 use crate::checkpoint::replace;
-use crate::disk::{Disk, if_exists};
+use crate::disk::{AnyDisk, Disk, if_exists};
 
 /// A file in the directory of the metadata log. Kafka cannot parse the name as an offset, and exits with an error that quotes it. Otherwise,
 /// a Kafka that was started by mistake would begin an empty metadata log, and could delete the partitions.
@@ -58,7 +58,7 @@ impl KafkaDir {
     ///
     /// # Errors
     /// [`OpenError`].
-    pub fn read<D: Disk>(disk: &D, path: &Path, owner: &Owner) -> Result<Option<Self>, OpenError> {
+    pub fn read(disk: &AnyDisk, path: &Path, owner: &Owner) -> Result<Option<Self>, OpenError> {
         let failed = |doing| move |error| OpenError::Io { path: path.into(), doing, error };
         let refused = |why| OpenError::Identity { path: path.into(), why };
         let entries = if_exists(disk.list(path)).map_err(failed("list the directory"))?;
@@ -83,7 +83,7 @@ impl Stage {
     ///
     /// # Errors
     /// An I/O error.
-    pub fn of<D: Disk>(disk: &D, log_dirs: &[KafkaDir], metadata: &KafkaDir) -> io::Result<Self> {
+    pub fn of(disk: &AnyDisk, log_dirs: &[KafkaDir], metadata: &KafkaDir) -> io::Result<Self> {
         let names = names_in(disk, &metadata.path.join(METADATA_DIR))?;
         let is_kept = names_in(disk, &metadata.path)?.iter().any(|name| name == KEPT_METADATA_DIR);
         if names.iter().any(|name| is_our_journal(name)) {
@@ -106,8 +106,8 @@ impl Stage {
 ///
 /// # Errors
 /// An I/O error. The adoption can be repeated.
-pub fn adopt<D: Disk>(
-    disk: &D,
+pub fn adopt(
+    disk: &AnyDisk,
     log_dirs: &[KafkaDir],
     metadata: &KafkaDir,
     write_metadata: impl FnOnce() -> io::Result<()>,
@@ -163,26 +163,29 @@ mod tests {
         disk.sync_dir(Path::new("/")).expect("no fault");
         let identity = b"#\n#Sat Nov 21 14:06:32 UTC 2026\nnode.id=1\nversion=1\ncluster.id=c\n";
         for dir in DIRS {
-            replace(&disk, Path::new(dir), identity::FILE_NAME, identity).expect("room");
+            replace(&disk.any(), Path::new(dir), identity::FILE_NAME, identity).expect("room");
         }
-        replace(&disk, &log, "0.log", b"records").expect("room");
+        replace(&disk.any(), &log, "0.log", b"records").expect("room");
         disk
     }
 
     fn read(disk: &MemDisk, first_id: u128) -> Vec<KafkaDir> {
-        let read = |(dir, id)| KafkaDir::read(disk, Path::new(dir), &owner(id)).expect("readable");
+        let read =
+            |(dir, id)| KafkaDir::read(&disk.any(), Path::new(dir), &owner(id)).expect("readable");
         DIRS.into_iter().zip(first_id..).filter_map(read).collect()
     }
 
     fn run(disk: &MemDisk, dirs: &[KafkaDir]) -> io::Result<()> {
         let metadata = dirs.first().expect("two dirs");
-        adopt(disk, dirs, metadata, || replace(disk, Path::new("/a"), "adopted", b"image"))
+        adopt(&disk.any(), dirs, metadata, || {
+            replace(&disk.any(), Path::new("/a"), "adopted", b"image")
+        })
     }
 
     /// Checks that a broker finds the adopted metadata and all its dirs.
     fn assert_adopted(disk: &MemDisk) {
-        assert!(read_if_exists(disk, Path::new(ADOPTED)).expect("readable").is_some());
-        let open = |dir| LogDir::open(disk, Path::new(dir), &owner(9)).expect("it is ours");
+        assert!(read_if_exists(&disk.any(), Path::new(ADOPTED)).expect("readable").is_some());
+        let open = |dir| LogDir::open(&disk.any(), Path::new(dir), &owner(9)).expect("it is ours");
         let [a, b] = DIRS.map(open);
         check_siblings(&[&a, &b], true, &[]).expect("both dirs are there");
         check_siblings(&[&a], true, &[]).expect_err("one dir is missing");
@@ -197,17 +200,17 @@ mod tests {
                 disk.cut_power_after(cut);
                 let is_done = run(&disk, &dirs).is_ok();
                 disk.crash(seed);
-                if refuse_foreign(&disk, Path::new("/a")).is_err() {
+                if refuse_foreign(&disk.any(), Path::new("/a")).is_err() {
                     assert!(!is_done, "seed {seed}: a finished adoption is not durable");
                     let dirs = read(&disk, 3);
-                    let stage = Stage::of(&disk, &dirs, dirs.first().expect("two dirs"));
+                    let stage = Stage::of(&disk.any(), &dirs, dirs.first().expect("two dirs"));
                     assert!(matches!(stage, Ok(Stage::NotBegun | Stage::Begun)), "{stage:?}");
                     run(&disk, &dirs).expect("no fault");
                 }
                 assert_adopted(&disk);
                 let kept = Path::new("/a").join(KEPT_METADATA_DIR).join("0.log");
                 assert_eq!(
-                    read_if_exists(&disk, &kept).expect("readable"),
+                    read_if_exists(&disk.any(), &kept).expect("readable"),
                     Some(b"records".into())
                 );
                 if is_done {

@@ -9,7 +9,7 @@ use std::path::Path;
 
 use super::{SIBLINGS_FILE_NAME, identity, last_process};
 use crate::checkpoint::read_if_exists;
-use crate::disk::{Disk, if_exists};
+use crate::disk::{AnyDisk, Disk, if_exists};
 
 /// The directory of the metadata log, which has the same name in both programs.
 pub const METADATA_DIR: &str = "__cluster_metadata-0";
@@ -28,7 +28,7 @@ const OUR_JOURNAL_SUFFIX: &str = ".journal";
 
 /// Returns the first sign that a log dir belongs to Apache Kafka, as text for an error message. Returns `None` if the dir is missing, empty
 /// or Sapwood's.
-pub(super) fn evidence<D: Disk>(disk: &D, log_dir: &Path) -> io::Result<Option<String>> {
+pub(super) fn evidence(disk: &AnyDisk, log_dir: &Path) -> io::Result<Option<String>> {
     let names = names_in(disk, log_dir)?;
     let metadata = names_in(disk, &log_dir.join(METADATA_DIR))?;
     if let Some(name) = metadata.iter().find(|name| name.ends_with(RELEASE_SUFFIX)) {
@@ -72,7 +72,7 @@ pub(super) fn is_our_journal(name: &str) -> bool {
 }
 
 /// Lists the names in a directory. A missing directory counts as empty.
-pub(super) fn names_in<D: Disk>(disk: &D, dir: &Path) -> io::Result<Vec<String>> {
+pub(super) fn names_in(disk: &AnyDisk, dir: &Path) -> io::Result<Vec<String>> {
     let entries = if_exists(disk.list(dir))?.unwrap_or_default();
     Ok(entries.into_iter().map(|entry| entry.name).collect())
 }

@@ -9,7 +9,7 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 
 use crate::checkpoint::{read_if_exists, replace};
-use crate::disk::Disk;
+use crate::disk::{AnyDisk, Disk};
 
 pub(super) const FILE_NAME: &str = ".kafka_cleanshutdown";
 const VERSION: i32 = 0;
@@ -41,7 +41,7 @@ impl LastShutdown {
     }
 
     /// Reads the marker and removes it durably.
-    pub(super) fn consume<D: Disk>(disk: &D, log_dir: &Path) -> io::Result<Self> {
+    pub(super) fn consume(disk: &AnyDisk, log_dir: &Path) -> io::Result<Self> {
         let path = log_dir.join(FILE_NAME);
         let Some(content) = read_if_exists(disk, &path)? else { return Ok(Self::Unclean) };
         disk.remove_file(&path)?;
@@ -50,7 +50,7 @@ impl LastShutdown {
     }
 
     /// Writes the marker durably.
-    pub(super) fn mark<D: Disk>(disk: &D, log_dir: &Path, broker_epoch: i64) -> io::Result<()> {
+    pub(super) fn mark(disk: &AnyDisk, log_dir: &Path, broker_epoch: i64) -> io::Result<()> {
         let marker = serde_json::to_vec(&Marker { version: VERSION, broker_epoch })?;
         replace(disk, log_dir, FILE_NAME, &marker)
     }
@@ -72,14 +72,18 @@ mod tests {
     fn a_marker_is_valid_once_and_has_kafkas_format() {
         let (disk, dir) = (MemDisk::new(), Path::new("/data"));
         disk.create_dir(dir).expect("room");
-        assert_eq!(LastShutdown::consume(&disk, dir).expect("no fault"), LastShutdown::Unclean);
-        LastShutdown::mark(&disk, dir, 14).expect("room");
-        let text = read_if_exists(&disk, &dir.join(FILE_NAME)).expect("no fault").expect("there");
+        assert_eq!(
+            LastShutdown::consume(&disk.any(), dir).expect("no fault"),
+            LastShutdown::Unclean
+        );
+        LastShutdown::mark(&disk.any(), dir, 14).expect("room");
+        let text =
+            read_if_exists(&disk.any(), &dir.join(FILE_NAME)).expect("no fault").expect("there");
         assert_eq!(text, br#"{"version":0,"brokerEpoch":14}"#);
         let clean = LastShutdown::Clean { broker_epoch: 14 };
-        assert_eq!(LastShutdown::consume(&disk, dir).expect("no fault"), clean);
+        assert_eq!(LastShutdown::consume(&disk.any(), dir).expect("no fault"), clean);
         disk.crash(1);
-        let again = LastShutdown::consume(&disk, dir).expect("no fault");
+        let again = LastShutdown::consume(&disk.any(), dir).expect("no fault");
         assert_eq!(again, LastShutdown::Unclean, "a crash while loading is unclean");
     }
 

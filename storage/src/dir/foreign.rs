@@ -4,7 +4,7 @@ use std::io;
 use std::path::Path;
 
 use super::{LOCK_FILE_NAME, OpenError, apache_kafka, identity};
-use crate::disk::{DirEntry, Disk, TEMPORARY_SUFFIX};
+use crate::disk::{AnyDisk, DirEntry, Disk, TEMPORARY_SUFFIX};
 
 /// The directory in which `sapwood dev` keeps its clusters, inside the log dir of its single broker. No partition can have this name.
 pub const DEV_CLUSTERS_DIR: &str = "dev.clusters";
@@ -13,7 +13,7 @@ pub const DEV_CLUSTERS_DIR: &str = "dev.clusters";
 ///
 /// # Errors
 /// [`OpenError::ApacheKafka`], [`OpenError::NotEmpty`], or an I/O error.
-pub fn refuse_foreign<D: Disk>(disk: &D, path: &Path) -> Result<(), OpenError> {
+pub fn refuse_foreign(disk: &AnyDisk, path: &Path) -> Result<(), OpenError> {
     let failed = |doing| move |error| OpenError::Io { path: path.into(), doing, error };
     let evidence = apache_kafka::evidence(disk, path).map_err(failed("check its owner"))?;
     if let Some(evidence) = evidence {

@@ -15,7 +15,6 @@ use std::io;
 
 use super::{DirectoryId, LogDir};
 use crate::checkpoint::{read_if_exists, replace};
-use crate::disk::Disk;
 
 /// The name of the file in each log dir.
 pub(super) const FILE_NAME: &str = "sapwood-generations";
@@ -37,7 +36,7 @@ impl Generations {
     }
 
     /// Advances the generations of all dirs not in `present`, so that a replaced disk counts as outdated if it is mounted again.
-    pub fn outdate_others<D: Disk>(&mut self, present: &[&LogDir<D>]) {
+    pub fn outdate_others(&mut self, present: &[&LogDir]) {
         let is_present = |id| present.iter().any(|dir| dir.identity.directory_id == Some(id));
         for (_, generation) in self.0.iter_mut().filter(|(id, _)| !is_present(**id)) {
             *generation = generation.saturating_add(MISSING_DIR_INCREMENT);
@@ -45,12 +44,12 @@ impl Generations {
     }
 
     /// Returns the generation of a dir, or 0 if no generation has been recorded for it.
-    pub fn of<D: Disk>(&self, dir: &LogDir<D>) -> u64 {
+    pub fn of(&self, dir: &LogDir) -> u64 {
         dir.identity.directory_id.and_then(|id| self.0.get(&id)).copied().unwrap_or(0)
     }
 }
 
-impl<D: Disk> LogDir<D> {
+impl LogDir {
     /// Reads the generations that are stored in this dir. Invalid lines are ignored.
     ///
     /// # Errors

@@ -21,7 +21,7 @@ use uuid::Uuid;
 
 use super::Owner;
 use crate::checkpoint::read_if_exists;
-use crate::disk::Disk;
+use crate::disk::AnyDisk;
 
 pub(super) const FILE_NAME: &str = "meta.properties";
 
@@ -160,8 +160,8 @@ impl Identity {
     }
 
     /// Reads a dir's identity. Returns `None` if the file does not exist.
-    pub(super) fn read<D: Disk>(
-        disk: &D,
+    pub(super) fn read(
+        disk: &AnyDisk,
         log_dir: &Path,
     ) -> io::Result<Option<Result<Self, IdentityError>>> {
         let content = read_if_exists(disk, &log_dir.join(FILE_NAME))?;

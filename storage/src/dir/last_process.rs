@@ -16,7 +16,7 @@ use uuid::{Builder, Uuid, Version};
 use super::LogDir;
 use super::siblings::SIBLINGS_FILE_NAME;
 use crate::checkpoint::{read_if_exists, replace};
-use crate::disk::{Disk, DiskFile, OpenMode, has_run_out};
+use crate::disk::{AnyDisk, Disk, DiskFile, OpenMode, has_run_out};
 
 /// The name of the file in each log dir.
 pub(super) const LAST_PROCESS_FILE_NAME: &str = "sapwood-last-process";
@@ -65,7 +65,7 @@ impl Process {
     }
 }
 
-impl<D: Disk> LogDir<D> {
+impl LogDir {
     /// Compares the dir with the last registered process. Call this before [`super::note_siblings`].
     ///
     /// # Errors
@@ -123,12 +123,12 @@ impl<D: Disk> LogDir<D> {
 }
 
 /// Makes a dir that no process has used yet count as [blank](Freshness::Blank), although it has a list of siblings.
-pub(super) fn mark_blank<D: Disk>(disk: &D, log_dir: &Path) -> io::Result<()> {
+pub(super) fn mark_blank(disk: &AnyDisk, log_dir: &Path) -> io::Result<()> {
     replace(disk, log_dir, LAST_PROCESS_FILE_NAME, Freshness::Blank.line().as_bytes())
 }
 
 /// Returns whether a process has recorded itself in a dir.
-pub(super) fn names_a_process<D: Disk>(disk: &D, log_dir: &Path) -> io::Result<bool> {
+pub(super) fn names_a_process(disk: &AnyDisk, log_dir: &Path) -> io::Result<bool> {
     let text = read_if_exists(disk, &log_dir.join(LAST_PROCESS_FILE_NAME))?;
     Ok(text.is_some_and(|text| text != Freshness::Blank.line().as_bytes()))
 }

@@ -63,21 +63,21 @@ pub use self::siblings::{
 };
 pub use self::trash::TrashedLog;
 use crate::checkpoint::{Checkpoint, Malformed, Offsets, ReadError, lines, replace};
-use crate::disk::{Disk, DiskFile, OpenMode, remove_tree};
+use crate::disk::{AnyDisk, AnyFile, Disk, DiskFile, OpenMode, remove_tree};
 
 /// The name of the lock file.
 pub const LOCK_FILE_NAME: &str = ".lock";
 
 /// A log dir in use by this broker. Dropping it releases the lock.
 #[derive(Debug)]
-pub struct LogDir<D: Disk> {
-    disk: D,
+pub struct LogDir {
+    disk: AnyDisk,
     path: PathBuf,
     identity: Identity,
     last_shutdown: LastShutdown,
     health: Health,
     /// Never read: the lock is held while the file is open.
-    _lock: D::File,
+    _lock: AnyFile,
 }
 
 /// The broker that opens a log dir.
@@ -153,12 +153,12 @@ pub enum OpenError {
     Newer(#[source] ReadError),
 }
 
-impl<D: Disk> LogDir<D> {
+impl LogDir {
     /// Locks the dir, checks its identity, formats it if it is empty, and consumes the clean shutdown marker.
     ///
     /// # Errors
     /// [`OpenError`]. An error leaves behind at most the lock file or an empty directory, and nothing at all in a dir of another program.
-    pub fn open(disk: &D, path: &Path, owner: &Owner) -> Result<Self, OpenError> {
+    pub fn open(disk: &AnyDisk, path: &Path, owner: &Owner) -> Result<Self, OpenError> {
         let failed = |doing| move |error| OpenError::Io { path: path.into(), doing, error };
         refuse_foreign(disk, path)?;
         let lock = lock(disk, path)?;
@@ -232,7 +232,7 @@ impl<D: Disk> LogDir<D> {
     }
 
     /// Returns the disk that holds the dir.
-    pub fn disk(&self) -> &D {
+    pub fn disk(&self) -> &AnyDisk {
         &self.disk
     }
 
@@ -300,7 +300,7 @@ impl<D: Disk> LogDir<D> {
 ///
 /// # Errors
 /// [`OpenError::Locked`] if another process holds the lock.
-pub fn lock<D: Disk>(disk: &D, path: &Path) -> Result<D::File, OpenError> {
+pub fn lock(disk: &AnyDisk, path: &Path) -> Result<AnyFile, OpenError> {
     let failed = |doing| move |error| OpenError::Io { path: path.into(), doing, error };
     make_dir(disk, path).map_err(failed("create the directory"))?;
     let lock = disk.open(&path.join(LOCK_FILE_NAME), OpenMode::Create);
@@ -312,7 +312,7 @@ pub fn lock<D: Disk>(disk: &D, path: &Path) -> Result<D::File, OpenError> {
 }
 
 /// Returns the cluster ID stored in a dir, if there is one. Problems with the dir are ignored: [`LogDir::open`] reports them.
-pub fn cluster_of<D: Disk>(disk: &D, path: &Path) -> Option<ClusterId> {
+pub fn cluster_of(disk: &AnyDisk, path: &Path) -> Option<ClusterId> {
     Identity::read(disk, path).ok()??.ok()?.cluster_id
 }
 
@@ -334,7 +334,7 @@ impl Retire {
     }
 }
 
-fn identify<D: Disk>(disk: &D, path: &Path, owner: &Owner) -> Result<Identity, OpenError> {
+fn identify(disk: &AnyDisk, path: &Path, owner: &Owner) -> Result<Identity, OpenError> {
     let failed = |doing| move |error| OpenError::Io { path: path.into(), doing, error };
     let refused = |why| OpenError::Identity { path: path.into(), why };
     let found = Identity::read(disk, path).map_err(failed("read meta.properties"))?;
@@ -358,14 +358,14 @@ fn identify<D: Disk>(disk: &D, path: &Path, owner: &Owner) -> Result<Identity, O
     Ok(identity)
 }
 
-fn write_identity<D: Disk>(disk: &D, path: &Path, identity: &Identity) -> Result<(), OpenError> {
+fn write_identity(disk: &AnyDisk, path: &Path, identity: &Identity) -> Result<(), OpenError> {
     let written = replace(disk, path, identity::FILE_NAME, identity.to_text().as_bytes());
     let doing = "write meta.properties";
     written.map_err(|error| OpenError::Io { path: path.into(), doing, error })
 }
 
 /// Refuses a dir whose checkpoints a later release wrote. Damaged checkpoints count as missing.
-fn refuse_later_checkpoints<D: Disk>(disk: &D, path: &Path) -> Result<(), OpenError> {
+fn refuse_later_checkpoints(disk: &AnyDisk, path: &Path) -> Result<(), OpenError> {
     for checkpoint in Checkpoint::ALL {
         match checkpoint.read(disk, path) {
             Err(ReadError::Malformed { path, why: Malformed::Version { found } })
@@ -381,7 +381,7 @@ fn refuse_later_checkpoints<D: Disk>(disk: &D, path: &Path) -> Result<(), OpenEr
 }
 
 /// Creates the dir and its missing parents durably.
-fn make_dir<D: Disk>(disk: &D, path: &Path) -> io::Result<()> {
+fn make_dir(disk: &AnyDisk, path: &Path) -> io::Result<()> {
     let is_missing = |dir: &&Path| !dir.as_os_str().is_empty() && disk.list(dir).is_err();
     let missing: Vec<_> = path.ancestors().take_while(is_missing).collect();
     if missing.is_empty() {

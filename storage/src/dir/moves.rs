@@ -44,19 +44,19 @@ impl Move {
     }
 
     /// Returns the directory of the copy.
-    pub fn path<D: Disk>(&self, target: &LogDir<D>) -> PathBuf {
+    pub fn path(&self, target: &LogDir) -> PathBuf {
         target.path().join(self.future.name())
     }
 
     /// Creates the directory of the copy durably.
-    pub fn begin<D: Disk>(&self, target: &LogDir<D>) -> io::Result<()> {
+    pub fn begin(&self, target: &LogDir) -> io::Result<()> {
         target.disk().create_dir(&self.path(target))?;
         target.disk().sync_dir(target.path())
     }
 
     /// Renames the original directory for deletion. The copy must be complete and synced. Returns the directory to remove after
     /// [`Move::finish`].
-    pub fn commit<D: Disk>(&self, source: &LogDir<D>) -> Result<Folder, RelocateError> {
+    pub fn commit(&self, source: &LogDir) -> Result<Folder, RelocateError> {
         source.retire(&self.partition, Retire::Delete, self.id).map_err(|error| {
             // A full disk may have no room for the longer name.
             let is_unchanged = source.disk().list(&source.partition_path(&self.partition)).is_ok();
@@ -68,12 +68,12 @@ impl Move {
     }
 
     /// Gives the copy the name of its partition.
-    pub fn finish<D: Disk>(&self, target: &LogDir<D>) -> io::Result<()> {
+    pub fn finish(&self, target: &LogDir) -> io::Result<()> {
         target.rename(&self.future, &Folder::Partition(self.partition.clone()))
     }
 
     /// Retires the copy of a move that was not committed. Returns its new directory.
-    pub fn abandon<D: Disk>(&self, target: &LogDir<D>, how: Retire) -> io::Result<Folder> {
+    pub fn abandon(&self, target: &LogDir, how: Retire) -> io::Result<Folder> {
         let retired = how.folder(&self.partition, self.id);
         target.rename(&self.future, &retired)?;
         Ok(retired)
@@ -82,7 +82,7 @@ impl Move {
 
 /// Finishes the moves that were committed before a crash, and returns the directories in each log dir. This must be called before
 /// any deleted directory is removed.
-pub fn recover_moves<D: Disk>(dirs: &[&LogDir<D>]) -> io::Result<Vec<Vec<Folder>>> {
+pub fn recover_moves(dirs: &[&LogDir]) -> io::Result<Vec<Vec<Folder>>> {
     let mut folders = dirs.iter().map(|dir| dir.folders()).collect::<io::Result<Vec<_>>>()?;
     if !folders.iter().flatten().any(|folder| matches!(folder, Folder::Deleting(_))) {
         return Ok(folders);

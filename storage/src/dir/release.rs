@@ -22,7 +22,7 @@ use super::last_process::LAST_PROCESS_FILE_NAME;
 use super::{SIBLINGS_FILE_NAME, generations};
 use crate::checkpoint::replace;
 use crate::checkpoint::start_checksum;
-use crate::disk::{Disk, OpenMode, if_exists};
+use crate::disk::{AnyDisk, Disk, OpenMode, if_exists};
 use crate::segment::name::FileKind;
 
 /// The subdirectory for Sapwood's metadata log.
@@ -36,8 +36,8 @@ const EARLIER_LOG: &str = "before-adoption";
 ///
 /// # Errors
 /// An I/O error.
-pub fn begin_release<D: Disk>(
-    disk: &D,
+pub fn begin_release(
+    disk: &AnyDisk,
     home: &Path,
     name: &str,
     end: Offset,
@@ -53,7 +53,7 @@ pub fn begin_release<D: Disk>(
 ///
 /// # Errors
 /// An I/O error.
-pub fn pending_release<D: Disk>(disk: &D, home: &Path) -> io::Result<Option<String>> {
+pub fn pending_release(disk: &AnyDisk, home: &Path) -> io::Result<Option<String>> {
     let names = names_in(disk, &home.join(METADATA_DIR))?;
     Ok(names.iter().find_map(|name| name.strip_suffix(RELEASE_SUFFIX)).map(str::to_owned))
 }
@@ -62,12 +62,7 @@ pub fn pending_release<D: Disk>(disk: &D, home: &Path) -> io::Result<Option<Stri
 ///
 /// # Errors
 /// An I/O error. The call can be repeated.
-pub fn finish_release<D: Disk>(
-    disk: &D,
-    home: &Path,
-    dirs: &[PathBuf],
-    name: &str,
-) -> io::Result<()> {
+pub fn finish_release(disk: &AnyDisk, home: &Path, dirs: &[PathBuf], name: &str) -> io::Result<()> {
     let dir = home.join(METADATA_DIR);
     let (ours, pending) = (dir.join(OUR_LOG), format!("{name}{RELEASE_SUFFIX}"));
     // The names of the snapshot and of its segment begin with the same offset.
@@ -94,7 +89,7 @@ pub fn finish_release<D: Disk>(
 ///
 /// # Errors
 /// An I/O error. The call can be repeated.
-pub fn undo_adoption<D: Disk>(disk: &D, home: &Path, dirs: &[PathBuf]) -> io::Result<()> {
+pub fn undo_adoption(disk: &AnyDisk, home: &Path, dirs: &[PathBuf]) -> io::Result<()> {
     let (dir, kept) = (home.join(METADATA_DIR), home.join(KEPT_METADATA_DIR));
     // Nothing is removed unless there is a log to put back.
     disk.list(&kept)?;
@@ -110,7 +105,7 @@ pub fn undo_adoption<D: Disk>(disk: &D, home: &Path, dirs: &[PathBuf]) -> io::Re
 }
 
 /// Removes the files that mark the dirs as Sapwood's, and syncs each dir.
-fn remove_own_files<D: Disk>(disk: &D, dirs: &[PathBuf]) -> io::Result<()> {
+fn remove_own_files(disk: &AnyDisk, dirs: &[PathBuf]) -> io::Result<()> {
     for dir in dirs {
         for name in [
             SIBLINGS_FILE_NAME,
@@ -143,24 +138,26 @@ mod tests {
         let disk = MemDisk::new();
         for (dir, file) in [(METADATA_DIR, "0.journal"), (KEPT_METADATA_DIR, "0.log")] {
             disk.create_dir(&home().join(dir)).expect("room");
-            replace(&disk, &home().join(dir), file, b"records").expect("room");
+            replace(&disk.any(), &home().join(dir), file, b"records").expect("room");
         }
         disk.sync_dir(Path::new("/")).expect("no fault");
         for file in ["meta.properties", SIBLINGS_FILE_NAME, BOOTSTRAP_FILE] {
-            replace(&disk, home(), file, b"").expect("room");
+            replace(&disk.any(), home(), file, b"").expect("room");
         }
         disk
     }
 
     fn has(disk: &MemDisk, file: &str) -> bool {
-        read_if_exists(disk, &home().join(METADATA_DIR).join(file)).expect("readable").is_some()
+        read_if_exists(&disk.any(), &home().join(METADATA_DIR).join(file))
+            .expect("readable")
+            .is_some()
     }
 
     fn release(disk: &MemDisk) -> io::Result<()> {
-        if pending_release(disk, home())?.is_none() {
-            begin_release(disk, home(), SNAPSHOT, Offset(7), b"snapshot")?;
+        if pending_release(&disk.any(), home())?.is_none() {
+            begin_release(&disk.any(), home(), SNAPSHOT, Offset(7), b"snapshot")?;
         }
-        finish_release(disk, home(), &[home().into()], SNAPSHOT)
+        finish_release(&disk.any(), home(), &[home().into()], SNAPSHOT)
     }
 
     #[test]
@@ -171,7 +168,7 @@ mod tests {
                 disk.cut_power_after(cut);
                 let is_done = release(&disk).is_ok();
                 disk.crash(seed);
-                if refuse_foreign(&disk, home()).is_ok() {
+                if refuse_foreign(&disk.any(), home()).is_ok() {
                     assert!(has(&disk, "0.journal") && !has(&disk, SNAPSHOT), "{seed}, {cut}");
                 }
                 if !has(&disk, SNAPSHOT) {
@@ -182,9 +179,9 @@ mod tests {
                 let files = entries.iter().filter(|entry| !entry.is_dir);
                 let files: Vec<&str> = files.map(|entry| entry.name.as_str()).collect();
                 assert_eq!(files, [SNAPSHOT, "00000000000000000007.log"]);
-                let names = names_in(&disk, home()).expect("readable");
+                let names = names_in(&disk.any(), home()).expect("readable");
                 assert_eq!(names, [METADATA_DIR, "meta.properties"]);
-                refuse_foreign(&disk, home()).expect_err("the dir is Kafka's");
+                refuse_foreign(&disk.any(), home()).expect_err("the dir is Kafka's");
                 if is_done {
                     // Only checked here, because a power cut can tear a rename between two directories of the simulated disk.
                     assert!(has(&disk, "sapwood/0.journal") && has(&disk, "before-adoption/0.log"));
@@ -197,11 +194,12 @@ mod tests {
     #[test]
     fn undoing_an_adoption_puts_kafkas_log_back() {
         let disk = our_disk();
-        undo_adoption(&disk, home(), &[home().into()]).expect("no fault");
-        let names = names_in(&disk, home()).expect("readable");
+        undo_adoption(&disk.any(), home(), &[home().into()]).expect("no fault");
+        let names = names_in(&disk.any(), home()).expect("readable");
         assert_eq!(names, [METADATA_DIR, BOOTSTRAP_FILE, "meta.properties"]);
         assert!(has(&disk, "0.log") && !has(&disk, "0.journal"));
-        undo_adoption(&disk, home(), &[home().into()]).expect_err("there is nothing to put back");
+        undo_adoption(&disk.any(), home(), &[home().into()])
+            .expect_err("there is nothing to put back");
         assert!(has(&disk, "0.log"));
     }
 }

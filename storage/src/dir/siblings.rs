@@ -20,7 +20,7 @@ use std::path::{Path, PathBuf};
 
 use super::{DirectoryId, KafkaDir, LogDir};
 use crate::checkpoint::{read_if_exists, replace};
-use crate::disk::{Disk, if_exists};
+use crate::disk::{AnyDisk, Disk, if_exists};
 
 /// The name of the file in each log dir.
 pub const SIBLINGS_FILE_NAME: &str = "sapwood-log-dirs";
@@ -113,8 +113,8 @@ fn without_metadata(id: Option<DirectoryId>) -> String {
 ///
 /// # Errors
 /// [`SiblingsError`].
-pub fn check_siblings<D: Disk>(
-    dirs: &[&LogDir<D>],
+pub fn check_siblings(
+    dirs: &[&LogDir],
     has_metadata: bool,
     lost: &[String],
 ) -> Result<BTreeSet<String>, SiblingsError> {
@@ -142,8 +142,8 @@ pub fn check_siblings<D: Disk>(
 }
 
 /// Returns an error for each dir that is listed but missing, and for a metadata log that is missing on its own.
-fn missing<D: Disk>(
-    dirs: &[&LogDir<D>],
+fn missing(
+    dirs: &[&LogDir],
     has_metadata: bool,
     is_lost: impl Fn(&DirectoryId) -> bool,
 ) -> Result<Vec<SiblingsError>, SiblingsError> {
@@ -178,8 +178,8 @@ fn missing<D: Disk>(
 ///
 /// # Errors
 /// An I/O error.
-pub fn missing_sibling<'a, D: Disk>(
-    disk: &D,
+pub fn missing_sibling<'a>(
+    disk: &AnyDisk,
     dirs: impl Iterator<Item = &'a KafkaDir> + Clone,
 ) -> io::Result<Option<String>> {
     let present: BTreeSet<_> = dirs.clone().filter_map(|dir| dir.identity.directory_id).collect();
@@ -205,8 +205,8 @@ fn listed(text: &str) -> impl Iterator<Item = (DirectoryId, &str)> {
 ///
 /// # Errors
 /// [`SiblingsError::Io`].
-pub fn note_siblings<D: Disk>(
-    dirs: &[&LogDir<D>],
+pub fn note_siblings(
+    dirs: &[&LogDir],
     metadata_log_dir: &Path,
     metadata_id: Option<DirectoryId>,
 ) -> Result<(), SiblingsError> {
@@ -232,23 +232,20 @@ pub(super) fn to_text(
     lines.chain([metadata]).chain(id).collect()
 }
 
-fn present<D: Disk>(dirs: &[&LogDir<D>]) -> BTreeMap<DirectoryId, String> {
+fn present(dirs: &[&LogDir]) -> BTreeMap<DirectoryId, String> {
     let known =
-        |dir: &&LogDir<D>| Some((dir.identity().directory_id?, dir.path().display().to_string()));
+        |dir: &&LogDir| Some((dir.identity().directory_id?, dir.path().display().to_string()));
     dirs.iter().filter_map(known).collect()
 }
 
 /// Reads the file's text, which is empty if the file does not exist.
-fn read<D: Disk>(dir: &LogDir<D>) -> Result<String, SiblingsError> {
+fn read(dir: &LogDir) -> Result<String, SiblingsError> {
     let bytes = read_if_exists(dir.disk(), &dir.path().join(SIBLINGS_FILE_NAME));
     let bytes = bytes.map_err(failed(dir, "read"))?.unwrap_or_default();
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
-fn failed<D: Disk>(
-    dir: &LogDir<D>,
-    doing: &'static str,
-) -> impl FnOnce(io::Error) -> SiblingsError {
+fn failed(dir: &LogDir, doing: &'static str) -> impl FnOnce(io::Error) -> SiblingsError {
     let path = dir.path().to_owned();
     move |error| SiblingsError::Io { path, doing, error }
 }

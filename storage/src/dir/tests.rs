@@ -9,7 +9,7 @@ use rustix::fs::{FlockOperation, fcntl_lock};
 use uuid::Uuid;
 
 use super::*;
-use crate::disk::{Fault, MemDisk, OsDisk};
+use crate::disk::{AnyDisk, Fault, MemDisk};
 
 const DIR: &str = "/var/sapwood";
 
@@ -21,8 +21,8 @@ fn owner(node: i32) -> Owner {
     }
 }
 
-fn open(disk: &MemDisk, owner: &Owner) -> Result<LogDir<MemDisk>, OpenError> {
-    LogDir::open(disk, Path::new(DIR), owner)
+fn open(disk: &MemDisk, owner: &Owner) -> Result<LogDir, OpenError> {
+    LogDir::open(&disk.any(), Path::new(DIR), owner)
 }
 
 fn partition(topic: &str, partition: i32) -> TopicPartition {
@@ -72,27 +72,27 @@ fn a_dir_in_use_is_refused() {
     // This test uses real files, because the operating system provides the lock.
     let folder = tempfile::tempdir().expect("a folder");
     let path = folder.path().join("data");
-    let held = LogDir::open(&OsDisk, &path, &owner(1)).expect("the first");
-    let refused = LogDir::open(&OsDisk, &path, &owner(1)).expect_err("the second");
+    let held = LogDir::open(&AnyDisk::OS, &path, &owner(1)).expect("the first");
+    let refused = LogDir::open(&AnyDisk::OS, &path, &owner(1)).expect_err("the second");
     assert!(matches!(refused, OpenError::Locked { .. }), "{refused}");
     assert!(refused.to_string().contains("in use by another broker"));
     drop(held);
-    LogDir::open(&OsDisk, &path, &owner(1)).expect("free again");
+    LogDir::open(&AnyDisk::OS, &path, &owner(1)).expect("free again");
 }
 
 /// Java uses record locks, which `flock` does not see.
 #[test]
 fn locks_of_java_programs_and_of_sapwood_exclude_each_other() {
     let folder = tempfile::tempdir().expect("a folder");
-    drop(LogDir::open(&OsDisk, folder.path(), &owner(1)).expect("formats"));
+    drop(LogDir::open(&AnyDisk::OS, folder.path(), &owner(1)).expect("formats"));
     let java = std::fs::File::options().write(true).open(folder.path().join(LOCK_FILE_NAME));
     let java = java.expect("the lock's file");
     let take = || fcntl_lock(&java, FlockOperation::NonBlockingLockExclusive);
     take().expect("it is not locked");
-    let refused = LogDir::open(&OsDisk, folder.path(), &owner(1)).expect_err("it is in use");
+    let refused = LogDir::open(&AnyDisk::OS, folder.path(), &owner(1)).expect_err("it is in use");
     assert!(matches!(refused, OpenError::Locked { .. }), "{refused}");
     fcntl_lock(&java, FlockOperation::Unlock).expect("it is held");
-    let _held = LogDir::open(&OsDisk, folder.path(), &owner(1)).expect("free again");
+    let _held = LogDir::open(&AnyDisk::OS, folder.path(), &owner(1)).expect("free again");
     take().expect_err("the broker has it");
 }
 
@@ -123,10 +123,11 @@ fn dirs_of_apache_kafka_are_rejected_and_not_changed() {
         let dir = fixtures.join(dir);
         let before = tree(&dir);
         // Use the dir's own identity, as an operator would to keep using the data.
-        let identity = Identity::read(&OsDisk, &dir).expect("reads").expect("it exists");
+        let identity = Identity::read(&AnyDisk::OS, &dir).expect("reads").expect("it exists");
         let Identity { node_id, cluster_id, .. } = identity.expect("it is whole");
         let owner = Owner { node_id, cluster_id, ..owner(1) };
-        let refused = LogDir::open(&OsDisk, &dir, &owner).expect_err("it is Kafka's").to_string();
+        let refused =
+            LogDir::open(&AnyDisk::OS, &dir, &owner).expect_err("it is Kafka's").to_string();
         assert!(refused.contains("belongs to Apache Kafka"), "{refused}");
         assert!(refused.contains(evidence), "{refused}");
         assert!(tree(&dir) == before, "{} has changed", dir.display());
@@ -138,9 +139,9 @@ fn a_dir_formatted_by_kafka_opens_if_sapwood_has_used_it() {
     let disk = MemDisk::new();
     disk.create_dir(Path::new(DIR)).expect("room");
     let formatted = b"#\n#Sat Nov 21 14:06:32 UTC 2026\nnode.id=1\nversion=1\ncluster.id=ours\n";
-    replace(&disk, Path::new(DIR), "meta.properties", formatted).expect("room");
+    replace(&disk.any(), Path::new(DIR), "meta.properties", formatted).expect("room");
     assert!(matches!(open(&disk, &owner(1)), Err(OpenError::ApacheKafka { .. })));
-    replace(&disk, Path::new(DIR), SIBLINGS_FILE_NAME, b"").expect("room");
+    replace(&disk.any(), Path::new(DIR), SIBLINGS_FILE_NAME, b"").expect("room");
     open(&disk, &owner(1)).expect("an earlier release took it over");
 }
 
@@ -190,7 +191,7 @@ fn a_dir_from_before_directory_ids_is_given_one() {
     let disk = MemDisk::new();
     disk.create_dir(Path::new(DIR)).expect("room");
     let old = b"version=1\ncluster.id=ours\nnode.id=1\n";
-    replace(&disk, Path::new(DIR), "meta.properties", old).expect("room");
+    replace(&disk.any(), Path::new(DIR), "meta.properties", old).expect("room");
     assert!(open(&disk, &owner(1)).expect("its own").identity().directory_id.is_some());
     disk.crash(1);
     let later = Owner { fresh_directory_id: DirectoryId::from_random(99), ..owner(1) };
@@ -235,7 +236,7 @@ fn partitions_are_found_retired_and_removed() {
     let (kept, gone) = (partition("kept", 0), partition("gone", 3));
     for partition in [&kept, &gone] {
         let path = dir.create_partition(partition).expect("room");
-        replace(&disk, &path, "content", b"x").expect("room");
+        replace(&disk.any(), &path, "content", b"x").expect("room");
     }
     let retired = dir.retire(&gone, Retire::Delete, Uuid::from_u128(1)).expect("no fault");
     disk.crash(1);
@@ -260,13 +261,13 @@ fn checkpoints_round_trip() {
     assert_eq!(dir.read(Checkpoint::LogStart).expect("missing is empty"), Offsets::new());
 }
 
-fn open_at(disk: &MemDisk, path: &str, id: u128) -> LogDir<MemDisk> {
+fn open_at(disk: &MemDisk, path: &str, id: u128) -> LogDir {
     let owner = Owner { fresh_directory_id: DirectoryId::from_random(id), ..owner(1) };
-    LogDir::open(disk, Path::new(path), &owner).expect("a dir")
+    LogDir::open(&disk.any(), Path::new(path), &owner).expect("a dir")
 }
 
 /// Checks and writes the list of siblings, as a broker start does.
-fn start(dirs: &[&LogDir<MemDisk>], has_metadata: bool) -> Result<(), SiblingsError> {
+fn start(dirs: &[&LogDir], has_metadata: bool) -> Result<(), SiblingsError> {
     check_siblings(dirs, has_metadata, &[])?;
     note_siblings(dirs, Path::new("/a"), None)
 }
@@ -308,12 +309,12 @@ fn process(id: u128) -> Uuid {
 }
 
 /// Returns the state of a dir at the next start, if `registered` was the last registered process.
-fn freshness_of(dir: &LogDir<MemDisk>, registered: u128) -> Freshness {
+fn freshness_of(dir: &LogDir, registered: u128) -> Freshness {
     dir.freshness(Some(process(registered))).expect("the disk works")
 }
 
 /// Simulates the start of process `id` on the dir. `registered` is the last process that registered before it.
-fn used_by(dir: &LogDir<MemDisk>, id: u128, registered: u128) {
+fn used_by(dir: &LogDir, id: u128, registered: u128) {
     let process = Process { id: process(id), registered: Some(process(registered)) };
     let freshness = freshness_of(dir, registered);
     dir.note_process(process, freshness).expect("the disk works");
@@ -373,7 +374,7 @@ fn a_dir_last_used_by_an_earlier_release_is_current() {
 fn a_dir_is_behind_its_sibling_only_if_it_was_restored() {
     let disk = MemDisk::new();
     let (a, b) = (open_at(&disk, "/a", 1), open_at(&disk, "/b", 2));
-    let of_b = |by: &LogDir<MemDisk>| by.generations().expect("the disk works").of(&b);
+    let of_b = |by: &LogDir| by.generations().expect("the disk works").of(&b);
     let known = b.next_generation(Generations::default()).expect("the disk works");
     let snapshot = disk.copy(Path::new("/b"));
     let known = b.next_generation(known).expect("the disk works");

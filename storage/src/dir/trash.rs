@@ -67,7 +67,7 @@ impl TrashedLog {
     }
 }
 
-impl<D: Disk> LogDir<D> {
+impl LogDir {
     /// Moves a closed log into the trash, durably.
     pub fn trash(&self, log: &TrashedLog) -> io::Result<()> {
         self.rename(&Folder::Partition(log.partition.clone()), &log.folder())

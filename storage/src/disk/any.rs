@@ -54,21 +54,15 @@ macro_rules! either {
     };
 }
 
-impl Default for AnyDisk {
-    fn default() -> Self {
-        Self::Os(OsDisk)
-    }
+impl AnyDisk {
+    /// The operating system's files.
+    pub const OS: Self = Self::Os(OsDisk);
 }
 
-impl From<OsDisk> for AnyDisk {
-    fn from(disk: OsDisk) -> Self {
-        Self::Os(disk)
-    }
-}
-
-impl From<MemDisk> for AnyDisk {
-    fn from(disk: MemDisk) -> Self {
-        Self::Mem(disk)
+impl MemDisk {
+    /// Returns this disk as the rest of the crate takes it.
+    pub fn any(&self) -> AnyDisk {
+        AnyDisk::Mem(self.clone())
     }
 }
 

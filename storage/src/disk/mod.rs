@@ -1,8 +1,8 @@
 //! A disk: all file system operations that storage needs, and nothing else.
 //!
-//! All of `storage` uses these traits, so that the same code runs on the operating system's files ([`OsDisk`]) and on a simulated disk
-//! ([`MemDisk`]) that loses unsynced data, tears pages, fills up and fails on demand. [`AnyDisk`] is either of them. This module has no
-//! clocks, threads or retries.
+//! The same code runs on the operating system's files ([`OsDisk`]) and on a simulated disk ([`MemDisk`]) that loses unsynced data, tears
+//! pages, fills up and fails on demand. The traits state their contract. All other code takes an [`AnyDisk`], which is either of them, so
+//! it is compiled once. This module has no clocks, threads or retries.
 //!
 //! # What survives a power cut
 //!
@@ -205,7 +205,7 @@ pub(crate) fn if_exists<T>(result: io::Result<T>) -> io::Result<Option<T>> {
 }
 
 /// Removes a directory with everything in it.
-pub(crate) fn remove_tree<D: Disk>(disk: &D, path: &Path) -> io::Result<()> {
+pub(crate) fn remove_tree(disk: &AnyDisk, path: &Path) -> io::Result<()> {
     for entry in disk.list(path)? {
         let inner = path.join(&entry.name);
         if entry.is_dir { remove_tree(disk, &inner)? } else { disk.remove_file(&inner)? }
@@ -214,7 +214,7 @@ pub(crate) fn remove_tree<D: Disk>(disk: &D, path: &Path) -> io::Result<()> {
 }
 
 /// Reads a whole small file.
-pub fn read_file<D: Disk>(disk: &D, path: &Path) -> io::Result<Vec<u8>> {
+pub fn read_file(disk: &AnyDisk, path: &Path) -> io::Result<Vec<u8>> {
     let file = disk.open(path, OpenMode::Read)?;
     let mut content = vec![0; usize::try_from(file.size()?).map_err(io::Error::other)?];
     let read = file.read_at(&mut content, 0)?;
@@ -223,7 +223,7 @@ pub fn read_file<D: Disk>(disk: &D, path: &Path) -> io::Result<Vec<u8>> {
 }
 
 /// Fills `into` from the file, or fails with `UnexpectedEof`.
-pub fn read_exact_at<F: DiskFile>(file: &F, into: &mut [u8], at: u64) -> io::Result<()> {
+pub fn read_exact_at(file: &AnyFile, into: &mut [u8], at: u64) -> io::Result<()> {
     match file.read_at(into, at)? {
         read if read == into.len() => Ok(()),
         _ => Err(io::ErrorKind::UnexpectedEof.into()),
@@ -232,7 +232,7 @@ pub fn read_exact_at<F: DiskFile>(file: &F, into: &mut [u8], at: u64) -> io::Res
 
 /// Replaces a small file: writes a temporary file next to it, syncs it, and renames it. To make the new name durable, the caller must sync
 /// the directory.
-pub fn write_file<D: Disk>(disk: &D, path: &Path, content: &[u8]) -> Result<(), WriteFileError> {
+pub fn write_file(disk: &AnyDisk, path: &Path, content: &[u8]) -> Result<(), WriteFileError> {
     let mut temporary = path.as_os_str().to_owned();
     temporary.push(TEMPORARY_SUFFIX);
     let temporary = Path::new(&temporary);

@@ -10,7 +10,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use super::{JournalTask, LogId};
-use crate::disk::{Disk, DiskFile};
+use crate::disk::{AnyFile, DiskFile};
 
 /// The time in which all logs get their turn. After 30 seconds, Linux would write them all at once.
 const CYCLE: Duration = Duration::from_secs(20);
@@ -21,11 +21,11 @@ const LOG_BYTES_MAX: u64 = 2 << 20;
 
 /// A log that has entries in the journal.
 #[derive(Debug)]
-pub struct DirtyLog<D: Disk, T> {
+pub struct DirtyLog<T> {
     /// The caller's handle for the log.
     pub owner: T,
     /// The log keeps this file open until it is synced or deleted.
-    segment: Weak<D::File>,
+    segment: Weak<AnyFile>,
     /// The number of the block with its first entry.
     since: u64,
     /// [`Backlog::written`] at that time.
@@ -38,7 +38,7 @@ pub struct DirtyLog<D: Disk, T> {
     is_written: bool,
 }
 
-impl<D: Disk, T> DirtyLog<D, T> {
+impl<T> DirtyLog<T> {
     /// Lets the disk begin with the segment's pages, so that the file system can commit many segments together.
     pub fn start_writeback(&self) {
         if let Some(segment) = self.segment.upgrade() {
@@ -53,8 +53,8 @@ impl<D: Disk, T> DirtyLog<D, T> {
 }
 
 #[derive(Debug)]
-pub(super) struct Backlog<D: Disk, T> {
-    logs: BTreeMap<LogId, DirtyLog<D, T>>,
+pub(super) struct Backlog<T> {
+    logs: BTreeMap<LogId, DirtyLog<T>>,
     /// The oldest block that these logs or an unfinished checkpoint need.
     pub(super) tail: Option<u64>,
     /// The size of all blocks so far.
@@ -65,7 +65,7 @@ pub(super) struct Backlog<D: Disk, T> {
     unsynced_share: f64,
 }
 
-impl<D: Disk, T: Clone> Backlog<D, T> {
+impl<T: Clone> Backlog<T> {
     pub(super) fn new() -> Self {
         Self { logs: BTreeMap::new(), tail: None, written: 0, checkpointed: 0, unsynced_share: 0.0 }
     }
@@ -79,7 +79,7 @@ impl<D: Disk, T: Clone> Backlog<D, T> {
     pub(super) fn add(
         &mut self,
         owner: &T,
-        task: &JournalTask<D>,
+        task: &JournalTask,
         block: u64,
         logs_max: usize,
     ) -> bool {
@@ -103,7 +103,7 @@ impl<D: Disk, T: Clone> Backlog<D, T> {
     }
 
     /// Returns the segments whose turn has come. The pace aims at a journal that uses half of its `capacity`, in bytes.
-    pub(super) fn advance(&mut self, elapsed: Duration, capacity: u64) -> Vec<Arc<D::File>> {
+    pub(super) fn advance(&mut self, elapsed: Duration, capacity: u64) -> Vec<Arc<AnyFile>> {
         let by_space = 2.0 * self.recent_bytes() as f64 / capacity.max(1) as f64;
         let share = elapsed.div_duration_f64(CYCLE).max(by_space);
         (self.checkpointed, self.unsynced_share) = (self.written, self.unsynced_share + share);
@@ -124,7 +124,7 @@ impl<D: Disk, T: Clone> Backlog<D, T> {
     }
 
     /// Removes the logs that have had their turn, if it is time to sync them.
-    pub(super) fn take_due(&mut self) -> Vec<DirtyLog<D, T>> {
+    pub(super) fn take_due(&mut self) -> Vec<DirtyLog<T>> {
         if self.unsynced_share * SYNCS_PER_CYCLE < 1.0 {
             return Vec::new();
         }
@@ -145,14 +145,14 @@ mod tests {
     use protocol::ids::{Offset, TopicId};
 
     use super::*;
-    use crate::disk::{MemDisk, OpenMode};
+    use crate::disk::{Disk, MemDisk, OpenMode};
     use crate::journal::Extent;
 
     #[test]
     fn all_logs_get_their_turn_within_a_cycle_after_the_appends_end() {
         let segment =
-            Arc::new(MemDisk::new().open(Path::new("a"), OpenMode::Create).expect("room"));
-        let mut backlog = Backlog::<MemDisk, ()>::new();
+            Arc::new(MemDisk::new().any().open(Path::new("a"), OpenMode::Create).expect("room"));
+        let mut backlog = Backlog::<()>::new();
         for log in (0..2000).map(LogId) {
             let (topic, at) = (TopicId::ZERO, Offset::ZERO);
             let extent = Extent { log, topic, segment: at, end: at, position: 0, len: 1 };

@@ -9,7 +9,7 @@ use protocol::ids::{Offset, TopicId};
 use uuid::Uuid;
 
 use super::LogId;
-use crate::disk::{DiskFile, read_exact_at};
+use crate::disk::{AnyFile, read_exact_at};
 
 /// Blocks begin at multiples of this size, so a write never touches a sector or a page of an earlier block.
 pub(super) const ALIGNMENT: usize = 4096;
@@ -75,7 +75,7 @@ impl BlockBuilder {
     }
 
     /// Adds a copy of an extent. After an error, the block is as before.
-    pub(super) fn push(&mut self, extent: &Extent, segment: &impl DiskFile) -> io::Result<()> {
+    pub(super) fn push(&mut self, extent: &Extent, segment: &AnyFile) -> io::Result<()> {
         let start = self.0.len();
         self.0.put_u64(extent.log.0);
         self.0.put_u128(extent.topic.0.as_u128());

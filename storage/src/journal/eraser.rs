@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use super::block::ALIGNMENT;
 use super::file_name;
-use crate::disk::{Disk, DiskFile, OpenMode, if_exists};
+use crate::disk::{AnyDisk, Disk, DiskFile, OpenMode, if_exists};
 
 /// Records are erased between one and two of these intervals after their release.
 const INTERVAL: Duration = Duration::from_secs(5);
@@ -51,7 +51,7 @@ impl Eraser {
     }
 
     /// Erases the records that are due in one file of the journal at `path`. Returns `false` if there are none. This blocks.
-    pub(super) fn erase_next<D: Disk>(&mut self, disk: &D, path: &Path) -> io::Result<bool> {
+    pub(super) fn erase_next(&mut self, disk: &AnyDisk, path: &Path) -> io::Result<bool> {
         let is_due = |page: &Option<u64>| page.is_some_and(|block| block < self.due);
         let Some(number) = self.files.iter().position(|pages| pages.iter().any(is_due)) else {
             return Ok(false);

@@ -3,7 +3,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::disk::{Disk, OpenMode, has_run_out, if_exists};
+use crate::disk::{AnyDisk, Disk, OpenMode, has_run_out, if_exists};
 
 const SUFFIX: &str = ".journal-id";
 
@@ -39,12 +39,12 @@ impl LogId {
     }
 
     /// Creates the file. The caller must sync the directory.
-    pub(crate) fn create<D: Disk>(self, disk: &D, folder: &Path) -> io::Result<()> {
+    pub(crate) fn create(self, disk: &AnyDisk, folder: &Path) -> io::Result<()> {
         disk.open(&self.path(folder), OpenMode::Create).map(drop)
     }
 
     /// Gives the file the next id, or removes it if the disk is too full for that. The caller must sync the directory.
-    pub(crate) fn revoke<D: Disk>(self, disk: &D, folder: &Path) -> io::Result<()> {
+    pub(crate) fn revoke(self, disk: &AnyDisk, folder: &Path) -> io::Result<()> {
         match if_exists(disk.rename(&self.path(folder), &self.next().path(folder))) {
             Err(error) if has_run_out(&error) => disk.remove_file(&self.path(folder)),
             renamed => renamed.map(drop),

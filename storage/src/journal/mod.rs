@@ -37,7 +37,7 @@ use self::replay::Replay;
 pub(crate) use self::replay::Replayed;
 use self::writer::Writer;
 use crate::dir::{LogDir, OpenError};
-use crate::disk::{Disk, DiskFile, has_run_out, if_exists, remove_tree};
+use crate::disk::{AnyDisk, AnyFile, DiskFile, has_run_out, if_exists, remove_tree};
 use crate::files::OpenFiles;
 use crate::lock;
 
@@ -77,9 +77,9 @@ impl Limits {
 /// The bytes of a log that are not durable yet.
 #[derive(Debug)]
 #[must_use = "nothing is durable until the journal has taken it"]
-pub struct JournalTask<D: Disk> {
+pub struct JournalTask {
     pub(crate) extent: Extent,
-    pub(crate) segment: Arc<D::File>,
+    pub(crate) segment: Arc<AnyFile>,
 }
 
 /// The proof that the journal has made a task durable, for [`Log::journaled`](crate::log::Log::journaled).
@@ -90,23 +90,23 @@ pub struct Journaled(pub(crate) Extent);
 ///
 /// All methods that take the dir block. After any error, the caller must [fail](crate::dir::Health) the dir.
 #[derive(Debug)]
-pub struct Journal<D: Disk, T> {
+pub struct Journal<T> {
     limits: Limits,
     salt: u64,
     /// The journal of the last process, which must not be overwritten until every log has been restored.
     replay: Mutex<Option<Arc<Replay>>>,
     pool: Pool,
     /// Locked before `backlog`, and during writes.
-    writer: Mutex<Option<Writer<D>>>,
-    backlog: Mutex<Backlog<D, T>>,
+    writer: Mutex<Option<Writer>>,
+    backlog: Mutex<Backlog<T>>,
 }
 
-impl<D: Disk, T: Clone> Journal<D, T> {
+impl<T: Clone> Journal<T> {
     /// Reads the journal that the last process has left, if any. `salt` is a new random number that clients cannot guess.
     ///
     /// # Panics
     /// If the largest extent does not fit into a file.
-    pub fn open(dir: &LogDir<D>, limits: Limits, salt: u64) -> Result<Self, OpenError> {
+    pub fn open(dir: &LogDir, limits: Limits, salt: u64) -> Result<Self, OpenError> {
         assert!(limits.extent_bytes_max as usize + 2 * ALIGNMENT <= limits.file_bytes);
         let read =
             |salt| Replay::read(dir.disk(), dir.path().join(DIR_NAME), salt, limits.file_bytes);
@@ -146,18 +146,18 @@ impl<D: Disk, T: Clone> Journal<D, T> {
     }
 
     /// Returns whether the journal of the last process has entries for the log in this directory. This blocks.
-    pub fn has_entries_for(&self, disk: &D, folder: &Path) -> bool {
+    pub fn has_entries_for(&self, disk: &AnyDisk, folder: &Path) -> bool {
         let replay = lock(&self.replay).clone();
         replay.is_some_and(|replay| replay.has_entries_for(disk, folder))
     }
 
-    pub(crate) fn replay(&self, files: &OpenFiles<D>, folder: &Path) -> io::Result<Replayed> {
+    pub(crate) fn replay(&self, files: &OpenFiles, folder: &Path) -> io::Result<Replayed> {
         let replay = lock(&self.replay).clone();
         replay.map_or(Ok(Replayed::default()), |replay| replay.apply(files, folder))
     }
 
     /// Removes the journal from the disk. Call this when all logs have been opened after a crash, or closed.
-    pub fn discard(&self, dir: &LogDir<D>) -> io::Result<()> {
+    pub fn discard(&self, dir: &LogDir) -> io::Result<()> {
         if self.is_replaying() || self.pool.files() > 0 {
             naming::detach(dir)?;
         }
@@ -169,8 +169,8 @@ impl<D: Disk, T: Clone> Journal<D, T> {
     /// Makes the tasks durable, usually with one sync. Returns a result for each, or `None` if its log must be flushed instead.
     pub fn append(
         &self,
-        dir: &LogDir<D>,
-        tasks: &[(T, JournalTask<D>)],
+        dir: &LogDir,
+        tasks: &[(T, JournalTask)],
     ) -> io::Result<Vec<Option<Journaled>>> {
         let mut writer = lock(&self.writer);
         if writer.is_none() && !self.is_replaying() && self.pool.grow_to(dir, 1)? {
@@ -190,7 +190,7 @@ impl<D: Disk, T: Clone> Journal<D, T> {
     }
 
     /// Writes a first block before the dir names the journal, so that a journal without blocks is a damaged one.
-    fn begin(&self, dir: &LogDir<D>) -> io::Result<Writer<D>> {
+    fn begin(&self, dir: &LogDir) -> io::Result<Writer> {
         let mut writer = Writer::new((dir, &self.pool), self.salt, self.limits.file_bytes)?;
         writer.write_empty(&self.pool, None)?;
         naming::attach(dir, self.salt)?;
@@ -200,9 +200,9 @@ impl<D: Disk, T: Clone> Journal<D, T> {
     /// Writes as many tasks as fit into one block. Returns their results, or `None` if the journal is full.
     fn append_block(
         &self,
-        dir: &LogDir<D>,
-        writer: &mut Writer<D>,
-        tasks: &[(T, JournalTask<D>)],
+        dir: &LogDir,
+        writer: &mut Writer,
+        tasks: &[(T, JournalTask)],
     ) -> io::Result<Option<Vec<Option<Journaled>>>> {
         let least = HEADER_LEN + tasks[0].1.extent.entry_len();
         if !writer.make_room((dir, &self.pool), least, self.tail())? {
@@ -218,7 +218,7 @@ impl<D: Disk, T: Clone> Journal<D, T> {
                 lock(&self.backlog).add(owner, task, writer.sequence, self.limits.logs_max);
             // A read fails if the log was truncated meanwhile.
             let is_taken =
-                is_admitted && (extent.len == 0 || writer.block.push(extent, &**segment).is_ok());
+                is_admitted && (extent.len == 0 || writer.block.push(extent, segment).is_ok());
             results.push(is_taken.then_some(Journaled(*extent)));
         }
         if writer.block.len() > HEADER_LEN {
@@ -238,7 +238,7 @@ impl<D: Disk, T: Clone> Journal<D, T> {
     }
 
     /// Adds the files that the next appends may need, so that they do not have to wait for them. Call this before each checkpoint.
-    pub fn grow_ahead(&self, dir: &LogDir<D>) -> io::Result<()> {
+    pub fn grow_ahead(&self, dir: &LogDir) -> io::Result<()> {
         let Some(live) = lock(&self.writer).as_ref().map(Writer::live_files) else { return Ok(()) };
         let spare = 1 + 3 * lock(&self.backlog).recent_bytes() / self.limits.file_bytes as u64;
         self.pool.grow_to(dir, live + spare.min(8) as u32).map(drop)
@@ -246,7 +246,7 @@ impl<D: Disk, T: Clone> Journal<D, T> {
 
     /// Writes some segments, `elapsed` after the previous call. Returns the logs that must now be flushed or [synced](DirtyLog::sync).
     /// This blocks.
-    pub fn begin_checkpoint(&self, elapsed: Duration) -> Vec<DirtyLog<D, T>> {
+    pub fn begin_checkpoint(&self, elapsed: Duration) -> Vec<DirtyLog<T>> {
         let segments = lock(&self.backlog).advance(elapsed, self.pool.capacity_bytes());
         segments.iter().for_each(|segment| segment.start_writeback());
         lock(&self.backlog).take_due()
@@ -256,7 +256,7 @@ impl<D: Disk, T: Clone> Journal<D, T> {
     ///
     /// If nothing was appended during the checkpoint, it writes an empty block. That shortens a replay, and proves that the previous
     /// block was not torn.
-    pub fn finish_checkpoint(&self, dir: &LogDir<D>) -> io::Result<()> {
+    pub fn finish_checkpoint(&self, dir: &LogDir) -> io::Result<()> {
         let Some(writer) = &mut *lock(&self.writer) else { return Ok(()) };
         let mut backlog = lock(&self.backlog);
         backlog.release();
@@ -273,7 +273,7 @@ impl<D: Disk, T: Clone> Journal<D, T> {
     }
 
     /// Erases some of the records that were released a while ago, `elapsed` after the previous call. Call this after each checkpoint.
-    pub fn erase(&self, dir: &LogDir<D>, elapsed: Duration) -> io::Result<()> {
+    pub fn erase(&self, dir: &LogDir, elapsed: Duration) -> io::Result<()> {
         if let Some(writer) = &mut *lock(&self.writer) {
             writer.eraser.advance(elapsed, writer.saved_tail);
         }

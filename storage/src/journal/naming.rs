@@ -11,14 +11,14 @@ use crate::disk::{Disk, OpenMode, if_exists, remove_tree};
 const SUFFIX: &str = ".salt";
 
 /// Declares that the journal may hold acknowledged records from now on.
-pub(super) fn attach<D: Disk>(dir: &LogDir<D>, salt: u64) -> io::Result<()> {
+pub(super) fn attach(dir: &LogDir, salt: u64) -> io::Result<()> {
     dir.set_journal_salt(Some(salt))?;
     dir.disk().open(&marker(dir, salt), OpenMode::Create)?;
     dir.disk().sync_dir(&dir.path().join(DIR_NAME))
 }
 
 /// Declares that the segments hold all records.
-pub(super) fn detach<D: Disk>(dir: &LogDir<D>) -> io::Result<()> {
+pub(super) fn detach(dir: &LogDir) -> io::Result<()> {
     for salt in marked_salts(dir)? {
         dir.disk().remove_file(&marker(dir, salt))?;
     }
@@ -30,7 +30,7 @@ pub(super) fn detach<D: Disk>(dir: &LogDir<D>) -> io::Result<()> {
 ///
 /// A journal that has lost its name is refused, because ignoring it would lose records. But a clean shutdown needs no journal: one that
 /// remains is left over from an earlier copy of the dir.
-pub(super) fn salt<D: Disk>(dir: &LogDir<D>) -> Result<Option<u64>, OpenError> {
+pub(super) fn salt(dir: &LogDir) -> Result<Option<u64>, OpenError> {
     let (path, named) = (dir.path(), dir.identity().journal_salt);
     let unreadable = |error| OpenError::Io { path: path.into(), doing: "read its journal", error };
     let marked = marked_salts(dir).map_err(unreadable)?;
@@ -53,11 +53,11 @@ pub(super) fn salt<D: Disk>(dir: &LogDir<D>) -> Result<Option<u64>, OpenError> {
     Ok(named)
 }
 
-fn marked_salts<D: Disk>(dir: &LogDir<D>) -> io::Result<Vec<u64>> {
+fn marked_salts(dir: &LogDir) -> io::Result<Vec<u64>> {
     let entries = if_exists(dir.disk().list(&dir.path().join(DIR_NAME)))?.unwrap_or_default();
     Ok(entries.iter().filter_map(|entry| entry.name.strip_suffix(SUFFIX)?.parse().ok()).collect())
 }
 
-fn marker<D: Disk>(dir: &LogDir<D>, salt: u64) -> PathBuf {
+fn marker(dir: &LogDir, salt: u64) -> PathBuf {
     dir.path().join(DIR_NAME).join(format!("{salt}{SUFFIX}"))
 }

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use super::{DIR_NAME, Limits, file_name, unless_run_out};
 use crate::checkpoint::replace;
 use crate::dir::LogDir;
-use crate::disk::{Disk, DiskFile, OpenMode, if_exists};
+use crate::disk::{AnyDisk, AnyFile, Disk, DiskFile, OpenMode, if_exists};
 use crate::lock;
 
 /// The journal grows only while the disk has this many times its size free.
@@ -39,7 +39,7 @@ impl Pool {
     }
 
     /// Adds files until there are `wanted`. Returns `false` if a limit prevents that. This blocks.
-    pub(super) fn grow_to<D: Disk>(&self, dir: &LogDir<D>, wanted: u32) -> io::Result<bool> {
+    pub(super) fn grow_to(&self, dir: &LogDir, wanted: u32) -> io::Result<bool> {
         while self.files() < wanted {
             let _growing = lock(&self.growing);
             if self.files() < wanted && unless_run_out(self.add_file(dir))? != Some(true) {
@@ -50,7 +50,7 @@ impl Pool {
     }
 
     /// Opens a file whose blocks no replay needs. Creates it again if someone has removed it. This blocks.
-    pub(super) fn open<D: Disk>(&self, dir: &LogDir<D>, number: u32) -> io::Result<D::File> {
+    pub(super) fn open(&self, dir: &LogDir, number: u32) -> io::Result<AnyFile> {
         let (disk, path) = (dir.disk(), dir.path().join(DIR_NAME));
         let file = path.join(file_name(number));
         if let Some(opened) = if_exists(disk.open(&file, OpenMode::Write))? {
@@ -61,7 +61,7 @@ impl Pool {
         disk.open(&file, OpenMode::Write)
     }
 
-    fn add_file<D: Disk>(&self, dir: &LogDir<D>) -> io::Result<bool> {
+    fn add_file(&self, dir: &LogDir) -> io::Result<bool> {
         let (disk, path, number) = (dir.disk(), dir.path().join(DIR_NAME), self.files());
         let room = disk.free_bytes(dir.path())? / FREE_SPACE_FACTOR / self.limits.file_bytes as u64;
         let capacity = room.clamp(number.into(), self.limits.files_max.into()) as u32;
@@ -79,7 +79,7 @@ impl Pool {
         Ok(true)
     }
 
-    fn create<D: Disk>(&self, disk: &D, path: &Path, number: u32) -> io::Result<()> {
+    fn create(&self, disk: &AnyDisk, path: &Path, number: u32) -> io::Result<()> {
         let name = file_name(number);
         replace(disk, path, &name, &vec![0; self.limits.file_bytes])?;
         // The large write has left large pages in the cache, which would make each small write expensive.

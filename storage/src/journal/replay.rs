@@ -12,7 +12,7 @@ use super::block::{Extent, blocks};
 use super::target::Target;
 use super::{LogId, file_name};
 use crate::checkpoint::partition_metadata;
-use crate::disk::{Disk, DiskFile, OpenMode, if_exists, read_exact_at};
+use crate::disk::{AnyDisk, Disk, DiskFile, OpenMode, if_exists, read_exact_at};
 use crate::files::OpenFiles;
 use crate::segment::name::{FileKind, FileName, FileState};
 
@@ -47,8 +47,8 @@ pub(crate) struct Replayed {
 
 impl Replay {
     /// Reads the journal in the directory `path`.
-    pub(super) fn read<D: Disk>(
-        disk: &D,
+    pub(super) fn read(
+        disk: &AnyDisk,
         path: PathBuf,
         salt: u64,
         file_bytes: usize,
@@ -80,18 +80,14 @@ impl Replay {
         Ok(Self { path, logs, damage })
     }
 
-    pub(super) fn has_entries_for<D: Disk>(&self, disk: &D, folder: &Path) -> bool {
+    pub(super) fn has_entries_for(&self, disk: &AnyDisk, folder: &Path) -> bool {
         let names = disk.list(folder).unwrap_or_default();
         names.iter().filter_map(|it| LogId::parse(&it.name)).any(|id| self.logs.contains_key(&id))
     }
 
     /// Restores the segments in a partition's directory, and revokes the log's id, because recovery may rewrite them. Recovery makes
     /// that durable.
-    pub(super) fn apply<D: Disk>(
-        &self,
-        files: &OpenFiles<D>,
-        folder: &Path,
-    ) -> io::Result<Replayed> {
+    pub(super) fn apply(&self, files: &OpenFiles, folder: &Path) -> io::Result<Replayed> {
         let disk = files.disk();
         let listed = if_exists(disk.list(folder))?.unwrap_or_default();
         let names = || listed.iter().map(|entry| entry.name.as_str());
@@ -122,9 +118,9 @@ impl Replay {
     }
 
     /// Restores the segments of one log, which have these `bases`. Returns `false` at the first entry that does not fit.
-    fn restore<D: Disk>(
+    fn restore(
         &self,
-        files: &OpenFiles<D>,
+        files: &OpenFiles,
         folder: &Path,
         bases: &BTreeSet<Offset>,
         entries: &[Entry],
@@ -154,7 +150,7 @@ impl Replay {
     }
 
     /// Reads the batches of adjacent entries.
-    fn bytes<D: Disk>(&self, disk: &D, run: &[Entry]) -> io::Result<Bytes> {
+    fn bytes(&self, disk: &AnyDisk, run: &[Entry]) -> io::Result<Bytes> {
         let mut bytes = Vec::new();
         for entries in run.chunk_by(|one, next| one.file == next.file) {
             let file = disk.open(&self.path.join(file_name(entries[0].file)), OpenMode::Read)?;
@@ -169,7 +165,7 @@ impl Replay {
 }
 
 /// Returns whether a partition's directory belongs to another topic. An unreadable topic id is reported when the log is opened.
-fn has_other_topic<D: Disk>(disk: &D, folder: &Path, topic: TopicId) -> bool {
+fn has_other_topic(disk: &AnyDisk, folder: &Path, topic: TopicId) -> bool {
     let found = partition_metadata::read(disk, folder).ok().flatten();
     topic != TopicId::ZERO && found.is_some_and(|found| found != topic)
 }

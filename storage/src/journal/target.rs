@@ -11,7 +11,7 @@ use bytes::Bytes;
 use protocol::batch::{BatchHeader, batches};
 use protocol::ids::Offset;
 
-use crate::disk::{Disk, DiskFile};
+use crate::disk::{AnyFile, DiskFile};
 use crate::files::OpenFiles;
 use crate::segment::index::OffsetEntry;
 use crate::segment::name::FileKind;
@@ -19,9 +19,9 @@ use crate::segment::sparse::read_entries;
 use crate::segment::{Access, PositionedHeader, Segment, Walk, WalkError};
 
 /// A segment that is being restored.
-pub(super) struct Target<D: Disk> {
-    segment: Arc<Segment<D>>,
-    file: Arc<D::File>,
+pub(super) struct Target {
+    segment: Arc<Segment>,
+    file: Arc<AnyFile>,
     /// The base offset of the next segment.
     next: Option<Offset>,
     /// True if the journal is damaged, so that the entries may leave holes.
@@ -30,10 +30,10 @@ pub(super) struct Target<D: Disk> {
     restored: Option<u64>,
 }
 
-impl<D: Disk> Target<D> {
+impl Target {
     /// Opens the segment with this base offset, which must exist.
     pub(super) fn open(
-        files: &OpenFiles<D>,
+        files: &OpenFiles,
         folder: &Path,
         (base, next): (Offset, Option<Offset>),
         allows_holes: bool,

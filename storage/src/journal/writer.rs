@@ -8,14 +8,14 @@ use super::eraser::Eraser;
 use super::pool::Pool;
 use super::unless_run_out;
 use crate::dir::LogDir;
-use crate::disk::{Disk, DiskFile};
+use crate::disk::{AnyFile, DiskFile};
 
 /// The end of the journal.
 #[derive(Debug)]
-pub(super) struct Writer<D: Disk> {
+pub(super) struct Writer {
     salt: u64,
     file_bytes: usize,
-    file: D::File,
+    file: AnyFile,
     /// The number of `file`.
     number: u32,
     position: usize,
@@ -31,10 +31,10 @@ pub(super) struct Writer<D: Disk> {
     pub(super) eraser: Eraser,
 }
 
-impl<D: Disk> Writer<D> {
+impl Writer {
     /// Begins at the start of the first file, which must exist.
     pub(super) fn new(
-        (dir, pool): (&LogDir<D>, &Pool),
+        (dir, pool): (&LogDir, &Pool),
         salt: u64,
         file_bytes: usize,
     ) -> io::Result<Self> {
@@ -66,7 +66,7 @@ impl<D: Disk> Writer<D> {
     /// Makes room for a block of this size. Returns `false` if the journal is full. `tail` is the oldest block that a log needs.
     pub(super) fn make_room(
         &mut self,
-        (dir, pool): (&LogDir<D>, &Pool),
+        (dir, pool): (&LogDir, &Pool),
         bytes: usize,
         tail: Option<u64>,
     ) -> io::Result<bool> {

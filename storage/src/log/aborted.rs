@@ -6,27 +6,26 @@ use std::sync::Arc;
 use protocol::ids::Offset;
 
 use super::Log;
-use crate::disk::Disk;
 use crate::segment::Segment;
 use crate::segment::txn_index::{AbortedTransaction, Search};
 
 /// A search for the aborted transactions in a range of records. Create it under the log's lock, and run it without the lock.
 #[derive(Debug)]
-pub struct AbortedSearch<D: Disk> {
+pub struct AbortedSearch {
     from: Offset,
     /// The segment that holds the first record, and all later segments, since they may hold the abort markers.
-    segments: Vec<Arc<Segment<D>>>,
+    segments: Vec<Arc<Segment>>,
 }
 
-impl<D: Disk> Log<D> {
+impl Log {
     /// Prepares a search among the records at or after `from`.
-    pub fn aborted_from(&self, from: Offset) -> AbortedSearch<D> {
+    pub fn aborted_from(&self, from: Offset) -> AbortedSearch {
         let segments = self.views_from(from).map(|view| view.segment).collect();
         AbortedSearch { from, segments }
     }
 }
 
-impl<D: Disk> AbortedSearch<D> {
+impl AbortedSearch {
     /// Returns the aborted transactions with records before `up_to`, which is at most the last stable offset. Reads each segment's
     /// transaction index, unless it is already in memory.
     pub fn run(&self, up_to: Offset) -> io::Result<Vec<AbortedTransaction>> {

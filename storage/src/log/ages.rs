@@ -10,7 +10,7 @@ use protocol::batch::TimestampType;
 use protocol::ids::{Offset, TimestampMs};
 
 use super::Log;
-use crate::disk::{Disk, has_run_out};
+use crate::disk::{AnyDisk, Disk, has_run_out};
 use crate::segment::name::{FileKind, FileName, FileState};
 use crate::segment::{Access, PositionedHeader, Segment, View};
 
@@ -40,15 +40,15 @@ pub struct Unread {
 
 /// A search for the first unread record. It reads only batch headers.
 #[derive(Debug)]
-pub struct UnreadSearch<D: Disk> {
-    views: Vec<View<D>>,
+pub struct UnreadSearch {
+    views: Vec<View>,
     from: Offset,
     up_to: Offset,
     /// The largest timestamp in the active segment.
     largest: Option<TimestampMs>,
 }
 
-impl<D: Disk> Log<D> {
+impl Log {
     /// Returns the segments, oldest first, without an active one that is empty. The first step onto each segment after a start blocks.
     /// The list ends early if a file cannot be opened for lack of descriptors.
     pub fn segment_ages(&self) -> impl Iterator<Item = SegmentAge> + '_ {
@@ -87,14 +87,14 @@ impl<D: Disk> Log<D> {
     }
 
     /// Finds the first record in `from..up_to` that is not a transaction marker.
-    pub fn first_unread(&self, from: Offset, up_to: Offset) -> UnreadSearch<D> {
+    pub fn first_unread(&self, from: Offset, up_to: Offset) -> UnreadSearch {
         let from = from.max(self.offsets.start);
         let largest = self.active.largest().map(|largest| largest.timestamp);
         UnreadSearch { views: self.views_from(from).collect(), from, up_to, largest }
     }
 }
 
-impl<D: Disk> UnreadSearch<D> {
+impl UnreadSearch {
     /// Runs the search. This blocks. Returns `None` if there is no such record.
     pub fn run(&self) -> io::Result<Option<Unread>> {
         let is_unread =
@@ -130,8 +130,8 @@ impl<D: Disk> UnreadSearch<D> {
 }
 
 /// Returns the file times of the newest segments, by base offset, as far as they lie after `now`.
-pub(super) fn times_after<D: Disk>(
-    disk: &D,
+pub(super) fn times_after(
+    disk: &AnyDisk,
     dir: &Path,
     now: TimestampMs,
 ) -> BTreeMap<Offset, TimestampMs> {
@@ -144,7 +144,7 @@ pub(super) fn times_after<D: Disk>(
 }
 
 /// Returns the time of the youngest record in a sealed segment. An empty segment is as old as can be.
-fn youngest<D: Disk>(view: &View<D>) -> io::Result<TimestampMs> {
+fn youngest(view: &View) -> io::Result<TimestampMs> {
     if view.size == 0 {
         return Ok(TimestampMs(0));
     }
@@ -158,9 +158,6 @@ fn youngest<D: Disk>(view: &View<D>) -> io::Result<TimestampMs> {
 }
 
 /// Returns the largest timestamp, or the segment's write time if its records have none (−1).
-fn or_write_time<D: Disk>(
-    largest: Option<TimestampMs>,
-    segment: &Segment<D>,
-) -> io::Result<TimestampMs> {
+fn or_write_time(largest: Option<TimestampMs>, segment: &Segment) -> io::Result<TimestampMs> {
     largest.filter(|largest| largest.get() >= 0).map_or_else(|| segment.write_time(), Ok)
 }

@@ -11,7 +11,7 @@ use protocol::batch::{BatchError, RecordBatch, Stamp, StampedBatch, TimestampTyp
 use protocol::ids::{LeaderEpoch, Offset, ProducerId, TimestampMs};
 
 use super::{Log, Sealed, produced};
-use crate::disk::{Disk, has_run_out};
+use crate::disk::has_run_out;
 use crate::producer::{Origin, ProducedBatch, Rejected, Verdict};
 use crate::segment::Segment;
 use crate::segment::txn_index::AbortedTransaction;
@@ -102,7 +102,7 @@ pub enum AppendError {
     Fenced,
 }
 
-impl<D: Disk> Log<D> {
+impl Log {
     /// Appends a producer's batches, either all or none. They must have been validated.
     ///
     /// # Panics
@@ -284,7 +284,7 @@ impl<D: Disk> Log<D> {
         let made = segment.create();
         made.map_err(|error| self.space_error(error))?;
         let next = self.active.successor(segment);
-        let mut full: Writer<D> = std::mem::replace(&mut self.active, next);
+        let mut full: Writer = std::mem::replace(&mut self.active, next);
         let file = full.seal();
         let segment = full.segment().clone();
         self.unsynced.sealed.push((segment.clone(), file));

@@ -22,7 +22,7 @@ pub enum CloseError {
     Io(#[from] io::Error),
 }
 
-impl<D: Disk> Log<D> {
+impl Log {
     /// Syncs the log, releases preallocated space, and writes the indexes and the producer snapshot. Returns the offset for the
     /// recovery-point checkpoint. This blocks, but costs nothing if nothing was written. A closed log can be read, but not written.
     pub fn close(&mut self) -> Result<Offset, CloseError> {

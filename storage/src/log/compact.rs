@@ -21,27 +21,27 @@ use crate::compact::rewrite::Step;
 use crate::compact::schedule::{DirtyRange, Policy};
 use crate::compact::swap::Old;
 use crate::compact::{CompactError, LastRecord, Pace, Round, Rules, Segment as Facts, Swap};
-use crate::disk::{Disk, has_run_out};
+use crate::disk::{AnyDisk, Disk, has_run_out};
 use crate::segment::txn_index::AbortedTransaction;
 use crate::segment::{Access, Segment, View, Walk};
 
 /// A log's sealed segments at the time when a round was planned.
 #[derive(Debug)]
-pub struct Compaction<D: Disk> {
-    disk: D,
+pub struct Compaction {
+    disk: AnyDisk,
     dir: Arc<Path>,
-    sealed: Vec<View<D>>,
+    sealed: Vec<View>,
     /// The active segment, which may hold markers of earlier transactions.
-    active: Arc<Segment<D>>,
+    active: Arc<Segment>,
     /// The end of the part that may be compacted. Later records may be in open transactions, unreplicated, unsynced, or needed to restore
     /// the state of their producers after a restart.
     up_to: Offset,
     producers: BTreeMap<ProducerId, LastRecord>,
 }
 
-impl<D: Disk> Log<D> {
+impl Log {
     /// Collects the input for a compaction of this log. This is cheap.
-    pub fn compaction(&self, last_stable: Offset) -> Compaction<D> {
+    pub fn compaction(&self, last_stable: Offset) -> Compaction {
         let last_record = |(id, state): (ProducerId, &crate::producer::ProducerState)| {
             let last_data_offset = state.last_batch().map(|batch| batch.last_offset);
             (id, LastRecord { last_data_offset, epoch: state.epoch })
@@ -63,7 +63,7 @@ impl<D: Disk> Log<D> {
     ///
     /// # Errors
     /// The disk failed in the middle of the swap. The log is fenced, and the swap is completed when it is next opened.
-    pub fn swap_in(&mut self, swap: &Swap) -> Result<Option<Removal<D>>, AppendError> {
+    pub fn swap_in(&mut self, swap: &Swap) -> Result<Option<Removal>, AppendError> {
         let Some(first) = self.position(swap).filter(|_| !self.is_failed()) else {
             return Ok(None);
         };
@@ -102,7 +102,7 @@ impl<D: Disk> Log<D> {
     }
 }
 
-impl<D: Disk> Compaction<D> {
+impl Compaction {
     /// Returns the dirty part of the log. `cleaner_point` comes from the checkpoint. This blocks, as it may read timestamps from segments.
     pub fn dirty_range(
         &self,
@@ -165,7 +165,7 @@ impl<D: Disk> Compaction<D> {
 
     /// Returns the segments' properties for the schedule, with timestamps only if they are needed.
     fn facts(&self, with_timestamps: bool) -> io::Result<Vec<Facts>> {
-        let facts = |source: &View<D>| {
+        let facts = |source: &View| {
             let timestamps =
                 if with_timestamps { Self::timestamps(source)? } else { Default::default() };
             let (first_timestamp, largest_timestamp) = timestamps;
@@ -175,7 +175,7 @@ impl<D: Disk> Compaction<D> {
         self.sealed.iter().map(facts).collect()
     }
 
-    fn timestamps(source: &View<D>) -> io::Result<(TimestampMs, TimestampMs)> {
+    fn timestamps(source: &View) -> io::Result<(TimestampMs, TimestampMs)> {
         let first = Walk::new(&source.segment, 0, source.size, Access::Blocking).next()?;
         let first = first.map_or(TimestampMs::NONE, |first| first.header.max_timestamp);
         let largest = source.largest()?;

@@ -15,7 +15,10 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use protocol::ids::Offset;
 
 use super::{Log, Unsynced, epoch};
-use crate::disk::{Disk, DiskFile, WriteFileError, has_run_out, is_out_of_descriptors, write_file};
+use crate::disk::{
+    AnyDisk, AnyFile, Disk, DiskFile, WriteFileError, has_run_out, is_out_of_descriptors,
+    write_file,
+};
 use crate::journal::LogId;
 use crate::lock;
 use crate::producer::snapshot::{self, Snapshot};
@@ -23,17 +26,17 @@ use crate::segment::Segment;
 use crate::segment::writer::Prefault;
 
 /// A segment, and its file if it was written to since the last sync.
-pub(super) type Dirty<D> = (Arc<Segment<D>>, Option<Arc<<D as Disk>::File>>);
+pub(super) type Dirty = (Arc<Segment>, Option<Arc<AnyFile>>);
 
 /// Everything that must reach the disk to make the log durable up to an offset.
 #[must_use = "nothing is durable until the flush has run"]
-pub struct FlushTask<D: Disk> {
-    disk: D,
+pub struct FlushTask {
+    disk: AnyDisk,
     dir: Arc<Path>,
     /// The sealed segments, which are first truncated to their size.
-    sealed: Vec<Dirty<D>>,
-    active: Dirty<D>,
-    ahead: Option<Prefault<D>>,
+    sealed: Vec<Dirty>,
+    active: Dirty,
+    ahead: Option<Prefault>,
     names: bool,
     epochs: Option<String>,
     snapshot: Option<Snapshot>,
@@ -81,9 +84,9 @@ pub enum SyncError {
     },
 }
 
-impl<D: Disk> Log<D> {
+impl Log {
     /// Returns a flush that makes the log durable as it is now, or `None` if it already is.
-    pub fn unflushed(&self) -> Option<FlushTask<D>> {
+    pub fn unflushed(&self) -> Option<FlushTask> {
         if self.is_flushed() {
             return None;
         }
@@ -144,7 +147,7 @@ impl<D: Disk> Log<D> {
     }
 }
 
-impl<D: Disk> Unsynced<D> {
+impl Unsynced {
     /// Returns the number of truncations. Blocks while a flush is writing the leader epoch checkpoint or a producer snapshot.
     pub(super) fn truncations(&self) -> MutexGuard<'_, u64> {
         lock(&self.truncations)
@@ -152,7 +155,7 @@ impl<D: Disk> Unsynced<D> {
 
     /// Adds a sealed segment whose indexes a reader had to rebuild. The next flush saves them. Readers never write to the directory, so a
     /// deletion only has to wait for flushes.
-    pub(super) fn save_indexes(&mut self, segment: &Arc<Segment<D>>) {
+    pub(super) fn save_indexes(&mut self, segment: &Arc<Segment>) {
         if !self.sealed.iter().any(|(listed, _)| Arc::ptr_eq(listed, segment)) {
             self.sealed.push((segment.clone(), None));
         }
@@ -171,7 +174,7 @@ impl<D: Disk> Unsynced<D> {
     }
 }
 
-impl<D: Disk> FlushTask<D> {
+impl FlushTask {
     /// Runs the flush. This blocks.
     pub fn run(mut self) -> Result<Flushed, SyncError> {
         let result = self.sync_segments().and_then(|names| {
@@ -190,7 +193,7 @@ impl<D: Disk> FlushTask<D> {
 
     /// Syncs the segments and saves their indexes. Returns whether a file was created.
     fn sync_segments(&self) -> Result<bool, SyncError> {
-        let save_aborted = |segment: &Segment<D>| {
+        let save_aborted = |segment: &Segment| {
             segment.save_aborted().map_err(small_file_error("an index of aborted transactions"))
         };
         let mut names = false;
@@ -245,7 +248,7 @@ impl<D: Disk> FlushTask<D> {
 }
 
 /// Saves the indexes of a segment. An error is only logged, since the indexes can be rebuilt.
-fn save_indexes<D: Disk>(segment: &Segment<D>, all: bool) {
+fn save_indexes(segment: &Segment, all: bool) {
     if let Err(error) = segment.save_indexes(all) {
         tracing::warn!(?segment, %error, "cannot write an index file; it will be rebuilt");
     }
@@ -274,7 +277,7 @@ fn small_file_error(what: &'static str) -> impl FnOnce(WriteFileError) -> SyncEr
     }
 }
 
-impl<D: Disk> fmt::Debug for FlushTask<D> {
+impl fmt::Debug for FlushTask {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("FlushTask")
             .field("dir", &self.dir)

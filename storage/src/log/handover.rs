@@ -7,7 +7,7 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-use crate::disk::{Disk, DiskFile, OpenMode, if_exists};
+use crate::disk::{AnyDisk, Disk, DiskFile, OpenMode, if_exists};
 use crate::files::{Budget, OpenFiles};
 use crate::segment::index::OffsetEntry;
 use crate::segment::name::{FileKind, FileName, FileState};
@@ -19,7 +19,7 @@ const INDEXES: [FileKind; 2] = [FileKind::OffsetIndex, FileKind::TimeIndex];
 
 /// Syncs the indexes of a closed log that are complete, and removes the others. Returns the number of segments that have lost theirs.
 /// This blocks.
-pub fn remove_incomplete_indexes<D: Disk>(disk: &D, dir: &Path) -> io::Result<usize> {
+pub fn remove_incomplete_indexes(disk: &AnyDisk, dir: &Path) -> io::Result<usize> {
     let (files, mut removed) = (OpenFiles::new(disk.clone(), Budget::default()), 0);
     let entries = disk.list(dir)?;
     let names = entries.iter().filter_map(|entry| FileName::parse(&entry.name));
@@ -43,9 +43,9 @@ pub fn remove_incomplete_indexes<D: Disk>(disk: &D, dir: &Path) -> io::Result<us
 }
 
 /// Returns whether all entries ascend, and the last ones match their batches. It reads the headers from the largest timestamp on.
-fn are_complete<D: Disk>(segment: &Arc<Segment<D>>) -> Result<bool, WalkError> {
-    let offsets = all_entries::<D, OffsetEntry>(segment, FileKind::OffsetIndex)?;
-    let times = all_entries::<D, TimeEntry>(segment, FileKind::TimeIndex)?;
+fn are_complete(segment: &Arc<Segment>) -> Result<bool, WalkError> {
+    let offsets = all_entries::<OffsetEntry>(segment, FileKind::OffsetIndex)?;
+    let times = all_entries::<TimeEntry>(segment, FileKind::TimeIndex)?;
     let (Some(offsets), Some(times)) = (offsets, times) else { return Ok(false) };
     let claimed = times.last();
     let from = offsets.iter().rfind(|it| claimed.is_some_and(|time| it.last_offset <= time.offset));
@@ -61,10 +61,7 @@ fn are_complete<D: Disk>(segment: &Arc<Segment<D>>) -> Result<bool, WalkError> {
 }
 
 /// Returns the entries of an index, or `None` if its file has anything else. A missing file has no entries.
-fn all_entries<D: Disk, E: Entry>(
-    segment: &Segment<D>,
-    kind: FileKind,
-) -> io::Result<Option<Vec<E>>> {
+fn all_entries<E: Entry>(segment: &Segment, kind: FileKind) -> io::Result<Option<Vec<E>>> {
     let (disk, path) = (segment.disk(), segment.path(kind));
     let len = if_exists(disk.info(&path))?.map_or(0, |info| info.len);
     let entries: Vec<E> = read_entries(disk, &path, segment.base(), usize::MAX, |_| true)?;

@@ -22,10 +22,10 @@ pub(super) struct Journaling {
     pub(super) durable_end: Option<(Offset, u64)>,
 }
 
-impl<D: Disk> Log<D> {
+impl Log {
     /// Returns the task with which a journal makes the log durable. Returns `None` if only a [flush](Log::unflushed) can do that, or
     /// if all records are flushed.
-    pub fn journal_task(&self, limits: &Limits) -> Option<JournalTask<D>> {
+    pub fn journal_task(&self, limits: &Limits) -> Option<JournalTask> {
         let (log, (segment, position)) = self.journaling.id.zip(self.journaling.durable_end)?;
         let end = self.offsets.end;
         if segment != self.active.base() || self.offsets.flushed == end || self.is_failed() {

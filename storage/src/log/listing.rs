@@ -12,7 +12,7 @@ use super::open_error::OpenError;
 use super::{Sealed, epoch, suspect};
 use crate::checkpoint::partition_metadata;
 use crate::compact;
-use crate::disk::{Disk, OpenMode};
+use crate::disk::{AnyDisk, Disk, OpenMode};
 use crate::files::OpenFiles;
 use crate::journal::LogId;
 use crate::segment::Segment;
@@ -46,13 +46,13 @@ pub(super) struct Listing {
 
 /// A segment that was found in the directory.
 #[derive(Debug)]
-pub(super) struct FoundSegment<D: Disk> {
-    pub(super) segment: Arc<Segment<D>>,
+pub(super) struct FoundSegment {
+    pub(super) segment: Arc<Segment>,
     pub(super) len: u64,
 }
 
 impl Listing {
-    fn read<D: Disk>(disk: &D, dir: &Path) -> Result<Self, OpenError> {
+    fn read(disk: &AnyDisk, dir: &Path) -> Result<Self, OpenError> {
         let mut listing = Self::default();
         for entry in disk.list(dir)?.into_iter().filter(|entry| !entry.is_dir) {
             let Some(name) = FileName::parse(&entry.name) else {
@@ -99,11 +99,7 @@ impl Listing {
     }
 
     /// Returns the segments in order.
-    pub(super) fn segments<D: Disk>(
-        &self,
-        files: &OpenFiles<D>,
-        dir: &Arc<Path>,
-    ) -> Vec<FoundSegment<D>> {
+    pub(super) fn segments(&self, files: &OpenFiles, dir: &Arc<Path>) -> Vec<FoundSegment> {
         let entries = |index: &BTreeMap<Offset, u64>, base: &Offset, len: usize| {
             index.get(base).map_or(0, |bytes| usize::try_from(*bytes).unwrap_or(usize::MAX) / len)
         };
@@ -119,15 +115,15 @@ impl Listing {
     }
 }
 
-impl<D: Disk> FoundSegment<D> {
-    pub(super) fn sealed(self) -> Sealed<D> {
+impl FoundSegment {
+    pub(super) fn sealed(self) -> Sealed {
         self.segment.sealed(self.len);
         Sealed { segment: self.segment, size: self.len }
     }
 }
 
 /// Creates the directory durably.
-fn make<D: Disk>(disk: &D, dir: &Path) -> io::Result<Listing> {
+fn make(disk: &AnyDisk, dir: &Path) -> io::Result<Listing> {
     disk.create_dir(dir)?;
     if let Some(parent) = dir.parent() {
         disk.sync_dir(parent)?;
@@ -136,8 +132,8 @@ fn make<D: Disk>(disk: &D, dir: &Path) -> io::Result<Listing> {
 }
 
 /// Creates the directory if necessary, removes leftover files, and checks or writes the topic ID. A new log gets the id `fresh`.
-pub(super) fn prepare<D: Disk>(
-    disk: &D,
+pub(super) fn prepare(
+    disk: &AnyDisk,
     dir: &Path,
     opening: &Opening,
     fresh: Option<LogId>,

@@ -15,7 +15,7 @@ use crate::segment::{Access, View, WalkError};
 
 const FILE_NAME: &str = "segment-manifest";
 
-impl<D: Disk> Log<D> {
+impl Log {
     /// Marks the log as suspect if a segment ends early, and removes the orphans. This blocks.
     ///
     /// It checks the segments that the manifest does not list, and those before an orphaned transaction index. Readers would take
@@ -24,7 +24,7 @@ impl<D: Disk> Log<D> {
         let text = if self.config.compact { self.read_manifest()? } else { None };
         let start = self.offsets.start;
         let listed: BTreeSet<_> = text.iter().flat_map(|text| text.lines()).collect();
-        let is_doubtful = |view: &View<D>| {
+        let is_doubtful = |view: &View| {
             (text.is_some() && !listed.contains(&*line(view)))
                 || orphans.iter().any(|it| (view.segment.base()..view.end).contains(&it.base))
         };
@@ -70,11 +70,11 @@ impl<D: Disk> Log<D> {
     }
 }
 
-fn line<D: Disk>(view: &View<D>) -> String {
+fn line(view: &View) -> String {
     format!("{} {} {}", view.segment.base(), view.end, view.size)
 }
 
-fn reaches_its_end<D: Disk>(view: &View<D>) -> io::Result<bool> {
+fn reaches_its_end(view: &View) -> io::Result<bool> {
     match view.locate(view.end.plus(-1), Access::Blocking) {
         Err(WalkError::Io(error)) => Err(error),
         last => Ok(matches!(last, Ok(Some(_)))),

@@ -67,7 +67,7 @@ use std::sync::{Arc, Mutex};
 
 use protocol::ids::{LeaderEpoch, Offset, TimestampMs};
 
-use crate::disk::Disk;
+use crate::disk::AnyDisk;
 use crate::files::OpenFiles;
 use crate::producer::Producers;
 use crate::producer::snapshot::Snapshot;
@@ -95,17 +95,17 @@ pub use timestamps::{FoundTimestamp, TimestampSearch};
 pub use truncate::TruncateError;
 
 /// The log of one partition on one disk.
-pub struct Log<D: Disk> {
-    files: OpenFiles<D>,
+pub struct Log {
+    files: OpenFiles,
     dir: Arc<Path>,
     config: LogConfig,
     offsets: LogOffsets,
     /// All segments except the active one, by ascending base.
-    sealed: VecDeque<Sealed<D>>,
-    active: Writer<D>,
+    sealed: VecDeque<Sealed>,
+    active: Writer,
     epochs: EpochCache,
     producers: Producers,
-    unsynced: Unsynced<D>,
+    unsynced: Unsynced,
     journaling: journaling::Journaling,
     /// The time of the first append to the active segment, for `segment.ms`; `None` while the segment is empty.
     active_since: Option<TimestampMs>,
@@ -123,8 +123,8 @@ pub struct Log<D: Disk> {
 
 /// A segment that is no longer written to.
 #[derive(Debug)]
-struct Sealed<D: Disk> {
-    segment: Arc<Segment<D>>,
+struct Sealed {
+    segment: Arc<Segment>,
     /// The size of its data.
     size: u64,
 }
@@ -133,10 +133,10 @@ struct Sealed<D: Disk> {
 const COOLED_AT_ONCE: usize = 1000;
 
 /// Pending work for the next flush, apart from syncing the active segment.
-#[derive(Debug)]
-struct Unsynced<D: Disk> {
+#[derive(Debug, Default)]
+struct Unsynced {
     /// The segments sealed since the last flush, and those whose indexes a reader had to rebuild.
-    sealed: Vec<flush::Dirty<D>>,
+    sealed: Vec<flush::Dirty>,
     /// True if files were created or renamed in the directory.
     names: bool,
     /// True if an epoch began.
@@ -159,7 +159,7 @@ pub struct SegmentInfo {
     pub size_bytes: u64,
 }
 
-impl<D: Disk> Log<D> {
+impl Log {
     /// Returns the log start offset: the first offset that can be read.
     pub fn start_offset(&self) -> Offset {
         self.offsets.start
@@ -222,7 +222,7 @@ impl<D: Disk> Log<D> {
     }
 
     /// Returns the disk that holds the directory.
-    pub fn disk(&self) -> &D {
+    pub fn disk(&self) -> &AnyDisk {
         self.files.disk()
     }
 
@@ -271,13 +271,13 @@ impl<D: Disk> Log<D> {
         if self.is_failed() { Ok(()) } else { self.active.trim() }
     }
 
-    fn view(&self, sealed: &Sealed<D>, end: Offset) -> View<D> {
+    fn view(&self, sealed: &Sealed, end: Offset) -> View {
         let interval = u64::from(self.config.index_interval_bytes);
         View { segment: sealed.segment.clone(), size: sealed.size, end, interval, recent: None }
     }
 
     /// Returns the segment that may hold `offset`, and all later segments.
-    fn views_from(&self, offset: Offset) -> impl Iterator<Item = View<D>> + '_ {
+    fn views_from(&self, offset: Offset) -> impl Iterator<Item = View> + '_ {
         let after = self.sealed.partition_point(|sealed| sealed.segment.base() <= offset);
         let first = match self.active.base() <= offset {
             true => self.sealed.len(),
@@ -287,7 +287,7 @@ impl<D: Disk> Log<D> {
     }
 
     /// Returns the sealed segments, starting at index `first`.
-    fn sealed_views(&self, first: usize) -> impl Iterator<Item = View<D>> + '_ {
+    fn sealed_views(&self, first: usize) -> impl Iterator<Item = View> + '_ {
         (first..self.sealed.len()).filter_map(|at| {
             let next = self.sealed.get(at + 1).map(|next| next.segment.base());
             Some(self.view(self.sealed.get(at)?, next.unwrap_or(self.active.base())))
@@ -300,20 +300,7 @@ impl<D: Disk> Log<D> {
     }
 }
 
-impl<D: Disk> Default for Unsynced<D> {
-    fn default() -> Self {
-        Self {
-            sealed: Vec::new(),
-            names: false,
-            epochs: false,
-            snapshot: None,
-            truncations: Arc::default(),
-            changes: 0,
-        }
-    }
-}
-
-impl<D: Disk> fmt::Debug for Log<D> {
+impl fmt::Debug for Log {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Log")
             .field("dir", &self.dir)

@@ -21,7 +21,8 @@ use super::recover::{Lost, Recovered, Recovery};
 use super::{Log, LogConfig, LogOffsets, Sealed, Unsynced};
 use crate::checkpoint::{Malformed, lines};
 use crate::disk::{
-    Disk, OpenMode, WriteFileError, has_run_out, if_exists, read_exact_at, read_file, write_file,
+    AnyDisk, Disk, OpenMode, WriteFileError, has_run_out, if_exists, read_exact_at, read_file,
+    write_file,
 };
 use crate::files::OpenFiles;
 use crate::journal::{Journal, LogId, Replayed};
@@ -49,10 +50,10 @@ pub struct Opening {
     pub now: TimestampMs,
 }
 
-impl<D: Disk> Log<D> {
+impl Log {
     /// Opens the log in a directory, and creates it if necessary. This blocks.
     pub fn open(
-        files: &OpenFiles<D>,
+        files: &OpenFiles,
         dir: &Path,
         config: LogConfig,
         opening: Opening,
@@ -64,11 +65,11 @@ impl<D: Disk> Log<D> {
 
     /// Like [`Log::open`], for a log that uses the journal of its log dir. It first replays the log's entries. `fresh` must be random.
     pub fn open_journaled<T: Clone>(
-        files: &OpenFiles<D>,
+        files: &OpenFiles,
         dir: &Path,
         config: LogConfig,
         opening: Opening,
-        (journal, fresh): (&Journal<D, T>, LogId),
+        (journal, fresh): (&Journal<T>, LogId),
     ) -> Result<(Self, Recovery), OpenError> {
         let times = (!opening.clean_shutdown).then(|| times_after(files.disk(), dir, opening.now));
         let replayed = journal.replay(files, dir)?;
@@ -94,8 +95,8 @@ impl<D: Disk> Log<D> {
 }
 
 /// The parameters for loading a log.
-pub(super) struct Loader<'a, D: Disk> {
-    pub(super) files: &'a OpenFiles<D>,
+pub(super) struct Loader<'a> {
+    pub(super) files: &'a OpenFiles,
     pub(super) dir: &'a Arc<Path>,
     pub(super) config: &'a LogConfig,
     pub(super) opening: &'a Opening,
@@ -106,8 +107,8 @@ pub(super) struct Loader<'a, D: Disk> {
     pub(super) scans_all: bool,
 }
 
-impl<D: Disk> Loader<'_, D> {
-    fn open(self) -> Result<(Log<D>, Recovery), OpenError> {
+impl Loader<'_> {
+    fn open(self) -> Result<(Log, Recovery), OpenError> {
         match self.load() {
             // The damage lies before the part that was scanned.
             Err(OpenError::Damaged(_)) => Self { scans_all: true, ..self }.load(),
@@ -120,7 +121,7 @@ impl<D: Disk> Loader<'_, D> {
         self.opening.recovery_point.max(self.replayed.durable)
     }
 
-    fn load(&self) -> Result<(Log<D>, Recovery), OpenError> {
+    fn load(&self) -> Result<(Log, Recovery), OpenError> {
         let listing = prepare(self.files.disk(), self.dir, self.opening, self.fresh)?;
         let epochs = load_epochs(self.files.disk(), self.dir, listing.epochs)?;
         let stored = epochs.clone();
@@ -135,9 +136,9 @@ impl<D: Disk> Loader<'_, D> {
     /// Trusts the files, except for the data after the last index entry.
     fn load_clean(
         &self,
-        mut segments: Vec<FoundSegment<D>>,
+        mut segments: Vec<FoundSegment>,
         epochs: Option<EpochCache>,
-    ) -> Result<Recovered<D>, OpenError> {
+    ) -> Result<Recovered, OpenError> {
         let Some(last) = segments.last() else { return self.recover(segments, epochs) };
         let Some(epochs) = epochs.or_else(|| (last.len == 0).then(EpochCache::default)) else {
             return self.recover(segments, None);
@@ -164,10 +165,10 @@ impl<D: Disk> Loader<'_, D> {
     /// Assembles the log, and loads the state of its producers.
     fn finish(
         &self,
-        loaded: Recovered<D>,
+        loaded: Recovered,
         listing: &Listing,
         stored: Option<&EpochCache>,
-    ) -> Result<(Log<D>, Recovery), OpenError> {
+    ) -> Result<(Log, Recovery), OpenError> {
         let Recovered { sealed, active, end, epochs, mut report } = loaded;
         let first = sealed.front().map_or(active.base(), |first| first.segment.base());
         let start = self.opening.log_start_offset.max(first);
@@ -227,11 +228,7 @@ impl<D: Disk> Loader<'_, D> {
     }
 }
 
-fn load_epochs<D: Disk>(
-    disk: &D,
-    dir: &Path,
-    exists: bool,
-) -> Result<Option<EpochCache>, OpenError> {
+fn load_epochs(disk: &AnyDisk, dir: &Path, exists: bool) -> Result<Option<EpochCache>, OpenError> {
     if !exists {
         return Ok(None);
     }
@@ -249,8 +246,8 @@ fn load_epochs<D: Disk>(
 }
 
 /// Finds the end of a segment's data and its last batch, starting at its last index entry.
-pub(super) fn find_end<D: Disk>(
-    found: &FoundSegment<D>,
+pub(super) fn find_end(
+    found: &FoundSegment,
 ) -> Result<(WriterState, Option<BatchHeader>), WalkError> {
     let FoundSegment { segment, len } = found;
     let entry: Option<OffsetEntry> =
@@ -291,8 +288,8 @@ pub(super) fn find_end<D: Disk>(
 }
 
 /// Reads the last entry of an index file that should have this number of entries.
-fn last_entry<D: Disk, E: Entry>(
-    segment: &Segment<D>,
+fn last_entry<E: Entry>(
+    segment: &Segment,
     kind: FileKind,
     entries: usize,
 ) -> Result<Option<E>, WalkError> {
@@ -310,4 +307,4 @@ fn last_entry<D: Disk, E: Entry>(
 }
 
 /// All segments except the active one.
-pub(super) type SealedSegments<D> = VecDeque<Sealed<D>>;
+pub(super) type SealedSegments = VecDeque<Sealed>;

@@ -6,28 +6,27 @@ use std::ops::Range;
 use protocol::ids::Offset;
 
 use super::Log;
-use crate::disk::Disk;
 use crate::segment::{Access, View};
 
 /// The part of a log before an offset.
 #[derive(Debug)]
-pub struct Prefix<D: Disk> {
+pub struct Prefix {
     /// The size of the segments that end at or before the offset.
     pub whole_bytes: u64,
     /// The segment that has records on both sides of the offset.
-    pub shared: Option<SharedSegment<D>>,
+    pub shared: Option<SharedSegment>,
 }
 
 /// A segment that has records on both sides of an offset.
 #[derive(Debug)]
-pub struct SharedSegment<D: Disk> {
-    view: View<D>,
+pub struct SharedSegment {
+    view: View,
     offset: Offset,
 }
 
-impl<D: Disk> Log<D> {
+impl Log {
     /// Returns the part of the log before `offset`, including deleted records that are still in its segments.
-    pub fn prefix(&self, offset: Offset) -> Prefix<D> {
+    pub fn prefix(&self, offset: Offset) -> Prefix {
         let mut prefix = Prefix { whole_bytes: 0, shared: None };
         for view in self.views_from(Offset(-1)).take_while(|view| view.segment.base() < offset) {
             match view.end <= offset {
@@ -42,7 +41,7 @@ impl<D: Disk> Log<D> {
     }
 }
 
-impl<D: Disk> SharedSegment<D> {
+impl SharedSegment {
     /// Returns the offset after its last record.
     pub fn end(&self) -> Offset {
         self.view.end

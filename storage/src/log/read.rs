@@ -13,7 +13,7 @@ use bytes::Bytes;
 use protocol::ids::Offset;
 
 use super::Log;
-use crate::disk::{Disk, DiskFile, DiskMap};
+use crate::disk::{AnyFile, Disk, DiskFile, DiskMap};
 use crate::segment::{Access, PositionedHeader, Segment, View, WalkError};
 
 /// The limits of a read.
@@ -44,29 +44,29 @@ pub enum ReadError {
 
 /// The part of a log to be read: whole batches, beginning with the one that holds the requested offset.
 #[derive(Debug)]
-pub struct ReadPlan<D: Disk>(Plan<D>);
+pub struct ReadPlan(Plan);
 
 #[derive(Debug)]
-enum Plan<D: Disk> {
+enum Plan {
     Nothing,
     /// The position of the bytes is known.
-    Located(Located<D>),
+    Located(Located),
     /// Finding the bytes requires data that is not in memory.
-    Search(Search<D>),
+    Search(Search),
 }
 
 #[derive(Debug)]
-struct Located<D: Disk> {
-    segment: Arc<Segment<D>>,
+struct Located {
+    segment: Arc<Segment>,
     range: Range<u64>,
     /// True if more data follows.
     is_cut: bool,
 }
 
 #[derive(Debug)]
-struct Search<D: Disk> {
+struct Search {
     /// The segment that should hold the offset, and a few later ones, in case compaction has removed the rest of that segment.
-    views: Vec<View<D>>,
+    views: Vec<View>,
     from: Offset,
     limits: ReadLimits,
 }
@@ -80,14 +80,14 @@ const KEPT_BEHIND: u64 = 16 << 20;
 /// The size of the range that is dropped from memory, just before the `KEPT_BEHIND` range. It is larger than a single read.
 const DROPPED_BEHIND: u64 = 64 << 20;
 
-impl<D: Disk> Log<D> {
+impl Log {
     /// Returns the end offset of the segment that holds an offset. No read goes beyond the segment of its first batch.
     pub fn segment_end(&self, offset: Offset) -> Offset {
         self.views_from(offset).next().map_or(self.offsets.end, |view| view.end)
     }
 
     /// Plans a read that begins with the batch that holds `from`. Never blocks.
-    pub fn read(&self, from: Offset, limits: ReadLimits) -> Result<ReadPlan<D>, ReadError> {
+    pub fn read(&self, from: Offset, limits: ReadLimits) -> Result<ReadPlan, ReadError> {
         let super::LogOffsets { start, end, .. } = self.offsets;
         if from < start || from > end {
             return Err(ReadError::OutOfRange { offset: from, start, end });
@@ -112,7 +112,7 @@ impl<D: Disk> Log<D> {
     }
 }
 
-impl<D: Disk> ReadPlan<D> {
+impl ReadPlan {
     /// Returns the number of bytes to be read. If a search is needed first, this is an estimate of at most `max_bytes`, although the first
     /// batch may be larger.
     pub fn bytes_len(&self) -> usize {
@@ -161,20 +161,20 @@ impl<D: Disk> ReadPlan<D> {
 }
 
 /// The result of a search in one segment.
-enum Found<D: Disk> {
-    At(Located<D>),
+enum Found {
+    At(Located),
     /// There is nothing to return from this or any later segment.
     Nothing,
     /// This segment has nothing at or after the offset.
     Further,
 }
 
-fn find<D: Disk>(
-    view: &View<D>,
+fn find(
+    view: &View,
     from: Offset,
     limits: &ReadLimits,
     access: Access,
-) -> Result<Found<D>, WalkError> {
+) -> Result<Found, WalkError> {
     let Some(first) = view.locate(from, access)? else { return Ok(Found::Further) };
     let limit = match limits.up_to >= view.end {
         true => view.size,
@@ -191,8 +191,8 @@ fn find<D: Disk>(
 }
 
 /// Returns the position at which to stop reading, or `None` if there is nothing to read.
-fn end<D: Disk>(
-    view: &View<D>,
+fn end(
+    view: &View,
     first: &PositionedHeader,
     limit: u64,
     limits: &ReadLimits,
@@ -210,8 +210,8 @@ fn end<D: Disk>(
     }
 }
 
-impl<D: Disk> Search<D> {
-    fn run(&self) -> io::Result<Option<Located<D>>> {
+impl Search {
+    fn run(&self) -> io::Result<Option<Located>> {
         for view in &self.views {
             match find(view, self.from, &self.limits, Access::Blocking)? {
                 Found::At(located) => return Ok(Some(located)),
@@ -223,7 +223,7 @@ impl<D: Disk> Search<D> {
     }
 }
 
-impl<D: Disk> Located<D> {
+impl Located {
     fn resident(&self) -> Option<Bytes> {
         let Range { start, end } = self.range.clone();
         if let Some(map) = self.segment.log().map().filter(|map| map.readable() >= end) {
@@ -246,14 +246,14 @@ impl<D: Disk> Located<D> {
         }
         let mut bytes = vec![0; usize::try_from(end - start).map_err(io::Error::other)?];
         let file = self.segment.log().file()?;
-        crate::disk::read_exact_at(&*file, &mut bytes, start)?;
-        self.make_room(&*file);
+        crate::disk::read_exact_at(&file, &mut bytes, start)?;
+        self.make_room(&file);
         Ok(bytes.into())
     }
 
     /// Drops the data behind this reader from the page cache if memory is short. Data that had to be loaded is old and unlikely
     /// to be read again. Keeping it would evict recent records that other clients need.
-    fn make_room(&self, file: &D::File) {
+    fn make_room(&self, file: &AnyFile) {
         let end = self.range.start.saturating_sub(KEPT_BEHIND);
         if end == 0 || !self.segment.disk().is_memory_short() {
             return;

@@ -66,9 +66,9 @@ pub struct Cut {
 
 /// The parts of a recovered log.
 #[derive(Debug)]
-pub(super) struct Recovered<D: Disk> {
-    pub(super) sealed: SealedSegments<D>,
-    pub(super) active: Writer<D>,
+pub(super) struct Recovered {
+    pub(super) sealed: SealedSegments,
+    pub(super) active: Writer,
     pub(super) end: Offset,
     pub(super) epochs: EpochCache,
     pub(super) report: Recovery,
@@ -101,12 +101,12 @@ struct Scanned {
     indexer: Indexer,
 }
 
-impl<D: Disk> Loader<'_, D> {
+impl Loader<'_> {
     pub(super) fn recover(
         &self,
-        mut segments: Vec<FoundSegment<D>>,
+        mut segments: Vec<FoundSegment>,
         epochs: Option<EpochCache>,
-    ) -> Result<Recovered<D>, OpenError> {
+    ) -> Result<Recovered, OpenError> {
         let point = match self.opening.clean_shutdown {
             _ if self.scans_all => Offset::ZERO,
             // The shutdown was clean, but the last segment turned out to be suspect.
@@ -131,7 +131,7 @@ impl<D: Disk> Loader<'_, D> {
     /// segment, and the log end offset.
     fn scan(
         &self,
-        segments: &mut Vec<FoundSegment<D>>,
+        segments: &mut Vec<FoundSegment>,
         mut at: usize,
         point: Offset,
         epochs: &mut Epochs,
@@ -154,9 +154,8 @@ impl<D: Disk> Loader<'_, D> {
             if let Some(gap) = gap.or(unconfirmed.map(|(_, rules)| rules.expected)) {
                 self.mark_suspect(gap, report)?;
             }
-            let overlaps = |next: &FoundSegment<D>| {
-                next.len > 0 && next.segment.base() < scanned.next.expected
-            };
+            let overlaps =
+                |next: &FoundSegment| next.len > 0 && next.segment.base() < scanned.next.expected;
             let culprit = match scanned.end {
                 End::Broken => Some(scanned.culprit),
                 End::Clean => unconfirmed.filter(|_| next.is_some_and(overlaps)),
@@ -187,7 +186,7 @@ impl<D: Disk> Loader<'_, D> {
     /// Sets the invalid bytes of a segment aside, unless they are a torn tail. Returns whether the segment must be scanned again.
     fn salvage(
         &self,
-        segments: &mut Vec<FoundSegment<D>>,
+        segments: &mut Vec<FoundSegment>,
         at: usize,
         (position, rules): (u64, Rules),
         report: &mut Recovery,
@@ -223,7 +222,7 @@ impl<D: Disk> Loader<'_, D> {
     /// Returns the epochs that are known before the scan. Without the checkpoint file, they are read from the batch headers.
     fn known_epochs(
         &self,
-        segments: &[FoundSegment<D>],
+        segments: &[FoundSegment],
         first: usize,
         epochs: Option<EpochCache>,
     ) -> Result<EpochCache, OpenError> {
@@ -244,7 +243,7 @@ impl<D: Disk> Loader<'_, D> {
     /// Scans a segment from the last indexed batch before the recovery point.
     fn scan_segment(
         &self,
-        found: &FoundSegment<D>,
+        found: &FoundSegment,
         point: Offset,
         from: Rules,
         epochs: &mut Epochs,
@@ -289,7 +288,7 @@ impl<D: Disk> Loader<'_, D> {
 
 impl Scanned {
     /// Returns whether `next` continues the log after this segment, whose file has `len` bytes.
-    fn is_followed_by<D: Disk>(&self, next: &FoundSegment<D>, len: u64) -> bool {
+    fn is_followed_by(&self, next: &FoundSegment, len: u64) -> bool {
         let (base, expected) = (next.segment.base(), self.next.expected);
         if self.end == End::Broken || base <= expected {
             return self.end == End::Clean && base == expected;
@@ -303,8 +302,8 @@ impl Scanned {
 }
 
 /// Durably updates the file and the indexes of a scanned segment. In the newest segment, zeros after the data are space for appends.
-fn update_files<D: Disk>(
-    found: &mut FoundSegment<D>,
+fn update_files(
+    found: &mut FoundSegment,
     scanned: Scanned,
     is_newest: bool,
 ) -> Result<WriterState, OpenError> {
@@ -331,8 +330,8 @@ fn update_files<D: Disk>(
 
 /// Finds the start of the scan: the last index entry below the recovery point, if it points to the right batch, or else the start of the
 /// segment. The time index must reach that entry, because the scan would otherwise miss the timestamps in between.
-fn begin<D: Disk>(
-    segment: &std::sync::Arc<Segment<D>>,
+fn begin(
+    segment: &std::sync::Arc<Segment>,
     len: u64,
     point: Offset,
     from: Rules,
@@ -381,10 +380,7 @@ fn note_epoch(epochs: &mut EpochCache, batch: &PositionedHeader) {
 }
 
 /// Removes the segments after the last one to keep, newest first. Returns their total size.
-fn remove_segments_after<D: Disk>(
-    segments: &mut Vec<FoundSegment<D>>,
-    last: usize,
-) -> Result<u64, OpenError> {
+fn remove_segments_after(segments: &mut Vec<FoundSegment>, last: usize) -> Result<u64, OpenError> {
     let mut bytes = 0;
     while segments.len() > last + 1 {
         let gone = segments.pop().expect("there is one more");

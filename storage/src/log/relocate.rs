@@ -18,7 +18,7 @@ use protocol::ids::Offset;
 
 use super::{Log, epoch};
 use crate::checkpoint::{partition_metadata, read_if_exists};
-use crate::disk::{Disk, DiskFile, OpenMode, if_exists, read_exact_at};
+use crate::disk::{AnyDisk, Disk, DiskFile, OpenMode, if_exists, read_exact_at};
 use crate::lock;
 use crate::segment::name::{FileKind, FileName, FileState};
 use crate::segment::{Segment, View};
@@ -28,8 +28,8 @@ const CHUNK_BYTES: u64 = 1 << 20;
 
 /// The segments of a log at one moment, for one step of a [`LogCopy`].
 #[derive(Debug)]
-pub struct CopySource<D: Disk> {
-    segments: Vec<View<D>>,
+pub struct CopySource {
+    segments: Vec<View>,
     /// The segments below this offset are sealed and flushed, so their indexes are complete.
     final_below: Offset,
     truncations: u64,
@@ -38,18 +38,18 @@ pub struct CopySource<D: Disk> {
 
 /// A copy of a log that is being written. Everything that it has copied is synced.
 #[derive(Debug)]
-pub struct LogCopy<D: Disk> {
-    disk: D,
+pub struct LogCopy {
+    disk: AnyDisk,
     dir: PathBuf,
-    segments: BTreeMap<Offset, CopiedSegment<D>>,
+    segments: BTreeMap<Offset, CopiedSegment>,
     /// The value of [`Log::truncations`] at the last step.
     truncations: u64,
 }
 
 #[derive(Debug)]
-struct CopiedSegment<D: Disk> {
+struct CopiedSegment {
     /// The identity of the original. Compaction replaces a segment with another one of the same name.
-    original: Weak<Segment<D>>,
+    original: Weak<Segment>,
     bytes: u64,
     /// True if the segment is sealed, and has been copied with its indexes.
     is_final: bool,
@@ -77,9 +77,9 @@ pub enum RelocateError {
     Rename(#[source] io::Error),
 }
 
-impl<D: Disk> Log<D> {
+impl Log {
     /// Collects the input for the next step of a copy. This is cheap.
-    pub fn copy_source(&self) -> CopySource<D> {
+    pub fn copy_source(&self) -> CopySource {
         let active = self.active.view(self.offsets.end, self.offsets.end);
         let unflushed = self.unsynced.sealed.iter().map(|(segment, _)| segment.base());
         CopySource {
@@ -94,7 +94,7 @@ impl<D: Disk> Log<D> {
     /// the log, so no other flush may be running. The caller removes the old directory.
     pub fn relocate(
         &mut self,
-        copy: &mut LogCopy<D>,
+        copy: &mut LogCopy,
         dir: &Path,
         rename: impl FnOnce() -> Result<(), RelocateError>,
     ) -> Result<(), RelocateError> {
@@ -122,7 +122,7 @@ impl<D: Disk> Log<D> {
         Ok(())
     }
 
-    fn complete(&mut self, copy: &mut LogCopy<D>) -> io::Result<()> {
+    fn complete(&mut self, copy: &mut LogCopy) -> io::Result<()> {
         if self.is_failed() {
             return Err(io::Error::other("the log has failed or is closed"));
         }
@@ -136,9 +136,9 @@ impl<D: Disk> Log<D> {
     }
 }
 
-impl<D: Disk> LogCopy<D> {
+impl LogCopy {
     /// Begins a copy in an existing directory, and removes any files from an earlier attempt. This blocks.
-    pub fn begin(disk: D, dir: PathBuf) -> io::Result<Self> {
+    pub fn begin(disk: AnyDisk, dir: PathBuf) -> io::Result<Self> {
         for entry in disk.list(&dir)? {
             disk.remove_file(&dir.join(entry.name))?;
         }
@@ -151,13 +151,13 @@ impl<D: Disk> LogCopy<D> {
     }
 
     /// Returns the number of bytes that [`Log::relocate`] would have to copy. This blocks if it has to discard changed segments.
-    pub fn missing_bytes(&mut self, source: &CopySource<D>) -> io::Result<u64> {
+    pub fn missing_bytes(&mut self, source: &CopySource) -> io::Result<u64> {
         self.discard_changed(source)?;
         Ok(source.segments.iter().map(|view| view.size).sum::<u64>() - self.size_bytes())
     }
 
     /// Copies up to `max_bytes` of record batches, oldest first. This blocks. After an error, the copy must be discarded.
-    pub fn advance(&mut self, source: &CopySource<D>, max_bytes: u64) -> io::Result<CopyStep> {
+    pub fn advance(&mut self, source: &CopySource, max_bytes: u64) -> io::Result<CopyStep> {
         self.discard_changed(source)?;
         let mut step = CopyStep { bytes: 0, offset: Offset::ZERO, is_caught_up: false };
         for view in &source.segments {
@@ -178,13 +178,13 @@ impl<D: Disk> LogCopy<D> {
         Ok(CopyStep { is_caught_up: true, ..step })
     }
 
-    fn bytes_of(&self, view: &View<D>) -> u64 {
+    fn bytes_of(&self, view: &View) -> u64 {
         self.segments.get(&view.segment.base()).map_or(0, |copied| copied.bytes)
     }
 
     /// Removes the copies of segments that were deleted, rewritten or truncated.
-    fn discard_changed(&mut self, source: &CopySource<D>) -> io::Result<()> {
-        let is_gone = |base: &Offset, copied: &mut CopiedSegment<D>| {
+    fn discard_changed(&mut self, source: &CopySource) -> io::Result<()> {
+        let is_gone = |base: &Offset, copied: &mut CopiedSegment| {
             let found = source.segments.binary_search_by_key(base, |view| view.segment.base());
             let current = found.ok().map(|index| Arc::as_ptr(&source.segments[index].segment));
             current != Some(copied.original.as_ptr())
@@ -203,7 +203,7 @@ impl<D: Disk> LogCopy<D> {
     }
 
     /// Extends the copy of a segment to `end` bytes. If `is_final` is set and the copy is now complete, also copies the other files.
-    fn copy_segment(&mut self, view: &View<D>, end: u64, is_final: bool) -> io::Result<()> {
+    fn copy_segment(&mut self, view: &View, end: u64, is_final: bool) -> io::Result<()> {
         let (segment, base) = (&view.segment, view.segment.base());
         let is_new = !self.segments.contains_key(&base);
         let copied = self.segments.entry(base).or_insert_with(|| CopiedSegment {
@@ -217,7 +217,7 @@ impl<D: Disk> LogCopy<D> {
             let mut chunk = Vec::new();
             for at in (copied.bytes..end).step_by(CHUNK_BYTES as usize) {
                 chunk.resize((end - at).min(CHUNK_BYTES) as usize, 0);
-                read_exact_at(&*from, &mut chunk, at)?;
+                read_exact_at(&from, &mut chunk, at)?;
                 to.write_at(&[IoSlice::new(&chunk)], at)?;
             }
             to.sync()?;
@@ -261,15 +261,15 @@ impl<D: Disk> LogCopy<D> {
     }
 }
 
-impl<D: Disk> CopySource<D> {
+impl CopySource {
     /// Returns whether a segment may have been deleted or truncated since this source was collected.
-    fn has_changed(&self, view: &View<D>) -> bool {
+    fn has_changed(&self, view: &View) -> bool {
         view.segment.is_retired() || *lock(&self.current_truncations) != self.truncations
     }
 }
 
 /// Copies and syncs a small file, if it exists.
-fn copy_file<D: Disk>(disk: &D, from: &Path, to: &Path) -> io::Result<()> {
+fn copy_file(disk: &AnyDisk, from: &Path, to: &Path) -> io::Result<()> {
     let Some(content) = read_if_exists(disk, from)? else { return Ok(()) };
     let file = disk.open(to, OpenMode::Create)?;
     file.set_len(0)?;

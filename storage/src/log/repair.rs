@@ -20,16 +20,16 @@ use super::Log;
 use super::epoch::EpochCache;
 use crate::compact::rewrite::{Output, Stats};
 use crate::compact::swap::{self, Swap, cleaned_path};
-use crate::disk::{Disk, DiskFile};
+use crate::disk::{AnyDisk, AnyFile, Disk, DiskFile};
 use crate::segment::name::FileKind;
 use crate::segment::{Access, Batches, View, WalkError};
 
 /// A segment, as it was when [`Log::segment_snapshots`] returned it.
 #[derive(Clone, Debug)]
-pub struct SegmentSnapshot<D: Disk> {
-    disk: D,
+pub struct SegmentSnapshot {
+    disk: AnyDisk,
     dir: Arc<Path>,
-    view: View<D>,
+    view: View,
     /// The log start offset.
     start: Offset,
     epochs: Arc<EpochCache>,
@@ -68,9 +68,9 @@ impl From<WalkError> for Damage {
     }
 }
 
-impl<D: Disk> Log<D> {
+impl Log {
     /// Returns all segments, oldest first. The last one is the active segment.
-    pub fn segment_snapshots(&self) -> impl Iterator<Item = SegmentSnapshot<D>> {
+    pub fn segment_snapshots(&self) -> impl Iterator<Item = SegmentSnapshot> {
         let epochs = Arc::new(self.epochs.clone());
         self.views_from(Offset(-1)).map(move |view| SegmentSnapshot {
             disk: self.disk().clone(),
@@ -84,7 +84,7 @@ impl<D: Disk> Log<D> {
     }
 }
 
-impl<D: Disk> SegmentSnapshot<D> {
+impl SegmentSnapshot {
     /// Returns the base offset.
     pub fn base(&self) -> Offset {
         self.view.segment.base()
@@ -111,7 +111,7 @@ impl<D: Disk> SegmentSnapshot<D> {
     }
 
     /// Starts to read the segment. This blocks. Pages that are cached for other readers are neither evicted nor reread from disk.
-    pub fn inspect(&self) -> Result<Inspection<D>, Damage> {
+    pub fn inspect(&self) -> Result<Inspection, Damage> {
         // An open file stays readable after it was removed.
         self.disk.info(&self.view.segment.path(FileKind::Log))?;
         let file = self.view.segment.log().file()?;
@@ -142,7 +142,7 @@ impl<D: Disk> SegmentSnapshot<D> {
     }
 
     /// Starts to rewrite the segment. This blocks.
-    pub fn repair(&self) -> io::Result<SegmentRepair<D>> {
+    pub fn repair(&self) -> io::Result<SegmentRepair> {
         let output = Output::create(&self.disk, &cleaned_path(&self.dir, self.base()))?;
         Ok(SegmentRepair { segment: self.clone(), output, next: self.base().max(self.start) })
     }
@@ -150,10 +150,10 @@ impl<D: Disk> SegmentSnapshot<D> {
 
 /// A segment that is being checked.
 #[derive(Debug)]
-pub struct Inspection<D: Disk> {
-    segment: SegmentSnapshot<D>,
-    file: Arc<D::File>,
-    batches: Batches<D::File>,
+pub struct Inspection {
+    segment: SegmentSnapshot,
+    file: Arc<AnyFile>,
+    batches: Batches,
     is_in_use: bool,
     /// The offset after the last batch.
     next: Offset,
@@ -162,7 +162,7 @@ pub struct Inspection<D: Disk> {
     indexed: Option<u64>,
 }
 
-impl<D: Disk> Inspection<D> {
+impl Inspection {
     /// Reads at least `bytes` more bytes. Returns `false` when the whole segment was read and is intact. A wrong offset index is
     /// rebuilt. This blocks.
     pub fn advance(&mut self, bytes: u64) -> Result<bool, Damage> {
@@ -220,9 +220,9 @@ impl<D: Disk> Inspection<D> {
 
 /// A segment that is being rewritten.
 #[derive(Debug)]
-pub struct SegmentRepair<D: Disk> {
-    segment: SegmentSnapshot<D>,
-    output: Output<D::File>,
+pub struct SegmentRepair {
+    segment: SegmentSnapshot,
+    output: Output,
     next: Offset,
 }
 
@@ -247,7 +247,7 @@ pub enum SegmentRepairError {
     Io(#[from] io::Error),
 }
 
-impl<D: Disk> SegmentRepair<D> {
+impl SegmentRepair {
     /// Returns the offset of the next batch that is needed.
     pub fn next(&self) -> Offset {
         self.next
@@ -317,9 +317,9 @@ mod tests {
     const DIR: &str = "/t-0";
 
     /// A log with a few sealed segments, completely synced.
-    fn written() -> (MemDisk, Log<MemDisk>) {
+    fn written() -> (MemDisk, Log) {
         let disk = MemDisk::new();
-        let files = OpenFiles::new(disk.clone(), Budget::default());
+        let files = OpenFiles::new(disk.any(), Budget::default());
         let config = LogConfig { segment_bytes: 1_000, ..LogConfig::default() };
         let opening = Opening {
             topic_id: None,
@@ -342,12 +342,12 @@ mod tests {
         (disk, log)
     }
 
-    fn read(log: &Log<MemDisk>, from: Offset) -> Bytes {
+    fn read(log: &Log, from: Offset) -> Bytes {
         let limits = ReadLimits { max_bytes: 500, up_to: log.end_offset(), at_least_one: true };
         log.read(from, limits).expect("within").load().expect("read").concat().into()
     }
 
-    fn inspect(segment: &SegmentSnapshot<MemDisk>) -> Result<(), Damage> {
+    fn inspect(segment: &SegmentSnapshot) -> Result<(), Damage> {
         let mut inspection = segment.inspect()?;
         while inspection.advance(300)? {}
         Ok(())

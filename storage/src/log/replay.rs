@@ -11,7 +11,7 @@ use crate::producer::snapshot::{CorruptSnapshot, Snapshot, candidates, file_name
 use crate::segment::txn_index::AbortedTransaction;
 use crate::segment::{Access, View, Walk};
 
-impl<D: Disk> Log<D> {
+impl Log {
     /// Loads the latest valid snapshot, and applies the batches after it.
     pub(super) fn load_producers(
         &mut self,
@@ -106,9 +106,9 @@ impl<D: Disk> Log<D> {
 }
 
 /// Applies a segment's batches. Returns the aborted transactions whose markers are among them.
-fn replay_segment<D: Disk>(
+fn replay_segment(
     producers: &mut Producers,
-    view: &View<D>,
+    view: &View,
     from: Offset,
     now: TimestampMs,
 ) -> Result<Vec<AbortedTransaction>, OpenError> {

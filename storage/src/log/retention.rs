@@ -14,32 +14,32 @@ use std::time::Duration;
 
 use super::append::AppendError;
 use super::{Log, Sealed};
-use crate::disk::{Disk, has_run_out, if_exists};
+use crate::disk::{AnyDisk, Disk, has_run_out, if_exists};
 use crate::segment::name::{FileKind, FileState};
 
 /// The result of retention.
 #[derive(Debug)]
-pub struct Retained<D: Disk> {
+pub struct Retained {
     /// The number of deleted segments.
     pub segments: usize,
     /// The size of their records.
     pub bytes: u64,
     /// The files to remove later, if there are any.
-    pub removal: Option<Removal<D>>,
+    pub removal: Option<Removal>,
 }
 
 /// Files to be removed after a delay.
 #[derive(Debug)]
 #[must_use = "the files stay on the disk until the removal has run"]
-pub struct Removal<D: Disk> {
-    disk: D,
+pub struct Removal {
+    disk: AnyDisk,
     paths: Vec<PathBuf>,
     /// The grace period for current readers (`file.delete.delay.ms`).
     pub delay: Duration,
 }
 
-impl<D: Disk> Removal<D> {
-    pub(super) fn new(disk: D, paths: Vec<PathBuf>, delay: Duration) -> Self {
+impl Removal {
+    pub(super) fn new(disk: AnyDisk, paths: Vec<PathBuf>, delay: Duration) -> Self {
         Self { disk, paths, delay }
     }
 
@@ -49,9 +49,9 @@ impl<D: Disk> Removal<D> {
     }
 }
 
-impl<D: Disk> Log<D> {
+impl Log {
     /// Deletes the segments that lie before the start offset, by renaming their files. No readable record is lost.
-    pub fn delete_before_start(&mut self) -> Result<Retained<D>, AppendError> {
+    pub fn delete_before_start(&mut self) -> Result<Retained, AppendError> {
         if self.offsets.start == self.offsets.end {
             // Only sealed segments can be deleted.
             self.roll_if_there_is_room()?;
@@ -73,7 +73,7 @@ impl<D: Disk> Log<D> {
         Ok(Retained { segments, bytes, removal })
     }
 
-    fn rename_to_deleted(&mut self, sealed: &Sealed<D>) -> io::Result<Vec<PathBuf>> {
+    fn rename_to_deleted(&mut self, sealed: &Sealed) -> io::Result<Vec<PathBuf>> {
         let segment = &sealed.segment;
         self.unsynced.sealed.retain(|(unsynced, _)| !std::sync::Arc::ptr_eq(unsynced, segment));
         segment.retire();

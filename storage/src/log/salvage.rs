@@ -15,7 +15,7 @@ use protocol::ids::Offset;
 
 use super::listing::FoundSegment;
 use super::scan::Rules;
-use crate::disk::{Disk, DiskFile, OpenMode, read_exact_at};
+use crate::disk::{AnyFile, Disk, DiskFile, OpenMode, read_exact_at};
 use crate::files::OpenFiles;
 use crate::segment::name::FileKind;
 use crate::segment::{Batches, Segment};
@@ -35,31 +35,31 @@ pub(super) struct Damaged {
 }
 
 /// Examines the invalid batch at position `at`. Returns `None` if it is torn. A batch that `was_durable` cannot be torn.
-pub(super) fn find_damage<F: DiskFile>(
-    file: &Arc<F>,
+pub(super) fn find_damage(
+    file: &Arc<AnyFile>,
     at: u64,
     rules: Rules,
     was_durable: bool,
 ) -> io::Result<Option<Damaged>> {
     let len = file.size()?;
-    let hole = first_hole(&**file, at..len, rules.expected)?;
+    let hole = first_hole(file, at..len, rules.expected)?;
     let searched = at + 1..if was_durable { len } else { hole };
     if let Some((position, offset)) = next_batch(file, searched, len, rules)? {
         return Ok(Some(Damaged { bytes: at..position, resumes_at: Some(offset) }));
     }
-    let header = BatchHeader::read(&read(&**file, at..len.min(at + HEADER_LEN as u64))?);
+    let header = BatchHeader::read(&read(file, at..len.min(at + HEADER_LEN as u64))?);
     let end = at + header.map_or(HEADER_LEN, |header| header.size_in_bytes()) as u64;
-    let is_torn = end > hole || is_zeros(&read(&**file, end - TRAILING_ZEROS..end)?);
+    let is_torn = end > hole || is_zeros(&read(file, end - TRAILING_ZEROS..end)?);
     // A lost sector that ends within the length can clear a single bit of it, too.
     let has_length = hole >= at + LOG_OVERHEAD as u64;
     let is_damage = !is_torn
         || (was_durable && hole > at)
-        || (has_length && has_flipped_length(&**file, at..len.min(hole + SECTOR))?);
+        || (has_length && has_flipped_length(file, at..len.min(hole + SECTOR))?);
     Ok(is_damage.then_some(Damaged { bytes: at..hole, resumes_at: None }))
 }
 
 /// Returns whether the range begins with an intact batch that only looks torn, because a bit of its length has flipped.
-fn has_flipped_length<F: DiskFile>(file: &F, range: Range<u64>) -> io::Result<bool> {
+fn has_flipped_length(file: &AnyFile, range: Range<u64>) -> io::Result<bool> {
     let head = read(file, range.start..range.end.min(range.start + HEADER_LEN as u64))?;
     let Ok(header) = BatchHeader::read(&head) else { return Ok(false) };
     for length in (0..31).map(|bit| header.batch_length.unsigned_abs() ^ (1 << bit)) {
@@ -73,7 +73,7 @@ fn has_flipped_length<F: DiskFile>(file: &F, range: Range<u64>) -> io::Result<bo
 }
 
 /// Returns the start of the first sector whose part of the range has only zeros, or else the end of the range.
-fn first_hole<F: DiskFile>(file: &F, range: Range<u64>, expected: Offset) -> io::Result<u64> {
+fn first_hole(file: &AnyFile, range: Range<u64>, expected: Offset) -> io::Result<u64> {
     // A batch begins with its base offset, whose first bytes are zeros anyway.
     let mut at = range.start + u64::from(expected.get().leading_zeros() / 8);
     while at < range.end {
@@ -87,15 +87,15 @@ fn first_hole<F: DiskFile>(file: &F, range: Range<u64>, expected: Offset) -> io:
 }
 
 /// Returns the position and the base offset of the first intact batch that begins in a range.
-fn next_batch<F: DiskFile>(
-    file: &Arc<F>,
+fn next_batch(
+    file: &Arc<AnyFile>,
     range: Range<u64>,
     len: u64,
     rules: Rules,
 ) -> io::Result<Option<(u64, Offset)>> {
     for start in range.clone().step_by(CHUNK as usize) {
         let end = range.end.min(start + CHUNK);
-        let chunk = read(&**file, start..len.min(end + HEADER_LEN as u64))?;
+        let chunk = read(file, start..len.min(end + HEADER_LEN as u64))?;
         for (position, header) in (start..end).zip(chunk.windows(HEADER_LEN)) {
             if let Some(header) = BatchHeader::read(header).ok().filter(|it| rules.allow(it))
                 && Batches::new(Arc::clone(file), position, len).next_intact().is_ok()
@@ -109,21 +109,17 @@ fn next_batch<F: DiskFile>(
 
 impl Damaged {
     /// Keeps the bytes for the operator, in `<offset>.damaged`.
-    pub(super) fn set_aside<D: Disk>(
-        &self,
-        segment: &Segment<D>,
-        offset: Offset,
-    ) -> io::Result<()> {
+    pub(super) fn set_aside(&self, segment: &Segment, offset: Offset) -> io::Result<()> {
         let name = format!("{:020}.damaged", offset.get());
         let path = segment.path(FileKind::Log).with_file_name(name);
         copy(segment, std::slice::from_ref(&self.bytes), &path)
     }
 
     /// Replaces the segment with one that lacks these bytes, and has no indexes yet.
-    pub(super) fn remove<D: Disk>(
+    pub(super) fn remove(
         &self,
-        found: &mut FoundSegment<D>,
-        files: &OpenFiles<D>,
+        found: &mut FoundSegment,
+        files: &OpenFiles,
         dir: &Arc<Path>,
     ) -> io::Result<()> {
         let FoundSegment { segment, len } = found;
@@ -142,12 +138,12 @@ impl Damaged {
 }
 
 /// Writes ranges of a segment to another file, and syncs it.
-fn copy<D: Disk>(segment: &Segment<D>, ranges: &[Range<u64>], to: &Path) -> io::Result<()> {
+fn copy(segment: &Segment, ranges: &[Range<u64>], to: &Path) -> io::Result<()> {
     let (source, target) = (segment.log().file()?, segment.disk().open(to, OpenMode::Create)?);
     let mut written = 0;
     for range in ranges {
         for start in range.clone().step_by(CHUNK as usize) {
-            let chunk = read(&*source, start..range.end.min(start + CHUNK))?;
+            let chunk = read(&source, start..range.end.min(start + CHUNK))?;
             target.write_at(&[IoSlice::new(&chunk)], written)?;
             written += chunk.len() as u64;
         }
@@ -155,7 +151,7 @@ fn copy<D: Disk>(segment: &Segment<D>, ranges: &[Range<u64>], to: &Path) -> io::
     target.sync()
 }
 
-fn read<F: DiskFile>(file: &F, range: Range<u64>) -> io::Result<Vec<u8>> {
+fn read(file: &AnyFile, range: Range<u64>) -> io::Result<Vec<u8>> {
     let mut bytes = vec![0; usize::try_from(range.end - range.start).map_err(io::Error::other)?];
     read_exact_at(file, &mut bytes, range.start)?;
     Ok(bytes)

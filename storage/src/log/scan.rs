@@ -10,7 +10,7 @@ use protocol::batch::{BatchError, BatchHeader, MAGIC};
 use protocol::ids::{LeaderEpoch, Offset};
 
 use super::open_error::OpenError;
-use crate::disk::DiskFile;
+use crate::disk::{AnyFile, DiskFile};
 use crate::segment::{Batches, Piece, PositionedHeader};
 
 /// The rules for the next batch.
@@ -35,8 +35,8 @@ pub(super) enum End {
 
 /// A scan of one file.
 #[derive(Debug)]
-pub(super) struct Scan<F: DiskFile> {
-    batches: Batches<F>,
+pub(super) struct Scan {
+    batches: Batches,
     /// The end of the last valid batch.
     position: u64,
     rules: Rules,
@@ -47,8 +47,8 @@ pub(super) struct Scan<F: DiskFile> {
     false_leap: Option<(u64, Rules)>,
 }
 
-impl<F: DiskFile> Scan<F> {
-    pub(super) fn new(file: Arc<F>, position: u64, rules: Rules) -> std::io::Result<Self> {
+impl Scan {
+    pub(super) fn new(file: Arc<AnyFile>, position: u64, rules: Rules) -> std::io::Result<Self> {
         let len = file.size()?;
         let batches = Batches::new(file, position, len);
         Ok(Self { batches, position, rules, end: End::Clean, leap: None, false_leap: None })

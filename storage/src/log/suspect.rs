@@ -10,7 +10,7 @@ use protocol::batch::header::at;
 use protocol::ids::{LeaderEpoch, Offset};
 
 use super::{Log, Lost, SegmentSnapshot, TruncateError};
-use crate::disk::{Disk, DiskFile, OpenMode};
+use crate::disk::{AnyDisk, Disk, DiskFile, OpenMode};
 use crate::segment::{Access, Segment};
 
 const SUFFIX: &str = ".suspect";
@@ -21,8 +21,8 @@ pub(super) fn parse(name: &str) -> Option<Offset> {
 }
 
 /// Lowers `known` to `from`, and stores the evidence.
-pub(super) fn mark<D: Disk>(
-    disk: &D,
+pub(super) fn mark(
+    disk: &AnyDisk,
     dir: &Path,
     known: &mut Option<Offset>,
     from: Offset,
@@ -35,7 +35,7 @@ pub(super) fn mark<D: Disk>(
     disk.sync_dir(dir)
 }
 
-impl<D: Disk> Log<D> {
+impl Log {
     /// Returns the offset from which records may be missing or wrong. If it is below the log start offset, that offset is in doubt.
     pub fn suspect_from(&self) -> Option<Offset> {
         self.suspect
@@ -47,7 +47,7 @@ impl<D: Disk> Log<D> {
     }
 
     /// Notes that a segment is damaged, and that no other replica can help.
-    pub fn mark_beyond_repair(&mut self, segment: &SegmentSnapshot<D>) {
+    pub fn mark_beyond_repair(&mut self, segment: &SegmentSnapshot) {
         self.beyond_repair.retain(|range| range.start != segment.base());
         self.beyond_repair.push(segment.base()..segment.end());
     }

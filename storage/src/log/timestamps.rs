@@ -6,7 +6,6 @@ use protocol::batch::{BatchError, Records};
 use protocol::ids::{LeaderEpoch, Offset, TimestampMs};
 
 use super::Log;
-use crate::disk::Disk;
 use crate::segment::{Access, PositionedHeader, View, Walk};
 
 /// A record found by its timestamp.
@@ -22,8 +21,8 @@ pub struct FoundTimestamp {
 
 /// A search that may have to read indexes and batches.
 #[derive(Debug)]
-pub struct TimestampSearch<D: Disk> {
-    views: Vec<View<D>>,
+pub struct TimestampSearch {
+    views: Vec<View>,
     start: Offset,
     wanted: Wanted,
 }
@@ -34,24 +33,24 @@ enum Wanted {
     Largest,
 }
 
-impl<D: Disk> Log<D> {
+impl Log {
     /// Finds the first readable record whose timestamp is at least `timestamp`.
-    pub fn offset_for_timestamp(&self, timestamp: TimestampMs) -> TimestampSearch<D> {
+    pub fn offset_for_timestamp(&self, timestamp: TimestampMs) -> TimestampSearch {
         self.search(Wanted::AtLeast(timestamp))
     }
 
     /// Finds the first record with the largest timestamp.
-    pub fn max_timestamp_offset(&self) -> TimestampSearch<D> {
+    pub fn max_timestamp_offset(&self) -> TimestampSearch {
         self.search(Wanted::Largest)
     }
 
-    fn search(&self, wanted: Wanted) -> TimestampSearch<D> {
+    fn search(&self, wanted: Wanted) -> TimestampSearch {
         let start = self.offsets.start;
         TimestampSearch { views: self.views_from(start).collect(), start, wanted }
     }
 }
 
-impl<D: Disk> TimestampSearch<D> {
+impl TimestampSearch {
     /// Runs the search. This blocks. Returns `None` if no record is that recent, or there are no records.
     pub fn run(&self) -> io::Result<Option<FoundTimestamp>> {
         let timestamp = match self.wanted {
@@ -79,7 +78,7 @@ impl<D: Disk> TimestampSearch<D> {
 
     /// Returns the largest timestamp of a segment's readable records. If the log starts within the segment, the index cannot be used,
     /// because it may refer to earlier records.
-    fn largest_in(&self, view: &View<D>) -> io::Result<Option<TimestampMs>> {
+    fn largest_in(&self, view: &View) -> io::Result<Option<TimestampMs>> {
         let whole = view.segment.base() >= self.start;
         let indexed = if whole { view.last_time(None)? } else { None };
         let mut largest = indexed.map(|entry| entry.timestamp);
@@ -91,11 +90,7 @@ impl<D: Disk> TimestampSearch<D> {
         Ok(largest.filter(|largest| largest.get() >= 0))
     }
 
-    fn largest_of(
-        &self,
-        view: &View<D>,
-        batch: &PositionedHeader,
-    ) -> io::Result<Option<TimestampMs>> {
+    fn largest_of(&self, view: &View, batch: &PositionedHeader) -> io::Result<Option<TimestampMs>> {
         if batch.header.base_offset >= self.start {
             return Ok(Some(batch.header.max_timestamp));
         }
@@ -109,7 +104,7 @@ impl<D: Disk> TimestampSearch<D> {
         Ok(largest)
     }
 
-    fn search(&self, view: &View<D>, timestamp: TimestampMs) -> io::Result<Option<FoundTimestamp>> {
+    fn search(&self, view: &View, timestamp: TimestampMs) -> io::Result<Option<FoundTimestamp>> {
         // All records up to the index entry's offset have timestamps below the wanted one, so the search can start there.
         let before = view.last_time(Some(timestamp))?;
         let after = before.map_or(self.start, |entry| entry.offset.max(self.start));
@@ -123,7 +118,7 @@ impl<D: Disk> TimestampSearch<D> {
 
     fn search_batch(
         &self,
-        view: &View<D>,
+        view: &View,
         batch: &PositionedHeader,
         timestamp: TimestampMs,
     ) -> io::Result<Option<FoundTimestamp>> {
@@ -141,7 +136,7 @@ impl<D: Disk> TimestampSearch<D> {
     /// Calls `visit` with each batch that ends at or after `from`, until it finds something.
     fn each_batch<T>(
         &self,
-        view: &View<D>,
+        view: &View,
         from: Offset,
         mut visit: impl FnMut(&PositionedHeader) -> io::Result<Option<T>>,
     ) -> io::Result<Option<T>> {
@@ -156,7 +151,7 @@ impl<D: Disk> TimestampSearch<D> {
     }
 }
 
-fn records<D: Disk>(view: &View<D>, batch: &PositionedHeader) -> io::Result<Records> {
+fn records(view: &View, batch: &PositionedHeader) -> io::Result<Records> {
     view.segment.batch(batch)?.records().map_err(damaged)
 }
 

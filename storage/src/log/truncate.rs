@@ -19,7 +19,7 @@ use super::listing::FoundSegment;
 use super::open::find_end;
 use super::open_error::OpenError;
 use super::{Log, Sealed, Unsynced};
-use crate::disk::Disk;
+use crate::disk::{AnyFile, Disk};
 use crate::producer::snapshot::file_name;
 use crate::segment::name::{FileKind, FileName, FileState};
 use crate::segment::writer::{Writer, WriterState};
@@ -61,7 +61,7 @@ struct CutAt {
     end: Offset,
 }
 
-impl<D: Disk> Log<D> {
+impl Log {
     /// Removes every record from `offset` on, and earlier ones in the same batch. Returns the new log end offset. This blocks, and is
     /// durable when it returns.
     ///
@@ -258,12 +258,12 @@ impl<D: Disk> Log<D> {
     }
 }
 
-impl<D: Disk> Unsynced<D> {
+impl Unsynced {
     /// Removes a segment from the sealed ones. Returns its file if it is unsynced.
     pub(super) fn forget(
         &mut self,
-        segment: &std::sync::Arc<Segment<D>>,
-    ) -> Option<std::sync::Arc<D::File>> {
+        segment: &std::sync::Arc<Segment>,
+    ) -> Option<std::sync::Arc<AnyFile>> {
         let at =
             self.sealed.iter().position(|(sealed, _)| std::sync::Arc::ptr_eq(sealed, segment))?;
         self.sealed.remove(at).1

@@ -27,7 +27,7 @@ pub(super) struct Aborted {
     known: Option<Arc<TxnIndex>>,
 }
 
-impl<D: Disk> Segment<D> {
+impl Segment {
     /// Adds a transaction whose marker was appended to this segment.
     pub(crate) fn note_aborted(&self, transaction: AbortedTransaction) {
         let mut aborted = lock(&self.aborted);

@@ -14,7 +14,7 @@ use protocol::batch::message_set::begins_with_message;
 use protocol::batch::{BatchError, BatchHeader, HEADER_LEN, LOG_OVERHEAD, RecordBatch};
 
 use super::WalkError;
-use crate::disk::DiskFile;
+use crate::disk::{AnyFile, DiskFile};
 
 /// The number of bytes to read at once.
 const CHUNK: u64 = 1 << 20;
@@ -23,8 +23,8 @@ const BATCH_LEN_MAX: u64 = 1 << 30;
 
 /// The part of a file that is still to be read.
 #[derive(Debug)]
-pub struct Batches<F: DiskFile> {
-    file: Arc<F>,
+pub struct Batches {
+    file: Arc<AnyFile>,
     /// The start of the next piece.
     position: u64,
     /// The end of the file, or of the part to be read.
@@ -59,9 +59,9 @@ pub enum Piece {
     },
 }
 
-impl<F: DiskFile> Batches<F> {
+impl Batches {
     /// Creates a reader for the data between two positions of a file. The first must be the start of a batch, or the end of the data.
-    pub fn new(file: Arc<F>, position: u64, end: u64) -> Self {
+    pub fn new(file: Arc<AnyFile>, position: u64, end: u64) -> Self {
         Self { file, position, end, chunk: Bytes::new(), chunk_at: position }
     }
 

@@ -41,7 +41,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use protocol::ids::Offset;
 
-use crate::disk::{Disk, DiskFile, OpenMode, if_exists};
+use crate::disk::{AnyDisk, AnyFile, Disk, DiskFile, OpenMode, if_exists};
 use crate::files::{OpenFiles, Slot};
 use crate::lock;
 use aborted::Aborted;
@@ -56,11 +56,11 @@ pub(crate) use walk::{Access, PositionedHeader, Walk, WalkError};
 use write_time::WriteTime;
 
 /// The state that all users of a segment share.
-pub(crate) struct Segment<D: Disk> {
+pub(crate) struct Segment {
     base: Offset,
     dir: Arc<Path>,
-    files: OpenFiles<D>,
-    log: Arc<Slot<D>>,
+    files: OpenFiles,
+    log: Arc<Slot>,
     offsets: Mutex<Sparse<OffsetEntry>>,
     times: Mutex<Sparse<TimeEntry>>,
     /// The largest timestamp of a sealed segment, once it is known.
@@ -89,10 +89,10 @@ const ENTRIES_SAVED_TOGETHER: usize = 512;
 /// A segment up to this size needs no index: it is scanned from its start.
 const UNINDEXED_MAX: u64 = 1 << 20;
 
-impl<D: Disk> Segment<D> {
+impl Segment {
     /// Creates a segment whose index files have these numbers of entries.
     pub(crate) fn new(
-        files: &OpenFiles<D>,
+        files: &OpenFiles,
         dir: &Arc<Path>,
         base: Offset,
         offset_entries: usize,
@@ -115,7 +115,7 @@ impl<D: Disk> Segment<D> {
     /// Creates a segment that was found with a file of `len` bytes, and with these numbers of index entries. A missing index that
     /// should exist is treated as having one entry, so that the first search finds it incomplete and rebuilds it.
     pub(crate) fn existing(
-        files: &OpenFiles<D>,
+        files: &OpenFiles,
         dir: &Arc<Path>,
         base: Offset,
         len: u64,
@@ -141,11 +141,11 @@ impl<D: Disk> Segment<D> {
     }
 
     /// Returns the log file's slot in the cache of open files.
-    pub(crate) fn log(&self) -> &Arc<Slot<D>> {
+    pub(crate) fn log(&self) -> &Arc<Slot> {
         &self.log
     }
 
-    pub(crate) fn disk(&self) -> &D {
+    pub(crate) fn disk(&self) -> &AnyDisk {
         self.files.disk()
     }
 
@@ -227,7 +227,7 @@ impl<D: Disk> Segment<D> {
     }
 
     /// Truncates a sealed segment's file to its data. Returns the file if it must be synced afterwards. This blocks.
-    pub(crate) fn trim(&self) -> io::Result<Option<Arc<D::File>>> {
+    pub(crate) fn trim(&self) -> io::Result<Option<Arc<AnyFile>>> {
         let mut surplus = lock(&self.surplus);
         if let Surplus::Uncut(size) = *surplus {
             let (file, written) = (self.log.file()?, self.write_time()?);
@@ -357,7 +357,7 @@ impl<D: Disk> Segment<D> {
     }
 }
 
-fn save<D: Disk, E: Entry>(disk: &D, path: &Path, index: &Mutex<Sparse<E>>) -> io::Result<()> {
+fn save<E: Entry>(disk: &AnyDisk, path: &Path, index: &Mutex<Sparse<E>>) -> io::Result<()> {
     let (at, bytes) = lock(index).pending();
     if bytes.is_empty() {
         return Ok(());
@@ -367,8 +367,8 @@ fn save<D: Disk, E: Entry>(disk: &D, path: &Path, index: &Mutex<Sparse<E>>) -> i
     Ok(())
 }
 
-fn all_entries<D: Disk, E: Entry>(
-    disk: &D,
+fn all_entries<E: Entry>(
+    disk: &AnyDisk,
     path: &Path,
     base: Offset,
     index: &Mutex<Sparse<E>>,
@@ -389,7 +389,7 @@ impl<E> From<Floor<E>> for Option<E> {
     }
 }
 
-impl<D: Disk> fmt::Debug for Segment<D> {
+impl fmt::Debug for Segment {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Segment").field("base", &self.base).field("dir", &self.dir).finish()
     }

@@ -12,7 +12,7 @@ use std::sync::Mutex;
 
 use protocol::ids::Offset;
 
-use crate::disk::{Disk, DiskFile, OpenMode, has_run_out, if_exists, read_file};
+use crate::disk::{AnyDisk, Disk, DiskFile, OpenMode, has_run_out, if_exists, read_file};
 use crate::lock;
 
 /// One entry of an index file.
@@ -167,8 +167,8 @@ impl<E: Entry> Sparse<E> {
 }
 
 /// Writes all entries of an index that was just replaced. If there are none, creates no file.
-pub(super) fn rewrite<D: Disk, E: Entry>(
-    disk: &D,
+pub(super) fn rewrite<E: Entry>(
+    disk: &AnyDisk,
     path: &Path,
     index: &Mutex<Sparse<E>>,
 ) -> io::Result<()> {
@@ -184,8 +184,8 @@ pub(super) fn rewrite<D: Disk, E: Entry>(
 }
 
 /// Like [`rewrite`]. If the disk is full, removes the outdated file instead, and keeps the entries in memory.
-pub(super) fn rewrite_or_remove<D: Disk, E: Entry>(
-    disk: &D,
+pub(super) fn rewrite_or_remove<E: Entry>(
+    disk: &AnyDisk,
     path: &Path,
     index: &Mutex<Sparse<E>>,
 ) -> io::Result<()> {
@@ -196,12 +196,7 @@ pub(super) fn rewrite_or_remove<D: Disk, E: Entry>(
 }
 
 /// Writes the bytes from [`Sparse::pending`] to the index file, and cuts off everything after them.
-pub(crate) fn write_entries<D: Disk>(
-    disk: &D,
-    path: &Path,
-    at: u64,
-    bytes: &[u8],
-) -> io::Result<()> {
+pub(crate) fn write_entries(disk: &AnyDisk, path: &Path, at: u64, bytes: &[u8]) -> io::Result<()> {
     let file = disk.open(path, OpenMode::Create)?;
     let end = at + bytes.len() as u64;
     if file.size()? > end {
@@ -215,8 +210,8 @@ pub(crate) fn write_entries<D: Disk>(
 
 /// Reads the first `limit` entries of an index file, up to the first that is out of order or not `valid`. Kafka leaves zeros after the
 /// last entry of an index that it did not close, and a power cut may leave anything.
-pub(crate) fn read_entries<D: Disk, E: Entry>(
-    disk: &D,
+pub(crate) fn read_entries<E: Entry>(
+    disk: &AnyDisk,
     path: &Path,
     base: Offset,
     limit: usize,

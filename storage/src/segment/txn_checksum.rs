@@ -19,7 +19,7 @@ pub(super) struct TxnChecksum {
 
 impl TxnChecksum {
     /// Reads the checksum of a segment's index. This blocks.
-    pub(super) fn read<D: Disk>(segment: &Segment<D>) -> io::Result<Self> {
+    pub(super) fn read(segment: &Segment) -> io::Result<Self> {
         let bytes = read_if_exists(segment.disk(), &segment.path(FileKind::TransactionChecksum))?;
         Ok(match bytes.unwrap_or_default().as_chunks().0 {
             [len, crc] => Self { len: u32::from_be_bytes(*len), crc: u32::from_be_bytes(*crc) },
@@ -32,7 +32,7 @@ impl TxnChecksum {
     }
 
     /// Extends the stored checksum to `len` bytes. It does not read the covered bytes again, so damage to them stays visible.
-    pub(super) fn extend<D: Disk>(segment: &Segment<D>, len: u64) {
+    pub(super) fn extend(segment: &Segment, len: u64) {
         let extend = || -> io::Result<()> {
             let (old, len) = (Self::read(segment)?, u32::try_from(len).map_err(io::Error::other)?);
             if old.len >= len {

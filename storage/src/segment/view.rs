@@ -8,14 +8,13 @@ use super::index::OffsetEntry;
 use super::sparse::Floor;
 use super::time_index::TimeEntry;
 use super::{Access, PositionedHeader, Segment, Walk, WalkError, larger};
-use crate::disk::Disk;
 use crate::lock;
 
 /// A segment, and the size of its data when the view was created. The segment may have grown since then. It shrinks only in a truncation,
 /// which replaces the removed data with zeros.
 #[derive(Debug)]
-pub(crate) struct View<D: Disk> {
-    pub(crate) segment: Arc<Segment<D>>,
+pub(crate) struct View {
+    pub(crate) segment: Arc<Segment>,
     pub(crate) size: u64,
     /// The base offset of the next segment, or the log end offset.
     pub(crate) end: Offset,
@@ -25,13 +24,13 @@ pub(crate) struct View<D: Disk> {
     pub(crate) interval: u64,
 }
 
-impl<D: Disk> Clone for View<D> {
+impl Clone for View {
     fn clone(&self) -> Self {
         Self { segment: self.segment.clone(), ..*self }
     }
 }
 
-impl<D: Disk> View<D> {
+impl View {
     /// Returns the first batch that ends at or after `offset`, or `None` if all end before it.
     pub(crate) fn locate(
         &self,
@@ -145,7 +144,7 @@ impl<D: Disk> View<D> {
     fn floor(
         &self,
         access: Access,
-        search: impl Fn(&Segment<D>) -> Floor<OffsetEntry>,
+        search: impl Fn(&Segment) -> Floor<OffsetEntry>,
     ) -> Result<u64, WalkError> {
         match (search(&self.segment), access) {
             (Floor::At(entry), _) if entry.position < self.size => Ok(entry.position),

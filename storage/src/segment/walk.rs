@@ -8,7 +8,7 @@ use protocol::batch::{BatchError, BatchHeader, HEADER_LEN, RecordBatch};
 
 use super::Segment;
 use super::index::{OffsetEntry, relative};
-use crate::disk::{Disk, DiskFile, DiskMap};
+use crate::disk::{DiskFile, DiskMap};
 
 /// The mode of a file access: with or without waiting for the device.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,8 +53,8 @@ pub(crate) enum WalkError {
 }
 
 /// A walk from a batch to the end of the data, or to the zeros after it.
-pub(crate) struct Walk<'a, D: Disk> {
-    segment: &'a Arc<Segment<D>>,
+pub(crate) struct Walk<'a> {
+    segment: &'a Arc<Segment>,
     position: u64,
     /// The upper limit for the end of the data.
     size: u64,
@@ -66,8 +66,8 @@ pub(crate) struct Walk<'a, D: Disk> {
 /// The number of bytes to read at once.
 const CHUNK: u64 = 16 * 1024;
 
-impl<'a, D: Disk> Walk<'a, D> {
-    pub(crate) fn new(segment: &'a Arc<Segment<D>>, from: u64, size: u64, access: Access) -> Self {
+impl<'a> Walk<'a> {
+    pub(crate) fn new(segment: &'a Arc<Segment>, from: u64, size: u64, access: Access) -> Self {
         Self { segment, position: from, size, access, chunk: Bytes::new(), chunk_at: from }
     }
 
@@ -111,7 +111,7 @@ impl<'a, D: Disk> Walk<'a, D> {
     }
 }
 
-impl<D: Disk> Segment<D> {
+impl Segment {
     /// Returns a whole batch. This blocks.
     pub(crate) fn batch(&self, at: &PositionedHeader) -> Result<RecordBatch, WalkError> {
         let bytes = self.bytes(at.position, at.end(), Access::Blocking)?;

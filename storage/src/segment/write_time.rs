@@ -22,7 +22,7 @@ impl WriteTime {
     }
 }
 
-impl<D: Disk> Segment<D> {
+impl Segment {
     /// Records an append. A clock that was set back does not make the earlier records seem older.
     pub(crate) fn note_write(&self, now: TimestampMs) {
         self.written.0.fetch_max(now.get(), Ordering::Relaxed);

@@ -16,7 +16,7 @@ use super::index::relative;
 use super::sparse::Entry;
 use super::time_index::TimeEntry;
 use super::{PositionedHeader, Segment, View, larger, may_follow};
-use crate::disk::{Disk, DiskFile, DiskMap, has_run_out};
+use crate::disk::{AnyFile, AnyMap, DiskFile, DiskMap, has_run_out};
 
 /// The settings that determine how a segment is written.
 #[derive(Clone, Copy, Debug)]
@@ -34,8 +34,8 @@ pub(crate) struct Limits {
 
 /// The end of a log, to which batches are appended.
 #[derive(Debug)]
-pub(crate) struct Writer<D: Disk> {
-    segment: Arc<Segment<D>>,
+pub(crate) struct Writer {
+    segment: Arc<Segment>,
     limits: Limits,
     /// The end of the data, where the next batch goes; `size ≤ allocated`.
     size: u64,
@@ -44,8 +44,8 @@ pub(crate) struct Writer<D: Disk> {
     /// The number of bytes to preallocate next time.
     step: u64,
     /// Held while there is unsynced data, so that the file stays open.
-    file: Option<Arc<D::File>>,
-    map: Option<Arc<<D::File as DiskFile>::Map>>,
+    file: Option<Arc<AnyFile>>,
+    map: Option<Arc<AnyMap>>,
     /// The number of appends since the last [`Writer::cool`].
     appends: u32,
     /// The number of bytes since the last index entry.
@@ -59,7 +59,7 @@ pub(crate) struct Writer<D: Disk> {
     /// The positions of the last batches, for readers near the end of the log.
     recent: VecDeque<(Offset, u64)>,
     /// A map from before a truncation, and the position up to which readers may still use it. The file must not shrink below that position.
-    abandoned: Option<(Weak<<D::File as DiskFile>::Map>, u64)>,
+    abandoned: Option<(Weak<AnyMap>, u64)>,
 }
 
 /// The writer's state for a segment that already has data.
@@ -85,8 +85,8 @@ const RECENT: usize = 64;
 /// The number of bytes to prefault ahead of the append position.
 const POPULATED_AHEAD: u64 = 4 << 20;
 
-impl<D: Disk> Writer<D> {
-    pub(crate) fn new(segment: Arc<Segment<D>>, limits: Limits, found: WriterState) -> Self {
+impl Writer {
+    pub(crate) fn new(segment: Arc<Segment>, limits: Limits, found: WriterState) -> Self {
         segment.unseal();
         Self {
             segment,
@@ -107,7 +107,7 @@ impl<D: Disk> Writer<D> {
     }
 
     /// Creates the writer of the next segment, which starts with half of this writer's preallocation step.
-    pub(crate) fn successor(&self, segment: Arc<Segment<D>>) -> Self {
+    pub(crate) fn successor(&self, segment: Arc<Segment>) -> Self {
         let step = (self.step / 2).max(STEP_MIN);
         Self {
             step,
@@ -125,7 +125,7 @@ impl<D: Disk> Writer<D> {
         Self::new(self.segment.relocated(dir), self.limits, state)
     }
 
-    pub(crate) fn segment(&self) -> &Arc<Segment<D>> {
+    pub(crate) fn segment(&self) -> &Arc<Segment> {
         &self.segment
     }
 
@@ -155,14 +155,14 @@ impl<D: Disk> Writer<D> {
     }
 
     /// Returns a view for a reader of `offset`, in a log that ends at `end`.
-    pub(crate) fn view(&self, end: Offset, offset: Offset) -> View<D> {
+    pub(crate) fn view(&self, end: Offset, offset: Offset) -> View {
         let interval = self.limits.index_interval;
         let segment = self.segment.clone();
         View { segment, size: self.size, end, interval, recent: self.recent(offset) }
     }
 
     /// Returns the file if it was written to since the last sync.
-    pub(crate) fn file(&self) -> Option<Arc<D::File>> {
+    pub(crate) fn file(&self) -> Option<Arc<AnyFile>> {
         self.file.clone()
     }
 
@@ -262,7 +262,7 @@ impl<D: Disk> Writer<D> {
     }
 
     /// Returns the map if the segment is busy and `end` lies within the map.
-    fn map_for(&mut self, end: u64) -> io::Result<Option<Arc<<D::File as DiskFile>::Map>>> {
+    fn map_for(&mut self, end: u64) -> io::Result<Option<Arc<AnyMap>>> {
         if self.map.is_none() && self.appends >= MAPPED_FROM {
             let window = self.limits.segment_bytes.max(self.allocated).next_multiple_of(PAGE);
             // A process can have too many maps. Without one, the file is written and read instead.
@@ -273,7 +273,7 @@ impl<D: Disk> Writer<D> {
         Ok(self.map.clone().filter(|map| end <= map.size()))
     }
 
-    fn pinned(&mut self) -> io::Result<Arc<D::File>> {
+    fn pinned(&mut self) -> io::Result<Arc<AnyFile>> {
         match &self.file {
             Some(file) => Ok(file.clone()),
             None => Ok(self.file.insert(self.segment.log().file()?).clone()),
@@ -281,14 +281,14 @@ impl<D: Disk> Writer<D> {
     }
 
     /// Returns a task that prefaults the pages for the next appends. It runs without the log's lock.
-    pub(crate) fn ahead(&self) -> Option<Prefault<D>> {
+    pub(crate) fn ahead(&self) -> Option<Prefault> {
         let map = self.map.clone().filter(|_| self.limits.copied)?;
         Some(Prefault { map, from: self.size })
     }
 
     /// Completes the indexes and releases the file, since nothing more will be appended. A task trims the unused space later. Returns the
     /// file if it is unsynced.
-    pub(crate) fn seal(&mut self) -> Option<Arc<D::File>> {
+    pub(crate) fn seal(&mut self) -> Option<Arc<AnyFile>> {
         self.push_largest();
         self.segment.seal(self.end_kept(), self.largest);
         self.map = None;
@@ -321,7 +321,7 @@ impl<D: Disk> Writer<D> {
     }
 
     /// Keeps an unsynced file open.
-    pub(crate) fn pin(&mut self, file: Option<Arc<D::File>>) {
+    pub(crate) fn pin(&mut self, file: Option<Arc<AnyFile>>) {
         self.file = file;
     }
 
@@ -382,12 +382,12 @@ impl<D: Disk> Writer<D> {
 
 /// A task that prefaults pages; see [`Writer::ahead`].
 #[derive(Debug)]
-pub(crate) struct Prefault<D: Disk> {
-    map: Arc<<D::File as DiskFile>::Map>,
+pub(crate) struct Prefault {
+    map: Arc<AnyMap>,
     from: u64,
 }
 
-impl<D: Disk> Prefault<D> {
+impl Prefault {
     pub(crate) fn populate(&self) {
         self.map.populate(self.from..self.from + POPULATED_AHEAD);
     }

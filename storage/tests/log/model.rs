@@ -2,7 +2,6 @@
 
 use protocol::batch::RecordBatch;
 use protocol::ids::{Offset, TimestampMs};
-use storage::disk::Disk;
 use storage::log::{Log, ReadLimits};
 
 use crate::support::{read, read_all};
@@ -69,7 +68,7 @@ impl Model {
     }
 
     /// Checks that the log has the same content as the model.
-    pub(crate) fn check<D: Disk>(&self, log: &Log<D>) {
+    pub(crate) fn check(&self, log: &Log) {
         assert_eq!(log.end_offset(), Offset(self.end()), "the end");
         assert_eq!(log.start_offset(), Offset(self.start), "the start");
         assert_eq!(log.flushed_offset(), Offset(self.flushed), "the flushed offset");
@@ -86,9 +85,9 @@ impl Model {
         }
     }
 
-    pub(crate) fn check_read<D: Disk>(
+    pub(crate) fn check_read(
         &self,
-        log: &Log<D>,
+        log: &Log,
         from: i64,
         up_to: i64,
         max_bytes: usize,
@@ -120,7 +119,7 @@ impl Model {
         assert!(count == 1 && at_least_one || found.len() <= max_bytes, "within the limit");
     }
 
-    pub(crate) fn check_timestamp<D: Disk>(&self, log: &Log<D>, wanted: i64) {
+    pub(crate) fn check_timestamp(&self, log: &Log, wanted: i64) {
         let found = log.offset_for_timestamp(TimestampMs(wanted)).run().expect("searched");
         let found = found
             .map(|found| (found.offset.get(), found.timestamp.get(), found.leader_epoch.get()));

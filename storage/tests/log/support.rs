@@ -5,7 +5,7 @@ use std::path::Path;
 use bytes::Bytes;
 use protocol::batch::{BatchBuilder, BatchOptions, RecordBatch, batches};
 use protocol::ids::{LeaderEpoch, Offset, TimestampMs};
-use storage::disk::{Disk, MemDisk};
+use storage::disk::{AnyDisk, Disk, MemDisk};
 use storage::files::{Budget, OpenFiles};
 use storage::log::{
     AppendError, Appended, LeaderAppend, Log, LogConfig, Opening, ReadLimits, Recovery, Retained,
@@ -33,18 +33,18 @@ pub(crate) fn opening(clean_shutdown: bool, recovery_point: Offset) -> Opening {
     }
 }
 
-pub(crate) fn open_with<D: Disk>(
-    disk: &D,
+pub(crate) fn open_with(
+    disk: &AnyDisk,
     dir: &Path,
     config: LogConfig,
     opening: Opening,
-) -> (Log<D>, Recovery) {
+) -> (Log, Recovery) {
     let files = OpenFiles::new(disk.clone(), Budget::default());
     Log::open(&files, dir, config, opening).expect("the log opens")
 }
 
 /// Opens a log as after a crash, without any checkpoint.
-pub(crate) fn open<D: Disk>(disk: &D, config: LogConfig) -> Log<D> {
+pub(crate) fn open(disk: &AnyDisk, config: LogConfig) -> Log {
     open_with(disk, Path::new(DIR), config, opening(false, Offset::ZERO)).0
 }
 
@@ -70,14 +70,11 @@ pub(crate) fn by(epoch: i32) -> LeaderAppend {
     }
 }
 
-pub(crate) fn append<D: Disk>(
-    log: &mut Log<D>,
-    batch: RecordBatch,
-) -> Result<Appended, AppendError> {
+pub(crate) fn append(log: &mut Log, batch: RecordBatch) -> Result<Appended, AppendError> {
     log.append_leader(vec![batch], by(0))
 }
 
-pub(crate) fn flush<D: Disk>(log: &mut Log<D>) {
+pub(crate) fn flush(log: &mut Log) {
     if let Some(task) = log.unflushed() {
         let flushed = task.run().expect("synced");
         log.flushed(flushed);
@@ -89,7 +86,7 @@ pub(crate) fn all(log_end: Offset) -> ReadLimits {
 }
 
 /// Reads the log with both a non-blocking and a blocking read, checks that they agree, and returns the bytes.
-pub(crate) fn read<D: Disk>(log: &Log<D>, from: Offset, limits: ReadLimits) -> Bytes {
+pub(crate) fn read(log: &Log, from: Offset, limits: ReadLimits) -> Bytes {
     let plan = log.read(from, limits).expect("within the log");
     let resident = plan.try_resident().map(|parts| parts.concat());
     let loaded = plan.load().expect("read").concat();
@@ -101,7 +98,7 @@ pub(crate) fn read<D: Disk>(log: &Log<D>, from: Offset, limits: ReadLimits) -> B
 }
 
 /// Returns every batch from `from` on.
-pub(crate) fn read_all<D: Disk>(log: &Log<D>, from: Offset) -> Vec<RecordBatch> {
+pub(crate) fn read_all(log: &Log, from: Offset) -> Vec<RecordBatch> {
     let mut found: Vec<RecordBatch> = Vec::new();
     let mut at = from;
     while at < log.end_offset() {
@@ -118,16 +115,13 @@ pub(crate) fn read_all<D: Disk>(log: &Log<D>, from: Offset) -> Vec<RecordBatch> 
 }
 
 /// Deletes the records before `start`, and their segments.
-pub(crate) fn delete_before<D: Disk>(
-    log: &mut Log<D>,
-    start: i64,
-) -> Result<Retained<D>, AppendError> {
+pub(crate) fn delete_before(log: &mut Log, start: i64) -> Result<Retained, AppendError> {
     log.advance_start(Offset(start)).expect("within the log");
     log.delete_before_start()
 }
 
 /// Returns the base of the first segment that is needed to keep `bytes`, and the records from `kept` on.
-pub(crate) fn start_keeping<D: Disk>(log: &Log<D>, bytes: u64, kept: i64) -> i64 {
+pub(crate) fn start_keeping(log: &Log, bytes: u64, kept: i64) -> i64 {
     let mut left = log.size_bytes();
     let needless = log.segment_ages().take_while(|segment| {
         left -= segment.bytes;
@@ -137,6 +131,6 @@ pub(crate) fn start_keeping<D: Disk>(log: &Log<D>, bytes: u64, kept: i64) -> i64
 }
 
 /// Returns the time of the youngest record in each segment.
-pub(crate) fn ages<D: Disk>(log: &Log<D>) -> Vec<Option<i64>> {
+pub(crate) fn ages(log: &Log) -> Vec<Option<i64>> {
     log.segment_ages().map(|segment| segment.youngest.map(TimestampMs::get)).collect()
 }

@@ -45,7 +45,7 @@ fn put_by(producer: BatchOptions, key: u8, time: i64) -> RecordBatch {
 }
 
 /// Writes a few keys once, and then `keys` others again and again. Everything is synced.
-fn written<D: Disk>(mut log: Log<D>, keys: u8, records: i64) -> Log<D> {
+fn written(mut log: Log, keys: u8, records: i64) -> Log {
     for early in 100..103 {
         append(&mut log, put(early, 0)).expect("appended");
     }
@@ -57,7 +57,7 @@ fn written<D: Disk>(mut log: Log<D>, keys: u8, records: i64) -> Log<D> {
 }
 
 /// Runs one round over everything that may be compacted.
-pub(crate) fn compact<D: Disk>(log: &mut Log<D>) -> Result<Option<Offset>, CompactError> {
+pub(crate) fn compact(log: &mut Log) -> Result<Option<Offset>, CompactError> {
     let compaction = log.compaction(log.end_offset());
     let dirty_range = compaction.dirty_range(Offset::ZERO, NOW, &POLICY)?;
     compaction.run(dirty_range, NOW, RULES, Pace::free(), |swap| match log.swap_in(swap) {
@@ -67,7 +67,7 @@ pub(crate) fn compact<D: Disk>(log: &mut Log<D>) -> Result<Option<Offset>, Compa
 }
 
 /// Returns the offset of the last record of each key, and the number of records.
-fn last_of_each<D: Disk>(log: &Log<D>) -> (BTreeMap<Vec<u8>, Offset>, usize) {
+fn last_of_each(log: &Log) -> (BTreeMap<Vec<u8>, Offset>, usize) {
     let batches = read_all(log, log.start_offset());
     let records = batches.iter().flat_map(|batch| batch.records().expect("whole"));
     let records: Vec<_> = records.map(|record| record.expect("whole")).collect();
@@ -78,7 +78,7 @@ fn last_of_each<D: Disk>(log: &Log<D>) -> (BTreeMap<Vec<u8>, Offset>, usize) {
 #[test]
 fn a_compacted_log_reads_and_appends_and_opens_as_before() {
     let disk = MemDisk::new();
-    let mut log = written(open(&disk, config()), 3, 100);
+    let mut log = written(open(&disk.any(), config()), 3, 100);
     let (before, end) = (last_of_each(&log).0, log.end_offset());
     let segments = log.segments().count();
     let point = compact(&mut log).expect("no fault").expect("no segment has changed");
@@ -96,7 +96,8 @@ fn a_compacted_log_reads_and_appends_and_opens_as_before() {
     let end = log.end_offset();
     log.close().expect("closed");
     for clean in [true, false] {
-        let (log, report) = open_with(&disk, DIR.as_ref(), config(), opening(clean, Offset::ZERO));
+        let (log, report) =
+            open_with(&disk.any(), DIR.as_ref(), config(), opening(clean, Offset::ZERO));
         assert_eq!((log.end_offset(), report.cut), (end, None));
         assert_eq!(last_of_each(&log), after);
     }
@@ -106,7 +107,7 @@ fn a_compacted_log_reads_and_appends_and_opens_as_before() {
 fn a_lack_of_file_descriptors_only_postpones_a_compaction() {
     for nth in 1..60 {
         let disk = MemDisk::new();
-        let mut log = written(open(&disk, config()), 3, 30);
+        let mut log = written(open(&disk.any(), config()), 3, 30);
         let before = last_of_each(&log).0;
         disk.inject(Fault::Open, nth);
         drop(compact(&mut log));
@@ -123,10 +124,11 @@ fn recovery_removes_only_a_damaged_batch_and_keeps_the_evidence() {
         (put(1, 0).size_in_bytes() as u64, LogConfig { compact: false, ..config() });
     for at in 3 * size..4 * size {
         let disk = MemDisk::new();
-        drop(written(open(&disk, config), 3, 30));
+        drop(written(open(&disk.any(), config), 3, 30));
         disk.corrupt(format!("{DIR}/{:020}.log", 0).as_ref(), at).expect("the segment exists");
         for _again in 0..2 {
-            let (log, _) = open_with(&disk, DIR.as_ref(), config, opening(false, Offset::ZERO));
+            let (log, _) =
+                open_with(&disk.any(), DIR.as_ref(), config, opening(false, Offset::ZERO));
             let found = (last_of_each(&log).1, log.end_offset(), log.suspect_from());
             assert_eq!(found, (32, Offset(33), Some(Offset(3))), "byte {at}");
         }
@@ -138,12 +140,13 @@ fn recovery_removes_only_a_damaged_batch_and_keeps_the_evidence() {
 #[test]
 fn recovery_keeps_the_gaps_of_a_log_that_is_no_longer_compacted() {
     let disk = MemDisk::new();
-    let mut log = written(open(&disk, config()), 3, 100);
+    let mut log = written(open(&disk.any(), config()), 3, 100);
     compact(&mut log).expect("no fault").expect("no segment has changed");
     let (before, end) = (last_of_each(&log), log.end_offset());
     drop(log);
     let deleting = LogConfig { compact: false, ..config() };
-    let (log, report) = open_with(&disk, DIR.as_ref(), deleting, opening(false, Offset::ZERO));
+    let (log, report) =
+        open_with(&disk.any(), DIR.as_ref(), deleting, opening(false, Offset::ZERO));
     assert_eq!((log.end_offset(), report.cut), (end, None));
     assert_eq!(last_of_each(&log), before);
 }
@@ -153,7 +156,7 @@ fn recovery_keeps_the_gaps_of_a_log_that_is_no_longer_compacted() {
 #[test]
 fn the_producers_of_compacted_records_are_known_after_a_crash() {
     let disk = MemDisk::new();
-    let mut log = written(open(&disk, config()), 1, 1);
+    let mut log = written(open(&disk.any(), config()), 1, 1);
     for sequence in 0..40 {
         let producer = BatchOptions {
             producer_id: ProducerId(7),
@@ -170,10 +173,10 @@ fn the_producers_of_compacted_records_are_known_after_a_crash() {
     flush(&mut log);
     disk.set_capacity(None);
     compact(&mut log).expect("no fault");
-    let known = |log: &Log<MemDisk>| log.producers().get(ProducerId(7)).cloned();
+    let known = |log: &Log| log.producers().get(ProducerId(7)).cloned();
     let before = known(&log);
     drop(log);
-    let (log, _) = open_with(&disk, DIR.as_ref(), config(), opening(false, Offset::ZERO));
+    let (log, _) = open_with(&disk.any(), DIR.as_ref(), config(), opening(false, Offset::ZERO));
     assert_eq!(known(&log), before);
 }
 
@@ -182,7 +185,7 @@ fn the_producers_of_compacted_records_are_known_after_a_crash() {
 #[test]
 fn compaction_does_not_change_the_start_of_an_epoch() {
     let disk = MemDisk::new();
-    let mut log = open(&disk, config());
+    let mut log = open(&disk.any(), config());
     for (time, epoch) in
         (0..60).zip([0, 0, 0, 0, 0, 2, 2, 2, 5].into_iter().chain(std::iter::repeat(5)))
     {
@@ -194,7 +197,7 @@ fn compaction_does_not_change_the_start_of_an_epoch() {
     let epochs = log.epochs().clone();
     assert!(read_all(&log, Offset::ZERO).len() < 30, "it is compacted");
     drop(log);
-    let (log, _) = open_with(&disk, DIR.as_ref(), config(), opening(false, Offset::ZERO));
+    let (log, _) = open_with(&disk.any(), DIR.as_ref(), config(), opening(false, Offset::ZERO));
     assert_eq!(log.epochs(), &epochs);
     assert_eq!(
         epochs.end_offset_for(LeaderEpoch(0), log.end_offset()).map(|end| end.end_offset),
@@ -205,7 +208,7 @@ fn compaction_does_not_change_the_start_of_an_epoch() {
 #[test]
 fn an_interrupted_round_is_completed_by_the_next_one() {
     let disk = MemDisk::new();
-    let mut log = written(open(&disk, config()), 3, 100);
+    let mut log = written(open(&disk.any(), config()), 3, 100);
     let before = last_of_each(&log).0;
     for batches in [0, 3, 110, 150] {
         let calls = Cell::new(0);
@@ -230,8 +233,8 @@ fn an_interrupted_round_is_completed_by_the_next_one() {
 #[test]
 fn a_read_plan_returns_its_records_or_an_error() {
     let disk = MemDisk::new();
-    written(open(&disk, config()), 3, 100).close().expect("closed");
-    let files = OpenFiles::new(disk, Budget { files_max: 1, maps_max: 0 });
+    written(open(&disk.any(), config()), 3, 100).close().expect("closed");
+    let files = OpenFiles::new(disk.any(), Budget { files_max: 1, maps_max: 0 });
     let opening = opening(true, Offset::ZERO);
     let (mut log, _) = Log::open(&files, DIR.as_ref(), config(), opening).expect("the log opens");
     let limits = all(log.end_offset());
@@ -258,7 +261,7 @@ fn a_read_plan_returns_its_records_or_an_error() {
 #[test]
 fn a_swap_is_dropped_if_its_segments_have_changed_meanwhile() {
     let disk = MemDisk::new();
-    let mut log = written(open(&disk, config()), 3, 100);
+    let mut log = written(open(&disk.any(), config()), 3, 100);
     let compaction = log.compaction(log.end_offset());
     let dirty_range = compaction.dirty_range(Offset::ZERO, NOW, &POLICY).expect("no fault");
     log.truncate_to(Offset(5), |_| Ok(())).expect("no fault");
@@ -278,7 +281,7 @@ fn a_swap_is_dropped_if_its_segments_have_changed_meanwhile() {
 #[test]
 fn a_log_opens_with_every_key_after_an_interrupted_compaction() {
     let build = |disk: &MemDisk| {
-        let log = open(disk, config());
+        let log = open(&disk.any(), config());
         disk.sync_dir("".as_ref()).expect("no fault");
         written(log, 3, 40)
     };
@@ -300,7 +303,7 @@ fn a_log_opens_with_every_key_after_an_interrupted_compaction() {
             let _ = compact(&mut log);
             drop(log);
             disk.crash(seed);
-            let (log, _) = open_with(&disk, DIR.as_ref(), config(), opening(false, flushed));
+            let (log, _) = open_with(&disk.any(), DIR.as_ref(), config(), opening(false, flushed));
             assert_eq!(log.end_offset(), end, "cut {cut}, seed {seed}");
             assert_eq!(last_of_each(&log).0, expected, "cut {cut}, seed {seed}");
         }

@@ -56,7 +56,7 @@ fn step() -> impl Strategy<Value = Step> {
 /// A partition, and everything that was ever written to it.
 struct World {
     disk: MemDisk,
-    log: Log<MemDisk>,
+    log: Log,
     written: Vec<Written>,
     sequences: BTreeMap<u8, i32>,
     cleaned: Offset,
@@ -87,7 +87,7 @@ fn config() -> LogConfig {
 impl World {
     fn new() -> Self {
         let disk = mem_disk();
-        let log = open(&disk, config());
+        let log = open(&disk.any(), config());
         let (written, sequences) = (Vec::new(), BTreeMap::new());
         Self { disk, log, written, sequences, cleaned: Offset::ZERO, now: TimestampMs(1000) }
     }
@@ -233,7 +233,7 @@ proptest! {
                 }
                 Step::Reopen => {
                     flush(&mut world.log);
-                    world.log = open(&world.disk, config());
+                    world.log = open(&world.disk.any(), config());
                     world.replicated();
                 }
             }
@@ -250,7 +250,7 @@ fn searching_aborted_transactions_in_a_deleted_segment_fails() {
     world.end(1, Outcome::Abort);
     (0..20).for_each(|at| world.write(0, at % 4, true));
     flush(&mut world.log);
-    world.log = open(&world.disk, config());
+    world.log = open(&world.disk.any(), config());
     world.replicated();
     let search = world.log.aborted_from(Offset::ZERO);
     world.compact();

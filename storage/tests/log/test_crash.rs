@@ -88,15 +88,15 @@ impl Run {
         }
     }
 
-    fn open(&self, point: i64) -> Option<(Log<MemDisk>, Recovery)> {
-        let files = OpenFiles::new(self.disk.clone(), Budget { files_max: 2, maps_max: 2 });
+    fn open(&self, point: i64) -> Option<(Log, Recovery)> {
+        let files = OpenFiles::new(self.disk.any(), Budget { files_max: 2, maps_max: 2 });
         let mut opening = opening(false, Offset(point));
         opening.log_start_offset = Offset(self.expected.first);
         Log::open(&files, Path::new(DIR), self.config, opening).ok()
     }
 
     /// Runs operations until one fails because the power is off.
-    fn script(&mut self, log: &mut Log<MemDisk>, steps: usize) {
+    fn script(&mut self, log: &mut Log, steps: usize) {
         for _ in 0..steps {
             let done = match self.rng.below(20) {
                 0..=9 => self.append(log),
@@ -116,7 +116,7 @@ impl Run {
         }
     }
 
-    fn append(&mut self, log: &mut Log<MemDisk>) -> Result<(), Failed> {
+    fn append(&mut self, log: &mut Log) -> Result<(), Failed> {
         let batch = self.batch(log);
         let base = log.end_offset().get();
         let next = base + i64::from(batch.header().last_offset_delta) + 1;
@@ -128,7 +128,7 @@ impl Run {
         log.append_leader(vec![batch], by(epoch)).map(drop).map_err(drop)
     }
 
-    fn batch(&mut self, log: &Log<MemDisk>) -> RecordBatch {
+    fn batch(&mut self, log: &Log) -> RecordBatch {
         let records = 1 + self.rng.below(4);
         let len = match self.rng.below(10) {
             0 => 5000 + self.rng.below(5000),
@@ -146,7 +146,7 @@ impl Run {
         batch_of(&timestamps, len as usize, options)
     }
 
-    fn flush(&mut self, log: &mut Log<MemDisk>) -> Result<(), Failed> {
+    fn flush(&mut self, log: &mut Log) -> Result<(), Failed> {
         let Some(task) = log.unflushed() else { return Ok(()) };
         let flushed = task.run().map_err(drop)?;
         log.flushed(flushed);
@@ -157,7 +157,7 @@ impl Run {
         Ok(())
     }
 
-    fn truncate(&mut self, log: &mut Log<MemDisk>) -> Result<(), Failed> {
+    fn truncate(&mut self, log: &mut Log) -> Result<(), Failed> {
         let (start, end) = (log.start_offset().get(), log.end_offset().get());
         // A leader never loses acknowledged records, but a follower may have more than its leader.
         let to = start + self.rng.below((end - start + 1) as u64) as i64;
@@ -171,7 +171,7 @@ impl Run {
         Ok(())
     }
 
-    fn retain(&mut self, log: &mut Log<MemDisk>) -> Result<(), Failed> {
+    fn retain(&mut self, log: &mut Log) -> Result<(), Failed> {
         let start = start_keeping(log, 60_000, self.expected.flushed);
         let retained = delete_before(log, start).map_err(drop)?;
         if let Some(removal) = retained.removal {
@@ -180,7 +180,7 @@ impl Run {
         Ok(())
     }
 
-    fn start_over(&mut self, log: &mut Log<MemDisk>) -> Result<(), Failed> {
+    fn start_over(&mut self, log: &mut Log) -> Result<(), Failed> {
         if self.rng.below(4) > 0 {
             return Ok(());
         }
@@ -194,7 +194,7 @@ impl Run {
     }
 
     /// Opens the log after a power cut, perhaps with further cuts during recovery, and compares it with the expected content.
-    fn recover(&mut self, seed: u64, cuts: u64) -> Log<MemDisk> {
+    fn recover(&mut self, seed: u64, cuts: u64) -> Log {
         let point = match self.expected.points.len() as u64 {
             0 => self.expected.first,
             count => self.expected.points[self.rng.below(count) as usize],
@@ -211,7 +211,7 @@ impl Run {
         log
     }
 
-    fn check(&mut self, log: &Log<MemDisk>) {
+    fn check(&mut self, log: &Log) {
         let expected = &mut self.expected;
         if let Some(at) = expected.starting_over.take() {
             if log.start_offset() == Offset(at) && log.end_offset() == Offset(at) {
@@ -251,7 +251,7 @@ impl Run {
 }
 
 /// Checks that each producer's last sequence is that of its last batch.
-fn check_producers(log: &Log<MemDisk>, found: &[RecordBatch]) {
+fn check_producers(log: &Log, found: &[RecordBatch]) {
     for id in (0..3).map(ProducerId) {
         let last = found.iter().rfind(|batch| batch.header().producer_id == id);
         if let Some(last) = last {
@@ -302,7 +302,7 @@ fn a_power_cut_loses_no_flushed_records_and_leaves_no_gaps() {
 fn pages_lost_by_a_failed_sync_are_not_served_after_a_restart() {
     let disk = mem_disk();
     let (mut log, _) =
-        open_with(&disk, Path::new(DIR), LogConfig::default(), opening(false, Offset::ZERO));
+        open_with(&disk.any(), Path::new(DIR), LogConfig::default(), opening(false, Offset::ZERO));
     let options = BatchOptions::default();
     crate::support::append(&mut log, batch_of(&[1], 5000, options)).expect("appended");
     crate::support::flush(&mut log);
@@ -311,12 +311,12 @@ fn pages_lost_by_a_failed_sync_are_not_served_after_a_restart() {
     log.unflushed().expect("unsynced").run().expect_err("the sync fails");
     drop(log);
     let (log, _) =
-        open_with(&disk, Path::new(DIR), LogConfig::default(), opening(false, Offset(1)));
+        open_with(&disk.any(), Path::new(DIR), LogConfig::default(), opening(false, Offset(1)));
     let end = log.end_offset();
     drop(log);
     disk.crash(1);
     let (log, _) =
-        open_with(&disk, Path::new(DIR), LogConfig::default(), opening(false, Offset(1)));
+        open_with(&disk.any(), Path::new(DIR), LogConfig::default(), opening(false, Offset(1)));
     assert_eq!(log.end_offset(), end, "what the restart served is still there after the power cut");
 }
 
@@ -325,19 +325,20 @@ fn pages_lost_by_a_failed_sync_are_not_served_after_a_restart() {
 #[test]
 fn a_log_that_grows_after_a_clean_start_has_no_gaps() {
     let config = LogConfig { segment_bytes: 1000, ..LogConfig::default() };
-    let append = |log: &mut Log<MemDisk>, time| {
+    let append = |log: &mut Log, time| {
         crate::support::append(log, batch_of(&[time], 200, BatchOptions::default()))
             .expect("appended");
     };
     for seed in 0..200 {
         let disk = mem_disk();
-        let (mut log, _) = open_with(&disk, Path::new(DIR), config, opening(false, Offset::ZERO));
+        let (mut log, _) =
+            open_with(&disk.any(), Path::new(DIR), config, opening(false, Offset::ZERO));
         append(&mut log, 0);
         let end = log.close().expect("closed");
-        let (mut log, _) = open_with(&disk, Path::new(DIR), config, opening(true, end));
+        let (mut log, _) = open_with(&disk.any(), Path::new(DIR), config, opening(true, end));
         (1..9).for_each(|time| append(&mut log, time));
         disk.crash(seed);
-        let (log, _) = open_with(&disk, Path::new(DIR), config, opening(false, end));
+        let (log, _) = open_with(&disk.any(), Path::new(DIR), config, opening(false, end));
         let found = read_all(&log, Offset::ZERO);
         let bases: Vec<_> = found.iter().map(|batch| batch.header().base_offset.get()).collect();
         assert_eq!(bases, (0..log.end_offset().get()).collect::<Vec<_>>(), "seed {seed}");
@@ -348,8 +349,12 @@ fn a_log_that_grows_after_a_clean_start_has_no_gaps() {
 fn truncated_batches_do_not_reappear_after_a_shorter_append() {
     for seed in 0..64 {
         let disk = mem_disk();
-        let (mut log, _) =
-            open_with(&disk, Path::new(DIR), LogConfig::default(), opening(false, Offset::ZERO));
+        let (mut log, _) = open_with(
+            &disk.any(),
+            Path::new(DIR),
+            LogConfig::default(),
+            opening(false, Offset::ZERO),
+        );
         let options = BatchOptions::default();
         for time in 0..10 {
             crate::support::append(&mut log, batch_of(&[time], 3000, options)).expect("appended");
@@ -359,13 +364,13 @@ fn truncated_batches_do_not_reappear_after_a_shorter_append() {
         drop(log);
         disk.crash(seed);
         let (mut log, _) =
-            open_with(&disk, Path::new(DIR), LogConfig::default(), opening(false, Offset(2)));
+            open_with(&disk.any(), Path::new(DIR), LogConfig::default(), opening(false, Offset(2)));
         assert_eq!(log.end_offset(), Offset(2), "a truncation is durable");
         // The new batch is as long as the one it replaces, so the next stale batch would follow it without a gap.
         crate::support::append(&mut log, batch_of(&[77], 3000, options)).expect("appended");
         disk.crash(seed + 1000);
         let (log, _) =
-            open_with(&disk, Path::new(DIR), LogConfig::default(), opening(false, Offset(2)));
+            open_with(&disk.any(), Path::new(DIR), LogConfig::default(), opening(false, Offset(2)));
         assert!(log.end_offset() <= Offset(3), "{log:?}");
     }
 }

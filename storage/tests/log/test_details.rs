@@ -24,7 +24,7 @@ fn an_empty_partition_has_only_an_empty_segment_and_its_metadata_file() {
     let disk = mem_disk();
     let mut opening = opening(true, Offset::ZERO);
     opening.topic_id = Some("5ZO1B4OkRGOnYYFpwvmH_w".parse().expect("a topic id"));
-    let (mut log, _) = open_with(&disk, Path::new(DIR), LogConfig::default(), opening);
+    let (mut log, _) = open_with(&disk.any(), Path::new(DIR), LogConfig::default(), opening);
     assert_eq!(names(&disk), ["00000000000000000000.log", "partition.metadata"]);
     assert!(log.unflushed().is_none(), "there is nothing to sync");
     let before = disk.changes();
@@ -37,10 +37,10 @@ fn a_folder_of_another_topic_is_refused() {
     let disk = mem_disk();
     let mut first = opening(false, Offset::ZERO);
     first.topic_id = Some("5ZO1B4OkRGOnYYFpwvmH_w".parse().expect("a topic id"));
-    open_with(&disk, Path::new(DIR), LogConfig::default(), first);
+    open_with(&disk.any(), Path::new(DIR), LogConfig::default(), first);
     let mut second = first;
     second.topic_id = Some("AAAAAAAAAAAAAAAAAAAAAQ".parse().expect("a topic id"));
-    let files = OpenFiles::new(disk, Budget::default());
+    let files = OpenFiles::new(disk.any(), Budget::default());
     let result = Log::open(&files, Path::new(DIR), LogConfig::default(), second);
     assert!(matches!(result, Err(OpenError::TopicId { .. })));
 }
@@ -50,7 +50,7 @@ fn a_closed_log_has_the_files_that_kafka_expects() {
     let disk = mem_disk();
     let config =
         LogConfig { segment_bytes: 1000, index_interval_bytes: 100, ..LogConfig::default() };
-    let mut log = open(&disk, config);
+    let mut log = open(&disk.any(), config);
     for time in 0..10 {
         append(&mut log, batch(&[time], 200)).expect("appended");
     }
@@ -82,7 +82,7 @@ fn a_closed_log_has_the_files_that_kafka_expects() {
 fn an_append_sets_offsets_epoch_and_log_append_time() {
     let disk = mem_disk();
     let config = LogConfig { timestamp_type: TimestampType::LogAppendTime, ..LogConfig::default() };
-    let mut log = open(&disk, config);
+    let mut log = open(&disk.any(), config);
     let mut how = by(3);
     how.now = TimestampMs(777);
     log.append_leader(vec![batch(&[1, 2], 10)], how).expect("appended");
@@ -98,7 +98,7 @@ fn an_append_sets_offsets_epoch_and_log_append_time() {
 #[test]
 fn a_duplicate_batch_is_not_written_and_returns_its_first_offsets() {
     let disk = mem_disk();
-    let mut log = open(&disk, LogConfig::default());
+    let mut log = open(&disk.any(), LogConfig::default());
     let sent = |sequence| {
         let options = BatchOptions {
             producer_id: ProducerId(7),
@@ -123,9 +123,13 @@ fn a_duplicate_batch_is_not_written_and_returns_its_first_offsets() {
         } else {
             drop(log);
         }
-        log =
-            open_with(&disk, Path::new(DIR), LogConfig::default(), opening(clean, recovery_point))
-                .0;
+        log = open_with(
+            &disk.any(),
+            Path::new(DIR),
+            LogConfig::default(),
+            opening(clean, recovery_point),
+        )
+        .0;
         assert!(append(&mut log, sent(2)).expect("known").duplicate, "after a restart too");
     }
     log.truncate_to(Offset(2), |_| Ok(())).expect("cut");
@@ -138,7 +142,7 @@ fn a_duplicate_batch_is_not_written_and_returns_its_first_offsets() {
 #[test]
 fn an_append_to_a_full_disk_can_be_retried() {
     let disk = mem_disk();
-    let mut log = open(&disk, LogConfig::default());
+    let mut log = open(&disk.any(), LogConfig::default());
     append(&mut log, batch(&[1], 100)).expect("appended");
     flush(&mut log);
     disk.set_capacity(Some(70_000));
@@ -161,7 +165,7 @@ fn an_append_to_a_full_disk_can_be_retried() {
 #[test]
 fn preallocation_falls_back_to_a_small_step() {
     let disk = mem_disk();
-    let mut log = open(&disk, LogConfig::default());
+    let mut log = open(&disk.any(), LogConfig::default());
     disk.set_capacity(Some(8192));
     append(&mut log, batch(&[1], 100)).expect("a page is enough");
 }
@@ -169,7 +173,7 @@ fn preallocation_falls_back_to_a_small_step() {
 #[test]
 fn a_failed_sync_is_final() {
     let disk = mem_disk();
-    let mut log = open(&disk, LogConfig::default());
+    let mut log = open(&disk.any(), LogConfig::default());
     append(&mut log, batch(&[1], 100)).expect("appended");
     disk.inject(Fault::Sync, 1);
     let error = log.unflushed().expect("unsynced").run().expect_err("the sync fails");
@@ -184,14 +188,14 @@ fn a_failed_sync_is_final() {
 #[test]
 fn a_failed_write_fences_the_log_and_is_truncated_by_recovery() {
     let disk = mem_disk();
-    let mut log = open(&disk, LogConfig::default());
+    let mut log = open(&disk.any(), LogConfig::default());
     append(&mut log, batch(&[1], 100)).expect("appended");
     disk.inject(Fault::Write, 1);
     assert!(matches!(append(&mut log, batch(&[2], 100)), Err(AppendError::Failed(_))));
     assert!(matches!(append(&mut log, batch(&[3], 100)), Err(AppendError::Fenced)));
     drop(log);
     let (log, report) =
-        open_with(&disk, Path::new(DIR), LogConfig::default(), opening(false, Offset::ZERO));
+        open_with(&disk.any(), Path::new(DIR), LogConfig::default(), opening(false, Offset::ZERO));
     assert_eq!(log.end_offset(), Offset(1));
     assert_eq!(report.cut.expect("half a batch was cut").at, Offset(1));
 }
@@ -199,7 +203,7 @@ fn a_failed_write_fences_the_log_and_is_truncated_by_recovery() {
 #[test]
 fn a_flush_without_space_for_the_epochs_can_be_retried() {
     let disk = mem_disk();
-    let mut log = open(&disk, LogConfig::default());
+    let mut log = open(&disk.any(), LogConfig::default());
     append(&mut log, batch(&[1], 100)).expect("appended");
     disk.set_capacity(Some(0));
     let error = log.unflushed().expect("unsynced").run().expect_err("no space for the small file");
@@ -213,7 +217,7 @@ fn a_flush_without_space_for_the_epochs_can_be_retried() {
 #[test]
 fn a_flush_does_not_cover_records_appended_after_a_truncation() {
     let disk = mem_disk();
-    let mut log = open(&disk, LogConfig::default());
+    let mut log = open(&disk.any(), LogConfig::default());
     append(&mut log, batch(&[1], 100)).expect("appended");
     append(&mut log, batch(&[2], 100)).expect("appended");
     let task = log.unflushed().expect("unsynced");
@@ -230,7 +234,7 @@ fn a_flush_does_not_cover_records_appended_after_a_truncation() {
 fn a_flush_of_a_sealed_segment_does_not_cut_it_after_a_truncation_has_reopened_it() {
     let disk = mem_disk();
     let config = LogConfig { segment_bytes: 1000, ..LogConfig::default() };
-    let mut log = open(&disk, config);
+    let mut log = open(&disk.any(), config);
     for time in 0..4 {
         append(&mut log, batch(&[time], 200)).expect("appended");
     }
@@ -246,7 +250,7 @@ fn a_flush_of_a_sealed_segment_does_not_cut_it_after_a_truncation_has_reopened_i
 #[test]
 fn slices_that_were_read_outlive_truncation_retention_and_the_log() {
     let disk = mem_disk();
-    let mut log = open(&disk, LogConfig { segment_bytes: 5000, ..LogConfig::default() });
+    let mut log = open(&disk.any(), LogConfig { segment_bytes: 5000, ..LogConfig::default() });
     for time in 0..40 {
         append(&mut log, batch(&[time], 200)).expect("appended");
     }
@@ -265,7 +269,7 @@ fn names_or_nothing(disk: &MemDisk) -> Vec<String> {
 #[test]
 fn a_nonblocking_read_does_not_return_uncached_bytes() {
     let disk = mem_disk();
-    let mut log = open(&disk, LogConfig::default());
+    let mut log = open(&disk.any(), LogConfig::default());
     append(&mut log, batch(&[1], 100)).expect("appended");
     flush(&mut log);
     disk.evict();
@@ -279,7 +283,7 @@ fn a_nonblocking_read_does_not_return_uncached_bytes() {
 #[test]
 fn offsets_outside_the_log_are_errors() {
     let disk = mem_disk();
-    let mut log = open(&disk, LogConfig::default());
+    let mut log = open(&disk.any(), LogConfig::default());
     append(&mut log, batch(&[1, 2, 3], 10)).expect("appended");
     log.advance_start(Offset(1)).expect("within");
     for offset in [Offset(0), Offset(4)] {
@@ -294,7 +298,7 @@ fn offsets_outside_the_log_are_errors() {
 fn segments_roll_and_age_by_the_time_of_their_records() {
     let disk = mem_disk();
     disk.set_time(TimestampMs(-5_000));
-    let mut log = open(&disk, LogConfig { segment_ms: 1000, ..LogConfig::default() });
+    let mut log = open(&disk.any(), LogConfig { segment_ms: 1000, ..LogConfig::default() });
     for time in [0, 500, 1500, 1600, 9000] {
         append(&mut log, batch(&[time], 10)).expect("appended");
     }
@@ -319,7 +323,7 @@ fn records_without_a_timestamp_are_as_old_as_the_last_write() {
     let disk = mem_disk();
     disk.set_time(TimestampMs(WRITTEN));
     let config = LogConfig { segment_ms: 1000, ..LogConfig::default() };
-    let mut log = open(&disk, config);
+    let mut log = open(&disk.any(), config);
     for time in [-1, -1, WRITTEN, -1, WRITTEN] {
         append(&mut log, batch(&[time], 10)).expect("appended");
     }
@@ -331,7 +335,7 @@ fn records_without_a_timestamp_are_as_old_as_the_last_write() {
 #[test]
 fn roll_if_due_seals_an_idle_segment() {
     let disk = mem_disk();
-    let mut log = open(&disk, LogConfig { segment_ms: 1000, ..LogConfig::default() });
+    let mut log = open(&disk.any(), LogConfig { segment_ms: 1000, ..LogConfig::default() });
     assert!(!log.roll_if_due(TimestampMs(5000)).expect("no fault"), "it is empty");
     append(&mut log, batch(&[1], 10)).expect("appended");
     assert!(!log.roll_if_due(TimestampMs(1000)).expect("no fault"));
@@ -345,7 +349,7 @@ fn missing_and_damaged_indexes_are_rebuilt() {
         let disk = mem_disk();
         let config =
             LogConfig { segment_bytes: 3 << 20, index_interval_bytes: 512, ..LogConfig::default() };
-        let mut log = open(&disk, config);
+        let mut log = open(&disk.any(), config);
         for time in 0..500 {
             append(&mut log, batch(&[time], 10_000)).expect("appended");
         }
@@ -361,16 +365,16 @@ fn missing_and_damaged_indexes_are_rebuilt() {
                 "cut" => overwrite(
                     &disk,
                     &path,
-                    &read_file(&disk, &path).expect("read")[..len as usize / 24 * 12],
+                    &read_file(&disk.any(), &path).expect("read")[..len as usize / 24 * 12],
                 ),
                 _ => overwrite(
                     &disk,
                     &path,
-                    &[read_file(&disk, &path).expect("read"), bytes(0)].concat(),
+                    &[read_file(&disk.any(), &path).expect("read"), bytes(0)].concat(),
                 ),
             }
         }
-        let (log, _) = open_with(&disk, Path::new(DIR), config, opening(true, end));
+        let (log, _) = open_with(&disk.any(), Path::new(DIR), config, opening(true, end));
         assert_eq!(log.end_offset(), end, "{damage}");
         for offset in [0, 1, 100, 299, 300, 301, 450, 499] {
             let bytes = read(&log, Offset(offset), all(Offset(offset + 1)));
@@ -391,15 +395,16 @@ fn overwrite(disk: &MemDisk, path: &Path, bytes: &[u8]) {
 #[test]
 fn a_clean_start_reads_next_to_nothing() {
     let disk = mem_disk();
-    let mut log = open(&disk, LogConfig::default());
+    let mut log = open(&disk.any(), LogConfig::default());
     for time in 0..1000 {
         append(&mut log, batch(&[time], 10_000)).expect("appended");
     }
     let end = log.close().expect("closed");
-    let (log, report) = open_with(&disk, Path::new(DIR), LogConfig::default(), opening(true, end));
+    let (log, report) =
+        open_with(&disk.any(), Path::new(DIR), LogConfig::default(), opening(true, end));
     assert_eq!((log.end_offset(), report.scanned_bytes), (end, 0));
     let (log, report) =
-        open_with(&disk, Path::new(DIR), LogConfig::default(), opening(false, Offset(900)));
+        open_with(&disk.any(), Path::new(DIR), LogConfig::default(), opening(false, Offset(900)));
     assert_eq!(log.end_offset(), end);
     let rest = 101 * batch(&[1], 10_000).size_in_bytes() as u64;
     assert!(report.scanned_bytes <= rest + 4096, "{} bytes were scanned", report.scanned_bytes);

@@ -14,7 +14,7 @@ use crate::support::{DIR, append, batch, by, flush, mem_disk, open, open_with, o
 #[test]
 fn a_log_truncated_to_nothing_accepts_appends() {
     let disk = mem_disk();
-    let mut log = open(&disk, LogConfig { segment_ms: 1000, ..LogConfig::default() });
+    let mut log = open(&disk.any(), LogConfig { segment_ms: 1000, ..LogConfig::default() });
     append(&mut log, batch(&[1], 100)).expect("appended");
     log.truncate_to(Offset::ZERO, |_| Ok(())).expect("cut");
     let mut later = by(0);
@@ -24,7 +24,7 @@ fn a_log_truncated_to_nothing_accepts_appends() {
 }
 
 fn try_open(disk: &MemDisk, dir: &str, clean: bool, point: Offset) -> Result<Offset, OpenError> {
-    let files = OpenFiles::new(disk.clone(), Budget::default());
+    let files = OpenFiles::new(disk.any(), Budget::default());
     let opened = Log::open(&files, Path::new(dir), LogConfig::default(), opening(clean, point));
     opened.map(|(log, _)| log.end_offset())
 }
@@ -35,7 +35,7 @@ fn try_open(disk: &MemDisk, dir: &str, clean: bool, point: Offset) -> Result<Off
 fn a_log_without_its_segments_is_unchanged_and_opens_when_they_are_back() {
     let disk = mem_disk();
     let config = LogConfig { segment_bytes: 1000, ..LogConfig::default() };
-    let mut log = open(&disk, config);
+    let mut log = open(&disk.any(), config);
     for time in 0..7 {
         append(&mut log, batch(&[time], 200)).expect("appended");
     }
@@ -68,7 +68,7 @@ fn a_log_that_starts_over_opens_after_a_power_cut() {
         for cut in 0.. {
             let disk = mem_disk();
             let config = LogConfig { segment_bytes: 1000, ..LogConfig::default() };
-            let mut log = open(&disk, config);
+            let mut log = open(&disk.any(), config);
             for time in 0..7 {
                 append(&mut log, batch(&[time], 200)).expect("appended");
             }
@@ -78,7 +78,7 @@ fn a_log_that_starts_over_opens_after_a_power_cut() {
             drop(log);
             disk.crash(seed);
             let opening = opening(false, Offset(7));
-            let (log, recovery) = open_with(&disk, Path::new(DIR), config, opening);
+            let (log, recovery) = open_with(&disk.any(), Path::new(DIR), config, opening);
             // Only a start below the recovery point lowers it.
             assert!(start < 7 || recovery.lost.is_none(), "cut {cut}, seed {seed}: {recovery:?}");
             if has_started {

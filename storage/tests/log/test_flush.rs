@@ -18,7 +18,7 @@ fn a_segment_filled_during_a_flush_is_synced_by_the_next_one() {
     for seed in 0..16 {
         let disk = mem_disk();
         let config = LogConfig { segment_bytes: 1000, ..LogConfig::default() };
-        let mut log = open(&disk, config);
+        let mut log = open(&disk.any(), config);
         for time in 0..4 {
             append(&mut log, batch(&[time], 200)).expect("appended");
         }
@@ -33,7 +33,7 @@ fn a_segment_filled_during_a_flush_is_synced_by_the_next_one() {
         assert_eq!(log.flushed_offset(), Offset(7));
         drop(log);
         disk.crash(seed);
-        let (log, _) = open_with(&disk, Path::new(DIR), config, opening(false, Offset(7)));
+        let (log, _) = open_with(&disk.any(), Path::new(DIR), config, opening(false, Offset(7)));
         assert_eq!(read_all(&log, Offset(3)).len(), 4, "after the power cut {seed}");
     }
 }
@@ -53,7 +53,7 @@ fn sent(sequence: i32) -> RecordBatch {
 fn a_producer_snapshot_is_written_later_if_the_disk_is_full() {
     let disk = mem_disk();
     let config = LogConfig { segment_ms: 1000, ..LogConfig::default() };
-    let mut log = open(&disk, config);
+    let mut log = open(&disk.any(), config);
     append(&mut log, sent(0)).expect("appended");
     flush(&mut log);
     assert!(log.roll_if_due(TimestampMs(5000)).expect("rolled"), "a roll takes a snapshot");
@@ -61,7 +61,7 @@ fn a_producer_snapshot_is_written_later_if_the_disk_is_full() {
     flush(&mut log);
     disk.set_capacity(None);
     let end = log.close().expect("closed");
-    let (mut log, _) = open_with(&disk, Path::new(DIR), config, opening(true, end));
+    let (mut log, _) = open_with(&disk.any(), Path::new(DIR), config, opening(true, end));
     assert!(append(&mut log, sent(0)).expect("known").duplicate);
 }
 
@@ -71,12 +71,13 @@ fn a_segment_that_was_created_just_before_a_kill_survives_a_later_power_cut() {
     for seed in 0..16 {
         let disk = mem_disk();
         let config = LogConfig { segment_bytes: 1000, ..LogConfig::default() };
-        let mut log = open(&disk, config);
+        let mut log = open(&disk.any(), config);
         append(&mut log, batch(&[1], 700)).expect("appended");
         flush(&mut log);
         append(&mut log, batch(&[2], 700)).expect("appended to a new segment");
         drop(log);
-        let reopen = || open_with(&disk, Path::new(DIR), config, opening(false, Offset::ZERO)).0;
+        let reopen =
+            || open_with(&disk.any(), Path::new(DIR), config, opening(false, Offset::ZERO)).0;
         assert_eq!(reopen().flushed_offset(), Offset(2));
         disk.crash(seed);
         assert_eq!(reopen().end_offset(), Offset(2), "seed {seed}");
@@ -86,7 +87,8 @@ fn a_segment_that_was_created_just_before_a_kill_survives_a_later_power_cut() {
 /// Found by simulation: a truncation failed on the producer snapshots of deleted segments, which took the whole log dir offline.
 #[test]
 fn a_log_can_be_truncated_while_deleted_segments_wait_for_their_removal() {
-    let mut log = open(&mem_disk(), LogConfig { segment_bytes: 1000, ..LogConfig::default() });
+    let mut log =
+        open(&mem_disk().any(), LogConfig { segment_bytes: 1000, ..LogConfig::default() });
     let mut sequences = 0..;
     while log.segments().count() < 6 {
         append(&mut log, sent(sequences.next().expect("endless"))).expect("appended");

@@ -17,19 +17,19 @@ fn at(base: i64, records: usize) -> Bytes {
     batch(&vec![1; records], 100).stamped(stamp).to_batch().into_bytes()
 }
 
-fn follow(log: &mut Log<MemDisk>, records: Bytes) -> Result<Offset, AppendError> {
+fn follow(log: &mut Log, records: Bytes) -> Result<Offset, AppendError> {
     log.append_follower(records, TimestampMs(0)).map(|appended| appended.end_offset)
 }
 
-fn bases(log: &Log<MemDisk>) -> Vec<i64> {
+fn bases(log: &Log) -> Vec<i64> {
     let batches = read_all(log, log.start_offset());
     batches.iter().map(|batch| batch.header().base_offset.get()).collect()
 }
 
-fn open_after_a_crash(disk: &MemDisk, config: LogConfig, start: i64) -> Log<MemDisk> {
+fn open_after_a_crash(disk: &MemDisk, config: LogConfig, start: i64) -> Log {
     let mut opening = opening(false, Offset::ZERO);
     opening.log_start_offset = Offset(start);
-    open_with(disk, Path::new(DIR), config, opening).0
+    open_with(&disk.any(), Path::new(DIR), config, opening).0
 }
 
 /// A log can have gaps even if its topic is no longer compacted, or if the follower never knew that it was compacted. Valid records used to
@@ -39,7 +39,7 @@ fn gaps_left_by_compaction_are_valid_in_any_topic() {
     for segment_bytes in [1 << 20, 600] {
         let disk = mem_disk();
         let config = LogConfig { segment_bytes, ..LogConfig::default() };
-        let mut log = open(&disk, config);
+        let mut log = open(&disk.any(), config);
         let there = [0, 4, 5, 20, 21, 22, 90];
         for base in there {
             follow(&mut log, at(base, 1)).expect("appended");
@@ -57,7 +57,7 @@ fn gaps_left_by_compaction_are_valid_in_any_topic() {
 #[test]
 fn a_new_replica_accepts_the_batch_in_which_its_leaders_log_begins() {
     let disk = mem_disk();
-    let mut log = open(&disk, LogConfig::default());
+    let mut log = open(&disk.any(), LogConfig::default());
     log.truncate_fully_and_start_at(Offset(5), |_| Ok(())).expect("an empty log");
     assert!(follow(&mut log, at(0, 5)).is_err(), "it ends before the log begins");
     assert_eq!(follow(&mut log, at(0, 10)).expect("appended"), Offset(10));
@@ -78,7 +78,7 @@ fn the_first_batch_of_a_new_replica_is_synced_even_if_it_arrives_during_a_flush(
     for seed in 0..16 {
         let disk = mem_disk();
         let config = LogConfig { segment_bytes: 1_500, ..LogConfig::default() };
-        let mut log = open(&disk, config);
+        let mut log = open(&disk.any(), config);
         log.truncate_fully_and_start_at(Offset(5), |_| Ok(())).expect("an empty log");
         let early = log.unflushed().expect("the epochs have changed").run().expect("synced");
         follow(&mut log, at(0, 10)).expect("appended");
@@ -95,7 +95,7 @@ fn the_first_batch_of_a_new_replica_is_synced_even_if_it_arrives_during_a_flush(
 /// never joined the ISR again.
 #[test]
 fn truncation_forgets_an_epoch_without_records() {
-    let mut log = open(&mem_disk(), LogConfig::default());
+    let mut log = open(&mem_disk().any(), LogConfig::default());
     let end = follow(&mut log, at(0, 2)).expect("appended");
     log.advance_start(end).expect("all records are deleted");
     assert_eq!(log.latest_epoch(), LeaderEpoch(3));
@@ -109,7 +109,7 @@ fn a_batch_far_ahead_gets_its_own_segment() {
     const FAR: i64 = 5 << 31;
     let disk = mem_disk();
     let config = LogConfig { index_interval_bytes: 0, ..LogConfig::default() };
-    let mut log = open(&disk, config);
+    let mut log = open(&disk.any(), config);
     for base in [FAR, FAR + 1, 2 * FAR, 2 * FAR + 1] {
         follow(&mut log, at(base, 1)).expect("appended");
     }
@@ -131,7 +131,7 @@ fn a_truncated_batch_of_the_leader_is_rejected() {
         let mut bytes = whole.to_vec();
         bytes[kept..].fill(0);
         let disk = mem_disk();
-        let mut log = open(&disk, LogConfig::default());
+        let mut log = open(&disk.any(), LogConfig::default());
         if bytes == whole {
             continue;
         }
@@ -147,7 +147,7 @@ fn a_truncated_batch_of_the_leader_is_rejected() {
 #[test]
 fn checkpoints_are_lowered_before_a_truncation() {
     let disk = mem_disk();
-    let mut log = open(&disk, LogConfig { segment_bytes: 1000, ..LogConfig::default() });
+    let mut log = open(&disk.any(), LogConfig { segment_bytes: 1000, ..LogConfig::default() });
     for time in 0..8 {
         append(&mut log, batch(&[time, time], 200)).expect("appended");
     }

@@ -15,10 +15,10 @@ fn path(name: &str) -> std::path::PathBuf {
 }
 
 /// Closes the log, changes its files, and opens it again.
-fn reopen(disk: &MemDisk, mut log: Log<MemDisk>, change: impl FnOnce()) -> Log<MemDisk> {
+fn reopen(disk: &MemDisk, mut log: Log, change: impl FnOnce()) -> Log {
     let (config, end) = (*log.config(), log.close().expect("closed"));
     change();
-    open_with(disk, Path::new(DIR), config, opening(true, end)).0
+    open_with(&disk.any(), Path::new(DIR), config, opening(true, end)).0
 }
 
 /// Every index that was ever read used to stay in memory.
@@ -28,7 +28,7 @@ fn indexes_of_sealed_segments_are_unloaded_and_loaded_again() {
         let disk = mem_disk();
         let config =
             LogConfig { segment_bytes: 3 << 20, index_interval_bytes: 512, ..LogConfig::default() };
-        let mut log = open(&disk, config);
+        let mut log = open(&disk.any(), config);
         for time in 0..500 {
             append(&mut log, batch(&[time], 10_000)).expect("appended");
         }
@@ -38,9 +38,8 @@ fn indexes_of_sealed_segments_are_unloaded_and_loaded_again() {
             }
         });
         let limits = all(Offset(101));
-        let is_in_memory = |log: &Log<MemDisk>| {
-            log.read(Offset(100), limits).expect("within").try_resident().is_some()
-        };
+        let is_in_memory =
+            |log: &Log| log.read(Offset(100), limits).expect("within").try_resident().is_some();
         for _ in 0..2 {
             assert!(!is_in_memory(&log));
             assert_eq!(read(&log, Offset(100), limits)[7], 100);
@@ -72,7 +71,7 @@ fn the_youngest_record_is_found_after_any_stop() {
     for seed in 0..100 {
         let (is_clean, loses_power) = (seed % 2 == 0, seed > 1);
         let disk = mem_disk();
-        let mut log = open(&disk, config);
+        let mut log = open(&disk.any(), config);
         for time in (0..100).chain([9000]).chain(100..700) {
             append(&mut log, batch(&[time], 10)).expect("appended");
         }
@@ -84,7 +83,7 @@ fn the_youngest_record_is_found_after_any_stop() {
             index.expect("it was written").sync().expect("synced");
             disk.crash(seed);
         }
-        let log = open_with(&disk, Path::new(DIR), config, opening(is_clean, end)).0;
+        let log = open_with(&disk.any(), Path::new(DIR), config, opening(is_clean, end)).0;
         let found = log.offset_for_timestamp(TimestampMs(9000)).run().expect("searched");
         assert_eq!(found.map(|found| found.offset), Some(Offset(100)), "seed {seed}");
         assert_eq!(ages(&log), [Some(9000)], "seed {seed}");
@@ -105,11 +104,11 @@ fn a_segment_whose_age_cannot_be_read_has_none() {
 }
 
 /// Writes a record per second to several segments.
-fn timed() -> (MemDisk, Log<MemDisk>) {
+fn timed() -> (MemDisk, Log) {
     let disk = mem_disk();
     let config =
         LogConfig { segment_bytes: 3000, index_interval_bytes: 100, ..LogConfig::default() };
-    let mut log = open(&disk, config);
+    let mut log = open(&disk.any(), config);
     for second in 0..30 {
         append(&mut log, batch(&[second * 1000], 200)).expect("appended");
     }
@@ -121,8 +120,8 @@ fn timed() -> (MemDisk, Log<MemDisk>) {
 #[test]
 fn a_reader_of_a_growing_segment_uses_its_index() {
     let disk = mem_disk();
-    let mut log = open(&disk, LogConfig { index_interval_bytes: 50, ..LogConfig::default() });
-    let more = |log: &mut Log<MemDisk>| {
+    let mut log = open(&disk.any(), LogConfig { index_interval_bytes: 50, ..LogConfig::default() });
+    let more = |log: &mut Log| {
         for time in 0..600 {
             append(log, batch(&[time], 10)).expect("appended");
         }
@@ -143,7 +142,8 @@ fn a_reader_of_a_growing_segment_uses_its_index() {
 #[test]
 fn the_newest_index_grows_after_a_reader_has_rebuilt_it() {
     let disk = mem_disk();
-    let mut log = open(&disk, LogConfig { index_interval_bytes: 100, ..LogConfig::default() });
+    let mut log =
+        open(&disk.any(), LogConfig { index_interval_bytes: 100, ..LogConfig::default() });
     for time in 0..1100 {
         append(&mut log, batch(&[time], 10)).expect("appended");
     }
@@ -166,7 +166,7 @@ fn a_log_with_a_lost_index_can_be_truncated() {
     let disk = mem_disk();
     let config =
         LogConfig { segment_bytes: 1_500, index_interval_bytes: 700, ..LogConfig::default() };
-    let mut log = open(&disk, config);
+    let mut log = open(&disk.any(), config);
     for _ in 0..40 {
         append(&mut log, batch(&[1, 1, 1], 100)).expect("appended");
     }

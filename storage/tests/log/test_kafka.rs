@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use protocol::ids::{Offset, TimestampMs};
-use storage::disk::OsDisk;
+use storage::disk::AnyDisk;
 use storage::log::{Log, LogConfig};
 
 use crate::support::{batch, by, open_with, opening, read_all};
@@ -22,10 +22,10 @@ fn copy(partition: &str) -> (tempfile::TempDir, PathBuf) {
     (root, to)
 }
 
-fn open(dir: &Path, clean: bool, start: i64) -> Log<OsDisk> {
+fn open(dir: &Path, clean: bool, start: i64) -> Log {
     let mut opening = opening(clean, Offset::ZERO);
     opening.log_start_offset = Offset(start);
-    let (log, report) = open_with(&OsDisk, dir, LogConfig::default(), opening);
+    let (log, report) = open_with(&AnyDisk::OS, dir, LogConfig::default(), opening);
     assert_eq!(report.cut, None, "nothing is truncated");
     log
 }
@@ -67,7 +67,7 @@ fn open_transactions_and_sequences_are_the_same_from_snapshot_and_from_the_batch
     for partition in ["rolled-0", "txn-0"] {
         let (_root, dir) = copy(partition);
         let clean = open(&dir, true, 0);
-        let last = |log: &Log<OsDisk>| {
+        let last = |log: &Log| {
             let states = log.producers().iter();
             states
                 .map(|(id, state)| (id, state.epoch, state.last_sequence(), state.open_since))

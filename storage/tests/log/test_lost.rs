@@ -19,7 +19,7 @@ fn segment(base: i64) -> PathBuf {
 /// Returns the records missing after `damage`, from a log that starts at `start` and has ten records in segments of three.
 fn missed(clean: bool, start: i64, damage: impl Fn(&MemDisk)) -> Option<(i64, i64)> {
     let disk = mem_disk();
-    let mut log = open(&disk, config());
+    let mut log = open(&disk.any(), config());
     for time in 0..10 {
         append(&mut log, batch(&[time], 200)).expect("appended");
     }
@@ -31,13 +31,13 @@ fn missed(clean: bool, start: i64, damage: impl Fn(&MemDisk)) -> Option<(i64, i6
     let end = log.close().expect("closed");
     damage(&disk);
     let opening = Opening { log_start_offset: Offset(start), ..opening(clean, end) };
-    let (log, report) = open_with(&disk, Path::new(DIR), config(), opening);
+    let (log, report) = open_with(&disk.any(), Path::new(DIR), config(), opening);
     assert_eq!(report.lost, log.lost());
     // Open the log again, with the values that its checkpoints would now have.
     let (recovery_point, log_start_offset) = (log.end_offset(), log.start_offset());
     let opening = Opening { recovery_point, log_start_offset, ..opening };
     drop(log);
-    let again = open_with(&disk, Path::new(DIR), config(), opening).1.lost;
+    let again = open_with(&disk.any(), Path::new(DIR), config(), opening).1.lost;
     assert_eq!(again, None, "it is reported once");
     report.lost.map(|Lost { from, up_to }| (from.get(), up_to.get()))
 }
@@ -76,11 +76,12 @@ fn a_flipped_length_in_the_last_batch_is_not_a_torn_tail() {
     for bit in 0..32 {
         let (disk, last) = (mem_disk(), batch(&[0], 200));
         let length = (last.header().batch_length ^ (1 << bit)).to_be_bytes();
-        append(&mut open(&disk, config()), last).expect("appended");
+        append(&mut open(&disk.any(), config()), last).expect("appended");
         let file = disk.open(&segment(0), OpenMode::Write).expect("there");
         file.write_at(&[std::io::IoSlice::new(&length)], 8).expect("damaged");
         file.sync().expect("synced");
-        let (log, _) = open_with(&disk, Path::new(DIR), config(), opening(false, Offset::ZERO));
+        let (log, _) =
+            open_with(&disk.any(), Path::new(DIR), config(), opening(false, Offset::ZERO));
         assert_eq!(log.suspect_from(), Some(Offset::ZERO), "bit {bit}");
         assert!(disk.info(&segment(0).with_extension("damaged")).is_ok(), "bit {bit}");
     }
@@ -98,7 +99,7 @@ fn an_offset_beyond_the_reach_of_the_indexes_is_damage() {
 #[test]
 fn a_lost_sector_that_ends_within_a_length_is_a_torn_tail() {
     let disk = mem_disk();
-    let mut log = open(&disk, LogConfig::default());
+    let mut log = open(&disk.any(), LogConfig::default());
     // The second batch begins 11 bytes before the end of a sector, and its length has one bit in them.
     let first = (0..501).map(|len| batch(&[1], len)).find(|it| it.size_in_bytes() == 501);
     for batch in [first.expect("a batch of that size"), batch(&[1], 300)] {
@@ -107,6 +108,6 @@ fn a_lost_sector_that_ends_within_a_length_is_a_torn_tail() {
     drop(log);
     let file = disk.open(&segment(0), OpenMode::Write);
     file.and_then(|file| file.zero(501..512)).expect("the segment");
-    let log = open(&disk, LogConfig::default());
+    let log = open(&disk.any(), LogConfig::default());
     assert_eq!((log.end_offset(), log.suspect_from()), (Offset(1), None));
 }

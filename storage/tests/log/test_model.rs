@@ -6,7 +6,7 @@ use proptest::prelude::*;
 use proptest::sample::Index;
 use proptest::test_runner::RngSeed;
 use protocol::ids::{Offset, TimestampMs};
-use storage::disk::{Disk, MemDisk, OsDisk};
+use storage::disk::{AnyDisk, MemDisk};
 use storage::log::{AppendError, Log, LogConfig};
 
 use crate::model::Model;
@@ -62,21 +62,21 @@ pub(crate) fn config(small: bool) -> LogConfig {
 }
 
 /// A log, and a model of its expected content.
-pub(crate) struct Pair<D: Disk> {
-    pub(crate) disk: D,
+pub(crate) struct Pair {
+    pub(crate) disk: AnyDisk,
     pub(crate) dir: std::path::PathBuf,
     pub(crate) config: LogConfig,
-    pub(crate) log: Option<Log<D>>,
+    pub(crate) log: Option<Log>,
     pub(crate) model: Model,
 }
 
-impl<D: Disk> Pair<D> {
-    pub(crate) fn new(disk: D, dir: &Path, config: LogConfig) -> Self {
+impl Pair {
+    pub(crate) fn new(disk: AnyDisk, dir: &Path, config: LogConfig) -> Self {
         let log = open_with(&disk, dir, config, opening(false, Offset::ZERO)).0;
         Self { disk, dir: dir.to_owned(), config, log: Some(log), model: Model::default() }
     }
 
-    pub(crate) fn log(&mut self) -> &mut Log<D> {
+    pub(crate) fn log(&mut self) -> &mut Log {
         self.log.as_mut().expect("open")
     }
 
@@ -197,7 +197,7 @@ proptest! {
 
     #[test]
     fn the_log_behaves_like_a_vector(steps in prop::collection::vec(step(), 1..60), small: bool) {
-        let mut pair = Pair::new(MemDisk::new(), Path::new(DIR), config(small));
+        let mut pair = Pair::new(MemDisk::new().any(), Path::new(DIR), config(small));
         for step in &steps {
             pair.run(step);
         }
@@ -212,7 +212,7 @@ proptest! {
     #[test]
     fn the_same_holds_on_the_operating_systems_disk(steps in prop::collection::vec(step(), 1..60), small: bool) {
         let root = tempfile::tempdir().expect("a folder");
-        let mut pair = Pair::new(OsDisk, &root.path().join("t-0"), config(small));
+        let mut pair = Pair::new(AnyDisk::OS, &root.path().join("t-0"), config(small));
         for step in &steps {
             pair.run(step);
         }

@@ -19,32 +19,32 @@ fn partition() -> TopicPartition {
     TopicPartition { topic: TopicName::new("t").expect("valid"), partition: PartitionIndex(0) }
 }
 
-fn log_dirs(disk: &MemDisk) -> [LogDir<MemDisk>; 2] {
+fn log_dirs(disk: &MemDisk) -> [LogDir; 2] {
     let owner = Owner {
         node_id: NodeId(1),
         cluster_id: ClusterId::new("ours"),
         fresh_directory_id: DirectoryId::from_random(1),
     };
-    ["/a", "/b"].map(|path| LogDir::open(disk, Path::new(path), &owner).expect("it opens"))
+    ["/a", "/b"].map(|path| LogDir::open(&disk.any(), Path::new(path), &owner).expect("it opens"))
 }
 
 /// A move in progress.
 struct Mover<'a> {
-    from: &'a LogDir<MemDisk>,
-    to: &'a LogDir<MemDisk>,
+    from: &'a LogDir,
+    to: &'a LogDir,
     folders: Move,
-    copy: LogCopy<MemDisk>,
+    copy: LogCopy,
 }
 
 impl<'a> Mover<'a> {
-    fn begin(from: &'a LogDir<MemDisk>, to: &'a LogDir<MemDisk>) -> io::Result<Self> {
+    fn begin(from: &'a LogDir, to: &'a LogDir) -> io::Result<Self> {
         let folders = Move::new(&partition(), Uuid::from_u128(7)).expect("the name is short");
         folders.begin(to)?;
         let copy = LogCopy::begin(to.disk().clone(), folders.path(to))?;
         Ok(Self { from, to, folders, copy })
     }
 
-    fn switch(mut self, log: &mut Log<MemDisk>) -> Result<(), RelocateError> {
+    fn switch(mut self, log: &mut Log) -> Result<(), RelocateError> {
         let mut original = None;
         log.relocate(&mut self.copy, &self.to.partition_path(&partition()), || {
             original = Some(self.folders.commit(self.from)?);
@@ -66,7 +66,7 @@ proptest! {
         let disk = MemDisk::new();
         let [a, b] = log_dirs(&disk);
         let (mut from, mut to) = (&a, &b);
-        let mut pair = Pair::new(disk, &from.partition_path(&partition()), config(small));
+        let mut pair = Pair::new(disk.any(), &from.partition_path(&partition()), config(small));
         for steps in moves {
             let mut mover = Mover::begin(from, to).expect("it begins");
             for (step, max_bytes) in steps {
@@ -91,7 +91,7 @@ proptest! {
 }
 
 /// Returns a log with several segments, aborted transactions and unsynced records.
-fn log_with_transactions(dir: &LogDir<MemDisk>) -> Log<MemDisk> {
+fn log_with_transactions(dir: &LogDir) -> Log {
     let config = LogConfig { segment_bytes: 300, ..LogConfig::default() };
     let path = dir.partition_path(&partition());
     let mut log = open_with(dir.disk(), &path, config, opening(false, Offset::ZERO)).0;
@@ -103,7 +103,7 @@ fn log_with_transactions(dir: &LogDir<MemDisk>) -> Log<MemDisk> {
 }
 
 /// Returns the batches of a log, and the content of its transaction indexes and its leader epoch checkpoint.
-fn content(log: &Log<MemDisk>) -> Vec<Vec<u8>> {
+fn content(log: &Log) -> Vec<Vec<u8>> {
     let names = log.disk().list(log.dir()).expect("listed").into_iter().map(|entry| entry.name);
     let files = names.filter(|name| name.ends_with(".txnindex") || name.ends_with("-checkpoint"));
     let files = files.map(|name| read_file(log.disk(), &log.dir().join(name)).expect("read"));
@@ -111,7 +111,7 @@ fn content(log: &Log<MemDisk>) -> Vec<Vec<u8>> {
 }
 
 /// Starts as a broker does: recovers the moves, removes deleted directories, and opens the log, which must be in exactly one dir.
-fn restart(disk: &MemDisk, recovery_point: Offset) -> Log<MemDisk> {
+fn restart(disk: &MemDisk, recovery_point: Offset) -> Log {
     let [a, b] = log_dirs(disk);
     let mut paths = Vec::new();
     for (dir, folders) in [&a, &b].into_iter().zip(recover_moves(&[&a, &b]).expect("recovered")) {
@@ -124,10 +124,10 @@ fn restart(disk: &MemDisk, recovery_point: Offset) -> Log<MemDisk> {
         }
     }
     assert_eq!(paths.len(), 1, "{paths:?}");
-    open_with(disk, &paths[0], LogConfig::default(), opening(false, recovery_point)).0
+    open_with(&disk.any(), &paths[0], LogConfig::default(), opening(false, recovery_point)).0
 }
 
-fn try_move(log: &mut Log<MemDisk>, [a, b]: &[LogDir<MemDisk>; 2]) -> Result<(), RelocateError> {
+fn try_move(log: &mut Log, [a, b]: &[LogDir; 2]) -> Result<(), RelocateError> {
     let mut mover = Mover::begin(a, b).map_err(RelocateError::Copy)?;
     mover.copy.advance(&log.copy_source(), 700).map_err(RelocateError::Copy)?;
     mover.switch(log)

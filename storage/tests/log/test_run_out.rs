@@ -13,8 +13,8 @@ fn small() -> LogConfig {
 }
 
 /// Writes three batches per segment, with ascending timestamps.
-fn written(disk: &MemDisk, config: LogConfig, batches: i64) -> Log<MemDisk> {
-    let mut log = open(disk, config);
+fn written(disk: &MemDisk, config: LogConfig, batches: i64) -> Log {
+    let mut log = open(&disk.any(), config);
     for time in 0..batches {
         append(&mut log, batch(&[time], 200)).expect("appended");
     }
@@ -23,7 +23,7 @@ fn written(disk: &MemDisk, config: LogConfig, batches: i64) -> Log<MemDisk> {
 }
 
 /// Makes the log close its files, as it does when idle.
-fn close_files(log: &mut Log<MemDisk>) {
+fn close_files(log: &mut Log) {
     log.cool();
     log.cool();
 }
@@ -72,14 +72,14 @@ fn a_flush_without_file_descriptors_can_be_retried() {
 #[test]
 fn a_segment_that_cannot_be_mapped_is_still_written_and_read() {
     let disk = mem_disk();
-    let mut log = open(&disk, LogConfig { segment_bytes: 400_000, ..LogConfig::default() });
+    let mut log = open(&disk.any(), LogConfig { segment_bytes: 400_000, ..LogConfig::default() });
     disk.inject(Fault::Map, 1);
     for time in 0..50 {
         append(&mut log, batch(&[time], 10_000)).expect("appended");
     }
     flush(&mut log);
     drop(log);
-    let log = open(&disk, LogConfig::default());
+    let log = open(&disk.any(), LogConfig::default());
     disk.inject(Fault::Map, 1);
     assert_eq!(read_all(&log, Offset::ZERO).len(), 50);
 }

@@ -37,7 +37,7 @@ fn expected(end: Offset) -> Vec<AbortedTransaction> {
 fn listed(disk: &MemDisk) -> Vec<AbortedTransaction> {
     let names = disk.list(Path::new(DIR)).expect("listed").into_iter().map(|entry| entry.name);
     let files = names.filter(|name| name.ends_with(".txnindex")).flat_map(|name| {
-        let bytes = read_file(disk, &Path::new(DIR).join(&name)).expect("read");
+        let bytes = read_file(&disk.any(), &Path::new(DIR).join(&name)).expect("read");
         assert!(!bytes.is_empty(), "there is a file only if something was aborted");
         let base = name[..20].parse().expect("an offset");
         TxnIndex::parse(Offset(base), &bytes).expect("whole").entries().to_vec()
@@ -45,7 +45,7 @@ fn listed(disk: &MemDisk) -> Vec<AbortedTransaction> {
     files.collect()
 }
 
-fn follow(log: &mut Log<MemDisk>, batch: RecordBatch) -> bool {
+fn follow(log: &mut Log, batch: RecordBatch) -> bool {
     log.append_follower(batch.into_bytes(), TimestampMs(0)).is_ok()
 }
 
@@ -54,7 +54,7 @@ fn the_transaction_index_matches_kafkas_and_is_durable() {
     for segment_bytes in [1 << 20, 300] {
         let config = LogConfig { segment_bytes, ..LogConfig::default() };
         let (disk, mut durable) = (mem_disk(), Offset::ZERO);
-        let mut log = open(&disk, config);
+        let mut log = open(&disk.any(), config);
         for (at, batch) in written().into_iter().enumerate() {
             assert!(follow(&mut log, batch));
             if at % 2 == 1 {
@@ -77,7 +77,7 @@ fn the_transaction_index_matches_the_batches_after_a_power_cut() {
             let mut is_whole = false;
             for seed in 0..4 {
                 let disk = mem_disk();
-                let mut log = open(&disk, config);
+                let mut log = open(&disk.any(), config);
                 disk.cut_power_after(cut);
                 let mut durable = Offset::ZERO;
                 is_whole = written().into_iter().all(|batch| {
@@ -93,7 +93,8 @@ fn the_transaction_index_matches_the_batches_after_a_power_cut() {
                 });
                 drop(log);
                 disk.crash(seed);
-                let (log, _) = open_with(&disk, Path::new(DIR), config, opening(false, durable));
+                let (log, _) =
+                    open_with(&disk.any(), Path::new(DIR), config, opening(false, durable));
                 assert!(log.end_offset() >= durable);
                 assert_eq!(listed(&disk), expected(log.end_offset()), "cut {cut}, seed {seed}");
             }
@@ -110,7 +111,7 @@ fn the_transaction_index_is_durable_after_a_kill_or_a_failed_sync() {
     let config = LogConfig { segment_ms: i64::MAX, ..LogConfig::default() };
     for (nth, is_killed) in (1..20).flat_map(|nth| [(nth, true), (nth, false)]) {
         let disk = mem_disk();
-        let mut log = open(&disk.this_life(), config);
+        let mut log = open(&disk.this_life().any(), config);
         assert!(written().into_iter().all(|batch| follow(&mut log, batch)));
         match is_killed {
             true => disk.cut_power_after(nth),
@@ -119,7 +120,8 @@ fn the_transaction_index_is_durable_after_a_kill_or_a_failed_sync() {
         drop(log.unflushed().expect("unsynced").run());
         disk.kill();
         disk.clear_faults();
-        let (mut log, _) = open_with(&disk, Path::new(DIR), config, opening(false, Offset::ZERO));
+        let (mut log, _) =
+            open_with(&disk.any(), Path::new(DIR), config, opening(false, Offset::ZERO));
         let end = log.close().expect("the disk works");
         drop(log);
         disk.crash(nth);
@@ -132,11 +134,12 @@ fn the_transaction_index_is_durable_after_a_kill_or_a_failed_sync() {
 fn a_read_error_while_the_log_is_opened_is_not_reported_as_damage() {
     for nth in 1..100 {
         let disk = mem_disk();
-        let mut log = open(&disk.this_life(), LogConfig::default());
+        let mut log = open(&disk.this_life().any(), LogConfig::default());
         assert!(written().into_iter().all(|batch| follow(&mut log, batch)));
         disk.kill();
         disk.inject(Fault::Read, nth);
-        let (files, how) = (OpenFiles::new(disk, Budget::default()), opening(false, Offset::ZERO));
+        let (files, how) =
+            (OpenFiles::new(disk.any(), Budget::default()), opening(false, Offset::ZERO));
         let opened = Log::open(&files, Path::new(DIR), LogConfig::default(), how);
         assert!(!matches!(opened, Err(OpenError::Damaged(_))), "read {nth}");
     }
@@ -147,7 +150,7 @@ fn truncating_the_log_truncates_the_transaction_index() {
     let end = written().last().expect("a batch").header().next_offset();
     for to in 0..=end.get() {
         let disk = mem_disk();
-        let mut log = open(&disk, LogConfig { segment_bytes: 300, ..LogConfig::default() });
+        let mut log = open(&disk.any(), LogConfig { segment_bytes: 300, ..LogConfig::default() });
         assert!(written().into_iter().all(|batch| follow(&mut log, batch)));
         flush(&mut log);
         let end = log.truncate_to(Offset(to), |_| Ok(())).expect("cut");
@@ -163,7 +166,7 @@ fn truncating_the_log_truncates_the_transaction_index() {
 fn nothing_is_acknowledged_without_space_for_the_transaction_index() {
     let disk = mem_disk();
     // There is one segment, so that the transaction index is the first file that a flush creates.
-    let mut log = open(&disk, LogConfig { segment_ms: i64::MAX, ..LogConfig::default() });
+    let mut log = open(&disk.any(), LogConfig { segment_ms: i64::MAX, ..LogConfig::default() });
     assert!(written().into_iter().all(|batch| follow(&mut log, batch)));
     disk.inject(Fault::Name, 1);
     let error = log.unflushed().expect("unsynced").run().expect_err("no room for a new file");

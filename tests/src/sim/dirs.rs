@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use client::admin::Admin;
 use storage::dir::SIBLINGS_FILE_NAME;
-use storage::disk::{Disk, read_file};
+use storage::disk::{AnyDisk, Disk, read_file};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::fleet::Fleet;
@@ -92,7 +92,8 @@ pub(super) async fn replace(
     }
     process.die(Crash::PowerCut);
     process.disk.restore(&dir, backup.as_ref());
-    let siblings = |dir: PathBuf| read_file(&process.disk, &dir.join(SIBLINGS_FILE_NAME)).ok();
+    let siblings =
+        |dir: PathBuf| read_file(&process.disk.any(), &dir.join(SIBLINGS_FILE_NAME)).ok();
     if world.shape.dirs().any(|other| siblings(other) != siblings(dir.clone())) {
         // Otherwise the broker would refuse to start, because one of its dirs is missing.
         for other in world.shape.dirs() {
@@ -113,7 +114,7 @@ pub(super) async fn lose_partition(
 ) -> bool {
     let process = &mut fleet.processes[victim];
     let folders: Vec<PathBuf> =
-        world.shape.dirs().flat_map(|dir| partitions(&process.disk, &dir)).collect();
+        world.shape.dirs().flat_map(|dir| partitions(&process.disk.any(), &dir)).collect();
     if folders.is_empty() || !world.durability.give_up(world, process.id, None) {
         return false;
     }
@@ -154,7 +155,7 @@ pub(super) async fn lose_last(
     if is_lost {
         let process = &mut fleet.processes[victim];
         process.die(Crash::Killed);
-        let folders = world.shape.dirs().flat_map(|dir| partitions(&process.disk, &dir));
+        let folders = world.shape.dirs().flat_map(|dir| partitions(&process.disk.any(), &dir));
         let journal = folders.filter(|folder| folder.to_string_lossy().contains(JOURNAL));
         journal.for_each(|folder| process.disk.restore(&folder, None));
     }
@@ -174,7 +175,7 @@ async fn restart_later(fleet: &mut Fleet, is_blackout: bool, away: Duration) {
 }
 
 /// Returns the partition directories in a log dir.
-fn partitions(disk: &impl Disk, dir: &Path) -> Vec<PathBuf> {
+fn partitions(disk: &AnyDisk, dir: &Path) -> Vec<PathBuf> {
     let entries = disk.list(dir).unwrap_or_default().into_iter();
     let is_partition = |name: &str| {
         let number = name.rsplit_once('-').map(|(_, number)| number);

@@ -13,8 +13,8 @@ use platform::{Clock, Platform, Random, Workers};
 use protocol::ids::NodeId;
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
+use server::Broker;
 use server::lifecycle::{Node, OpenedNode, StartError, StreamListener};
-use server::node::Broker;
 use storage::disk::{FolderCopy, MemDisk};
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
@@ -161,7 +161,7 @@ impl Process {
             workers: Workers::simulated(move || {
                 timed_disk.take_hang() + timed_disk.take_waited().min(WAIT_MAX) + (jitter.lock())()
             }),
-            disk: disk.into(),
+            disk: disk.any(),
             connector: Arc::new(self.world.network.ways_of(&self.host)),
         }
     }

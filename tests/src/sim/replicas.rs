@@ -133,7 +133,7 @@ pub(super) fn read(world: &World, id: NodeId, of: &TopicPartition) -> Log {
         let logs = entries.filter(|entry| entry.name.ends_with(".log"));
         logs.map(move |entry| folder.join(entry.name))
     });
-    let contents = segments.filter_map(|path| read_file(disk, &path).ok());
+    let contents = segments.filter_map(|path| read_file(&disk.any(), &path).ok());
     // The last batch of a segment is followed by preallocated space.
     let all = contents.flat_map(|content| batches(content.into()).map_while(Result::ok));
     all.map(|batch| (batch.header().base_offset, batch.into_bytes())).collect()

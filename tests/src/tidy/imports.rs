@@ -18,16 +18,36 @@ const LAYERS: &[(&str, &[&str])] = &[
     ),
     (
         "broker/server/src/",
-        &["auth telemetry", "node", "link replication", "api housekeeping", "net", "lifecycle"],
+        &[
+            "scheduling telemetry",
+            "peers",
+            "logs",
+            "access",
+            "coordinators",
+            "replication",
+            "link queues",
+            "api",
+            "net",
+            "lifecycle",
+        ],
     ),
 ];
+
+/// The file that puts the parts of a broker together, and the part that must work without the others.
+const BROKER: &str = "broker/server/src/broker.rs";
+const LOGS: &str = "broker/server/src/logs/";
 
 /// Finds imports from the same or a higher layer. A module in no layer may import nothing.
 pub fn findings(sources: &[Source]) -> Vec<Finding> {
     let mut findings = Vec::new();
-    for (source, (dir, layers)) in
-        sources.iter().flat_map(|one| LAYERS.iter().map(move |of| (one, of)))
-    {
+    for source in sources.iter().filter(|source| source.path.starts_with(LOGS)) {
+        for (line, _) in source.lines().filter(|(_, text)| has_word(text, "Broker")) {
+            let what = "`logs` may not use the `Broker`: add to its `Services` instead".into();
+            findings.push(Finding { path: source.path.clone(), line, what });
+        }
+    }
+    let sources = sources.iter().filter(|source| source.path != BROKER);
+    for (source, (dir, layers)) in sources.flat_map(|one| LAYERS.iter().map(move |of| (one, of))) {
         let Some(me) = source.path.strip_prefix(dir).and_then(|rest| rest.split(['/', '.']).next())
         else {
             continue;

@@ -12,7 +12,7 @@ use super::source::Source;
 const RINGS: &[&str] = &[
     "protocol/src",
     "storage/src",
-    "broker/server/src/auth",
+    "broker/server/src/access/auth",
     "broker/src/migration/kraft",
     "broker/src/zookeeper/tree",
 ];
@@ -217,10 +217,16 @@ mod tests {
 
     #[test]
     fn clocks_are_allowed_only_in_the_shell() {
-        assert_eq!(count_findings("broker/server/src/auth/x.rs", "let a = Instant::now();"), 1);
+        assert_eq!(
+            count_findings("broker/server/src/access/auth/x.rs", "let a = Instant::now();"),
+            1
+        );
         assert_eq!(count_findings("broker/server/src/net/x.rs", "let a = Instant::now();"), 0);
         assert_eq!(
-            count_findings("broker/server/src/auth/x.rs", "// Instant::now()\nlet random = 1;"),
+            count_findings(
+                "broker/server/src/access/auth/x.rs",
+                "// Instant::now()\nlet random = 1;"
+            ),
             0
         );
     }
@@ -247,7 +253,7 @@ mod tests {
     fn iterating_over_a_hash_map_is_reported_but_lookups_are_not() {
         let declared = "struct A { members: HashMap<u8, u8>, sorted: BTreeMap<u8, u8> }\n";
         let walk = |line: &str| {
-            count_findings("broker/server/src/auth/x.rs", &format!("{declared}{line}"))
+            count_findings("broker/server/src/access/auth/x.rs", &format!("{declared}{line}"))
         };
         assert_eq!(walk("for (a, b) in &self.members {"), 1);
         assert_eq!(walk("self.members.values().count()"), 1);
@@ -260,13 +266,16 @@ mod tests {
     fn only_listed_crates_may_be_used_in_the_rings() {
         for name in ["client", "cli", "tokio", "rand", "tokio_rustls"] {
             assert_eq!(
-                count_findings("broker/server/src/auth/x.rs", &format!("use {name}::x;")),
+                count_findings("broker/server/src/access/auth/x.rs", &format!("use {name}::x;")),
                 1,
                 "{name}"
             );
         }
         assert_eq!(
-            count_findings("broker/server/src/auth/x.rs", "use protocol::sasl; let client = 1;"),
+            count_findings(
+                "broker/server/src/access/auth/x.rs",
+                "use protocol::sasl; let client = 1;"
+            ),
             0
         );
     }

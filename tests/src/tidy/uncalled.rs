@@ -12,8 +12,8 @@ use super::source::Source;
 /// Code that also has callers outside this workspace's programs: the client library, and the simulated disk and test helpers.
 const FOR_OTHERS: &[&str] = &["client/src/", "storage/src/disk/mem/", "tests/src/"];
 
-/// The function with which tests on Linux select the disk code that the product uses on macOS.
-const TEST_HOOK: &str = "into_portable";
+/// The functions with which tests select the disk code that the product uses on macOS, and make a task panic.
+const TEST_HOOKS: &[&str] = &["into_portable", "inject_panic"];
 
 /// Finds public functions that no program of the workspace calls.
 pub fn findings(sources: &[Source]) -> Vec<Finding> {
@@ -29,7 +29,7 @@ pub fn findings(sources: &[Source]) -> Vec<Finding> {
     for source in sources.iter().filter(is_ours) {
         for (line, code) in source.lines() {
             let Some(name) = declared(code) else { continue };
-            if times.get(name) == Some(&1) && name != TEST_HOOK {
+            if times.get(name) == Some(&1) && !TEST_HOOKS.contains(&name) {
                 let what = format!(
                     "`{name}` is called only by tests: remove it, or call it in the product"
                 );

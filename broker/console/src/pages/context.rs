@@ -10,8 +10,8 @@ use client::error::Kind;
 use maud::{Markup, html};
 use protocol::acl::{Operation, ResourceType};
 use protocol::impersonation::Impersonation;
-use server::auth::Requester;
-use server::node::Broker;
+use server::Broker;
+use server::access::auth::Requester;
 
 use super::layout::layout;
 use crate::guard::Mode;

@@ -10,8 +10,8 @@ use maud::{Markup, html};
 use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
 use protocol::ids::TimestampMs;
 use serde::Deserialize;
-use server::node::access::requesters::{Action, Requested};
-use server::node::notices::Notice;
+use server::access::requesters::{Action, Requested};
+use server::logs::notices::Notice;
 
 use super::layout::{in_path, layout, scrolling_table, starting};
 use super::viewer::Viewer;

@@ -11,7 +11,7 @@ use client::admin::Admin;
 use client::error::Kind;
 use maud::html;
 use protocol::impersonation::Impersonation;
-use server::node::access::audit::{Client, Interface};
+use server::access::audit::{Client, Interface};
 use tokio::time::timeout;
 
 use super::context::{PageContext, PageError};

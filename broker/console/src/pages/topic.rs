@@ -114,7 +114,7 @@ fn retention(context: &PageContext, topic: &Topic) -> Markup {
     if !context.may(Operation::DescribeConfigs, ResourceType::Topic, &topic.name) {
         return Markup::default();
     }
-    let config = context.broker.resolve_topic(&context.broker.image(), &topic.name);
+    let config = context.broker.partitions().resolve_topic(&context.broker.image(), &topic.name);
     let (policy, ms, bytes) = (&config.cleanup_policy, config.retention_ms, config.retention_bytes);
     let time = numbers::setting("retention.ms", ms, Some("milliseconds"));
     html! {

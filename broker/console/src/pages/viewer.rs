@@ -5,7 +5,7 @@ use std::convert::Infallible;
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use protocol::acl::{Operation, ResourceType};
-use server::node::access::permissions::Permissions;
+use server::access::permissions::Permissions;
 
 use crate::state::Console;
 

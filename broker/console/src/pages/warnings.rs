@@ -7,7 +7,7 @@ use client::warnings::{
 };
 use engine::metadata::ConfigValues;
 use maud::{Markup, html};
-use server::node::Broker;
+use server::Broker;
 
 use super::findings::with_code;
 use super::viewer::Viewer;
@@ -47,7 +47,8 @@ fn facts(broker: &Broker, snapshot: &ClusterSnapshot, viewer: &Viewer) -> Facts 
     let visible = image.topics().iter().filter(|topic| viewer.may_name_topic(&topic.name));
     let topics = visible.map(|topic| {
         let own = image.configs().of_topic(&topic.name);
-        let own = own.map(|_| broker.resolve_topic(image, &topic.name).min_insync_replicas);
+        let own =
+            own.map(|_| broker.partitions().resolve_topic(image, &topic.name).min_insync_replicas);
         let min_in_sync = usize::try_from(own.unwrap_or(inherited)).ok();
         let replication = Replication { factor: topic.replication_factor(), min_in_sync };
         Topic { name: topic.name.to_string(), replication }

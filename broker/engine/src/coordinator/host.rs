@@ -10,7 +10,6 @@ use std::time::Duration;
 use protocol::ErrorCode;
 use protocol::batch::{BatchBuilder, BatchOptions, RecordBatch};
 use protocol::ids::{LeaderEpoch, Offset, Sequence, TimestampMs};
-use storage::disk::Disk;
 use storage::producer::Origin;
 
 use super::machine::PartitionMachine;
@@ -57,11 +56,11 @@ impl<M: PartitionMachine> Host<M> {
 
     /// Passes an input to the machine, and adds the outputs that can be released now to `released`. After an error, nothing was
     /// written, but the machine has made a decision that is not in the log: it must be dropped and rebuilt.
-    pub(super) fn handle<D: Disk, W: Waiter>(
+    pub(super) fn handle<W: Waiter>(
         &mut self,
         now: Now,
         input: M::Input,
-        (partition, watch): (&mut Partition<D, W>, Option<&dyn DiskWatch>),
+        (partition, watch): (&mut Partition<W>, Option<&dyn DiskWatch>),
         released: &mut Vec<M::Output>,
     ) -> Result<(), Failed<M>> {
         let mut out = Effects::new();

@@ -7,7 +7,6 @@ use protocol::ErrorCode;
 use protocol::batch::{BatchError, Records, batches};
 use protocol::control::EndTransactionMarker;
 use protocol::ids::{Offset, TopicName};
-use storage::disk::Disk;
 use storage::log::{ReadLimits, ReadPlan};
 
 use super::machine::PartitionMachine;
@@ -52,7 +51,7 @@ pub enum LoadError {
 
 impl<M: PartitionMachine> Loader<M> {
     /// Starts at the first record of the log.
-    pub(super) fn new<D: Disk, W: Waiter>(config: M::Config, partition: &Partition<D, W>) -> Self {
+    pub(super) fn new<W: Waiter>(config: M::Config, partition: &Partition<W>) -> Self {
         let offsets = partition.offsets();
         Self {
             machine: M::new(config),
@@ -76,10 +75,10 @@ impl<M: PartitionMachine> Loader<M> {
     }
 
     /// Returns the plan for reading the next chunk, or `None` once everything has been read.
-    pub fn plan<D: Disk, W: Waiter>(
+    pub fn plan<W: Waiter>(
         &mut self,
-        partition: &Partition<D, W>,
-    ) -> Result<Option<ReadPlan<D>>, LoadError> {
+        partition: &Partition<W>,
+    ) -> Result<Option<ReadPlan>, LoadError> {
         if partition.log().is_failed() {
             return Err(LoadError::Partition(ErrorCode::KafkaStorageError));
         }

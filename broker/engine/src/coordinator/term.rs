@@ -26,7 +26,6 @@ use std::time::Duration;
 
 use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, Offset, TopicPartition};
-use storage::disk::Disk;
 use tracing::{error, info, warn};
 
 use super::host::{DiskWatch, Failed, Host};
@@ -94,11 +93,11 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
 
     /// Handles a request or a notification, and adds all outputs that can be released now to `released`. `partition` is `None` if
     /// this broker no longer has or serves the partition.
-    pub fn handle<D: Disk, W: Waiter>(
+    pub fn handle<W: Waiter>(
         &mut self,
         now: Now,
         input: M::Input,
-        partition: Option<&mut Partition<D, W>>,
+        partition: Option<&mut Partition<W>>,
         released: &mut Vec<M::Output>,
     ) {
         let partition = self.check_leadership(partition, released);
@@ -112,11 +111,11 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
 
     /// Runs the work that is due, and returns the next step. Adds all outputs that can be released now to `released`.
     /// `is_clock_trusted` is true if `now.wall` can be trusted.
-    pub fn next<D: Disk, W: Waiter>(
+    pub fn next<W: Waiter>(
         &mut self,
         now: Now,
         is_clock_trusted: bool,
-        partition: Option<&mut Partition<D, W>>,
+        partition: Option<&mut Partition<W>>,
         released: &mut Vec<M::Output>,
     ) -> Next<M> {
         let Some(partition) = self.check_leadership(partition, released) else { return Next::End };
@@ -180,7 +179,7 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
     }
 
     /// Returns whether a request would be answered now.
-    pub fn is_available<D: Disk, W: Waiter>(&self, partition: &Partition<D, W>) -> bool {
+    pub fn is_available<W: Waiter>(&self, partition: &Partition<W>) -> bool {
         match &self.stage {
             Stage::Active(active) => {
                 active.loaded_end.is_none_or(|end| end <= partition.acknowledged())
@@ -215,12 +214,12 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
 
     /// Returns the partition if this broker still leads it in our epoch, and resigns otherwise. Once all
     /// loaded records are acknowledged, the coordinator starts to answer requests.
-    fn check_leadership<'a, D: Disk, W: Waiter>(
+    fn check_leadership<'a, W: Waiter>(
         &mut self,
-        partition: Option<&'a mut Partition<D, W>>,
+        partition: Option<&'a mut Partition<W>>,
         released: &mut Vec<M::Output>,
-    ) -> Option<&'a mut Partition<D, W>> {
-        let ours = |partition: &&mut Partition<D, W>| {
+    ) -> Option<&'a mut Partition<W>> {
+        let ours = |partition: &&mut Partition<W>| {
             partition.leader().is_ok_and(|leader| leader.epoch() == self.epoch)
         };
         let Some(partition) = partition.filter(ours) else {
@@ -234,10 +233,10 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
     }
 
     /// Returns the error for an input that cannot be passed to the machine now.
-    fn error_for<D: Disk, W: Waiter>(
+    fn error_for<W: Waiter>(
         &self,
         input: &M::Input,
-        partition: Option<&Partition<D, W>>,
+        partition: Option<&Partition<W>>,
     ) -> Option<ErrorCode> {
         let is_request = M::request_ticket(input).is_some();
         let may_have_ended = M::verified(input).is_some_and(|(producer, since)| {
@@ -252,11 +251,11 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
         }
     }
 
-    fn decide<D: Disk, W: Waiter>(
+    fn decide<W: Waiter>(
         &mut self,
         now: Now,
         input: M::Input,
-        partition: &mut Partition<D, W>,
+        partition: &mut Partition<W>,
         released: &mut Vec<M::Output>,
     ) {
         let Stage::Active(active) = &mut self.stage else { return };

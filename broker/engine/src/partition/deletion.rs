@@ -15,7 +15,6 @@ use std::time::Duration;
 
 use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, NodeId, Offset};
-use storage::disk::Disk;
 
 use super::retention::{Circumstances, Facts, Reason, Standing, deletable};
 use super::{Partition, Role, TruncationError, Waiter, WaiterId, Watch};
@@ -41,7 +40,7 @@ pub struct Deletion {
     start: Offset,
 }
 
-impl<D: Disk, W: Waiter> Partition<D, W> {
+impl<W: Waiter> Partition<W> {
     /// Returns the log start offset that a reason allows, or the error for a client. Blocks if it needs the ages of segments.
     pub fn deletable(&self, reason: Reason, broker: &Circumstances) -> Result<Offset, ErrorCode> {
         let facts = Facts {

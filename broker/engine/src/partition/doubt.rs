@@ -11,7 +11,6 @@ use std::io;
 
 use protocol::ids::Offset;
 use protocol::log_end::IntactRange;
-use storage::disk::Disk;
 
 use super::{Partition, TruncationError, Waiter};
 
@@ -88,7 +87,7 @@ impl Comparison<'_> {
     }
 }
 
-impl<D: Disk, W: Waiter> Partition<D, W> {
+impl<W: Waiter> Partition<W> {
     /// Returns the offsets for which this replica vouches.
     pub fn intact_range(&self, is_trusted: bool) -> IntactRange {
         let end = self.log.end_offset();

@@ -1,14 +1,13 @@
 //! The syncs of a partition, which release the requests that wait for its disk.
 
-use storage::disk::Disk;
 use storage::journal::Journaled;
 use storage::log::{FlushTask, Flushed};
 
 use super::{Partition, Waiter};
 
-impl<D: Disk, W: Waiter> Partition<D, W> {
+impl<W: Waiter> Partition<W> {
     /// Returns a task that syncs the log, or `None` if everything is on disk. Run it without the partition's lock.
-    pub fn unflushed(&self) -> Option<FlushTask<D>> {
+    pub fn unflushed(&self) -> Option<FlushTask> {
         self.log.unflushed()
     }
 

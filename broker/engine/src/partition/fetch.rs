@@ -14,7 +14,6 @@
 
 use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, NodeId, Offset};
-use storage::disk::Disk;
 use storage::log::{AbortedSearch, ReadLimits, ReadPlan};
 
 use super::leader::check_epoch;
@@ -88,9 +87,9 @@ pub struct Fetch {
 
 /// The result of a fetch from one partition.
 #[derive(Debug)]
-pub struct Fetched<D: Disk> {
+pub struct Fetched {
     /// The planned read. `None` if there are no records at that offset yet, or the logs have diverged.
-    pub plan: Option<ReadPlan<D>>,
+    pub plan: Option<ReadPlan>,
     /// The partition's offsets at the time of the fetch.
     pub offsets: Offsets,
     /// The point where the logs diverge: the largest epoch that both logs have, and its end offset in this broker's log.
@@ -100,7 +99,7 @@ pub struct Fetched<D: Disk> {
     /// A replica closer to the reader, which the reader should fetch from instead (KIP-392).
     pub preferred_replica: Option<NodeId>,
     /// Finds the aborted transactions among the records, for `read_committed` readers.
-    pub aborted: Option<AbortedSearch<D>>,
+    pub aborted: Option<AbortedSearch>,
 }
 
 /// One pass over all partitions of a fetch.
@@ -122,11 +121,11 @@ impl FetchPass {
     }
 
     /// Visits the next partition, and calls `fetch` to plan the read.
-    pub fn visit<D: Disk>(
+    pub fn visit(
         &mut self,
         wanted: &PartitionRequest,
-        fetch: impl FnOnce(&Fetch) -> Result<Fetched<D>, ErrorCode>,
-    ) -> Result<Fetched<D>, ErrorCode> {
+        fetch: impl FnOnce(&Fetch) -> Result<Fetched, ErrorCode>,
+    ) -> Result<Fetched, ErrorCode> {
         let left = self.limits.bytes_max.saturating_sub(self.bytes);
         let fetched = fetch(&Fetch {
             wanted: PartitionRequest { bytes_max: wanted.bytes_max.min(left), ..*wanted },
@@ -153,9 +152,9 @@ impl FetchPass {
     }
 }
 
-impl<D: Disk, W: Waiter> Partition<D, W> {
+impl<W: Waiter> Partition<W> {
     /// Plans a read.
-    pub fn fetch(&self, fetch: &Fetch) -> Result<Fetched<D>, ErrorCode> {
+    pub fn fetch(&self, fetch: &Fetch) -> Result<Fetched, ErrorCode> {
         let Fetch { wanted, at_least_one, reader, followers_serve } = fetch;
         match self.following() {
             // A follower serves other replicas too: they repair their logs from it.
@@ -203,7 +202,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
     }
 
     /// Redirects a consumer to one of the `near` replicas, if one of them has the wanted offset.
-    pub fn redirect(&self, near: &[NodeId], wanted: &PartitionRequest) -> Option<Fetched<D>> {
+    pub fn redirect(&self, near: &[NodeId], wanted: &PartitionRequest) -> Option<Fetched> {
         let replicas = self.leader().ok()?.replicas();
         let offsets = self.offsets();
         let preferred_replica = replicas.readable_at(near, wanted.from);

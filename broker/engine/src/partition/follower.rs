@@ -14,7 +14,6 @@ use bytes::Bytes;
 use protocol::ErrorCode;
 use protocol::batch::BatchHeader;
 use protocol::ids::{LeaderEpoch, NodeId, Offset, TimestampMs};
-use storage::disk::Disk;
 use storage::log::TruncateError;
 
 use super::{AppendError, Partition, PartitionRequest, Role, Waiter};
@@ -48,7 +47,7 @@ pub struct LeaderOffsets {
     pub synced: Offset,
 }
 
-impl<D: Disk, W: Waiter> Partition<D, W> {
+impl<W: Waiter> Partition<W> {
     /// Starts to follow this leader. An epoch that is not newer than the current one is ignored.
     pub fn follow(&mut self, leader: NodeId, epoch: LeaderEpoch) {
         let known = match &self.role {

@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, NodeId, Offset};
-use storage::disk::Disk;
 
 use super::{LeaderPosition, Offsets, Partition, PartitionRequest, Progress, Role, Waiter};
 use crate::machine::Instant;
@@ -39,7 +38,7 @@ pub enum ProposalStatus {
     Open,
 }
 
-impl<D: Disk, W: Waiter> Partition<D, W> {
+impl<W: Waiter> Partition<W> {
     /// Returns whether this broker is the leader and `replica` is in sync.
     pub fn has_in_sync(&self, replica: NodeId) -> bool {
         self.leader().is_ok_and(|leader| leader.replicas().in_sync().contains(&replica))

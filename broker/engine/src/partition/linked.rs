@@ -15,7 +15,6 @@ use bytes::Bytes;
 use protocol::ErrorCode;
 use protocol::batch::{RecordBatch, Stamp, batches};
 use protocol::ids::{LeaderEpoch, Offset, TimestampMs};
-use storage::disk::Disk;
 
 use super::{AppendError, Leader, Partition, TruncationError, Waiter};
 
@@ -68,7 +67,7 @@ pub enum CopyError {
     Append(#[from] AppendError),
 }
 
-impl<D: Disk, W: Waiter> Partition<D, W> {
+impl<W: Waiter> Partition<W> {
     /// Sets whether this broker copies the partition from a source while it leads it.
     pub fn set_linked(&mut self, is_linked: bool) {
         self.linked = is_linked.then(|| self.linked.unwrap_or_default());
@@ -192,7 +191,7 @@ fn with_local_epochs(records: Bytes, shift: i32, mut latest: LeaderEpoch) -> Byt
 mod tests {
     use protocol::batch::{BatchBuilder, BatchOptions};
     use protocol::ids::NodeId;
-    use storage::disk::MemDisk;
+
     use storage::producer::Origin;
 
     use super::super::Leadership;
@@ -201,7 +200,7 @@ mod tests {
     use super::*;
     use crate::machine::Instant;
 
-    type Replica = Partition<MemDisk, Woken>;
+    type Replica = Partition<Woken>;
 
     fn linked(epoch: i32) -> Replica {
         let mut partition = led(0);

@@ -2,7 +2,6 @@
 
 use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, Offset, TimestampMs};
-use storage::disk::Disk;
 use storage::log::TimestampSearch;
 
 use super::{Isolation, Partition, Waiter};
@@ -22,13 +21,13 @@ pub enum OffsetSpec {
 
 /// The result of a lookup, or the search that yields it.
 #[derive(Debug)]
-pub enum Listing<D: Disk> {
+pub enum Listing {
     /// The result is known.
     Known(ListedOffset),
     /// The log has to be searched. Results at or beyond `below` are ignored.
     Search {
         /// The search, which may read the disk.
-        search: TimestampSearch<D>,
+        search: TimestampSearch,
         /// The exclusive upper bound of what the client may see.
         below: Offset,
     },
@@ -45,9 +44,9 @@ pub struct ListedOffset {
     pub leader_epoch: LeaderEpoch,
 }
 
-impl<D: Disk, W: Waiter> Partition<D, W> {
+impl<W: Waiter> Partition<W> {
     /// Looks up an offset. The start and end are known; a timestamp has to be searched for, without the partition's lock.
-    pub fn list_offset(&self, spec: OffsetSpec) -> Result<Listing<D>, ErrorCode> {
+    pub fn list_offset(&self, spec: OffsetSpec) -> Result<Listing, ErrorCode> {
         let leader = self.leader()?;
         let (epoch, offsets) = (leader.epoch(), self.offsets());
         // An earlier leader may have returned a higher end offset, and clients must never see the end offset decrease.

@@ -35,7 +35,6 @@ use std::io;
 use protocol::ErrorCode;
 use protocol::batch::RecordBatch;
 use protocol::ids::{LeaderEpoch, Offset, ProducerId, TimestampMs, TopicId, TopicPartition};
-use storage::disk::Disk;
 use storage::log::{Appended, LeaderAppend, Log, TruncateError};
 use storage::producer::Origin;
 
@@ -74,10 +73,10 @@ pub enum Role {
 
 /// One partition on this broker.
 #[derive(Debug)]
-pub struct Partition<D: Disk, W: Waiter> {
+pub struct Partition<W: Waiter> {
     id: TopicPartition,
     topic_id: TopicId,
-    log: Log<D>,
+    log: Log,
     role: Role,
     /// Set if the leader copies its records from the source of a link.
     linked: Option<Linked>,
@@ -131,9 +130,9 @@ impl AppendError {
     }
 }
 
-impl<D: Disk, W: Waiter> Partition<D, W> {
+impl<W: Waiter> Partition<W> {
     /// Creates a partition from an open log. It is offline until it is given a role.
-    pub fn new(id: TopicPartition, topic_id: TopicId, log: Log<D>) -> Self {
+    pub fn new(id: TopicPartition, topic_id: TopicId, log: Log) -> Self {
         let high_watermark = log.start_offset();
         let role = Role::Offline(ErrorCode::NotLeaderOrFollower);
         Self {
@@ -174,12 +173,12 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
     }
 
     /// Returns the log.
-    pub fn log(&self) -> &Log<D> {
+    pub fn log(&self) -> &Log {
         &self.log
     }
 
     /// Returns the log for housekeeping: rolls, repairs, configuration. Call [`Partition::settle`] afterwards.
-    pub fn log_mut(&mut self) -> Upkeep<'_, D> {
+    pub fn log_mut(&mut self) -> Upkeep<'_> {
         Upkeep(&mut self.log)
     }
 

@@ -22,7 +22,6 @@
 use protocol::ErrorCode;
 use protocol::batch::RecordBatch;
 use protocol::ids::{LeaderEpoch, Offset, Sequence, TimestampMs};
-use storage::disk::Disk;
 use storage::log::Appended;
 use storage::producer::Origin;
 
@@ -77,7 +76,7 @@ pub enum ProduceError {
     Append(#[from] AppendError),
 }
 
-impl<D: Disk, W: Waiter> Partition<D, W> {
+impl<W: Waiter> Partition<W> {
     /// Appends validated batches of a producer. Parks `all.waiter` if the records are not acknowledged at once.
     pub fn produce(
         &mut self,

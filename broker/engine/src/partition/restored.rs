@@ -7,13 +7,12 @@
 use protocol::batch::RecordBatch;
 use protocol::control::EndTransactionMarker;
 use protocol::ids::{LeaderEpoch, Offset, TimestampMs};
-use storage::disk::Disk;
 use storage::producer::Origin;
 
 use super::{AppendError, Partition, Waiter};
 use crate::machine::{Fate, Producer};
 
-impl<D: Disk, W: Waiter> Partition<D, W> {
+impl<W: Waiter> Partition<W> {
     /// Writes the markers that this partition has missed. Call this under the same lock as [`Self::become_leader`], and again until it
     /// returns `Ok(true)`: then no transaction from before the undelete is open.
     ///

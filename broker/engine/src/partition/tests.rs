@@ -25,7 +25,7 @@ impl Waiter for Woken {
 const ME: NodeId = NodeId(1);
 
 /// Returns a partition led by this broker, with this many records, one per batch.
-pub(super) fn led(records: i64) -> Partition<MemDisk, Woken> {
+pub(super) fn led(records: i64) -> Partition<Woken> {
     let topic = TopicName::new("t").expect("a valid topic name");
     let id = TopicPartition { topic, partition: PartitionIndex(0) };
     let opening = Opening {
@@ -35,7 +35,7 @@ pub(super) fn led(records: i64) -> Partition<MemDisk, Woken> {
         log_start_offset: Offset::ZERO,
         now: TimestampMs(0),
     };
-    let files = OpenFiles::new(MemDisk::new(), Budget::default());
+    let files = OpenFiles::new(MemDisk::new().any(), Budget::default());
     let opened = Log::open(&files, Path::new("t-0"), LogConfig::default(), opening);
     let mut partition = Partition::new(id, TopicId::ZERO, opened.expect("a new log").0);
     partition.become_leader(Leadership::alone(ME, LeaderEpoch(1)), Instant::default());
@@ -43,7 +43,7 @@ pub(super) fn led(records: i64) -> Partition<MemDisk, Woken> {
     partition
 }
 
-fn append(partition: &mut Partition<MemDisk, Woken>) {
+fn append(partition: &mut Partition<Woken>) {
     let mut batch = BatchBuilder::new(BatchOptions::default());
     batch.append(TimestampMs(0), None, Some(b"x"), &[]);
     let batch = batch.build(Offset::ZERO).expect("a batch");
@@ -183,11 +183,7 @@ fn numbered(sequence: i32) -> Vec<RecordBatch> {
     vec![batch.build(Offset::ZERO).expect("a batch")]
 }
 
-fn produce(
-    partition: &mut Partition<MemDisk, Woken>,
-    sequence: i32,
-    now: i64,
-) -> Result<Offset, ErrorCode> {
+fn produce(partition: &mut Partition<Woken>, sequence: i32, now: i64) -> Result<Offset, ErrorCode> {
     let origin = Origin::Client { verified: false };
     match partition.produce(numbered(sequence), TimestampMs(now), origin, None) {
         Ok(produced) => Ok(produced.appended.base_offset),
@@ -245,14 +241,14 @@ fn after_a_failed_batch_an_idempotent_producer_gets_no_acknowledgement() {
     let both = Leadership { assigned: replicas.clone(), settled: 2, in_sync: replicas, ..alone };
     partition.become_leader(both, Instant::default());
     let now = TimestampMs(0);
-    let produce = |partition: &mut Partition<MemDisk, Woken>, sequence| {
+    let produce = |partition: &mut Partition<Woken>, sequence| {
         let (silence, waiter) = (Silence::default(), Woken::default());
         let all = AllReplicas { min_insync_replicas: 1, silence, waiter };
         let origin = Origin::Client { verified: false };
         let produced = partition.produce(numbered(sequence), now, origin, Some(all));
         produced.map(|produced| produced.awaited)
     };
-    let copied = |partition: &mut Partition<MemDisk, Woken>, end| {
+    let copied = |partition: &mut Partition<Woken>, end| {
         if let Some(task) = partition.unflushed() {
             drop(partition.flushed(task.run().expect("synced")));
         }
@@ -312,7 +308,7 @@ fn a_deletion_is_complete_once_all_in_sync_replicas_have_stored_the_new_log_star
         Leadership { partition_epoch, assigned, settled: 2, in_sync, ..alone.clone() }
     };
     partition.become_leader(leadership(1, &replicas), Instant::default());
-    let fetch = |partition: &mut Partition<MemDisk, Woken>, start, start_on_disk| {
+    let fetch = |partition: &mut Partition<Woken>, start, start_on_disk| {
         let (start, start_on_disk) = (Some(Offset(start)), Some(Offset(start_on_disk)));
         let leader_epoch = LeaderEpoch(2);
         let wanted = PartitionRequest { start, start_on_disk, leader_epoch, ..wanted(4) };
@@ -375,7 +371,7 @@ fn a_produce_times_out_if_a_follower_does_not_sync_but_not_due_to_the_local_disk
 
 /// Deletes the records before an offset, as a request does.
 pub(super) fn trim<W: Waiter>(
-    partition: &mut Partition<MemDisk, W>,
+    partition: &mut Partition<W>,
     before: i64,
 ) -> Result<Deletion, ErrorCode> {
     let policy = Policy { deletes: true, ..Policy::default() };

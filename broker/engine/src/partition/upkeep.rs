@@ -8,7 +8,6 @@ use std::path::Path;
 
 use protocol::ids::{Offset, TimestampMs};
 use storage::compact::Swap;
-use storage::disk::Disk;
 use storage::log::{
     AppendError, Log, LogConfig, LogCopy, OpenError, RelocateError, Removal, Retained,
     SegmentSnapshot,
@@ -17,7 +16,7 @@ use storage::producer::Producers;
 
 /// A log that can be read and maintained, but not shortened.
 #[derive(Debug)]
-pub struct Upkeep<'a, D: Disk>(pub(super) &'a mut Log<D>);
+pub struct Upkeep<'a>(pub(super) &'a mut Log);
 
 macro_rules! forward {
     ($($name:ident($($argument:ident: $type:ty),*) $(-> $result:ty)?;)+) => {$(
@@ -28,7 +27,7 @@ macro_rules! forward {
     )+};
 }
 
-impl<D: Disk> Upkeep<'_, D> {
+impl Upkeep<'_> {
     forward! {
         set_config(config: LogConfig);
         cool();
@@ -36,20 +35,20 @@ impl<D: Disk> Upkeep<'_, D> {
         release_preallocated() -> io::Result<()>;
         roll_if_due(now: TimestampMs) -> Result<bool, AppendError>;
         roll_if_there_is_room() -> Result<bool, AppendError>;
-        delete_before_start() -> Result<Retained<D>, AppendError>;
-        swap_in(swap: &Swap) -> Result<Option<Removal<D>>, AppendError>;
-        relocate(copy: &mut LogCopy<D>, dir: &Path, rename: impl FnOnce() -> Result<(), RelocateError>) -> Result<(), RelocateError>;
+        delete_before_start() -> Result<Retained, AppendError>;
+        swap_in(swap: &Swap) -> Result<Option<Removal>, AppendError>;
+        relocate(copy: &mut LogCopy, dir: &Path, rename: impl FnOnce() -> Result<(), RelocateError>) -> Result<(), RelocateError>;
         mark_suspect(from: Offset) -> io::Result<()>;
         clear_suspect() -> io::Result<()>;
-        mark_beyond_repair(segment: &SegmentSnapshot<D>);
+        mark_beyond_repair(segment: &SegmentSnapshot);
         rebuild_aborted(base: Offset) -> Result<(), OpenError>;
     }
 }
 
-impl<D: Disk> Deref for Upkeep<'_, D> {
-    type Target = Log<D>;
+impl Deref for Upkeep<'_> {
+    type Target = Log;
 
-    fn deref(&self) -> &Log<D> {
+    fn deref(&self) -> &Log {
         self.0
     }
 }

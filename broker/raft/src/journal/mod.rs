@@ -32,7 +32,9 @@ use std::collections::BTreeMap;
 use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
 
-use storage::disk::{Disk, DiskFile, OpenMode, WriteFileError, has_run_out, write_file};
+use storage::disk::{
+    AnyDisk, AnyFile, Disk, DiskFile, OpenMode, WriteFileError, has_run_out, write_file,
+};
 
 use super::types::{DurableState, Entry, LogId, Vote};
 use frame::Frame;
@@ -123,13 +125,13 @@ fn further(one: Option<LogId>, other: LogId) -> Option<LogId> {
 
 /// Raft's entries and votes on disk.
 #[derive(Debug)]
-pub(crate) struct Journal<D: Disk> {
-    disk: D,
+pub(crate) struct Journal {
+    disk: AnyDisk,
     dir: PathBuf,
     options: JournalOptions,
     /// The full segments, in order.
     full: Vec<Segment>,
-    active: Active<D::File>,
+    active: Active<AnyFile>,
     /// The sequence number of the next frame.
     next_sequence: u64,
     /// Frames below this number are durable.
@@ -159,7 +161,7 @@ struct Active<F> {
     allocated: u64,
 }
 
-impl<D: Disk> Journal<D> {
+impl Journal {
     /// Appends records. They are durable after [`Journal::sync`].
     pub(crate) fn write(&mut self, records: &[JournalRecord]) -> io::Result<()> {
         self.check()?;
@@ -306,13 +308,13 @@ fn put(record: &JournalRecord, sequence: u64, synced: u64, out: &mut Vec<u8>) {
 }
 
 /// Creates the segment whose first frame has this number. The segment and its name are durable when this returns.
-fn begin<D: Disk>(
-    disk: &D,
+fn begin(
+    disk: &AnyDisk,
     dir: &Path,
     options: &JournalOptions,
     sequence: u64,
     head: &JournalRecord,
-) -> io::Result<Active<D::File>> {
+) -> io::Result<Active<AnyFile>> {
     let path = dir.join(segment_name(sequence));
     let file = disk.open(&path, OpenMode::CreateNew)?;
     let allocated = options.headroom_bytes.next_multiple_of(options.step_bytes);
@@ -336,7 +338,7 @@ fn segment_name(sequence: u64) -> String {
 }
 
 /// Returns whether a directory contains a journal.
-pub(crate) fn is_in<D: Disk>(disk: &D, dir: &Path) -> bool {
+pub(crate) fn is_in(disk: &AnyDisk, dir: &Path) -> bool {
     let names = disk.list(dir).unwrap_or_default();
     names.iter().any(|entry| segment_sequence(&entry.name).is_some())
 }

@@ -12,7 +12,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use engine::metadata::codec::CodecError;
-use storage::disk::{self, Disk, DiskFile, OpenMode};
+use storage::disk::{self, AnyDisk, AnyFile, Disk, DiskFile, OpenMode};
 
 use super::frame::Frame;
 use super::{
@@ -61,10 +61,10 @@ pub(crate) enum OpenError {
     },
 }
 
-impl<D: Disk> Journal<D> {
+impl Journal {
     /// Opens the journal in `dir`, or creates it, and returns its contents.
     pub(crate) fn open(
-        disk: D,
+        disk: AnyDisk,
         dir: &Path,
         options: JournalOptions,
     ) -> Result<(Self, Contents), OpenError> {
@@ -203,7 +203,7 @@ impl Replay {
 }
 
 /// Returns all segments in the directory, in order. Creates the directory if it is missing.
-fn find<D: Disk>(disk: &D, dir: &Path) -> Result<Vec<SegmentFile>, OpenError> {
+fn find(disk: &AnyDisk, dir: &Path) -> Result<Vec<SegmentFile>, OpenError> {
     disk.create_dir(dir).map_err(io_error(dir))?;
     if let Some(above) = dir.parent() {
         disk.sync_dir(above).map_err(io_error(above))?;
@@ -224,7 +224,7 @@ fn find<D: Disk>(disk: &D, dir: &Path) -> Result<Vec<SegmentFile>, OpenError> {
 }
 
 /// Removes a last segment without frames, whose creation was interrupted by a power failure.
-fn drop_unused<D: Disk>(disk: &D, segments: &mut Vec<SegmentFile>) -> Result<(), OpenError> {
+fn drop_unused(disk: &AnyDisk, segments: &mut Vec<SegmentFile>) -> Result<(), OpenError> {
     let unused = |last: &mut SegmentFile| Frame::find_all(&last.bytes).next().is_none();
     match segments.pop_if(unused) {
         Some(last) => disk.remove_file(&last.path).map_err(io_error(&last.path)),
@@ -233,12 +233,12 @@ fn drop_unused<D: Disk>(disk: &D, segments: &mut Vec<SegmentFile>) -> Result<(),
 }
 
 /// Continues with the last segment: zeroes a torn write, and syncs everything that was read.
-fn reopen<D: Disk>(
-    disk: &D,
+fn reopen(
+    disk: &AnyDisk,
     last: SegmentFile,
     end: usize,
     last_index: Option<u64>,
-) -> Result<Active<D::File>, OpenError> {
+) -> Result<Active<AnyFile>, OpenError> {
     let error = || io_error(&last.path);
     let file = disk.open(&last.path, OpenMode::Write).map_err(error())?;
     let (end, allocated) = (end as u64, last.bytes.len() as u64);

@@ -14,10 +14,10 @@ const DIR: &str = "/log/__cluster_metadata-0";
 const SMALL: JournalOptions =
     JournalOptions { segment_bytes: 2_048, step_bytes: 1_024, headroom_bytes: 512 };
 
-fn open(disk: &MemDisk) -> Result<(Journal<MemDisk>, Contents), OpenError> {
+fn open(disk: &MemDisk) -> Result<(Journal, Contents), OpenError> {
     disk.create_dir(Path::new("/log")).expect("the directory can be created");
     disk.sync_dir(Path::new("/")).expect("the disk works");
-    Journal::open(disk.clone(), Path::new(DIR), SMALL)
+    Journal::open(disk.any(), Path::new(DIR), SMALL)
 }
 
 fn me() -> DirectoryId {
@@ -36,12 +36,12 @@ fn entry(index: u64, bytes: usize) -> JournalRecord {
     })
 }
 
-fn write(journal: &mut Journal<MemDisk>, records: &[JournalRecord]) {
+fn write(journal: &mut Journal, records: &[JournalRecord]) {
     journal.write(records).expect("the disk works");
     journal.sync().expect("the disk works");
 }
 
-fn purge(journal: &mut Journal<MemDisk>, upto: LogId) -> io::Result<()> {
+fn purge(journal: &mut Journal, upto: LogId) -> io::Result<()> {
     journal.write(&[JournalRecord::Purge(upto)])?;
     journal.sync()?;
     journal.remove_purged()
@@ -259,11 +259,7 @@ impl Step {
 }
 
 /// Runs the steps until the power fails. Returns the confirmed state, and the possible states after the interrupted step.
-fn live(
-    journal: &mut Journal<MemDisk>,
-    steps: &[Step],
-    mut model: Contents,
-) -> (Contents, Vec<Contents>) {
+fn live(journal: &mut Journal, steps: &[Step], mut model: Contents) -> (Contents, Vec<Contents>) {
     for step in steps {
         let records = step.records(&model);
         // Any prefix of the records that were written together may be on disk.
@@ -304,7 +300,7 @@ proptest! {
 
         // The power may fail again while the journal is being opened.
         disk.cut_power_after(again);
-        let _ = Journal::open(disk.clone(), Path::new(DIR), SMALL);
+        let _ = Journal::open(disk.any(), Path::new(DIR), SMALL);
         disk.crash(seed ^ 1);
 
         let (mut journal, contents) = open(&disk).expect("a power cut damages nothing that was durable");

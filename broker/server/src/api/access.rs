@@ -5,7 +5,7 @@
 
 use protocol::codec::RequestBody;
 
-use crate::node::access::permissions::{Denial, Permissions};
+use crate::access::permissions::{Denial, Permissions};
 
 /// Implements the authorization of an [`Api`](super::call::Api).
 ///

@@ -6,8 +6,8 @@ use bytes::Bytes;
 use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
 
 use super::{ClientConnection, Dispatcher, RawResponse};
-use crate::node::Broker;
-use crate::node::access::audit::Interface;
+use crate::Broker;
+use crate::access::audit::Interface;
 
 /// A handle to the broker that serves admin requests. The broker exists only after its node has joined a cluster, and is dropped with the
 /// node. Raft messages must not depend on the broker, or the cluster could never form. All clones of a handle refer to the same broker.

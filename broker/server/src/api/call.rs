@@ -13,8 +13,8 @@ use protocol::header::RequestHead;
 use super::access::Gate;
 use super::peer::ClientConnection;
 use super::shape::Rejection;
-use crate::node::Broker;
-use crate::node::access::permissions::{Denial, Permissions};
+use crate::Broker;
+use crate::access::permissions::{Denial, Permissions};
 
 /// A Kafka API. The trait is implemented on the API's request type.
 ///

@@ -3,7 +3,7 @@
 use engine::controller::{ApiError, TypedRequest};
 use protocol::StrBytes;
 
-use crate::node::Broker;
+use crate::Broker;
 
 /// Submits to the controller the items that have not been refused yet. Returns an outcome for each item, in the order of `requested`.
 pub(super) async fn decide<T, A, R>(

@@ -12,11 +12,11 @@ use uuid::Uuid;
 
 use super::call::Call;
 use super::peer::Pause;
-use crate::node::Broker;
-use crate::node::access::Tenant;
-use crate::node::access::client_quotas::AppliedQuota;
-use crate::node::access::clients::Activity;
-use crate::node::work_queue::WorkQueue;
+use crate::Broker;
+use crate::access::client_quotas::AppliedQuota;
+use crate::access::clients::Activity;
+use crate::scheduling::Tenant;
+use crate::scheduling::work_queue::WorkQueue;
 
 /// The client that pays for work which a request causes after its handler has returned.
 #[derive(Clone, Debug)]

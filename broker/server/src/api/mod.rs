@@ -34,6 +34,7 @@ mod transactions;
 
 use self::peer::EndpointType;
 use self::pipeline::Row;
+pub(crate) use self::records::resources::RecordResources;
 
 pub(crate) use self::broker_handle::BrokerHandle;
 pub(crate) use self::call::RawResponse;
@@ -52,7 +53,7 @@ mod prelude {
     pub(super) use super::call::{Api, Call, Feature, SHARE_GROUPS, STREAMS_GROUPS, Stage};
     pub(super) use super::convert::{duration, millis, wire};
     pub(super) use super::shape::{Rejection, errors, shape, unique_partitions, with_outcome};
-    pub(super) use crate::node::access::permissions::Denial;
+    pub(super) use crate::access::permissions::Denial;
 }
 
 /// Returns the APIs that are served on listeners of this type.

@@ -18,8 +18,8 @@ use protocol::messages::{
 use protocol::{ApiKey, ErrorCode};
 
 use super::{ClientConnection, RawResponse};
-use crate::auth::{Framing, LoginContext};
-use crate::node::access::LoginThrottle;
+use crate::access::LoginThrottle;
+use crate::access::auth::{Framing, LoginContext};
 
 /// Answers a step of a login. Any other request closes the connection.
 pub(crate) fn log_in_node(

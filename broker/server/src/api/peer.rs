@@ -8,12 +8,12 @@ use std::time::Duration;
 use protocol::impersonation::Impersonation;
 
 use super::relay::Upstream;
-use crate::auth::{ListenerAuth, Login, PrincipalCell};
-use crate::node::Broker;
-use crate::node::access::Tenant;
-use crate::node::access::audit::{ANONYMOUS, Client, Interface};
-use crate::node::access::clients::{Activity, ActivityGuard};
-use crate::node::shares::sessions::SessionGuard;
+use crate::Broker;
+use crate::access::audit::{ANONYMOUS, Client, Interface};
+use crate::access::auth::{ListenerAuth, Login, PrincipalCell};
+use crate::access::clients::{Activity, ActivityGuard};
+use crate::queues::sessions::SessionGuard;
+use crate::scheduling::Tenant;
 use crate::telemetry::SoftwareGuard;
 
 /// The address and the identity of a client.

@@ -21,11 +21,11 @@ use super::relay::Relayed;
 use super::security::sasl_authenticate;
 use super::shape::Rejection;
 use super::{extensions, served};
-use crate::node::Broker;
-use crate::node::access::LoginThrottle;
-use crate::node::access::audit::Interface;
-use crate::node::access::clients::Activity;
-use crate::node::access::permissions::{Denial, Permissions};
+use crate::Broker;
+use crate::access::LoginThrottle;
+use crate::access::audit::Interface;
+use crate::access::clients::Activity;
+use crate::access::permissions::{Denial, Permissions};
 use crate::telemetry::Metrics;
 
 /// The maximum number of items to handle on a thread shared with other connections. Larger requests take a millisecond or more.
@@ -200,7 +200,7 @@ fn process<A: Api>(
         authorized.map_err(|denial| Rejection::new(version, denial.code(), &denial))
     });
     let converted = A::has_converted_records(version)
-        .then(|| (Arc::clone(&call.broker.partitions.converted), call.peer.address.ip()));
+        .then(|| (Arc::clone(&call.broker.records.converted), call.peer.address.ip()));
     let (stage, amendments) = match admitted {
         Ok(amendments) => (handle(call, request), Some(amendments)),
         Err(rejection) => (request.refuse(&rejection), None),

@@ -15,7 +15,7 @@ use engine::controller::UserChange;
 use engine::metadata::ScramCredential;
 use engine::metadata::codec::{Field, Reader};
 use storage::dir::OpenError;
-use storage::disk::{AnyDisk, Disk, OsDisk, read_file, write_file};
+use storage::disk::{AnyDisk, Disk, read_file, write_file};
 use uuid::Uuid;
 
 /// The file in the metadata dir that stores the bootstrap metadata until the first start.
@@ -77,8 +77,8 @@ impl BootstrapMetadata {
         let mut bytes = vec![VERSION];
         self.users.put(&mut bytes);
         self.levels.put(&mut bytes);
-        write_file(&OsDisk, &dir.join(FILE_NAME), &bytes)?;
-        OsDisk.sync_dir(dir)
+        write_file(&AnyDisk::OS, &dir.join(FILE_NAME), &bytes)?;
+        AnyDisk::OS.sync_dir(dir)
     }
 
     /// Reads the bootstrap metadata from a metadata dir.

@@ -4,7 +4,7 @@ use engine::controller::BrokerCordoned;
 use protocol::{ConfigSource, cordon};
 use tokio::time::sleep;
 
-use crate::node::Broker;
+use crate::Broker;
 
 /// Runs until it is aborted.
 pub(super) async fn run(broker: &Broker) {

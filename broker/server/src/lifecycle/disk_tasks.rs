@@ -6,14 +6,14 @@ use std::sync::{Arc, OnceLock};
 use engine::partition::Offsets;
 use protocol::ids::{Offset, TimestampMs, TopicId, TopicPartition};
 use storage::dir::{Retire, TrashedLog};
-use storage::disk::AnyDisk;
 use storage::log::{Log, LogConfig};
 use tokio::sync::Semaphore;
 use tracing::warn;
 
-use crate::node::Broker;
-use crate::node::partitions::hosted::HostedPartition;
-use crate::node::partitions::logs::TrashedCopy;
+use crate::Broker;
+use crate::logs::dirs::LogDirId;
+use crate::logs::dirs::TrashedCopy;
+use crate::logs::hosted::HostedPartition;
 
 /// One step for one partition.
 #[derive(Debug)]
@@ -55,13 +55,13 @@ pub(super) struct Finished {
     pub(super) id: TopicPartition,
     pub(super) task: DiskTask,
     /// The new log and its dir, if the task has created one.
-    pub(super) outcome: io::Result<Option<(usize, Log<AnyDisk>)>>,
+    pub(super) outcome: io::Result<Option<(LogDirId, Log)>>,
 }
 
 /// Runs tasks for one log dir, once it has a free thread. Does nothing once the broker stops.
 pub(super) async fn run(
     broker: Arc<Broker>,
-    (log_dir, threads): (usize, Arc<Semaphore>),
+    (log_dir, threads): (LogDirId, Arc<Semaphore>),
     tasks: Vec<(TopicPartition, DiskTask)>,
 ) -> Vec<Finished> {
     let _thread = threads.acquire().await;
@@ -85,22 +85,22 @@ pub(super) async fn run(
 
 fn perform(
     broker: &Broker,
-    log_dir: usize,
+    log_dir: LogDirId,
     tasks: Vec<(TopicPartition, DiskTask)>,
 ) -> Vec<Finished> {
-    let logs = &broker.partitions.logs;
+    let dirs = &broker.partitions.dirs;
     let unlisted = tasks.iter().filter(|(_, task)| matches!(task, DiskTask::List));
     let unlisted: Vec<_> = unlisted.map(|(id, _)| id).collect();
-    let unlisted = (!unlisted.is_empty()).then(|| logs.list(log_dir, unlisted).err()).flatten();
+    let unlisted = (!unlisted.is_empty()).then(|| dirs[log_dir].list(&unlisted).err()).flatten();
     let finish = |(id, task)| {
         let outcome = match (&task, &unlisted) {
             (DiskTask::Create(topic_id, config), _) => {
                 let now = broker.platform.clock.wall();
-                let created = logs.create(&id, *topic_id, *config, now, log_dir);
+                let created = dirs.create(&id, *topic_id, *config, now, log_dir);
                 created.map(Some).map_err(io::Error::other)
             }
             (DiskTask::Restore(copy, config), _) => {
-                let restored = logs.restore(copy, &id, (*config, broker.platform.clock.wall()));
+                let restored = dirs.restore(copy, &id, (*config, broker.platform.clock.wall()));
                 restored.map(|log| Some((copy.log_dir, log))).map_err(io::Error::other)
             }
             (DiskTask::Trash(trashing), _) => trash(broker, log_dir, &id, trashing).map(|()| None),
@@ -117,7 +117,7 @@ fn perform(
 }
 
 /// Waits until nothing uses a retired partition, and returns the dir in which it has ended up.
-fn settle(broker: &Broker, hosted: &Arc<HostedPartition>) -> usize {
+fn settle(broker: &Broker, hosted: &Arc<HostedPartition>) -> LogDirId {
     hosted.finish_retirement();
     if let Some(pending) = broker.partitions.moves.of(hosted) {
         broker.partitions.cancel_move(&pending);
@@ -125,9 +125,14 @@ fn settle(broker: &Broker, hosted: &Arc<HostedPartition>) -> usize {
     hosted.log_dir()
 }
 
-fn trash(broker: &Broker, log_dir: usize, id: &TopicPartition, task: &Trashing) -> io::Result<()> {
+fn trash(
+    broker: &Broker,
+    log_dir: LogDirId,
+    id: &TopicPartition,
+    task: &Trashing,
+) -> io::Result<()> {
     let log_dir = task.hosted.as_ref().map_or(log_dir, |hosted| settle(broker, hosted));
-    let earlier = broker.partitions.logs.trashed_copy((task.topic_id, id.partition));
+    let earlier = broker.partitions.dirs.trashed_copy((task.topic_id, id.partition));
     if earlier.is_some_and(|copy| copy.log.complete_at == Some(task.deleted_at)) {
         // The log is in the trash already, so this directory is left over from an earlier copy of the log dir.
         return remove(broker, log_dir, id, Retire::Stray);
@@ -146,7 +151,7 @@ fn trash(broker: &Broker, log_dir: usize, id: &TopicPartition, task: &Trashing) 
             end: offset(|it| it.flushed),
         }
     });
-    match broker.partitions.logs.move_to_trash(log_dir, log.clone()) {
+    match broker.partitions.dirs.move_to_trash(log_dir, log.clone()) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
         _ => release_name(broker, log_dir, id),
     }
@@ -154,16 +159,15 @@ fn trash(broker: &Broker, log_dir: usize, id: &TopicPartition, task: &Trashing) 
 }
 
 /// Forgets a log whose directory was renamed.
-fn release_name(broker: &Broker, log_dir: usize, id: &TopicPartition) {
-    broker.partitions.logs.forget_unopened(id);
+fn release_name(broker: &Broker, log_dir: LogDirId, id: &TopicPartition) {
+    broker.partitions.dirs.forget_unopened(id);
     broker.partitions.retired.lock().remove(id);
     // As long as the checkpoints list this partition, a new one with the same name would count as lost after a crash.
-    broker.partitions.logs.want_checkpoints(log_dir);
+    broker.partitions.dirs[log_dir].want_checkpoints();
 }
 
-fn remove(broker: &Broker, log_dir: usize, id: &TopicPartition, how: Retire) -> io::Result<()> {
-    let logs = &broker.partitions.logs;
-    let dir = logs.dir(log_dir);
+fn remove(broker: &Broker, log_dir: LogDirId, id: &TopicPartition, how: Retire) -> io::Result<()> {
+    let dir = &broker.partitions.dirs[log_dir].store;
     let folder = match dir.retire(id, how, broker.platform.random.uuid()) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => None,
         renamed => Some(renamed?),

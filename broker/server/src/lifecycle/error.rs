@@ -5,16 +5,16 @@ use std::io;
 use engine::controller::ApiError;
 use raft::SubmitError;
 
+use crate::logs::dirs::LogsError;
 use crate::net::provider::JwksError;
 use crate::net::tls_error::TlsError;
-use crate::node::partitions::logs::LogsError;
 
 /// The reason why a broker did not start, or had to stop.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
     /// A log dir cannot be used.
     #[error(transparent)]
-    Logs(#[from] LogsError),
+    LogDirs(#[from] LogsError),
     /// The metadata log cannot be used.
     #[error(transparent)]
     Raft(#[from] raft::StartError),

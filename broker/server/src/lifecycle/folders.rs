@@ -17,16 +17,17 @@ use tracing::error;
 use super::disk_tasks::{self, DiskTask, Finished};
 use super::reconciler::Reconciler;
 use super::restoration::doubt_about;
-use crate::node::partitions::Partitions;
-use crate::node::partitions::conditions::PendingFolder;
-use crate::node::partitions::hosted::{HostedPartition, Partition};
-use crate::node::partitions::topic::log_config;
+use crate::logs::Partitions;
+use crate::logs::damage::conditions::PendingFolder;
+use crate::logs::dirs::LogDirId;
+use crate::logs::hosted::{HostedPartition, Partition};
+use crate::logs::topic::log_config;
 
 /// The number of threads that may create directories in one log dir. One more removes them.
 const CREATORS: usize = 4;
 
 /// A log dir, and whether the tasks are removals. Creations do not wait for those.
-type Lane = (usize, bool);
+type Lane = (LogDirId, bool);
 
 /// The disk tasks in all their stages.
 #[derive(Debug, Default)]
@@ -46,7 +47,7 @@ pub(super) struct Folders {
 }
 
 impl Reconciler {
-    pub(super) fn queue(&mut self, id: &TopicPartition, log_dir: usize, task: DiskTask) {
+    pub(super) fn queue(&mut self, id: &TopicPartition, log_dir: LogDirId, task: DiskTask) {
         let mut pending = self.broker.partitions.pending_folders.lock();
         let has_failed = pending.get(id).is_some_and(|folder| folder.has_failed);
         pending.insert(id.clone(), PendingFolder { log_dir, has_failed });
@@ -89,8 +90,8 @@ impl Reconciler {
         }
         let (partitions, loads) = (&self.broker.partitions, &mut self.folders.loads);
         if loads.is_empty() {
-            loads.resize(partitions.disk_space.len(), 0);
-            let mut dirs = partitions.logs.unopened_dirs();
+            loads.resize(partitions.dirs.len(), 0);
+            let mut dirs = partitions.dirs.unopened_dirs();
             dirs.extend(partitions.registry.partitions().iter().map(|hosted| hosted.log_dir()));
             let pending = partitions.pending_folders.lock();
             let new = pending.iter().filter(|(id, _)| {
@@ -98,16 +99,23 @@ impl Reconciler {
                 let is_open = local.is_some_and(|it| it.partitions.contains_key(&id.partition));
                 !is_open && image.topic(&id.topic).is_some()
             });
-            dirs.into_iter().chain(new.map(|(_, it)| it.log_dir)).for_each(|dir| loads[dir] += 1);
+            dirs.into_iter()
+                .chain(new.map(|(_, it)| it.log_dir))
+                .for_each(|dir| loads[dir.index()] += 1);
         }
         let requested = partitions.moves.take_preference(id);
-        let rank = |&dir: &usize| {
+        let rank = |&dir: &LogDirId| {
             let is_other = requested != Some(dir);
-            (partitions.dir_condition(dir), partitions.is_cordoned(dir), is_other, loads[dir])
+            (
+                partitions.dirs[dir].condition(),
+                partitions.is_cordoned(dir),
+                is_other,
+                loads[dir.index()],
+            )
         };
-        let log_dir = (0..loads.len()).min_by_key(rank).expect("a broker has a log dir");
-        loads[log_dir] += 1;
-        let config = log_config(&self.broker.resolve_topic(image, &id.topic), id, image);
+        let log_dir = partitions.dirs.ids().min_by_key(rank).expect("a broker has a log dir");
+        loads[log_dir.index()] += 1;
+        let config = log_config(&self.broker.partitions.resolve_topic(image, &id.topic), id, image);
         self.queue(id, log_dir, DiskTask::Create(topic_id, config));
     }
 
@@ -121,13 +129,13 @@ impl Reconciler {
     ) {
         if let Some(hosted) = self.hosted_of(id, topic_id) {
             hosted.retire();
-            self.broker.replication.following.forget(&hosted);
+            self.broker.partitions.following.forget(&hosted);
             self.folders.retired.push(Arc::clone(&hosted));
             self.broker.partitions.retired.lock().insert(id.clone(), Arc::clone(&hosted));
             let (log_dir, task) =
                 (hosted.log_dir(), self.removal(image, (id, topic_id), Some(hosted), how));
             self.queue(id, log_dir, task);
-        } else if let Some(log_dir) = self.broker.partitions.logs.dir_of_unopened(id) {
+        } else if let Some(log_dir) = self.broker.partitions.dirs.dir_of_unopened(id) {
             let task = self.removal(image, (id, topic_id), None, how);
             self.queue(id, log_dir, task);
         }
@@ -166,7 +174,7 @@ impl Reconciler {
                 self.queue(&id, log_dir, DiskTask::Remove(None, Retire::Delete));
                 continue;
             }
-            let config = self.broker.resolve_topic(image, &id.topic);
+            let config = self.broker.partitions.resolve_topic(image, &id.topic);
             log.set_config(log_config(&config, &id, image));
             let doubt = restored.as_ref().map(|_| doubt_about(&log));
             let partition = Partition::new(id, topic_id, log);
@@ -179,19 +187,19 @@ impl Reconciler {
 
     /// Adds open logs to the registry, all at once.
     pub(super) fn add_to_registry(&self, hosted: &[(Arc<HostedPartition>, Arc<TopicConfig>)]) {
-        let Partitions { logs, registry, doubt_began, .. } = &self.broker.partitions;
+        let Partitions { dirs, registry, events, .. } = &*self.broker.partitions;
         // A checkpoint must always see a log as either hosted or unopened. For an unopened log, it keeps the previous offsets.
         let unopened = || {
-            hosted.iter().map(|(hosted, _)| hosted).filter(|hosted| logs.is_unopened(&hosted.id))
+            hosted.iter().map(|(hosted, _)| hosted).filter(|hosted| dirs.is_unopened(&hosted.id))
         };
-        let dirs: BTreeSet<usize> = unopened().map(|hosted| hosted.log_dir()).collect();
-        let _guards: Vec<_> = dirs.into_iter().map(|dir| logs.lock_checkpoints(dir)).collect();
+        let ids: BTreeSet<_> = unopened().map(|hosted| hosted.log_dir()).collect();
+        let _guards: Vec<_> = ids.into_iter().map(|id| dirs[id].lock_checkpoints()).collect();
         if !hosted.is_empty() {
             registry.add(hosted);
         }
-        unopened().for_each(|hosted| logs.forget_unopened(&hosted.id));
+        unopened().for_each(|hosted| dirs.forget_unopened(&hosted.id));
         if hosted.iter().any(|(hosted, _)| hosted.doubt().is_some()) {
-            doubt_began.notify_one();
+            events.doubt_began.notify_one();
         }
     }
 
@@ -201,7 +209,7 @@ impl Reconciler {
             && !std::mem::replace(&mut folder.has_failed, true)
         {
             error!(partition = %id, %why, "cannot apply a metadata change; retrying every few seconds");
-            partitions.conditions_changed.notify_one();
+            partitions.events.conditions_changed.notify_one();
         }
     }
 
@@ -209,7 +217,7 @@ impl Reconciler {
         &mut self,
         image: &Image,
         partition: Partition,
-        log_dir: usize,
+        log_dir: LogDirId,
         doubt: Option<Doubt>,
     ) -> Arc<HostedPartition> {
         let (id, topic_id) = (partition.id().clone(), partition.topic_id());

@@ -4,7 +4,6 @@
 //! single broker sends no heartbeats.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use engine::controller::{
@@ -15,7 +14,7 @@ use protocol::ErrorCode;
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 
-use crate::node::Broker;
+use crate::Broker;
 
 /// The pause after a heartbeat that failed, or that did not unfence the broker.
 const SOON: Duration = Duration::from_millis(100);
@@ -145,14 +144,15 @@ async fn report_conditions(broker: &Broker) {
     let mut is_reported = false;
     while is_reported || images.wait_for(|image| image.brokers().len() > 1).await.is_ok() {
         let interval = broker.config().node.broker_heartbeat_interval;
-        let (id, epoch, partitions) = (broker.node_id, broker.epoch(), broker.replica_conditions());
+        let (id, epoch, partitions) =
+            (broker.node_id, broker.epoch(), broker.partitions.replica_conditions());
         let has_any = !partitions.is_empty();
         if has_any || is_reported {
             let report = ReplicaConditions { id, epoch, partitions };
             let reply = broker.controller.submit_within(report, interval).await;
             is_reported = has_any || !matches!(reply, Ok(Ok(())));
         }
-        let _ = timeout(interval, broker.partitions.conditions_changed.notified()).await;
+        let _ = timeout(interval, broker.partitions.events.conditions_changed.notified()).await;
     }
 }
 
@@ -161,7 +161,7 @@ pub(super) async fn register_again(broker: &Broker, registration: &RegisterBroke
     match broker.controller.submit(registration.clone()).await {
         Ok(Ok(epoch)) => {
             info!(epoch, "re-registered with the controller");
-            broker.epoch.store(epoch, Ordering::Release);
+            broker.peers.set_epoch(epoch);
         }
         Ok(Err(refusal)) => warn!(%refusal, "cannot re-register this broker"),
         Err(error) => warn!(%error, "cannot re-register this broker"),

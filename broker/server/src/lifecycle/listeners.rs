@@ -7,9 +7,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
+use client::boxed;
 use config::{BrokerConfig, Listener, Settings};
 use engine::metadata::Endpoint;
-use platform::watch;
+use platform::{Tasks, watch};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpListener;
 use tokio::runtime::Handle;
@@ -18,8 +19,10 @@ use tokio::task::JoinHandle;
 use super::error::StartError;
 use super::node::{Node, OpenedNode};
 use super::registration::host_name;
+use crate::Broker;
+use crate::access::auth::{ListenerAuth, PrincipalCell};
 use crate::api::Dispatcher;
-use crate::auth::{ListenerAuth, PrincipalCell};
+use crate::logs::descriptors::connections_max;
 use crate::net::connection::Limits;
 use crate::net::controllers::{ControllerHandler, NodeAdmission};
 use crate::net::listener::{self, AcceptDelay, Connections, HandlerFactory, Shared, SocketOptions};
@@ -28,8 +31,6 @@ use crate::net::permit::{ConnectionCounts, ConnectionLimits};
 use crate::net::provider;
 use crate::net::scheduler::FairScheduler;
 use crate::net::tls::ServerTls;
-use crate::node::Broker;
-use crate::node::descriptors::connections_max;
 use crate::telemetry::Metrics;
 
 /// A listener with its socket.
@@ -45,6 +46,7 @@ pub struct Bound {
 }
 
 /// Binds every listener.
+#[boxed]
 pub async fn bind_all(config: &BrokerConfig) -> Result<Vec<Bound>, StartError> {
     let options = SocketOptions {
         backlog: config.network.socket_listen_backlog_size,
@@ -103,20 +105,23 @@ pub fn endpoints(bound: &[Bound]) -> Vec<Endpoint> {
 
 /// Starts to serve clients.
 pub fn serve_clients(
-    broker: &Arc<Broker>,
+    node: &Node,
     bound: Vec<Bound>,
     shutdown: &watch::Sender<bool>,
 ) -> Vec<JoinHandle<()>> {
-    let (resources, handlers) = (SharedResources::of_clients(broker), for_clients(broker));
+    let Node { broker, tasks, .. } = node;
+    let resources = SharedResources::of_clients(broker);
+    let handlers = for_clients(broker);
     let config = broker.config();
     let (own, others): (Vec<_>, Vec<_>) =
         bound.into_iter().partition(|bound| bound.listener.name == config.cluster.inter_broker);
     // If clients have no listener of their own, brokers share the connection rate limit with clients.
     let accept_delay =
         if others.is_empty() { Arc::clone(&resources.accept_delay) } else { at_once() };
-    let mut tasks = serve(&resources, &handlers, others, shutdown);
-    tasks.extend(serve(&SharedResources { accept_delay, ..resources }, &handlers, own, shutdown));
-    tasks
+    let mut listeners = serve(&resources, &handlers, others, shutdown, tasks);
+    let resources = SharedResources { accept_delay, ..resources };
+    listeners.extend(serve(&resources, &handlers, own, shutdown, tasks));
+    listeners
 }
 
 /// Starts serving other controllers, brokers that are looking for a controller, and administrators.
@@ -131,6 +136,7 @@ pub fn serve_controllers(
         &for_controllers(node),
         bound,
         shutdown,
+        &node.tasks,
     )
 }
 
@@ -139,11 +145,12 @@ fn serve(
     handlers: &HandlerFactory,
     bound: Vec<Bound>,
     shutdown: &watch::Sender<bool>,
+    tasks: &Tasks,
 ) -> Vec<JoinHandle<()>> {
     let serve = |Bound { listener, socket, tls, auth, .. }: Bound| {
         let shared = resources.for_listener(listener.name.as_str(), handlers, shutdown);
         let shared = Shared { tls, auth, ..shared };
-        tokio::spawn(listener::accept(socket, shared))
+        tokio::spawn(tasks.guard("a listener", listener::accept(socket, shared)))
     };
     bound.into_iter().map(serve).collect()
 }

@@ -19,7 +19,7 @@ use super::error::StartError;
 use super::heartbeats::register_again;
 use super::reconciler::Reconciler;
 use super::registration::AGAIN;
-use crate::node::Broker;
+use crate::Broker;
 
 /// The maximum number of partitions that a log message names.
 const NAMED_MAX: usize = 5;
@@ -46,7 +46,7 @@ impl Reconciler {
     }
 
     fn has_lost(&self, id: &TopicPartition, topic: TopicId, index: PartitionIndex) -> bool {
-        let logs = &self.broker.partitions.logs;
+        let dirs = &self.broker.partitions.dirs;
         let local = self.local.topics.get(&id.topic);
         let local = local.and_then(|local| local.partitions.get(&index));
         if local.is_none_or(|local| local.topic_id != topic) {
@@ -62,16 +62,16 @@ impl Reconciler {
             }
             // A log can only have had records if a checkpoint lists it. If the directory is left over from a deleted topic
             // with the same name, the checkpoint entry refers to that topic.
-            let is_listed = (0..logs.dirs().len()).any(|log_dir| logs.lists(log_dir, id));
-            return !logs.are_intact() || is_listed && local.is_none();
+            let is_listed = dirs.iter().any(|dir| dir.lists(id));
+            return !dirs.are_intact() || is_listed && local.is_none();
         }
         match self.hosted_of(id, topic) {
             Some(hosted) => {
                 let is_cut = hosted.lock().is_ok_and(|held| held.log().lost().is_some());
-                is_cut || logs.is_outdated(hosted.log_dir())
+                is_cut || dirs[hosted.log_dir()].is_outdated()
             }
             // A log that cannot be opened may still be complete.
-            None => logs.dir_of_unopened(id).is_some_and(|log_dir| logs.is_outdated(log_dir)),
+            None => dirs.dir_of_unopened(id).is_some_and(|log_dir| dirs[log_dir].is_outdated()),
         }
     }
 }
@@ -91,7 +91,7 @@ pub(super) async fn report(
     }
     let process = *process;
     let settled =
-        broker.blocking(move |broker| broker.partitions.logs.mark_dirs_current(process)).await;
+        broker.blocking(move |broker| broker.partitions.dirs.mark_dirs_current(process)).await;
     Ok(settled.map_err(io::Error::other)??)
 }
 

@@ -9,11 +9,11 @@ use engine::metadata::Image;
 use platform::Platform;
 use raft::Adopted;
 use storage::dir::{ClusterId, DirectoryId, LogDir, OpenError, Owner, refuse_foreign};
-use storage::disk::{AnyDisk, Disk, OsDisk, read_file, write_file};
+use storage::disk::{AnyDisk, Disk, read_file, write_file};
 
 use super::bootstrap::BootstrapMetadata;
 use super::error::StartError;
-use crate::node::partitions::logs::{Logs, LogsError};
+use crate::logs::dirs::{LogDirs, LogsError};
 
 #[derive(Debug)]
 pub(super) struct MetadataDir {
@@ -27,7 +27,7 @@ pub(super) struct MetadataDir {
     /// The initial users and feature levels of the cluster, if this node bootstraps it.
     pub(super) bootstrap: BootstrapMetadata,
     /// The open directory; `None` if the metadata dir is also one of the log dirs.
-    own: Option<LogDir<AnyDisk>>,
+    own: Option<LogDir>,
 }
 
 impl MetadataDir {
@@ -64,9 +64,9 @@ impl MetadataDir {
     }
 
     /// Returns the dir's id, which identifies this node among the controllers.
-    pub(super) fn directory_id(&self, logs: &Logs) -> DirectoryId {
+    pub(super) fn directory_id(&self, logs: &LogDirs) -> DirectoryId {
         let dir = self.own.as_ref();
-        let dir = dir.or_else(|| logs.dirs().find(|dir| is_same(dir.path(), &self.path)));
+        let dir = dir.or_else(|| logs.stores().find(|dir| is_same(dir.path(), &self.path)));
         let id = dir.and_then(|dir| dir.identity().directory_id);
         id.expect("the metadata dir is open, and an open dir has an id")
     }
@@ -94,7 +94,7 @@ impl MetadataDir {
     }
 
     /// Marks this dir and all log dirs as belonging to the cluster.
-    pub(super) fn join(&mut self, logs: &mut Logs, cluster_id: &str) -> Result<(), LogsError> {
+    pub(super) fn join(&mut self, logs: &mut LogDirs, cluster_id: &str) -> Result<(), LogsError> {
         logs.join(cluster_id)?;
         match (&mut self.own, ClusterId::new(cluster_id)) {
             (Some(own), Some(cluster_id)) => Ok(own.join(&cluster_id)?),
@@ -104,7 +104,7 @@ impl MetadataDir {
 }
 
 /// Returns `metadata.log.dir`. The default is the entry of `log.dirs` that holds the metadata log, or else the first entry.
-pub fn path<D: Disk>(disk: &D, config: &BrokerConfig) -> PathBuf {
+pub fn path(disk: &AnyDisk, config: &BrokerConfig) -> PathBuf {
     let found = match config.controller.metadata_log_dir {
         Some(_) => None,
         None => config.cluster.log_dirs.iter().find(|path| raft::has_log(disk, path)),
@@ -118,8 +118,8 @@ const INITIAL_CONTROLLERS: &str = "sapwood-initial-controllers";
 /// Stores the initial controllers in a metadata dir that has no log yet.
 pub fn set_initial_controllers(dir: &Path, first: &InitialControllers) -> io::Result<()> {
     let text = format!("{first}\n");
-    write_file(&OsDisk, &dir.join(INITIAL_CONTROLLERS), text.as_bytes())?;
-    OsDisk.sync_dir(dir)
+    write_file(&AnyDisk::OS, &dir.join(INITIAL_CONTROLLERS), text.as_bytes())?;
+    AnyDisk::OS.sync_dir(dir)
 }
 
 fn initial_controllers(

@@ -1,7 +1,7 @@
 //! Starts a broker, and stops it.
 //!
 //! [`OpenedNode`] opens the log dirs, starts the controller and its Raft log, registers the broker, opens the partitions
-//! that the metadata assigns to it (`reconciler`), and opens the listeners. The result is a [`crate::node::Broker`].
+//! that the metadata assigns to it (`reconciler`), and opens the listeners. The result is a [`crate::Broker`].
 
 mod bootstrap;
 mod certificates;
@@ -24,6 +24,8 @@ mod reconciler;
 mod reconfigure;
 pub mod registration;
 mod restoration;
+#[cfg(test)]
+mod tests;
 
 pub use bootstrap::BootstrapMetadata;
 pub use certificates::{certificate_validity, load_checked};

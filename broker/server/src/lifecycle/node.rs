@@ -3,18 +3,16 @@
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
+use client::boxed;
 use client::platform::Connector;
 use config::{BrokerConfig, Settings, Tls};
 use engine::controller::{self, RegisterBroker};
 use engine::metadata::{Endpoint, Image};
-use futures::FutureExt;
-use futures::future::{Shared, try_join_all};
-use platform::{Platform, Vital, watch};
+use platform::{Platform, Tasks, watch};
 use protocol::ids::NodeId;
 use raft::{ControllerConnections, Deps, RaftHost, RaftOptions};
 use storage::dir::Process;
 use tokio::sync::oneshot;
-use tokio::task::JoinHandle;
 use tracing::warn;
 
 use super::config_rules::Rows;
@@ -26,16 +24,17 @@ use super::parts::Parts;
 use super::quorum::{NodeIdentity, addresses, founders, join_quorum, named};
 use super::reconciler::Reconciler;
 use super::registration::{register, registration};
+use crate::Broker;
+use crate::access::{self, audit_writer};
 use crate::api::BrokerHandle;
-use crate::housekeeping;
-use crate::housekeeping::cleaner::{self, Cleaner};
+use crate::link::sources::LinkSources;
+use crate::logs::dirs::probe;
+use crate::logs::dirs::{LogDirs, LogsError};
+use crate::logs::sync::flushers;
+use crate::logs::sync::wake_queue::WakeQueue;
 use crate::net::tls;
-use crate::node::Broker;
-use crate::node::links::LinkSources;
-use crate::node::partitions::logs::{Logs, LogsError};
-use crate::node::partitions::wake_queue::WakeQueue;
-use crate::replication;
 use crate::telemetry::Metrics;
+use crate::{coordinators, link, queues, replication};
 
 /// The epoch of a node that is not a broker.
 const NOT_REGISTERED: i64 = -1;
@@ -47,14 +46,16 @@ pub struct OpenedNode {
     pub(super) platform: Platform,
     pub(super) settings: Arc<ArcSwap<Settings>>,
     metadata: MetadataDir,
-    logs: Logs,
+    logs: LogDirs,
     pub(super) controller: Arc<RaftHost>,
     pub(super) metrics: Arc<Metrics>,
     pub(super) broker_handle: BrokerHandle,
+    pub(super) tasks: Tasks,
 }
 
 impl OpenedNode {
     /// Opens the log dirs and the metadata log. `controllers_at` lists the endpoints of this node's controller listeners, if any.
+    #[boxed]
     pub async fn open(
         platform: Platform,
         settings: Settings,
@@ -62,8 +63,8 @@ impl OpenedNode {
     ) -> Result<Self, StartError> {
         let config = Arc::clone(settings.broker());
         let metadata = MetadataDir::take(&platform, &config).map_err(LogsError::from)?;
-        let logs = Logs::open(&platform, &config, metadata.has_log)?;
-        housekeeping::audit::check(&config.audit).await.map_err(StartError::Audit)?;
+        let logs = LogDirs::open(&platform, &config, metadata.has_log)?;
+        audit_writer::check(&config.audit).await.map_err(StartError::Audit)?;
         let settings = Arc::new(ArcSwap::from_pointee(settings));
         let identity =
             NodeIdentity { directory_id: metadata.directory_id(&logs), endpoints: controllers_at };
@@ -71,7 +72,16 @@ impl OpenedNode {
         let controller = controller.await?;
         let metrics = Arc::new(Metrics::default());
         let broker_handle = BrokerHandle::default();
-        Ok(Self { platform, settings, metadata, logs, controller, metrics, broker_handle })
+        Ok(Self {
+            platform,
+            settings,
+            metadata,
+            logs,
+            controller,
+            metrics,
+            broker_handle,
+            tasks: Tasks::default(),
+        })
     }
 
     /// Returns this node's copy of the metadata.
@@ -81,6 +91,7 @@ impl OpenedNode {
 
     /// Bootstraps the cluster or rejoins it, registers as reachable at `endpoints`, and opens the
     /// partitions. The node leads and follows partitions only after [`enter`](Node::enter) is called.
+    #[boxed]
     pub async fn join(self, endpoints: Vec<Endpoint>) -> Result<Node, StartError> {
         let controller = Arc::clone(self.controller());
         let joined = self.join_cluster(endpoints).await;
@@ -91,10 +102,18 @@ impl OpenedNode {
     }
 
     async fn join_cluster(self, endpoints: Vec<Endpoint>) -> Result<Node, StartError> {
-        let Self { platform, settings, mut metadata, mut logs, controller, metrics, broker_handle } =
-            self;
+        let Self {
+            platform,
+            settings,
+            mut metadata,
+            mut logs,
+            controller,
+            metrics,
+            broker_handle,
+            tasks,
+        } = self;
         let config = Arc::clone(settings.load().broker());
-        join_quorum(&controller, &config, metadata.initial.as_ref()).await?;
+        join_quorum(&controller, &config, metadata.initial.as_ref(), &tasks).await?;
         let (cluster_id, users) = (logs.cluster_id().map(Arc::from), &mut metadata.bootstrap.users);
         controller.join_cluster(cluster_id, std::mem::take(users), &platform.random).await?;
         let image = controller.image();
@@ -116,8 +135,7 @@ impl OpenedNode {
             None => NOT_REGISTERED,
         };
 
-        let mut background = Vec::new();
-        let wakes = wake_queue(&platform, &mut background)?;
+        let wakes = wake_queue(&platform, &tasks)?;
         let cluster_id = cluster_id.into();
         let sources = LinkSources::new(Arc::clone(&platform.connector));
         let connector = connector("other brokers", config.cluster.to_brokers(), &platform)?;
@@ -136,7 +154,7 @@ impl OpenedNode {
         let broker = Arc::new(parts.into_broker(&config));
         broker_handle.set(&broker);
         let registration = registration.map(|registration| (registration, process));
-        let node = Node::open(&broker, metadata, background, registration).await;
+        let node = Node::open(&broker, metadata, tasks, registration).await;
         // The flushers hold a reference to the broker, and only end when the queue is closed.
         node.inspect_err(|_| broker.partitions.flush_queue.close())
     }
@@ -147,11 +165,9 @@ impl OpenedNode {
 pub struct Node {
     /// The state that the tasks of the node share.
     pub broker: Arc<Broker>,
-    background: Vec<JoinHandle<()>>,
-    cleaner: Arc<Cleaner>,
+    pub(super) tasks: Tasks,
     /// One receiver per flusher, notified when that flusher exits.
-    flushers: Vec<Shared<oneshot::Receiver<()>>>,
-    vital: Vital,
+    flushers: Vec<oneshot::Receiver<()>>,
     /// True once clients are served.
     serves: watch::Sender<bool>,
     /// Locked until the metadata log is closed.
@@ -163,11 +179,10 @@ impl Node {
     async fn open(
         broker: &Arc<Broker>,
         metadata: MetadataDir,
-        mut background: Vec<JoinHandle<()>>,
+        tasks: Tasks,
         registration: Option<(RegisterBroker, Process)>,
     ) -> Result<Self, StartError> {
-        let flushers = housekeeping::flush::start(broker)?;
-        let flushers = flushers.into_iter().map(FutureExt::shared).collect();
+        let flushers = flushers::start(&broker.partitions, &tasks)?;
         let failed = std::io::Error::other;
         let opened = broker.blocking(|broker| Reconciler::open(Arc::clone(broker))).await;
         let reconciler = opened.map_err(failed)??;
@@ -175,33 +190,26 @@ impl Node {
             lost_replicas::report(broker, registration, reconciler.lost_replicas()).await?;
         }
         replication::Comparer::new(broker).resolve_alone().await;
-        housekeeping::disk_probe::start_watchdog(broker)?;
+        probe::start_watchdog(&broker.partitions, &tasks)?;
         let reconciler = reconciler.catch_up().await.map_err(failed)?;
-        let cleaner = Arc::new(Cleaner::new(Arc::clone(broker)));
+        tasks.vital("the metadata reconciler", reconciler.run());
+        replication::start(broker, &tasks);
+        coordinators::start(broker, &tasks);
+        queues::start(broker, &tasks);
+        link::start(broker, &tasks);
+        broker.partitions.start(&tasks, &broker.access.quotas.stored);
+        broker.peers.start(&tasks);
+        access::start(broker, &tasks);
         let serves = watch::Sender::new(false);
-        let vital = Vital::default();
-        background.extend([
-            vital.run("the metadata reconciler", reconciler.run()),
-            vital.run("replication", replication::run(Arc::clone(broker))),
-            tokio::spawn(crate::link::run(Arc::clone(broker))),
-            vital.run("the upkeep of links", crate::link::upkeep::run(Arc::clone(broker))),
-            tokio::spawn(cleaner::run(Arc::clone(&cleaner))),
-            tokio::spawn(housekeeping::run(Arc::clone(broker), Arc::clone(&cleaner))),
-            tokio::spawn(housekeeping::clock::run(Arc::clone(broker))),
-            tokio::spawn(housekeeping::audit::run(Arc::clone(broker))),
-            tokio::spawn(housekeeping::disk_probe::run(Arc::clone(broker))),
-            tokio::spawn(housekeeping::mover::run(Arc::clone(broker), Arc::clone(&cleaner))),
-            tokio::spawn(housekeeping::scrubber::run(Arc::clone(broker), Arc::clone(&cleaner))),
-        ]);
-        background.extend(registration.map(|(registration, _)| {
+        if let Some((registration, _)) = registration {
             let run = heartbeats::run(Arc::clone(broker), registration, serves.subscribe());
-            vital.run("the broker's heartbeats", run)
-        }));
-        let broker = Arc::clone(broker);
-        Ok(Self { broker, background, cleaner, flushers, vital, serves, _metadata: metadata })
+            tasks.vital("the broker's heartbeats", run);
+        }
+        Ok(Self { broker: Arc::clone(broker), tasks, flushers, serves, _metadata: metadata })
     }
 
     /// Reports that clients are served from now on, and waits until the controller has unfenced this broker.
+    #[boxed]
     pub async fn enter(&self) {
         if !self.is_broker() {
             return;
@@ -213,6 +221,7 @@ impl Node {
     }
 
     /// Hands over this broker's partitions to other brokers before it stops, where possible. Takes a few seconds at most.
+    #[boxed]
     pub async fn hand_over(&self) {
         if self.is_broker() && self.broker.config().node.controlled_shutdown_enable {
             heartbeats::hand_over(&self.broker).await;
@@ -230,30 +239,25 @@ impl Node {
     }
 
     /// Waits until an essential part of the broker fails.
+    #[boxed]
     pub async fn failed(&self) -> StartError {
         let metadata = self.broker.controller.stopped();
-        let flushers = try_join_all(self.flushers.iter().cloned());
         tokio::select! {
             biased;
             Err(why) = metadata => StartError::MetadataFailed(why),
-            Err(_) = flushers => StartError::PartFailed("a flusher"),
-            part = self.vital.failed() => StartError::PartFailed(part),
+            part = self.tasks.failed() => StartError::PartFailed(part),
         }
     }
 
     /// Syncs and closes every log, and leaves the marker that lets the next start skip recovery.
     /// Must be called only after the broker has stopped serving clients.
+    #[boxed]
     pub async fn stop(self) {
-        self.cleaner.stop();
+        self.broker.partitions.compactions.stop();
         if let Some(audit) = &self.broker.access.audit {
             audit.finish().await;
         }
-        for task in &self.background {
-            task.abort();
-        }
-        for task in self.background {
-            let _ = task.await;
-        }
+        self.tasks.abort().await;
         let broker = self.broker;
         // A reconciler pass in progress outlives its aborted task. Wait for it, because it may load another coordinator.
         let _ = broker.blocking(|broker| *broker.partitions.may_change.write() = false).await;
@@ -264,10 +268,11 @@ impl Node {
         for flusher in self.flushers {
             let _ = flusher.await;
         }
-        let all_closed = broker.blocking(|broker| broker.close_logs()).await.unwrap_or(false);
+        let all_closed =
+            broker.blocking(|broker| broker.partitions.close_logs()).await.unwrap_or(false);
         broker.controller.shutdown().await;
         if all_closed {
-            broker.partitions.logs.close(broker.epoch());
+            broker.partitions.dirs.close(broker.epoch());
         } else {
             warn!("some logs could not be closed cleanly; the next start recovers them");
         }
@@ -280,24 +285,21 @@ fn has_replicas(image: &Image, id: NodeId) -> bool {
     partitions.any(|partition| partition.replicas.contains(&id))
 }
 
-fn wake_queue(
-    platform: &Platform,
-    background: &mut Vec<JoinHandle<()>>,
-) -> std::io::Result<Arc<WakeQueue>> {
+fn wake_queue(platform: &Platform, tasks: &Tasks) -> std::io::Result<Arc<WakeQueue>> {
     if platform.workers.are_simulated() {
         return Ok(Arc::new(WakeQueue::at_once()));
     }
     let (wakes, receiver) = WakeQueue::new()?;
     let wakes = Arc::new(wakes);
     let run = Arc::clone(&wakes);
-    background.push(tokio::spawn(async move { run.run(receiver).await }));
+    tasks.vital("the wake queue", async move { run.run(receiver).await });
     Ok(wakes)
 }
 
 async fn open_controller(
     config: &BrokerConfig,
     settings: &Arc<ArcSwap<Settings>>,
-    logs: &Logs,
+    logs: &LogDirs,
     metadata: &MetadataDir,
     identity: NodeIdentity,
     platform: &Platform,

@@ -8,23 +8,22 @@ use engine::partition::Doubt;
 use engine::reconcile::{LocalPartition, Origin, Role};
 use protocol::ids::{LeaderEpoch, TopicId, TopicPartition};
 use storage::dir::Retire;
-use storage::disk::AnyDisk;
 use storage::log::Log;
 use tracing::{error, warn};
 
 use super::reconciler::Reconciler;
 use super::restoration::doubt_about;
-use crate::node::Broker;
-use crate::node::partitions::hosted::Partition;
-use crate::node::partitions::logs::FoundLog;
-use crate::node::partitions::topic::log_config;
+use crate::Broker;
+use crate::logs::dirs::FoundLog;
+use crate::logs::hosted::Partition;
+use crate::logs::topic::log_config;
 
 /// A log that was found, and the result of opening it.
 struct Opened {
     found: FoundLog,
     topic_id: TopicId,
     /// `None` if it could not be opened, which has been logged.
-    log: Option<Log<AnyDisk>>,
+    log: Option<Log>,
 }
 
 /// The minimum number of logs to open in parallel. Opening a log mostly waits for the disk, and the
@@ -40,12 +39,13 @@ fn open_all(broker: &Arc<Broker>, image: &Image, found: &[FoundLog]) -> Vec<Open
 
 fn open_one(broker: &Broker, image: &Image, found: &FoundLog) -> Opened {
     let partition = &found.partition;
-    let config = log_config(&broker.resolve_topic(image, &partition.topic), partition, image);
+    let config =
+        log_config(&broker.partitions.resolve_topic(image, &partition.topic), partition, image);
     // If the log's directory has no topic id, look the topic up by name.
     let by_name = || image.topic(&partition.topic).map_or(TopicId::ZERO, |topic| topic.id);
-    let topic_id = broker.partitions.logs.topic_id(found).unwrap_or_else(by_name);
-    let is_logged = broker.partitions.logs.is_unopened(partition);
-    let log = match broker.partitions.logs.open_found(found, config, broker.platform.clock.wall()) {
+    let topic_id = broker.partitions.dirs.topic_id(found).unwrap_or_else(by_name);
+    let is_logged = broker.partitions.dirs.is_unopened(partition);
+    let log = match broker.partitions.dirs.open_found(found, config, broker.platform.clock.wall()) {
         Ok(mut log) => {
             // No checksum covers a batch's epoch. The batch is its own evidence, so this need not be durable.
             let known = image
@@ -64,7 +64,7 @@ fn open_one(broker: &Broker, image: &Image, found: &FoundLog) -> Opened {
             // The controller hears only of the losses in topics that exist, so a log that goes to the trash must remember its own.
             let is_deleted = image.trash().deleted_at(topic_id).is_some() && by_name() != topic_id;
             if is_deleted
-                && (log.lost().is_some() || broker.partitions.logs.is_outdated(found.log_dir))
+                && (log.lost().is_some() || broker.partitions.dirs[found.log_dir].is_outdated())
             {
                 drop(log.mark_suspect(log.end_offset()));
             }
@@ -72,7 +72,7 @@ fn open_one(broker: &Broker, image: &Image, found: &FoundLog) -> Opened {
         }
         Err(error) => {
             if !is_logged {
-                let log_dir = broker.partitions.logs.dir(found.log_dir).path().display();
+                let log_dir = broker.partitions.dirs[found.log_dir].store.path().display();
                 error!(%partition, %log_dir, %error, "cannot open a log; its partition is offline, and its files are left unchanged");
             }
             None
@@ -89,7 +89,8 @@ impl Reconciler {
         let all =
             BTreeSet::from_iter(opened.iter().map(|it| (it.topic_id, it.found.partition.clone())));
         for Opened { found, topic_id, log } in opened {
-            let high_watermark = self.broker.partitions.logs.high_watermark(&found);
+            let high_watermark =
+                self.broker.partitions.dirs[found.log_dir].high_watermark(&found.partition);
             let FoundLog { partition, log_dir } = found;
             let role = Role::Idle { epoch: LeaderEpoch::NONE };
             let is_wanted = image.topic(&partition.topic).is_some_and(|topic| topic.id == topic_id);
@@ -103,17 +104,17 @@ impl Reconciler {
             });
             if successor.is_some_and(|successor| all.contains(&(topic_id, successor))) {
                 // An earlier copy of the log dir has left this log, which has returned from the trash under another name since.
-                self.broker.partitions.logs.mark_unopened(&partition, log_dir);
+                self.broker.partitions.dirs.mark_unopened(&partition, log_dir);
                 continue;
             }
-            if !self.broker.partitions.logs.lists(log_dir, &partition) {
+            if !self.broker.partitions.dirs[log_dir].lists(&partition) {
                 self.folders.unlisted.insert(partition.clone());
             }
-            let config = self.broker.resolve_topic(image, &partition.topic);
-            let logs = &self.broker.partitions.logs;
-            let was_closed = logs.dir(log_dir).last_shutdown().is_clean();
+            let config = self.broker.partitions.resolve_topic(image, &partition.topic);
+            let dirs = &self.broker.partitions.dirs;
+            let was_closed = dirs[log_dir].store.last_shutdown().is_clean();
             let doubt = match was_closed && log.suspect_from().is_none() {
-                true => logs.are_starts_damaged(log_dir).then_some(Doubt::Crash),
+                true => dirs[log_dir].are_starts_damaged().then_some(Doubt::Crash),
                 false => Some(doubt_about(&log)),
             };
             let opened = Partition::new(partition, topic_id, log);
@@ -128,12 +129,12 @@ impl Reconciler {
     /// Sets aside the damaged logs on which their partitions no longer depend. The next plan creates them anew.
     fn replace_damaged(&mut self, image: &Image) {
         let me = self.broker.node_id;
-        for id in self.broker.partitions.logs.unopened() {
+        for id in self.broker.partitions.dirs.unopened() {
             let is_spare = image.partition(&id.topic, id.partition).is_some_and(|known| {
                 known.leader.is_some() && !known.isr.contains(&me) && !known.eligible.contains(&me)
             });
             if is_spare
-                && self.broker.partitions.logs.is_damaged(&id)
+                && self.broker.partitions.dirs.is_damaged(&id)
                 && !self.folders.busy.contains(&id)
             {
                 self.remove(image, &id, TopicId::ZERO, Retire::Stray);
@@ -147,9 +148,10 @@ impl Reconciler {
         self.replace_damaged(image);
         let partitions = &self.broker.partitions;
         let (began, mut found) =
-            (self.broker.platform.clock.instant(), partitions.logs.to_open_again());
+            (self.broker.platform.clock.instant(), partitions.dirs.to_open_again());
         found.retain(|it| {
-            partitions.is_responsive(it.log_dir) && !self.folders.busy.contains(&it.partition)
+            partitions.dirs[it.log_dir].is_responsive()
+                && !self.folders.busy.contains(&it.partition)
         });
         if found.is_empty() || began < self.open_again_at {
             return;

@@ -1,31 +1,32 @@
 //! The parts of a broker, before its partitions are open.
 
 use std::sync::Arc;
-use std::sync::atomic::AtomicI64;
 
 use arc_swap::ArcSwap;
 use config::{BrokerConfig, Settings};
 use platform::Platform;
 use raft::RaftHost;
 
-use crate::node::Broker;
-use crate::node::access::Access;
-use crate::node::coordinators::Coordinators;
-use crate::node::coordinators::coordinator_map::Services;
-use crate::node::links::LinkSources;
-use crate::node::links::switching::Switching;
-use crate::node::partitions::Partitions;
-use crate::node::partitions::logs::Logs;
-use crate::node::partitions::wake_queue::WakeQueue;
-use crate::node::peers::Peers;
-use crate::node::replication::Replication;
-use crate::node::shares::Shares;
+use crate::Broker;
+use crate::access::Access;
+use crate::api::RecordResources;
+use crate::coordinators::Coordinators;
+use crate::coordinators::coordinator_map::Services;
+use crate::link::Links;
+use crate::link::sources::LinkSources;
+use crate::link::switching::Switching;
+use crate::logs::dirs::LogDirs;
+use crate::logs::sync::wake_queue::WakeQueue;
+use crate::logs::{self, Partitions};
+use crate::peers::Peers;
+use crate::queues::Shares;
+use crate::replication::Replication;
 use crate::telemetry::Metrics;
 
 pub(super) struct Parts {
     pub(super) platform: Platform,
     pub(super) settings: Arc<ArcSwap<Settings>>,
-    pub(super) logs: Logs,
+    pub(super) logs: LogDirs,
     pub(super) cluster_id: Arc<str>,
     pub(super) controller: Arc<RaftHost>,
     pub(super) metrics: Arc<Metrics>,
@@ -49,8 +50,17 @@ impl Parts {
             wakes,
             sources,
         } = self;
-        let partitions = Partitions::new(&platform, &settings, &metrics, logs, wakes);
-        let peers = Peers::new(&platform, &settings, &controller);
+        let node_id = config.cluster.node_id;
+        let peers = Arc::new(Peers::new(&platform, &settings, &controller, epoch));
+        let services = logs::Services {
+            node_id,
+            platform: platform.clone(),
+            settings: Arc::clone(&settings),
+            controller: Arc::clone(&controller),
+            metrics: Arc::clone(&metrics),
+            peers: Arc::clone(&peers),
+        };
+        let partitions = Arc::new(Partitions::new(services, logs, wakes));
         let services = Services {
             clock: platform.clock,
             clock_check: Arc::clone(&peers.clock_check),
@@ -61,21 +71,19 @@ impl Parts {
             metrics: Arc::clone(&metrics),
         };
         Broker {
-            node_id: config.cluster.node_id,
+            node_id,
             cluster_id,
-            epoch: AtomicI64::new(epoch),
             settings,
             controller,
-            metrics,
+            peers,
             partitions,
+            access: Arc::new(Access::new(config, platform.clock)),
             coordinators: Coordinators::new(config, services),
             replication: Replication::default(),
             shares: Shares::default(),
-            peers,
-            sources,
-            notices: crate::node::notices::Notices::default(),
-            switching: Switching::default(),
-            access: Arc::new(Access::new(config, platform.clock)),
+            links: Links { sources, switching: Switching::default() },
+            records: RecordResources::new(&platform, config, &metrics),
+            metrics,
             platform,
         }
     }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use config::{BrokerConfig, HostPort, InitialControllers, Voter};
 use engine::metadata::{Endpoint, KNOWN_FEATURES};
+use platform::Tasks;
 use protocol::ids::NodeId;
 use raft::{ConfiguredController, JoinOptions, Member, QuorumRole, RaftHost};
 use storage::dir::DirectoryId;
@@ -16,6 +17,7 @@ pub(super) async fn join_quorum(
     controller: &Arc<RaftHost>,
     config: &BrokerConfig,
     initial: Option<&InitialControllers>,
+    tasks: &Tasks,
 ) -> Result<(), StartError> {
     let arrival = arrival(config, initial);
     if arrival.controllers.is_empty() {
@@ -25,11 +27,13 @@ pub(super) async fn join_quorum(
     // Other nodes cannot connect to a broker-only node, so it fetches its Raft messages instead. Both tasks end with the `RaftHost`.
     if !config.node.process_roles.controller {
         let (controller, arrival) = (Arc::clone(controller), Arc::clone(&arrival));
-        tokio::spawn(async move { controller.fetch_relayed_messages(&arrival).await });
+        let fetch = async move { controller.fetch_relayed_messages(&arrival).await };
+        tokio::spawn(tasks.guard("the fetching of metadata", fetch));
     }
     controller.join_quorum(&arrival).await?;
     let controller = Arc::clone(controller);
-    tokio::spawn(async move { controller.maintain_membership(&arrival).await });
+    let maintain = async move { controller.maintain_membership(&arrival).await };
+    tokio::spawn(tasks.guard("the membership in the quorum", maintain));
     Ok(())
 }
 

@@ -10,7 +10,7 @@ use futures::future::join_all;
 use tokio::time::sleep;
 use tracing::warn;
 
-use crate::node::Broker;
+use crate::Broker;
 
 /// Runs until it is aborted.
 pub(super) async fn run(broker: Arc<Broker>) {

@@ -24,8 +24,8 @@ use super::disk_tasks::{DiskTask, Finished};
 use super::folders::Folders;
 use super::leaderships;
 use super::restoration::{self, Restoration};
-use crate::node::Broker;
-use crate::node::partitions::hosted::{HostedPartition, PartitionGuard};
+use crate::Broker;
+use crate::logs::hosted::{HostedPartition, PartitionGuard};
 
 /// The delay after a failure before everything is checked again.
 const RETRY: Duration = Duration::from_secs(5);
@@ -55,7 +55,7 @@ enum Cause {
 impl Reconciler {
     /// Opens every log in the log dirs, several at a time.
     pub(super) fn open(broker: Arc<Broker>) -> std::io::Result<Self> {
-        let found = broker.partitions.logs.find()?;
+        let found = broker.partitions.dirs.find()?;
         let mut reconciler = Self {
             broker,
             local: Local::default(),
@@ -66,8 +66,8 @@ impl Reconciler {
             open_again_at: Instant::default(),
         };
         reconciler.open_logs(&reconciler.broker.image(), &found.logs);
-        let logs = &reconciler.broker.partitions.logs;
-        (0..logs.dirs().len()).for_each(|log_dir| logs.finish_replay(log_dir));
+        let dirs = &reconciler.broker.partitions.dirs;
+        dirs.ids().for_each(|log_dir| dirs.finish_replay(log_dir));
         for (moving, target) in found.moves {
             reconciler.broker.partitions.resume_move(moving, target)?;
         }
@@ -102,7 +102,7 @@ impl Reconciler {
                 biased;
                 _ = retry.tick(), if had_failures => Cause::Review,
                 Some(finished) = self.folders.running.join_next() => Cause::Progress(finished?),
-                () = broker.partitions.doubt_ended.notified() => Cause::Review,
+                () = broker.partitions.events.doubt_ended.notified() => Cause::Review,
                 changed = images.changed() => match changed {
                     Ok(()) => Cause::Progress(Vec::new()),
                     Err(_) => return Ok(()),
@@ -213,7 +213,7 @@ impl Reconciler {
             }
         }
         self.broker.partitions.registry.remove(&std::mem::take(&mut self.folders.retired));
-        self.broker.partitions.registry_changed.send_modify(|count| *count += 1);
+        self.broker.partitions.registry.changed.send_modify(|count| *count += 1);
     }
 
     fn perform_one(&mut self, image: &Image, action: &Action) -> Result<(), String> {
@@ -232,14 +232,14 @@ impl Reconciler {
             Action::Create { partition, topic_id } => self.create(image, partition, *topic_id),
             Action::Suspend { partition, epoch } => {
                 let hosted = self.hosted(partition)?;
-                self.broker.replication.following.forget(&hosted);
+                self.broker.partitions.following.forget(&hosted);
                 lock(&hosted)?.go_offline(ErrorCode::LeaderNotAvailable);
                 self.note_role(partition, Role::Idle { epoch: *epoch });
             }
             Action::Follow { partition, leader, epoch } => {
                 let Some(hosted) = self.ready(partition)? else { return Ok(()) };
                 lock(&hosted)?.follow(*leader, *epoch);
-                self.broker.replication.following.follow(*leader, &hosted);
+                self.broker.partitions.following.follow(*leader, &hosted);
                 self.note_role(partition, Role::Follower { leader: *leader, epoch: *epoch });
             }
             Action::Lead { partition, leadership } => self.lead(image, partition, leadership)?,
@@ -253,8 +253,8 @@ impl Reconciler {
     /// Returns a partition if it may get records: its log dir has not failed, and a checkpoint lists it.
     fn ready(&mut self, id: &TopicPartition) -> Result<Option<Arc<HostedPartition>>, String> {
         let hosted = self.hosted(id)?;
-        if self.broker.partitions.has_failed(hosted.log_dir()) || hosted.is_poisoned() {
-            self.broker.replication.following.forget(&hosted);
+        if self.broker.partitions.dirs[hosted.log_dir()].has_failed() || hosted.is_poisoned() {
+            self.broker.partitions.following.forget(&hosted);
             return Ok(None);
         }
         if self.folders.unlisted.contains(&hosted.id) {
@@ -272,25 +272,25 @@ impl Reconciler {
     ) -> Result<(), String> {
         let Leadership { epoch, partition_epoch, .. } = leadership;
         let Some(hosted) = self.ready(partition)? else { return Ok(()) };
-        self.broker.replication.following.forget(&hosted);
+        self.broker.partitions.following.forget(&hosted);
         let mut held = lock(&hosted)?;
         let now = self.broker.platform.clock.instant();
         if held.leader().is_err() {
             if hosted.doubt().is_some() {
                 // The controller had no report of the doubt.
                 held.go_offline(ErrorCode::LeaderNotAvailable);
-                self.broker.partitions.conditions_changed.notify_one();
+                self.broker.partitions.events.conditions_changed.notify_one();
                 return Ok(());
             }
             hosted.traffic.restart(now, held.offsets().end == protocol::ids::Offset::ZERO);
         }
         held.set_linked(image.links().is_copy(hosted.topic_id));
         held.become_leader(leadership.clone(), now);
-        self.broker.end_old_transactions(&self.broker.image(), &hosted, &mut held);
+        self.broker.partitions.end_old_transactions(&self.broker.image(), &hosted, &mut held);
         drop(held);
         if !leadership.eligible.is_empty() {
             // After a crash, no follower would be there to restore the high watermark.
-            self.broker.partitions.logs.want_checkpoints(hosted.log_dir());
+            self.broker.partitions.dirs[hosted.log_dir()].want_checkpoints();
         }
         self.broker.replication.candidates.note(&hosted);
         self.note_role(

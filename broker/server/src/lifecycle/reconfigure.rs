@@ -7,7 +7,7 @@ use protocol::ids::TopicName;
 use tracing::warn;
 
 use super::reconciler::{Reconciler, lock};
-use crate::node::partitions::topic::log_config;
+use crate::logs::topic::log_config;
 
 impl Reconciler {
     pub(super) fn configure_broker(
@@ -41,7 +41,8 @@ impl Reconciler {
         let topic = self.broker.partitions.registry.topics().by_name(name).cloned();
         if let Some(topic) = topic {
             self.broker.partitions.registry.configure(topic.id, &config);
-            let [old, new] = [&topic.config, &config].map(|it| self.broker.policy(name, it));
+            let [old, new] =
+                [&topic.config, &config].map(|it| self.broker.partitions.policy(name, it));
             if old != new {
                 self.broker.partitions.want_retention();
             }

@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep};
 use tracing::warn;
 
 use super::error::StartError;
-use crate::node::partitions::logs::Logs;
+use crate::logs::dirs::LogDirs;
 
 /// The backoff before a starting broker retries a request to the controller.
 pub(super) const AGAIN: Duration = Duration::from_millis(500);
@@ -24,10 +24,10 @@ pub(super) fn registration(
     controller: &RaftHost,
     platform: &Platform,
     config: &BrokerConfig,
-    logs: &Logs,
+    logs: &LogDirs,
     endpoints: Vec<Endpoint>,
 ) -> RegisterBroker {
-    let ids = logs.dirs().filter_map(|dir| dir.identity().directory_id);
+    let ids = logs.stores().filter_map(|dir| dir.identity().directory_id);
     RegisterBroker {
         id: config.cluster.node_id,
         cluster_id: logs.cluster_id().map(Arc::from),

@@ -16,16 +16,15 @@ use engine::partition::Doubt;
 use platform::watch;
 use protocol::ids::{TopicId, TopicPartition};
 use storage::dir::Retire;
-use storage::disk::AnyDisk;
 use storage::log::Log;
 use tracing::error;
 
 use super::disk_tasks::{DiskTask, Trashing};
 use super::reconciler::Reconciler;
-use crate::node::Broker;
-use crate::node::partitions::hosted::HostedPartition;
-use crate::node::partitions::topic::log_config;
-use crate::node::replication::following::Key;
+use crate::Broker;
+use crate::logs::hosted::HostedPartition;
+use crate::logs::hosted::Key;
+use crate::logs::topic::log_config;
 
 /// The interval at which lost copies are reported, until the metadata shows them.
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);
@@ -84,9 +83,9 @@ impl Reconciler {
             return false;
         };
         let key = (topic_id, id.partition);
-        let copy = self.broker.partitions.logs.trashed_copy(key);
-        let copy = copy.filter(|_| !self.broker.has_dropped(image, topic_id));
-        let is_only = self.broker.partitions.logs.trashed_count(key) == 1;
+        let copy = self.broker.partitions.dirs.trashed_copy(key);
+        let copy = copy.filter(|_| !self.broker.partitions.has_dropped(image, topic_id));
+        let is_only = self.broker.partitions.dirs.trashed_count(key) == 1;
         let complete_at = copy.as_ref().and_then(|copy| copy.log.complete_at);
         let is_complete = complete_at.is_some_and(|at| at == restored.deleted_at || is_only);
         // In a single-node cluster, the controller has no other broker to elect.
@@ -106,14 +105,14 @@ impl Reconciler {
             return true;
         }
         let Some(copy) = copy else { return false };
-        let config = log_config(&self.broker.resolve_topic(image, &id.topic), id, image);
+        let config = log_config(&self.broker.partitions.resolve_topic(image, &id.topic), id, image);
         self.queue(id, copy.log_dir, DiskTask::Restore(copy, config));
         true
     }
 }
 
 /// Returns the doubt about a log that may have been damaged while no process had it open.
-pub(super) fn doubt_about(log: &Log<AnyDisk>) -> Doubt {
+pub(super) fn doubt_about(log: &Log) -> Doubt {
     match log.suspect_from() {
         Some(_) => Doubt::Damage,
         None if log.config().write_caching => Doubt::Unsynced,

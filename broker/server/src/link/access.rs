@@ -13,8 +13,8 @@ use protocol::ErrorCode;
 use protocol::acl::{ANY, Operation, PatternType, Permission, ResourceType};
 use protocol::link::LinkState;
 
-use crate::node::Broker;
-use crate::node::links::{LinkSource, Selection};
+use super::sources::{LinkSource, Selection};
+use crate::Broker;
 
 /// The authorization of a source.
 #[derive(Clone, Debug, PartialEq, Eq)]

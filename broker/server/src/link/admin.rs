@@ -11,10 +11,10 @@ use protocol::sasl::scram::{Keys, ScramHash};
 use protocol::{ApiKey, ErrorCode};
 use tracing::info;
 
+use super::client_settings;
+use super::sources::LinkSource;
 use super::survey::Survey;
-use crate::node::Broker;
-use crate::node::links::LinkSource;
-use crate::node::links::settings;
+use crate::Broker;
 
 /// The first version of Fetch that carries the leader epoch (KIP-320). Kafka 2.1 introduced it.
 const FETCH_VERSION_MIN: i16 = 9;
@@ -27,8 +27,9 @@ pub(crate) async fn put(broker: &Broker, mut spec: LinkSpec, is_new: bool) -> Re
     let invalid = |message: String| ApiError::new(ErrorCode::InvalidConfig, message);
     check_limits(&spec).map_err(invalid)?;
     let (config, platform) = (broker.config(), &broker.platform);
-    spec.settings = settings::seal(&spec.settings, &config, &platform.random).map_err(invalid)?;
-    let source = broker.sources.prepare(spec, &config, platform)?;
+    spec.settings =
+        client_settings::seal(&spec.settings, &config, &platform.random).map_err(invalid)?;
+    let source = broker.links.sources.prepare(spec, &config, platform)?;
     let cluster_id = probe(broker, &source).await.map_err(|why| {
         invalid(format!("broker {} cannot use the source: {why}", broker.node_id))
     })?;

@@ -13,9 +13,9 @@ use protocol::link::{
     DescribeLinks, LinkDescription, LinkedPartitionDescription, LinkedTopicDescription,
 };
 
-use crate::node::Broker;
-use crate::node::links::LinkSource;
-use crate::node::partitions::hosted::HostedPartition;
+use super::sources::LinkSource;
+use crate::Broker;
+use crate::logs::hosted::HostedPartition;
 
 /// Describes one link, or all of them, as this broker sees them.
 pub(crate) fn here(broker: &Broker, name: Option<&str>) -> Result<Vec<LinkDescription>, ApiError> {

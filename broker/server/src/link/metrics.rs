@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use protocol::link::{LinkDescription, LinkState};
 
 use super::describe;
-use crate::node::Broker;
+use crate::Broker;
 use crate::telemetry::Page;
 use crate::telemetry::rows::{
     LINK_COPY_BACK_LAG, LINK_LAG, LINK_PROBLEMS, LINK_STOPPED_TOPICS, LINK_TOPICS,

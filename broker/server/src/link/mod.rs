@@ -16,6 +16,7 @@
 pub(crate) mod access;
 pub(crate) mod admin;
 pub(crate) mod change;
+pub(crate) mod client_settings;
 mod compare;
 mod copier;
 mod copy_back;
@@ -27,36 +28,53 @@ mod queues;
 mod router;
 mod security;
 mod settings;
+pub(crate) mod sources;
 mod survey;
+pub(crate) mod switching;
 mod topics;
-pub(crate) mod upkeep;
+mod upkeep;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use engine::controller::StopLinkedTopic;
+use platform::Tasks;
 use protocol::ids::{LeaderEpoch, PartitionIndex, TopicId};
 use protocol::link::LinkSpec;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 use tracing::{error, warn};
 
-use crate::node::Broker;
-use crate::node::links::LinkSource;
+use self::sources::{LinkSource, LinkSources};
+use self::switching::Switching;
+use crate::Broker;
 
 /// The delay before the tasks of a link start again, after a panic or after its secrets could not be decrypted.
 const RESTART_DELAY: Duration = Duration::from_secs(5);
 
+/// The part of a broker that copies from other clusters, and forwards to them.
+#[derive(Debug)]
+pub(crate) struct Links {
+    pub(crate) sources: LinkSources,
+    pub(crate) switching: Switching,
+}
+
+/// Starts the tasks that follow the links in the metadata.
+pub(crate) fn start(broker: &Arc<Broker>, tasks: &Tasks) {
+    tasks.restarted("the copying of links", broker, run);
+    tasks.vital("the upkeep of links", upkeep::run(Arc::clone(broker)));
+}
+
 /// Runs the tasks of all links, and restarts those of a link whose definition changes. Aborting it aborts all of them.
-pub(crate) async fn run(broker: Arc<Broker>) {
+async fn run(broker: Arc<Broker>) {
     let mut images = broker.controller.subscribe();
     // Dropping a set aborts its task.
     let mut running: BTreeMap<String, (LinkSpec, JoinSet<()>)> = BTreeMap::new();
     loop {
         let links = images.borrow_and_update().links().clone();
         running.retain(|name, (spec, _)| links.get(name).is_some_and(|link| link.spec == *spec));
-        broker.sources.retain(&links);
+        broker.links.sources.retain(&links);
         for spec in links.iter().map(|link| &link.spec) {
             if !running.contains_key(&spec.name) {
                 let mut task = JoinSet::new();

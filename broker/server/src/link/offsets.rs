@@ -17,9 +17,9 @@ use tokio::time::sleep;
 
 use super::change::groups::link_groups;
 use super::describe;
-use crate::node::Broker;
-use crate::node::coordinators::groups::in_turn;
-use crate::node::links::{CopiedOffsets, LinkSource};
+use super::sources::{CopiedOffsets, LinkSource};
+use crate::Broker;
+use crate::coordinators::groups::in_turn;
 
 /// The pause between two rounds.
 const INTERVAL: Duration = Duration::from_secs(5);

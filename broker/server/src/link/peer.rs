@@ -13,9 +13,9 @@ use protocol::ids::{NodeId, ProducerEpoch, TimestampMs, TopicId, TopicName};
 use protocol::link::{CoordinateSwitch, ImportedProducer, Progress};
 use tokio::time::{sleep, timeout};
 
-use crate::node::Broker;
-use crate::node::coordinators::groups::in_turn;
-use crate::node::partitions::hosted::HostedPartition;
+use crate::Broker;
+use crate::coordinators::groups::in_turn;
+use crate::logs::hosted::HostedPartition;
 
 /// The time limit for handling a request. New requests for linked topics wait meanwhile, if an earlier one is slow to finish.
 const HANDLE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -59,7 +59,7 @@ pub(crate) async fn handle(
                     let coordinator = image.coordinator(TopicName::CONSUMER_OFFSETS, &group.id);
                     coordinator.is_some_and(|(_, leader)| leader == Some(broker.node_id))
                 });
-                broker.switching.arrivals.lock().announce(groups, to_source, now);
+                broker.links.switching.arrivals.lock().announce(groups, to_source, now);
             }
         }
         Ok(Vec::new())
@@ -82,7 +82,7 @@ async fn report(
     if images.wait_for(has_seen).await.is_err() {
         return Err(ApiError::new(ErrorCode::BrokerNotAvailable, "it is shutting down"));
     }
-    let gate = Arc::clone(&broker.switching.gate);
+    let gate = Arc::clone(&broker.links.switching.gate);
     let drained = if drains { Some(gate.write_owned().await) } else { None };
     // A hung disk delays the lock of a partition.
     let reported = broker.blocking(move |broker| {
@@ -122,7 +122,7 @@ fn progress(
     let known = image.partition(&hosted.id.topic, hosted.id.partition)?;
     let replicas_min = usize::try_from(replicas_min).unwrap_or(1).min(known.replicas.len());
     let (key, now) = (hosted.key(), broker.platform.clock.instant());
-    let mut ledgers = broker.switching.ledgers.lock();
+    let mut ledgers = broker.links.switching.ledgers.lock();
     let ledger = ledgers.entry(key).or_default();
     if is_drained {
         ledger.drained();
@@ -139,7 +139,7 @@ fn progress(
         },
         direct_writers: ledger.direct_writers(now),
         has_replicas: known.isr.len() >= replicas_min,
-        has_space: broker.partitions.disk_space.has_space(hosted.log_dir()),
+        has_space: broker.partitions.dirs[hosted.log_dir()].space.has_space(),
         coordinator_epoch: coordinator_epoch.unwrap_or(-1),
     })
 }

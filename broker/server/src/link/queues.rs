@@ -21,8 +21,8 @@ use tokio::time::sleep;
 use super::change::groups::{CONCURRENT_MAX, listed_groups};
 use super::change::observe::ends;
 use super::change::scope::{own_client, partitions_of};
-use crate::node::Broker;
-use crate::node::links::LinkSource;
+use super::sources::LinkSource;
+use crate::Broker;
 
 /// The pause between two rounds.
 const INTERVAL: Duration = Duration::from_secs(5);

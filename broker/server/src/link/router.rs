@@ -13,9 +13,9 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
 use super::copier::{Assigned, Assignment, Copier};
-use crate::node::Broker;
-use crate::node::links::LinkSource;
-use crate::node::partitions::hosted::HostedPartition;
+use super::sources::LinkSource;
+use crate::Broker;
+use crate::logs::hosted::HostedPartition;
 
 /// The interval at which the assignments are recomputed.
 const INTERVAL: Duration = Duration::from_millis(200);

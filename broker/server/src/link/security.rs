@@ -21,9 +21,9 @@ use super::access::{Names, SourceAuthorizer, check_grant, grants_access};
 use super::change::fence;
 use super::change::groups::transactions;
 use super::change::scope::own_client;
+use super::sources::{LinkSource, Selection};
 use super::topics::is_selected;
-use crate::node::Broker;
-use crate::node::links::{LinkSource, Selection};
+use crate::Broker;
 
 /// The number of changes in one request to the controller.
 const CHANGES_PER_REQUEST: usize = 1_000;

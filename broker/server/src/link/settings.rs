@@ -8,11 +8,11 @@ use protocol::link::LinkState;
 use tokio::time::timeout;
 
 use super::security::SecurityCopier;
+use super::sources::LinkSource;
 use super::survey::Survey;
 use super::topics::{TopicCopier, running_copies};
 use super::{compare, stop_topic};
-use crate::node::Broker;
-use crate::node::links::LinkSource;
+use crate::Broker;
 
 /// The pause between two rounds.
 const INTERVAL: Duration = Duration::from_secs(10);

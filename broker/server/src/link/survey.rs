@@ -10,9 +10,9 @@ use engine::metadata::{Image, LinkedItem};
 use protocol::link::LinkState;
 
 use super::security::{self, SourceSecurity};
+use super::sources::LinkSource;
 use super::topics;
-use crate::node::Broker;
-use crate::node::links::LinkSource;
+use crate::Broker;
 
 const WIDER_ACCESS: &str = "Change that, or set link.allow.wider.access=true on all brokers.";
 const CHANGED: &str = "Before the switch, wait until the link has noticed that. Afterwards, only `finish --force` ends the link.";

@@ -12,10 +12,10 @@ use protocol::ErrorCode;
 use protocol::acl::{Operation, ResourceType};
 use protocol::ids::{TopicId, TopicName};
 
+use super::sources::LinkSource;
 use super::stop_topic;
 use super::survey::Survey;
-use crate::node::Broker;
-use crate::node::links::LinkSource;
+use crate::Broker;
 
 /// The number of topics in one request to the source or to the controller.
 pub(super) const TOPICS_PER_REQUEST: usize = 100;

@@ -16,7 +16,7 @@ use super::change::fence;
 use super::change::handover::{EqualOffsets, Mode, copy_offsets, has_members};
 use super::change::scope::{own_client, partitions_of};
 use super::copy_back;
-use crate::node::Broker;
+use crate::Broker;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 /// The interval at which group offsets are copied back.
@@ -39,8 +39,8 @@ pub(crate) async fn run(broker: Arc<Broker>) {
             () = Box::pin(copy_back::run(&broker)) => {}
             () = Box::pin(copy_offsets_back(&broker)) => {}
         }
-        broker.switching.ledgers.lock().clear();
-        broker.switching.stale_fences.lock().clear();
+        broker.links.switching.ledgers.lock().clear();
+        broker.links.switching.stale_fences.lock().clear();
     }
 }
 
@@ -70,7 +70,7 @@ async fn expire_holds(broker: &Broker) {
         }
         if before == LinkState::Joined {
             let names = linked_topics(&link, &image).map(|(topic, _)| topic.name.clone());
-            broker.switching.stale_fences.lock().extend(names);
+            broker.links.switching.stale_fences.lock().extend(names);
         }
     }
 }
@@ -83,7 +83,7 @@ async fn remove_stale_fences(broker: &Broker) {
         for link in links {
             let Ok(source) = broker.link_source(&link) else { continue };
             let (image, mut due) = (broker.image(), BTreeSet::<TopicName>::new());
-            broker.switching.stale_fences.lock().retain(|name| {
+            broker.links.switching.stale_fences.lock().retain(|name| {
                 let linked = image.topic(name).and_then(|topic| image.links().topic(topic.id));
                 let Some(linked) = linked else { return false };
                 if *linked.link == *link && linked.state.follows_source() {
@@ -105,14 +105,15 @@ async fn learn_versions(broker: &Broker) {
     let mut images = broker.controller.subscribe();
     loop {
         let image = Arc::clone(&images.borrow_and_update());
-        let joined = broker.switching.coordination(&image).filter(|it| it.state.is_forwarded());
+        let joined =
+            broker.links.switching.coordination(&image).filter(|it| it.state.is_forwarded());
         // With a single link, the versions are known by the time it is joined.
         let first = || image.links().iter().next().map(|it| Arc::from(it.spec.name.as_str()));
         let link: Option<Arc<str>> = joined.map(|it| it.link).or_else(first);
         if let Some(Ok(source)) = link.map(|link| broker.link_source(&link))
             && let Ok(connection) = source.cluster.any().await
         {
-            *broker.switching.source_versions.lock() = Some(connection.versions().clone());
+            *broker.links.switching.source_versions.lock() = Some(connection.versions().clone());
         }
         if let Ok(Err(_)) = tokio::time::timeout(OFFSETS_INTERVAL, images.changed()).await {
             return;

@@ -16,9 +16,9 @@ use protocol::ids::NodeId;
 use raft::{RAFT_API, RaftHost};
 
 use super::connection::RequestHandler;
+use crate::access::LoginThrottle;
+use crate::access::auth::{Authorizer, Requester, Session};
 use crate::api::{BrokerHandle, ClientConnection, Dispatcher, RawResponse, log_in_node};
-use crate::auth::{Authorizer, Requester, Session};
-use crate::node::access::LoginThrottle;
 
 /// Handles the requests of one connection.
 pub(crate) struct ControllerHandler {
@@ -156,7 +156,7 @@ mod tests {
     use engine::controller::{AnyConfig, Options};
     use raft::{Deps, NoTransport, RaftOptions};
     use storage::dir::DirectoryId;
-    use storage::disk::OsDisk;
+    use storage::disk::AnyDisk;
 
     use super::*;
     use crate::net::connection::tests::{LENIENT, serve_with};
@@ -172,7 +172,8 @@ mod tests {
             platform: Platform::system(),
             transport: Arc::new(NoTransport),
         };
-        let host = RaftHost::start(OsDisk, options, deps).await.expect("the metadata log opens");
+        let host =
+            RaftHost::start(AnyDisk::OS, options, deps).await.expect("the metadata log opens");
         let peer =
             ClientConnection::new(([127, 0, 0, 1], 1).into(), "CONTROLLER".into(), Arc::default());
         let admission = Arc::new(NodeAdmission::new(&BrokerConfig::default(), Platform::system()));

@@ -16,8 +16,8 @@ use super::memory::{MemoryBudget, Reservation};
 use super::permit::ConnectionCounts;
 use super::scheduler::{FairScheduler, SchedulerHandle};
 use super::tls::ServerTls;
+use crate::access::auth::{ListenerAuth, PrincipalCell};
 use crate::api::ClientConnection;
-use crate::auth::{ListenerAuth, PrincipalCell};
 use crate::telemetry::choices::RefuseReason;
 use crate::telemetry::{Choice, ListenerMetrics};
 

@@ -9,7 +9,7 @@ use jsonwebtoken::jwk::JwkSet;
 use tokio::time::{Instant, sleep};
 use tracing::{info, warn};
 
-use crate::auth::Issuer;
+use crate::access::auth::Issuer;
 
 /// The interval at which the task checks whether a key is missing.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -40,7 +40,9 @@ pub(crate) async fn open(options: &Oauth) -> Result<Arc<Issuer>, JwksError> {
     let is_missing = keys.keys.is_empty();
     let interval = options.sasl_oauthbearer_jwks_endpoint_refresh.max(REFRESH_INTERVAL_MIN);
     let issuer = Arc::new(Issuer::new(options.clone(), keys));
-    tokio::spawn(renew(Arc::downgrade(&issuer), url, interval, is_missing));
+    let weak = Arc::downgrade(&issuer);
+    let refresh = move || renew(Weak::clone(&weak), url.clone(), interval, is_missing);
+    tokio::spawn(platform::restart_after_panics("the refresh of OAuth keys", refresh));
     Ok(issuer)
 }
 

@@ -24,7 +24,7 @@ use futures::task::AtomicWaker;
 use parking_lot::Mutex;
 
 use crate::api::Origin;
-use crate::node::blocking::{Slot, in_slot};
+use crate::scheduling::blocking::{Slot, in_slot};
 
 /// The owner of a connection.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -256,7 +256,7 @@ mod tests {
     use std::task::ready;
 
     use super::*;
-    use crate::auth::PrincipalCell;
+    use crate::access::auth::PrincipalCell;
 
     /// Counts its wake-ups.
     #[derive(Default)]

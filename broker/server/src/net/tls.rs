@@ -27,7 +27,7 @@ use super::expiry::Expiry;
 use super::principal::Rules;
 use super::reloaded::{Loaded, Reloaded};
 use super::tls_error::TlsError;
-use crate::auth::PrincipalCell;
+use crate::access::auth::PrincipalCell;
 
 /// The certificate of a listener that uses TLS, and the authorities that it trusts.
 pub struct ServerTls {

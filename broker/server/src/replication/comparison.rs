@@ -13,10 +13,10 @@ use protocol::log_end::IntactRange;
 use tokio::time::{Instant, sleep};
 use tracing::{error, info, warn};
 
-use crate::node::Broker;
-use crate::node::partitions::hosted::HostedPartition;
-use crate::node::replication::following::Key;
-use crate::node::replication::leaderless::describe_replicas;
+use super::leaderless::describe_replicas;
+use crate::Broker;
+use crate::logs::hosted::HostedPartition;
+use crate::logs::hosted::Key;
 
 /// The shortest and the longest pause between two rounds.
 const PAUSES: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(1));
@@ -55,7 +55,7 @@ impl Comparer {
             let replicas = self.in_doubt();
             if replicas.is_empty() {
                 self.open.clear();
-                self.broker.partitions.doubt_began.notified().await;
+                self.broker.partitions.events.doubt_began.notified().await;
                 pause = PAUSES.0;
                 continue;
             }
@@ -107,7 +107,7 @@ impl Comparer {
                     self.clear_suspect(hosted, None).await;
                 }
                 Some((Verdict::Dismiss, _)) => {
-                    let config = broker.resolve_topic(&image, &hosted.id.topic);
+                    let config = broker.partitions.resolve_topic(&image, &hosted.id.topic);
                     let doubt = if config.write_caching { Doubt::Unsynced } else { Doubt::Crash };
                     self.clear_suspect(hosted, Some(doubt)).await;
                 }
@@ -132,7 +132,7 @@ impl Comparer {
         answers: &Answers,
     ) -> Option<(Verdict, bool)> {
         let (doubt, me) = (hosted.doubt()?, self.broker.node_id);
-        let works = self.broker.partitions.dir_condition(hosted.log_dir()) != Condition::Failed;
+        let works = self.broker.partitions.dirs[hosted.log_dir()].condition() != Condition::Failed;
         let mut partition = hosted.lock_briefly().ok().filter(|_| works)?;
         let others = complete.iter().filter(|id| **id != me);
         let peers: Vec<_> = others.map(|id| answers.get(id)?.get(&hosted.id).copied()).collect();
@@ -150,7 +150,7 @@ impl Comparer {
             has_waited: open.since.elapsed() >= self.broker.config().node.broker_session_timeout,
         };
         let verdict = comparison.verdict();
-        let may_lack_start = self.broker.partitions.logs.are_starts_damaged(hosted.log_dir());
+        let may_lack_start = self.broker.partitions.dirs[hosted.log_dir()].are_starts_damaged();
         if verdict == Verdict::Trust && comparison.is_complete && may_lack_start {
             partition.restore_start(&peers);
         }
@@ -175,7 +175,7 @@ impl Comparer {
         let clear = move |_: &Arc<Broker>| held.lock().ok()?.log_mut().clear_suspect().ok();
         if let Ok(Some(())) = self.broker.blocking(clear).await {
             self.set_doubt(hosted, doubt);
-            self.broker.replication.following.refresh(hosted);
+            self.broker.partitions.following.refresh(hosted);
         }
     }
 }
@@ -189,10 +189,10 @@ fn complete_replicas(image: &Image, hosted: &HostedPartition) -> Vec<NodeId> {
 
 async fn recopy(broker: &Arc<Broker>, hosted: &Arc<HostedPartition>) {
     let discarding =
-        broker.truncate_log(hosted, |partition, lower| partition.discard_suspect(lower));
+        broker.partitions.truncate_log(hosted, |partition, lower| partition.discard_suspect(lower));
     // This fails until the replica follows a leader.
     if let Ok(from) = discarding.await {
         info!(partition = %hosted.id, %from, "copying a damaged replica again from its leader");
-        broker.replication.following.refresh(hosted);
+        broker.partitions.following.refresh(hosted);
     }
 }

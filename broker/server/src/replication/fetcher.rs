@@ -17,11 +17,11 @@ use protocol::{ErrorCode, replication};
 use tokio::time::{Instant, sleep, sleep_until};
 use tracing::{debug, info, warn};
 
-use super::peer::{PeerError, connect};
 use super::session::{FetchKind, Session};
-use crate::node::Broker;
-use crate::node::partitions::hosted::HostedPartition;
-use crate::node::replication::following::Source;
+use crate::Broker;
+use crate::logs::following::Source;
+use crate::logs::hosted::HostedPartition;
+use crate::peers::PeerError;
 
 /// The time for which a partition is paused after an error on the leader or on this broker.
 const PAUSE: Duration = Duration::from_millis(200);
@@ -92,7 +92,7 @@ impl Fetcher {
 
     /// A follower whose disk does not work must not fetch, because it would rejoin the ISR of an idle partition.
     fn does_disk_work(&self) -> bool {
-        self.broker.partitions.dir_condition(self.source.log_dir) != Condition::Failed
+        self.broker.partitions.dirs[self.source.log_dir].condition() != Condition::Failed
     }
 
     /// Copies until no partition is left to follow, or until an error.
@@ -101,7 +101,7 @@ impl Fetcher {
         is_logged: &mut bool,
         backoff: &mut Duration,
     ) -> Result<(), PeerError> {
-        let connection = connect(&self.broker, self.source.leader, "fetcher").await?;
+        let connection = self.broker.peers.connect(self.source.leader, "fetcher").await?;
         self.source.begin_again();
         let mut session = Session::new(connection);
         let first = session.send(&self.broker, &self.source, FetchKind::First).await?.await?;
@@ -272,7 +272,7 @@ impl Fetcher {
             error.to_string()
         })?;
         if has_new_start {
-            self.broker.partitions.logs.want_checkpoints(hosted.log_dir());
+            self.broker.partitions.dirs[hosted.log_dir()].want_checkpoints();
         }
         // The leader repeats its log start until the follower has reported the same one.
         if has_new_start || (bytes == 0 && leader.start > Offset::ZERO) {
@@ -297,7 +297,7 @@ impl Fetcher {
     fn count(&self, hosted: &HostedPartition, bytes: u64) {
         let totals = &self.broker.metrics.totals;
         totals.replication_bytes_in.add(bytes);
-        if self.broker.is_adding_replica(&hosted.id, self.broker.node_id) {
+        if self.broker.partitions.is_adding_replica(&hosted.id, self.broker.node_id) {
             totals.reassignment_bytes_in.add(bytes);
         }
     }
@@ -309,7 +309,7 @@ impl Fetcher {
         epoch: LeaderEpoch,
         truncation: Truncation,
     ) -> Result<(), String> {
-        let truncating = self.broker.truncate_log(hosted, move |partition, lower| {
+        let truncating = self.broker.partitions.truncate_log(hosted, move |partition, lower| {
             partition.truncate_to_leader(epoch, truncation, lower)
         });
         match truncating.await {
@@ -317,7 +317,7 @@ impl Fetcher {
                 info!(partition = %hosted.id, ?truncation, end = end.get(), "truncated a replica to where it matches its leader");
                 self.source.note(hosted.key());
                 if let Truncation::StartAt(_) = truncation {
-                    self.broker.partitions.logs.want_checkpoints(hosted.log_dir());
+                    self.broker.partitions.dirs[hosted.log_dir()].want_checkpoints();
                 }
                 Ok(())
             }

@@ -16,8 +16,8 @@ use protocol::ids::NodeId;
 use tokio::time::{MissedTickBehavior, interval, sleep};
 use tracing::{debug, info};
 
-use crate::node::Broker;
-use crate::node::partitions::hosted::HostedPartition;
+use crate::Broker;
+use crate::logs::hosted::HostedPartition;
 
 /// The timeout of a request to the controller.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
@@ -51,7 +51,7 @@ pub(super) async fn run(broker: Arc<Broker>) {
             () = sleep(RETRY_BACKOFF), if !retries.is_empty() => Vec::new(),
             _ = report.tick() => {
                 let image = broker.image();
-                broker.replication.following.report_again(|hosted| is_out_of_sync(hosted, broker.node_id, &image));
+                broker.partitions.following.report_again(|hosted| is_out_of_sync(hosted, broker.node_id, &image));
                 Vec::new()
             }
         };

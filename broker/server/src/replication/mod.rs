@@ -9,79 +9,88 @@
 //! ```
 //!
 //! [`partition`](engine::partition) decides what a leader concludes from its followers' fetches, and what a follower
-//! does with a response. This module has the tasks that act on these decisions: one [`fetcher`] per leader and log
-//! dir, [`in_sync`], and [`markers`], which tells partitions how transactions have ended. [`unclean`] elects the
-//! best available leader when no in-sync or eligible replica is alive. [`repair()`] restores a segment that is corrupt on disk.
-//! [`balancer`] moves replicas if `cluster.balance=auto`. [`comparison`] checks replicas after a crash or damage.
-//! [`shares`] keeps the state of share groups at their coordinators.
+//! does with a response. This module has the tasks that act on these decisions: one [`fetcher`] per leader and log dir, and [`in_sync`].
+//! [`unclean`] elects the best available leader when no in-sync or eligible replica is alive. [`balancer`] moves replicas if
+//! `cluster.balance=auto`. [`comparison`] checks replicas after a crash or damage.
 
 mod balancer;
+pub(crate) mod candidates;
 mod comparison;
 mod fetcher;
 mod in_sync;
-mod markers;
-mod peer;
-pub(crate) mod reads;
-mod repair;
+pub(crate) mod leaderless;
 mod session;
-pub(crate) mod shares;
 mod unclean;
 
 use std::collections::BTreeSet;
-use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
-use std::time::Duration;
+use std::sync::atomic::{AtomicBool, Ordering};
 
-use futures::FutureExt;
+use engine::metadata::{Image, Partition};
+use platform::{Tasks, restart_after_panics};
+use protocol::ids::NodeId;
 use tokio::task::JoinSet;
-use tokio::time::sleep;
 
+use self::candidates::Candidates;
 pub(crate) use self::comparison::Comparer;
 use self::fetcher::Fetcher;
-pub(crate) use self::repair::{RepairError, has_records, has_source, repair, swap_in};
-use platform::pass_on;
+use crate::Broker;
+use crate::scheduling::throttle::Throttles;
 
-use crate::node::Broker;
-use crate::node::replication::following::Source;
+/// The state that request handlers share with the replication tasks.
+#[derive(Debug, Default)]
+pub struct Replication {
+    /// The partitions whose ISR may have to grow.
+    pub(crate) candidates: Candidates,
+    /// Throttles replication while partitions are reassigned.
+    pub(crate) throttles: Throttles,
+    /// True once all replicas on this broker have been in sync since its start.
+    caught_up: AtomicBool,
+}
 
-/// The delay before a fetcher restarts after a panic.
-const PANIC_BACKOFF: Duration = Duration::from_secs(5);
-
-/// Runs until it is aborted, which also aborts the tasks that it has started.
-pub(crate) async fn run(broker: Arc<Broker>) {
-    let mut tasks = JoinSet::new();
-    tasks.spawn(in_sync::run(Arc::clone(&broker)));
-    tasks.spawn(Comparer::new(&broker).run());
-    tasks.spawn(unclean::run(Arc::clone(&broker)));
-    tasks.spawn(balancer::run(Arc::clone(&broker)));
-    tasks.spawn(shares::run(Arc::clone(&broker)));
-    let outbox = broker.coordinators.markers.lock().take();
-    outbox.map(|outbox| tasks.spawn(markers::run(Arc::clone(&broker), outbox)));
-    let mut count = broker.replication.following.subscribe();
-    let mut fetched = BTreeSet::new();
-    loop {
-        let sources = broker.replication.following.sources().into_iter();
-        for source in sources.filter(|source| fetched.insert((source.leader, source.log_dir))) {
-            tasks.spawn(supervise_fetcher(Arc::clone(&broker), source));
+impl Replication {
+    /// Returns how many replicas on this broker have yet to catch up since it started. Once the count reaches 0, it
+    /// stays 0. A rolling restart must wait until then; otherwise two replicas of a partition would be offline at once.
+    pub fn copies_behind(&self, image: &Image, me: NodeId) -> usize {
+        if self.caught_up.load(Ordering::Relaxed) {
+            return 0;
         }
-        tokio::select! {
-            biased;
-            changed = count.changed() => if changed.is_err() {
-                return;
-            },
-            Some(Err(failure)) = tasks.join_next() => pass_on(failure),
-        }
+        let partitions = image.topics().iter().flat_map(|topic| &topic.partitions);
+        let is_behind = |partition: &&Arc<Partition>| {
+            // A replica that is being added may be throttled for hours, and its partition does not depend on it yet.
+            let is_added = partition.reassignment.adding.contains(&me);
+            partition.replicas.contains(&me) && !partition.isr.contains(&me) && !is_added
+        };
+        let behind = partitions.filter(is_behind).count();
+        self.caught_up.store(behind == 0 && image.brokers().is_active(me), Ordering::Relaxed);
+        behind
     }
 }
 
-/// Runs the fetcher for one leader, and restarts it after a panic (which is logged). Otherwise a record that makes the
-/// fetcher panic would crash every follower, or make the followers silently fall behind.
-async fn supervise_fetcher(broker: Arc<Broker>, source: Arc<Source>) {
+/// Starts the tasks.
+pub(crate) fn start(broker: &Arc<Broker>, tasks: &Tasks) {
+    tasks.vital("the tracking of in-sync replicas", in_sync::run(Arc::clone(broker)));
+    tasks.vital("the comparison of replicas", Comparer::new(broker).run());
+    tasks.vital("the election of unclean leaders", unclean::run(Arc::clone(broker)));
+    tasks.vital("the balancer", balancer::run(Arc::clone(broker)));
+    tasks.vital("replication", run_fetchers(Arc::clone(broker)));
+}
+
+/// Starts a fetcher for each new leader. Runs until it is aborted, which also aborts them.
+async fn run_fetchers(broker: Arc<Broker>) {
+    let mut fetchers = JoinSet::new();
+    let mut count = broker.partitions.following.subscribe();
+    let mut fetched = BTreeSet::new();
     loop {
-        let fetcher = Fetcher::new(Arc::clone(&broker), Arc::clone(&source));
-        if AssertUnwindSafe(fetcher.run()).catch_unwind().await.is_ok() {
+        let sources = broker.partitions.following.sources().into_iter();
+        for source in sources.filter(|source| fetched.insert((source.leader, source.log_dir))) {
+            let broker = Arc::clone(&broker);
+            let fetch = move || Fetcher::new(Arc::clone(&broker), Arc::clone(&source)).run();
+            // Otherwise a record that makes the fetcher panic would stop every follower.
+            fetchers.spawn(restart_after_panics("a fetcher", fetch));
+        }
+        if count.changed().await.is_err() {
             return;
         }
-        sleep(PANIC_BACKOFF).await;
     }
 }

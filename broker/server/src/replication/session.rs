@@ -14,9 +14,10 @@ use protocol::messages::{BrokerId, FetchRequest, FetchResponse};
 use protocol::replication;
 use tokio::time::Instant;
 
-use super::peer::PeerError;
-use crate::node::Broker;
-use crate::node::replication::following::{FetchChanges, Key, Source};
+use crate::Broker;
+use crate::logs::following::{FetchChanges, Source};
+use crate::logs::hosted::Key;
+use crate::peers::PeerError;
 
 /// The version of Fetch that followers send. It includes their broker epoch (KIP-903).
 const VERSION: i16 = 18;
@@ -148,9 +149,9 @@ impl Session {
         broker: &Broker,
         source: &Source,
     ) -> (IndexMap<Key, PartitionRequest>, Vec<Key>) {
-        let disk = &broker.partitions.disk_space;
-        let is_squeezed = disk.is_squeezed(source.log_dir);
-        let has_space = (disk.has_space(source.log_dir), is_squeezed);
+        let space = &broker.partitions.dirs[source.log_dir].space;
+        let is_squeezed = space.is_squeezed();
+        let has_space = (space.has_space(), is_squeezed);
         if std::mem::replace(&mut self.had_space, has_space) != has_space {
             source.note_all();
         }
@@ -160,7 +161,8 @@ impl Session {
         for hosted in changed.iter().filter(|hosted| !self.paused_keys.contains(&hosted.key())) {
             // A follower on a full disk still needs the log start offset, which lets it free space.
             // A move onto a disk under pressure would push out the records of other topics.
-            let is_paused = is_squeezed && broker.is_adding_replica(&hosted.id, broker.node_id);
+            let is_paused =
+                is_squeezed && broker.partitions.is_adding_replica(&hosted.id, broker.node_id);
             let bytes_max =
                 if broker.partitions.may_copy(hosted) && !is_paused { bytes_max } else { 0 };
             match hosted.lock_blocking().ok().and_then(|held| held.wants(bytes_max)) {

@@ -12,8 +12,8 @@ use protocol::ids::TopicPartition;
 use tokio::time::timeout;
 use tracing::{info, warn};
 
-use crate::node::Broker;
-use crate::node::replication::leaderless::{candidates, leaderless};
+use super::leaderless::{candidates, leaderless};
+use crate::Broker;
 
 /// The timeout of a request to the controller.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
@@ -61,5 +61,5 @@ fn is_responsible(broker: &Broker, image: &Image, of: &TopicPartition) -> bool {
     let Some(partition) = image.partition(&of.topic, of.partition) else { return false };
     let first = partition.replicas.iter().find(|id| image.brokers().is_active(**id));
     first == Some(&broker.node_id)
-        && broker.resolve_topic(image, &of.topic).unclean_leader_election_enable
+        && broker.partitions.resolve_topic(image, &of.topic).unclean_leader_election_enable
 }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use cli::Failure;
 use storage::checkpoint::{Checkpoint, partition_metadata};
 use storage::dir::{Folder, Identity, LOCK_FILE_NAME};
-use storage::disk::{Disk, DiskFile, OpenMode, OsDisk, OsFile};
+use storage::disk::{AnyDisk, Disk, DiskFile, OpenMode};
 use storage::log::epoch;
 use storage::segment::Batches;
 use storage::segment::name::{FileKind, FileName};
@@ -130,8 +130,8 @@ pub(super) fn cannot_read(path: &Path, error: &io::Error) -> Failure {
 }
 
 /// Returns a reader for the batches in the first `limit` bytes of a `.log` file.
-pub(super) fn segment_file(path: &Path, limit: u64) -> io::Result<Batches<OsFile>> {
-    let file = OsDisk.open(path, OpenMode::Read)?;
+pub(super) fn segment_file(path: &Path, limit: u64) -> io::Result<Batches> {
+    let file = AnyDisk::OS.open(path, OpenMode::Read)?;
     let end = file.size()?.min(limit);
     Ok(Batches::new(Arc::new(file), 0, end))
 }

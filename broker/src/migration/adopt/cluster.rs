@@ -9,7 +9,7 @@ use protocol::ids::NodeId;
 use serde_json::Value;
 use server::lifecycle::quorum::named;
 use storage::dir::DirectoryId;
-use storage::disk::{OsDisk, read_file};
+use storage::disk::{AnyDisk, read_file};
 
 use super::dirs::Dirs;
 use crate::migration::kraft::KafkaMetadata;
@@ -27,7 +27,7 @@ pub(super) fn voters(config: &BrokerConfig, kafka: &KafkaMetadata, log: &Path) -
 }
 
 fn static_voters(log: &Path) -> Option<Vec<NodeId>> {
-    let state = read_file(&OsDisk, &log.join("quorum-state")).ok()?;
+    let state = read_file(&AnyDisk::OS, &log.join("quorum-state")).ok()?;
     let state: Value = serde_json::from_slice(&state).ok()?;
     let id = |voter: &Value| i32::try_from(voter.get("voterId")?.as_i64()?).ok().map(NodeId);
     state.get("currentVoters")?.as_array()?.iter().map(id).collect()

@@ -14,7 +14,7 @@ use storage::dir::{
     self, ClusterId, DirectoryId, KEPT_METADATA_DIR, KafkaDir, LOCK_FILE_NAME, METADATA_DIR,
     OpenError, Owner, Stage,
 };
-use storage::disk::{Disk, DiskFile, OpenMode, OsDisk, OsFile};
+use storage::disk::{AnyDisk, AnyFile, Disk, DiskFile, OpenMode};
 use uuid::Uuid;
 
 /// The free space that the metadata log needs at its first start, even if `storage.min.free.bytes` is lower.
@@ -29,7 +29,7 @@ pub(super) struct Dirs {
     /// True if another process uses a dir.
     pub(super) is_in_use: bool,
     /// The locks of a real run.
-    locks: Vec<OsFile>,
+    locks: Vec<AnyFile>,
 }
 
 impl Dirs {
@@ -82,16 +82,16 @@ impl Dirs {
     }
 
     fn read(config: &BrokerConfig) -> Result<Self, Problem> {
-        let path = metadata_dir::path(&OsDisk, config);
+        let path = metadata_dir::path(&AnyDisk::OS, config);
         let configured = config.node.cluster_id.as_deref().and_then(ClusterId::new);
-        let cluster_id = configured.or_else(|| dir::cluster_of(&OsDisk, &path));
+        let cluster_id = configured.or_else(|| dir::cluster_of(&AnyDisk::OS, &path));
         let read = |path: &Path| {
             let owner = Owner {
                 node_id: config.cluster.node_id,
                 cluster_id: cluster_id.clone(),
                 fresh_directory_id: DirectoryId::from_random(Uuid::new_v4().as_u128()),
             };
-            KafkaDir::read(&OsDisk, path, &owner).map_err(|error| unusable(&error))
+            KafkaDir::read(&AnyDisk::OS, path, &owner).map_err(|error| unusable(&error))
         };
         let mut logs = Vec::new();
         for path in &config.cluster.log_dirs {
@@ -112,7 +112,7 @@ impl Dirs {
     /// Returns the directory of Kafka's metadata log.
     pub(super) fn metadata_log(&self) -> Result<PathBuf, Problem> {
         let path = &self.metadata.path;
-        let stage = Stage::of(&OsDisk, &self.logs, &self.metadata);
+        let stage = Stage::of(&AnyDisk::OS, &self.logs, &self.metadata);
         match stage.map_err(|error| unreadable(path, &error))? {
             Stage::NotBegun => Ok(path.join(METADATA_DIR)),
             Stage::Begun => Ok(path.join(KEPT_METADATA_DIR)),
@@ -153,12 +153,12 @@ fn no_log(path: &Path) -> Problem {
 }
 
 /// Takes the lock of a dir. Returns `None` if the lock file is missing and must not be created.
-fn lock(path: &Path, may_create: bool) -> Result<Option<OsFile>, OpenError> {
+fn lock(path: &Path, may_create: bool) -> Result<Option<AnyFile>, OpenError> {
     if may_create {
-        return dir::lock(&OsDisk, path).map(Some);
+        return dir::lock(&AnyDisk::OS, path).map(Some);
     }
     let failed = |error| OpenError::Io { path: path.into(), doing: "test its lock", error };
-    let file = match OsDisk.open(&path.join(LOCK_FILE_NAME), OpenMode::Write) {
+    let file = match AnyDisk::OS.open(&path.join(LOCK_FILE_NAME), OpenMode::Write) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         file => file.map_err(failed)?,
     };
@@ -221,7 +221,7 @@ fn foreign_file(path: &Path, depth: u8) -> Option<(PathBuf, u32)> {
 }
 
 fn check_space(path: &Path, free_min: u64) -> Option<Problem> {
-    match OsDisk.free_bytes(path) {
+    match AnyDisk::OS.free_bytes(path) {
         Ok(free) if free >= free_min => None,
         Ok(free) => Some(Problem::error(
             format!("the disk of {} is nearly full", path.display()),

@@ -20,7 +20,7 @@ use engine::metadata::{ClusterRecord, Record};
 use protocol::ids::LeaderEpoch;
 use raft::{Adopted, LogEnd};
 use server::lifecycle::load_checked;
-use storage::disk::OsDisk;
+use storage::disk::AnyDisk;
 
 use self::dirs::Dirs;
 use self::replicas::Replicas;
@@ -74,11 +74,13 @@ impl Adopt {
         let verdict = self.judge(&problems);
         let to_execute = plan.as_ref().filter(|_| verdict.is_ok() && !self.dry_run);
         if let Some(Plan { dirs, adopted, .. }) = to_execute {
-            let write = || adopted.write(&OsDisk, &dirs.metadata.path);
-            storage::dir::adopt(&OsDisk, &dirs.logs, &dirs.metadata, write).map_err(|error| {
-                Failure::other("adopt the directories", &error)
-                    .advise("remove the cause, and run the command again")
-            })?;
+            let write = || adopted.write(&AnyDisk::OS, &dirs.metadata.path);
+            storage::dir::adopt(&AnyDisk::OS, &dirs.logs, &dirs.metadata, write).map_err(
+                |error| {
+                    Failure::other("adopt the directories", &error)
+                        .advise("remove the cause, and run the command again")
+                },
+            )?;
         }
         let report = Report {
             ok: verdict.is_ok(),
@@ -95,7 +97,7 @@ impl Adopt {
     fn plan(&self, config: &BrokerConfig, problems: &mut Vec<Problem>) -> Result<Plan, Problem> {
         let dirs = Dirs::open(config, self.dry_run, problems)?;
         let log = dirs.metadata_log()?;
-        let kafka = kraft::read_dir(&OsDisk, &log).map_err(|error| {
+        let kafka = kraft::read_dir(&AnyDisk::OS, &log).map_err(|error| {
             Problem::error(
                 format!("the metadata log in {} cannot be read", log.display()),
                 error.to_string(),

@@ -15,7 +15,7 @@ use protocol::ids::{NodeId, Offset, TopicName, TopicPartition};
 use storage::checkpoint::{Checkpoint, partition_metadata};
 use storage::compact::swap;
 use storage::dir::{Folder, KafkaDir};
-use storage::disk::{Disk, OsDisk};
+use storage::disk::{AnyDisk, Disk};
 use storage::segment::Piece;
 
 use super::dirs::{Dirs, unreadable};
@@ -68,9 +68,9 @@ impl Replicas {
     }
 
     fn scan_dir(&mut self, dir: &KafkaDir, image: &Image, me: NodeId) -> Result<(), Problem> {
-        let entries = OsDisk.list(&dir.path).map_err(|error| unreadable(&dir.path, &error))?;
+        let entries = AnyDisk::OS.list(&dir.path).map_err(|error| unreadable(&dir.path, &error))?;
         // Without a recovery point, recovery reads the whole log.
-        let points = Checkpoint::RecoveryPoint.read(&OsDisk, &dir.path).unwrap_or_default();
+        let points = Checkpoint::RecoveryPoint.read(&AnyDisk::OS, &dir.path).unwrap_or_default();
         for entry in entries.into_iter().filter(|entry| entry.is_dir) {
             let path = dir.path.join(&entry.name);
             match Folder::parse(&entry.name) {
@@ -101,7 +101,7 @@ impl Replicas {
     ) -> io::Result<()> {
         let topic = id.topic.clone();
         self.present.insert(id.clone());
-        if swap::is_unfinished(&OsDisk, path)? {
+        if swap::is_unfinished(&AnyDisk::OS, path)? {
             self.unfinished_swaps.push(id);
         }
         let segments = Segment::list(path)?;
@@ -216,7 +216,7 @@ impl Replicas {
 /// Returns whether the directory at `path` is a replica that the metadata assigns to node `me`, and not one of a deleted topic.
 fn is_assigned(image: &Image, me: NodeId, id: &TopicPartition, path: &Path) -> bool {
     let Some(topic) = image.topic(&id.topic) else { return false };
-    let stored = partition_metadata::read(&OsDisk, path).ok().flatten();
+    let stored = partition_metadata::read(&AnyDisk::OS, path).ok().flatten();
     stored.is_none_or(|stored| stored == topic.id)
         && topic.partition(id.partition).is_some_and(|state| state.replicas.contains(&me))
 }

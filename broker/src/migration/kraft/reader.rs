@@ -6,7 +6,7 @@ use bytes::Bytes;
 use protocol::batch::{BatchError, RecordBatch};
 use protocol::control::ControlKind;
 use protocol::ids::Offset;
-use storage::disk::{Disk, read_file};
+use storage::disk::{AnyDisk, Disk, read_file};
 use storage::segment::name::{FileKind, FileName, FileState};
 
 use super::error::{Problem, ReadError};
@@ -15,7 +15,7 @@ use super::position::Position;
 use super::replay::Replay;
 
 /// Reads the metadata in `dir`, which is Kafka's `__cluster_metadata-0`. Blocks on the disk.
-pub fn read_dir<D: Disk>(disk: &D, dir: &Path) -> Result<KafkaMetadata, ReadError> {
+pub fn read_dir(disk: &AnyDisk, dir: &Path) -> Result<KafkaMetadata, ReadError> {
     let entries = disk.list(dir).map_err(|error| failed(dir, error.into()))?;
     let names = || entries.iter().filter(|entry| !entry.is_dir).map(|entry| entry.name.as_str());
     let snapshots: Vec<Position> = names().filter_map(Position::of_snapshot).collect();
@@ -45,8 +45,8 @@ pub fn read_snapshot(bytes: Bytes) -> Result<KafkaMetadata, Problem> {
     replay_snapshot(&snapshot_batches(bytes)?)?.finish()
 }
 
-fn newest_snapshot<D: Disk>(
-    disk: &D,
+fn newest_snapshot(
+    disk: &AnyDisk,
     dir: &Path,
     snapshots: &[Position],
 ) -> Result<(Replay, Option<Position>), ReadError> {
@@ -140,7 +140,7 @@ fn segment_base(name: &str) -> Option<Offset> {
     (name.kind == FileKind::Log && name.state == FileState::Live).then_some(name.base)
 }
 
-fn load<D: Disk>(disk: &D, path: &Path) -> Result<Bytes, Problem> {
+fn load(disk: &AnyDisk, path: &Path) -> Result<Bytes, Problem> {
     Ok(read_file(disk, path)?.into())
 }
 

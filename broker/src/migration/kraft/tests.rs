@@ -12,7 +12,7 @@ use protocol::fields::text;
 use protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionIndex, ProducerId};
 use protocol::kraft::{self as kafka, MetadataRecord, NoFields, RecordError};
 use protocol::sasl::scram::ScramHash;
-use storage::disk::{Disk, MemDisk, OsDisk, read_file, write_file};
+use storage::disk::{AnyDisk, Disk, MemDisk, read_file, write_file};
 use uuid::Uuid;
 
 use super::writer::BatchFile;
@@ -34,9 +34,9 @@ fn read(files: &[(&str, &[u8])]) -> Result<KafkaMetadata, Problem> {
     let (disk, dir) = (MemDisk::new(), Path::new("/metadata"));
     disk.create_dir(dir).expect("room");
     for (name, bytes) in files {
-        write_file(&disk, &dir.join(name), bytes).expect("room");
+        write_file(&disk.any(), &dir.join(name), bytes).expect("room");
     }
-    read_dir(&disk, dir).map_err(|error| error.problem)
+    read_dir(&disk.any(), dir).map_err(|error| error.problem)
 }
 
 fn golden() -> KafkaMetadata {
@@ -115,8 +115,8 @@ fn the_directory_of_a_real_kafka_is_read() {
 fn files_of(release: &str) -> Vec<(String, Vec<u8>)> {
     let dir =
         format!("{}/src/migration/kraft/testdata/kafka-{release}", env!("CARGO_MANIFEST_DIR"));
-    let entries = OsDisk.list(Path::new(&dir)).expect("a directory");
-    let load = |name: &str| read_file(&OsDisk, &Path::new(&dir).join(name)).expect("a file");
+    let entries = AnyDisk::OS.list(Path::new(&dir)).expect("a directory");
+    let load = |name: &str| read_file(&AnyDisk::OS, &Path::new(&dir).join(name)).expect("a file");
     entries.iter().map(|entry| (entry.name.clone(), load(&entry.name))).collect()
 }
 

@@ -25,6 +25,7 @@ mod tests;
 
 use super::batch::Batch;
 use super::{Producer, Shared, State};
+use crate::boxed;
 use crate::consumer::GroupMetadata;
 use crate::error::Error;
 use crate::offsets::Committed;
@@ -39,6 +40,7 @@ impl Producer {
     /// Must be called once, before any transaction. Fences the previous producer with this `transactional.id`, and aborts its transaction.
     ///
     /// Errors: [`Error::Invalid`] without a `transactional_id` in the options, or if called again.
+    #[boxed]
     pub async fn init_transactions(&self) -> Result<(), Error> {
         self.transaction(|transaction| transaction.may_init())?;
         let found = self.coordinator()?.init(None).await?;
@@ -60,6 +62,7 @@ impl Producer {
     /// [`Consumer::commit_offsets`](crate::consumer::Consumer::commit_offsets). The member must still belong to the group (KIP-447).
     ///
     /// Errors: after any error that is not retriable, the transaction can only be aborted.
+    #[boxed]
     pub async fn send_offsets_to_transaction(
         &self,
         offsets: &Committed,
@@ -80,6 +83,7 @@ impl Producer {
     ///
     /// Errors: after a retriable error the outcome is unknown, and this method must be called again. After any other error, such as
     /// a record that was not written, the transaction can only be aborted. After PRODUCER_FENCED, the producer is unusable.
+    #[boxed]
     pub async fn commit_transaction(&self) -> Result<(), Error> {
         self.transaction(Transaction::close)?;
         self.drain().await;
@@ -91,6 +95,7 @@ impl Producer {
     /// Aborts the transaction. Records that have not been sent yet are dropped.
     ///
     /// Errors: like [`Producer::commit_transaction`]. This method can be called again after a retriable error.
+    #[boxed]
     pub async fn abort_transaction(&self) -> Result<(), Error> {
         let (session, unsent) = self.shared.state.lock().abort()?;
         self.shared.fail(unsent, &aborted());

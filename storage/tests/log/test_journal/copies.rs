@@ -26,7 +26,8 @@ impl Moment {
         for dir in names.map(|name| root.join(name)).chain([root.into()]) {
             for entry in machine.disk.list(&dir).into_iter().flatten().filter(|it| !it.is_dir) {
                 let path = dir.join(entry.name);
-                files.insert(path.clone(), read_file(&machine.disk, &path).expect("the file"));
+                files
+                    .insert(path.clone(), read_file(&machine.disk.any(), &path).expect("the file"));
             }
         }
         Self { files, written: machine.written.clone() }
@@ -50,7 +51,7 @@ fn disk_with(files: impl Iterator<Item = (PathBuf, Vec<u8>)>) -> MemDisk {
     let disk = mem_disk();
     for (path, bytes) in files {
         disk.create_dir(path.parent().expect("a directory")).expect("room");
-        write_file(&disk, &path, &bytes).expect("room");
+        write_file(&disk.any(), &path, &bytes).expect("room");
     }
     disk
 }

@@ -42,9 +42,9 @@ struct Machine {
 }
 
 struct Process {
-    dir: LogDir<MemDisk>,
-    journal: Journal<MemDisk, usize>,
-    logs: Vec<Log<MemDisk>>,
+    dir: LogDir,
+    journal: Journal<usize>,
+    logs: Vec<Log>,
 }
 
 fn partition(number: usize) -> TopicPartition {
@@ -56,19 +56,19 @@ fn key(timestamp: i64) -> u8 {
     (timestamp % 4) as u8
 }
 
-fn records(log: &Log<MemDisk>) -> BTreeMap<Offset, i64> {
+fn records(log: &Log) -> BTreeMap<Offset, i64> {
     let batches = read_all(log, log.start_offset());
     let records = batches.iter().flat_map(|batch| batch.records().expect("whole")).flatten();
     records.map(|record| (record.offset, record.timestamp.get())).collect()
 }
 
 impl Process {
-    fn tasks(&self) -> Vec<(usize, JournalTask<MemDisk>)> {
+    fn tasks(&self) -> Vec<(usize, JournalTask)> {
         (0..LOGS).filter_map(|at| Some((at, self.logs[at].journal_task(&LIMITS)?))).collect()
     }
 
     /// Returns the number of tasks that have become durable.
-    fn journal(&mut self, tasks: &[(usize, JournalTask<MemDisk>)]) -> Result<usize> {
+    fn journal(&mut self, tasks: &[(usize, JournalTask)]) -> Result<usize> {
         let results = self.journal.append(&self.dir, tasks)?.into_iter().zip(tasks);
         Ok(results
             .filter(|(it, (at, _))| it.is_some_and(|it| self.logs[*at].journaled(it)))
@@ -104,7 +104,7 @@ impl Machine {
     fn start(&mut self) -> Result<Process> {
         let (cluster_id, fresh_directory_id) = (ClusterId::new("c"), DirectoryId::from_random(7));
         let owner = Owner { node_id: NodeId(1), cluster_id, fresh_directory_id };
-        let dir = LogDir::open(&self.disk.this_life(), Path::new("data"), &owner)?;
+        let dir = LogDir::open(&self.disk.this_life().any(), Path::new("data"), &owner)?;
         let journal = Journal::open(&dir, LIMITS, self.below(u64::MAX))?;
         let mut process = Process { dir, journal, logs: Vec::new() };
         for at in 0..LOGS {
@@ -114,7 +114,7 @@ impl Machine {
         Ok(process)
     }
 
-    fn open(&mut self, process: &Process, at: usize) -> Result<Log<MemDisk>> {
+    fn open(&mut self, process: &Process, at: usize) -> Result<Log> {
         let config =
             LogConfig { segment_bytes: 6000, compact: at == COMPACTED, ..LogConfig::default() };
         let files = OpenFiles::new(process.dir.disk().clone(), Budget::default());
@@ -318,7 +318,7 @@ fn damage_makes_the_logs_suspect_and_spares_the_later_entries() {
     machine.disk.remove_file(&file).expect("the file");
     assert_suspect(machine, "a missing file");
     let (machine, [older, file, _]) = crashed();
-    let older = read_file(&machine.disk, &older).expect("the file");
+    let older = read_file(&machine.disk.any(), &older).expect("the file");
     let file = machine.disk.open(&file, OpenMode::Write).expect("the file");
     file.write_at(&[IoSlice::new(&older)], 0).expect("no fault");
     assert_suspect(machine, "a file with older blocks");
@@ -345,5 +345,23 @@ fn a_file_that_is_removed_while_the_journal_runs_returns() {
         assert_eq!(machine.round(&mut process).expect(name), LOGS);
         machine.disk.crash(1);
         machine.restart(name);
+    }
+}
+
+/// Records without a timestamp are as old as their file. The replay writes to it, perhaps while the clock is behind.
+#[test]
+fn a_replay_never_sets_the_time_of_a_segment_back() {
+    for (written, expected) in [(9_000, 9_000), (-9_000, 0)] {
+        let mut machine = Machine::new(1);
+        machine.disk.set_time(TimestampMs(written));
+        let mut process = machine.restart("new");
+        machine.round(&mut process).expect("no fault");
+        (0..LOGS).for_each(|at| process.flush(at).expect("no fault"));
+        assert_eq!(machine.round(&mut process).expect("no fault"), LOGS);
+        machine.disk.crash(1);
+        machine.disk.set_time(TimestampMs(0));
+        machine.restart("after the crash");
+        let segment = machine.disk.info(Path::new("data/t-0/00000000000000000000.log"));
+        assert_eq!(segment.expect("the segment").modified, TimestampMs(expected));
     }
 }

@@ -274,7 +274,7 @@ fn files(stage: &Stage, of: &TopicPartition) -> Result<Files> {
     for dir in folder.ancestors().take(2).chain(journal.as_deref()) {
         for entry in disk.list(dir)?.into_iter().filter(|entry| !entry.is_dir) {
             let path = dir.join(entry.name);
-            files.insert(path.clone(), read_file(disk, &path)?);
+            files.insert(path.clone(), read_file(&disk.any(), &path)?);
         }
     }
     Ok(files)

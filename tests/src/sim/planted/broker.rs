@@ -27,8 +27,8 @@ pub(super) const FAULTS: &[Planted] = &[
     Planted {
         fault: "every shutdown counts as clean",
         by: By::Broker,
-        file: "broker/server/src/node/partitions/logs/mod.rs",
-        place: "clean_shutdown: «dir.dir.last_shutdown().is_clean()»,",
+        file: "broker/server/src/logs/dirs/mod.rs",
+        place: "clean_shutdown: «dir.store.last_shutdown().is_clean()»,",
         wrong: "true",
     },
     Planted {
@@ -104,7 +104,7 @@ pub(super) const FAULTS: &[Planted] = &[
     Planted {
         fault: "transactional records are written without verification by the coordinator (KIP-890)",
         by: By::Broker,
-        file: "broker/server/src/node/coordinators/transaction_verification.rs",
+        file: "broker/server/src/coordinators/transaction_verification.rs",
         place: "let VerifyPartitions { id, producer, partitions } = asked;«»",
         wrong: "return Ok(());",
     },

@@ -90,8 +90,8 @@ pub(super) const FAULTS: &[Planted] = &[
     Planted {
         fault: "a recreated log uses the checkpoints of its predecessor",
         by: By::Cluster,
-        file: "broker/server/src/node/partitions/logs/mod.rs",
-        place: "«self.forget(&self.lock_checkpoints(number), partition)?;»",
+        file: "broker/server/src/logs/dirs/mod.rs",
+        place: "«self[id].lock_checkpoints().forget(partition)?;»",
         wrong: "",
     },
     Planted {
@@ -104,7 +104,7 @@ pub(super) const FAULTS: &[Planted] = &[
     Planted {
         fault: "an unregistered broker does not recognize an older copy of a log dir (found by a seed)",
         by: By::Cluster,
-        file: "broker/server/src/node/partitions/logs/losses.rs",
+        file: "broker/server/src/logs/dirs/losses.rs",
         place: "«self.outdate_copies();»",
         wrong: "",
     },
@@ -167,9 +167,9 @@ pub(super) const FAULTS: &[Planted] = &[
     Planted {
         fault: "a leader with a wrong clock applies retention (was a real bug)",
         by: By::Cluster,
-        file: "broker/server/src/node/partitions/deletion.rs",
-        place: "date: «self.trusted_date()»,",
-        wrong: "Some(self.platform.clock.wall())",
+        file: "broker/server/src/logs/space/deletion.rs",
+        place: "date: «self.services.peers.trusted_date()»,",
+        wrong: "Some(self.services.platform.clock.wall())",
     },
     Planted {
         fault: "DeleteRecords is answered before the followers have deleted the records (was a real bug)",
@@ -182,7 +182,7 @@ pub(super) const FAULTS: &[Planted] = &[
         fault: "an older copy of a log dir counts as complete",
         by: By::Cluster,
         file: "broker/server/src/lifecycle/lost_replicas.rs",
-        place: "is_cut || «logs.is_outdated(hosted.log_dir())»",
+        place: "is_cut || «dirs[hosted.log_dir()].is_outdated()»",
         wrong: "false",
     },
     Planted {
@@ -195,7 +195,7 @@ pub(super) const FAULTS: &[Planted] = &[
     Planted {
         fault: "an unclean election chooses the shortest log (was a real bug)",
         by: By::Cluster,
-        file: "broker/server/src/node/replication/leaderless.rs",
+        file: "broker/server/src/replication/leaderless.rs",
         place: "|one, other| «other.cmp(one)»",
         wrong: "one.cmp(other)",
     },
@@ -223,14 +223,14 @@ pub(super) const FAULTS: &[Planted] = &[
     Planted {
         fault: "a wrong clock is trusted because it matches an outdated reading of another clock (found by a seed)",
         by: By::Cluster,
-        file: "broker/server/src/node/peers/clock_check.rs",
+        file: "broker/server/src/peers/clock_check.rs",
         place: "&& «comparison.majority == Majority::Settled»",
         wrong: "true",
     },
     Planted {
         fault: "records that a coordinator's timer writes are not synced (found by a seed)",
         by: By::Broker,
-        file: "broker/server/src/node/coordinators/coordinator_map.rs",
+        file: "broker/server/src/coordinators/coordinator_map.rs",
         place: "«self.flush_queue.note(&self.hosted);»",
         wrong: "",
     },
@@ -244,16 +244,16 @@ pub(super) const FAULTS: &[Planted] = &[
     Planted {
         fault: "a truncation does not lower the recovery point",
         by: By::Cluster,
-        file: "broker/server/src/node/partitions/truncation.rs",
-        place: "let lower = |end| «broker.partitions.logs.lower(&guard, &held.id, end)»;",
+        file: "broker/server/src/logs/truncation.rs",
+        place: "let lower = |end| «guard.lower(&held.id, end)»;",
         wrong: "Ok(())",
     },
     Planted {
         fault: "a follower applies retention by its own clock (was a real bug)",
         by: By::Cluster,
-        file: "broker/server/src/housekeeping/retention.rs",
-        place: "«partition.log_mut().roll_if_due(self.platform.clock.wall())?»;",
-        wrong: "let now = self.platform.clock.wall().get(); \
+        file: "broker/server/src/logs/space/retention.rs",
+        place: "«partition.log_mut().roll_if_due(self.services.platform.clock.wall())?»;",
+        wrong: "let now = self.services.platform.clock.wall().get(); \
                 let is_old = |at: protocol::ids::TimestampMs| now - at.get() > config.retention_ms; \
                 let old = partition.log().segment_ages().take_while(|it| it.youngest.is_some_and(is_old)); \
                 let end = old.last().filter(|_| config.cleanup_policy.delete && config.retention_ms >= 0); \

@@ -13,14 +13,14 @@ pub(super) const FAULTS: &[Planted] = &[
     Planted {
         fault: "a disk under pressure goes by a clock that is in doubt",
         by: By::Budgets,
-        file: "broker/server/src/node/partitions/deletion.rs",
+        file: "broker/server/src/logs/space/deletion.rs",
         place: "lacks_room, ..«self.circumstances(hosted, config)» }",
-        wrong: "Circumstances { date: Some(self.platform.clock.wall()), ..self.circumstances(hosted, config) }",
+        wrong: "Circumstances { date: Some(self.services.platform.clock.wall()), ..self.circumstances(hosted, config) }",
     },
     Planted {
         fault: "a budget takes the segment that the topic needs to fill it",
         by: By::Budgets,
-        file: "broker/server/src/housekeeping/budgets.rs",
+        file: "broker/server/src/logs/space/budgets.rs",
         place: "«Excess::AtMost(excess)»",
         wrong: "Excess::AtLeast(excess)",
     },

@@ -20,14 +20,14 @@ pub(super) const FAULTS: &[Planted] = &[
     Planted {
         fault: "pruning deletes the snapshots of share groups",
         by: By::Broker,
-        file: "broker/server/src/node/coordinators/share_states.rs",
+        file: "broker/server/src/coordinators/share_states.rs",
         place: "Reason::Request(«obsolete»)",
         wrong: "end",
     },
     Planted {
         fault: "a dead letter that cannot be written is dropped",
         by: By::Cluster,
-        file: "broker/server/src/replication/shares/dead_letters.rs",
+        file: "broker/server/src/queues/dead_letters.rs",
         place: "if «!gives_up» {",
         wrong: "false",
     },

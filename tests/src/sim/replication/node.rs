@@ -19,7 +19,7 @@ use super::control::{PARTITION, TOPIC, TOPIC_ID};
 use super::offset;
 use crate::sim::topics::topic;
 
-pub(super) type Replica = Partition<MemDisk, Waker>;
+pub(super) type Replica = Partition<Waker>;
 
 /// The role of a replica that was just opened.
 const IDLE: Role = Role::Idle { epoch: LeaderEpoch::NONE };
@@ -129,7 +129,7 @@ impl Node {
             now: TimestampMs(0),
         };
         let config = LogConfig { segment_bytes: 2_000, ..LogConfig::default() };
-        let files = OpenFiles::new(self.disk.clone(), Budget::default());
+        let files = OpenFiles::new(self.disk.any(), Budget::default());
         let (log, _) = Log::open(&files, Path::new(TOPIC), config, opening).expect("the log opens");
         let id = TopicPartition { topic: topic(TOPIC), partition: PARTITION };
         (self.replica, self.role) = (Some(Partition::new(id, TOPIC_ID, log)), IDLE);

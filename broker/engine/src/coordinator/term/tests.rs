@@ -27,7 +27,7 @@ const ME: NodeId = NodeId(1);
 /// A coordinator whose partition is stored on an in-memory disk, driven by hand.
 struct Driver {
     disk: MemDisk,
-    partition: Partition<MemDisk, NoopWaiter>,
+    partition: Partition<NoopWaiter>,
     coordinator: CoordinatorTerm<Coordinator>,
     now: Now,
     tickets: u64,
@@ -46,7 +46,7 @@ impl Driver {
             log_start_offset: Offset::ZERO,
             now: TimestampMs(0),
         };
-        let files = OpenFiles::new(disk.clone(), Budget::default());
+        let files = OpenFiles::new(disk.any(), Budget::default());
         let opened = Log::open(&files, Path::new("/log"), LogConfig::default(), opening);
         let (log, _) = opened.expect("an empty log");
         let mut partition = Partition::new(id.clone(), TopicId::ZERO, log);

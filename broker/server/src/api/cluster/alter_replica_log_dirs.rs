@@ -9,10 +9,10 @@ use engine::metadata::TopicRef;
 use protocol::ids::{PartitionIndex, TopicName, TopicPartition};
 use protocol::messages::{AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse};
 
+use crate::Broker;
 use crate::api::call::CHANGES_MAX;
 use crate::api::prelude::*;
 use crate::api::shape::push;
-use crate::node::Broker;
 
 impl Api for AlterReplicaLogDirsRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=2;
@@ -70,7 +70,7 @@ fn start_move(
     match broker.partitions.move_replica(&id, Path::new(path), broker.platform.random.uuid()) {
         // Clients retry REPLICA_NOT_AVAILABLE, which only makes sense if the partition exists.
         Err(ErrorCode::ReplicaNotAvailable)
-            if broker.why_not_hosted(TopicRef::Name(topic), partition)
+            if broker.partitions.why_not_hosted(TopicRef::Name(topic), partition)
                 == ErrorCode::UnknownTopicOrPartition =>
         {
             Err(ErrorCode::UnknownTopicOrPartition)

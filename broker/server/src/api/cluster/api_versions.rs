@@ -19,10 +19,10 @@ use protocol::messages::api_versions_response::{
 use protocol::messages::{ApiVersionsRequest, ApiVersionsResponse};
 use raft::RaftHost;
 
+use crate::access::audit::Interface;
 use crate::api::peer::EndpointType;
 use crate::api::prelude::*;
 use crate::api::relay::narrow_versions;
-use crate::node::access::audit::Interface;
 
 /// The maximum length of the name or version of a client's software.
 const SOFTWARE_LENGTH_MAX: usize = 128;

@@ -19,11 +19,11 @@ use protocol::messages::{self, DescribeLogDirsRequest, DescribeLogDirsResponse};
 use protocol::traffic::Traffic;
 use storage::log::Lost;
 
+use crate::Broker;
 use crate::api::prelude::*;
-use crate::node::Broker;
-use crate::node::partitions::disk_space::space;
-use crate::node::partitions::hosted::HostedPartition;
-use crate::node::partitions::moves::PendingMove;
+use crate::logs::dirs::moves::PendingMove;
+use crate::logs::dirs::space::space;
+use crate::logs::hosted::HostedPartition;
 
 impl Api for DescribeLogDirsRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=5;
@@ -61,27 +61,27 @@ fn describe(broker: &Broker, wanted: Option<&[DescribableLogDirTopic]>) -> Descr
         });
     }
     hosted.sort_unstable_by(|a, b| a.id.cmp(&b.id));
-    let dirs = broker.partitions.logs.dirs().enumerate().map(|(number, dir)| {
+    let dirs = broker.partitions.dirs.iter().map(|dir| {
         let path = StrBytes::from_string(dir.path().display().to_string());
         let result = DescribeLogDirsResult::default().with_log_dir(path);
-        let is_responsive = broker.partitions.is_responsive(number);
+        let is_responsive = dir.is_responsive();
         let space = is_responsive.then(|| space(dir.path()).ok()).flatten();
-        let growth = broker.partitions.disk_space.growth_bytes_per_day(number);
+        let growth = dir.space.growth_bytes_per_day();
         let growth = growth.map(|bytes_per_day| LogGrowth { bytes_per_day }.to_fields());
         let mut fields = growth.unwrap_or_default();
-        broker.partitions.saturation(number).put(&mut fields);
+        dir.saturation().put(&mut fields);
         let result = result
             .with_unknown_tagged_fields(fields)
             .with_total_bytes(space.map_or(-1, |space| to_i64(space.total)))
             .with_usable_bytes(space.map_or(-1, |space| to_i64(space.usable)));
-        let result = with_cordon(result, broker.partitions.is_cordoned(number));
-        match is_responsive && !broker.partitions.has_failed(number) {
+        let result = with_cordon(result, broker.partitions.is_cordoned(dir.id));
+        match is_responsive && !dir.has_failed() {
             false => result.with_error_code(ErrorCode::KafkaStorageError.code()),
             true => {
                 let here = hosted.iter().filter_map(|hosted| {
                     let described = match broker.partitions.moves.of(hosted) {
-                        _ if hosted.log_dir() == number => current(broker, hosted),
-                        Some(pending) if pending.target == number => future(&pending),
+                        _ if hosted.log_dir() == dir.id => current(broker, hosted),
+                        Some(pending) if pending.target == dir.id => future(&pending),
                         _ => None,
                     };
                     Some((&hosted.id.topic, described?))

@@ -15,12 +15,12 @@ use tracing::warn;
 
 use super::dead_letters;
 use super::resources::{is_topic, needs_on_each_resource, resource};
+use crate::Broker;
+use crate::access::permissions::Permissions;
 use crate::api::call::CHANGES_MAX;
 use crate::api::forward::decide;
 use crate::api::prelude::*;
 use crate::api::shape::once;
-use crate::node::Broker;
-use crate::node::access::permissions::Permissions;
 
 impl Api for AlterConfigsRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=2;

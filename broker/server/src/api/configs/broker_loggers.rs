@@ -11,7 +11,7 @@ use protocol::messages::incremental_alter_configs_request::{
 };
 use protocol::{ConfigOperation, ConfigSource, ErrorCode, StrBytes};
 
-use crate::node::Broker;
+use crate::Broker;
 use crate::telemetry::loggers::{Level, Loggers, ROOT};
 
 /// Returns every logger with its level.

@@ -7,11 +7,11 @@ use engine::controller::ApiError;
 use engine::metadata::{ConfigResource, ResourceKind};
 use protocol::messages::share::{DescribeShareGroupOffsetsRequest, WantedGroup};
 
+use crate::Broker;
+use crate::access::permissions::Permissions;
 use crate::api::prelude::*;
-use crate::node::Broker;
-use crate::node::access::permissions::Permissions;
-use crate::replication::shares::calls;
-use crate::replication::shares::dead_letters::unfitness;
+use crate::queues::calls;
+use crate::queues::dead_letters::unfitness;
 
 const TOPIC: &str = "errors.deadletterqueue.topic.name";
 const COPY: &str = "errors.deadletterqueue.copy.record.enable";
@@ -44,7 +44,9 @@ pub(super) async fn authorize(
     }
     require(Operation::Write, topic, &format!("topic {topic}"))?;
     let named = image.topic(topic).filter(|_| new(TOPIC).is_some());
-    if let Some(why) = named.and_then(|it| unfitness(&broker.resolve_topic(&image, &it.name))) {
+    if let Some(why) =
+        named.and_then(|it| unfitness(&broker.partitions.resolve_topic(&image, &it.name)))
+    {
         return Err(ApiError::new(
             ErrorCode::InvalidConfig,
             format!("Topic {topic} takes no dead letters: it {why}."),

@@ -12,9 +12,9 @@ use protocol::{ConfigResourceKind, ConfigSource};
 
 use super::broker_loggers;
 use super::resources::{needs_on_each_resource, resource};
+use crate::Broker;
 use crate::api::call::DESCRIPTIONS_MAX;
 use crate::api::prelude::*;
-use crate::node::Broker;
 
 impl Api for DescribeConfigsRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=4;

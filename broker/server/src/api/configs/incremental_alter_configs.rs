@@ -14,12 +14,12 @@ use protocol::{ConfigOperation, ConfigResourceKind};
 use super::alter_configs::warn_of_removed_keys;
 use super::resources::{is_topic, needs_on_each_resource, resource};
 use super::{broker_loggers, dead_letters};
+use crate::Broker;
+use crate::access::permissions::Permissions;
 use crate::api::call::CHANGES_MAX;
 use crate::api::forward::decide;
 use crate::api::prelude::*;
 use crate::api::shape::once;
-use crate::node::Broker;
-use crate::node::access::permissions::Permissions;
 
 impl Api for IncrementalAlterConfigsRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=1;

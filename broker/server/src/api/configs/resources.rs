@@ -5,7 +5,7 @@ use engine::metadata::{ConfigResource, ResourceKind};
 use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
 use protocol::{ConfigResourceKind, ErrorCode};
 
-use crate::node::access::permissions::{Denial, Permissions};
+use crate::access::permissions::{Denial, Permissions};
 
 /// Implements the authorization of an API whose request lists configuration resources.
 macro_rules! needs_on_each_resource {

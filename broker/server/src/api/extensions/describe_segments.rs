@@ -6,6 +6,6 @@ impl Handler for DescribeSegments {
     needs!(ClusterAction on Cluster);
 
     async fn handle(self, from: Sender) -> Result<Vec<PartitionSegments>, ApiError> {
-        from.blocking(|from| from.broker.describe_segments()).await
+        from.blocking(|from| from.broker.partitions.describe_segments()).await
     }
 }

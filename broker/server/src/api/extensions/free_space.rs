@@ -6,6 +6,6 @@ impl Handler for FreeSpace {
     needs!(ClusterAction on Cluster);
 
     async fn handle(self, from: Sender) -> Result<Vec<NewStart>, ApiError> {
-        from.blocking(move |from| from.broker.free_space(&self)).await
+        from.blocking(move |from| from.broker.partitions.free_space(&self)).await
     }
 }

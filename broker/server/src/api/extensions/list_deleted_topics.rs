@@ -6,7 +6,7 @@ impl Handler for ListDeletedTopics {
     const NEEDS: &str = "Delete on each Topic, or Alter or Delete on Cluster, to list it";
 
     async fn handle(self, from: Sender) -> Result<Vec<DeletedTopic>, ApiError> {
-        let mut topics = from.broker.deleted_topics();
+        let mut topics = from.broker.partitions.deleted_topics();
         if !from.owns_trash() {
             topics.retain(|it| from.may_delete(&it.name));
         }

@@ -32,7 +32,7 @@ use protocol::messages::DescribeClusterRequest;
 use self::prelude::*;
 use super::peer::EndpointType;
 use super::pipeline::{Row, row};
-use crate::node::access::audit::Interface;
+use crate::access::audit::Interface;
 
 /// The imports that all extension files share.
 mod prelude {

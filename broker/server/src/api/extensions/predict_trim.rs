@@ -12,7 +12,7 @@ impl Handler for PredictTrim {
                 let topic = image.topics().by_id(TopicId(it.topic_id));
                 topic.is_some_and(|topic| from.may_delete(&topic.name))
             });
-            from.broker.predict_trims(&self.partitions)
+            from.broker.partitions.predict_trims(&self.partitions)
         })
         .await
     }

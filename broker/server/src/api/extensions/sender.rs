@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use super::prelude::*;
-use crate::node::Broker;
-use crate::node::access::audit::Client;
-use crate::node::access::permissions::Permissions;
+use crate::Broker;
+use crate::access::audit::Client;
+use crate::access::permissions::Permissions;
 
 /// The sender of a request, and the broker that it has reached.
 pub(super) struct Sender {

@@ -6,6 +6,6 @@ impl Handler for TrimToBudget {
     needs!(ClusterAction on Cluster);
 
     async fn handle(self, from: Sender) -> Result<(), ApiError> {
-        from.blocking(move |from| from.broker.trim_to_budget(&self)).await
+        from.blocking(move |from| from.broker.partitions.trim_to_budget(&self)).await
     }
 }

@@ -14,10 +14,10 @@ use protocol::messages::{
 };
 
 use super::{call_coordinators, copied, wire_instance};
+use crate::access::permissions::Permissions;
 use crate::api::call::DESCRIPTIONS_MAX;
 use crate::api::operations::{self, Operations};
 use crate::api::prelude::*;
-use crate::node::access::permissions::Permissions;
 
 impl Api for ConsumerGroupDescribeRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=1;

@@ -16,10 +16,10 @@ use protocol::messages::consumer_group_heartbeat_response::{Assignment, TopicPar
 use protocol::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
 
 use super::copied;
+use crate::Broker;
+use crate::access::permissions::Permissions;
 use crate::api::pattern;
 use crate::api::prelude::*;
-use crate::node::Broker;
-use crate::node::access::permissions::Permissions;
 
 impl Api for ConsumerGroupHeartbeatRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=1;

@@ -14,9 +14,9 @@ use protocol::messages::find_coordinator_response::Coordinator;
 use protocol::messages::{BrokerId, FindCoordinatorRequest, FindCoordinatorResponse};
 use tokio::time::timeout;
 
+use crate::Broker;
 use crate::api::prelude::*;
 use crate::api::shape::{keep_first, push};
-use crate::node::Broker;
 
 const KEY_TYPE_GROUP: i8 = 0;
 const KEY_TYPE_TRANSACTION: i8 = 1;

@@ -8,7 +8,7 @@ use protocol::messages::{GroupId, ListGroupsRequest, ListGroupsResponse};
 
 use crate::api::call::FILTERS_MAX;
 use crate::api::prelude::*;
-use crate::node::coordinators::groups::in_turn;
+use crate::coordinators::groups::in_turn;
 
 impl Api for ListGroupsRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=5;

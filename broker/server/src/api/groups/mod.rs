@@ -33,7 +33,7 @@ use protocol::{ErrorCode, StrBytes, messages};
 use super::call::{Call, Stage};
 use super::convert::wire;
 use super::pipeline::{Row, relayed, row};
-use crate::node::coordinators::groups::in_turn;
+use crate::coordinators::groups::in_turn;
 
 pub(super) const APIS: &[Row] = &[
     relayed::<messages::ConsumerGroupDescribeRequest>(),

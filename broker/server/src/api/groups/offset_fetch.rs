@@ -14,9 +14,9 @@ use protocol::messages::{self, GroupId, OffsetFetchRequest, OffsetFetchResponse}
 use uuid::Uuid;
 
 use super::{call_coordinators, copied, find, forward};
+use crate::access::permissions::Permissions;
 use crate::api::prelude::*;
 use crate::api::shape::{keep_first, push};
-use crate::node::access::permissions::Permissions;
 
 impl Api for OffsetFetchRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=10;

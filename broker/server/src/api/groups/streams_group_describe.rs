@@ -7,11 +7,11 @@ use engine::metadata::Image;
 use protocol::messages::streams::*;
 
 use super::{call_coordinators, copied};
+use crate::access::permissions::Permissions;
 use crate::api::call::DESCRIPTIONS_MAX;
 use crate::api::forward::code_and_message;
 use crate::api::operations;
 use crate::api::prelude::*;
-use crate::node::access::permissions::Permissions;
 
 impl Api for StreamsGroupDescribeRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=1;

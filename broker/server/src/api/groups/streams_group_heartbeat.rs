@@ -12,11 +12,11 @@ use protocol::messages::streams::TopicInfo;
 use protocol::messages::{StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse};
 
 use super::caller;
+use crate::Broker;
+use crate::access::permissions::Permissions;
 use crate::api::forward::{code_and_message, decide};
 use crate::api::meter::Meter;
 use crate::api::prelude::*;
-use crate::node::Broker;
-use crate::node::access::permissions::Permissions;
 
 /// The heartbeat interval of a member whose first tasks are about to be ready.
 const HURRIED_INTERVAL: Duration = Duration::from_millis(200);

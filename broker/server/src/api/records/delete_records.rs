@@ -19,10 +19,10 @@ use protocol::messages::{DeleteRecordsRequest, DeleteRecordsResponse};
 use tokio::time::{Instant, timeout_at};
 
 use super::writer::Writer;
+use crate::Broker;
 use crate::api::prelude::*;
-use crate::node::Broker;
-use crate::node::partitions::hosted::HostedPartition;
-use crate::node::partitions::signal::Signal;
+use crate::logs::hosted::HostedPartition;
+use crate::logs::signal::Signal;
 
 impl Api for DeleteRecordsRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=2;
@@ -108,10 +108,10 @@ async fn settle(
     let dirs: BTreeSet<_> = pending.iter().map(|one| one.hosted.log_dir()).collect();
     let write = move |broker: &Arc<Broker>| {
         // A disk that is too full for the checkpoint deletes the segments first, and writes it then.
-        let is_full = |dir| broker.partitions.dir_condition(dir) == Condition::Full;
+        let is_full = |dir| broker.partitions.dirs[dir].condition() == Condition::Full;
         dirs.into_iter().all(|dir| {
-            broker.partitions.is_responsive(dir)
-                && (broker.write_checkpoints_in(dir) || is_full(dir))
+            broker.partitions.dirs[dir].is_responsive()
+                && (broker.partitions.write_checkpoints_in(dir) || is_full(dir))
         })
     };
     let written = broker.blocking(write).await;
@@ -158,14 +158,14 @@ fn delete(
     let broker = call.broker;
     let topics = broker.partitions.registry.topics();
     let topic = TopicRef::Name(topic);
-    let hosted = broker.find(&topics, topic, index)?;
+    let hosted = broker.partitions.find(&topics, topic, index)?;
     let config = &topics.topic(topic).ok_or(ErrorCode::UnknownTopicOrPartition)?.config;
-    let circumstances = broker.circumstances(hosted, config);
+    let circumstances = broker.partitions.circumstances(hosted, config);
     let mut partition = hosted.lock()?;
     let before = if before == Offset(-1) { partition.offsets().high_watermark } else { before };
     let reason = Reason::Request(before);
     let Range { start: from, end: to } =
-        broker.delete_records((hosted, &mut partition), reason, &circumstances)?;
+        broker.partitions.delete_records((hosted, &mut partition), reason, &circumstances)?;
     let deletion = partition.deletion(before)?;
     drop(partition);
     // Kafka Streams trims its repartition topics all the time.
@@ -174,7 +174,7 @@ fn delete(
         tracing::info!(partition = %hosted.id, %from, %to, %principal, %address, "deleted records on request");
         let text =
             format!("Deleted the offsets {from} to {} of {} on request.", to.get() - 1, hosted.id);
-        broker.notices.add(broker.date(), (&hosted.id.topic, None), text);
+        broker.partitions.notices.add(broker.date(), (&hosted.id.topic, None), text);
     }
     Ok((Arc::clone(hosted), deletion))
 }

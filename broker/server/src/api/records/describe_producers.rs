@@ -9,8 +9,8 @@ use protocol::messages::{
     DescribeProducersRequest, DescribeProducersResponse, ProducerId as WireProducerId,
 };
 
+use crate::Broker;
 use crate::api::prelude::*;
-use crate::node::Broker;
 
 impl Api for DescribeProducersRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=0;
@@ -42,7 +42,7 @@ fn producers(
     index: PartitionIndex,
 ) -> Result<Vec<ProducerState>, ErrorCode> {
     let topics = broker.partitions.registry.topics();
-    let partition = broker.find(&topics, TopicRef::Name(topic), index)?.lock()?;
+    let partition = broker.partitions.find(&topics, TopicRef::Name(topic), index)?.lock()?;
     match partition.leader() {
         // Every replica tracks producers, so a follower can respond too.
         Err(code) if !partition.is_in_service() => return Err(code),

@@ -13,8 +13,8 @@ use protocol::messages::{
 };
 use uuid::Uuid;
 
+use crate::Broker;
 use crate::api::convert::wire;
-use crate::node::Broker;
 
 /// The leaders found for one response, with their endpoints on the client's listener.
 pub(super) struct LeaderHints {

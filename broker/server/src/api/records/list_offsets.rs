@@ -20,9 +20,9 @@ use protocol::messages::list_offsets_response::{
 use protocol::messages::{ListOffsetsRequest, ListOffsetsResponse};
 
 use super::isolation;
+use crate::Broker;
 use crate::api::meter::{Account, Meter};
 use crate::api::prelude::*;
-use crate::node::Broker;
 
 impl Api for ListOffsetsRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=11;
@@ -43,7 +43,7 @@ impl Api for ListOffsetsRequest {
         let account = Account::new(&call, Meter::of(&call));
         Stage::waiting(async move {
             let shared = Arc::clone(&broker);
-            account.run(&broker.partitions.searches, move || list(&shared, version, request)).await
+            account.run(&broker.records.searches, move || list(&shared, version, request)).await
         })
     }
 }
@@ -119,7 +119,7 @@ fn listed(
 ) -> Result<ListedOffset, ErrorCode> {
     let topics = broker.partitions.registry.topics();
     let index = PartitionIndex(wanted.partition_index);
-    let partition = broker.find(&topics, TopicRef::Name(topic), index)?.lock()?;
+    let partition = broker.partitions.find(&topics, TopicRef::Name(topic), index)?.lock()?;
     partition.leader()?.check_epoch(LeaderEpoch(wanted.current_leader_epoch))?;
     let Some(sought) = sought(wanted.timestamp, isolation)? else { return Ok(NOTHING) };
     let listing = partition.list_offset(sought)?;
@@ -153,7 +153,7 @@ fn before(
 ) -> Result<Vec<ListedOffset>, ErrorCode> {
     let topics = broker.partitions.registry.topics();
     let index = PartitionIndex(wanted.partition_index);
-    let hosted = broker.find(&topics, TopicRef::Name(topic), index)?;
+    let hosted = broker.partitions.find(&topics, TopicRef::Name(topic), index)?;
     let places = hosted.lock()?.segment_boundaries()?;
     let reached = match wanted.timestamp {
         LATEST => places.len(),

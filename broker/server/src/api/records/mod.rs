@@ -3,10 +3,13 @@
 mod delete_records;
 mod describe_producers;
 mod fetch;
+mod fetch_sessions;
 pub(super) mod leader_hints;
 mod list_offsets;
 mod offset_for_leader_epoch;
 pub(super) mod produce;
+pub(super) mod resources;
+pub(super) mod response_memory;
 mod writer;
 
 use protocol::{Isolation, messages};

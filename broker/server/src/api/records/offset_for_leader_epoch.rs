@@ -9,8 +9,8 @@ use protocol::messages::offset_for_leader_epoch_response::{
 };
 use protocol::messages::{OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
 
+use crate::Broker;
 use crate::api::prelude::*;
-use crate::node::Broker;
 
 impl Api for OffsetForLeaderEpochRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=4;
@@ -62,7 +62,7 @@ fn end_of(
 ) -> Result<EpochEnd, ErrorCode> {
     let topics = broker.partitions.registry.topics();
     let index = PartitionIndex(wanted.partition);
-    let hosted = broker.find(&topics, TopicRef::Name(topic), index)?;
+    let hosted = broker.partitions.find(&topics, TopicRef::Name(topic), index)?;
     let partition = hosted.lock()?;
     partition.leader()?.check_epoch(LeaderEpoch(wanted.current_leader_epoch))?;
     let end = partition.end_of_epoch(LeaderEpoch(wanted.leader_epoch));

@@ -17,10 +17,10 @@ use super::arrival::Arrival;
 use super::coordinated::Coordinated;
 use super::upstream::Failure;
 use super::{Relay, Relayed, response_of, versions};
+use crate::Broker;
 use crate::api::prelude::*;
-use crate::node::Broker;
-use crate::node::links::LinkSource;
-use crate::node::links::switching::{Coordination, SWITCH_CLIENT_ID};
+use crate::link::sources::LinkSource;
+use crate::link::switching::{Coordination, SWITCH_CLIENT_ID};
 
 /// The interval at which a joining member checks whether the others have released their partitions.
 const ARRIVAL_POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -33,7 +33,7 @@ impl<A: Coordinated> Relayed for A {
         let is_linked = coordination(call.broker, &call.broker.image(), &request).is_some();
         // A link may be finished while its groups are still arriving.
         let may_arrive = A::COORDINATOR == CoordinatorType::Group
-            && !call.broker.switching.arrivals.lock().is_empty();
+            && !call.broker.links.switching.arrivals.lock().is_empty();
         if !(is_linked || may_arrive) || is_own(&call) {
             return A::handle(call, request);
         }
@@ -102,7 +102,7 @@ impl Relay {
             return Arrival::Proceed;
         }
         let id = request.ids().first().copied().unwrap_or_default();
-        let mut arrivals = self.broker.switching.arrivals.lock();
+        let mut arrivals = self.broker.links.switching.arrivals.lock();
         let now = self.broker.platform.clock.instant();
         let Some(group) = arrivals.get(id, is_at_source, now) else {
             return Arrival::Proceed;
@@ -207,7 +207,7 @@ fn coordination<A: Coordinated>(
     image: &Arc<Image>,
     request: &A,
 ) -> Option<Coordination> {
-    broker.switching.coordination(image).filter(|it| belongs_to_link(broker, it, request))
+    broker.links.switching.coordination(image).filter(|it| belongs_to_link(broker, it, request))
 }
 
 /// Returns the link whose source coordinates a request.

@@ -14,8 +14,8 @@ use protocol::{ErrorCode, Isolation};
 
 use super::coordinators::is_own;
 use super::{Relayed, response_of};
+use crate::Broker;
 use crate::api::call::{Api, Call, Stage};
-use crate::node::Broker;
 
 /// The timestamp that asks for the latest offset.
 const LATEST: i64 = -1;
@@ -27,7 +27,7 @@ impl Relayed for ListOffsetsRequest {
 
     fn relay(call: Call<'_>, request: Self) -> Stage<ListOffsetsResponse> {
         let image = call.broker.image();
-        let coordination = call.broker.switching.coordination(&image);
+        let coordination = call.broker.links.switching.coordination(&image);
         // Version 0 returns a list of segment boundaries, which only make sense here.
         let Some(coordination) = coordination.filter(|_| call.version() > 0) else {
             return Self::handle(call, request);

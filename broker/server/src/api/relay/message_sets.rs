@@ -8,10 +8,10 @@ use protocol::messages::produce_request::TopicProduceData;
 use protocol::messages::produce_response::TopicProduceResponse;
 
 use super::topic_data::{failed, find};
+use crate::Broker;
 use crate::api::meter::Account;
 use crate::api::records::produce::records::{Records, Refused};
-use crate::node::Broker;
-use crate::node::partitions::topic::produce_rules;
+use crate::logs::topic::produce_rules;
 
 /// A topic with a single partition, and the records that were taken out of it.
 type Part = (TopicProduceData, Result<Records, Refused>);
@@ -26,11 +26,11 @@ pub(super) async fn convert(
 ) -> (Vec<TopicProduceData>, Vec<TopicProduceResponse>) {
     let shared = Arc::clone(broker);
     let small = move || convert_small(&shared, topics, version, &image);
-    let parts = account.run(&broker.partitions.conversions, small).await;
+    let parts = account.run(&broker.records.conversions, small).await;
     if parts.iter().all(|(_, records)| records.iter().all(Records::is_validated)) {
         return finish(parts);
     }
-    account.run(&broker.partitions.large_conversions, move || finish(parts)).await
+    account.run(&broker.records.large_conversions, move || finish(parts)).await
 }
 
 fn convert_small(
@@ -42,7 +42,7 @@ fn convert_small(
     let (mut parts, mut left) = (Vec::new(), SMALL_LEN_MAX);
     for mut data in topics {
         let Some(topic) = find(&data, image) else { continue };
-        let config = broker.resolve_topic(image, &topic.name);
+        let config = broker.partitions.resolve_topic(image, &topic.name);
         let rules = produce_rules(&config, version, broker.date());
         for mut partition in std::mem::take(&mut data.partition_data) {
             let bytes = partition.records.take().unwrap_or_default();

@@ -31,8 +31,8 @@ use engine::switch::HOLD_MAX;
 
 use super::call::{Api, Call, Stage};
 use super::peer::Identity;
-use crate::node::Broker;
-use crate::node::access::permissions::Permissions;
+use crate::Broker;
+use crate::access::permissions::Permissions;
 
 /// The interval at which a held request of a transactional producer asks again whether its transaction is open. The request that opens
 /// the transaction may still have been on its way to the source.
@@ -89,7 +89,7 @@ impl Relay {
         let mut images = self.broker.controller.subscribe();
         let deadline = Instant::now() + HOLD_MAX;
         while Instant::now() < deadline {
-            let gate = Arc::clone(&self.broker.switching.gate);
+            let gate = Arc::clone(&self.broker.links.switching.gate);
             let pass = timeout_at(deadline, gate.read_owned()).await.ok()?;
             let image = Arc::clone(&images.borrow_and_update());
             // The pass is kept while the source is asked, so that the switch cannot finish between its answer and the request.
@@ -108,7 +108,7 @@ impl Relay {
 
     /// Returns whether the switch waits for an open transaction of this id. A source before Kafka 3.0 cannot tell.
     async fn is_open(&self, id: Option<&str>, image: &Arc<Image>) -> bool {
-        let coordination = self.broker.switching.coordination(image);
+        let coordination = self.broker.links.switching.coordination(image);
         let moving = coordination.filter(|it| it.state == LinkState::Switching);
         let (Some(id), Some(Ok(source))) = (id, moving.map(|it| self.broker.link_source(&it.link)))
         else {

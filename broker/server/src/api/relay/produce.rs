@@ -22,10 +22,10 @@ use super::sequences::Sequences;
 use super::topic_data::{add, failed, find, lookup, merged};
 use super::upstream::Failure;
 use super::{Relay, Relayed, message_sets, versions, while_running};
+use crate::Broker;
 use crate::api::meter::{Account, Meter};
 use crate::api::prelude::*;
-use crate::node::Broker;
-use crate::node::links::LinkSource;
+use crate::link::sources::LinkSource;
 
 /// The maximum time to wait for a partition to take the role that the metadata gives it. That normally takes milliseconds.
 const ROLE_WAIT: Duration = Duration::from_secs(2);
@@ -52,7 +52,7 @@ impl Relayed for ProduceRequest {
                 &why,
             ));
         }
-        if let Ok(pass) = Arc::clone(&broker.switching.gate).try_read_owned()
+        if let Ok(pass) = Arc::clone(&broker.links.switching.gate).try_read_owned()
             && is_local(broker, &request, &broker.image())
         {
             return while_running(Self::handle(call, request), pass);
@@ -237,7 +237,7 @@ impl Relay {
     /// Records the appended batches in the ledgers, and removes the source's leaders from the results.
     fn accept(&self, mut response: ProduceResponse, image: &Image) -> Vec<TopicProduceResponse> {
         let now = self.broker.platform.clock.instant();
-        let mut ledgers = self.broker.switching.ledgers.lock();
+        let mut ledgers = self.broker.links.switching.ledgers.lock();
         for results in &mut response.responses {
             let topic = lookup(&results.name, TopicId(results.topic_id), image);
             for result in &mut results.partition_responses {
@@ -274,7 +274,7 @@ fn has_ambiguous_producer(request: &ProduceRequest, image: &Image) -> bool {
 
 /// Returns whether the records belong to a transaction that the source coordinates.
 fn is_source_transaction(broker: &Broker, request: &ProduceRequest, image: &Arc<Image>) -> bool {
-    request.transactional_id.is_some() && broker.switching.is_at_source(image)
+    request.transactional_id.is_some() && broker.links.switching.is_at_source(image)
 }
 
 /// Returns whether the whole request can be handled here, and at once.

@@ -15,9 +15,9 @@ use protocol::messages::produce_request::TopicProduceData;
 use protocol::messages::produce_response::TopicProduceResponse;
 
 use super::topic_data::{find, lookup};
-use crate::node::Broker;
-use crate::node::partitions::hosted::HostedPartition;
-use crate::node::replication::following::Key;
+use crate::Broker;
+use crate::logs::hosted::HostedPartition;
+use crate::logs::hosted::Key;
 
 /// The first batch for each partition of a request that this broker hosts.
 pub(super) struct Sequences(BTreeMap<Key, (Arc<HostedPartition>, [RecordBatch; 1])>);

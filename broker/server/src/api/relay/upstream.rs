@@ -15,8 +15,8 @@ use protocol::versions::oldest_current;
 use tokio::sync::OwnedSemaphorePermit;
 
 use super::Relay;
-use crate::node::links::LinkSource;
-use crate::node::links::switching::RELAY_PREFIX;
+use crate::link::sources::LinkSource;
+use crate::link::switching::RELAY_PREFIX;
 use crate::telemetry::choices::LinkTask;
 
 /// The maximum length of a client id that is passed to the source.
@@ -111,7 +111,7 @@ impl Relay {
 
     async fn connect(&self, source: &LinkSource, node: NodeId) -> Result<Open, Failure> {
         let unavailable = |why: &str| Failure::Unavailable(why.to_owned());
-        let (switching, view) = (&self.broker.switching, source.cluster.view());
+        let (switching, view) = (&self.broker.links.switching, source.cluster.view());
         self.broker.check_source(source, &view).map_err(Failure::Unavailable)?;
         let target = view.brokers.get(&node).ok_or_else(|| unavailable("its broker is down"))?;
         let permit = Arc::clone(&switching.upstream_permits).try_acquire_owned();

@@ -2,10 +2,10 @@
 
 use protocol::messages::ApiVersionsResponse;
 
+use crate::Broker;
 use crate::api::call::Call;
 use crate::api::peer::{ClientConnection, EndpointType};
 use crate::api::served;
-use crate::node::Broker;
 
 /// The feature that tells producers which transaction protocol to use (KIP-890).
 const TRANSACTION_VERSION: &str = "transaction.version";
@@ -16,10 +16,10 @@ pub(in crate::api) fn narrow_versions(
     peer: &mut ClientConnection,
     response: &mut ApiVersionsResponse,
 ) {
-    if !broker.switching.is_at_source(&broker.image()) {
+    if !broker.links.switching.is_at_source(&broker.image()) {
         return;
     }
-    let Some(source) = broker.switching.source_versions.lock().clone() else { return };
+    let Some(source) = broker.links.switching.source_versions.lock().clone() else { return };
     response.api_keys.retain_mut(|api| {
         let key = api.api_key;
         if !served(EndpointType::Brokers).any(|row| row.is_forwarded && row.key as i16 == key) {
@@ -42,5 +42,6 @@ pub(in crate::api) fn narrow_versions(
 /// Returns whether a transactional producer must negotiate again. Its newer connections announce this cluster's transaction protocol,
 /// which it would then use with the narrowed versions of this one.
 pub(super) fn is_outdated(call: &Call<'_>) -> bool {
-    call.peer.has_narrowed_transactions && !call.broker.switching.is_at_source(&call.broker.image())
+    call.peer.has_narrowed_transactions
+        && !call.broker.links.switching.is_at_source(&call.broker.image())
 }

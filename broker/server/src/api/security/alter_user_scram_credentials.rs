@@ -12,11 +12,11 @@ use protocol::messages::alter_user_scram_credentials_request::ScramCredentialUps
 use protocol::messages::alter_user_scram_credentials_response::AlterUserScramCredentialsResult;
 use protocol::messages::{AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse};
 
+use crate::Broker;
 use crate::api::call::CHANGES_MAX;
 use crate::api::forward::decide;
 use crate::api::prelude::*;
 use crate::api::shape::push;
-use crate::node::Broker;
 
 /// The changes to one user's credentials; `None` deletes a credential.
 type Changes = Vec<(ScramHash, Option<ScramCredential>)>;

@@ -9,9 +9,9 @@ use engine::metadata::DelegationToken;
 use protocol::messages::{CreateDelegationTokenRequest, CreateDelegationTokenResponse};
 
 use super::tokens::{change_token, may_use_tokens, parts};
+use crate::Broker;
+use crate::access::auth::delegation;
 use crate::api::prelude::*;
-use crate::auth::delegation;
-use crate::node::Broker;
 
 impl Api for CreateDelegationTokenRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=3;

@@ -8,9 +8,9 @@ use protocol::messages::delete_acls_response::{DeleteAclsFilterResult, DeleteAcl
 use protocol::messages::{DeleteAclsRequest, DeleteAclsResponse};
 
 use super::describe_acls::{NO_AUTHORIZER, UNKNOWN, filter};
+use crate::Broker;
 use crate::api::prelude::*;
 use crate::link::access::check_deleted_acls;
-use crate::node::Broker;
 
 impl Api for DeleteAclsRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=3;

@@ -9,8 +9,8 @@ use protocol::messages::describe_delegation_token_response::{
 use protocol::messages::{DescribeDelegationTokenRequest, DescribeDelegationTokenResponse};
 
 use super::tokens::{may_use_tokens, parts};
+use crate::access::auth::delegation;
 use crate::api::prelude::*;
-use crate::auth::delegation;
 
 impl Api for DescribeDelegationTokenRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=3;

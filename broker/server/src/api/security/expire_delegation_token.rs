@@ -6,8 +6,8 @@ use engine::controller::{ChangeToken, TokenChange};
 use protocol::messages::{ExpireDelegationTokenRequest, ExpireDelegationTokenResponse};
 
 use super::tokens::{change_token, may_use_tokens};
+use crate::access::auth::delegation;
 use crate::api::prelude::*;
-use crate::auth::delegation;
 
 impl Api for ExpireDelegationTokenRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=2;

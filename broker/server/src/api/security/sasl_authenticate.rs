@@ -1,4 +1,4 @@
-//! SaslAuthenticate (key 36): authenticates a client. See [`crate::auth`].
+//! SaslAuthenticate (key 36): authenticates a client. See [`crate::access::auth`].
 
 use std::time::Duration;
 
@@ -6,12 +6,12 @@ use bytes::Bytes;
 use protocol::ApiKey;
 use protocol::messages::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 
+use crate::Broker;
+use crate::access::LoginThrottle;
+use crate::access::audit::Interface;
+use crate::access::auth::{Login, LoginContext, Session};
 use crate::api::ClientConnection;
 use crate::api::prelude::*;
-use crate::auth::{Login, LoginContext, Session};
-use crate::node::Broker;
-use crate::node::access::LoginThrottle;
-use crate::node::access::audit::Interface;
 
 impl Api for SaslAuthenticateRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=2;

@@ -5,8 +5,8 @@
 
 use protocol::messages::{SaslHandshakeRequest, SaslHandshakeResponse};
 
+use crate::access::auth::Framing;
 use crate::api::prelude::*;
-use crate::auth::Framing;
 
 impl Api for SaslHandshakeRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=1;

@@ -3,10 +3,10 @@
 use engine::controller::ChangeToken;
 use protocol::{ErrorCode, StrBytes};
 
+use crate::Broker;
 use crate::api::convert::wire;
 use crate::api::forward::decide_one;
 use crate::api::peer::ClientConnection;
-use crate::node::Broker;
 
 /// Returns whether the client may use the delegation token APIs: it must have authenticated, but not with a delegation token.
 pub(super) fn may_use_tokens(peer: &ClientConnection) -> bool {

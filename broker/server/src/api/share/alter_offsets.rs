@@ -12,9 +12,9 @@ use protocol::ids::{PartitionIndex, TopicId};
 use protocol::messages::share::*;
 
 use super::{ADMIN_WAIT, administer, call_states};
+use crate::Broker;
 use crate::api::forward::code_and_message;
 use crate::api::prelude::*;
-use crate::node::Broker;
 
 impl Api for AlterShareGroupOffsetsRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=0;

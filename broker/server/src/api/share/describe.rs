@@ -7,12 +7,12 @@ use engine::metadata::Image;
 use protocol::ids::TopicId;
 use protocol::messages::share::*;
 
+use crate::access::permissions::Permissions;
 use crate::api::call::DESCRIPTIONS_MAX;
 use crate::api::forward::code_and_message;
 use crate::api::groups::call_coordinators;
 use crate::api::operations;
 use crate::api::prelude::*;
-use crate::node::access::permissions::Permissions;
 
 impl Api for ShareGroupDescribeRequest {
     const VERSIONS: RangeInclusive<i16> = 1..=1;

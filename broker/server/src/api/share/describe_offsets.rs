@@ -20,11 +20,11 @@ use tokio::time::timeout;
 
 use super::describe::share_group;
 use super::{ADMIN_WAIT, call_states};
+use crate::Broker;
+use crate::access::permissions::Permissions;
 use crate::api::call::DESCRIPTIONS_MAX;
 use crate::api::forward::code_and_message;
 use crate::api::prelude::*;
-use crate::node::Broker;
-use crate::node::access::permissions::Permissions;
 
 const LIST_OFFSETS_VERSION: i16 = 6;
 /// The timestamp that asks for the end of a log.

@@ -12,11 +12,11 @@ use protocol::ids::{PartitionIndex, TopicId};
 use protocol::messages::share::{AcknowledgeTopic, AcknowledgementBatch};
 use tokio::time::{Instant, timeout_at};
 
+use crate::Broker;
+use crate::access::permissions::Permissions;
 use crate::api::prelude::*;
-use crate::node::Broker;
-use crate::node::access::permissions::Permissions;
-use crate::node::shares::partition::SharePartition;
-use crate::node::shares::sessions::{Place, Session};
+use crate::queues::partition::SharePartition;
+use crate::queues::sessions::{Place, Session};
 
 /// The session epoch of the request that opens a session, and of the one that ends it.
 pub(super) const OPEN: i32 = 0;
@@ -129,8 +129,11 @@ impl Exchange {
         let Some(attachment) = attachment else {
             Window::check_acknowledgements(batches, may_renew)?;
             let topics = self.broker.partitions.registry.topics();
-            let hosted =
-                self.broker.find(&topics, TopicRef::Id(place.0), place.1).map_err(plain)?;
+            let hosted = self
+                .broker
+                .partitions
+                .find(&topics, TopicRef::Id(place.0), place.1)
+                .map_err(plain)?;
             hosted
                 .lock_briefly()
                 .and_then(|partition| partition.leader().map(drop))

@@ -28,8 +28,8 @@ use protocol::{ErrorCode, messages};
 use tokio::time::{Instant, timeout_at};
 
 use super::pipeline::{Row, row};
-use crate::node::Broker;
-use crate::replication::shares::calls;
+use crate::Broker;
+use crate::queues::calls;
 
 pub(super) const APIS: &[Row] = &[
     row::<messages::AlterShareGroupOffsetsRequest>(),

@@ -13,14 +13,14 @@ use protocol::messages::create_topics_request::CreatableTopic;
 use protocol::messages::create_topics_response::{CreatableTopicConfigs, CreatableTopicResult};
 use protocol::messages::{CreateTopicsRequest, CreateTopicsResponse};
 
+use crate::Broker;
+use crate::access::permissions::Permissions;
 use crate::api::call::CHANGES_MAX;
 use crate::api::configs::alter_configs::warn_of_removed_keys;
 use crate::api::forward::decide;
 use crate::api::meter::Meter;
 use crate::api::prelude::*;
 use crate::api::shape::once;
-use crate::node::Broker;
-use crate::node::access::permissions::Permissions;
 
 /// The first version whose clients understand THROTTLING_QUOTA_EXCEEDED (KIP-599).
 const QUOTA_ERROR_SINCE: i16 = 6;

@@ -10,12 +10,12 @@ use protocol::messages::delete_topics_response::DeletableTopicResult;
 use protocol::messages::{DeleteTopicsResponse, TopicName as WireName};
 use uuid::Uuid;
 
+use crate::access::permissions::Permissions;
 use crate::api::call::CHANGES_MAX;
 use crate::api::forward::decide;
 use crate::api::meter::Meter;
 use crate::api::prelude::*;
 use crate::api::shape::{once, push};
-use crate::node::access::permissions::Permissions;
 
 /// The first version whose clients understand THROTTLING_QUOTA_EXCEEDED (KIP-599).
 const QUOTA_ERROR_SINCE: i16 = 5;

@@ -8,11 +8,11 @@ use protocol::ids::{PartitionIndex, TopicPartition};
 use protocol::messages::elect_leaders_response::{PartitionResult, ReplicaElectionResult};
 use protocol::messages::{ElectLeadersRequest, ElectLeadersResponse, TopicName};
 
+use crate::Broker;
 use crate::api::call::CHANGES_MAX;
 use crate::api::prelude::*;
 use crate::api::shape::push;
-use crate::node::Broker;
-use crate::node::replication::leaderless::{candidates, leaderless};
+use crate::replication::leaderless::{candidates, leaderless};
 
 /// The type of an unclean election, which may lose records. Version 0 does not have it.
 const UNCLEAN: i8 = 1;

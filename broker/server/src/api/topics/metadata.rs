@@ -17,12 +17,12 @@ use protocol::zookeeper::LOG_TOPIC;
 use tokio::time::timeout;
 
 use super::unlisted;
+use crate::Broker;
+use crate::access::permissions::Permissions;
 use crate::api::operations::{self, Operations};
 use crate::api::prelude::*;
 use crate::api::shape::{keep_first, push};
-use crate::node::Broker;
-use crate::node::access::permissions::Permissions;
-use crate::node::peers::recently_failed::SUSPICION;
+use crate::peers::recently_failed::SUSPICION;
 
 /// The first version that may name a topic by its id. Versions 10 and 11 have the field, but their responses need a name.
 const IDS_SINCE: i16 = 12;

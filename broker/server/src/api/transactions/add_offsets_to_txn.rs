@@ -9,8 +9,8 @@ use protocol::ids::{TopicName, TopicPartition};
 use protocol::messages::{AddOffsetsToTxnRequest, AddOffsetsToTxnResponse};
 
 use super::{compatible_error, producer};
+use crate::Broker;
 use crate::api::prelude::*;
-use crate::node::Broker;
 
 impl Api for AddOffsetsToTxnRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=4;

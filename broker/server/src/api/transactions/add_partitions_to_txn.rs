@@ -19,9 +19,9 @@ use protocol::messages::add_partitions_to_txn_response::{
 use protocol::messages::{AddPartitionsToTxnRequest, AddPartitionsToTxnResponse};
 
 use super::{compatible_error, producer};
+use crate::Broker;
 use crate::api::prelude::*;
 use crate::api::shape::push;
-use crate::node::Broker;
 
 /// The first version that is sent by brokers.
 const INTER_BROKER_SINCE: i16 = 4;

@@ -8,8 +8,8 @@ use protocol::messages::{
 };
 
 use crate::api::prelude::*;
-use crate::node::coordinators::groups::in_turn;
-use crate::node::coordinators::transactions::by_topic;
+use crate::coordinators::groups::in_turn;
+use crate::coordinators::transactions::by_topic;
 
 impl Api for DescribeTransactionsRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=0;

@@ -13,7 +13,7 @@ use protocol::messages::{
 use crate::api::call::FILTERS_MAX;
 use crate::api::pattern;
 use crate::api::prelude::*;
-use crate::node::coordinators::groups::in_turn;
+use crate::coordinators::groups::in_turn;
 
 impl Api for ListTransactionsRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=2;

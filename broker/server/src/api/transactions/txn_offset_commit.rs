@@ -18,8 +18,8 @@ use protocol::messages::{
 };
 
 use super::producer;
+use crate::Broker;
 use crate::api::prelude::*;
-use crate::node::Broker;
 
 impl Api for TxnOffsetCommitRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=5;
@@ -78,7 +78,8 @@ async fn verify_partition(
 /// Returns the current marker cursor of the partition that stores the offsets.
 fn current_cursor(broker: &Broker, partition: PartitionIndex) -> Result<MarkerCursor, ErrorCode> {
     let topics = broker.partitions.registry.topics();
-    let hosted = broker.find(&topics, TopicRef::Name(TopicName::CONSUMER_OFFSETS), partition);
+    let hosted =
+        broker.partitions.find(&topics, TopicRef::Name(TopicName::CONSUMER_OFFSETS), partition);
     let cursor = hosted.and_then(|hosted| hosted.lock()?.marker_cursor());
     cursor.map_err(|_| ErrorCode::NotCoordinator)
 }

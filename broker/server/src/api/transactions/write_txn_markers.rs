@@ -21,10 +21,10 @@ use storage::producer::Origin;
 use tokio::time::Instant;
 
 use super::producer;
+use crate::Broker;
 use crate::api::prelude::*;
 use crate::api::records::produce::pending_acks::PendingAcks;
 use crate::api::shape::push;
-use crate::node::Broker;
 
 /// The maximum time to wait for replicas to acknowledge a marker. After a timeout, the coordinator retries.
 const WAIT_MAX: Duration = Duration::from_secs(10);
@@ -124,7 +124,7 @@ fn append(
     place: (usize, usize),
 ) -> Result<(), ErrorCode> {
     let topics = broker.partitions.registry.topics();
-    let hosted = Arc::clone(broker.find(&topics, TopicRef::Name(&topic.name), index)?);
+    let hosted = Arc::clone(broker.partitions.find(&topics, TopicRef::Name(&topic.name), index)?);
     let meant = topic.unknown_tagged_fields.get(&tags::MARKED_TOPIC);
     if meant.is_some_and(|id| **id != *hosted.topic_id.0.as_bytes()) {
         // The topic was recreated, and this broker or the coordinator does not know that yet.

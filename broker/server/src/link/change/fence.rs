@@ -14,8 +14,8 @@ use protocol::ErrorCode;
 use protocol::acl::{Operation, PatternType, Permission, ResourceType};
 use protocol::ids::TopicName;
 
-use crate::node::Broker;
-use crate::node::links::LinkSource;
+use crate::Broker;
+use crate::link::sources::LinkSource;
 
 /// The prefix of a marker's principal. The fenced principal follows it.
 const MARKER: &str = "User:sapwood-fence/";
@@ -47,7 +47,7 @@ pub(in crate::link) async fn remove(
     source: &LinkSource,
     topics: &BTreeSet<TopicName>,
 ) -> Result<(), String> {
-    broker.switching.stale_fences.lock().extend(topics.iter().cloned());
+    broker.links.switching.stale_fences.lock().extend(topics.iter().cloned());
     let failed = |error: Error| format!("cannot remove the fence at the source: {error}");
     let admin = Admin::new(source.cluster.clone());
     let cannot_be_fenced = [ErrorCode::SecurityDisabled, ErrorCode::ClusterAuthorizationFailed];
@@ -66,7 +66,7 @@ pub(in crate::link) async fn remove(
             admin.delete_acls(&filters).await.map_err(failed)?;
         }
     }
-    broker.switching.stale_fences.lock().retain(|topic| !topics.contains(topic));
+    broker.links.switching.stale_fences.lock().retain(|topic| !topics.contains(topic));
     Ok(())
 }
 

@@ -10,7 +10,7 @@ use client::admin::{
 use futures::future::join_all;
 use protocol::ErrorCode;
 
-use crate::node::links::LinkSource;
+use crate::link::sources::LinkSource;
 
 /// The number of groups or transactional ids that are handled concurrently.
 pub(in crate::link) const CONCURRENT_MAX: usize = 32;

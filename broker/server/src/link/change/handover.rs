@@ -18,7 +18,7 @@ use super::observe::ends;
 use super::scope::Scope;
 use crate::link::peer;
 use crate::link::queues::{Pass, QueueCopier};
-use crate::node::links::LinkSource;
+use crate::link::sources::LinkSource;
 
 /// The maximum number of transactional ids in one request to another broker.
 const IMPORTS_MAX: usize = 1_000;

@@ -22,7 +22,7 @@ use tracing::{info, warn};
 use self::observe::ends;
 use self::scope::{Scope, own_client, partitions_of};
 use super::survey;
-use crate::node::Broker;
+use crate::Broker;
 
 /// The maximum time to wait until all brokers have seen a change.
 const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(20);

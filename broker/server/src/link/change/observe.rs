@@ -14,7 +14,7 @@ use protocol::link::CoordinateSwitch;
 
 use super::groups::{movable_groups, transactions};
 use super::scope::Scope;
-use crate::node::links::switching::RELAY_PREFIX;
+use crate::link::switching::RELAY_PREFIX;
 
 /// Kafka's names for the states of a transaction whose markers have not all been written.
 const OPEN: &[&str] = &["Ongoing", "PrepareCommit", "PrepareAbort", "PrepareEpochFence"];

@@ -17,10 +17,10 @@ use protocol::ids::{NodeId, TopicName, TopicPartition};
 use protocol::link::{CoordinateSwitch, LinkAction, LinkChange, LinkState};
 
 use super::invalid;
+use crate::Broker;
 use crate::link::peer;
-use crate::node::Broker;
-use crate::node::links::LinkSource;
-use crate::node::links::switching::SWITCH_CLIENT_ID;
+use crate::link::sources::LinkSource;
+use crate::link::switching::SWITCH_CLIENT_ID;
 
 /// The time limit for an operation in this cluster, including retries.
 const OPERATION_TIMEOUT: Duration = Duration::from_secs(10);

@@ -120,7 +120,13 @@ impl Driver {
         // The fence comes second, because only the expiry of a hold removes it if this broker stops.
         if self.scope.change.fence {
             let names = self.scope.names();
-            self.scope.broker.switching.stale_fences.lock().retain(|name| !names.contains(name));
+            self.scope
+                .broker
+                .links
+                .switching
+                .stale_fences
+                .lock()
+                .retain(|name| !names.contains(name));
             self.has_fenced = true;
             fence::add(&self.scope.source, &names).await?;
             sleep(FENCE_DELAY).await;
@@ -205,7 +211,7 @@ impl Driver {
         let (broker, image) = (&self.scope.broker, self.scope.broker.image());
         let mut names = self.scope.names();
         names.retain(|name| {
-            let stamps = broker.resolve_topic(&image, name).message_timestamp_type;
+            let stamps = broker.partitions.resolve_topic(&image, name).message_timestamp_type;
             matches!(stamps, MessageTimestampType::LogAppendTime)
         });
         let transactional = self.latest.partitions.iter().filter(|it| it.0.coordinator_epoch >= 0);

@@ -13,7 +13,7 @@ use protocol::link::{LinkAction, LinkState};
 
 use crate::link::change::groups::{CONCURRENT_MAX, active_groups, link_groups, transactions};
 use crate::link::change::scope::Scope;
-use crate::node::links::switching::RELAY_PREFIX;
+use crate::link::switching::RELAY_PREFIX;
 
 const EXCLUDE: &str = "Exclude these groups from the link, or delete their offsets here.";
 

@@ -14,11 +14,11 @@ use protocol::Isolation;
 use protocol::ids::{Offset, TopicPartition};
 use protocol::link::{LinkAction, LinkState};
 
+use crate::Broker;
 use crate::link::change::groups::CONCURRENT_MAX;
 use crate::link::change::observe::ends;
 use crate::link::change::scope::{Scope, own_client, partitions_of};
-use crate::node::Broker;
-use crate::node::links::LinkSource;
+use crate::link::sources::LinkSource;
 
 /// A partition that both clusters have.
 struct Pair {
@@ -65,7 +65,7 @@ async fn deleted_at_source(
         let age_ms =
             header.map_or(0, |it| broker.date().get().saturating_sub(it.max_timestamp.get()));
         // The clusters have different segments, so retention does not delete the same records at the same time.
-        let config = broker.resolve_topic(&broker.image(), &of.topic);
+        let config = broker.partitions.resolve_topic(&broker.image(), &of.topic);
         if config.retention_bytes < 0 && !(0..=age_ms).contains(&config.retention_ms) {
             lost.push(format!("{of} (offsets {first} to {last})"));
         }

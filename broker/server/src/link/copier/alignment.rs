@@ -113,7 +113,7 @@ impl Copier {
     /// Truncates the log to `offset`, or restarts it there.
     async fn move_end(&mut self, (assigned, at): &Work, offset: Offset) {
         let (hosted, at) = (&assigned.hosted, *at);
-        let moving = self.broker.truncate_log(hosted, move |partition, lower| {
+        let moving = self.broker.partitions.truncate_log(hosted, move |partition, lower| {
             partition.align_with_source(at, offset, lower)
         });
         let moved = moving.await;
@@ -126,7 +126,7 @@ impl Copier {
                 ));
             }
             Ok(end) => {
-                self.broker.partitions.logs.want_checkpoints(hosted.log_dir());
+                self.broker.partitions.dirs[hosted.log_dir()].want_checkpoints();
                 if was > Offset::ZERO {
                     self.source.report(format!(
                         "{id} continues at offset {end}: the source deleted the records from offset {was} on before they were copied"

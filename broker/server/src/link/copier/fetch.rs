@@ -17,8 +17,8 @@ use protocol::{ApiKey, ErrorCode, Isolation};
 use tokio::time::sleep;
 
 use super::{Copier, Work};
-use crate::node::links::CopyProgress;
-use crate::node::replication::following::Key;
+use crate::link::sources::CopyProgress;
+use crate::logs::hosted::Key;
 
 /// The limit on the size of a response, unless the link sets its own.
 const FETCH_BYTES_DEFAULT: i32 = 8 << 20;
@@ -93,7 +93,7 @@ impl Copier {
         let share = memory_share(
             budget,
             broker.metrics.totals.queued_request_bytes.get(),
-            broker.sources.copiers.get(),
+            broker.links.sources.copiers.get(),
         );
         let limit = share.min(spec.bytes_per_second_max.unwrap_or(i64::MAX));
         spec.fetch_bytes_max
@@ -209,12 +209,16 @@ impl Copier {
         progress.insert(key, CopyProgress { source_high_watermark, complete_at, problem: None });
         drop(progress);
         if has_new_start {
-            self.broker.partitions.logs.want_checkpoints(hosted.log_dir());
+            self.broker.partitions.dirs[hosted.log_dir()].want_checkpoints();
         }
         match appended {
             Ok(0) | Err(CopyError::Outdated) => {}
             Ok(bytes) => {
-                self.broker.switching.copied(key, copied, self.broker.platform.clock.instant());
+                self.broker.links.switching.copied(
+                    key,
+                    copied,
+                    self.broker.platform.clock.instant(),
+                );
                 self.served = self.served.wrapping_add(1);
                 self.source.metrics.copied_bytes.add(bytes as u64);
                 hosted.metrics.bytes_in.add(bytes as u64);

@@ -24,11 +24,11 @@ use protocol::ids::{LeaderEpoch, NodeId, TopicId};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
+use super::sources::LinkSource;
+use crate::Broker;
 use crate::link::stop_topic;
-use crate::node::Broker;
-use crate::node::links::LinkSource;
-use crate::node::partitions::hosted::HostedPartition;
-use crate::node::replication::following::Key;
+use crate::logs::hosted::HostedPartition;
+use crate::logs::hosted::Key;
 use crate::telemetry::choices::LinkTask;
 
 /// The time for which the source may hold a fetch that finds no records.
@@ -117,7 +117,7 @@ impl Copier {
     /// Copies until the sender of the assignment is dropped.
     pub(super) async fn run(mut self, assignment: watch::Receiver<Assignment>) {
         let broker = Arc::clone(&self.broker);
-        let _running = broker.sources.copiers.hold();
+        let _running = broker.links.sources.copiers.hold();
         while assignment.has_changed().is_ok() {
             let partitions = Arc::clone(&assignment.borrow());
             let Round { to_raise, to_align, to_fetch } = self.plan(&partitions);

@@ -13,7 +13,7 @@ use protocol::ids::{LeaderEpoch, Offset, TopicPartition};
 use storage::log::ReadLimits;
 
 use super::{Copier, Failure, Position, temporary};
-use crate::node::partitions::hosted::HostedPartition;
+use crate::logs::hosted::HostedPartition;
 
 /// Returns the end of the source's log, if that log is a prefix of the one here.
 pub(super) async fn locate(copier: &Copier, hosted: &HostedPartition) -> Result<Position, Failure> {

@@ -20,11 +20,11 @@ use storage::log::ReadLimits;
 use tokio::time::{Instant, sleep, timeout};
 
 use self::locate::locate;
+use super::sources::LinkSource;
 use super::stop_topic;
-use crate::node::Broker;
-use crate::node::links::LinkSource;
-use crate::node::partitions::hosted::HostedPartition;
-use crate::node::replication::following::Key;
+use crate::Broker;
+use crate::logs::hosted::HostedPartition;
+use crate::logs::hosted::Key;
 use crate::telemetry::choices::LinkTask;
 
 /// The delay before the next round, if no partition had a batch to copy.

@@ -24,7 +24,7 @@ use storage::log::ReadLimits;
 use tokio::time::Instant;
 
 use super::{Copier, Failure, Position, temporary};
-use crate::node::partitions::hosted::HostedPartition;
+use crate::logs::hosted::HostedPartition;
 
 /// The maximum number of batches in a window.
 const BATCHES_MAX: usize = 64;

@@ -8,8 +8,8 @@ use tokio::io::{AsyncWriteExt, DuplexStream};
 use tokio::sync::oneshot;
 
 use super::*;
+use crate::access::auth::PrincipalCell;
 use crate::api::Origin;
-use crate::auth::PrincipalCell;
 use crate::net::memory::MemoryBudget;
 use crate::net::permit::{ConnectionCounts, ConnectionLimits};
 use crate::net::scheduler::FairScheduler;

@@ -16,7 +16,7 @@ use protocol::placement::{Move, State};
 use tracing::{info, warn};
 
 use super::pace::{Overloads, Pace};
-use crate::node::Broker;
+use crate::Broker;
 
 /// The maximum number of partitions that move at once.
 const BATCH_MAX: usize = 8;

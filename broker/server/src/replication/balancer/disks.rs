@@ -7,7 +7,7 @@ use protocol::placement::{DiskMove, balance_disks};
 use tracing::info;
 
 use super::pace::Pace;
-use crate::node::Broker;
+use crate::Broker;
 
 /// Balances the replicas between this broker's log dirs.
 #[derive(Debug, Default)]

@@ -20,7 +20,7 @@ use tracing::warn;
 
 use self::brokers::BrokerBalancer;
 use self::disks::DiskBalancer;
-use crate::node::Broker;
+use crate::Broker;
 
 /// The interval at which the balancers check their settings and the progress of their moves.
 const TICK: Duration = Duration::from_secs(1);

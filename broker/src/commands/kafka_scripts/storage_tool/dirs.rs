@@ -7,7 +7,7 @@ use config::{BrokerConfig, InitialControllers};
 use protocol::ids::NodeId;
 use server::lifecycle::{BootstrapMetadata, set_initial_controllers};
 use storage::dir::{ClusterId, DirectoryId, Identity, LogDir, Owner};
-use storage::disk::OsDisk;
+use storage::disk::AnyDisk;
 use uuid::Uuid;
 
 use super::releases::terse;
@@ -200,7 +200,9 @@ fn make(
         cluster_id: Some(cluster_id.clone()),
         fresh_directory_id: given.unwrap_or_else(fresh),
     };
-    LogDir::open(&OsDisk, dir, &owner).map(drop).map_err(|error| runtime(error.to_string()))?;
+    LogDir::open(&AnyDisk::OS, dir, &owner)
+        .map(drop)
+        .map_err(|error| runtime(error.to_string()))?;
     match initial {
         Some(initial) => set_initial_controllers(dir, initial)
             .map_err(|error| JavaException::new("java.io.IOException", error.to_string())),

@@ -57,7 +57,7 @@ pub(super) fn verify(dir: &Path, progress: &mut Progress) -> io::Result<Option<P
 
 /// Returns whether the cleaner's checkpoint of the log dir lists the partition.
 fn was_compacted(dir: &Path) -> bool {
-    let (Ok(dir), disk) = (dir.canonicalize(), AnyDisk::default()) else { return false };
+    let (Ok(dir), disk) = (dir.canonicalize(), AnyDisk::OS) else { return false };
     let points = Checkpoint::Cleaner.read(&disk, &dir.join("..")).unwrap_or_default();
     points.keys().any(|partition| dir.ends_with(partition.to_string()))
 }

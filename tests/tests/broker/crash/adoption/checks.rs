@@ -13,7 +13,7 @@ use std::os::unix::fs::{chown, symlink};
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
-use storage::disk::OsDisk;
+use storage::disk::AnyDisk;
 use tempfile::TempDir;
 use uuid::Uuid;
 
@@ -67,7 +67,7 @@ fn all_obstacles_are_listed_at_once_and_a_real_run_changes_nothing() {
     let dir = TempDir::new().expect("a directory");
     let [_, mut node, _] = three_nodes(&dir);
     let data = node.log_dir();
-    let _kafka = storage::dir::lock(&OsDisk, &data).expect("the lock");
+    let _kafka = storage::dir::lock(&AnyDisk::OS, &data).expect("the lock");
     fs::write(data.join("rounds-0/00000000000000000000.log"), old_message()).expect("a segment");
     fs::rename(data.join("numbers-1"), data.join("numbers-1.0123-stray")).expect("a rename");
     node.set("principal.builder.class", "com.example.Builder")

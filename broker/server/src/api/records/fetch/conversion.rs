@@ -16,12 +16,11 @@ use protocol::batch::message_set::{Budget, Format, SMALL_LEN_MAX, UNPACKED_LEN_M
 use protocol::batch::{BatchError, CompressionError};
 use protocol::ids::Offset;
 use protocol::messages::FetchResponse;
-use storage::disk::AnyDisk;
 
 use super::{Attempt, FetchContext};
+use crate::Broker;
 use crate::api::meter::Account;
-use crate::node::Broker;
-use crate::node::partitions::hosted::{HostedPartition, Partition, Topics};
+use crate::logs::hosted::{HostedPartition, Partition, Topics};
 
 /// The first version whose consumers rotate their partitions, so that each one gets to be first in a response (KIP-74).
 const ROTATES_SINCE: i16 = 3;
@@ -62,7 +61,7 @@ impl FetchContext {
         hosted: &HostedPartition,
         partition: &Partition,
         fetch: &Fetch,
-    ) -> Result<Fetched<AnyDisk>, ErrorCode> {
+    ) -> Result<Fetched, ErrorCode> {
         let topic = topics.by_id(hosted.topic_id);
         if topic.is_some_and(|topic| !topic.config.message_downconversion_enable) {
             return Err(ErrorCode::UnsupportedVersion);
@@ -88,12 +87,11 @@ impl FetchContext {
             let (broker, skips) = (Arc::clone(&self.broker), Vec::new());
             let round =
                 Round { broker, format, address, attempt, wanted, left, skips, large: None };
-            let partitions = &self.broker.partitions;
-            let mut round =
-                account.run(&partitions.conversions, move || round.convert_small()).await;
+            let records = &self.broker.records;
+            let mut round = account.run(&records.conversions, move || round.convert_small()).await;
             if round.large.is_some() {
                 round =
-                    account.run(&partitions.large_conversions, move || round.convert_large()).await;
+                    account.run(&records.large_conversions, move || round.convert_large()).await;
             }
             let Round { attempt, skips, .. } = round;
             // As in Kafka, a consumer pays for the stored batches, even if it gets only their last record.
@@ -155,7 +153,7 @@ struct Skip {
 impl Round {
     /// Replaces the batches of each partition with a message set.
     fn convert_small(mut self) -> Self {
-        let is_scarce = self.broker.partitions.converted.is_scarce(self.address);
+        let is_scarce = self.broker.records.converted.is_scarce(self.address);
         let len_max = if is_scarce { SCARCE_LEN_MAX } else { SMALL_LEN_MAX };
         let mut budget = Budget::for_batches_up_to(len_max);
         for place in 0..self.wanted.len() {
@@ -170,7 +168,7 @@ impl Round {
 
     fn convert_large(mut self) -> Self {
         if let Some((place, stored)) = self.large.take()
-            && !self.broker.partitions.converted.is_scarce(self.address)
+            && !self.broker.records.converted.is_scarce(self.address)
             && !self.convert(place, stored, &mut Budget::for_batches_up_to(UNPACKED_LEN_MAX))
         {
             self.attempt.results[place].outcome = Err(ErrorCode::UnsupportedForMessageFormat);
@@ -192,7 +190,7 @@ impl Round {
                 self.left = self.left.saturating_sub(set.messages.len());
                 records.hosted.metrics.fetch_conversions.add(set.count);
                 records.bytes =
-                    self.broker.partitions.converted.counted(self.address, set.messages.into());
+                    self.broker.records.converted.counted(self.address, set.messages.into());
             }
             Err(BatchError::Compression(CompressionError::TooLarge { .. })) => return false,
             Err(_) => *outcome = Err(ErrorCode::CorruptMessage),

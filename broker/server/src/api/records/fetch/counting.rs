@@ -5,7 +5,7 @@ use protocol::ids::NodeId;
 
 use super::results::{PartitionResult, Records};
 use super::{Attempt, FetchContext};
-use crate::node::access::clients::Direction;
+use crate::access::clients::Direction;
 
 impl FetchContext {
     /// Counts the bytes sent, not the bytes read: a waiting fetch reads its partitions again whenever one of them advances.
@@ -44,7 +44,7 @@ impl FetchContext {
         let sent = attempt.results.iter().filter_map(|result| result.outcome.as_deref().ok());
         for Records { hosted, bytes, .. } in sent.filter(|records| !records.bytes.is_empty()) {
             totals.replication_bytes_out.add(bytes.len() as u64);
-            if self.broker.is_adding_replica(&hosted.id, follower) {
+            if self.broker.partitions.is_adding_replica(&hosted.id, follower) {
                 totals.reassignment_bytes_out.add(bytes.len() as u64);
             }
         }

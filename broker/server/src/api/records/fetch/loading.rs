@@ -3,14 +3,14 @@
 use bytes::Bytes;
 use engine::partition::{FetchLimits, Reader};
 use protocol::ErrorCode;
-use storage::disk::AnyDisk;
 use storage::log::ReadPlan;
 
 use super::results::Records;
 use super::{Attempt, FetchContext};
-use crate::node::Broker;
-use crate::node::partitions::response_memory::SCARCE_BYTES_MAX;
-use crate::replication::reads::{self, joined};
+use crate::Broker;
+use crate::api::records::response_memory::SCARCE_BYTES_MAX;
+use crate::logs::reads;
+use crate::logs::reads::joined;
 
 impl FetchContext {
     /// Followers are few, and stalled consumers must not slow them down.
@@ -20,7 +20,7 @@ impl FetchContext {
 
     pub(super) fn affordable_limits(&self) -> FetchLimits {
         let mut limits = self.limits;
-        if self.is_budgeted() && self.broker.partitions.fetched.is_scarce(self.address) {
+        if self.is_budgeted() && self.broker.records.fetched.is_scarce(self.address) {
             limits.bytes_max = limits.bytes_max.min(SCARCE_BYTES_MAX);
             limits.bytes_min = limits.bytes_min.min(limits.bytes_max);
         }
@@ -31,10 +31,10 @@ impl FetchContext {
     pub(super) fn load_resident(
         &self,
         records: &mut Records,
-        plan: ReadPlan<AnyDisk>,
+        plan: ReadPlan,
     ) -> Result<(), ErrorCode> {
-        let Broker { partitions, metrics, .. } = &*self.broker;
-        let reserve = || partitions.fetched.reserve(self.address, plan.bytes_len());
+        let Broker { records: resources, metrics, .. } = &*self.broker;
+        let reserve = || resources.fetched.reserve(self.address, plan.bytes_len());
         records.memory = self.is_budgeted().then(reserve);
         let Some(pieces) = plan.try_resident() else {
             metrics.totals.cold_reads.increment();
@@ -53,13 +53,14 @@ impl FetchContext {
             let Ok(records) = &mut result.outcome else { continue };
             let Some(plan) = records.cold.take() else { continue };
             let place = (&records.hosted, records.from);
-            let accepted = match reads::load_cold(&self.broker, &self.tenant, place, plan).await {
-                Ok(bytes) => self.accept(records, bytes),
-                Err(error) => {
-                    failed.push((records.hosted.id.clone(), error));
-                    Err(ErrorCode::KafkaStorageError)
-                }
-            };
+            let accepted =
+                match reads::load_cold(&self.broker.partitions, &self.tenant, place, plan).await {
+                    Ok(bytes) => self.accept(records, bytes),
+                    Err(error) => {
+                        failed.push((records.hosted.id.clone(), error));
+                        Err(ErrorCode::KafkaStorageError)
+                    }
+                };
             if let Err(code) = accepted {
                 result.outcome = Err(code);
             }
@@ -87,7 +88,7 @@ impl FetchContext {
         if bytes.is_empty() {
             return Ok(());
         }
-        reads::check(&self.broker, (&records.hosted, records.from), &bytes)?;
+        reads::check(&self.broker.partitions, (&records.hosted, records.from), &bytes)?;
         records.bytes = match records.memory.take() {
             Some(memory) => memory.attach(bytes),
             None => bytes,

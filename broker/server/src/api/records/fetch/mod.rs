@@ -31,7 +31,6 @@ use protocol::acl::CLUSTER_NAME;
 use protocol::batch::message_set::Format;
 use protocol::ids::NodeId;
 use protocol::messages::{FetchRequest, FetchResponse};
-use storage::disk::AnyDisk;
 use storage::log::ReadPlan;
 
 use self::readable::Readable;
@@ -40,13 +39,13 @@ use self::request::{is_valid, limits, session_request};
 use self::response::Responder;
 use self::results::{PartitionResult, Records};
 use super::leader_hints;
+use crate::Broker;
+use crate::access::clients::Activity;
 use crate::api::meter::{Account, Meter};
 use crate::api::prelude::*;
-use crate::node::Broker;
-use crate::node::access::Tenant;
-use crate::node::access::clients::Activity;
-use crate::node::partitions::hosted::{HostedPartition, Partition, Topics};
-use crate::node::partitions::signal::Signal;
+use crate::logs::hosted::{HostedPartition, Partition, Topics};
+use crate::logs::signal::Signal;
+use crate::scheduling::Tenant;
 
 /// Fetches with at most this many partitions are not deduplicated: reading a partition twice is cheaper than the check.
 const DEDUPLICATE_ABOVE: usize = 1_000;
@@ -99,8 +98,8 @@ impl Api for FetchRequest {
             .wanted
             .iter()
             .all(|((topic, _), _)| is_valid(topic) && readable.check(topic).is_ok());
-        let Broker { partitions, platform, .. } = &**call.broker;
-        let opened = match partitions.fetch_sessions.open(platform.clock.instant(), session) {
+        let Broker { records, platform, .. } = &**call.broker;
+        let opened = match records.fetch_sessions.open(platform.clock.instant(), session) {
             Ok(opened) => opened,
             Err(code) => return Stage::Ready(response::failed(code)),
         };
@@ -209,7 +208,7 @@ impl FetchContext {
             let hosted = self
                 .readable
                 .check(&key.0)
-                .and_then(|()| self.broker.find(&topics, key.0.as_ref(), key.1))
+                .and_then(|()| self.broker.partitions.find(&topics, key.0.as_ref(), key.1))
                 .and_then(|hosted| self.check_current(&image, hosted, &wanted).map(|()| hosted));
             let is_withheld =
                 self.meter.as_ref().zip(hosted.ok()).is_some_and(|(meter, hosted)| {
@@ -320,7 +319,7 @@ impl FetchContext {
         &self,
         partition: &Partition,
         fetch: &partition::Fetch,
-    ) -> Result<Fetched<AnyDisk>, ErrorCode> {
+    ) -> Result<Fetched, ErrorCode> {
         let (sent, now) =
             (&self.broker.replication.throttles.sent, self.broker.platform.clock.instant());
         let rate = self.broker.config().replication.leader_replication_throttled_rate as f64;
@@ -370,10 +369,7 @@ impl FetchContext {
 }
 
 /// Returns a partition's offsets, but none of its records.
-fn fetch_nothing(
-    partition: &Partition,
-    fetch: &partition::Fetch,
-) -> Result<Fetched<AnyDisk>, ErrorCode> {
+fn fetch_nothing(partition: &Partition, fetch: &partition::Fetch) -> Result<Fetched, ErrorCode> {
     let wanted = PartitionRequest { bytes_max: 0, ..fetch.wanted };
     partition.fetch(&partition::Fetch { wanted, at_least_one: false, ..*fetch })
 }

@@ -7,8 +7,8 @@ use protocol::ErrorCode;
 use protocol::acl::Operation;
 use uuid::Uuid;
 
-use crate::node::access::permissions::{Denial, Permissions};
-use crate::node::partitions::fetch_sessions::TopicKey;
+use crate::access::permissions::{Denial, Permissions};
+use crate::api::records::fetch_sessions::TopicKey;
 
 /// Authorizes each topic once per request, however many partitions it has and however often a waiting fetch reads them.
 pub(super) struct Readable {

@@ -8,9 +8,9 @@ use protocol::ErrorCode;
 use protocol::ids::NodeId;
 use protocol::messages::FetchRequest;
 
+use crate::Broker;
 use crate::api::call::Call;
 use crate::api::records::isolation;
-use crate::node::Broker;
 
 /// Identifies the reader. A client that poses as a follower must not move a high watermark (CVE-2018-1288). A follower
 /// must therefore send its current broker epoch (KIP-903) and, if an authorizer is configured, have `ClusterAction` on the cluster.

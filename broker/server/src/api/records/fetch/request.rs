@@ -9,8 +9,8 @@ use protocol::replication;
 use uuid::Uuid;
 
 use super::reader::may_fetch_from_follower;
-use crate::node::Broker;
-use crate::node::partitions::fetch_sessions::{SessionRequest, TopicKey};
+use crate::Broker;
+use crate::api::records::fetch_sessions::{SessionRequest, TopicKey};
 
 pub(super) fn limits(
     request: &FetchRequest,

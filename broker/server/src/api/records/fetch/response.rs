@@ -15,7 +15,7 @@ use uuid::Uuid;
 
 use super::results::{PartitionResult, Records};
 use crate::api::convert::wire;
-use crate::node::partitions::fetch_sessions::{Key, Opened, SentState, Session, TopicKey};
+use crate::api::records::fetch_sessions::{Key, Opened, SentState, Session, TopicKey};
 
 /// Returns the size of each topic's records, with the topic's name and id.
 pub(super) fn sizes(response: &FetchResponse) -> impl Iterator<Item = (&str, Uuid, usize)> {

@@ -8,13 +8,12 @@ use engine::partition::Offsets;
 use protocol::ErrorCode;
 use protocol::batch::batches;
 use protocol::ids::{LeaderEpoch, NodeId, Offset};
-use storage::disk::AnyDisk;
 use storage::log::{AbortedSearch, ReadPlan};
 use storage::segment::txn_index::AbortedTransaction;
 
-use crate::node::partitions::fetch_sessions::Key;
-use crate::node::partitions::hosted::HostedPartition;
-use crate::node::partitions::response_memory::Reservation;
+use crate::api::records::fetch_sessions::Key;
+use crate::api::records::response_memory::Reservation;
+use crate::logs::hosted::HostedPartition;
 
 /// The result for one partition.
 pub(super) struct PartitionResult {
@@ -35,9 +34,9 @@ pub(super) struct Records {
     /// The replica that the client should fetch from instead.
     pub(super) preferred_replica: Option<NodeId>,
     pub(super) bytes: Bytes,
-    pub(super) aborted_search: Option<AbortedSearch<AnyDisk>>,
+    pub(super) aborted_search: Option<AbortedSearch>,
     pub(super) aborted: Vec<AbortedTransaction>,
-    pub(super) cold: Option<Box<ReadPlan<AnyDisk>>>,
+    pub(super) cold: Option<Box<ReadPlan>>,
     /// The memory for records that are still to be read.
     pub(super) memory: Option<Reservation>,
 }

@@ -12,7 +12,7 @@ use super::pending_acks::PendingAcks;
 use super::records::{INLINE_UNPACKED_MAX, Refused};
 use super::response::refusal;
 use super::{Accepted, AcceptedTopic, ProduceContext};
-use crate::node::access::clients::Direction;
+use crate::access::clients::Direction;
 
 impl ProduceContext {
     pub(super) fn append_topic(
@@ -93,7 +93,7 @@ impl ProduceContext {
                 partition.defer(&[batch], now);
             }
             let is_full = code == ErrorCode::KafkaStorageError
-                && !broker.partitions.disk_space.has_space(hosted.log_dir());
+                && !broker.partitions.dirs[hosted.log_dir()].space.has_space();
             let message = is_full.then(|| {
                 format!(
                     "the disk of broker {} is full (storage.min.free.bytes), or has no inodes left",

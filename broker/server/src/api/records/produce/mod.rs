@@ -33,13 +33,13 @@ use self::records::{INLINE_UNPACKED_MAX, Records, Refused};
 use self::response::{close_with, without_response};
 use super::leader_hints;
 use super::writer::Writer;
+use crate::Broker;
+use crate::access::clients::Activity;
+use crate::access::permissions::Permissions;
 use crate::api::meter::{Account, Meter};
 use crate::api::prelude::*;
-use crate::node::Broker;
-use crate::node::access::clients::Activity;
-use crate::node::access::permissions::Permissions;
-use crate::node::partitions::hosted::{HostedPartition, HostedTopic};
-use crate::node::partitions::topic::produce_rules;
+use crate::logs::hosted::{HostedPartition, HostedTopic};
+use crate::logs::topic::produce_rules;
 
 impl Api for ProduceRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=13;
@@ -115,9 +115,7 @@ fn produce(
     let (broker, topics) = (Arc::clone(call.broker), request.topic_data);
     let account = context.account.clone();
     let convert = move || validate_and_append(context, topics, SMALL_LEN_MAX);
-    Stage::Running(Box::pin(
-        async move { account.run(&broker.partitions.conversions, convert).await },
-    ))
+    Stage::Running(Box::pin(async move { account.run(&broker.records.conversions, convert).await }))
 }
 
 /// Decompresses at most `unpacked_left` bytes on the current thread, and defers the rest.
@@ -142,8 +140,8 @@ fn validate_and_append(
             return context.append(topics);
         }
         let queue = match context.version < PRODUCE_BATCHES_SINCE {
-            true => &broker.partitions.large_conversions,
-            false => &broker.partitions.decompressions,
+            true => &broker.records.large_conversions,
+            false => &broker.records.decompressions,
         };
         context.account.clone().run(queue, move || context.append(topics)).await
     }))
@@ -245,7 +243,7 @@ impl ProduceContext {
             TopicRef::Name(name) if TopicName::new(name).is_err() => {
                 ErrorCode::InvalidTopicException
             }
-            _ => self.broker.why_not_hosted(topic, index),
+            _ => self.broker.partitions.why_not_hosted(topic, index),
         }
     }
 

@@ -10,9 +10,9 @@ use protocol::ids::TimestampMs;
 use protocol::messages::ProduceResponse;
 use tokio::time::Instant;
 
-use crate::node::Broker;
-use crate::node::partitions::hosted::HostedPartition;
-use crate::node::partitions::signal::Signal;
+use crate::Broker;
+use crate::logs::hosted::HostedPartition;
+use crate::logs::signal::Signal;
 
 /// The interval at which the broker checks whether it is cut off from the cluster. In-sync replicas normally respond in milliseconds.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);

@@ -10,8 +10,8 @@ use protocol::ErrorCode;
 use protocol::batch::validate::{RecordError, Rejected, Rules, Valid, produced};
 use protocol::batch::{Compression, RecordBatch, batches};
 
-use crate::node::Broker;
-use crate::node::partitions::hosted::HostedTopic;
+use crate::Broker;
+use crate::logs::hosted::HostedTopic;
 
 /// The maximum number of bytes that are decompressed for one request on the connection's own thread: about 20 ms of work.
 pub(super) const INLINE_UNPACKED_MAX: usize = 16 << 20;

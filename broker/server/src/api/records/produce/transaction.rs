@@ -8,7 +8,7 @@ use protocol::ErrorCode;
 use protocol::ids::ProducerId;
 
 use super::{AcceptedTopic, ProduceContext};
-use crate::node::partitions::hosted::Partition;
+use crate::logs::hosted::Partition;
 
 /// The first version whose clients understand TRANSACTION_ABORTABLE (KIP-890).
 const ABORTABLE_SINCE: i16 = 11;

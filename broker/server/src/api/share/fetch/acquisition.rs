@@ -15,15 +15,16 @@ use tokio::time::{Instant, timeout_at};
 
 use super::opening;
 use super::seat::{Delivery, Seat};
+use crate::Broker;
 use crate::api::call::Call;
 use crate::api::convert::duration;
 use crate::api::meter::{Account, Meter};
+use crate::api::records::response_memory::SCARCE_BYTES_MAX;
 use crate::api::share::exchange::Exchange;
-use crate::node::Broker;
-use crate::node::partitions::response_memory::SCARCE_BYTES_MAX;
-use crate::node::shares::partition::{Attachment, Bell, SharePartition};
-use crate::node::shares::sessions::{Place, Session};
-use crate::replication::reads::{self, Chunk};
+use crate::logs::reads;
+use crate::logs::reads::Chunk;
+use crate::queues::partition::{Attachment, Bell, SharePartition};
+use crate::queues::sessions::{Place, Session};
 
 /// The maximum time that a fetch waits for a window to be loaded, whatever its own limit is. A group that starts at the end of the log
 /// has then stored its start offset before the member sees its first empty response.
@@ -85,7 +86,7 @@ impl Acquisition {
         state.fetches += 1;
         drop(state);
         let address = call.peer.address.ip();
-        let limit = if broker.partitions.fetched.is_scarce(address) {
+        let limit = if broker.records.fetched.is_scarce(address) {
             SCARCE_BYTES_MAX
         } else {
             broker.config().network.fetch_max_bytes
@@ -240,7 +241,7 @@ impl Acquisition {
             }
             self.bytes_left = self.bytes_left.saturating_sub(bytes.len());
             let (attachment, round) = (Arc::clone(&seat.attachment), seat.round);
-            let bytes = self.broker.partitions.fetched.counted(self.address, bytes);
+            let bytes = self.broker.records.fetched.counted(self.address, bytes);
             self.deliveries.insert(place, Ok(Delivery { attachment, round, acquired, bytes }));
         }
         Ok(())
@@ -263,7 +264,8 @@ impl Acquisition {
             turn.record_bytes.saturating_mul(records * 3 / 2).max(2 * self.bytes_min).max(least);
         let (place, bytes_max) = ((&share.hosted, Offset(turn.from)), wanted.min(self.bytes_left));
         let chunk =
-            reads::read(&self.broker, &self.account.tenant, place, bytes_max, isolation).await?;
+            reads::read(&self.broker.partitions, &self.account.tenant, place, bytes_max, isolation)
+                .await?;
         let Some(end) = chunk.batches.last().map(|batch| batch.header().next_offset()) else {
             return Ok(None);
         };
@@ -284,7 +286,7 @@ impl Acquisition {
         let (share, opened) =
             (&seat.attachment.share, turn.open_from.map(|from| (from, Arc::clone(&turn.settings))));
         let batches = opening::describe(&self.broker, &self.account, share, chunk, opened).await?;
-        let time = (self.broker.platform.clock.instant(), self.broker.trusted_date());
+        let time = (self.broker.platform.clock.instant(), self.broker.peers.trusted_date());
         // librdkafka can only ask for whole batches, and one member would then hold up every key in a batch.
         let demand = Demand {
             is_exact: self.demand.is_exact || turn.settings.has_key_order,

@@ -23,12 +23,12 @@ use tokio::time::{Instant, timeout_at};
 use self::acquisition::Acquisition;
 use self::seat::Delivery;
 use super::exchange::{self, CLOSE, Exchange, OPEN, by_topic};
+use crate::access::clients::{Activity, Direction};
 use crate::api::forward::code_and_message;
 use crate::api::meter::Meter;
 use crate::api::prelude::*;
 use crate::api::records::leader_hints;
-use crate::node::access::clients::{Activity, Direction};
-use crate::node::shares::sessions::Place;
+use crate::queues::sessions::Place;
 
 /// The maximum number of partitions in a session that do not exist. A client may be ahead of this broker's metadata.
 const UNKNOWN_MAX: usize = 1_000;

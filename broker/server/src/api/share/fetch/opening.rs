@@ -11,10 +11,10 @@ use engine::share::{Acquired, Batch, RecordFacts};
 use protocol::ErrorCode;
 use protocol::batch::{BatchBuilder, BatchOptions, Preview, Record, RecordBatch};
 
+use crate::Broker;
 use crate::api::meter::Account;
-use crate::node::Broker;
-use crate::node::shares::partition::SharePartition;
-use crate::replication::reads::{Chunk, OPENED_BYTES_MAX, joined};
+use crate::logs::reads::{Chunk, OPENED_BYTES_MAX, joined};
+use crate::queues::partition::SharePartition;
 
 fn offsets(batch: &RecordBatch) -> Range<i64> {
     batch.header().base_offset.get()..batch.header().next_offset().get()
@@ -59,7 +59,7 @@ pub(super) async fn describe(
         }
         Ok(described)
     };
-    account.run(&broker.partitions.decompressions, open).await.map_err(|offset| {
+    account.run(&broker.records.decompressions, open).await.map_err(|offset| {
         broker.partitions.read_checks.insist(&share.hosted, Some(offset));
         ErrorCode::KafkaStorageError
     })
@@ -118,7 +118,7 @@ pub(super) async fn select(
         };
         joined(selected.into_iter().map(reduced).map(RecordBatch::into_bytes).collect())
     };
-    account.run(&broker.partitions.decompressions, rebuild).await
+    account.run(&broker.records.decompressions, rebuild).await
 }
 
 /// Returns a batch with only these records, as compaction would.

@@ -8,7 +8,7 @@ use engine::partition::{Offsets, Reader, WaiterId};
 use engine::share::Acquired;
 use protocol::Isolation;
 
-use crate::node::shares::partition::{Attachment, Bell};
+use crate::queues::partition::{Attachment, Bell};
 
 /// Records of one partition that a member has acquired.
 pub(super) struct Delivery {

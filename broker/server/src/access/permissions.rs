@@ -1,0 +1,220 @@
+//! The permissions of a client. Every authorization decision is made here, so every one reaches the audit log.
+
+use std::fmt;
+use std::sync::Arc;
+
+use engine::metadata::Image;
+use protocol::ErrorCode;
+use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
+use protocol::ids::TopicId;
+use uuid::Uuid;
+
+use super::Access;
+use super::audit::Client;
+use super::auth::{Authorizer, Requester};
+use crate::Broker;
+
+/// The permissions of a client at the time of its request. `None` if there is neither an authorizer nor an audit log.
+#[derive(Clone, Debug)]
+pub struct Permissions(Option<Arc<Checker>>);
+
+#[derive(Debug)]
+struct Checker {
+    access: Arc<Access>,
+    image: Arc<Image>,
+    client: Client,
+}
+
+/// The reason why a request, or an item of it, is not handled.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Denial {
+    /// The client lacks this permission.
+    Unauthorized(Operation, ResourceType),
+    /// This broker cannot resolve the topic id to a name, so it cannot authorize the request.
+    UnknownTopicId,
+    /// Another item of the request is denied, and all items succeed or fail together.
+    NotAttempted,
+}
+
+impl Permissions {
+    /// Returns the permissions of a client. `client` is only called if they are checked.
+    pub fn new(broker: &Broker, client: impl FnOnce() -> Client) -> Self {
+        let access = &broker.access;
+        let are_checked = access.authorizer.is_some() || access.audit.is_some();
+        let checker =
+            || Checker { access: Arc::clone(access), image: broker.image(), client: client() };
+        Self(are_checked.then(|| Arc::new(checker())))
+    }
+
+    /// Returns whether everything is allowed and nothing is recorded, so that checks can be skipped.
+    pub fn are_unchecked(&self) -> bool {
+        self.0.is_none()
+    }
+
+    /// Returns the client's principal, if its permissions are checked.
+    pub fn principal(&self) -> Option<&str> {
+        self.0.as_ref().map(|checker| &*checker.client.principal)
+    }
+
+    /// Checks an operation that the client has asked for, and records the result.
+    pub fn require(
+        &self,
+        operation: Operation,
+        resource: ResourceType,
+        name: &str,
+    ) -> Result<(), Denial> {
+        self.record(operation, resource, name, self.decide(operation, resource, name))
+    }
+
+    /// Like [`Self::require`], but also succeeds if the client may perform the operation `on_cluster` on the cluster resource.
+    pub(crate) fn require_or_cluster(
+        &self,
+        operation: Operation,
+        resource: ResourceType,
+        name: &str,
+        on_cluster: Operation,
+    ) -> Result<(), Denial> {
+        let is_allowed = self.decide(operation, resource, name)
+            || self.decide(on_cluster, ResourceType::Cluster, CLUSTER_NAME);
+        self.record(operation, resource, name, is_allowed)
+    }
+
+    /// Like [`Self::require`], for a topic that is given by name, by id, or both.
+    pub(crate) fn require_topic(
+        &self,
+        operation: Operation,
+        name: &str,
+        id: Uuid,
+    ) -> Result<(), Denial> {
+        self.for_topic(name, id, |name| self.require(operation, ResourceType::Topic, name))
+    }
+
+    /// Checks that the client may be an idempotent producer. Permission to write to any topic is sufficient (KIP-679).
+    pub(crate) fn require_idempotent_write(&self) -> Result<(), Denial> {
+        let (operation, cluster) = (Operation::IdempotentWrite, ResourceType::Cluster);
+        let may_write = self.authorizer().is_none_or(|(authorizer, image, requester)| {
+            authorizer.allows_any(image.acls(), requester, Operation::Write, ResourceType::Topic)
+        });
+        self.record(
+            operation,
+            cluster,
+            CLUSTER_NAME,
+            may_write || self.decide(operation, cluster, CLUSTER_NAME),
+        )
+    }
+
+    /// Returns whether a response may include something that the client has not asked for by name. A denial is not recorded,
+    /// because the client has not attempted anything, and one listing would crowd out the denials that matter.
+    pub fn may_see(&self, operation: Operation, resource: ResourceType, name: &str) -> bool {
+        self.decide(operation, resource, name)
+            && self.record(operation, resource, name, true).is_ok()
+    }
+
+    /// Like [`Self::may_see`], for describing a topic that is given by name, by id, or both.
+    pub(crate) fn may_see_topic(&self, name: &str, id: Uuid) -> bool {
+        let check = |name: &str| match self.may_see(Operation::Describe, ResourceType::Topic, name)
+        {
+            true => Ok(()),
+            false => Err(Denial::Unauthorized(Operation::Describe, ResourceType::Topic)),
+        };
+        self.for_topic(name, id, check).is_ok()
+    }
+
+    /// Runs a check for the name of a topic. If a request has both a name and an id, both must pass, because they may belong
+    /// to different topics. With an authorizer, an unknown id is denied, because the controller (or this broker, a moment
+    /// later) may resolve it to a topic that was never checked.
+    pub(crate) fn for_topic(
+        &self,
+        name: &str,
+        id: Uuid,
+        check: impl Fn(&str) -> Result<(), Denial>,
+    ) -> Result<(), Denial> {
+        let Some(checker) = &self.0 else { return Ok(()) };
+        if id.is_nil() {
+            return check(name);
+        }
+        match checker.image.topics().by_id(TopicId(id)) {
+            Some(topic) if *topic.name == *name => return check(name),
+            Some(topic) => check(&topic.name)?,
+            None if checker.access.authorizer.is_some() => return Err(Denial::UnknownTopicId),
+            None => {}
+        }
+        if name.is_empty() { Ok(()) } else { check(name) }
+    }
+
+    /// Clears the bits in a response's "authorized operations" field for the operations that the client may not perform (KIP-430).
+    pub(crate) fn narrow(&self, operations: &mut i32, resource: ResourceType, name: &str) {
+        for operation in Operation::ALL {
+            let bit = 1 << operation.code();
+            if *operations & bit != 0 && !self.decide(*operation, resource, name) {
+                *operations &= !bit;
+            }
+        }
+    }
+
+    fn authorizer(&self) -> Option<(&Authorizer, &Image, Requester<'_>)> {
+        let Checker { access, image, client } = &**self.0.as_ref()?;
+        Some((
+            access.authorizer.as_ref()?,
+            image,
+            Requester { principal: &client.principal, host: client.address },
+        ))
+    }
+
+    fn decide(&self, operation: Operation, resource: ResourceType, name: &str) -> bool {
+        self.authorizer().is_none_or(|(authorizer, image, requester)| {
+            authorizer.allows(image.acls(), requester, operation, (resource, name))
+        })
+    }
+
+    /// Records a decision. A handler calls this for a rule that needs no ACL, such as the ownership of a delegation token.
+    pub(crate) fn record(
+        &self,
+        operation: Operation,
+        resource: ResourceType,
+        name: &str,
+        is_allowed: bool,
+    ) -> Result<(), Denial> {
+        if let Some(checker) = &self.0 {
+            checker.access.record_decision(
+                &checker.client,
+                operation,
+                (resource, name),
+                is_allowed,
+            );
+        }
+        if is_allowed { Ok(()) } else { Err(Denial::Unauthorized(operation, resource)) }
+    }
+}
+
+impl Denial {
+    /// Returns Kafka's error code.
+    pub(crate) const fn code(self) -> ErrorCode {
+        use ResourceType as R;
+        match self {
+            Self::Unauthorized(_, R::Topic) => ErrorCode::TopicAuthorizationFailed,
+            Self::Unauthorized(_, R::Group) => ErrorCode::GroupAuthorizationFailed,
+            Self::Unauthorized(_, R::TransactionalId) => {
+                ErrorCode::TransactionalIdAuthorizationFailed
+            }
+            Self::Unauthorized(_, R::DelegationToken | R::User) => {
+                ErrorCode::DelegationTokenAuthorizationFailed
+            }
+            Self::Unauthorized(_, R::Cluster) => ErrorCode::ClusterAuthorizationFailed,
+            Self::UnknownTopicId => ErrorCode::UnknownTopicId,
+            Self::NotAttempted => ErrorCode::OperationNotAttempted,
+        }
+    }
+}
+
+impl fmt::Display for Denial {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Unauthorized(operation, resource) => {
+                write!(f, "Not authorized: {operation} on {resource} is required.")
+            }
+            Self::UnknownTopicId => f.write_str("No topic has this id."),
+            Self::NotAttempted => f.write_str("Another item in the request was denied."),
+        }
+    }
+}

@@ -1,0 +1,113 @@
+//! The use of quotas: the storage that topics take, and the figures that operators see.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use engine::metadata::{EntityName, Quota, QuotaEntity, QuotaKey, Quotas};
+use protocol::extension::QuotaUsage;
+
+use crate::Broker;
+
+/// The maximum number of quotas that are reported. A default quota applies to as many entities as clients invent.
+const REPORTED_MAX: usize = 500;
+
+/// The interval at which topics are compared with their storage quotas.
+const STORAGE_CHECK: Duration = Duration::from_millis(500);
+
+/// Measures the topics that have a storage quota, until it is aborted.
+pub(super) async fn run(broker: Arc<Broker>) {
+    loop {
+        tokio::time::sleep(STORAGE_CHECK).await;
+        if broker.image().quotas().has_any(QuotaKey::Storage) {
+            broker
+                .blocking(|broker| broker.measure_storage())
+                .await
+                .unwrap_or_else(platform::pass_on);
+        }
+    }
+}
+
+impl Broker {
+    /// Adds up the logs on this broker for each storage quota. Blocks.
+    fn measure_storage(&self) {
+        let (image, mut stored) = (self.image(), BTreeMap::<QuotaEntity, u64>::new());
+        for topic in
+            self.partitions.registry.topics().all().filter(|topic| !topic.name.is_internal())
+        {
+            for (_, entity) in image.quotas().of_topic(QuotaKey::Storage, &topic.name) {
+                let sizes = topic
+                    .partitions
+                    .iter()
+                    .flatten()
+                    .filter_map(|hosted| Some(hosted.lock_briefly().ok()?.log().size_bytes()));
+                *stored.entry(entity).or_default() += sizes.sum::<u64>();
+            }
+        }
+        self.access.quotas.stored.store(Arc::new(stored));
+    }
+
+    /// Returns the use of the quotas on this broker, starting with those that are closest to their limits.
+    pub fn quota_usage(&self) -> Vec<QuotaUsage> {
+        let (image, now) = (self.image(), self.platform.clock.instant());
+        let mut partitions = BTreeMap::<QuotaEntity, u64>::new();
+        let is_limited = image.quotas().has_any(QuotaKey::Partitions);
+        for topic in image.topics().iter().filter(|topic| is_limited && !topic.name.is_internal()) {
+            for (_, entity) in image.quotas().of_topic(QuotaKey::Partitions, &topic.name) {
+                *partitions.entry(entity).or_default() += topic.partitions.len() as u64;
+            }
+        }
+        let stored = BTreeMap::clone(&self.access.quotas.stored.load());
+        let amounts = [(QuotaKey::Storage, stored), (QuotaKey::Partitions, partitions)].into_iter();
+        let amounts = amounts.flat_map(|(key, used)| {
+            used.into_iter().map(move |(entity, used)| (key, entity, used as f64, 0))
+        });
+        let rates = self.access.quotas.usage().into_iter().map(|(key, entity, usage)| {
+            // Time is charged in microseconds, and limited in percent.
+            let unit = if key == QuotaKey::RequestTime { 10_000.0 } else { 1.0 };
+            (key, entity, usage.rate.per_second(usage.since, now) / unit, usage.pauses.total_ms())
+        });
+        let describe = |(key, entity, used, throttled_ms): (QuotaKey, QuotaEntity, f64, i64)| {
+            let limit = limit_of(image.quotas(), key, &entity)?.limit();
+            let [user, client_id, address, topic] =
+                QuotaEntity::TYPES.map(|kind| part(&entity, kind).unwrap_or_default().to_owned());
+            let [limit_thousandths, used_thousandths] =
+                [limit, used].map(|value| (value * 1000.0) as i64);
+            Some((
+                used / limit,
+                QuotaUsage {
+                    user,
+                    client_id,
+                    address,
+                    topic,
+                    key: key.name().into(),
+                    limit_thousandths,
+                    used_thousandths,
+                    throttled_ms,
+                },
+            ))
+        };
+        let mut all: Vec<_> = amounts.chain(rates).filter_map(describe).collect();
+        all.sort_by(|(one, _), (other, _)| other.total_cmp(one));
+        all.into_iter().take(REPORTED_MAX).map(|(_, usage)| usage).collect()
+    }
+}
+
+fn part<'a>(entity: &'a QuotaEntity, kind: &str) -> Option<&'a str> {
+    entity.parts().into_iter().find_map(|part| match part {
+        (found, EntityName::Name(name)) if found == kind => Some(&**name),
+        _ => None,
+    })
+}
+
+/// Returns the limit that the clients of an entity share; `None` if it has been removed, or another entity applies now.
+fn limit_of(quotas: &Quotas, key: QuotaKey, entity: &QuotaEntity) -> Option<Quota> {
+    let [user, client_id, address, topic] =
+        QuotaEntity::TYPES.map(|kind| part(entity, kind).unwrap_or_default());
+    let (quota, applied) = match entity {
+        QuotaEntity::Client(_) => quotas.find(key, user, client_id)?,
+        QuotaEntity::Address(_) => quotas.find_named(key, QuotaEntity::Address, address)?,
+        QuotaEntity::Topic(_) => quotas.find_named(key, QuotaEntity::Topic, topic)?,
+    };
+    (applied == *entity).then_some(quota)
+}

@@ -1,0 +1,199 @@
+//! A broker: the parts of a running node, which all its tasks share.
+
+use std::sync::{Arc, OnceLock};
+
+use arc_swap::ArcSwap;
+use config::{BrokerConfig, GroupSettings, Problem, Settings};
+use engine::metadata::{ConfigResource, ConfigValues, Image};
+use platform::Platform;
+use protocol::ids::{NodeId, TimestampMs};
+use raft::RaftHost;
+use tokio::task::JoinError;
+
+use crate::access::Access;
+use crate::access::auth::Authorizer;
+use crate::access::requesters::Requesters;
+use crate::api::RecordResources;
+use crate::coordinators::Coordinators;
+use crate::coordinators::groups::Groups;
+use crate::coordinators::transactions::Transactions;
+use crate::link::Links;
+use crate::logs::Partitions;
+use crate::logs::hosted::{HostedPartition, Registry};
+use crate::logs::notices::Notices;
+use crate::peers::Peers;
+use crate::peers::clock_check::ClockCheck;
+use crate::peers::reports::Reporter;
+use crate::queues::Shares;
+use crate::replication::Replication;
+use crate::telemetry::Metrics;
+
+/// A running broker, as shared by all its tasks.
+#[derive(Debug)]
+pub struct Broker {
+    pub(crate) node_id: NodeId,
+    pub(crate) cluster_id: Arc<str>,
+    /// The current configuration: the process's own, with the dynamic layers on top.
+    pub(crate) settings: Arc<ArcSwap<Settings>>,
+    pub(crate) controller: Arc<RaftHost>,
+    pub(crate) metrics: Arc<Metrics>,
+    pub(crate) platform: Platform,
+
+    pub(crate) peers: Arc<Peers>,
+    pub(crate) partitions: Arc<Partitions>,
+    pub(crate) access: Arc<Access>,
+    pub(crate) coordinators: Coordinators,
+    pub(crate) replication: Replication,
+    pub(crate) shares: Shares,
+    pub(crate) links: Links,
+    pub(crate) records: RecordResources,
+}
+
+impl Broker {
+    /// Runs work that may wait for a disk, on a thread where it delays nothing else. It always runs
+    /// to completion. An error means that it panicked.
+    pub async fn blocking<T: Send + 'static>(
+        self: &Arc<Self>,
+        work: impl FnOnce(&Arc<Self>) -> T + Send + 'static,
+    ) -> Result<T, JoinError> {
+        let broker = Arc::clone(self);
+        self.platform.workers.run(move || work(&broker)).await
+    }
+
+    /// Returns the cluster's metadata, as this broker knows it.
+    pub fn image(&self) -> Arc<Image> {
+        self.controller.image()
+    }
+
+    /// Returns the current configuration.
+    pub fn config(&self) -> Arc<BrokerConfig> {
+        Arc::clone(self.settings.load().broker())
+    }
+
+    /// Returns the current configuration with its layers, which show where a value comes from.
+    pub fn settings(&self) -> Arc<Settings> {
+        self.settings.load_full()
+    }
+
+    /// Returns the timestamp for new records, corrected if this node's clock is wrong.
+    pub fn date(&self) -> TimestampMs {
+        self.peers.date()
+    }
+
+    /// Returns the broker epoch of this process, or −1 until it has registered.
+    pub(crate) fn epoch(&self) -> i64 {
+        self.peers.epoch()
+    }
+
+    /// Returns a group's configuration, according to the image and this broker's settings.
+    pub fn resolve_group(&self, image: &Image, group: &str) -> GroupSettings {
+        let nothing = ConfigValues::new();
+        let values =
+            image.configs().of(&ConfigResource::group(group)).map_or(&nothing, |values| values);
+        GroupSettings::within_limits(&self.config(), values)
+    }
+
+    /// Applies dynamic configuration on top of this broker's own settings. Returns the values that were rejected.
+    pub(crate) fn set_dynamic_config(
+        &self,
+        all: &ConfigValues,
+        own: &ConfigValues,
+    ) -> Vec<Problem> {
+        let (settings, problems) = self.settings().with_dynamic(all, own);
+        self.settings.store(Arc::new(settings));
+        problems
+    }
+}
+
+/// The parts that other crates, such as the console, may look at.
+impl Broker {
+    /// Returns `node.id`.
+    pub fn node_id(&self) -> NodeId {
+        self.node_id
+    }
+
+    /// Returns the id of the cluster.
+    pub fn cluster_id(&self) -> &Arc<str> {
+        &self.cluster_id
+    }
+
+    /// Returns the clock, randomness, disk and workers.
+    pub fn platform(&self) -> &Platform {
+        &self.platform
+    }
+
+    /// Returns this node's part in the metadata quorum.
+    pub fn controller(&self) -> &Arc<RaftHost> {
+        &self.controller
+    }
+
+    /// Returns the counters and histograms.
+    pub fn metrics(&self) -> &Arc<Metrics> {
+        &self.metrics
+    }
+
+    /// Returns the recent losses of records that the metadata does not show.
+    pub fn notices(&self) -> &Notices {
+        &self.partitions.notices
+    }
+
+    /// Returns the hosted partitions.
+    pub fn registry(&self) -> &Registry {
+        &self.partitions.registry
+    }
+
+    /// Returns the recent rate at which producers write to a partition that this broker leads, in bytes per second.
+    pub fn write_rate(&self, hosted: &HostedPartition) -> u64 {
+        hosted.traffic.rates(self.platform.clock.instant()).map_or(0, |rates| rates.bytes_in)
+    }
+
+    /// Returns the state of the partitions and their disks.
+    pub fn partitions(&self) -> &Partitions {
+        &self.partitions
+    }
+
+    /// Returns the group coordinators.
+    pub fn groups(&self) -> &Arc<Groups> {
+        &self.coordinators.groups
+    }
+
+    /// Returns the transaction coordinators.
+    pub fn transactions(&self) -> &Arc<Transactions> {
+        &self.coordinators.transactions
+    }
+
+    /// Returns the state of replication.
+    pub fn replication(&self) -> &Replication {
+        &self.replication
+    }
+
+    /// Returns the comparison of this node's clock with the others.
+    pub fn clock_check(&self) -> &ClockCheck {
+        &self.peers.clock_check
+    }
+
+    /// Returns the slot in which the console registers to answer other consoles.
+    pub fn reporter(&self) -> &OnceLock<Arc<dyn Reporter>> {
+        &self.peers.reporter
+    }
+
+    /// Returns the state of the other nodes.
+    pub fn peers(&self) -> &Peers {
+        &self.peers
+    }
+
+    /// Returns the authorizer, or `None` if everything is allowed.
+    pub fn authorizer(&self) -> Option<&Authorizer> {
+        self.access.authorizer.as_ref()
+    }
+
+    /// Returns the principals that recently changed topics and configurations.
+    pub fn requesters(&self) -> &Requesters {
+        &self.access.requesters
+    }
+
+    /// Returns the record of logins and decisions.
+    pub fn access(&self) -> &Access {
+        &self.access
+    }
+}

@@ -1,0 +1,282 @@
+//! The lag of groups as a time. A leader knows when its records were written and when they expire. A coordinator adds what it has seen
+//! of each group over time; that memory is soft, and a new coordinator starts from the times of the last commits.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use protocol::extension::{Backlog, Pace};
+use protocol::ids::{Offset, PartitionIndex, TopicName};
+
+use super::positions::{self, Group, Position};
+use super::tails;
+use crate::Broker;
+
+/// The time that the leaders may take to respond when a client asks for backlogs.
+const LEADERS_WAIT: Duration = Duration::from_secs(2);
+/// The time over which the pace of a group is measured.
+const PACE_WINDOW_MS: i64 = 60_000;
+/// The minimum time between two samples of the lag, and thus the shortest measurement.
+const SAMPLE_MS: i64 = 2_000;
+/// The time for which a group that is missing from the samples is remembered. Its coordinator may only have been slow.
+const MEMORY_MS: i64 = 300_000;
+
+impl Broker {
+    /// Returns the groups that this broker coordinates, with their lag in each partition whose leader responds within `wait`.
+    /// Each call is a sample for the pace of the groups, and reports the records that they have lost since the last one.
+    pub fn groups_with_lag(self: &Arc<Self>, wait: Duration) -> BoxFuture<'_, Vec<Group>> {
+        Box::pin(async move {
+            let mut groups = positions::snapshot(self).await;
+            tails::fill(self, &mut groups, wait).await;
+            let now = self.date().get();
+            let report_loss = |backlog: &Backlog, records| self.report_loss(backlog, records);
+            self.coordinators.backlogs.lock().fill(&mut groups, now, report_loss);
+            groups
+        })
+    }
+
+    /// Returns the backlogs of the groups that this broker coordinates. Concurrent requests share one measurement.
+    pub(crate) async fn backlogs(self: &Arc<Self>) -> Vec<Backlog> {
+        let broker = Arc::clone(self);
+        let measure = || async move {
+            let groups = broker.groups_with_lag(LEADERS_WAIT).await;
+            Some(groups.into_iter().flat_map(|group| group.backlogs).collect())
+        };
+        let measured = self.coordinators.measured_backlogs.get(2 * LEADERS_WAIT, measure).await;
+        measured.map(Arc::unwrap_or_clone).unwrap_or_default()
+    }
+
+    fn report_loss(&self, backlog: &Backlog, records: i64) {
+        if backlog.pace() == Pace::Abandoned {
+            return;
+        }
+        let Backlog { group, topic, .. } = backlog;
+        tracing::warn!(
+            group,
+            topic,
+            records,
+            "records were deleted before a group had committed them"
+        );
+        let text = format!("Group {group} has lost {records} unread records of {topic}.");
+        self.partitions.notices.add(self.date(), (topic, Some(group)), text);
+    }
+}
+
+/// The memory of a coordinator, by group.
+#[derive(Debug, Default)]
+pub(super) struct Backlogs(BTreeMap<String, GroupMemory>);
+
+#[derive(Debug, Default)]
+struct GroupMemory {
+    seen_at: i64,
+    /// The last time at which it had a member, or committed an offset.
+    active_at: i64,
+    topics: BTreeMap<TopicName, TopicMemory>,
+}
+
+#[derive(Debug, Default)]
+struct TopicMemory {
+    partitions: BTreeMap<PartitionIndex, PartitionMemory>,
+    /// Recent times, each with the lag.
+    lags: VecDeque<(i64, i64)>,
+    deleted_unread: i64,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct PartitionMemory {
+    /// The committed offset, and the number of later records that are finished.
+    progress: (Offset, i64),
+    /// The time since which records have been waiting at this offset.
+    waiting_since: Option<i64>,
+    /// The offset below which deleted records have been counted.
+    counted_to: Offset,
+}
+
+impl Backlogs {
+    /// Sets the backlogs of the groups. `report_loss` gets a group, a topic and the number of records that it has just lost there.
+    fn fill(&mut self, groups: &mut [Group], now: i64, mut report_loss: impl FnMut(&Backlog, i64)) {
+        for group in groups {
+            let memory = self.0.entry(group.id.to_string()).or_default();
+            // A share group stores no time of its last progress, so this coordinator can only count from its first sample.
+            if group.is_share() && memory.topics.is_empty() {
+                group.positions.iter_mut().for_each(|it| it.committed_at = now);
+            }
+            let committed_at = group.positions.iter().map(|it| it.committed_at).max().unwrap_or(0);
+            (memory.seen_at, memory.active_at) =
+                (now, if group.members > 0 { now } else { memory.active_at.max(committed_at) });
+            if !group.has_all_positions {
+                continue;
+            }
+            let mut known = std::mem::take(&mut memory.topics);
+            for positions in group.positions.chunk_by(|one, other| one.topic == other.topic) {
+                let name = &positions[0].topic;
+                let topic = memory
+                    .topics
+                    .entry(name.clone())
+                    .or_insert_with(|| known.remove(name).unwrap_or_default());
+                let before = topic.deleted_unread;
+                let Some(backlog) = topic.update(positions, now) else { continue };
+                let (id, members, idle_ms) =
+                    (group.id.to_string(), group.members as i32, (now - memory.active_at).max(0));
+                let backlog =
+                    Backlog { group: id, topic: name.to_string(), members, idle_ms, ..backlog };
+                if backlog.deleted_unread > before {
+                    report_loss(&backlog, backlog.deleted_unread - before);
+                }
+                group.backlogs.push(backlog);
+            }
+        }
+        self.0.retain(|_, memory| (now - memory.seen_at).abs() < MEMORY_MS);
+    }
+}
+
+impl TopicMemory {
+    /// Returns the backlog, without its names. Returns `None` unless the leaders of all partitions have answered.
+    fn update(&mut self, positions: &[Position], now: i64) -> Option<Backlog> {
+        let known = positions
+            .iter()
+            .map(|it| Some((it, it.start?, it.lag?, it.tail?)))
+            .collect::<Option<Vec<_>>>()?;
+        let mut backlog = Backlog::default();
+        for (at, start, _, tail) in &known {
+            let first = tail.first.map(|first| first.timestamp.max(at.committed_at).min(now));
+            let memory = self.partitions.entry(at.partition).or_insert(PartitionMemory {
+                progress: (at.committed, at.finished),
+                waiting_since: first,
+                counted_to: at.committed,
+            });
+            self.deleted_unread += (start.get() - at.committed.max(memory.counted_to).get()).max(0);
+            let since = memory
+                .waiting_since
+                .filter(|_| memory.progress == (at.committed, at.finished))
+                .unwrap_or(now);
+            *memory = PartitionMemory {
+                progress: (at.committed, at.finished),
+                waiting_since: first.map(|_| since),
+                counted_to: *start,
+            };
+            backlog.stalled_ms =
+                backlog.stalled_ms.max(memory.waiting_since.map_or(0, |since| now - since));
+        }
+        let firsts = || known.iter().filter_map(|(.., tail)| tail.first);
+        backlog.age_ms = firsts().map(|first| now.saturating_sub(first.timestamp).max(0)).max();
+        // A topic's budget deletes the record once the newer records of all partitions fill it.
+        let rate: i64 = known.iter().map(|(.., tail)| tail.bytes_per_second).sum();
+        let newer = firsts()
+            .map(|first| first.later_bytes)
+            .sum::<i64>()
+            .max(rate.saturating_mul(backlog.age_ms.unwrap_or(0) / 1000));
+        let by_budget = firsts()
+            .filter_map(|first| {
+                Some(
+                    (first.budget? - newer)
+                        .saturating_mul(1000)
+                        .checked_div(rate)?
+                        .max(first.kept_ms),
+                )
+            })
+            .min();
+        backlog.expires_ms = firsts()
+            .filter_map(|first| first.expires_ms)
+            .chain(by_budget)
+            .min()
+            .map(|ms| ms.max(0));
+        backlog.catch_up_ms = self
+            .catch_up_ms(known.iter().map(|(_, _, lag, _)| lag).sum(), now)
+            .filter(|_| backlog.age_ms.is_some() && backlog.stalled_ms < PACE_WINDOW_MS);
+        Some(Backlog { deleted_unread: self.deleted_unread, ..backlog })
+    }
+
+    fn catch_up_ms(&mut self, lag: i64, now: i64) -> Option<i64> {
+        // Records that retention deletes are no progress.
+        let unread = lag + self.deleted_unread;
+        self.lags.retain(|(at, _)| (0..=PACE_WINDOW_MS).contains(&(now - at)));
+        if self.lags.back().is_none_or(|(at, _)| now - at >= SAMPLE_MS) {
+            self.lags.push_back((now, unread));
+        }
+        let (at, earlier) = self
+            .lags
+            .front()
+            .copied()
+            .filter(|(at, earlier)| now - at >= SAMPLE_MS && *earlier > unread)?;
+        Some((lag as f64 * (now - at) as f64 / (earlier - unread) as f64) as i64)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use engine::group::GroupId;
+    use protocol::extension::{FirstUnread, Tail};
+
+    use super::*;
+
+    /// Samples a group in one partition, whose record at offset `n` was written at second `n`, and is kept for 1,000 seconds.
+    fn sample(
+        backlogs: &mut Backlogs,
+        second: i64,
+        members: usize,
+        [start, committed, end]: [i64; 3],
+        committed_at: i64,
+    ) -> Backlog {
+        let from = start.max(committed);
+        let first = FirstUnread {
+            timestamp: from * 1000,
+            expires_ms: Some((from + 1000 - second) * 1000),
+            ..FirstUnread::default()
+        };
+        let position = Position {
+            topic: TopicName::new("logs").expect("a name"),
+            partition: PartitionIndex(0),
+            committed: Offset(committed),
+            finished: 0,
+            committed_at: committed_at * 1000,
+            start: Some(Offset(start)),
+            lag: Some(end - from),
+            tail: Some(Tail { first: (from < end).then_some(first), ..Tail::default() }),
+        };
+        let mut groups = [Group {
+            id: GroupId::new("g"),
+            kind: "classic",
+            has_all_positions: true,
+            state: "Stable",
+            members,
+            positions: vec![position],
+            backlogs: Vec::new(),
+        }];
+        backlogs.fill(&mut groups, second * 1000, |_, _| {});
+        groups[0].backlogs.remove(0)
+    }
+
+    #[test]
+    fn a_group_that_commits_the_same_offset_is_stuck_and_counts_each_lost_record_once() {
+        let backlogs = &mut Backlogs::default();
+        assert_eq!(sample(backlogs, 100, 1, [0, 100, 100], 100).pace(), Pace::CaughtUp);
+        assert_eq!(sample(backlogs, 110, 1, [0, 100, 110], 110).pace(), Pace::Reading);
+        let stuck = sample(backlogs, 200, 1, [0, 100, 200], 200);
+        assert_eq!(
+            (stuck.pace(), stuck.age_ms, stuck.stalled_ms, stuck.expires_ms),
+            (Pace::Stuck, Some(100_000), 90_000, Some(900_000))
+        );
+        for (second, start, lost) in [(210, 130, 30), (220, 130, 30), (230, 190, 90)] {
+            let backlog = sample(backlogs, second, 1, [start, 100, 200], second);
+            assert_eq!((backlog.deleted_unread, backlog.catch_up_ms), (lost, None));
+        }
+    }
+
+    #[test]
+    fn a_falling_lag_gives_the_time_to_catch_up() {
+        let backlogs = &mut Backlogs::default();
+        assert_eq!(sample(backlogs, 1000, 1, [0, 0, 1000], 1000).catch_up_ms, None);
+        assert_eq!(sample(backlogs, 1010, 1, [0, 110, 1010], 1010).catch_up_ms, Some(90_000));
+    }
+
+    #[test]
+    fn a_new_coordinator_tells_a_crashed_group_from_an_abandoned_one() {
+        let pace = |second| sample(&mut Backlogs::default(), second, 0, [0, 100, 200], 100).pace();
+        assert_eq!(
+            [130, 1_000, 100_000].map(pace),
+            [Pace::Reading, Pace::Stopped, Pace::Abandoned]
+        );
+    }
+}

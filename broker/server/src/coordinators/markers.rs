@@ -1,0 +1,211 @@
+//! Markers: tell the partitions of a transaction how it has ended.
+//!
+//! The coordinator sends the markers once its decision is on disk. This task resends them until each partition's leader has written its
+//! marker to all replicas, even if leaders change, and then reports to the coordinator. If the coordinator moves to another broker, that
+//! broker starts over.
+//!
+//! Each transactional id has one delivery at a time. Before `transaction.version` 2, a producer reuses its epoch for the next transaction,
+//! so a repeated marker would end that transaction.
+//!
+//! A topic in the trash cannot take a marker. Its [history](engine::metadata::History) keeps it instead, before the transaction completes.
+
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
+use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use engine::controller::KeepMarkers;
+use engine::metadata::{Image, MissedMarker};
+use engine::txn::{Markers, Output, TransactionalId};
+use futures::FutureExt;
+use futures::future::join_all;
+use protocol::control::Outcome;
+use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicName, TopicPartition};
+use protocol::messages::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
+use protocol::messages::{
+    ProducerId as WireProducerId, TopicName as WireTopicName, WriteTxnMarkersRequest,
+};
+use protocol::tags;
+use protocol::{ErrorCode, StrBytes};
+use tokio::task::JoinSet;
+
+use super::coordinator_map::Outbox;
+use super::transactions::by_topic;
+use crate::Broker;
+
+/// The first delay before a marker is sent again. It doubles up to [`BACKOFF_MAX`].
+const BACKOFF_MIN: Duration = Duration::from_millis(10);
+const BACKOFF_MAX: Duration = Duration::from_secs(1);
+
+const VERSION: i16 = 2;
+
+/// The lowest level of `transaction.version` at which markers bump the producer epoch.
+const EPOCH_BUMP_VERSION: i8 = 2;
+
+/// The decision of a coordinator for one transactional id.
+struct Delivery {
+    partition: PartitionIndex,
+    /// The leader epoch of the coordinator's partition.
+    epoch: LeaderEpoch,
+    markers: Markers,
+}
+
+/// The coordinator's partition and the transactional id.
+type DeliveryKey = (PartitionIndex, TransactionalId);
+
+/// Runs until it is aborted, which also aborts its deliveries.
+pub(super) async fn run(broker: Arc<Broker>, mut outbox: Outbox<Output>) {
+    let mut deliveries = JoinSet::new();
+    // The deliveries in progress, each with the delivery that is queued behind it.
+    let mut in_flight: BTreeMap<DeliveryKey, Option<Delivery>> = BTreeMap::new();
+    loop {
+        let next = tokio::select! {
+            outgoing = outbox.recv() => match outgoing {
+                Some(outgoing) => match outgoing.content {
+                    Output::Markers(markers) => {
+                        Some(Delivery { partition: outgoing.partition, epoch: outgoing.epoch, markers })
+                    }
+                    Output::Reply(..) => None,
+                },
+                None => return,
+            },
+            Some(done) = deliveries.join_next() => {
+                let key = done.expect("a delivery catches its panics");
+                in_flight.remove(&key).flatten()
+            }
+        };
+        let Some(delivery) = next else { continue };
+        match in_flight.entry((delivery.partition, delivery.markers.id.clone())) {
+            Entry::Occupied(mut busy) => drop(busy.insert(Some(delivery))),
+            Entry::Vacant(free) => {
+                let (key, broker) = (free.key().clone(), Arc::clone(&broker));
+                free.insert(None);
+                drop(deliveries.spawn(async move {
+                    // After a panic, the coordinator requests the undelivered markers again.
+                    let _ = AssertUnwindSafe(deliver(&broker, delivery)).catch_unwind().await;
+                    key
+                }));
+            }
+        }
+    }
+}
+
+async fn deliver(broker: &Broker, delivery: Delivery) {
+    let Delivery { partition, epoch, markers } = delivery;
+    let is_ours = || {
+        let image = broker.image();
+        let state =
+            image.topic(TopicName::TRANSACTION_STATE).and_then(|one| one.partition(partition));
+        state.is_some_and(|state| state.leader_epoch == epoch)
+    };
+    let (mut left, mut backoff) = (markers.partitions.clone(), BACKOFF_MIN);
+    while is_ours() && broker.coordinators.transactions.awaits(partition, &markers) {
+        left = write(broker, epoch.get(), &markers, left).await;
+        if left.is_empty() {
+            return broker.coordinators.transactions.written(partition, markers);
+        }
+        tokio::time::sleep(backoff).await;
+        backoff = (backoff * 2).min(BACKOFF_MAX);
+    }
+}
+
+/// Sends the markers to each leader once. Returns the partitions that still need a marker, which excludes deleted partitions.
+async fn write(
+    broker: &Broker,
+    coordinator_epoch: i32,
+    markers: &Markers,
+    partitions: BTreeSet<TopicPartition>,
+) -> BTreeSet<TopicPartition> {
+    let image = broker.image();
+    let mut leaders: BTreeMap<NodeId, BTreeSet<TopicPartition>> = BTreeMap::new();
+    let (mut left, missed) = (BTreeSet::new(), missed(&image, markers));
+    for one in partitions {
+        if missed.contains_key(&one.topic) {
+            left.insert(one);
+            continue;
+        }
+        let known = image.topic(&one.topic).and_then(|topic| topic.partition(one.partition));
+        match known.map(|partition| partition.leader) {
+            Some(Some(leader)) => drop(leaders.entry(leader).or_default().insert(one)),
+            Some(None) => drop(left.insert(one)),
+            None => {}
+        }
+    }
+    let writes = leaders.into_iter().map(async |(leader, partitions)| {
+        let request = request(&image, coordinator_epoch, markers, &partitions);
+        match broker.peers.call(leader, &request, VERSION).await {
+            Ok(response) => {
+                let topics = response.markers.iter().flat_map(|marker| &marker.topics);
+                let written = topics.flat_map(|topic| {
+                    let done = topic.partitions.iter().filter(|one| is_settled(one.error_code));
+                    done.map(|one| (topic.name.as_str(), one.partition_index))
+                });
+                let written: BTreeSet<(&str, i32)> = written.collect();
+                let is_left =
+                    |one: &TopicPartition| !written.contains(&(&one.topic, one.partition.get()));
+                partitions.into_iter().filter(is_left).collect()
+            }
+            Err(_) => partitions,
+        }
+    });
+    let keep = async {
+        if !missed.is_empty() {
+            // The next attempt sees in the metadata whether this has worked.
+            drop(broker.controller.submit(KeepMarkers { markers: Vec::from_iter(missed) }).await);
+        }
+    };
+    let (unwritten, ()) = tokio::join!(join_all(writes), keep);
+    left.extend(unwritten.into_iter().flatten());
+    left
+}
+
+/// Returns the marker for each name in a transaction under which a deleted topic still lacks it.
+fn missed(image: &Image, markers: &Markers) -> BTreeMap<TopicName, MissedMarker> {
+    let Markers { producer, outcome, bumps_epoch, .. } = *markers;
+    let topics = by_topic(&markers.partitions).into_iter();
+    let lacking =
+        topics.filter(|(name, _)| image.lacking_marker(name, producer.id).next().is_some());
+    let marker = |partitions: Vec<i32>| MissedMarker {
+        producer: producer.id,
+        epoch: producer.epoch.get(),
+        bumps_epoch,
+        commits: outcome == Outcome::Commit,
+        partitions: partitions.into_iter().map(PartitionIndex).collect(),
+    };
+    lacking.map(|(name, partitions)| (name.clone(), marker(partitions))).collect()
+}
+
+/// A partition with a newer producer epoch or coordinator epoch no longer needs this marker.
+fn is_settled(code: i16) -> bool {
+    use ErrorCode::{InvalidProducerEpoch, TransactionCoordinatorFenced};
+    let code = ErrorCode::from_code(code);
+    code.is_some_and(|code| {
+        matches!(code, ErrorCode::None | InvalidProducerEpoch | TransactionCoordinatorFenced)
+    })
+}
+
+fn request(
+    image: &Image,
+    coordinator_epoch: i32,
+    markers: &Markers,
+    partitions: &BTreeSet<TopicPartition>,
+) -> WriteTxnMarkersRequest {
+    let topics = by_topic(partitions).into_iter().map(|(topic, partitions)| {
+        let name = WireTopicName(StrBytes::from_string(topic.to_string()));
+        let id = image.topic(topic).map(|known| Bytes::copy_from_slice(known.id.0.as_bytes()));
+        let unknown_tagged_fields = id.map(|id| (tags::MARKED_TOPIC, id)).into_iter().collect();
+        WritableTxnMarkerTopic { name, partition_indexes: partitions, unknown_tagged_fields }
+    });
+    let marker = WritableTxnMarker {
+        producer_id: WireProducerId(markers.producer.id.get()),
+        producer_epoch: markers.producer.epoch.get(),
+        transaction_result: markers.outcome == Outcome::Commit,
+        topics: topics.collect(),
+        coordinator_epoch,
+        transaction_version: if markers.bumps_epoch { EPOCH_BUMP_VERSION } else { 0 },
+        ..WritableTxnMarker::default()
+    };
+    WriteTxnMarkersRequest::default().with_markers(vec![marker])
+}

@@ -1,0 +1,149 @@
+//! The group, transaction and share coordinators of this broker.
+
+mod backlogs;
+pub(crate) mod coordinator_map;
+pub mod groups;
+mod loading;
+mod markers;
+pub mod positions;
+pub(crate) mod producer_ids;
+mod share_states;
+mod tails;
+mod transaction_verification;
+pub(crate) mod transactions;
+
+use std::sync::Arc;
+
+use config::BrokerConfig;
+use engine::group::GroupConfig;
+use engine::group::consumer::known_assignor;
+use engine::share::ShareConfig;
+use engine::txn::{self, TransactionConfig};
+use parking_lot::Mutex;
+use platform::Cached;
+use platform::Tasks;
+use protocol::extension::Backlog;
+use protocol::ids::{PartitionIndex, TopicName};
+
+use self::backlogs::Backlogs;
+use self::coordinator_map::{Outbox, Services};
+use self::groups::Groups;
+use self::producer_ids::ProducerIds;
+use self::share_states::ShareStates;
+use self::transactions::Transactions;
+use crate::Broker;
+
+/// The part of a broker that coordinates groups and transactions.
+#[derive(Debug)]
+pub(crate) struct Coordinators {
+    pub(crate) groups: Arc<Groups>,
+    pub(crate) transactions: Arc<Transactions>,
+    pub(crate) share_states: Arc<ShareStates>,
+    /// Receives the transaction markers that the coordinators send to partitions. The task that delivers them takes this receiver.
+    markers: Mutex<Option<Outbox<txn::Output>>>,
+    pub(crate) producer_ids: ProducerIds,
+    backlogs: Mutex<Backlogs>,
+    measured_backlogs: Cached<Vec<Backlog>>,
+}
+
+impl Coordinators {
+    pub(crate) fn new(config: &BrokerConfig, services: Services) -> Self {
+        let controller = Arc::clone(&services.controller);
+        // Group and share coordinators only send replies.
+        let (groups, _) = Groups::new(services.clone(), group_config(config));
+        let (updates_max, reply_timeout) =
+            (config.queues.snapshot_update_records_per_snapshot, config.queues.write_timeout);
+        let (share_states, _) =
+            ShareStates::new(services.clone(), ShareConfig { updates_max, reply_timeout });
+        let (transactions, markers) = Transactions::new(services, transaction_config(config));
+        Self {
+            groups: Arc::new(groups),
+            transactions: Arc::new(transactions),
+            share_states: Arc::new(share_states),
+            markers: Mutex::new(Some(markers)),
+            producer_ids: ProducerIds::new(controller, config.cluster.node_id),
+            backlogs: Mutex::default(),
+            measured_backlogs: Cached::default(),
+        }
+    }
+
+    /// Returns whether a partition stores the state of a coordinator that is not loaded here.
+    fn is_unloaded(&self, topic: &str, index: PartitionIndex) -> bool {
+        match topic {
+            TopicName::CONSUMER_OFFSETS => {
+                self.groups.at(index).and_then(|one| one.inspect(|_| ())).is_none()
+            }
+            TopicName::TRANSACTION_STATE => {
+                self.transactions.at(index).and_then(|one| one.inspect(|_| ())).is_none()
+            }
+            _ => false,
+        }
+    }
+}
+
+/// Starts the delivery of transaction markers. Each coordinator starts its own task when it is loaded.
+pub(crate) fn start(broker: &Arc<Broker>, tasks: &Tasks) {
+    let outbox = broker.coordinators.markers.lock().take().expect("a broker starts once");
+    tasks.vital("the delivery of transaction markers", markers::run(Arc::clone(broker), outbox));
+}
+
+impl Broker {
+    /// Returns the partitions of a topic that this broker leads, but whose coordinators are not
+    /// loaded. The caller must not hold the lock of a partition.
+    pub fn unloaded_coordinators(&self, topic: &str) -> Vec<PartitionIndex> {
+        let image = self.image();
+        let Some(known) = image.topic(topic) else { return Vec::new() };
+        let led = known.numbered().filter(|(_, one)| one.leader == Some(self.node_id));
+        let led = led.map(|(index, _)| index);
+        led.filter(|index| self.coordinators.is_unloaded(topic, *index)).collect()
+    }
+}
+
+fn group_config(config: &BrokerConfig) -> GroupConfig {
+    let groups = &config.groups;
+    let default = GroupConfig::default();
+    let mut assignors = groups.group_consumer_assignors.iter();
+    GroupConfig {
+        session_timeout_min: groups.group_min_session_timeout,
+        session_timeout_max: groups.group_max_session_timeout,
+        size_max: groups.group_max_size,
+        consumer_session_timeout: groups.group_consumer_session_timeout,
+        roster_session_timeouts: [
+            config.queues.share_session_timeout,
+            config.queues.streams_session_timeout,
+        ],
+        consumer_size_max: groups.group_consumer_max_size,
+        consumer_assignor: assignors
+            .find_map(|name| known_assignor(name))
+            .unwrap_or(default.consumer_assignor),
+        initial_rebalance_delay: groups.group_initial_rebalance_delay,
+        offset_metadata_max: groups.offset_metadata_max_bytes,
+        offsets_retention: groups.offsets_retention,
+        offsets_retention_check_interval: groups.offsets_retention_check_interval,
+        commit_timeout: groups.offsets_commit_timeout,
+        record_bytes_max: config.log.message_max_bytes,
+        ..default
+    }
+}
+
+fn transaction_config(config: &BrokerConfig) -> TransactionConfig {
+    let transactions = &config.transactions;
+    TransactionConfig {
+        timeout_max: transactions.transaction_max_timeout,
+        id_expiration: transactions.transactional_id_expiration,
+        sweep_interval: transactions.transaction_remove_expired_cleanup_interval,
+        ..TransactionConfig::default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_first_known_assignor_is_used() {
+        let mut config = BrokerConfig::default();
+        config.groups.group_consumer_assignors = vec!["com.example.Own".into(), "range".into()];
+        assert_eq!(group_config(&config).consumer_assignor, "range");
+    }
+}

@@ -1,0 +1,180 @@
+//! The groups that this broker coordinates, with their offsets.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use engine::group::consumer::ConsumerGroupState;
+use engine::group::share::ShareGroup;
+use engine::group::{
+    DescribeConsumers, DescribeGroup, DescribeRoster, DescribedRoster, GroupId, GroupState,
+    ListGroups, ListedGroup, OffsetFetch, OffsetFetchReply,
+};
+use futures::future;
+use protocol::extension::{Backlog, Tail};
+use protocol::ids::{Offset, PartitionIndex, TopicName};
+use tokio::time::timeout;
+
+use super::groups::in_turn;
+use crate::Broker;
+
+/// The maximum time to wait for a coordinator. A coordinator responds only after its last write has been synced, and a hung disk
+/// must not block the page that would report the problem.
+pub const COORDINATOR_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The current state of a group.
+#[derive(Debug)]
+pub struct Group {
+    /// Its id.
+    pub id: GroupId,
+    /// Kafka's name of the type.
+    pub kind: &'static str,
+    /// Kafka's name of the state.
+    pub state: &'static str,
+    /// The number of members.
+    pub members: usize,
+    /// Its positions, sorted by topic and partition.
+    pub positions: Vec<Position>,
+    /// False if a share coordinator has not responded.
+    pub(super) has_all_positions: bool,
+    /// The backlog in each topic whose leaders have all answered.
+    pub backlogs: Vec<Backlog>,
+}
+
+impl Group {
+    /// Returns whether it is a share group.
+    pub fn is_share(&self) -> bool {
+        self.kind == "share"
+    }
+
+    /// Returns the number of records that the group has yet to read, summed over the partitions whose lag is known.
+    pub fn lag(&self) -> i64 {
+        self.positions.iter().filter_map(|position| position.lag).sum()
+    }
+
+    /// Returns whether the lag is known in every partition.
+    pub fn is_complete(&self) -> bool {
+        self.has_all_positions && self.positions.iter().all(|position| position.lag.is_some())
+    }
+}
+
+/// The committed offset of a group in a partition, or the start offset of a share group.
+#[derive(Debug)]
+pub struct Position {
+    /// The topic.
+    pub topic: TopicName,
+    /// The partition's index.
+    pub partition: PartitionIndex,
+    /// The offset.
+    pub committed: Offset,
+    /// The number of later records that a share group has finished.
+    pub(super) finished: i64,
+    /// The number of unfinished records after the committed offset; `None` unless the partition's leader has reported its extent.
+    pub lag: Option<i64>,
+    /// The time of the commit, in milliseconds since 1970.
+    pub(super) committed_at: i64,
+    /// The log start offset, if the leader has reported it.
+    pub(super) start: Option<Offset>,
+    pub(super) tail: Option<Tail>,
+}
+
+/// Returns all groups of this broker, sorted by name. Groups whose coordinator is loading or does not respond in time are left out.
+pub(super) async fn snapshot(broker: &Arc<Broker>) -> Vec<Group> {
+    let listed = broker.groups().call_all(&ListGroups::default()).into_iter();
+    let listed = in_turn(listed.map(|reply| timeout(COORDINATOR_TIMEOUT, reply))).await;
+    let groups = listed.into_iter().flatten().flat_map(|reply| reply.groups);
+    let mut listed: Vec<_> = groups.collect();
+    listed.sort_by(|a, b| a.group.cmp(&b.group));
+    // Send all requests before waiting for a reply, so that they all wait for the same sync.
+    let groups: Vec<_> = listed.into_iter().map(|listed| group(broker, listed)).collect();
+    let (mut groups, rosters): (Vec<_>, Vec<_>) =
+        in_turn(groups).await.into_iter().flatten().unzip();
+    let shares = groups.iter_mut().zip(&rosters).filter_map(|(group, roster)| match roster {
+        DescribedRoster::Share(share) => Some(add_starts(broker, group, share)),
+        _ => None,
+    });
+    future::join_all(shares.collect::<Vec<_>>()).await;
+    groups
+}
+
+/// Returns a group; `None` if it does not exist, or if its coordinator is gone or does not respond in time.
+fn group(
+    broker: &Broker,
+    listed: ListedGroup,
+) -> impl Future<Output = Option<(Group, DescribedRoster)>> {
+    let (groups, ListedGroup { group: id, kind, .. }) = (broker.groups(), listed);
+    let classic = groups.call(DescribeGroup { group: id.clone() });
+    let consumers = groups.call(DescribeConsumers { group: id.clone() });
+    let roster = groups.call(DescribeRoster { group: id.clone() });
+    let fetch =
+        OffsetFetch { group: id.clone(), member: None, topics: None, require_stable: false };
+    let replies =
+        timeout(COORDINATOR_TIMEOUT, future::join4(classic, consumers, roster, groups.call(fetch)));
+    async move {
+        let (classic, consumers, roster, fetched) = replies.await.ok()?;
+        let roster = roster.ok()?;
+        let (state, members) = match (&roster, classic.state, consumers.state) {
+            (DescribedRoster::Share(group), ..) => (group.state(), group.members.len()),
+            (DescribedRoster::Streams(group, _), ..) => (group.state(), group.members.len()),
+            (_, GroupState::Dead, ConsumerGroupState::Dead) => return None,
+            (_, GroupState::Dead, state) => (state.name(), consumers.members.len()),
+            (_, state, _) => (state.name(), classic.members.len()),
+        };
+        let positions = positions(fetched);
+        Some((
+            Group {
+                id,
+                kind,
+                state,
+                members,
+                positions,
+                has_all_positions: true,
+                backlogs: Vec::new(),
+            },
+            roster,
+        ))
+    }
+}
+
+/// Adds the start offsets of a share group. It has none in a partition from which no member has fetched.
+async fn add_starts(broker: &Broker, group: &mut Group, share: &ShareGroup) {
+    let (image, mut names, mut places) = (broker.image(), Vec::new(), Vec::new());
+    for (id, indexes) in share.partitions() {
+        let Some(topic) = image.topics().by_id(id) else { continue };
+        names.extend(indexes.iter().map(|index| (topic.name.clone(), PartitionIndex(*index))));
+        places.extend(indexes.iter().map(|index| (id, *index)));
+    }
+    let states = broker.share_progress(&group.id, &places, COORDINATOR_TIMEOUT).await;
+    group.has_all_positions = states.is_some();
+    let started =
+        names.into_iter().zip(states.unwrap_or_default()).filter(|(_, state)| state.start >= 0);
+    group.positions.extend(started.map(|((topic, partition), state)| Position {
+        topic,
+        partition,
+        committed: Offset(state.start),
+        finished: state.finished.max(0).into(),
+        committed_at: 0,
+        lag: None,
+        start: None,
+        tail: None,
+    }));
+    group.positions.sort_by(|a, b| (&a.topic, a.partition).cmp(&(&b.topic, b.partition)));
+}
+
+fn positions(fetched: OffsetFetchReply) -> Vec<Position> {
+    let mut positions = Vec::new();
+    for topic in fetched.topics {
+        let kept = topic.partitions.iter().filter(|kept| kept.offset >= Offset::ZERO);
+        positions.extend(kept.map(|kept| Position {
+            topic: topic.name.clone(),
+            partition: kept.partition,
+            committed: kept.offset,
+            finished: 0,
+            committed_at: kept.committed.map_or(0, |at| at.get()),
+            lag: None,
+            start: None,
+            tail: None,
+        }));
+    }
+    positions.sort_by(|a, b| (&a.topic, a.partition).cmp(&(&b.topic, b.partition)));
+    positions
+}

@@ -1,0 +1,95 @@
+//! The share coordinators of this broker, and the requests to them.
+
+use std::future::Future;
+use std::sync::Arc;
+
+use engine::group::GroupId;
+use engine::partition::Reason;
+use engine::share::{self, Input, Key, Output, Reply, Request};
+use protocol::ErrorCode;
+use protocol::ids::{Offset, PartitionIndex};
+use tokio::sync::oneshot;
+
+use super::coordinator_map::CoordinatorMap;
+use crate::Broker;
+use crate::logs::hosted::HostedPartition;
+
+/// All share coordinators of this broker.
+pub(crate) type ShareStates = CoordinatorMap<share::Coordinator>;
+
+impl Broker {
+    /// Sends a request to the coordinator of a share-partition on this broker. The reply comes once it is safe to send.
+    pub(crate) fn call_share_coordinator(
+        &self,
+        key: Key,
+        request: Request,
+    ) -> impl Future<Output = Result<Reply, ErrorCode>> + Send + use<> {
+        let all = &self.coordinators.share_states;
+        let exists = self
+            .image()
+            .topics()
+            .by_id(key.topic)
+            .and_then(|topic| topic.partition(key.partition))
+            .is_some();
+        let reply = match () {
+            () if key.group.is_empty()
+                || key.group.len() > GroupId::LENGTH_MAX
+                || key.partition.get() < 0 =>
+            {
+                Err(ErrorCode::InvalidRequest)
+            }
+            // A topic in the trash keeps its states until its groups are deleted.
+            () if !exists && request != Request::Delete => Err(ErrorCode::UnknownTopicOrPartition),
+            () => Ok(all
+                .call_at(all.of(&key.to_string()), |ticket| Input::Request(ticket, key, request))),
+        };
+        async move { answer(reply?).await }
+    }
+
+    /// Writes a snapshot of each state of a coordinator, and deletes the records that precede them. Returns the end of the snapshots.
+    pub(crate) async fn prune_share_states(
+        &self,
+        index: PartitionIndex,
+    ) -> Result<Offset, ErrorCode> {
+        let all = &self.coordinators.share_states;
+        let coordinator = all.at(index).ok_or(ErrorCode::NotCoordinator)?;
+        let (hosted, mut after) = (&coordinator.hosted, None);
+        let obsolete = hosted.lock()?.offsets().end;
+        let end = loop {
+            let checkpoint = |ticket| Input::Checkpoint(ticket, after.take(), self.image());
+            let reply = all.call_at(Some(Arc::clone(&coordinator)), checkpoint);
+            let end = hosted.lock()?.offsets().end;
+            match answer(reply).await? {
+                Reply::Continue(key) => after = Some(key),
+                _ => break end,
+            }
+        };
+        // Later writes are acknowledged in order, so this waits for those that have preceded `end`.
+        answer(all.call_at(Some(Arc::clone(&coordinator)), |ticket| {
+            Input::Request(ticket, Key::default(), Request::Summarize)
+        }))
+        .await?;
+        let config = self.partitions.resolve_topic(&self.image(), &hosted.id.topic);
+        let circumstances = self.partitions.circumstances(hosted, &config);
+        let mut partition = hosted.lock()?;
+        if partition.compactable() < end || partition.leader()?.epoch() != coordinator.epoch {
+            return Err(ErrorCode::NotEnoughReplicas);
+        }
+        let reason = Reason::Request(obsolete);
+        self.partitions
+            .delete_records((hosted, &mut partition), reason, &circumstances)
+            .map(|_| end)
+    }
+
+    /// Returns the partitions of the share coordinators, each with whether it has a state of a topic that is gone for good.
+    pub(crate) fn share_state_logs(&self) -> Vec<(Arc<HostedPartition>, bool)> {
+        let image = self.image();
+        let has_orphans = |machine: &share::Coordinator| machine.has_orphans(&image);
+        let all = self.coordinators.share_states.all().into_iter();
+        all.filter_map(|it| Some((Arc::clone(&it.hosted), it.inspect(has_orphans)?))).collect()
+    }
+}
+
+async fn answer(reply: oneshot::Receiver<Output>) -> Result<Reply, ErrorCode> {
+    reply.await.expect("a coordinator answers every ticket").1
+}

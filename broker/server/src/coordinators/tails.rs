@@ -1,0 +1,129 @@
+//! The tails of partitions: the records that groups have yet to read.
+//!
+//! A coordinator knows only the committed offsets, so it asks the leaders of the partitions. Its own replica would not do: it may have
+//! none, or one that is out of sync.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use client::health::unread;
+use config::TopicConfig;
+use futures::future::{join, join_all};
+use protocol::extension::{CommittedOffsets, DescribeTails, FirstUnread, PartitionTails, Tail};
+use protocol::ids::{NodeId, Offset, PartitionIndex};
+use tokio::time::timeout;
+
+use super::positions::Group;
+use crate::Broker;
+use crate::logs::hosted::HostedPartition;
+
+/// Sets the lag and the tail of each position whose leader responds within `wait`.
+pub(super) async fn fill(broker: &Arc<Broker>, groups: &mut [Group], wait: Duration) {
+    // Reading the tails may be slow. A request without offsets, on its own connection, gets the lag in records nevertheless.
+    let (extents, tails) = join(
+        call_leaders(broker, "lag", requests(broker, groups, false), wait),
+        call_leaders(broker, "backlog", requests(broker, groups, true), wait),
+    )
+    .await;
+    for at in groups.iter_mut().flat_map(|group| &mut group.positions) {
+        let key = (at.topic.to_string(), at.partition.get());
+        let extent = extents.get(&key).map(|it| (Offset(it.start), Offset(it.end)));
+        at.start = extent.map(|(start, _)| start);
+        at.lag = extent.map(|extent| (unread(at.committed, extent) - at.finished).max(0));
+        at.tail = tails.get(&key).and_then(|it| {
+            let found = it.tails.binary_search_by_key(&at.committed.get(), |tail| tail.committed);
+            Some(it.tails[found.ok()?])
+        });
+    }
+}
+
+type Requests = BTreeMap<NodeId, DescribeTails>;
+
+fn requests(broker: &Broker, groups: &[Group], with_offsets: bool) -> Requests {
+    let mut committed = BTreeMap::<_, BTreeSet<i64>>::new();
+    for at in groups.iter().flat_map(|group| &group.positions) {
+        let offsets = committed.entry((&at.topic, at.partition)).or_default();
+        offsets.extend(with_offsets.then_some(at.committed.get()));
+    }
+    let image = broker.image();
+    let mut requests = Requests::new();
+    for ((topic, index), offsets) in committed {
+        let Some(leader) = image.partition(topic, index).and_then(|it| it.leader) else { continue };
+        requests.entry(leader).or_default().partitions.push(CommittedOffsets {
+            topic: topic.to_string(),
+            partition: index.get(),
+            offsets: offsets.into_iter().collect(),
+        });
+    }
+    requests
+}
+
+/// Returns the responses that arrive within `wait`, by topic and partition.
+async fn call_leaders(
+    broker: &Arc<Broker>,
+    task: &'static str,
+    requests: Requests,
+    wait: Duration,
+) -> BTreeMap<(String, i32), PartitionTails> {
+    let call = |(leader, request): (NodeId, DescribeTails)| async move {
+        if leader == broker.node_id {
+            return broker.blocking(move |broker| broker.describe_tails(&request)).await.ok();
+        }
+        broker.peers.call_even_if_fenced(task, leader, &request, 0).await?.content
+    };
+    let responses = join_all(requests.into_iter().map(|it| timeout(wait, call(it)))).await;
+    let partitions = responses.into_iter().flatten().flatten().flatten();
+    partitions.map(|it| ((it.topic.clone(), it.partition), it)).collect()
+}
+
+impl Broker {
+    /// Describes the requested partitions that this broker leads. May block on a disk.
+    pub(crate) fn describe_tails(&self, request: &DescribeTails) -> Vec<PartitionTails> {
+        let topics = self.registry().topics();
+        let describe = |wanted: &CommittedOffsets| {
+            let topic = topics.by_name(&wanted.topic)?;
+            let hosted = topic.partition(PartitionIndex(wanted.partition))?;
+            let offsets =
+                self.partitions.observe(hosted).filter(|it| it.leader().is_ok())?.offsets();
+            let tail = |offset: &i64| self.tail(hosted, &topic.config, Offset(*offset));
+            Some(PartitionTails {
+                topic: wanted.topic.clone(),
+                partition: wanted.partition,
+                start: offsets.start.get(),
+                end: offsets.high_watermark.get(),
+                tails: wanted.offsets.iter().filter_map(tail).collect(),
+            })
+        };
+        request.partitions.iter().filter_map(describe).collect()
+    }
+
+    fn tail(&self, hosted: &HostedPartition, config: &TopicConfig, from: Offset) -> Option<Tail> {
+        let partition = self.partitions.observe(hosted).filter(|held| held.leader().is_ok())?;
+        let search = partition.log().first_unread(from, partition.offsets().high_watermark);
+        drop(partition);
+        let now = self.date().get();
+        let rate = self.write_rate(hosted) as i64;
+        let policy = self.partitions.policy(&hosted.id.topic, config);
+        let first = search.run().ok()?.map(|unread| {
+            let later_bytes = unread.later_bytes as i64;
+            let until_older = |ms| unread.youngest.get().saturating_add(ms).saturating_sub(now);
+            let kept = policy.min_ms.map(until_older);
+            let by_time = policy.retention_ms.map(until_older);
+            let by_size = policy
+                .retention_bytes
+                .and_then(|bytes| (bytes - later_bytes).saturating_mul(1000).checked_div(rate))
+                .map(|ms| ms.max(kept.unwrap_or(0)));
+            let by_pressure =
+                kept.filter(|_| self.partitions.dirs[hosted.log_dir()].space.is_squeezed());
+            FirstUnread {
+                timestamp: unread.timestamp.get(),
+                expires_ms: [by_time, by_size, by_pressure].into_iter().flatten().min(),
+                budget: policy.budget_bytes,
+                kept_ms: kept.unwrap_or(0),
+                later_bytes,
+            }
+        });
+        Some(Tail { committed: from.get(), first, bytes_per_second: rate })
+    }
+}

@@ -1,0 +1,96 @@
+//! Asks a transaction's coordinator, on any broker, to add partitions to the transaction or to verify that they are part of it (KIP-890).
+
+use std::collections::BTreeSet;
+
+use engine::txn::{AddPartitions, VerifyPartitions};
+use protocol::ids::TopicName;
+use protocol::messages::add_partitions_to_txn_request::{
+    AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction,
+};
+use protocol::messages::{
+    AddPartitionsToTxnRequest, ProducerId as WireProducerId, TopicName as WireTopicName,
+    TransactionalId as WireTransactionalId,
+};
+use protocol::{ErrorCode, StrBytes};
+
+use super::transactions::by_topic;
+use crate::Broker;
+
+/// The first version that brokers send to each other, and that supports `verify_only` (KIP-890).
+const BROKER_VERSION: i16 = 4;
+
+impl Broker {
+    /// Makes sure that the transaction's coordinator has registered these partitions, so that it writes markers to them when the
+    /// transaction ends. `adds` is true if the producer relies on the brokers to add the partitions (`transaction.version` 2).
+    pub(crate) async fn add_or_verify_transaction(
+        &self,
+        asked: VerifyPartitions,
+        adds: bool,
+    ) -> Result<(), ErrorCode> {
+        let place = self.image().coordinator(TopicName::TRANSACTION_STATE, &asked.id);
+        // The client looks for the coordinator again, and retries.
+        let coordinator =
+            place.and_then(|(_, leader)| leader).ok_or(ErrorCode::NotEnoughReplicas)?;
+        let missing = match coordinator == self.node_id {
+            true if adds => {
+                let VerifyPartitions { id, producer, partitions } = asked;
+                let added =
+                    self.coordinators.transactions.call(AddPartitions { id, producer, partitions });
+                added.await.map(|()| BTreeSet::new())
+            }
+            true => self.coordinators.transactions.call(asked).await,
+            false => {
+                let request = to_request(&asked, adds);
+                let response = self.peers.call(coordinator, &request, BROKER_VERSION).await;
+                // The coordinator is down, and will soon be replaced.
+                let response = response.map_err(|_| ErrorCode::NotEnoughReplicas)?;
+                if response.error_code != 0 {
+                    return Err(ErrorCode::from_code(response.error_code)
+                        .unwrap_or(ErrorCode::InvalidTxnState));
+                }
+                let topics =
+                    response.results_by_transaction.iter().flat_map(|one| &one.topic_results);
+                let partitions = topics.flat_map(|topic| &topic.results_by_partition);
+                let code = partitions.map(|one| one.partition_error_code).find(|code| *code != 0);
+                match code
+                    .map(|code| ErrorCode::from_code(code).unwrap_or(ErrorCode::InvalidTxnState))
+                {
+                    Some(ErrorCode::InvalidTxnState) => Ok(asked.partitions),
+                    Some(other) => Err(other),
+                    None => Ok(BTreeSet::new()),
+                }
+            }
+        };
+        match missing {
+            Ok(missing) if missing.is_empty() => Ok(()),
+            Ok(_) => Err(ErrorCode::InvalidTxnState),
+            // The coordinator has just moved, is being loaded, or does not know the topic yet: the client sends the records again.
+            Err(
+                ErrorCode::UnknownTopicOrPartition
+                | ErrorCode::OperationNotAttempted
+                | ErrorCode::NotCoordinator
+                | ErrorCode::CoordinatorLoadInProgress
+                | ErrorCode::CoordinatorNotAvailable
+                | ErrorCode::ConcurrentTransactions,
+            ) => Err(ErrorCode::NotEnoughReplicas),
+            Err(ErrorCode::ProducerFenced) => Err(ErrorCode::InvalidProducerEpoch),
+            Err(error) => Err(error),
+        }
+    }
+}
+
+fn to_request(request: &VerifyPartitions, adds: bool) -> AddPartitionsToTxnRequest {
+    let wire = |text: &str| StrBytes::from_string(text.to_owned());
+    let topics = by_topic(&request.partitions).into_iter().map(|(topic, partitions)| {
+        AddPartitionsToTxnTopic::default()
+            .with_name(WireTopicName(wire(topic)))
+            .with_partitions(partitions)
+    });
+    let transaction = AddPartitionsToTxnTransaction::default()
+        .with_transactional_id(WireTransactionalId(wire(&request.id)))
+        .with_producer_id(WireProducerId(request.producer.id.get()))
+        .with_producer_epoch(request.producer.epoch.get())
+        .with_verify_only(!adds)
+        .with_topics(topics.collect());
+    AddPartitionsToTxnRequest::default().with_transactions(vec![transaction])
+}

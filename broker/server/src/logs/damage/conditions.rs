@@ -1,0 +1,76 @@
+//! The conditions of this broker's replicas: the one place that decides which of them cannot serve, whatever the cause.
+
+use engine::controller::Condition;
+use engine::partition::Doubt;
+use protocol::ids::TopicPartition;
+
+use crate::logs::Partitions;
+use crate::logs::dirs::LogDir;
+use crate::logs::dirs::LogDirId;
+use crate::logs::hosted::HostedPartition;
+use crate::logs::hosted::Key;
+
+/// A directory of a partition that is being created or removed.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct PendingFolder {
+    pub(crate) log_dir: LogDirId,
+    /// True if an attempt has failed.
+    pub(crate) has_failed: bool,
+}
+
+impl Partitions {
+    /// Begins or ends the doubt about a replica.
+    pub(crate) fn set_doubt(&self, hosted: &HostedPartition, doubt: Option<Doubt>) {
+        *hosted.doubt.lock() = doubt;
+        self.events.conditions_changed.notify_one();
+        match doubt {
+            Some(_) => self.events.doubt_began.notify_one(),
+            None => self.events.doubt_ended.notify_one(),
+        }
+    }
+
+    /// Returns the unhealthy replicas, including those without an open log.
+    pub(crate) fn replica_conditions(&self) -> Vec<(Key, Condition)> {
+        let image = self.image();
+        let dirs = Vec::from_iter(self.dirs.iter().map(LogDir::condition));
+        let condition = |hosted: &HostedPartition| match hosted.doubt() {
+            _ if hosted.is_poisoned() => Condition::Failed,
+            Some(_) => dirs[hosted.log_dir().index()].max(Condition::InDoubt),
+            None if dirs[hosted.log_dir().index()] == Condition::Full && is_draining(hosted) => {
+                Condition::Healthy
+            }
+            None => dirs[hosted.log_dir().index()],
+        };
+        let topics = self.registry.topics();
+        let hosted = topics.all().flat_map(|topic| topic.partitions.iter().flatten());
+        let open = hosted.map(|hosted| (hosted.key(), condition(hosted)));
+
+        let pending = self.pending_folders.lock();
+        // A log that is leaving the trash has not failed. If it left the ISR, the other replicas would not compare their logs with it.
+        let is_returning = |id: &TopicPartition| {
+            pending.contains_key(id)
+                && image
+                    .topic(&id.topic)
+                    .is_some_and(|topic| image.trash().restored(topic.id).is_some())
+        };
+        let mut closed = self.dirs.unopened();
+        closed.retain(|id| !is_returning(id));
+        for (id, folder) in &*pending {
+            if folder.has_failed || dirs[folder.log_dir.index()] == Condition::Failed {
+                closed.push(id.clone());
+            }
+        }
+        let failed = |id: TopicPartition| {
+            Some(((image.topic(&id.topic)?.id, id.partition), Condition::Failed))
+        };
+        let unhealthy = open.filter(|(_, condition)| *condition != Condition::Healthy);
+        unhealthy.chain(closed.into_iter().filter_map(failed)).collect()
+    }
+}
+
+/// Returns whether a leader has records that its followers lack, and that it may have acknowledged with `acks=1`.
+fn is_draining(hosted: &HostedPartition) -> bool {
+    let leading = hosted.lock_briefly().ok().filter(|partition| partition.leader().is_ok());
+    let offsets = leading.map(|partition| partition.offsets());
+    !hosted.id.topic.is_internal() && offsets.is_some_and(|it| it.high_watermark < it.end)
+}

@@ -1,0 +1,115 @@
+//! Checks the records that fetches read, so that damage is repaired when a reader meets it, and not only by the scrubber's next round.
+//!
+//! Fetches normally do not touch the records. Every read is checked for a gap at its start, but checksums only within a budget.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use indexmap::IndexMap;
+use parking_lot::Mutex;
+use protocol::batch::batches;
+use protocol::ids::{LeaderEpoch, Offset};
+use tokio::sync::Notify;
+use tokio::time::Instant;
+
+use crate::logs::hosted::HostedPartition;
+use crate::logs::hosted::Key;
+
+/// The number of bytes whose checksums a broker verifies in a second, at most.
+const BYTES_PER_SECOND: usize = 8 << 20;
+
+/// A replica, and an offset in its suspicious segment. `None` stands for all segments.
+type Suspicion = (Arc<HostedPartition>, Option<Offset>);
+
+/// The reads of a partition that are checked.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Scrutiny {
+    /// Those within the budget.
+    #[default]
+    Sample,
+    /// All, until the scrubber has looked at a suspicious one.
+    All,
+    /// None until the next start, because no other replica has anything better.
+    Off,
+}
+
+/// The budget, and the suspicious reads that wait for the scrubber.
+#[derive(Debug, Default)]
+pub(crate) struct ReadChecks {
+    /// The start of the current second, and the bytes that were verified in it.
+    spent: Mutex<Option<(Instant, usize)>>,
+    suspicions: Mutex<IndexMap<Key, Suspicion>>,
+    raised: Notify,
+}
+
+impl ReadChecks {
+    /// Returns whether records that were read from this offset look intact. If not, alerts the scrubber.
+    pub(crate) fn pass(
+        &self,
+        hosted: &Arc<HostedPartition>,
+        (from, records): (Offset, &Bytes),
+        is_compacted: bool,
+    ) -> bool {
+        let is_thorough = match *hosted.scrutiny.lock() {
+            Scrutiny::Off => return true,
+            Scrutiny::All => true,
+            Scrutiny::Sample => self.spend(records.len()),
+        };
+        let (mut next, mut epoch) = (from, LeaderEpoch::NONE);
+        let mut checked = batches(records.clone()).take(if is_thorough { usize::MAX } else { 1 });
+        let (mut size, mut last_gap) = (0, None);
+        let are_intact = checked.all(|batch| {
+            let Ok(batch) = batch else { return false };
+            let header = batch.header();
+            let follows = (is_compacted || header.base_offset <= next)
+                && (size == 0 || header.base_offset >= next)
+                && header.partition_leader_epoch >= epoch;
+            last_gap = (size > 0 && header.base_offset > next).then(|| next.plus(-1));
+            (next, epoch) = (header.next_offset(), header.partition_leader_epoch);
+            size += batch.size_in_bytes();
+            follows && (!is_thorough || batch.verify_crc().is_ok())
+        });
+        // Only the end of the segment can contradict the offset of the last batch.
+        let fits = |before| {
+            hosted.lock_briefly().ok().is_none_or(|it| next <= it.log().segment_end(before))
+        };
+        let passes = are_intact
+            && last_gap.is_none_or(fits)
+            && size > 0
+            && (!is_thorough || size == records.len());
+        if !passes {
+            self.suspect(hosted, Some(from));
+        }
+        passes
+    }
+
+    fn spend(&self, bytes: usize) -> bool {
+        let mut spent = self.spent.lock();
+        spent.take_if(|(since, _)| since.elapsed() >= Duration::from_secs(1));
+        let (_, spent) = spent.get_or_insert_with(|| (Instant::now(), 0));
+        *spent += bytes;
+        *spent - bytes < BYTES_PER_SECOND
+    }
+
+    /// Asks the scrubber to inspect the segment with this offset, unless it has found a flaw that it cannot repair.
+    pub(crate) fn suspect(&self, hosted: &Arc<HostedPartition>, offset: Option<Offset>) {
+        let scrutiny = *hosted.scrutiny.lock();
+        if scrutiny == Scrutiny::Sample {
+            self.insist(hosted, offset);
+        }
+    }
+
+    /// Asks the scrubber in any case, for a reader that cannot continue without a repair.
+    pub(crate) fn insist(&self, hosted: &Arc<HostedPartition>, offset: Option<Offset>) {
+        *hosted.scrutiny.lock() = Scrutiny::All;
+        self.suspicions.lock().insert(hosted.key(), (Arc::clone(hosted), offset));
+        self.raised.notify_one();
+    }
+
+    /// Waits for suspicious reads, and takes them.
+    pub(crate) async fn next(&self) -> Vec<Suspicion> {
+        self.raised.notified().await;
+        std::mem::take(&mut *self.suspicions.lock()).into_values().collect()
+    }
+}

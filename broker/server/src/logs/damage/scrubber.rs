@@ -1,0 +1,249 @@
+//! The scrubber: reads every segment from time to time, and at once if a fetch has found it suspicious.
+//!
+//! An old segment may not be read for months. Without the scrubber, its replicas could become corrupt one by one, and nobody
+//! would notice until the last one is needed.
+//!
+//! A sealed segment with a bad batch is replaced with a copy from another replica. After any other damage, the replica is in
+//! [doubt](Doubt): it gives up its role, and copies its log again from that segment on.
+
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+
+use engine::controller::Condition;
+use engine::partition::Doubt;
+use platform::Tasks;
+use protocol::ids::Offset;
+use storage::disk::has_run_out;
+use storage::log::{Damage, SegmentSnapshot};
+use tokio::time::{Instant, sleep};
+use tracing::{error, info, warn};
+
+use super::read_checks::Scrutiny;
+use super::repair::{self, RepairError};
+use crate::logs::Partitions;
+use crate::logs::hosted::HostedPartition;
+
+/// The delay of the first round after a start, unless the configured interval is shorter.
+const FIRST: Duration = Duration::from_secs(600);
+
+/// The interval at which the configuration is checked for changes.
+const CONFIG_CHECK: Duration = Duration::from_secs(60);
+
+/// The number of bytes that are read at once.
+const CHUNK_BYTES: u64 = 1 << 20;
+/// The pause after suspicious reads were examined.
+const PAUSE: Duration = Duration::from_secs(1);
+
+/// The task that finds damaged segments, and replaces them with another replica's copies.
+#[derive(Clone, Debug)]
+struct Scrubber {
+    partitions: Arc<Partitions>,
+}
+
+/// Starts its two tasks.
+pub(in crate::logs) fn start(partitions: &Arc<Partitions>, tasks: &Tasks) {
+    let scrubber = Scrubber { partitions: Arc::clone(partitions) };
+    tasks.restarted("the scrubber", &scrubber, scrub_regularly);
+    tasks.restarted("the inspection of suspicious reads", &scrubber, scrub_suspects);
+}
+
+async fn scrub_suspects(scrubber: Scrubber) {
+    loop {
+        for (hosted, offset) in scrubber.partitions.read_checks.next().await {
+            let is_beyond_repair = scrubber.scrub(&hosted, offset, false).await;
+            *hosted.scrutiny.lock() =
+                if is_beyond_repair { Scrutiny::Off } else { Scrutiny::Sample };
+        }
+        sleep(PAUSE).await;
+    }
+}
+
+async fn scrub_regularly(scrubber: Scrubber) {
+    let mut next = Instant::now() + FIRST.min(scrubber.interval());
+    loop {
+        let interval = scrubber.interval();
+        let check_at = Instant::now() + CONFIG_CHECK;
+        // If the interval is zero, no round is due.
+        tokio::time::sleep_until(if interval.is_zero() { check_at } else { next.min(check_at) })
+            .await;
+        if interval.is_zero() || Instant::now() < next {
+            continue;
+        }
+        next = Instant::now() + interval;
+        for hosted in scrubber.partitions.registry.partitions() {
+            scrubber.scrub(&hosted, None, true).await;
+        }
+    }
+}
+
+impl Scrubber {
+    fn interval(&self) -> Duration {
+        self.partitions.config().log.verify_interval
+    }
+
+    /// Checks all segments of a partition, or the one with a suspicious offset. Returns whether a flaw remains for good.
+    async fn scrub(
+        &self,
+        hosted: &Arc<HostedPartition>,
+        suspect: Option<Offset>,
+        is_throttled: bool,
+    ) -> bool {
+        let Some((mut segments, truncations)) = self.segments(hosted) else { return false };
+        self.repair_txn_indexes(hosted, segments.clone()).await;
+        segments.retain(|one| suspect.is_none_or(|at| (one.base()..one.end()).contains(&at)));
+        let mut is_flawed = false;
+        for segment in segments {
+            let damage = match self.inspect(&segment, is_throttled).await {
+                Ok(None) => continue,
+                Ok(Some(gap)) => match repair::has_records(&self.partitions, hosted, &gap).await {
+                    Ok(true) => Damage::Missing(gap.start),
+                    Ok(false) | Err(RepairError::NoOtherReplica) => {
+                        let (partition, from, to) = (&hosted.id, gap.start.get(), gap.end.get());
+                        warn!(%partition, from, to, "no in-sync replica has these offsets; unless the topic was compacted once, their records are lost");
+                        is_flawed = true;
+                        continue;
+                    }
+                    Err(_) => continue,
+                },
+                Err(Damage::Unreadable(error)) if has_run_out(&error) => continue,
+                Err(damage) => damage,
+            };
+            if self.segments(hosted).is_none_or(|(_, now)| now != truncations) {
+                return false;
+            }
+            if !segment.is_retired() && !self.repair(hosted, &segment, truncations, &damage).await {
+                is_flawed = true;
+                if let Ok(mut partition) = hosted.lock_briefly() {
+                    partition.log_mut().mark_beyond_repair(&segment);
+                }
+            }
+        }
+        is_flawed
+    }
+
+    /// Rebuilds the damaged transaction indexes. A fetch may need those of all later segments.
+    async fn repair_txn_indexes(
+        &self,
+        hosted: &Arc<HostedPartition>,
+        segments: Vec<SegmentSnapshot>,
+    ) {
+        let hosted = Arc::clone(hosted);
+        let repair = move |_: &Arc<Partitions>| {
+            for segment in segments.iter().filter(|segment| segment.has_damaged_txn_index()) {
+                let Some(mut held) = hosted.lock().ok().filter(|it| it.is_in_service()) else {
+                    return;
+                };
+                let (partition, base) = (&hosted.id, segment.base());
+                match held.log_mut().rebuild_aborted(base) {
+                    Ok(()) => {
+                        warn!(%partition, %base, "rebuilt a transaction index that failed its check")
+                    }
+                    Err(error) => {
+                        error!(%partition, %base, %error, "cannot rebuild a transaction index")
+                    }
+                }
+            }
+        };
+        drop(self.partitions.blocking(repair).await);
+    }
+
+    /// Returns the segments of a replica that serves, and the number of truncations of its log.
+    fn segments(&self, hosted: &HostedPartition) -> Option<(Vec<SegmentSnapshot>, u64)> {
+        let works = self.partitions.dirs[hosted.log_dir()].condition() != Condition::Failed;
+        let partition = hosted.lock_briefly().ok().filter(|it| works && it.is_in_service())?;
+        let log = Some(partition.log()).filter(|log| log.suspect_from().is_none())?;
+        let used =
+            log.segment_snapshots().filter(|one| one.end() > one.base().max(log.start_offset()));
+        Some((used.collect(), log.truncations()))
+    }
+
+    /// Reads a segment, and returns its first gap. A throttled read keeps to `log.verify.io.max.bytes.per.second`.
+    async fn inspect(
+        &self,
+        segment: &SegmentSnapshot,
+        is_throttled: bool,
+    ) -> Result<Option<Range<Offset>>, Damage> {
+        let begun = segment.clone();
+        let failed = |error| Damage::Unreadable(std::io::Error::other(error));
+        let work = self.partitions.blocking(move |_| begun.inspect());
+        let mut inspection = work.await.map_err(failed)??;
+        loop {
+            let read = move |_: &Arc<Partitions>| {
+                let outcome = inspection.advance(CHUNK_BYTES);
+                (inspection, outcome)
+            };
+            let (read, outcome) = self.partitions.blocking(read).await.map_err(failed)?;
+            if !outcome? {
+                return Ok(read.gap());
+            }
+            inspection = read;
+            if is_throttled {
+                let rate = self.partitions.config().log.verify_io_max_bytes_per_second.max(1);
+                sleep(Duration::from_secs_f64(CHUNK_BYTES as f64 / rate as f64)).await;
+            }
+        }
+    }
+
+    /// Returns `false` if no other replica can help.
+    async fn repair(
+        &self,
+        hosted: &Arc<HostedPartition>,
+        segment: &SegmentSnapshot,
+        truncations: u64,
+        damage: &Damage,
+    ) -> bool {
+        let partitions = &self.partitions;
+        let partition = &hosted.id;
+        let base = segment.base().get();
+        partitions.services.metrics.totals.damaged_segments.increment();
+        warn!(%partition, base, %damage, "found a damaged segment");
+        let Some(_reserved) = partitions.compactions.reserve(hosted) else {
+            info!(%partition, base, "the log is being compacted or moved; the next round repairs it");
+            return true;
+        };
+        // Otherwise the segment's other files or the leader epochs may be affected too.
+        let is_confined = segment.is_sealed() && matches!(damage, Damage::Batch { .. });
+        if !is_confined && repair::has_source(partitions, hosted) {
+            self.give_up(hosted, segment.base()).await;
+            return true;
+        }
+        match repair::repair(partitions, hosted, segment, truncations).await {
+            Ok(source) => {
+                partitions.services.metrics.totals.repaired_segments.increment();
+                info!(%partition, base, %source, "repaired a damaged segment from another replica");
+                true
+            }
+            Err(why) => {
+                partitions.services.metrics.totals.failed_repairs.increment();
+                error!(
+                    %partition, base, %why,
+                    "cannot repair a damaged segment: its records are lost here. `sapwood log verify` shows which; the next round tries again"
+                );
+                use protocol::ErrorCode::KafkaStorageError;
+                !matches!(
+                    why,
+                    RepairError::NoOtherReplica
+                        | RepairError::Mending(_)
+                        | RepairError::Refused(KafkaStorageError)
+                )
+            }
+        }
+    }
+
+    /// Puts the replica in doubt from this offset on.
+    async fn give_up(&self, hosted: &Arc<HostedPartition>, from: Offset) {
+        let hosted = Arc::clone(hosted);
+        let mark = move |partitions: &Arc<Partitions>| {
+            let Ok(mut partition) = hosted.lock() else { return };
+            let from = from.max(partition.log().start_offset());
+            if let Err(error) = partition.log_mut().mark_suspect(from) {
+                warn!(partition = %hosted.id, %error, "cannot store the evidence of damage");
+            }
+            partitions.set_doubt(&hosted, Some(Doubt::Damage));
+            drop(partition);
+            partitions.following.refresh(&hosted);
+        };
+        drop(self.partitions.blocking(mark).await);
+    }
+}

@@ -1,0 +1,52 @@
+//! The journals of the log dirs, at the start of the broker.
+
+use std::sync::Weak;
+
+use platform::Platform;
+use storage::dir::{self, OpenError};
+use storage::journal::{self, Limits};
+
+use super::LogDirId;
+use super::{LogDir, LogDirs};
+use crate::logs::descriptors::unsynced_files_max;
+use crate::logs::hosted::HostedPartition;
+
+/// The write-ahead journal of a log dir.
+pub(crate) type Journal = journal::Journal<Weak<HostedPartition>>;
+
+/// Opens the journal of one of `log_dirs` dirs.
+pub(super) fn open(
+    platform: &Platform,
+    dir: &dir::LogDir,
+    log_dirs: usize,
+) -> Result<Journal, OpenError> {
+    let limits = match platform.workers.are_simulated() {
+        true => Limits::TINY,
+        false => Limits { logs_max: unsynced_files_max() / log_dirs, ..Limits::DEFAULT },
+    };
+    let journal = Journal::open(dir, limits, platform.random.seed())?;
+    if let Some(damage) = journal.damage() {
+        tracing::error!(
+            log_dir = %dir.path().display(), damage,
+            "the journal is damaged. If the machine has lost power, the newest records of this log dir may be missing. Each \
+             partition copies them from another replica, or else serves the records that it has"
+        );
+    }
+    Ok(journal)
+}
+
+impl LogDirs {
+    /// Removes the journal of the last process, unless a log that could not be opened may still need it. Until then, each log of the
+    /// dir syncs its own files. Blocks.
+    pub(crate) fn finish_replay(&self, log_dir: LogDirId) {
+        let LogDir { store: dir, journal, .. } = &self[log_dir];
+        if journal.is_replaying()
+            && dir.health().failure().is_none()
+            && self.to_open_again().iter().all(|found| found.log_dir != log_dir)
+            && let Err(error) = journal.discard(dir)
+        {
+            // Full and failing disks are reported where records are written.
+            tracing::debug!(%error, "cannot remove the journal of the last process; retrying");
+        }
+    }
+}

@@ -1,0 +1,68 @@
+//! The disk probe: checks periodically that the disks still write and read, even while their partitions are idle.
+//!
+//! In a cluster, other brokers can take over the partitions that this broker cannot serve. A single broker does not probe its disks.
+
+use std::io::{self, IoSlice};
+use std::sync::Arc;
+use std::time::Duration;
+
+use platform::Tasks;
+use storage::disk::{Disk, DiskFile, OpenMode, has_run_out, read_exact_at};
+use tokio::runtime::Handle;
+use tokio::time::sleep;
+
+use super::{LogDir, LogDirId};
+use crate::logs::Partitions;
+
+/// The pause between two checks.
+const PAUSE: Duration = Duration::from_secs(2);
+const PROBE_FILE: &str = ".pulse";
+/// The interval at which a network thread is woken during disk operations.
+const WAKE_INTERVAL: Duration = Duration::from_millis(500);
+
+/// Runs until the log dir fails.
+pub(in crate::logs) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId) {
+    let dir = &partitions.dirs[log_dir];
+    while !dir.has_failed() {
+        sleep(PAUSE).await;
+        if partitions.image().brokers().len() > 1 {
+            // A simulated disk hangs by delaying the workers. Real ones may only be busy.
+            let is_simulated = partitions.services.platform.workers.are_simulated();
+            let _waiting = is_simulated.then(|| dir.monitor.begin());
+            if let Ok(Err(error)) = partitions.blocking(move |it| probe(&it.dirs[log_dir])).await
+                && !has_run_out(&error)
+            {
+                partitions.fail_log_dir(log_dir, "probe", &error);
+            }
+        }
+    }
+}
+
+fn probe(dir: &LogDir) -> io::Result<()> {
+    let _probing = dir.monitor.begin();
+    let file = dir.store.disk().open(&dir.path().join(PROBE_FILE), OpenMode::Create)?;
+    file.write_at(&[IoSlice::new(b"x")], 0)?;
+    file.sync()?;
+    file.forget_cached(0..u64::MAX)?;
+    read_exact_at(&file, &mut [0], 0)
+}
+
+/// Starts a thread that keeps the network threads awake. If the one that polls the sockets and timers gets stuck in an append, the
+/// others sleep until a task arrives from outside (tokio-rs/tokio#4730).
+pub(crate) fn start_watchdog(partitions: &Partitions, tasks: &Tasks) -> io::Result<()> {
+    if partitions.services.platform.workers.are_simulated() {
+        return Ok(());
+    }
+    let monitors = Arc::downgrade(&partitions.dirs.monitors());
+    let network = Handle::current();
+    let watch = async move {
+        while let Some(is_busy) = monitors.upgrade().map(|all| all.iter().any(|it| it.is_busy())) {
+            if is_busy {
+                network.spawn(async {});
+            }
+            sleep(WAKE_INTERVAL).await;
+        }
+    };
+    let task = tasks.guard("the disk watchdog", watch);
+    partitions.services.platform.workers.spawn_dedicated("disk-watchdog", || task, drop)
+}

@@ -1,0 +1,137 @@
+//! Reads records for clients: from a disk that may hang, and from a replica that may be damaged.
+
+use std::io::{self, ErrorKind};
+use std::sync::Arc;
+
+use bytes::Bytes;
+use engine::partition::{Fetch, PartitionRequest, Reader};
+use protocol::batch::{RecordBatch, batches};
+use protocol::ids::{LeaderEpoch, Offset};
+use protocol::{ErrorCode, Isolation};
+use storage::log::ReadPlan;
+use storage::segment::txn_index::AbortedTransaction;
+use tokio::time::timeout;
+
+use super::Partitions;
+use super::damage::repair::has_source;
+use super::hosted::HostedPartition;
+use crate::scheduling::Tenant;
+
+/// The size up to which a batch is decompressed to copy some of its records.
+pub(crate) const OPENED_BYTES_MAX: usize = 64 << 20;
+
+/// Consecutive batches of a log.
+#[derive(Debug, Default)]
+pub(crate) struct Chunk {
+    pub(crate) bytes: Bytes,
+    pub(crate) batches: Vec<RecordBatch>,
+    /// The aborted transactions among them, if only committed records are wanted.
+    pub(crate) aborted: Vec<AbortedTransaction>,
+}
+
+/// Joins the pieces of a read. There is usually one; a read that spans two segments is copied into one buffer.
+pub(crate) fn joined(mut pieces: Vec<Bytes>) -> Bytes {
+    match pieces.len() {
+        0 => Bytes::new(),
+        1 => pieces.remove(0),
+        _ => pieces.concat().into(),
+    }
+}
+
+/// Reads records that are not in the page cache, on the blocking pool. A failure alerts the scrubber.
+pub(crate) async fn load_cold(
+    partitions: &Partitions,
+    tenant: &Tenant,
+    (hosted, from): (&Arc<HostedPartition>, Offset),
+    plan: Box<ReadPlan>,
+) -> io::Result<Bytes> {
+    let dir = &partitions.dirs[hosted.log_dir()];
+    if !dir.is_responsive() {
+        return Err(ErrorKind::TimedOut.into());
+    }
+    let monitor = Arc::clone(&dir.monitor);
+    let load = move || {
+        let _reading = monitor.begin();
+        plan.load()
+    };
+    let limit = partitions.config().node.broker_session_timeout;
+    match timeout(limit, dir.cold_reads.run(tenant, load)).await? {
+        Ok(pieces) => Ok(joined(pieces)),
+        Err(error) => {
+            partitions.read_checks.suspect(hosted, Some(from));
+            // The segment was probably deleted or moved before it was read. The next read finds its successor.
+            if error.kind() == ErrorKind::NotFound { Ok(Bytes::new()) } else { Err(error) }
+        }
+    }
+}
+
+/// Refuses suspicious records while another replica may have intact ones. The reader then retries.
+pub(crate) fn check(
+    partitions: &Partitions,
+    (hosted, from): (&Arc<HostedPartition>, Offset),
+    bytes: &Bytes,
+) -> Result<(), ErrorCode> {
+    let topics = partitions.registry.topics();
+    let is_compacted =
+        topics.by_id(hosted.topic_id).is_none_or(|it| it.config.cleanup_policy.compact);
+    let passes =
+        bytes.is_empty() || partitions.read_checks.pass(hosted, (from, bytes), is_compacted);
+    if passes || !has_source(partitions, hosted) {
+        Ok(())
+    } else {
+        Err(ErrorCode::KafkaStorageError)
+    }
+}
+
+/// Reads at least one batch of a partition that this broker leads, unless there is none at that offset.
+pub(crate) async fn read(
+    partitions: &Partitions,
+    tenant: &Tenant,
+    (hosted, from): (&Arc<HostedPartition>, Offset),
+    bytes_max: usize,
+    isolation: Isolation,
+) -> Result<Chunk, ErrorCode> {
+    let (leader_epoch, last_fetched_epoch, synced) =
+        (LeaderEpoch::NONE, LeaderEpoch::NONE, Offset::ZERO);
+    let wanted = PartitionRequest {
+        from,
+        bytes_max,
+        leader_epoch,
+        last_fetched_epoch,
+        synced,
+        start: None,
+        start_on_disk: None,
+    };
+    let fetch = Fetch {
+        wanted,
+        at_least_one: true,
+        reader: Reader::Consumer(isolation),
+        followers_serve: false,
+    };
+    let (plan, search) = match hosted.lock_briefly()?.fetch(&fetch) {
+        Err(ErrorCode::OffsetOutOfRange) => (None, None),
+        fetched => fetched.map(|it| (it.plan, it.aborted))?,
+    };
+    let Some(plan) = plan else { return Ok(Chunk::default()) };
+    let failed = |error: io::Error| {
+        tracing::error!(partition = %hosted.id, %from, %error, "cannot read records");
+        ErrorCode::KafkaStorageError
+    };
+    let bytes = match plan.try_resident() {
+        Some(pieces) => joined(pieces),
+        None => {
+            load_cold(partitions, tenant, (hosted, from), Box::new(plan)).await.map_err(failed)?
+        }
+    };
+    check(partitions, (hosted, from), &bytes)?;
+    let batches: Vec<_> = batches(bytes.clone()).map_while(Result::ok).collect();
+    let search = search.zip(batches.last().map(|batch| batch.header().next_offset()));
+    match search.map_or(Ok(Vec::new()), |(search, end)| search.run(end)) {
+        Ok(aborted) => Ok(Chunk { bytes, batches, aborted }),
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(Chunk::default()),
+        Err(error) => {
+            partitions.read_checks.insist(hosted, Some(from));
+            Err(failed(error))
+        }
+    }
+}

@@ -1,0 +1,458 @@
+//! The cleaner: compacts the logs with `cleanup.policy=compact`, `__consumer_offsets` among them.
+//!
+//! ```text
+//! find the log that needs it most ─► a round, on its own thread ─► look again at once
+//!        no log needs it ─► pause for log.cleaner.backoff.ms
+//! ```
+//!
+//! The compaction itself is in `storage::compact`. This module selects the logs, limits the number of rounds and their speed, and handles
+//! errors. No round starts while the clock cannot be trusted, because tombstones are deleted by their age. A log with a damaged batch is
+//! not compacted until the [scrubber](crate::logs::damage::scrubber) has repaired it: rewriting it would make the damage permanent.
+
+use std::cell::Cell;
+use std::collections::HashSet;
+use std::io::{self, ErrorKind};
+use std::ops::ControlFlow;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use config::TopicConfig;
+use engine::machine::Instant;
+use parking_lot::Mutex;
+use protocol::ids::Offset;
+use storage::compact::schedule::{self, DirtyRange, Policy};
+use storage::compact::{CompactError, Pace, Rules, Swap};
+use storage::disk::has_run_out;
+use storage::log::Compaction;
+use tokio::task::JoinSet;
+use tracing::{error, info, warn};
+
+use crate::logs::Partitions;
+use crate::logs::hosted::HostedPartition;
+use crate::logs::hosted::Key;
+use crate::logs::topic::COMPACTED_BATCH_MAX;
+
+/// The longest time that a round sleeps before it checks again whether to stop.
+const SLEEP_MAX: Duration = Duration::from_millis(50);
+
+/// The shortest time that a round sleeps to stay within its rate limit.
+const SLEEP_MIN: Duration = Duration::from_millis(1);
+
+/// The logs that the cleaner must leave alone.
+#[derive(Debug, Default)]
+pub(crate) struct Compactions {
+    stopping: AtomicBool,
+    /// The logs that are being compacted, or are reserved.
+    taken: Mutex<HashSet<Key>>,
+    /// The logs in which a round has found damage.
+    damaged: Mutex<HashSet<Key>>,
+}
+
+/// A guard that prevents the compaction of a log until it is dropped.
+#[derive(Debug)]
+pub(in crate::logs) struct Reserved<'a> {
+    compactions: &'a Compactions,
+    log: Key,
+}
+
+impl Drop for Reserved<'_> {
+    fn drop(&mut self) {
+        self.compactions.taken.lock().remove(&self.log);
+        self.compactions.damaged.lock().remove(&self.log);
+    }
+}
+
+/// The steps of the cleaner. They block.
+struct Cleaner<'a> {
+    partitions: &'a Partitions,
+}
+
+/// A log that is due for compaction.
+struct Job {
+    hosted: Arc<HostedPartition>,
+    config: Arc<TopicConfig>,
+    compaction: Compaction,
+    /// The number of truncations of the log, at the start of the round.
+    truncations: u64,
+    dirty_range: DirtyRange,
+}
+
+/// The result of a round.
+enum Outcome {
+    /// The log was compacted.
+    Compacted,
+    /// The round was interrupted, and is retried later.
+    Postponed,
+    /// The log is damaged, and is skipped until it is repaired.
+    Damaged,
+}
+
+impl Compactions {
+    /// Prevents the compaction of a log while its segments are repaired or moved. Dropping the guard also clears the log's
+    /// damaged mark. Returns `None` if the log is being compacted or is already reserved.
+    pub(in crate::logs) fn reserve(&self, hosted: &HostedPartition) -> Option<Reserved<'_>> {
+        let log = hosted.key();
+        let is_free = self.taken.lock().insert(log);
+        is_free.then(|| Reserved { compactions: self, log })
+    }
+
+    /// Asks all rounds to stop. Segments that they have already rewritten stay in place.
+    pub(crate) fn stop(&self) {
+        self.stopping.store(true, Ordering::Relaxed);
+    }
+
+    fn is_stopping(&self) -> bool {
+        self.stopping.load(Ordering::Relaxed)
+    }
+}
+
+/// Runs until it is aborted.
+pub(super) async fn run(partitions: Arc<Partitions>) {
+    let config = || partitions.config();
+    let mut rounds = JoinSet::new();
+    loop {
+        while rounds.len() < config().log.cleaner_threads
+            && let Ok(Some(job)) =
+                partitions.blocking(|partitions| Cleaner { partitions }.dirtiest()).await
+        {
+            let partitions = Arc::clone(&partitions);
+            let round = move |partitions: &Arc<Partitions>| Cleaner { partitions }.round(&job);
+            rounds.spawn(async move { partitions.blocking(round).await });
+        }
+        let rest = config().log.cleaner_backoff.max(Duration::from_millis(1));
+        tokio::select! {
+            biased;
+            Some(ended) = rounds.join_next() => match ended.and_then(|ended| ended) {
+                Ok(Outcome::Compacted) => {}
+                Ok(Outcome::Postponed | Outcome::Damaged) => tokio::time::sleep(rest).await,
+                Err(failure) => {
+                    error!(%failure, "a compaction failed; its log is not compacted until the broker is restarted");
+                }
+            },
+            () = tokio::time::sleep(rest) => {}
+        }
+    }
+}
+
+impl Cleaner<'_> {
+    /// Selects the log that most needs compaction, and marks it as taken.
+    fn dirtiest(&self) -> Option<Job> {
+        if !self
+            .partitions
+            .services
+            .peers
+            .clock_check
+            .is_trusted(self.partitions.services.platform.clock.now())
+        {
+            return None;
+        }
+        let topics = self.partitions.registry.topics();
+        let compacted = topics.all().filter(|topic| topic.config.cleanup_policy.compact);
+        let image = self.partitions.image();
+        let mut jobs: Vec<Job> = compacted
+            // A link compares the batches of both clusters, and cannot copy a gap back.
+            .filter(|topic| image.links().topic(topic.id).is_none())
+            .flat_map(|topic| topic.partitions.iter().flatten().map(move |hosted| (topic, hosted)))
+            .filter_map(|(topic, hosted)| self.job(hosted, &topic.config))
+            .collect();
+        let dirty_range: Vec<DirtyRange> = jobs.iter().map(|job| job.dirty_range).collect();
+        let job = jobs.swap_remove(schedule::choose(&dirty_range)?);
+        // The log may have been reserved since it was examined.
+        let is_free = self.partitions.compactions.taken.lock().insert(job.hosted.key());
+        is_free.then_some(job)
+    }
+
+    fn job(&self, hosted: &Arc<HostedPartition>, config: &Arc<TopicConfig>) -> Option<Job> {
+        if self.partitions.compactions.taken.lock().contains(&hosted.key())
+            || self.partitions.compactions.damaged.lock().contains(&hosted.key())
+        {
+            return None;
+        }
+        let (compaction, truncations) = {
+            let partition =
+                hosted.lock_briefly().ok().filter(|partition| partition.is_in_service())?;
+            let log = partition.log();
+            (log.compaction(partition.compactable()), log.truncations())
+        };
+        let policy = policy(config);
+        let point = self.partitions.dirs[hosted.log_dir()].cleaner_point(&hosted.id);
+        match compaction.dirty_range(point, self.partitions.services.platform.clock.wall(), &policy)
+        {
+            Ok(dirty_range) if dirty_range.needs_compaction(&policy) => Some(Job {
+                hosted: Arc::clone(hosted),
+                config: Arc::clone(config),
+                compaction,
+                truncations,
+                dirty_range,
+            }),
+            Ok(_) => None,
+            // Retention has deleted the segment in the meantime.
+            Err(error) if error.kind() == ErrorKind::NotFound => None,
+            Err(error) => {
+                warn!(partition = %hosted.id, %error, "cannot determine how dirty a log is");
+                None
+            }
+        }
+    }
+
+    /// Compacts one log.
+    fn round(&self, job: &Job) -> Outcome {
+        let began = self.partitions.services.platform.clock.instant();
+        let (read, left) = (Cell::new(0), Cell::new(0));
+        let throttle = Throttle::new(self.partitions);
+        let pace = |bytes| {
+            throttle.pass(bytes)?;
+            is_served(&job.hosted).map_or(ControlFlow::Break(()), ControlFlow::Continue)
+        };
+        let rules = self.rules(job);
+        let swap_in = |swap: &Swap| {
+            if !rules.keeps_expired && self.is_under_replicated(&job.hosted) {
+                return ControlFlow::Break(());
+            }
+            read.set(read.get() + swap.stats().bytes_before);
+            left.set(left.get() + swap.stats().bytes_after);
+            self.put_in_place(job, swap)
+        };
+        let now = self.partitions.services.platform.clock.wall();
+        let result = job.compaction.run(job.dirty_range, now, rules, Pace::new(&pace), swap_in);
+        let ended = self.settle(job, result);
+        if matches!(ended, Outcome::Compacted) {
+            let took = self.partitions.services.platform.clock.instant().since(began);
+            info!(
+                partition = %job.hosted.id, bytes_before = read.get(), bytes_after = left.get(), ?took,
+                "compacted a log"
+            );
+        }
+        if matches!(ended, Outcome::Damaged) {
+            self.partitions.compactions.damaged.lock().insert(job.hosted.key());
+        }
+        self.partitions.compactions.taken.lock().remove(&job.hosted.key());
+        if matches!(ended, Outcome::Damaged) {
+            // The repair needs the log to be free.
+            self.partitions.read_checks.suspect(&job.hosted, None);
+        }
+        ended
+    }
+
+    /// Replaces the original segments with the rewritten one.
+    fn put_in_place(&self, job: &Job, swap: &Swap) -> ControlFlow<()> {
+        let hosted = &job.hosted;
+        let Ok(mut partition) = hosted.lock() else { return ControlFlow::Break(()) };
+        let was_cut = partition.log().truncations() != job.truncations;
+        if was_cut || !partition.is_in_service() || self.partitions.compactions.is_stopping() {
+            return ControlFlow::Break(());
+        }
+        match partition.log_mut().swap_in(swap) {
+            Ok(Some(removal)) => {
+                let now = self.partitions.services.platform.clock.instant();
+                self.partitions.dirs[hosted.log_dir()].removals.note(now, removal);
+                ControlFlow::Continue(())
+            }
+            Ok(None) => ControlFlow::Break(()),
+            Err(failure) => {
+                drop(partition);
+                let error = io::Error::other(failure.to_string());
+                self.partitions.fail_log_dir(hosted.log_dir(), "compaction", &error);
+                ControlFlow::Break(())
+            }
+        }
+    }
+
+    /// Records how far the log is clean now, or handles the error.
+    fn settle(&self, job: &Job, result: Result<Option<Offset>, CompactError>) -> Outcome {
+        let hosted = &job.hosted;
+        match is_served(hosted).and(result) {
+            Ok(Some(point)) if point > job.dirty_range.from => self.note(hosted, point),
+            Ok(_) | Err(CompactError::Stopped) => Outcome::Postponed,
+            // Retention has deleted the segment in the meantime.
+            Err(CompactError::Io(error)) if error.kind() == ErrorKind::NotFound => {
+                Outcome::Postponed
+            }
+            Err(CompactError::Io(error)) if has_run_out(&error) => {
+                warn!(partition = %hosted.id, %error, "not enough disk space for a compaction; trying again later");
+                Outcome::Postponed
+            }
+            Err(CompactError::Io(error)) if error.kind() == ErrorKind::InvalidData => {
+                self.partitions.read_checks.insist(hosted, Some(job.dirty_range.from));
+                Outcome::Postponed
+            }
+            Err(CompactError::Io(error)) => {
+                self.partitions.fail_log_dir(hosted.log_dir(), "compaction", &error);
+                Outcome::Postponed
+            }
+            Err(CompactError::Batch(error)) => {
+                error!(
+                    partition = %hosted.id, %error,
+                    "a batch is damaged; the log is served as it is, but not compacted until it is repaired"
+                );
+                Outcome::Damaged
+            }
+        }
+    }
+
+    fn note(&self, hosted: &HostedPartition, point: Offset) -> Outcome {
+        match hosted.lock() {
+            Ok(partition) if partition.is_in_service() => {
+                self.partitions.dirs[hosted.log_dir()].note_cleaner_point(&hosted.id, point);
+            }
+            _ => return Outcome::Postponed,
+        }
+        if let Err(error) = self.partitions.dirs[hosted.log_dir()].write_cleaner_points() {
+            // The only consequence is that a restart reads more than necessary.
+            warn!(partition = %hosted.id, %error, "cannot write the cleaner checkpoint");
+        }
+        Outcome::Compacted
+    }
+
+    /// A replica that missed a tombstone or an abort marker would bring the records back once it leads.
+    fn is_under_replicated(&self, hosted: &HostedPartition) -> bool {
+        let image = self.partitions.image();
+        let known = image.partition(&hosted.id.topic, hosted.id.partition);
+        known.is_none_or(|known| known.isr.len() < known.replicas.len())
+    }
+
+    fn rules(&self, Job { hosted, config, .. }: &Job) -> Rules {
+        let log = &self.partitions.config().log;
+        Rules {
+            delete_retention_ms: config.delete_retention_ms,
+            keeps_expired: self.is_under_replicated(hosted),
+            segment_bytes: config.segment_bytes as u64,
+            map_bytes_max: (log.cleaner_dedupe_buffer_size / log.cleaner_threads.max(1)).max(4096),
+            unpacked_bytes_max: COMPACTED_BATCH_MAX,
+        }
+    }
+}
+
+/// Ends a round whose topic was deleted. By then, the files in the directory may belong to a new topic with the same name.
+fn is_served(hosted: &HostedPartition) -> Result<(), CompactError> {
+    hosted.lock().map(drop).map_err(|_| CompactError::Stopped)
+}
+
+fn policy(config: &TopicConfig) -> Policy {
+    Policy {
+        dirty_ratio_min: config.min_cleanable_dirty_ratio,
+        lag_ms_min: config.min_compaction_lag_ms,
+        lag_ms_max: config.max_compaction_lag_ms,
+    }
+}
+
+/// Limits a round to its share of `log.cleaner.io.max.bytes.per.second`, and ends it when the broker stops.
+struct Throttle<'a> {
+    partitions: &'a Partitions,
+    bytes_per_second: f64,
+    began: Instant,
+    passed: Cell<u64>,
+}
+
+impl<'a> Throttle<'a> {
+    fn new(partitions: &'a Partitions) -> Self {
+        let log = &partitions.config().log;
+        let bytes_per_second =
+            log.cleaner_io_max_bytes_per_second / log.cleaner_threads.max(1) as f64;
+        Self {
+            partitions,
+            bytes_per_second,
+            began: partitions.services.platform.clock.instant(),
+            passed: Cell::new(0),
+        }
+    }
+
+    #[expect(clippy::disallowed_methods, reason = "a round has its own thread, which may block")]
+    fn pass(&self, bytes: u64) -> ControlFlow<()> {
+        self.passed.set(self.passed.get() + bytes);
+        let due = self.passed.get() as f64 / self.bytes_per_second;
+        loop {
+            if self.partitions.compactions.is_stopping() {
+                return ControlFlow::Break(());
+            }
+            let ahead = due
+                - self.partitions.services.platform.clock.instant().since(self.began).as_secs_f64();
+            if ahead < SLEEP_MIN.as_secs_f64() {
+                return ControlFlow::Continue(());
+            }
+            std::thread::sleep(
+                Duration::try_from_secs_f64(ahead).map_or(SLEEP_MAX, |ahead| ahead.min(SLEEP_MAX)),
+            );
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use protocol::batch::{BatchBuilder, BatchOptions};
+    use protocol::ids::{
+        LeaderEpoch, NodeId, PartitionIndex, TimestampMs, TopicId, TopicName, TopicPartition,
+    };
+    use storage::disk::AnyDisk;
+    use storage::files::{Budget, OpenFiles};
+    use storage::log::{Log, LogConfig, Opening};
+    use storage::producer::Origin;
+    use tempfile::TempDir;
+
+    use super::*;
+    use crate::logs::hosted::Partition;
+    use crate::logs::hosted::tests::host;
+
+    /// A partition whose log, in this directory, has a few full segments.
+    fn written(folder: &std::path::Path) -> Arc<HostedPartition> {
+        let topic = TopicName::new("settings").expect("a legal name");
+        let id = TopicPartition { topic, partition: PartitionIndex(0) };
+        let opening = Opening {
+            topic_id: None,
+            clean_shutdown: false,
+            recovery_point: Offset::ZERO,
+            log_start_offset: Offset::ZERO,
+            now: TimestampMs(0),
+        };
+        let files = OpenFiles::new(AnyDisk::OS, Budget::default());
+        let config = LogConfig { segment_bytes: 1000, compact: true, ..LogConfig::default() };
+        let (log, _) = Log::open(&files, folder, config, opening).expect("a new log");
+        let mut partition = Partition::new(id.clone(), TopicId::ZERO, log);
+        partition.become_leader(
+            engine::partition::Leadership::alone(NodeId(1), LeaderEpoch(0)),
+            engine::machine::Instant::default(),
+        );
+        for _ in 0..20 {
+            let mut batch = BatchBuilder::new(BatchOptions::default());
+            batch.append(TimestampMs(0), Some(b"key"), Some(&[7; 200]), &[]);
+            let batch = batch.build(Offset::ZERO).expect("a batch");
+            let origin = Origin::Client { verified: false };
+            partition.append(vec![batch], TimestampMs(0), origin).expect("it is written");
+        }
+        let flushed = partition.unflushed().expect("there is something to sync").run();
+        drop(partition.flushed(flushed.expect("it is synced")));
+        host(partition)
+    }
+
+    /// Regression test: the log dir went offline when a compacted topic was deleted and recreated during a round. The new log's file
+    /// was shorter than the round expected, which looked like a failing disk.
+    #[test]
+    fn errors_after_the_topic_was_deleted_do_not_fail_the_log_dir() {
+        let dir = TempDir::new().expect("a directory");
+        let folder = dir.path().join("settings-0");
+        let hosted = written(&folder);
+        let partition = hosted.lock().expect("the lock is not poisoned");
+        let compaction = partition.log().compaction(partition.log().end_offset());
+        drop(partition);
+        let policy = Policy { dirty_ratio_min: 0.0, lag_ms_min: 0, lag_ms_max: i64::MAX };
+        let dirty_range =
+            compaction.dirty_range(Offset::ZERO, TimestampMs(0), &policy).expect("it is there");
+
+        hosted.retire();
+        std::fs::rename(&folder, dir.path().join("gone")).expect("it is deleted");
+        std::fs::create_dir(&folder).expect("it is created again");
+        std::fs::File::create(folder.join("00000000000000000000.log")).expect("a new log");
+        let rules = Rules {
+            delete_retention_ms: 0,
+            keeps_expired: false,
+            segment_bytes: 1000,
+            map_bytes_max: 4096,
+            unpacked_bytes_max: COMPACTED_BATCH_MAX,
+        };
+        let ended = compaction
+            .run(dirty_range, TimestampMs(0), rules, Pace::free(), |_| ControlFlow::Break(()));
+        assert!(ended.is_err(), "{ended:?}");
+        assert!(matches!(is_served(&hosted).and(ended), Err(CompactError::Stopped)));
+    }
+}

@@ -1,0 +1,72 @@
+//! The deleted topics, as this broker stores them.
+
+use std::collections::BTreeMap;
+
+use engine::metadata::eviction::Holding;
+use engine::metadata::{Image, TrashedTopic};
+use protocol::extension::DeletedTopic;
+use protocol::ids::TopicId;
+
+use crate::logs::Partitions;
+use crate::logs::dirs::LogDirId;
+use crate::logs::dirs::TrashedCopy;
+
+impl Partitions {
+    /// Returns the topics in the trash, oldest deletion first.
+    pub fn deleted_topics(&self) -> Vec<DeletedTopic> {
+        let (image, delay) = (self.image(), self.config().topics.topic_delete_delay_ms);
+        let sizes = self.holdings(&image, |copy| copy.bytes).into_iter();
+        let sizes = BTreeMap::from_iter(sizes.map(|(it, bytes)| (it.topic.id, bytes as i64)));
+        let describe = |trashed: &std::sync::Arc<TrashedTopic>| DeletedTopic {
+            id: trashed.topic.id.0,
+            name: trashed.topic.name.to_string(),
+            partitions: trashed.topic.partitions.len() as i32,
+            deleted_at: trashed.deleted_at.get(),
+            purged_at: image.trash().kept_from(trashed).get().saturating_add(delay),
+            bytes: sizes.get(&trashed.topic.id).copied().unwrap_or(0),
+        };
+        image.trash().oldest_first().into_iter().map(describe).collect()
+    }
+
+    /// Returns the deleted topics whose copies on this broker hold some `amount`, oldest deletion first.
+    pub(crate) fn holdings<'a>(
+        &self,
+        image: &'a Image,
+        amount: impl Fn(&TrashedCopy) -> u64,
+    ) -> Vec<Holding<'a>> {
+        let mut amounts = BTreeMap::<TopicId, u64>::new();
+        for copy in self.dirs.trashed() {
+            *amounts.entry(copy.log.topic_id).or_default() += amount(&copy);
+        }
+        amounts.retain(|id, amount| *amount > 0 && !self.has_dropped(image, *id));
+        let held =
+            amounts.into_iter().filter_map(|(id, amount)| Some((image.trash().get(id)?, amount)));
+        let mut holdings = Vec::from_iter(held);
+        holdings.sort_by_key(|(trashed, _)| trashed.deleted_at);
+        holdings
+    }
+
+    /// Returns whether this broker has given up its copies from the last deletion of a topic.
+    pub(crate) fn has_dropped(&self, image: &Image, id: TopicId) -> bool {
+        image
+            .trash()
+            .history(id)
+            .is_some_and(|it| it.state.dropped.contains(&self.services.node_id))
+    }
+
+    /// Returns the logs in the trash of a log dir that no topic needs any more.
+    pub(crate) fn needless_trash(&self, log_dir: LogDirId) -> Vec<TrashedCopy> {
+        let mut copies = self.dirs.trashed();
+        let image = self.image();
+        copies.retain(|copy| copy.log_dir == log_dir && !self.is_needed(&image, copy));
+        copies
+    }
+
+    fn is_needed(&self, image: &Image, copy: &TrashedCopy) -> bool {
+        let (id, index) = copy.log.key();
+        let known = image.topics().by_id(id).and_then(|topic| topic.partition(index));
+        let is_assigned = known.is_some_and(|it| it.replicas.contains(&self.services.node_id));
+        let is_returning = image.trash().restored(id).is_some() && is_assigned;
+        (image.trash().get(id).is_some() || is_returning) && !self.has_dropped(image, id)
+    }
+}

@@ -1,0 +1,174 @@
+//! Disk pressure: frees bytes and inodes on a file system that is fuller than `log.dir.usage.max.percent`.
+//!
+//! Regular retention runs first. Then the broker gives up its copies of deleted topics, and after those the oldest segments of the topics
+//! that have opted in with `retention.min.ms`, as far as their leaders agree. It deletes nothing unless that
+//! [helps](Capacity::relief). Space comes free a moment later, so each round counts everything that is still on the disk, and arrives at
+//! the same decisions as the last one.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use engine::metadata::eviction;
+use engine::partition::budget::{Capacity, Excess, oldest_segments};
+use futures::future::join_all;
+use protocol::extension::{FreeSpace, NewStart, SegmentSize};
+use protocol::ids::{NodeId, PartitionIndex, TopicId};
+
+use super::budgets::call;
+use super::deletion::segment_size;
+use super::{SPACE_CHECK, trash};
+use crate::logs::Partitions;
+use crate::logs::dirs::LogDirId;
+use crate::logs::topic::BUDGET_SEGMENT_BYTES_MIN;
+
+/// The number of checks after which a disk that stays under pressure is relieved again, unless that is urgent.
+const PRESSURE_ROUNDS: u64 = 5;
+
+/// Partitions, each with its leader.
+type Starts = Vec<(NodeId, NewStart)>;
+
+/// Empties the trash of a log dir, and frees more while it is under pressure. Runs until the log dir fails.
+pub(super) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId) {
+    let partitions = &partitions;
+    let dir = &partitions.dirs[log_dir];
+    let mut swept = 0;
+    let measure = || {
+        let percent_max = partitions.config().log.dir_usage_max_percent.unsigned_abs().into();
+        dir.monitor.write(|| dir.space.measure_pressure(percent_max, partitions.free_bytes_min()))
+    };
+    for round in 0_u64.. {
+        tokio::time::sleep(SPACE_CHECK).await;
+        if dir.has_failed() {
+            return;
+        }
+        trash::erase(partitions, log_dir, &mut swept).await;
+        let is_due = round % PRESSURE_ROUNDS == 0 || dir.space.is_squeezed();
+        if is_due {
+            partitions.round(move |partitions| partitions.roll_expendable(log_dir)).await;
+        }
+        let has_begun = !dir.space.is_under_pressure();
+        let Some([bytes, _]) = measure() else { continue };
+        if !(is_due || has_begun || dir.space.is_nearly_full()) {
+            if bytes.is_short() {
+                report(partitions, log_dir).await;
+            }
+            continue;
+        }
+        let retain = move |partitions: &Partitions| {
+            if has_begun {
+                partitions.give_back_space(log_dir);
+            }
+            partitions.delete_old_segments(log_dir);
+            let now = partitions.services.platform.clock.instant();
+            Partitions::remove_files(partitions.dirs[log_dir].removals.due(now, true));
+        };
+        partitions.round(retain).await;
+        let Some([bytes, inodes]) = measure() else { continue };
+        if inodes.is_short() {
+            free_inodes(partitions, log_dir, inodes).await;
+        }
+        if bytes.is_short() {
+            Box::pin(free_bytes(partitions, log_dir, bytes)).await;
+        }
+    }
+}
+
+/// Gives up deleted topics, beginning with those that have the fewest records for their files.
+async fn free_inodes(partitions: &Partitions, log_dir: LogDirId, inodes: Capacity) {
+    let image = partitions.image();
+    let sizes = partitions.holdings(&image, |copy| copy.bytes).into_iter();
+    let sizes = BTreeMap::from_iter(sizes.map(|(it, bytes)| (it.topic.id, bytes)));
+    let mut holdings =
+        partitions.holdings(&image, |it| it.inodes * u64::from(it.log_dir == log_dir));
+    holdings.sort_by_key(|(it, inodes)| sizes.get(&it.topic.id).map(|bytes| bytes / inodes));
+    let excess = inodes.relief(holdings.iter().map(|(_, inodes)| inodes).sum());
+    let why = format!("a disk of broker {} is short of inodes", partitions.services.node_id);
+    trash::drop_copies(partitions, &eviction::choose(&image, &holdings, excess), &why).await;
+}
+
+async fn free_bytes(partitions: &Arc<Partitions>, log_dir: LogDirId, bytes: Capacity) {
+    let limits = report(partitions, log_dir).await;
+    let expendable = partitions.blocking(|partitions| partitions.expendable_segments(limits)).await;
+    let Ok((limits, logs)) = expendable else { return };
+    let image = partitions.image();
+    let holdings = partitions.holdings(&image, |it| it.bytes * u64::from(it.log_dir == log_dir));
+    let in_trash: u64 = holdings.iter().map(|(_, bytes)| bytes).sum();
+    let in_logs: u64 = logs.iter().flatten().map(|segment| segment.bytes.unsigned_abs()).sum();
+    let excess = bytes.relief(in_trash + in_logs);
+    let why = format!("a disk of broker {} is under pressure", partitions.services.node_id);
+    trash::drop_copies(partitions, &eviction::choose(&image, &holdings, excess), &why).await;
+
+    let excess = Excess::AtLeast(excess.saturating_sub(in_trash) as i64);
+    let starts = oldest_segments(&Vec::from_iter(logs.iter().map(Vec::as_slice)), excess);
+    let wanted = limits.into_iter().zip(starts).filter_map(|((leader, limit), start)| {
+        Some((leader, NewStart { start: start?.get(), ..limit }))
+    });
+    let wanted: Starts = wanted.collect();
+    partitions.dirs[log_dir].space.set_squeezed(!wanted.is_empty());
+    ask_leaders(partitions, wanted).await;
+}
+
+/// Reports the pressure to the leaders of the partitions that have opted in, and returns the highest log starts that they would accept.
+async fn report(partitions: &Arc<Partitions>, log_dir: LogDirId) -> Starts {
+    let opted_in = partitions.blocking(move |partitions| partitions.opted_in(log_dir)).await;
+    ask_leaders(partitions, opted_in.unwrap_or_default()).await
+}
+
+/// Asks the leaders for these log starts, and returns the highest ones that they would accept.
+async fn ask_leaders(partitions: &Arc<Partitions>, starts: Starts) -> Starts {
+    let mut requests = BTreeMap::<NodeId, Vec<NewStart>>::new();
+    for (leader, start) in starts {
+        requests.entry(leader).or_default().push(start);
+    }
+    let ask = async |(leader, starts)| {
+        let request = FreeSpace { replica: partitions.services.node_id.get(), partitions: starts };
+        let limits = call(partitions, leader, request, Partitions::free_space).await;
+        limits.into_iter().flatten().map(move |limit| (leader, limit))
+    };
+    join_all(requests.into_iter().map(ask)).await.into_iter().flatten().collect()
+}
+
+impl Partitions {
+    /// Keeps the active segments of topics with `retention.min.ms` small, because only a whole segment grows old. Blocks.
+    fn roll_expendable(&self, log_dir: LogDirId) {
+        for (hosted, _) in self.partitions_with(|policy| policy.min_ms.is_some()) {
+            let Some(Ok(mut partition)) =
+                (hosted.log_dir() == log_dir).then(|| hosted.lock_briefly())
+            else {
+                continue;
+            };
+            let mut log = partition.log_mut();
+            if log.active_bytes() >= (log.size_bytes() / 10).max(BUDGET_SEGMENT_BYTES_MIN as u64) {
+                // A failure fences the log, which the upkeep reports.
+                drop(log.roll_if_there_is_room());
+            }
+        }
+    }
+
+    /// Returns the partitions in a log dir whose topics have `retention.min.ms`, each with the start 0.
+    fn opted_in(&self, log_dir: LogDirId) -> Starts {
+        let (image, all) = (self.image(), self.partitions_with(|policy| policy.min_ms.is_some()));
+        let here = all.into_iter().filter(|(hosted, _)| hosted.log_dir() == log_dir);
+        let starts = here.filter_map(|(hosted, _)| {
+            let known = image.topics().by_id(hosted.topic_id)?.partition(hosted.id.partition)?;
+            let (topic_id, partition) = (hosted.topic_id.0, hosted.id.partition.get());
+            let leader_epoch = known.leader_epoch.get();
+            Some((known.leader?, NewStart { topic_id, partition, leader_epoch, start: 0 }))
+        });
+        starts.collect()
+    }
+
+    /// Returns the partitions that are open here, and for each one the local segments below its limit. Blocks.
+    fn expendable_segments(&self, limits: Starts) -> (Starts, Vec<Vec<SegmentSize>>) {
+        let topics = self.registry.topics();
+        let list = |(leader, limit): (NodeId, NewStart)| {
+            let topic = topics.by_id(TopicId(limit.topic_id))?;
+            let partition =
+                topic.partition(PartitionIndex(limit.partition))?.lock_briefly().ok()?;
+            let below = partition.log().segment_ages().take_while(|it| it.end.get() <= limit.start);
+            let segments = Vec::from_iter(below.map(|it| segment_size(&it, it.bytes)));
+            Some(((leader, limit), segments))
+        };
+        limits.into_iter().filter_map(list).unzip()
+    }
+}

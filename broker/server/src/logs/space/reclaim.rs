@@ -1,0 +1,128 @@
+//! Reclaiming: a full disk rewrites the oldest segment of a partition without its deleted records. Otherwise, only whole segments leave
+//! the disk. A trim cannot be undone, so the broker also predicts what both will free.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::sync::Arc;
+
+use protocol::extension::{PlannedTrim, TrimEffect};
+use protocol::ids::{Offset, PartitionIndex, TopicId};
+use storage::disk::Disk;
+use storage::log::SharedSegment;
+
+use crate::logs::Partitions;
+use crate::logs::damage::repair::swap_in;
+use crate::logs::dirs::LogDirId;
+use crate::logs::hosted::HostedPartition;
+
+/// The minimum size of the deleted records for which a full disk rewrites a segment.
+const RECLAIMED_MIN: u64 = 1 << 20;
+
+/// Returns whether a full disk with `free` bytes rewrites a segment of which only the `live` bytes remain.
+fn is_rewritten(live: &Range<u64>, free: u64) -> bool {
+    live.start >= RECLAIMED_MIN && live.end - live.start <= free / 2
+}
+
+/// The effect of a trim on a replica, and the segment that would keep deleted records, with its live bytes.
+struct Prediction {
+    effect: TrimEffect,
+    shared: Option<(SharedSegment, Range<u64>)>,
+}
+
+impl Partitions {
+    /// Frees the deleted records in the oldest segment of a partition on a full disk, if its other records fit into half of the free
+    /// space. The active segment needs two calls. Returns `None` if it does nothing.
+    pub(super) fn reclaim(&self, hosted: &Arc<HostedPartition>) -> Option<()> {
+        let mut partition = hosted.lock_blocking().ok().filter(|it| !it.has_unwritten_start())?;
+        let mut log = partition.log_mut();
+        let oldest = log.segment_snapshots().next().filter(|it| it.base() < log.start_offset())?;
+        let (live, free) = (oldest.live_bytes().ok()?, log.disk().free_bytes(log.dir()).ok()?);
+        if !is_rewritten(&live, free) {
+            return None;
+        }
+        if !oldest.is_sealed() {
+            log.roll_if_there_is_room().ok()?;
+        }
+        if !oldest.is_sealed() || !log.is_flushed() {
+            self.flush_queue.enqueue(hosted);
+            return None;
+        }
+        let truncations = log.truncations();
+        drop(partition);
+        let _reserved = self.compactions.reserve(hosted)?;
+        let swap = oldest.without_deleted().ok()?;
+        swap_in(self, hosted, &swap, truncations).ok()
+    }
+
+    /// Predicts what the trims free on this broker. Blocks.
+    pub(crate) fn predict_trims(&self, trims: &[PlannedTrim]) -> Vec<TrimEffect> {
+        let trims = BTreeMap::from_iter(trims.iter().map(|it| ((it.topic_id, it.partition), it)));
+        let mut by_dir = BTreeMap::<LogDirId, Vec<Prediction>>::new();
+        for (log_dir, prediction) in trims.values().filter_map(|trim| self.predict_removal(trim)) {
+            by_dir.entry(log_dir).or_default().push(prediction);
+        }
+        let is_any_full = self.image().brokers().active().any(|partitions| partitions.read_only);
+        let mut effects = Vec::new();
+        for (log_dir, mut predictions) in by_dir {
+            let is_full = !self.dirs[log_dir].space.has_space();
+            let free = self.predict_rewrites(log_dir, &mut predictions);
+            for Prediction { mut effect, shared } in predictions {
+                let better = shared.map(|(segment, live)| better_start(&segment, live.end, free));
+                effect.better_start = better.map_or(-1, Offset::get);
+                effect.is_delayed = !is_full && !is_any_full;
+                effects.push(effect);
+            }
+        }
+        effects
+    }
+
+    /// Predicts the removal of whole segments. Also returns the replica's log dir.
+    fn predict_removal(&self, trim: &PlannedTrim) -> Option<(LogDirId, Prediction)> {
+        let PlannedTrim { topic_id, partition, start } = *trim;
+        let topic = self.registry.topics().by_id(TopicId(topic_id)).cloned()?;
+        let hosted = topic.partition(PartitionIndex(partition))?;
+        let prefix = hosted.lock_briefly().ok()?.log().prefix(Offset(start));
+        let shared = prefix.shared.and_then(|it| it.live_bytes().ok().map(|live| (it, live)));
+        let kept = shared.as_ref().map_or(0, |(_, live)| live.start);
+        let effect = TrimEffect {
+            topic_id,
+            partition,
+            deleted_bytes: (prefix.whole_bytes + kept) as i64,
+            freed_bytes: prefix.whole_bytes as i64,
+            ..TrimEffect::default()
+        };
+        Some((hosted.log_dir(), Prediction { effect, shared }))
+    }
+
+    /// Adds the rewrites that follow while a disk is full. Returns its free space if it stays full.
+    fn predict_rewrites(&self, log_dir: LogDirId, predictions: &mut [Prediction]) -> Option<u64> {
+        if self.dirs[log_dir].space.has_space() {
+            return None;
+        }
+        let dir = &self.dirs[log_dir].store;
+        let removed: i64 = predictions.iter().map(|it| it.effect.freed_bytes).sum();
+        let mut free = dir.disk().free_bytes(dir.path()).ok()? + removed.unsigned_abs();
+        let wanted = self.free_bytes_min();
+        while free < wanted.saturating_add(wanted / 4) {
+            // The old files go at the end of each round.
+            let (before, mut room) = (free, free);
+            for Prediction { effect, shared } in &mut *predictions {
+                if let Some((_, live)) = shared.take_if(|(_, live)| is_rewritten(live, room)) {
+                    (room, free) = (room - (live.end - live.start), free + live.start);
+                    effect.freed_bytes = effect.deleted_bytes;
+                }
+            }
+            if free == before {
+                return Some(free);
+            }
+        }
+        None
+    }
+}
+
+/// Returns an offset from which a segment of this size frees space. `free` is the free space of a full disk.
+fn better_start(segment: &SharedSegment, size: u64, free: Option<u64>) -> Offset {
+    // A third instead of a half, because the free space may shrink until the next trim.
+    let position = free.map(|free| size.saturating_sub(free / 3).max(RECLAIMED_MIN));
+    position.and_then(|position| segment.offset_from(position).ok()).unwrap_or(segment.end())
+}

@@ -1,0 +1,117 @@
+//! Retention: deletes old segments. It runs at its interval, after a trim or a change of configuration, and every second while a disk
+//! of the cluster is full, because only a leader can let its followers delete records.
+
+use std::sync::Arc;
+
+use config::TopicConfig;
+use engine::partition::Reason;
+use storage::log::{AppendError, Removal};
+use tracing::{info, warn};
+
+use crate::logs::Partitions;
+use crate::logs::dirs::LogDirId;
+use crate::logs::hosted::HostedPartition;
+
+/// Checks the free space, and frees as much as possible if a disk is full. `is_wanted` requests retention in any case.
+pub(in crate::logs) async fn manage_space(
+    partitions: &Arc<Partitions>,
+    log_dir: LogDirId,
+    is_wanted: bool,
+) {
+    let dir = &partitions.dirs[log_dir];
+    let check = || dir.space.check_free_space(partitions.free_bytes_min());
+    let mut has_changed = dir.monitor.write(check);
+    let is_full = !dir.space.has_space();
+    if has_changed && is_full {
+        partitions.round(move |partitions| partitions.give_back_space(log_dir)).await;
+    }
+    let is_scarce = is_full || partitions.image().brokers().active().any(|other| other.read_only);
+    if is_scarce || is_wanted {
+        let free = move |partitions: &Partitions| {
+            partitions.delete_old_segments(log_dir);
+            if is_full {
+                for hosted in partitions.registry.partitions_in(log_dir) {
+                    partitions.reclaim(&hosted);
+                }
+            }
+        };
+        partitions.round(free).await;
+    }
+    let due = dir.removals.due(partitions.services.platform.clock.instant(), is_scarce);
+    if !due.is_empty() {
+        partitions.round(|_| Partitions::remove_files(due)).await;
+    }
+    has_changed |= is_full && dir.monitor.write(check);
+    if has_changed {
+        partitions.events.conditions_changed.notify_one();
+    }
+}
+
+impl Partitions {
+    /// Releases preallocated space, because other logs need it when a disk runs low.
+    pub(super) fn give_back_space(&self, log_dir: LogDirId) {
+        for hosted in self.registry.partitions_in(log_dir) {
+            let Ok(mut partition) = hosted.lock() else { continue };
+            if let Err(error) = partition.log_mut().release_preallocated() {
+                warn!(partition = %hosted.id, %error, "cannot release preallocated space");
+            }
+        }
+    }
+
+    /// Deletes the old segments of a log dir. Their files stay until [`Self::remove_files`].
+    pub(in crate::logs) fn delete_old_segments(&self, log_dir: LogDirId) {
+        let (now, topics) = (self.services.platform.clock.instant(), self.registry.topics());
+        for topic in topics.all() {
+            for hosted in topic.partitions.iter().flatten().filter(|it| it.log_dir() == log_dir) {
+                match self.retain(hosted, &topic.config) {
+                    Ok(Some(removal)) => self.dirs[log_dir].removals.note(now, removal),
+                    Ok(None) => {}
+                    Err(error) => {
+                        warn!(partition = %hosted.id, %error, "cannot delete old segments")
+                    }
+                }
+            }
+        }
+    }
+
+    /// Removes the files of deleted segments.
+    pub(super) fn remove_files(removals: Vec<Removal>) {
+        for error in removals.into_iter().filter_map(|removal| removal.run().err()) {
+            warn!(%error, "cannot remove the files of an old segment");
+        }
+    }
+
+    /// Applies the topic's retention if this is the original of a partition, and deletes the segments before the log start.
+    fn retain(
+        &self,
+        hosted: &HostedPartition,
+        config: &TopicConfig,
+    ) -> Result<Option<Removal>, AppendError> {
+        let Ok(mut partition) = hosted.lock_blocking() else { return Ok(None) };
+        if self.dirs[hosted.log_dir()].has_failed() {
+            return Ok(None);
+        }
+        let circumstances = self.circumstances(hosted, config);
+        for reason in [Reason::Age, Reason::Size] {
+            // A copy refuses both.
+            _ = self.delete_records((hosted, &mut partition), reason, &circumstances);
+        }
+        if partition.log().suspect_from().is_some() {
+            // Its files are the evidence of the damage.
+            return Ok(None);
+        }
+        partition.log_mut().roll_if_due(self.services.platform.clock.wall())?;
+        let retained = partition.log_mut().delete_before_start()?;
+        partition.settle();
+        if partition.has_unwritten_start() {
+            self.dirs[hosted.log_dir()].want_checkpoints();
+        }
+        self.services.metrics.totals.segments_deleted.add(retained.segments as u64);
+        if retained.segments > 0 {
+            let (segments, bytes, start) =
+                (retained.segments, retained.bytes, partition.offsets().start.get());
+            info!(partition = %hosted.id, segments, bytes, start, "deleted old segments");
+        }
+        Ok(retained.removal)
+    }
+}

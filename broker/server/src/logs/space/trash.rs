@@ -1,0 +1,217 @@
+//! The end of deleted topics: they are purged when their time is up, or earlier if live topics need their room.
+//!
+//! The controller checks every request, so two brokers may make the same one.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use engine::controller::{DeletedTopic, DropCopies, PurgeTopics, RedateDeletions, SettleTopics};
+use engine::machine::Instant;
+use engine::metadata::eviction::{self, Holding};
+use engine::metadata::{Image, QuotaKey};
+use protocol::ids::{TimestampMs, TopicId};
+use tokio::time::sleep;
+use tracing::{info, warn};
+
+use super::StoredBytes;
+use super::budgets::is_planner;
+use crate::logs::Partitions;
+use crate::logs::dirs::LogDirId;
+use crate::peers::clock_check::SKEW_MAX;
+
+/// The interval between two rounds.
+const INTERVAL: Duration = Duration::from_secs(2);
+
+/// The time for which a round waits for the controller.
+const CONTROLLER_WAIT: Duration = Duration::from_secs(2);
+
+/// The minimum time for which an undeleted topic waits for its old transactions, and for its owner to raise `retention.ms`.
+const SETTLING: Duration = Duration::from_secs(3_600);
+
+/// A topic, and the time of its last deletion.
+type Deletion = (TopicId, TimestampMs);
+
+/// The ages of deletions or undeletions, by the monotonic clock. Their dates come from the clock of one broker, which may have been wrong.
+/// So only a deletion from before this process goes by its date. Otherwise, frequent restarts would keep it for good.
+#[derive(Default)]
+struct Ages {
+    /// The instant at which each was first seen, and its time if it predates this process.
+    seen: BTreeMap<Deletion, (Instant, Option<TimestampMs>)>,
+}
+
+impl Ages {
+    fn new(partitions: &Partitions, known: impl Iterator<Item = (Deletion, TimestampMs)>) -> Self {
+        let now = partitions.services.platform.clock.instant();
+        Self { seen: known.map(|(deletion, at)| (deletion, (now, Some(at)))).collect() }
+    }
+
+    /// Returns those of `current` that are at least as old as `age`, and forgets the ones that have ended.
+    fn older_than(
+        &mut self,
+        partitions: &Partitions,
+        current: impl Iterator<Item = Deletion>,
+        age: Duration,
+    ) -> Vec<Deletion> {
+        let (now, date) = (
+            partitions.services.platform.clock.instant(),
+            partitions.services.peers.trusted_date(),
+        );
+        let first_seen = |it| (it, self.seen.get(&it).copied().unwrap_or((now, None)));
+        self.seen = current.map(first_seen).collect();
+        let is_old = |(since, at): &(Instant, Option<TimestampMs>)| {
+            let dated_ms =
+                date.zip(*at).map_or(0, |(date, at)| date.get().saturating_sub(at.get()));
+            now.since(*since).max(Duration::from_millis(dated_ms.max(0).unsigned_abs())) >= age
+        };
+        self.seen.iter().filter(|(_, seen)| is_old(seen)).map(|(it, _)| *it).collect()
+    }
+
+    /// Returns those that this process has seen happen, and whose times are too early. Each comes with the right one.
+    fn misdated(
+        &self,
+        partitions: &Partitions,
+        current: impl Iterator<Item = (Deletion, TimestampMs)>,
+    ) -> Vec<(Deletion, TimestampMs)> {
+        let (now, date) =
+            (partitions.services.platform.clock.instant(), partitions.services.peers.date());
+        let corrected = current.filter_map(|(deletion, at)| {
+            let (since, _) =
+                self.seen.get(&deletion).filter(|(_, inherited)| inherited.is_none())?;
+            let right = date.get() - now.since(*since).as_millis() as i64;
+            (right - at.get() > SKEW_MAX.as_millis() as i64)
+                .then_some((deletion, TimestampMs(right)))
+        });
+        corrected.collect()
+    }
+}
+
+fn deletions(image: &Image) -> impl Iterator<Item = (Deletion, TimestampMs)> {
+    let deleted = image.trash().oldest_first().into_iter();
+    deleted.map(|it| ((it.topic.id, it.deleted_at), image.trash().kept_from(it)))
+}
+
+fn unsettled(image: &Image) -> impl Iterator<Item = Deletion> {
+    let waits = |id| image.trash().history(id).is_some_and(|it| it.state.is_settling());
+    let restored = image.trash().all_restored().filter(move |(id, _)| waits(*id));
+    restored.map(|(id, it)| (id, it.deleted_at))
+}
+
+/// Runs until it is aborted.
+pub(super) async fn run(partitions: Arc<Partitions>, stored: StoredBytes) {
+    let partitions = &*partitions;
+    let mut deleted = Ages::new(partitions, deletions(&partitions.image()));
+    let mut undeleted = Ages::default();
+    loop {
+        sleep(INTERVAL).await;
+        let (image, config) = (partitions.image(), partitions.config());
+        let delay = Duration::from_millis(config.topics.topic_delete_delay_ms.unsigned_abs());
+        let expired = deleted.older_than(partitions, deletions(&image).map(|(it, _)| it), delay);
+        let settling = SETTLING.max(2 * config.transactions.transaction_max_timeout);
+        let settled = undeleted.older_than(partitions, unsettled(&image), settling);
+        if is_planner(partitions, &image) {
+            for DeletedTopic { name, id } in purge(partitions, expired).await {
+                info!(topic = %name, %id, "purged a deleted topic, because topic.delete.delay.ms has passed");
+            }
+            if !settled.is_empty() {
+                let request = SettleTopics { topics: settled };
+                drop(partitions.services.controller.submit_within(request, CONTROLLER_WAIT).await);
+            }
+            limit_partitions(partitions).await;
+        }
+        // A clock that is in doubt may be the wrong one, unless it is the only one.
+        let is_right = partitions
+            .services
+            .peers
+            .clock_check
+            .wrong_by(partitions.services.platform.clock.now())
+            .is_none();
+        let misdated = deleted.misdated(partitions, deletions(&image).filter(|_| is_right));
+        if !misdated.is_empty() {
+            let request = RedateDeletions { topics: misdated };
+            drop(partitions.services.controller.submit_within(request, CONTROLLER_WAIT).await);
+        }
+        let image = partitions.image();
+        let stored = stored.load_full();
+        if image.quotas().has_any(QuotaKey::Storage) {
+            let holdings = partitions.holdings(&image, |copy| copy.bytes);
+            let used = |entity: &_| stored.get(entity).copied().unwrap_or(0);
+            let beyond = eviction::beyond_quotas(&image, QuotaKey::Storage, &holdings, used);
+            drop_copies(partitions, &beyond, "its tenant has reached its storage quota").await;
+        }
+    }
+}
+
+/// Keeps the partitions in the trash within the quotas of their tenants, and within the limit for all.
+async fn limit_partitions(partitions: &Partitions) {
+    let beyond = keys(&eviction::beyond_partition_quotas(&partitions.image()));
+    report(
+        partitions,
+        purge(partitions, beyond).await,
+        "its tenant has reached its quota of partitions",
+    );
+    let beyond = keys(&eviction::beyond_capacity(&partitions.image()));
+    report(
+        partitions,
+        purge(partitions, beyond).await,
+        "the trash is full, and its tenant holds the most",
+    );
+}
+
+fn keys(holdings: &[Holding<'_>]) -> Vec<Deletion> {
+    holdings.iter().map(|(it, _)| (it.topic.id, it.deleted_at)).collect()
+}
+
+async fn purge(partitions: &Partitions, topics: Vec<Deletion>) -> Vec<DeletedTopic> {
+    if topics.is_empty() {
+        return Vec::new();
+    }
+    partitions
+        .services
+        .controller
+        .submit_within(PurgeTopics { topics }, CONTROLLER_WAIT)
+        .await
+        .unwrap_or_default()
+}
+
+/// Gives up this broker's copies of deleted topics. The controller purges those that cannot return without them.
+pub(super) async fn drop_copies(partitions: &Partitions, holdings: &[Holding<'_>], why: &str) {
+    if holdings.is_empty() {
+        return;
+    }
+    let request = DropCopies { broker: partitions.services.node_id, topics: keys(holdings) };
+    let dropped = partitions.services.controller.submit_within(request, CONTROLLER_WAIT).await;
+    report(partitions, dropped.unwrap_or_default(), why);
+}
+
+/// Logs that deleted topics, or this broker's copies of them, are erased before their time.
+fn report(partitions: &Partitions, topics: Vec<DeletedTopic>, why: &str) {
+    let image = partitions.image();
+    for DeletedTopic { name, id } in topics {
+        if !image.trash().is_purged(id) {
+            info!(topic = %name, %id, why, "erased this broker's copy of a deleted topic early; an undelete now depends on other brokers");
+            continue;
+        }
+        partitions.services.metrics.totals.topics_purged_early.increment();
+        warn!(topic = %name, %id, why, "purged a deleted topic early");
+        let text = format!("Purged the deleted topic {name} early, because {why}.");
+        partitions.notices.add(partitions.services.peers.date(), (&name, None), text);
+    }
+}
+
+/// Erases the files that a log dir still has of purged topics. `swept` is the last purge for which its strays were searched.
+pub(super) async fn erase(partitions: &Arc<Partitions>, log_dir: LogDirId, swept: &mut u64) {
+    let (needless, image) = (partitions.needless_trash(log_dir), partitions.image());
+    let has_news = std::mem::replace(swept, image.trash().last_purge()) != *swept;
+    if needless.is_empty() && !has_news {
+        return;
+    }
+    let erase = move |partitions: &Partitions| {
+        let dirs = &partitions.dirs;
+        let erased = needless.iter().try_for_each(|copy| dirs.erase(log_dir, copy.log.key()));
+        if let Err(error) = erased.and(dirs.erase_strays(log_dir, image.trash())) {
+            warn!(log_dir = %dirs[log_dir].store.path().display(), %error, "cannot remove the files of a purged topic");
+        }
+    };
+    partitions.round(erase).await;
+}

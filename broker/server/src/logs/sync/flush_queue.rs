@@ -1,0 +1,191 @@
+//! The flush queue: the partitions that have unsynced data, each queued only once. Every log dir
+//! has its own queue and flushers, so that a hung disk does not delay the others.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use engine::metadata::{EntityName, Image, QuotaEntity};
+use parking_lot::Mutex;
+use platform::watch;
+use protocol::disk_saturation::DiskSaturation;
+use tokio::sync::{Notify, Semaphore};
+use tokio::time::{Instant, timeout};
+
+use super::saturation::Saturation;
+use super::wake_queue::WakeQueue;
+use crate::logs::hosted::HostedPartition;
+use crate::scheduling::turns::{Turn, Turns};
+
+/// The maximum time that an append stays unsynced if no producer waits for it.
+const LAZY_SYNC: Duration = Duration::from_millis(500);
+
+/// The work that is queued for the flushers.
+#[derive(Debug)]
+pub(crate) struct FlushQueue {
+    /// By log dir.
+    queues: Vec<Arc<DirQueue>>,
+    wakes: Arc<WakeQueue>,
+    /// The partitions with appends that no request waits for. They are still synced soon.
+    noted: Mutex<Vec<Arc<HostedPartition>>>,
+    is_closed: watch::Sender<bool>,
+}
+
+/// The partitions of one log dir that wait for a sync.
+#[derive(Debug, Default)]
+pub(crate) struct DirQueue {
+    /// For the journal writer, which sees every request first.
+    new: Lane,
+    /// For the segment flushers.
+    flushes: Lane,
+    /// Wakes the checkpointer, because the journal has new entries or the queue is closed.
+    pub(super) checkpoints_wanted: Notify,
+    saturation: Mutex<Saturation>,
+}
+
+/// A partition that waits for a sync.
+#[derive(Debug)]
+pub(crate) struct SyncRequest {
+    pub(crate) hosted: Arc<HostedPartition>,
+    since: Instant,
+}
+
+#[derive(Debug)]
+struct Lane {
+    waiting: Mutex<Turns<SyncRequest>>,
+    /// Has one permit for each request. Closed with the queue.
+    count: Semaphore,
+}
+
+impl Default for Lane {
+    fn default() -> Self {
+        Self { waiting: Mutex::default(), count: Semaphore::new(0) }
+    }
+}
+
+impl Lane {
+    fn push(&self, turn: Turn, request: SyncRequest) {
+        self.waiting.lock().push(turn, request);
+        self.count.add_permits(1);
+    }
+
+    /// Waits for a request, and takes up to `max`. Returns `None` once the queue is closed.
+    async fn take(&self, max: usize) -> Option<Vec<SyncRequest>> {
+        self.count.acquire().await.ok()?.forget();
+        let more = self.count.try_acquire_many(self.count.available_permits().min(max - 1) as u32);
+        let count = 1 + more.as_ref().map_or(0, |more| more.num_permits());
+        if let Ok(more) = more {
+            more.forget();
+        }
+        let mut waiting = self.waiting.lock();
+        Some(std::iter::from_fn(|| waiting.pop()).take(count).collect())
+    }
+}
+
+impl FlushQueue {
+    /// Combines the queues of all log dirs. Their flushers pass the tasks that they wake to `wakes`.
+    pub(crate) fn new(queues: Vec<Arc<DirQueue>>, wakes: Arc<WakeQueue>) -> Self {
+        Self { queues, wakes, noted: Mutex::default(), is_closed: watch::Sender::new(false) }
+    }
+
+    /// Requests a sync of everything that the partition contains now. Call it after all appends of a request, so that they share one.
+    pub(crate) fn enqueue(&self, hosted: &Arc<HostedPartition>) {
+        if hosted.mark_for_sync() {
+            self.push(Arc::clone(hosted));
+        }
+    }
+
+    /// Schedules a lazy sync for an append that no request waits for.
+    pub(crate) fn note(&self, hosted: &Arc<HostedPartition>) {
+        if hosted.note_lazy_sync() {
+            self.noted.lock().push(Arc::clone(hosted));
+        }
+    }
+
+    /// Requests the lazy syncs at their interval, until it is aborted.
+    pub(crate) async fn run_lazy_syncs(self: Arc<Self>) {
+        let mut interval = tokio::time::interval(LAZY_SYNC);
+        loop {
+            interval.tick().await;
+            let noted = std::mem::take(&mut *self.noted.lock());
+            for hosted in noted {
+                hosted.clear_lazy_sync();
+                self.enqueue(&hosted);
+            }
+        }
+    }
+
+    /// Returns the queue through which flushers wake tasks.
+    pub(crate) fn wakes(&self) -> &WakeQueue {
+        &self.wakes
+    }
+
+    /// Lets the flushers end. The logs sync the rest when they are closed.
+    pub(crate) fn close(&self) {
+        self.is_closed.send_replace(true);
+        for queue in &self.queues {
+            queue.new.count.close();
+            queue.flushes.count.close();
+            queue.checkpoints_wanted.notify_one();
+        }
+    }
+
+    /// Waits for this long. Returns `false` as soon as the queue is closed.
+    pub(crate) async fn stays_open_for(&self, time: Duration) -> bool {
+        timeout(time, self.is_closed.subscribe().wait_for(|is| *is)).await.is_err()
+    }
+
+    /// Adds a partition that is already marked as queued.
+    fn push(&self, hosted: Arc<HostedPartition>) {
+        self.of(&hosted).new.push(Turn::First, SyncRequest { hosted, since: Instant::now() });
+    }
+
+    /// Passes a request to the segment flushers. The coordinators' partitions come first. Other topics take turns, and those that share
+    /// the quotas of a prefix count as one.
+    pub(crate) fn request_flush(&self, request: SyncRequest, image: &Image) {
+        let topic = &request.hosted.id.topic;
+        let turn = match image.quotas().prefixes_of(topic).next() {
+            _ if topic.is_internal() => Turn::First,
+            Some(prefix) => Turn::Of(prefix.clone()),
+            None => Turn::Of(QuotaEntity::Topic(EntityName::Name(topic.as_str().into()))),
+        };
+        self.of(&request.hosted).flushes.push(turn, request);
+    }
+
+    /// Ends a request, and queues the partition again if more was appended during its sync.
+    pub(crate) fn finish(&self, SyncRequest { hosted, since }: SyncRequest) {
+        self.of(&hosted).saturation.lock().record(since, Instant::now());
+        if hosted.end_sync() {
+            self.push(hosted);
+        }
+    }
+
+    pub(super) fn is_closed(&self) -> bool {
+        *self.is_closed.borrow()
+    }
+
+    fn of(&self, hosted: &HostedPartition) -> &DirQueue {
+        &self.queues[hosted.log_dir().index()]
+    }
+}
+
+impl DirQueue {
+    /// Waits for new requests, and takes all of them. Returns `None` once the queue is closed.
+    pub(super) async fn next_round(&self) -> Option<Vec<SyncRequest>> {
+        self.new.take(usize::MAX).await
+    }
+
+    /// Returns whether there are such requests.
+    pub(super) fn has_next_round(&self) -> bool {
+        self.new.count.available_permits() > 0
+    }
+
+    /// Waits for a request for the segment flushers. Returns `None` once the queue is closed.
+    pub(super) async fn next_flush(&self) -> Option<SyncRequest> {
+        self.flushes.take(1).await?.pop()
+    }
+
+    pub(crate) fn saturation(&self) -> DiskSaturation {
+        let share = self.saturation.lock().share(Instant::now());
+        DiskSaturation { percent: (share * 100.0).round() as u8 }
+    }
+}

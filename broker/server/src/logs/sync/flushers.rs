@@ -1,0 +1,277 @@
+//! The flushers: threads that make appended records durable, so that requests do not wait for a disk on their own threads. Each log
+//! dir has its own, because a hung disk blocks all threads that write to it.
+//!
+//! ```text
+//! flush queue ─► journal writer ─► small appends: one write to the journal ─► later, the checkpointer syncs their segments
+//!                               └► large appends, new segments, a full journal ─► segment flushers, each with one partition
+//! ```
+//!
+//! A partition is queued only once, and a sync covers everything that was appended before it began (group commit). If records are
+//! appended meanwhile, the partition is queued again when that sync is done. An acknowledgement therefore takes two syncs at most.
+
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use engine::partition::Following;
+use platform::Tasks;
+use storage::journal::Journaled;
+use storage::log::SyncError;
+use tokio::sync::oneshot;
+use tokio::time::{Instant, sleep_until};
+use tracing::warn;
+
+use super::flush_queue::{FlushQueue, SyncRequest};
+use crate::logs::Partitions;
+use crate::logs::dirs::{Journal, LogDir, LogDirId};
+use crate::logs::hosted::HostedPartition;
+
+/// The number of segment flushers for each log dir. More would not help, since the file system can only merge so many syncs.
+const SEGMENT_FLUSHERS: usize = 4;
+
+/// A disk whose write to the journal takes this long may have used up its budget of operations.
+const STALL: Duration = Duration::from_millis(20);
+/// The interval between writes to the journal of such a disk, which then gets fewer and larger ones.
+const PACE: Duration = Duration::from_millis(1);
+/// The time for which that applies.
+const PACED_FOR: Duration = Duration::from_secs(30);
+
+/// The pause between two checkpoints. It is short, so that none of them occupies the disk for long.
+const CHECKPOINT_PAUSE: Duration = Duration::from_millis(100);
+
+/// The number of segments that a checkpoint writes at once.
+const WRITTEN_TOGETHER: usize = 16;
+
+#[derive(Clone, Copy)]
+enum Role {
+    JournalWriter,
+    Checkpointer,
+    SegmentFlusher,
+}
+
+/// Starts the threads of all log dirs. They end after [`FlushQueue::close`]. Returns a receiver for each, which fires when it ends.
+pub(crate) fn start(
+    partitions: &Arc<Partitions>,
+    tasks: &Tasks,
+) -> io::Result<Vec<oneshot::Receiver<()>>> {
+    let mut receivers = Vec::new();
+    for log_dir in partitions.dirs.ids() {
+        let roles = [("journal", Role::JournalWriter), ("checkpointer", Role::Checkpointer)];
+        for (name, role) in
+            roles.into_iter().chain([("flusher", Role::SegmentFlusher); SEGMENT_FLUSHERS])
+        {
+            let (ended, has_ended) = oneshot::channel();
+            let flusher = Flusher { partitions: Arc::clone(partitions), log_dir };
+            let task = tasks.guard("a flusher", flusher.run(role));
+            let name = format!("{name}-{}", log_dir.index());
+            partitions.services.platform.workers.spawn_dedicated(
+                &name,
+                || task,
+                |()| _ = ended.send(()),
+            )?;
+            receivers.push(has_ended);
+        }
+    }
+    Ok(receivers)
+}
+
+struct Flusher {
+    partitions: Arc<Partitions>,
+    log_dir: LogDirId,
+}
+
+impl Flusher {
+    async fn run(self, role: Role) {
+        match role {
+            Role::JournalWriter => self.run_journal().await,
+            Role::Checkpointer => self.run_checkpoints().await,
+            Role::SegmentFlusher => {
+                while let Some(request) = self.dir().syncs.next_flush().await {
+                    request.hosted.begin_sync();
+                    self.flush(&request.hosted).await;
+                    self.queue().finish(request);
+                }
+            }
+        }
+    }
+
+    async fn run_journal(&self) {
+        let mut paced_until = Instant::now();
+        while let Some(requests) = self.dir().syncs.next_round().await {
+            let began = Instant::now();
+            self.write_journal(requests).await;
+            if began.elapsed() >= STALL {
+                paced_until = began + PACED_FOR;
+            }
+            // A single producer that waits for each acknowledgement would gain nothing from a pause.
+            let is_paced = began < paced_until && self.dir().syncs.has_next_round();
+            if is_paced && began.elapsed() < PACE {
+                sleep_until(began + PACE).await;
+            }
+        }
+    }
+
+    /// Makes the small appends durable with one sync, and passes the other requests to the segment flushers.
+    async fn write_journal(&self, requests: Vec<SyncRequest>) {
+        let (mut taken, mut tasks) = (Vec::new(), Vec::new());
+        let works = !self.dir().has_failed();
+        for request in requests {
+            let hosted = &request.hosted;
+            hosted.begin_sync();
+            // The partition may have moved to another dir while it was queued.
+            let task = hosted
+                .try_lock()
+                .filter(|_| works && hosted.log_dir() == self.log_dir)
+                .and_then(|partition| partition.log().journal_task(self.journal().limits()));
+            match task {
+                Some(task) => {
+                    tasks.push((Arc::downgrade(hosted), task));
+                    taken.push(request);
+                }
+                None => self.queue().request_flush(request, &self.partitions.image()),
+            }
+        }
+        if tasks.is_empty() {
+            return;
+        }
+        let results = self.timed(|| self.journal().append(&self.dir().store, &tasks)).await;
+        let results = results.unwrap_or_else(|error| {
+            self.fail("write to the journal", &error);
+            vec![None; tasks.len()]
+        });
+        self.acknowledge(taken.into_iter().zip(results));
+        self.dir().syncs.checkpoints_wanted.notify_one();
+    }
+
+    fn acknowledge(&self, results: impl Iterator<Item = (SyncRequest, Option<Journaled>)>) {
+        let (mut released, mut followers) = (Vec::new(), Vec::new());
+        for (request, result) in results {
+            let noted = result.and_then(|journaled| {
+                let mut partition = request.hosted.try_lock()?;
+                Some((partition.journaled(journaled)?, partition.following()))
+            });
+            let Some((wakers, following)) = noted else {
+                self.partitions.services.metrics.totals.journal_misses.increment();
+                self.queue().request_flush(request, &self.partitions.image());
+                continue;
+            };
+            released.extend(wakers);
+            followers.extend(following.map(|it| (it.leader, Arc::clone(&request.hosted))));
+            self.queue().finish(request);
+        }
+        self.queue().wakes().hand_over(released);
+        for (leader, hosted) in followers {
+            self.partitions.following.has_synced(leader, &hosted);
+        }
+    }
+
+    async fn run_checkpoints(&self) {
+        loop {
+            self.dir().syncs.checkpoints_wanted.notified().await;
+            if self.queue().is_closed() {
+                return;
+            }
+            let mut last = Instant::now();
+            while !self.journal().is_idle()
+                && !self.dir().has_failed()
+                && self.queue().stays_open_for(CHECKPOINT_PAUSE).await
+            {
+                let elapsed = std::mem::replace(&mut last, Instant::now()).elapsed();
+                // On a full disk, retention needs flushed logs to free space.
+                let has_space = self.dir().space.has_space();
+                if let Err(error) =
+                    self.checkpoint(if has_space { elapsed } else { Duration::MAX }).await
+                {
+                    self.fail("sync", &error);
+                }
+            }
+        }
+    }
+
+    /// Flushes the logs whose turn has come, so that the journal can reuse or erase their space.
+    async fn checkpoint(&self, elapsed: Duration) -> io::Result<()> {
+        let workers = &self.partitions.services.platform.workers;
+        let journal = self.journal();
+        workers.run_inline(|| journal.grow_ahead(&self.dir().store)).await?;
+        for logs in journal.begin_checkpoint(elapsed).chunks(WRITTEN_TOGETHER) {
+            logs.iter().for_each(|log| log.start_writeback());
+            for log in logs {
+                match log.owner.upgrade().filter(|hosted| hosted.log_dir() == self.log_dir) {
+                    Some(hosted) if self.flush(&hosted).await => {}
+                    _ => workers.run_inline(|| log.sync()).await?,
+                }
+            }
+        }
+        if self.dir().has_failed() {
+            return Ok(());
+        }
+        let finish = || {
+            journal.finish_checkpoint(&self.dir().store)?;
+            journal.erase(&self.dir().store, elapsed)
+        };
+        workers.run_inline(finish).await
+    }
+
+    /// Syncs the files of one log. Returns whether they are on disk.
+    async fn flush(&self, hosted: &Arc<HostedPartition>) -> bool {
+        let _guard = hosted.pause_syncs().await;
+        let found = hosted.lock_blocking().map(|it| (it.unflushed(), it.log().is_failed()));
+        let flushed = match found {
+            Err(_) => return false,
+            Ok((None, _)) => return true,
+            // A second sync would report success for the pages that the first one has lost.
+            Ok((Some(_), true)) => Err(SyncError::Final {
+                what: "an earlier write or sync",
+                source: io::ErrorKind::Other.into(),
+            }),
+            Ok((Some(task), false)) => self.timed(|| task.run()).await,
+        };
+        let flushed = flushed.map_err(|failure| self.flush_failed(hosted, &failure));
+        let (Ok(flushed), Ok(mut partition)) = (flushed, hosted.lock_blocking()) else {
+            return false;
+        };
+        let (released, following) = (partition.flushed(flushed), partition.following());
+        drop(partition);
+        self.queue().wakes().hand_over(released);
+        if let Some(Following { leader, .. }) = following {
+            self.partitions.following.has_synced(leader, hosted);
+        }
+        true
+    }
+
+    fn flush_failed(&self, hosted: &Arc<HostedPartition>, failure: &SyncError) {
+        self.partitions.services.metrics.totals.flush_failures.increment();
+        if let SyncError::NoSpace { .. } = failure {
+            // Nothing is lost, but acknowledgements may have to wait until there is space. Housekeeping requests the sync again.
+            warn!(partition = %hosted.id, %failure, "cannot sync a log until there is more disk space");
+            self.queue().note(hosted);
+        } else {
+            let why = io::Error::other(failure.to_string());
+            self.partitions.fail_log_dir(hosted.log_dir(), "sync", &why);
+        }
+    }
+
+    fn fail(&self, doing: &str, error: &io::Error) {
+        self.partitions.services.metrics.totals.flush_failures.increment();
+        self.partitions.fail_log_dir(self.log_dir, doing, error);
+    }
+
+    async fn timed<T>(&self, sync: impl FnOnce() -> T) -> T {
+        let began = Instant::now();
+        let result = self.partitions.services.platform.workers.run_inline(sync).await;
+        self.partitions.services.metrics.totals.flush_seconds.record(began.elapsed());
+        result
+    }
+
+    fn queue(&self) -> &FlushQueue {
+        &self.partitions.flush_queue
+    }
+
+    fn dir(&self) -> &LogDir {
+        &self.partitions.dirs[self.log_dir]
+    }
+
+    fn journal(&self) -> &Journal {
+        &self.dir().journal
+    }
+}

@@ -1,0 +1,42 @@
+//! Truncates a log while the broker is running: that of a follower, or the copy that a link keeps.
+
+use std::io;
+use std::sync::Arc;
+
+use engine::partition::TruncationError;
+use protocol::ids::Offset;
+
+use super::Partitions;
+use super::hosted::{HostedPartition, Partition};
+
+/// Lowers the checkpoints of a log to its new end.
+type Lower<'a> = &'a dyn Fn(Offset) -> io::Result<()>;
+
+impl Partitions {
+    /// Runs `truncate` on a thread that may block, and returns the new log end offset. If the disk fails, its log dir goes offline.
+    pub(crate) async fn truncate_log<F>(
+        self: &Arc<Self>,
+        hosted: &Arc<HostedPartition>,
+        truncate: F,
+    ) -> Result<Offset, String>
+    where
+        F: FnOnce(&mut Partition, Lower<'_>) -> Result<Offset, TruncationError> + Send + 'static,
+    {
+        let held = Arc::clone(hosted);
+        let work = move |partitions: &Arc<Self>| -> Result<Offset, TruncationError> {
+            // Must be taken before the partition's lock, in the same order as when checkpoints are written.
+            let guard = partitions.dirs.lock_checkpoints_of(&held);
+            let lower = |end| guard.lower(&held.id, end);
+            let mut partition = held.lock().map_err(TruncationError::NotFollowing)?;
+            truncate(&mut partition, &lower)
+        };
+        let truncated = self.blocking(work).await.map_err(|error| error.to_string())?;
+        if let Some(failure) = truncated.as_ref().err().and_then(TruncationError::disk_failure) {
+            self.fail_log_dir(hosted.log_dir(), "truncate", failure);
+        }
+        if let Err(TruncationError::Log(storage::log::TruncateError::Damaged(_))) = truncated {
+            self.read_checks.suspect(hosted, None);
+        }
+        truncated.map_err(|error| error.to_string())
+    }
+}

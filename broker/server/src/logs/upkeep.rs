@@ -1,0 +1,128 @@
+//! The upkeep of a log dir: its periodic work, each kind at its own interval.
+//!
+//! It deletes old segments, writes the checkpoints for the next start, and monitors free space. It also syncs records that no
+//! producer waits for, so that a power failure loses at most a minute of them with `write.caching`.
+//!
+//! Each log dir has its own loop, so that a hung disk does not delay the others.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use storage::producer::Limits as ProducerLimits;
+
+use super::Partitions;
+use super::dirs::LogDirId;
+use super::space::SPACE_CHECK;
+use super::space::retention::manage_space;
+
+/// The interval at which idle logs release the memory and files that they do not need.
+const COOLING: Duration = Duration::from_secs(30);
+
+/// The maximum number of producers that one partition tracks. A client can request any number of producer ids, so a limit is needed.
+const PRODUCERS_MAX: usize = 100_000;
+
+/// The interval at which a log dir's generation counter is incremented. After a crash, the broker detects a restored backup
+/// if that backup is more than two generations old.
+const GENERATION: Duration = Duration::from_secs(5);
+
+/// Runs until it is aborted.
+pub(super) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId) {
+    let dir = &partitions.dirs[log_dir];
+    let wanted = partitions.events.retention_wanted.subscribe();
+    let mut seen = 0;
+    let high_watermarks = partitions.config().replication.high_watermark_checkpoint_interval_ms;
+    let high_watermarks = Duration::from_millis(high_watermarks.max(1).unsigned_abs());
+    let mut high_watermarks = tokio::time::interval(high_watermarks);
+    let retention = partitions.config().log.retention_check_interval;
+    let mut space = tokio::time::interval(SPACE_CHECK);
+    let mut retention =
+        tokio::time::interval_at(tokio::time::Instant::now() + retention, retention);
+    let checkpoint = partitions.config().log.flush_offset_checkpoint_interval;
+    let mut checkpoint = tokio::time::interval(checkpoint.max(Duration::from_millis(1)));
+    let mut cooling = tokio::time::interval(COOLING);
+    let mut generation = tokio::time::interval(GENERATION);
+    generation.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    loop {
+        tokio::select! {
+            biased;
+            _ = space.tick() => {
+                let count = *wanted.borrow();
+                let is_wanted = std::mem::replace(&mut seen, count) != count;
+                manage_space(&partitions, log_dir, is_wanted).await;
+                if dir.journal.is_replaying() {
+                    partitions.round(move |partitions| partitions.dirs.finish_replay(log_dir)).await;
+                }
+                space.reset();
+            }
+            // Everything that waits for the disk runs on threads that may block.
+            _ = retention.tick() => {
+                partitions.round(move |partitions| {
+                    partitions.delete_old_segments(log_dir);
+                    partitions.measure_logs(log_dir);
+                }).await;
+            }
+            _ = cooling.tick() => partitions.round(move |partitions| partitions.cool_logs(log_dir)).await,
+            () = dir.checkpoints_wanted() => partitions.round(move |partitions| {
+                partitions.write_checkpoints_in(log_dir);
+            }).await,
+            _ = checkpoint.tick() => partitions.round(move |partitions| {
+                partitions.sync_remaining(log_dir);
+                partitions.write_checkpoints_in(log_dir);
+            }).await,
+            _ = high_watermarks.tick(), if partitions.image().brokers().len() > 1 => {
+                partitions.round(move |partitions| {
+                    partitions.checkpoint(log_dir, true);
+                }).await;
+                high_watermarks.reset();
+            }
+            _ = generation.tick(), if partitions.dirs.len() > 1 => {
+                partitions.round(move |partitions| partitions.dirs.next_generation(log_dir)).await;
+            }
+        }
+    }
+}
+
+impl Partitions {
+    /// Releases the memory and files that quiet logs do not need, and forgets expired producers and old traffic.
+    fn cool_logs(&self, log_dir: LogDirId) {
+        let now = self.services.platform.clock.now();
+        let expiration_ms = match self.services.peers.clock_check.is_trusted(now) {
+            true => i64::from(self.config().log.producer_id_expiration_ms),
+            false => i64::MAX,
+        };
+        let limits = ProducerLimits { expiration_ms, producers_max: PRODUCERS_MAX };
+        for hosted in self.registry.partitions_in(log_dir) {
+            hosted.traffic.expire(now.instant);
+            if let Ok(mut partition) = hosted.lock() {
+                partition.log_mut().producers_mut().forget(now.wall, &limits);
+                partition.log_mut().cool();
+            }
+        }
+    }
+
+    /// Requests a sync of everything that is still unsynced: with `write.caching`, this includes acknowledged records.
+    /// Otherwise a restart would read all of it again, and the files of full segments would stay open.
+    fn sync_remaining(&self, log_dir: LogDirId) {
+        for hosted in self.registry.partitions_in(log_dir) {
+            let Ok(partition) = hosted.lock() else { continue };
+            // A closed log rejects appends like a failed log, but that is not a failure.
+            let has_failed = partition.is_in_service() && partition.log().is_failed();
+            let is_left = !partition.log().is_flushed();
+            drop(partition);
+            if has_failed {
+                // Some writers, such as a group coordinator, cannot report the failure themselves.
+                let why = std::io::Error::other("a write to one of its logs failed");
+                self.fail_log_dir(hosted.log_dir(), "append", &why);
+            } else if is_left {
+                self.flush_queue.enqueue(&hosted);
+            }
+        }
+    }
+
+    /// Records the size of the logs in a log dir, from which their growth is estimated.
+    fn measure_logs(&self, log_dir: LogDirId) {
+        let hosted = self.registry.partitions_in(log_dir);
+        let sizes = hosted.into_iter().filter_map(|one| Some(one.lock().ok()?.log().size_bytes()));
+        self.dirs[log_dir].space.record_size(self.services.platform.clock.wall(), sizes.sum());
+    }
+}

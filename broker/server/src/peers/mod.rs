@@ -1,0 +1,297 @@
+//! The other nodes: the connections to them, the detection of their failures, and the comparison of their clocks.
+
+mod client_options;
+mod clock;
+pub mod clock_check;
+pub(crate) mod isolation;
+pub(crate) mod recently_failed;
+pub mod reports;
+
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use arc_swap::ArcSwap;
+use client::Address;
+use client::connection::{Connection, ConnectionOptions};
+use client::platform::Connector;
+use config::{BrokerConfig, Settings};
+use engine::partition::Silence;
+use parking_lot::Mutex;
+use platform::{Clock, Platform, Tasks};
+use protocol::ids::{NodeId, TimestampMs};
+use protocol::messages::ApiVersionsRequest;
+use protocol::{ApiKey, ErrorCode, StrBytes};
+use raft::RaftHost;
+use tokio::time::timeout;
+
+use self::clock_check::ClockCheck;
+use self::isolation::IsolationDetector;
+use self::recently_failed::RecentlyFailed;
+use self::reports::Reporter;
+
+/// The maximum time for connecting to another broker. After a second or two the kernel retries at
+/// ever longer intervals, and would be slow to notice that the network is up again.
+const CONNECT_WAIT_MAX: Duration = Duration::from_secs(2);
+
+/// The maximum time that a port may take to refuse a connection.
+const REFUSAL_WAIT_MAX: Duration = Duration::from_millis(500);
+
+/// The extra time that a replica or a controller gets after its next message is due, before it counts as silent.
+const SILENCE_MIN: Duration = Duration::from_secs(1);
+
+/// The broker, the API key and the task of a shared connection.
+type ConnectionKey = (NodeId, i16, &'static str);
+
+/// The part of a broker that connects to other nodes and detects their failures.
+#[derive(Debug)]
+pub struct Peers {
+    /// The brokers that may just have died.
+    pub(crate) recently_failed: RecentlyFailed,
+    /// Detects whether this broker is cut off from the others.
+    pub(crate) isolation: IsolationDetector,
+    /// Compares this node's clock with those of the others.
+    pub(crate) clock_check: Arc<ClockCheck>,
+    /// Answers the questions of other brokers' consoles. Empty in a simulation.
+    pub(crate) reporter: OnceLock<Arc<dyn Reporter>>,
+    /// One connection for each broker and API that was used recently. Responses are sent in order, and the response to adding partitions
+    /// to a transaction may wait until markers are written. Sending those markers on the same connection would deadlock.
+    connections: Mutex<BTreeMap<ConnectionKey, Arc<Connection>>>,
+    /// The brokers that this node reached on its latest connection attempt, each with its broker epoch.
+    reached: Mutex<BTreeMap<NodeId, i64>>,
+    /// The brokers that have refused the last login of this one.
+    pub(crate) refusing: Mutex<std::collections::BTreeSet<NodeId>>,
+    node_id: NodeId,
+    /// The epoch that the controller gave this process when it registered.
+    epoch: AtomicI64,
+    clock: Clock,
+    connector: Arc<dyn Connector>,
+    settings: Arc<ArcSwap<Settings>>,
+    controller: Arc<RaftHost>,
+}
+
+impl Peers {
+    pub(crate) fn new(
+        platform: &Platform,
+        settings: &Arc<ArcSwap<Settings>>,
+        controller: &Arc<RaftHost>,
+        epoch: i64,
+    ) -> Self {
+        Self {
+            epoch: AtomicI64::new(epoch),
+            recently_failed: RecentlyFailed::default(),
+            isolation: IsolationDetector::default(),
+            clock_check: Arc::default(),
+            reporter: OnceLock::new(),
+            connections: Mutex::default(),
+            reached: Mutex::default(),
+            refusing: Mutex::default(),
+            node_id: settings.load().broker().cluster.node_id,
+            clock: platform.clock,
+            connector: Arc::clone(&platform.connector),
+            settings: Arc::clone(settings),
+            controller: Arc::clone(controller),
+        }
+    }
+
+    /// Starts the comparison of the clocks.
+    pub(crate) fn start(self: &Arc<Self>, tasks: &Tasks) {
+        tasks.restarted("the comparison of clocks", self, clock::run);
+    }
+
+    /// Returns the broker epoch of this process, or −1 until it has registered.
+    pub(crate) fn epoch(&self) -> i64 {
+        self.epoch.load(Ordering::Acquire)
+    }
+
+    /// Records the epoch of a new registration.
+    pub(crate) fn set_epoch(&self, epoch: i64) {
+        self.epoch.store(epoch, Ordering::Release);
+    }
+
+    /// Returns the timestamp for new records, corrected if this node's clock is wrong.
+    pub(crate) fn date(&self) -> TimestampMs {
+        self.clock_check.correct(self.clock.now()).wall
+    }
+
+    /// Like [`Self::date`], but returns `None` while the wall clock cannot be trusted.
+    pub(crate) fn trusted_date(&self) -> Option<TimestampMs> {
+        self.clock_check.is_trusted(self.clock.now()).then(|| self.date())
+    }
+
+    /// Returns whether this broker is cut off, so that others probably lead its partitions by now.
+    pub fn is_cut_off(&self) -> bool {
+        self.isolation.lost_for(self.clock.instant(), self.session()).is_some()
+    }
+
+    /// Returns whether the controllers have not confirmed this broker's session for a session timeout.
+    pub(crate) fn may_be_fenced(&self) -> bool {
+        self.isolation.may_be_fenced(self.clock.instant(), self.session())
+    }
+
+    /// Returns whether the controllers have been silent for a session timeout.
+    pub fn is_unanswered(&self) -> bool {
+        self.isolation.is_unanswered(self.clock.instant(), self.session())
+    }
+
+    /// Returns the nodes that are currently silent. Records that depend on them cannot be acknowledged soon.
+    pub(crate) fn silence(&self) -> Silence {
+        let config = self.config();
+        let session = config.node.broker_session_timeout;
+        // A follower always has a fetch pending, which is answered after `replica.fetch.wait.max.ms`
+        // at the latest. A slow network needs a longer session timeout, and this limit grows with it.
+        let fetches = 2 * config.replication.replica_fetch_wait_max + SILENCE_MIN;
+        let silence_max = fetches.max(session / 3);
+        self.isolation.silence(self.clock.instant(), silence_max, session)
+    }
+
+    /// Returns whether clients should be redirected to the other brokers.
+    pub(crate) fn redirects_clients(&self) -> bool {
+        self.isolation.redirects_clients(self.clock.instant(), self.session())
+    }
+
+    /// Opens a connection to another broker, for one of this broker's own tasks.
+    pub(crate) async fn connect(&self, to: NodeId, task: &str) -> Result<Connection, PeerError> {
+        let (config, image) = (self.config(), self.controller.image());
+        let other = image.brokers().get(to).ok_or(PeerError::UnknownAddress)?;
+        let endpoint = other.endpoint(config.cluster.inter_broker.as_str());
+        let endpoint = endpoint.ok_or(PeerError::UnknownAddress)?;
+        let address = Address::new(&*endpoint.host, endpoint.port);
+        let options = ConnectionOptions {
+            client_id: StrBytes::from_string(format!("broker-{}-{task}", self.node_id)),
+            connect_timeout: CONNECT_WAIT_MAX,
+            request_timeout: config.replication.replica_socket_timeout,
+            login: config.cluster.own_login().cloned(),
+            ..ConnectionOptions::default()
+        };
+        let connection = Connection::connect(&*self.connector, &address, &options).await;
+        match connection {
+            Ok(_) => self.reached.lock().insert(to, other.epoch),
+            Err(_) => self.reached.lock().remove(&to),
+        };
+        match connection.as_ref().is_err_and(|error| error.kind() == client::error::Kind::Denied) {
+            true => self.refusing.lock().insert(to),
+            false => self.refusing.lock().remove(&to),
+        };
+        Ok(connection?)
+    }
+
+    /// Checks that a broker responds. Opens a new connection only if the last one has failed, or belongs to another broker epoch. Returns the error, if any.
+    pub(crate) async fn probe(&self, to: NodeId, epoch: i64) -> Option<client::Error> {
+        if self.reached.lock().get(&to) == Some(&epoch) {
+            let request = ApiVersionsRequest::default();
+            let ping = self.call_for_task("probe", to, &request, 0);
+            if let Ok(Ok(_)) = timeout(CONNECT_WAIT_MAX, ping).await {
+                return None;
+            }
+            self.connections.lock().remove(&(to, ApiKey::ApiVersions as i16, "probe"));
+        }
+        match self.connect(to, "probe").await {
+            Err(PeerError::Client(error)) => Some(error),
+            _ => None,
+        }
+    }
+
+    /// Sends a request to another broker, or to this one, over a connection that is shared by all requests of the same API.
+    pub(crate) async fn call<R: client::connection::Call>(
+        &self,
+        peer: NodeId,
+        request: &R,
+        version: i16,
+    ) -> Result<R::Response, ErrorCode> {
+        self.call_for_task("colleague", peer, request, version).await
+    }
+
+    /// Like [`Self::call`], but the connection belongs to one task, so the requests of other tasks cannot delay this one.
+    pub(crate) async fn call_for_task<R: client::connection::Call>(
+        &self,
+        task: &'static str,
+        peer: NodeId,
+        request: &R,
+        version: i16,
+    ) -> Result<R::Response, ErrorCode> {
+        let key = (peer, R::KEY as i16, task);
+        let known = self.connections.lock().get(&key).filter(|known| !known.is_spent()).cloned();
+        let connection = match known {
+            Some(known) => known,
+            None => {
+                let opened = self.connect(peer, task).await;
+                let connection = opened.map_err(|_| ErrorCode::BrokerNotAvailable)?;
+                let connection = Arc::new(connection);
+                self.connections.lock().insert(key, Arc::clone(&connection));
+                connection
+            }
+        };
+        let response = async { connection.send(request, version, Duration::ZERO).await?.await };
+        // A broker that dies silently never responds, and others take over its partitions long before the request times out.
+        let response = tokio::select! {
+            biased;
+            response = response => response.map_err(|error| error.to_string()),
+            () = self.gone(peer) => Err("the broker is fenced or removed".to_owned()),
+        };
+        response.map_err(|error| {
+            tracing::debug!(broker = %peer, error, "no response from another broker");
+            self.connections.lock().remove(&key);
+            ErrorCode::BrokerNotAvailable
+        })
+    }
+
+    /// Like [`Self::call_for_task`], but also waits for a fenced broker, which may be running.
+    pub(crate) async fn call_even_if_fenced<R: client::connection::Call>(
+        &self,
+        task: &'static str,
+        peer: NodeId,
+        request: &R,
+        version: i16,
+    ) -> Option<R::Response> {
+        if self.controller.image().brokers().is_active(peer) {
+            return self.call_for_task(task, peer, request, version).await.ok();
+        }
+        let connection = self.connect(peer, task).await.ok()?;
+        connection.send(request, version, Duration::ZERO).await.ok()?.await.ok()
+    }
+
+    /// Returns whether all other brokers have exited, so that their ports refuse connections. A silent broker may only be unreachable.
+    pub(crate) async fn is_last_alive(&self) -> bool {
+        let (config, image) = (self.config(), self.controller.image());
+        for other in image.brokers().iter().filter(|other| other.id != self.node_id) {
+            let listener = config.cluster.inter_broker.as_str();
+            let Some(endpoint) = other.endpoint(listener) else { return false };
+            let address = Address::new(&*endpoint.host, endpoint.port);
+            let response = timeout(REFUSAL_WAIT_MAX, self.connector.connect(&address)).await;
+            let is_refusal = |error: io::Error| error.kind() == io::ErrorKind::ConnectionRefused;
+            if !response.is_ok_and(|connected| connected.err().is_some_and(is_refusal)) {
+                return false;
+            }
+        }
+        true
+    }
+
+    /// Waits until a broker is fenced or removed, according to the metadata.
+    async fn gone(&self, peer: NodeId) {
+        let mut images = self.controller.subscribe();
+        drop(images.wait_for(|image| !image.brokers().is_active(peer)).await);
+    }
+
+    fn config(&self) -> Arc<BrokerConfig> {
+        Arc::clone(self.settings.load().broker())
+    }
+
+    /// Returns the broker session timeout.
+    fn session(&self) -> Duration {
+        self.config().node.broker_session_timeout
+    }
+}
+
+/// The reason why an exchange with another broker has failed. A fetcher then starts another session.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum PeerError {
+    #[error("its address is unknown")]
+    UnknownAddress,
+    #[error(transparent)]
+    Client(#[from] client::Error),
+    #[error("it responded with {0}")]
+    Refused(ErrorCode),
+}

@@ -1,0 +1,48 @@
+//! Reports: questions that one broker's console asks the other brokers, and their answers.
+//!
+//! They travel in the extension [`QueryConsole`]. An older broker responds without an answer, which still shows that it is up. The console
+//! defines the contents; this module only carries them.
+
+use std::fmt::Debug;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use futures::future::BoxFuture;
+use protocol::extension::QueryConsole;
+use protocol::ids::NodeId;
+
+use crate::Broker;
+
+/// Answers the questions of other brokers.
+pub trait Reporter: Debug + Send + Sync {
+    /// Returns the answer, or `None` if this release does not know the question.
+    fn answer(
+        self: Arc<Self>,
+        broker: Arc<Broker>,
+        question: Bytes,
+    ) -> BoxFuture<'static, Option<Bytes>>;
+}
+
+/// The error when a broker cannot be reached.
+#[derive(Clone, Copy, Debug)]
+pub struct Unreachable;
+
+impl Broker {
+    /// Returns this node's answer to a question, if it has one.
+    pub async fn report(self: Arc<Self>, question: Bytes) -> Option<Bytes> {
+        let reporter = Arc::clone(self.peers.reporter.get()?);
+        reporter.answer(self, question).await
+    }
+
+    /// Asks another broker a question. Returns `None` if it responds without an answer. It answers the questions of a task in order.
+    pub async fn fetch_report(
+        &self,
+        task: &'static str,
+        peer: NodeId,
+        question: Bytes,
+    ) -> Result<Option<Bytes>, Unreachable> {
+        let request = QueryConsole { question };
+        let response = self.peers.call_even_if_fenced(task, peer, &request, 0).await;
+        Ok(response.ok_or(Unreachable)?.content.flatten())
+    }
+}

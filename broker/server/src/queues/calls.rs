@@ -1,0 +1,144 @@
+//! Requests to the coordinators of a share group, on whichever brokers they are.
+
+use std::time::Duration;
+
+use client::connection::Call;
+use engine::reconcile::CoordinatorKind;
+use engine::share::{Key, Reply, Request, Stored};
+use protocol::ErrorCode;
+use protocol::fields::text;
+use protocol::ids::{NodeId, TopicName};
+use protocol::messages::share_state::*;
+use tokio::time::timeout;
+
+use crate::Broker;
+
+/// The first delay before a request is repeated. It doubles up to [`BACKOFF_MAX`]. New metadata ends it at once.
+const BACKOFF_MIN: Duration = Duration::from_millis(10);
+const BACKOFF_MAX: Duration = Duration::from_secs(1);
+
+/// Repeats a request until a share coordinator has decided on it. `failed` gets each other error.
+pub(crate) async fn decide(
+    broker: &Broker,
+    key: &Key,
+    request: &Request,
+    mut failed: impl FnMut(ErrorCode),
+) -> Result<Reply, ErrorCode> {
+    use ErrorCode::{FencedLeaderEpoch, FencedStateEpoch, InvalidRequest};
+    let (mut images, mut backoff) = (broker.controller.subscribe(), BACKOFF_MIN);
+    loop {
+        drop(images.borrow_and_update());
+        match call(broker, key, request.clone()).await {
+            Err(code) if !matches!(code, FencedLeaderEpoch | FencedStateEpoch | InvalidRequest) => {
+                failed(code)
+            }
+            decided => return decided,
+        }
+        if let Ok(Err(_)) = timeout(backoff, images.changed()).await {
+            return Err(ErrorCode::CoordinatorNotAvailable);
+        }
+        backoff = (2 * backoff).min(BACKOFF_MAX);
+    }
+}
+
+/// Creates `__share_group_state` unless it exists.
+pub(crate) async fn create_state_topic(broker: &Broker) {
+    if broker.image().topic(TopicName::SHARE_GROUP_STATE).is_none() {
+        Box::pin(broker.auto_create(vec![CoordinatorKind::Share.topic()])).await;
+    }
+}
+
+async fn call(broker: &Broker, key: &Key, request: Request) -> Result<Reply, ErrorCode> {
+    let place = broker.image().coordinator(TopicName::SHARE_GROUP_STATE, &key.to_string());
+    match place.and_then(|(_, leader)| leader).ok_or(ErrorCode::CoordinatorNotAvailable)? {
+        leader if leader == broker.node_id => {
+            broker.call_share_coordinator(key.clone(), request).await
+        }
+        leader => {
+            // A connection that has gone silent must not hold up the members for a whole request timeout.
+            let limit = broker.config().queues.write_timeout + BACKOFF_MAX;
+            timeout(limit, Box::pin(call_remote(broker, leader, key, request)))
+                .await
+                .map_err(|_| ErrorCode::RequestTimedOut)?
+        }
+    }
+}
+
+async fn call_remote(
+    broker: &Broker,
+    leader: NodeId,
+    key: &Key,
+    request: Request,
+) -> Result<Reply, ErrorCode> {
+    let (group_id, topic_id, partition) = (text(&key.group), key.topic.0, key.partition.get());
+    macro_rules! send {
+        ($version:literal, $request:ident $({ $field:ident })?, $topic:ident, $item:expr) => {{
+            let request = $request { group_id, topics: vec![$topic { topic_id, partitions: vec![$item] }], $($field)? };
+            let results = broker.peers.call(leader, &request, $version).await?.results;
+            let result = results.into_iter().flat_map(|topic| topic.partitions).next().ok_or(ErrorCode::UnknownServerError)?;
+            check(result.error_code)?;
+            result
+        }};
+    }
+    match request {
+        Request::Initialize { state_epoch, start, keeps_existing } => {
+            let state = InitialState { partition, state_epoch, start_offset: start };
+            send!(
+                0,
+                InitializeShareGroupStateRequest { keeps_existing },
+                InitializeStateData,
+                state
+            )
+        }
+        Request::Write(change) => send!(1, WriteShareGroupStateRequest, WriteStateData, change),
+        Request::Delete => {
+            send!(0, DeleteShareGroupStateRequest, DeleteStateData, Deleting { partition })
+        }
+        Request::Read { leader_epoch, epoch_starts } => {
+            let reading = Reading { partition, leader_epoch, epoch_starts };
+            let it = send!(0, ReadShareGroupStateRequest, ReadStateData, reading);
+            let (state_epoch, start, batches) = (it.state_epoch, it.start_offset, it.state_batches);
+            let stored = Stored { state_epoch, leader_epoch, start, batches, finished: 0 };
+            return Ok(Reply::State(stored));
+        }
+        Request::Summarize => {
+            let reading = Reading { partition, ..Reading::default() };
+            let it = send!(1, ReadShareGroupStateSummaryRequest, ReadStateData, reading);
+            let StateSummary { state_epoch, leader_epoch, start_offset: start, .. } = it;
+            let (finished, batches) = (it.delivery_complete_count, Vec::new());
+            return Ok(Reply::State(Stored {
+                state_epoch,
+                leader_epoch,
+                start,
+                finished,
+                batches,
+            }));
+        }
+    };
+    Ok(Reply::Done)
+}
+
+/// Sends a request to the coordinator of a group's members.
+pub(crate) async fn call_group_coordinator<R: Call>(
+    broker: &Broker,
+    group: &str,
+    request: &R,
+    version: i16,
+) -> Result<R::Response, ErrorCode> {
+    let leader = broker
+        .image()
+        .coordinator(TopicName::CONSUMER_OFFSETS, group)
+        .ok_or(ErrorCode::GroupIdNotFound)?
+        .1;
+    Box::pin(broker.peers.call(leader.ok_or(ErrorCode::CoordinatorNotAvailable)?, request, version))
+        .await
+}
+
+/// Converts the error code of a response.
+pub(crate) fn check(code: i16) -> Result<(), ErrorCode> {
+    if code == 0 {
+        Ok(())
+    } else {
+        Err(ErrorCode::from_code(code).unwrap_or(ErrorCode::UnknownServerError))
+    }
+}

@@ -1,0 +1,166 @@
+//! The task of a share-partition: loads its window, stores its changes, ends its locks and delays, and closes it.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use engine::share::{Cause, GivenUp, Reply, Request, Tally, Window};
+use protocol::messages::share_state::StateChange;
+use tokio::time::{Instant, timeout_at};
+use tracing::warn;
+
+use super::partition::{SharePartition, State};
+use super::{dead_letters, loading};
+use crate::Broker;
+use crate::telemetry::Choice;
+use crate::telemetry::choices::{AbandonReason, Acknowledgement};
+
+/// The interval at which a quiet window checks that its state has not been reset or deleted.
+const REVIEW_INTERVAL: Duration = Duration::from_secs(30);
+/// The interval at which a window looks again at a wall clock that it cannot trust, or at a memory budget that is used up.
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+
+/// Closes its share-partition when it is dropped.
+struct Driver {
+    broker: Arc<Broker>,
+    share: Arc<SharePartition>,
+    /// The size of the window, as the broker's budget knows it.
+    size: usize,
+}
+
+impl Drop for Driver {
+    fn drop(&mut self) {
+        self.share
+            .with_window(Window::take_tally)
+            .into_iter()
+            .for_each(|tally| self.report(&tally));
+        self.broker.shares.close(&self.share);
+        self.broker.shares.resize(self.size, 0);
+    }
+}
+
+pub(super) async fn run(broker: Arc<Broker>, share: Arc<SharePartition>) {
+    let mut driver = Driver { broker: Arc::clone(&broker), share: Arc::clone(&share), size: 0 };
+    tokio::select! {
+        biased;
+        () = store(&broker, &share) => {}
+        () = dead_letters::run(&broker, &share) => {}
+        () = driver.keep_time() => {}
+    }
+}
+
+/// Runs rounds until the coordinator fences this window, or deletes or resets its state.
+async fn store(broker: &Arc<Broker>, share: &SharePartition) {
+    let mut changed = share.changed.subscribe();
+    let (state_epoch, leader_epoch) =
+        (Box::pin(loading::load(broker, share)).await, share.epoch.get());
+    let begin = |state: &mut State| state.begin_round(|| broker.peers.may_be_fenced());
+    loop {
+        let Some((round, changes)) = share.with(begin) else {
+            changed.changed().await.expect("the share-partition has the sender");
+            continue;
+        };
+        let version = changes.as_ref().map(|changes| changes.version);
+        let request = changes.map_or(Request::Summarize, |changes| {
+            Request::Write(StateChange {
+                partition: share.key.partition.get(),
+                state_epoch,
+                leader_epoch,
+                start_offset: changes.start,
+                delivery_complete_count: changes.finished,
+                state_batches: changes.batches,
+            })
+        });
+        match loading::decide(broker, share, &request).await {
+            Ok(Reply::Done) if version.is_some() => {}
+            Ok(Reply::State(it))
+                if (it.state_epoch, it.leader_epoch) == (state_epoch, leader_epoch) => {}
+            _ => return,
+        }
+        share.with(|state| {
+            state.state_failure = None;
+            state
+                .window
+                .iter_mut()
+                .zip(version)
+                .for_each(|(window, version)| window.stored(version));
+        });
+        share.end_round(round);
+        share.changed.send_replace(());
+    }
+}
+
+impl Driver {
+    /// Follows the clock and the metadata, until the share-partition is no longer needed here.
+    async fn keep_time(&mut self) {
+        let (broker, share) = (Arc::clone(&self.broker), Arc::clone(&self.share));
+        let (mut images, mut changed) = (broker.controller.subscribe(), share.changed.subscribe());
+        let (mut review_at, mut is_stale) = (Instant::now() + REVIEW_INTERVAL, true);
+        loop {
+            if is_stale && !self.follow_metadata() {
+                return;
+            }
+            let wake_at = self.pass_time().map_or(review_at, |at| at.min(review_at));
+            if share.close_if_idle() {
+                return;
+            }
+            is_stale = tokio::select! {
+                biased;
+                image = images.changed() => if image.is_ok() { true } else { return },
+                _ = timeout_at(wake_at, changed.changed()) => false,
+            };
+            if Instant::now() >= review_at {
+                share.with(State::want_round);
+                (review_at, is_stale) = (Instant::now() + REVIEW_INTERVAL, true);
+            }
+        }
+    }
+
+    /// Applies the group's configuration. Returns `false` if this broker no longer leads the partition.
+    fn follow_metadata(&self) -> bool {
+        let (image, key) = (self.broker.image(), &self.share.key);
+        let settings = self.broker.resolve_group(&image, &key.group);
+        self.share.with(|state| state.configure(settings, &image));
+        self.broker.leads(&image, key, self.share.epoch) && !self.share.hosted.is_retired()
+    }
+
+    /// Ends the locks and delays that are over, and returns the time of the next one.
+    fn pass_time(&mut self) -> Option<Instant> {
+        let (clock, date) = (self.broker.platform.clock, self.broker.peers.trusted_date());
+        let now = clock.instant();
+        let (tally, size, wake_at) = self.share.with_window(|window| {
+            window.pass_time(now, date);
+            (window.take_tally(), window.size(), window.wake_at(now, self.broker.date()))
+        })?;
+        self.report(&tally);
+        let is_crowded = self.broker.shares.resize(std::mem::replace(&mut self.size, size), size);
+        self.share.with_window(|window| window.set_crowded(is_crowded));
+        let wake_at =
+            if is_crowded || date.is_none() { Some(now.after(POLL_INTERVAL)) } else { wake_at };
+        wake_at.map(|at| clock.deadline(at))
+    }
+
+    fn report(&self, tally: &Tally) {
+        let (metrics, group, partition) =
+            (&self.share.metrics, &self.share.key.group, &self.share.hosted.id);
+        for (kind, count) in
+            Acknowledgement::ALL.iter().zip(tally.acknowledged).filter(|(_, count)| *count > 0)
+        {
+            metrics.acknowledged.of(*kind).add(count);
+        }
+        metrics.lock_timeouts.add(tally.lock_timeouts);
+        if tally.deleted > 0 {
+            metrics.abandoned.of(AbandonReason::Deleted).add(tally.deleted);
+            warn!(%group, %partition, records = tally.deleted, "records were deleted before a share group had finished them");
+        }
+        for GivenUp { offsets, count, cause } in &tally.abandoned {
+            let is_expired = *cause == Cause::Expired;
+            let reason =
+                if is_expired { AbandonReason::Expired } else { AbandonReason::DeliveryLimit };
+            metrics.abandoned.of(reason).add(offsets.end.abs_diff(offsets.start));
+            if !is_expired {
+                let (first, last) = (offsets.start, offsets.end - 1);
+                warn!(%group, %partition, first, last, deliveries = count, "a share group gives up on records that no member has accepted");
+            }
+        }
+    }
+}

@@ -1,0 +1,146 @@
+//! Loads the window of a share-partition from its coordinator.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use config::OffsetReset;
+use engine::partition::{Listing, OffsetSpec};
+use engine::share::{Reply, Request, Window};
+use protocol::fields::text;
+use protocol::ids::TimestampMs;
+use protocol::messages::ShareGroupDescribeRequest;
+use protocol::messages::share_state::EpochStart;
+use protocol::{ErrorCode, Isolation};
+use tokio::time::timeout;
+use tracing::warn;
+
+use super::calls;
+use super::partition::SharePartition;
+use crate::Broker;
+
+/// The first delay after a failure. It doubles up to [`BACKOFF_MAX`]. A new session ends it at once.
+const BACKOFF_MIN: Duration = Duration::from_millis(100);
+const BACKOFF_MAX: Duration = Duration::from_secs(10);
+
+/// Loads the window, however long that takes, and returns the state epoch.
+pub(super) async fn load(broker: &Arc<Broker>, share: &SharePartition) -> i32 {
+    let (mut changed, mut backoff) = (share.changed.subscribe(), BACKOFF_MIN);
+    loop {
+        let why = match try_load(broker, share).await {
+            Ok(state_epoch) => {
+                share.with(|state| state.state_failure = None);
+                return state_epoch;
+            }
+            Err(ErrorCode::InvalidRequest) if restore_lost_state(broker, share).await.is_some() => {
+                continue;
+            }
+            Err(ErrorCode::InvalidRequest) => {
+                "The group has no state in this partition, and has assigned it to no member.".into()
+            }
+            Err(code) => format!("The leader cannot load the group's state: {code}."),
+        };
+        share.with(|state| state.state_failure = Some(why));
+        drop(timeout(backoff, changed.changed()).await);
+        backoff = (2 * backoff).min(BACKOFF_MAX);
+    }
+}
+
+/// Sends a request to the coordinator, and notes why it has to wait.
+pub(super) async fn decide(
+    broker: &Broker,
+    share: &SharePartition,
+    request: &Request,
+) -> Result<Reply, ErrorCode> {
+    let failed = |code: ErrorCode| {
+        let why = format!("The group's partition of __share_group_state is not available: {code}.");
+        share.with(|state| state.state_failure = Some(why));
+    };
+    calls::decide(broker, &share.key, request, failed).await
+}
+
+async fn try_load(broker: &Arc<Broker>, share: &SharePartition) -> Result<i32, ErrorCode> {
+    let read =
+        Request::Read { leader_epoch: share.epoch.get(), epoch_starts: epoch_starts(share)? };
+    let Reply::State(stored) = decide(broker, share, &read).await? else {
+        return Err(ErrorCode::UnknownServerError);
+    };
+    let start = if stored.start < 0 { first_offset(broker, share).await? } else { stored.start };
+    share.open(|rules| {
+        Window::load(
+            rules,
+            broker.platform.clock.instant(),
+            (start, stored.start < 0),
+            &stored.batches,
+        )
+    });
+    Ok(stored.state_epoch)
+}
+
+/// Returns the leader epochs of the log, up to that of this term.
+fn epoch_starts(share: &SharePartition) -> Result<Vec<EpochStart>, ErrorCode> {
+    let partition = share.hosted.lock_briefly()?;
+    let earlier = partition
+        .log()
+        .epochs()
+        .starts()
+        .iter()
+        .filter(|it| it.epoch < share.epoch)
+        .map(|it| (it.epoch, it.start_offset));
+    let later = partition.log().epochs().starts().iter().find(|it| it.epoch >= share.epoch);
+    let own = (share.epoch, later.map_or(partition.offsets().end, |it| it.start_offset));
+    Ok(earlier
+        .chain([own])
+        .map(|(epoch, offset)| EpochStart { epoch: epoch.get(), offset: offset.get() })
+        .collect())
+}
+
+/// Applies `share.auto.offset.reset`.
+async fn first_offset(broker: &Arc<Broker>, share: &SharePartition) -> Result<i64, ErrorCode> {
+    let offsets = share.check_leader()?;
+    let age = match share.with(|state| state.settings.offset_reset) {
+        OffsetReset::Earliest => return Ok(offsets.start.get()),
+        OffsetReset::Latest => return Ok(offsets.high_watermark.get()),
+        OffsetReset::ByDuration(age) => i64::try_from(age.as_millis()).unwrap_or(i64::MAX),
+    };
+    let since = TimestampMs(broker.date().get().saturating_sub(age).max(0));
+    let listing = share
+        .hosted
+        .lock_briefly()?
+        .list_offset(OffsetSpec::AtTime(since, Isolation::ReadUncommitted))?;
+    let found = match listing {
+        Listing::Known(listed) => Some(listed.offset).filter(|offset| offset.get() >= 0),
+        Listing::Search { search, .. } => {
+            let found = broker.blocking(move |_| search.run()).await.ok().and_then(Result::ok);
+            found.ok_or(ErrorCode::KafkaStorageError)?.map(|found| found.offset)
+        }
+    };
+    Ok(found.unwrap_or(offsets.high_watermark).min(offsets.high_watermark).get())
+}
+
+/// Starts over at the beginning of the log if the state is missing although a member has the partition, as after an unclean election in
+/// `__share_group_state`. Any other start could skip records.
+async fn restore_lost_state(broker: &Broker, share: &SharePartition) -> Option<()> {
+    let key = &share.key;
+    let request =
+        ShareGroupDescribeRequest { group_ids: vec![text(&key.group)], ..Default::default() };
+    let group =
+        calls::call_group_coordinator(broker, &key.group, &request, 1).await.ok()?.groups.pop()?;
+    let mut assigned = group.members.iter().flat_map(|member| &member.assignment.topic_partitions);
+    assigned
+        .find(|it| it.topic_id == key.topic.0 && it.partitions.contains(&key.partition.get()))?;
+    let start = share.check_leader().ok()?.start.get();
+    decide(
+        broker,
+        share,
+        &Request::Initialize { state_epoch: group.group_epoch, start, keeps_existing: true },
+    )
+    .await
+    .ok()?;
+    warn!(group = %key.group, partition = %share.hosted.id, start, "the state of a share group was lost; its records are delivered again");
+    let text = format!(
+        "Share group {} has lost its state in {}, and starts again at offset {start}.",
+        key.group, share.hosted.id
+    );
+    broker.partitions.notices.add(broker.date(), (&share.hosted.id.topic, Some(&key.group)), text);
+    Some(())
+}

@@ -1,0 +1,118 @@
+//! The share-partitions that this broker delivers, and the sessions of their members (KIP-932).
+//!
+//! A [`Session`](sessions::Session) has an [`Attachment`] to each of its share-partitions. The first attachment creates the
+//! [`SharePartition`], and its [`driver`] then loads it, stores its changes, and closes it when it is no longer needed.
+//!
+//! Locks are taken in this order: the sessions, one session, the list of share-partitions, one share-partition. None is held while the
+//! log's partition is locked.
+
+pub(crate) mod calls;
+pub(crate) mod dead_letters;
+mod driver;
+mod loading;
+pub(crate) mod partition;
+pub(crate) mod sessions;
+mod tasks;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use engine::metadata::{Image, TopicRef};
+use engine::share::Key;
+use parking_lot::Mutex;
+use protocol::ErrorCode;
+use protocol::extension::Queue;
+use protocol::ids::LeaderEpoch;
+use tokio::sync::Notify;
+
+use self::partition::{Attachment, SharePartition};
+use self::sessions::Sessions;
+pub(crate) use self::tasks::start;
+use crate::Broker;
+
+/// The number of ranges and waiting records that all windows together may track, which take about 300 MB.
+const SIZE_MAX: usize = 2_000_000;
+
+/// The part of a broker that delivers records to share groups.
+#[derive(Debug, Default)]
+pub(crate) struct Shares {
+    pub(crate) sessions: Arc<Sessions>,
+    partitions: Mutex<BTreeMap<Key, Arc<SharePartition>>>,
+    /// The share-partitions that have no task yet.
+    new: Mutex<Vec<Arc<SharePartition>>>,
+    created: Notify,
+    /// The sum of the sizes of all windows.
+    size: AtomicUsize,
+}
+
+impl Shares {
+    /// Waits for share-partitions that need a task, and takes them.
+    pub(crate) async fn take_new(&self) -> Vec<Arc<SharePartition>> {
+        self.created.notified().await;
+        std::mem::take(&mut self.new.lock())
+    }
+
+    /// Closes a share-partition. The sessions that still need it create another one.
+    pub(crate) fn close(&self, share: &Arc<SharePartition>) {
+        share.close();
+        let mut all = self.partitions.lock();
+        if all.get(&share.key).is_some_and(|known| Arc::ptr_eq(known, share)) {
+            all.remove(&share.key);
+        }
+    }
+
+    /// Returns the group of each share-partition.
+    pub(crate) fn groups(&self) -> Vec<Arc<str>> {
+        self.partitions.lock().keys().map(|key| Arc::clone(&key.group)).collect()
+    }
+
+    /// Notes the new size of a window. Returns whether it must stop growing: the budget is used up, and it has more than its share.
+    pub(crate) fn resize(&self, old: usize, new: usize) -> bool {
+        self.size.fetch_add(new, Ordering::Relaxed);
+        self.size.fetch_sub(old, Ordering::Relaxed) - old > SIZE_MAX
+            && new > SIZE_MAX / self.partitions.lock().len().max(1)
+    }
+}
+
+impl Broker {
+    /// Attaches a session to a share-partition whose partition this broker leads.
+    pub(crate) fn attach(&self, key: Key, holder: &Arc<str>) -> Result<Attachment, ErrorCode> {
+        let topics = self.partitions.registry.topics();
+        let hosted = self.partitions.find(&topics, TopicRef::Id(key.topic), key.partition)?;
+        let epoch = hosted.lock_briefly()?.leader()?.epoch();
+        if !self.leads(&self.image(), &key, epoch) {
+            return Err(ErrorCode::NotLeaderOrFollower);
+        }
+        let mut all = self.shares.partitions.lock();
+        if let Some(attachment) = all.get(&key).and_then(|known| known.attach(holder)) {
+            return Ok(attachment);
+        }
+        let share = SharePartition::new(self, key.clone(), hosted, epoch);
+        let attachment = share.attach(holder).expect("it is new");
+        all.insert(key, Arc::clone(&share));
+        self.shares.new.lock().push(share);
+        self.shares.created.notify_one();
+        Ok(attachment)
+    }
+
+    /// Returns whether the metadata says that this broker leads the partition in this epoch.
+    pub(crate) fn leads(&self, image: &Image, key: &Key, epoch: LeaderEpoch) -> bool {
+        let partition =
+            image.topics().by_id(key.topic).and_then(|topic| topic.partition(key.partition));
+        partition.is_some_and(|it| (it.leader, it.leader_epoch) == (Some(self.node_id), epoch))
+    }
+
+    /// Describes the share-partitions on this broker, each with its group. `group` selects those of one group.
+    pub fn queues(&self, group: Option<&str>) -> Vec<(Arc<str>, Queue)> {
+        let is_wanted =
+            |share: &&Arc<SharePartition>| group.is_none_or(|group| *share.key.group == *group);
+        let all = Vec::from_iter(self.shares.partitions.lock().values().filter(is_wanted).cloned());
+        all.iter().map(|share| (Arc::clone(&share.key.group), share.describe())).collect()
+    }
+
+    /// Returns the number of share sessions.
+    pub fn share_sessions(&self) -> usize {
+        self.shares.sessions.len()
+    }
+}

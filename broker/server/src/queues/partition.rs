@@ -1,0 +1,337 @@
+//! A share-partition on its leader: the window, the requests that wait for its records, and the confirmation of its changes.
+//!
+//! **Rounds.** The leader has one request in flight to the share coordinator. It is a write if the window has changed, and otherwise a
+//! check that the stored state is still this window's. A response to a member waits for a round that began after its request arrived.
+//! That stores its acknowledgements. It also keeps a replaced leader, or a window from before a reset, from delivering records.
+//!
+//! **Turns.** Fetches queue up, and only the first one reads. So no member starves, and a new record wakes one fetch instead of all.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::task::Wake;
+
+use config::GroupSettings;
+use engine::metadata::Image;
+use engine::partition::Offsets;
+use engine::share::{Changes, Key, QueueSettings, Window};
+use parking_lot::Mutex;
+use platform::watch;
+use protocol::ErrorCode;
+use protocol::extension::Queue;
+use protocol::ids::LeaderEpoch;
+use tokio::sync::Notify;
+
+use crate::Broker;
+use crate::logs::hosted::HostedPartition;
+use crate::telemetry::QueueMetrics;
+
+/// Wakes a fetch.
+#[derive(Debug, Default)]
+pub(crate) struct Bell(pub(crate) Notify);
+
+impl Wake for Bell {
+    fn wake(self: Arc<Self>) {
+        self.0.notify_one();
+    }
+}
+
+/// One partition as one share group sees it, for one leader epoch.
+#[derive(Debug)]
+pub(crate) struct SharePartition {
+    pub(crate) key: Key,
+    pub(crate) hosted: Arc<HostedPartition>,
+    pub(crate) epoch: LeaderEpoch,
+    pub(crate) metrics: Arc<QueueMetrics>,
+    /// Seeds the hashes of keys, so that a producer cannot make two keys wait for each other.
+    pub(crate) seed: u128,
+    state: Mutex<State>,
+    /// Notifies its task of new work.
+    pub(crate) changed: watch::Sender<()>,
+    /// The number of completed rounds, and whether it is closed.
+    progress: watch::Sender<(u64, bool)>,
+}
+
+/// The part of a share-partition that changes.
+#[derive(Debug)]
+pub(crate) struct State {
+    /// `None` until it is loaded, and after it is closed.
+    pub(crate) window: Option<Window>,
+    pub(crate) settings: Arc<GroupSettings>,
+    pub(crate) rules: QueueSettings,
+    /// The reason why the state cannot be loaded or stored. No record is acquired meanwhile.
+    pub(crate) state_failure: Option<String>,
+    pub(crate) dead_letter_failure: Option<String>,
+    /// The average size of a record in the last read.
+    pub(crate) record_bytes: usize,
+    rounds_begun: u64,
+    /// The last round that a request waits for.
+    round_wanted: u64,
+    sessions: usize,
+    is_closed: bool,
+    queue: VecDeque<Arc<Bell>>,
+    /// The offset at which the next fetch should read, as the first one in the queue was last told.
+    wanted: Option<i64>,
+}
+
+impl State {
+    /// Applies the group's current configuration.
+    pub(crate) fn configure(&mut self, settings: GroupSettings, image: &Image) {
+        self.rules = rules(&settings, image);
+        self.window.iter_mut().for_each(|window| window.configure(&self.rules));
+        self.settings = Arc::new(settings);
+    }
+
+    /// Returns the first round that begins from now on.
+    pub(crate) fn next_round(&self) -> u64 {
+        self.rounds_begun + 1
+    }
+
+    /// Asks for that round, and returns it.
+    pub(crate) fn want_round(&mut self) -> u64 {
+        self.round_wanted = self.next_round();
+        self.round_wanted
+    }
+
+    /// Begins a round if the window has changed or a request waits for one. Returns its number, and the changes to write.
+    ///
+    /// If this broker may have been replaced, so may the coordinator that it knows. Only a replicated write proves otherwise.
+    pub(crate) fn begin_round(
+        &mut self,
+        may_be_fenced: impl FnOnce() -> bool,
+    ) -> Option<(u64, Option<Changes>)> {
+        let (window, is_wanted) = (self.window.as_mut()?, self.round_wanted > self.rounds_begun);
+        if is_wanted && may_be_fenced() {
+            window.touch();
+        }
+        let changes = window.begin_write();
+        (is_wanted || changes.is_some()).then(|| {
+            self.rounds_begun += 1;
+            (self.rounds_begun, changes)
+        })
+    }
+
+    /// Puts a fetch into the queue. Returns the offset at which to read if it is the first one, or if `may_overtake`.
+    pub(crate) fn take_turn(
+        &mut self,
+        bell: &Arc<Bell>,
+        is_new: bool,
+        may_overtake: bool,
+    ) -> Option<i64> {
+        self.queue.extend(is_new.then(|| Arc::clone(bell)));
+        let is_first = self.queue.front().is_some_and(|first| Arc::ptr_eq(first, bell));
+        let wanted = (is_first || may_overtake).then(|| self.wanted_offset())?;
+        if is_first {
+            self.wanted = wanted;
+        }
+        wanted
+    }
+
+    /// Takes a fetch out of the queue.
+    pub(crate) fn leave(&mut self, bell: &Arc<Bell>) {
+        let place = self.queue.iter().position(|one| Arc::ptr_eq(one, bell));
+        if place.and_then(|place| self.queue.remove(place)).is_some() && place == Some(0) {
+            self.wanted = None;
+        }
+    }
+
+    fn wanted_offset(&self) -> Option<i64> {
+        self.window.as_ref().filter(|_| self.state_failure.is_none())?.wanted()
+    }
+}
+
+fn rules(settings: &GroupSettings, image: &Image) -> QueueSettings {
+    QueueSettings {
+        lock: settings.lock_duration,
+        delivery_limit: i16::try_from(settings.delivery_limit).unwrap_or(i16::MAX),
+        locks_max: settings.locks_max.into(),
+        allows_renewal: settings.allows_renewal,
+        has_dead_letters: image.features().has_dead_letters()
+            && !settings.dead_letter_topic.is_empty(),
+        backoff: settings.backoff,
+        backoff_max: settings.backoff_max,
+        delay_ms: settings.delay_ms,
+        time_header: (!settings.time_header.is_empty())
+            .then(|| settings.time_header.as_str().into()),
+        delay_max_ms: settings.delay_max_ms,
+        ttl_ms: (settings.ttl_ms >= 0).then_some(settings.ttl_ms),
+        has_key_order: settings.has_key_order,
+        waiting_max: settings.waiting_max,
+    }
+}
+
+impl SharePartition {
+    pub(super) fn new(
+        broker: &Broker,
+        key: Key,
+        hosted: &Arc<HostedPartition>,
+        epoch: LeaderEpoch,
+    ) -> Arc<Self> {
+        let image = broker.image();
+        let settings = broker.resolve_group(&image, &key.group);
+        let state = State {
+            window: None,
+            rules: rules(&settings, &image),
+            settings: Arc::new(settings),
+            state_failure: None,
+            dead_letter_failure: None,
+            record_bytes: 1 << 10,
+            rounds_begun: 0,
+            round_wanted: 0,
+            sessions: 0,
+            is_closed: false,
+            queue: VecDeque::new(),
+            wanted: None,
+        };
+        Arc::new(Self {
+            metrics: broker.metrics.of_queue(&key.group, &hosted.id.topic),
+            key,
+            hosted: Arc::clone(hosted),
+            epoch,
+            seed: broker.platform.random.uuid().as_u128(),
+            state: Mutex::new(state),
+            changed: watch::Sender::new(()),
+            progress: watch::Sender::new((0, false)),
+        })
+    }
+
+    /// Works on the state. Then wakes the first fetch if there is something else to read, and the task if there is something to store.
+    pub(crate) fn with<T>(&self, work: impl FnOnce(&mut State) -> T) -> T {
+        let mut state = self.state.lock();
+        let work_for_task = |state: &State| {
+            (state.window.as_ref().map(Window::version), state.round_wanted, state.sessions)
+        };
+        let (before, result) = (work_for_task(&state), work(&mut state));
+        if let Some(first) = state.queue.front().cloned() {
+            let wanted = state.wanted_offset();
+            if std::mem::replace(&mut state.wanted, wanted) != wanted && wanted.is_some() {
+                first.wake();
+            }
+        }
+        if work_for_task(&state) != before {
+            self.changed.send_replace(());
+        }
+        result
+    }
+
+    /// Like [`Self::with`], for the window. Returns `None` if there is none.
+    pub(crate) fn with_window<T>(&self, work: impl FnOnce(&mut Window) -> T) -> Option<T> {
+        self.with(|state| state.window.as_mut().map(work))
+    }
+
+    /// Returns the offsets of the log. Closes the share-partition if its leader epoch has ended, even if this broker still leads: the
+    /// coordinator would forget what the window stores about records of a later epoch.
+    pub(crate) fn check_leader(&self) -> Result<Offsets, ErrorCode> {
+        let partition = self.hosted.lock_briefly();
+        let offsets =
+            partition.and_then(|partition| match partition.leader()?.epoch() == self.epoch {
+                true => Ok(partition.offsets()),
+                false => Err(ErrorCode::NotLeaderOrFollower),
+            });
+        // A stuck disk may come back.
+        offsets.inspect_err(|code| {
+            if *code != ErrorCode::KafkaStorageError {
+                self.close()
+            }
+        })
+    }
+
+    /// Waits until a round is complete. Fails if the share-partition is closed first.
+    pub(crate) async fn confirmed(&self, round: u64) -> Result<(), ErrorCode> {
+        let mut progress = self.progress.subscribe();
+        drop(progress.wait_for(|(done, is_closed)| *done >= round || *is_closed).await);
+        if progress.borrow().0 >= round { Ok(()) } else { Err(ErrorCode::NotLeaderOrFollower) }
+    }
+
+    pub(crate) fn end_round(&self, round: u64) {
+        self.progress.send_modify(|(done, _)| *done = round);
+    }
+
+    pub(crate) fn is_closed(&self) -> bool {
+        self.progress.borrow().1
+    }
+
+    /// Closes the share-partition if no session uses it, and nothing would be lost. Returns whether it is closed.
+    pub(crate) fn close_if_idle(&self) -> bool {
+        let mut state = self.state.lock();
+        let is_settled =
+            |window: &Window| window.is_settled() && state.round_wanted <= self.progress.borrow().0;
+        state.is_closed |= state.sessions == 0 && state.window.as_ref().is_none_or(is_settled);
+        state.is_closed
+    }
+
+    pub(super) fn close(&self) {
+        let mut state = self.state.lock();
+        (state.is_closed, state.window) = (true, None);
+        self.progress.send_modify(|(_, is_closed)| *is_closed = true);
+        self.changed.send_replace(());
+        state.queue.drain(..).for_each(Wake::wake);
+    }
+
+    /// Stores a window that was loaded, unless the share-partition has been closed.
+    pub(crate) fn open(&self, load: impl FnOnce(QueueSettings) -> Window) {
+        self.with(|state| state.window = (!state.is_closed).then(|| load(state.rules.clone())));
+    }
+
+    /// Adds a session, unless it is closed. A round checks that the group's offsets have not been reset since it was loaded.
+    pub(super) fn attach(self: &Arc<Self>, holder: &Arc<str>) -> Option<Attachment> {
+        self.with(|state| {
+            (!state.is_closed).then(|| {
+                state.sessions += 1;
+                Attachment {
+                    share: Arc::clone(self),
+                    holder: Arc::clone(holder),
+                    round: state.want_round(),
+                }
+            })
+        })
+    }
+
+    pub(super) fn describe(&self) -> Queue {
+        let end =
+            self.hosted.lock_briefly().map_or(i64::MAX, |partition| partition.offsets().end.get());
+        let state = self.state.lock();
+        let census = state.window.as_ref().map(Window::census);
+        let (start, census) =
+            (census.as_ref().map_or(-1, |it| it.start), census.unwrap_or_default());
+        Queue {
+            topic: self.hosted.id.topic.to_string(),
+            partition: self.key.partition.get(),
+            sessions: state.sessions as i32,
+            start,
+            deliveries: census.deliveries,
+            holder: census.holder.and_then(|holder| Some(holder.rsplit_once('#')?.0.to_owned())),
+            held: census.held,
+            waiting: census.waiting,
+            blocked: census.blocked,
+            archiving: census.archiving,
+            obstacles: [
+                state.state_failure.clone(),
+                state.dead_letter_failure.clone(),
+                census.limit,
+                (start > end).then(|| format!("The group starts beyond the end of the partition, {end}, and skips the records until then.")),
+            ]
+            .into_iter()
+            .flatten()
+            .collect(),
+        }
+    }
+}
+
+/// A session's use of a share-partition. Dropping it releases the records that the session holds.
+#[derive(Debug)]
+pub(crate) struct Attachment {
+    pub(crate) share: Arc<SharePartition>,
+    /// The session, as the window names it.
+    pub(crate) holder: Arc<str>,
+    /// The first round after it was made.
+    pub(crate) round: u64,
+}
+
+impl Drop for Attachment {
+    fn drop(&mut self) {
+        self.share.with(|state| {
+            state.sessions -= 1;
+            state.window.iter_mut().for_each(|window| window.release_all(&self.holder));
+        });
+    }
+}

@@ -1,0 +1,21 @@
+//! The unit of fairness for resources that clients share.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+
+/// The principal of an unauthenticated client, as in Kafka.
+pub const ANONYMOUS: &str = "User:ANONYMOUS";
+
+/// A client's principal, or its address if it has not authenticated.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) enum Tenant {
+    Principal(Arc<str>),
+    Address(IpAddr),
+}
+
+impl Tenant {
+    pub(crate) fn of(principal: Option<&Arc<str>>, address: IpAddr) -> Self {
+        let principal = principal.filter(|principal| ***principal != *ANONYMOUS);
+        principal.cloned().map_or(Self::Address(address), Self::Principal)
+    }
+}

@@ -1,0 +1,158 @@
+//! A throttle: limits usage to a rate. It enforces client quotas, and keeps reassignments from slowing clients down (KIP-73).
+
+use std::time::Duration;
+
+use engine::machine::Instant;
+use parking_lot::Mutex;
+
+/// The burst that is allowed beyond the rate: a single fetch can return a lot of data.
+const AHEAD: Duration = Duration::from_secs(1);
+
+/// The time without activity after which a move counts as stalled.
+const STALL: Duration = Duration::from_secs(10);
+
+/// Tells callers how long to pause to stay within a rate. It tracks the excess in bytes, not time, so a rate increase applies at once.
+#[derive(Debug, Default)]
+pub(crate) struct Throttle(Mutex<Excess>);
+
+/// The usage in excess of the rate at a point in time.
+#[derive(Debug, Default)]
+struct Excess {
+    bytes: f64,
+    at: Instant,
+    /// The rate at that time.
+    rate: f64,
+}
+
+impl Excess {
+    /// Returns the excess that is left at `now`.
+    fn left(&self, rate: f64, now: Instant) -> f64 {
+        (self.bytes - rate * now.since(self.at).as_secs_f64()).max(0.0)
+    }
+}
+
+impl Throttle {
+    /// Records usage, at a rate in bytes per second.
+    pub(crate) fn note(&self, bytes: usize, rate: f64, now: Instant) {
+        let mut excess = self.0.lock();
+        *excess =
+            Excess { bytes: excess.left(rate, now) + bytes as f64, at: now.max(excess.at), rate };
+    }
+
+    /// Returns how long usage must pause at this rate.
+    pub(crate) fn wait(&self, rate: f64, now: Instant) -> Duration {
+        let seconds = self.0.lock().left(rate, now) / rate;
+        Duration::try_from_secs_f64(seconds).unwrap_or(Duration::MAX).saturating_sub(AHEAD)
+    }
+
+    /// Returns whether no excess is left, so that a new throttle would behave the same.
+    pub(crate) fn is_idle(&self, now: Instant) -> bool {
+        let excess = self.0.lock();
+        excess.left(excess.rate, now) <= 0.0
+    }
+
+    /// Admits usage unless it would have to wait for longer than `most`. Returns `Ok` with the delay, or `Err` with the time to wait before
+    /// a retry.
+    pub(crate) fn admit(
+        &self,
+        bytes: usize,
+        rate: f64,
+        most: Duration,
+        now: Instant,
+    ) -> Result<Duration, Duration> {
+        let wait = self.wait(rate, now);
+        if wait > most {
+            return Err(wait - most);
+        }
+        self.note(bytes, rate, now);
+        Ok(wait)
+    }
+}
+
+/// The smallest lag that a moving replica has had, in offsets or in bytes. Only progress below it counts against the throttle of moves.
+/// A move therefore copies new records on top of the throttle, and ends however fast producers write.
+#[derive(Debug, Default)]
+pub(crate) struct Backlog {
+    least: Mutex<Option<u64>>,
+    /// When the move was last running, or waiting for the throttle.
+    active_at: Mutex<Instant>,
+}
+
+impl Backlog {
+    /// Notes that the move is running, or waiting for the throttle. After a stall for any other reason, the backlog is reset.
+    pub(crate) fn note_active(&self, now: Instant) {
+        if now.since(std::mem::replace(&mut *self.active_at.lock(), now)) > STALL {
+            self.reset();
+        }
+    }
+
+    /// Notes that `lag` is left after `copied` was copied, and returns the part of `copied` that has reduced the backlog.
+    pub(crate) fn reduce(&self, copied: u64, lag: u64) -> u64 {
+        let mut least = self.least.lock();
+        let before = least.unwrap_or(u64::MAX);
+        *least = Some(before.min(lag));
+        before.saturating_sub(lag).min(copied)
+    }
+
+    /// Returns the part of a lag that has arrived on top of the backlog.
+    pub(crate) fn arrivals(&self, lag: u64) -> u64 {
+        self.least.lock().map_or(0, |least| lag.saturating_sub(least))
+    }
+
+    /// Makes the whole lag count as backlog again. Otherwise, the records that arrive during a pause would be copied at full speed.
+    pub(crate) fn reset(&self) {
+        *self.least.lock() = None;
+    }
+}
+
+/// The throttles for both sides of replication.
+#[derive(Debug, Default)]
+pub(crate) struct Throttles {
+    /// The records that this broker sends as a leader.
+    pub(crate) sent: Throttle,
+    /// The records that it fetches as a follower.
+    pub(crate) fetched: Throttle,
+    /// The records that it fetches for the replicas that reassignments add, unless they count as `fetched`.
+    pub(crate) added: Throttle,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_average_rate_stays_within_the_limit() {
+        let throttle = Throttle::default();
+        let at = |seconds| Instant(Duration::from_secs(seconds));
+        let wait = |rate, now| throttle.wait(rate, at(now)).as_secs();
+        throttle.note(1_000, 1_000.0, at(5));
+        assert_eq!(wait(1_000.0, 5), 0, "a burst of one second is allowed");
+        throttle.note(3_000, 1_000.0, at(5));
+        assert_eq!((wait(1_000.0, 5), wait(1_000.0, 7), wait(1_000.0, 8)), (3, 1, 0));
+        throttle.note(3_000, 1_000.0, at(100));
+        assert_eq!(wait(1_000.0, 100), 2, "unused quota does not accumulate");
+        assert_eq!(wait(3_000.0, 100), 0, "a higher rate takes effect at once");
+    }
+
+    #[test]
+    fn only_progress_beyond_the_new_records_reduces_a_backlog() {
+        let backlog = Backlog::default();
+        let lags = [1_000, 900, 1_050, 950, 870, 0];
+        assert_eq!(lags.map(|lag| backlog.reduce(100, lag)), [100, 100, 0, 0, 30, 100]);
+        backlog.note_active(Instant(STALL));
+        assert_eq!(backlog.arrivals(500), 500);
+        backlog.note_active(Instant(3 * STALL));
+        assert_eq!((backlog.arrivals(500), backlog.reduce(100, 400)), (0, 100));
+    }
+
+    #[test]
+    fn excess_requests_wait_and_then_are_refused_without_using_quota() {
+        let (throttle, at) = (Throttle::default(), |seconds| Instant(Duration::from_secs(seconds)));
+        let seconds = Duration::from_secs;
+        let admit = |now| throttle.admit(1, 0.5, seconds(2), at(now));
+        assert_eq!(admit(10), Ok(seconds(0)));
+        assert_eq!(admit(10), Ok(seconds(1)));
+        assert_eq!((admit(10), admit(10)), (Err(seconds(1)), Err(seconds(1))));
+        assert_eq!(admit(11), Ok(seconds(2)));
+    }
+}

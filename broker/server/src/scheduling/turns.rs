@@ -1,0 +1,71 @@
+//! A queue in which tenants take turns, so that one with a thousand partitions does not delay one with a single partition.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use engine::metadata::QuotaEntity;
+
+/// The place of an item in the queue.
+#[derive(Debug)]
+pub(crate) enum Turn {
+    /// Before all tenants.
+    First,
+    /// Behind the other items of this tenant.
+    Of(QuotaEntity),
+}
+
+#[derive(Debug)]
+pub(crate) struct Turns<T> {
+    first: VecDeque<T>,
+    /// The tenants that have items, in the order of their next turns.
+    order: VecDeque<QuotaEntity>,
+    items: BTreeMap<QuotaEntity, VecDeque<T>>,
+}
+
+impl<T> Default for Turns<T> {
+    fn default() -> Self {
+        Self { first: VecDeque::new(), order: VecDeque::new(), items: BTreeMap::new() }
+    }
+}
+
+impl<T> Turns<T> {
+    pub(crate) fn push(&mut self, turn: Turn, item: T) {
+        let Turn::Of(tenant) = turn else { return self.first.push_back(item) };
+        let items = self.items.entry(tenant).or_insert_with_key(|tenant| {
+            self.order.push_back(tenant.clone());
+            VecDeque::new()
+        });
+        items.push_back(item);
+    }
+
+    pub(crate) fn pop(&mut self) -> Option<T> {
+        self.first.pop_front().or_else(|| {
+            let tenant = self.order.pop_front()?;
+            let items = self.items.get_mut(&tenant)?;
+            let item = items.pop_front();
+            if items.is_empty() {
+                self.items.remove(&tenant);
+            } else {
+                self.order.push_back(tenant);
+            }
+            item
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use engine::metadata::EntityName;
+
+    use super::*;
+
+    #[test]
+    fn a_quiet_tenant_waits_for_one_item_of_a_busy_one() {
+        let (mut turns, of) = (Turns::default(), |name: &str| {
+            Turn::Of(QuotaEntity::Topic(EntityName::Name(name.into())))
+        });
+        (1..=3).for_each(|item| turns.push(of("busy"), item));
+        turns.push(of("quiet"), 10);
+        turns.push(Turn::First, 0);
+        assert_eq!(Vec::from_iter(std::iter::from_fn(|| turns.pop())), [0, 1, 10, 2, 3]);
+    }
+}

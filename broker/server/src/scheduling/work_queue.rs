@@ -1,0 +1,63 @@
+//! A queue for work that takes too long to run on a connection's thread.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Weak};
+
+use parking_lot::Mutex;
+use platform::Workers;
+use tokio::sync::Semaphore;
+
+use super::Tenant;
+
+/// Runs jobs on the blocking pool, on at most half of the processors. Tenants take turns, however many jobs each of them has.
+#[derive(Debug)]
+pub(crate) struct WorkQueue {
+    /// The maximum number of jobs that run at once.
+    width: usize,
+    permits: Arc<Semaphore>,
+    /// For each tenant with jobs, the permits to compete for `permits`.
+    tenants: Mutex<BTreeMap<Tenant, Weak<Semaphore>>>,
+    workers: Workers,
+}
+
+impl WorkQueue {
+    pub(crate) fn new(workers: &Workers) -> Self {
+        Self::with_width(
+            workers,
+            std::thread::available_parallelism().map_or(1, usize::from).div_ceil(2),
+        )
+    }
+
+    /// Creates a queue for jobs that wait for a device, of which `width` may run at once.
+    pub(crate) fn with_width(workers: &Workers, width: usize) -> Self {
+        let permits = Arc::new(Semaphore::new(width));
+        Self { width, permits, tenants: Mutex::default(), workers: workers.clone() }
+    }
+
+    /// Waits for a turn, and runs the job.
+    pub(crate) async fn run<T: Send + 'static>(
+        &self,
+        tenant: &Tenant,
+        job: impl FnOnce() -> T + Send + 'static,
+    ) -> T {
+        let own = self.permits_of(tenant).acquire_owned().await;
+        let shared = Arc::clone(&self.permits).acquire_owned().await;
+        let permits = [shared, own].map(|permit| permit.expect("the semaphores are never closed"));
+        // The job owns the permits, because it continues if the client disconnects.
+        let done = self.workers.run(move || {
+            let _permits = permits;
+            job()
+        });
+        done.await.expect("a job does not panic")
+    }
+
+    fn permits_of(&self, tenant: &Tenant) -> Arc<Semaphore> {
+        let mut tenants = self.tenants.lock();
+        tenants.get(tenant).and_then(Weak::upgrade).unwrap_or_else(|| {
+            let permits = Arc::new(Semaphore::new(self.width));
+            tenants.retain(|_, permits| permits.strong_count() > 0);
+            tenants.insert(tenant.clone(), Arc::downgrade(&permits));
+            permits
+        })
+    }
+}
