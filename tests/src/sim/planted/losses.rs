@@ -21,8 +21,8 @@ pub(super) const FAULTS: &[Planted] = &[
         fault: "a starting broker purges a topic before the wrong date of its deletion is corrected (found by a seed)",
         by: By::Losses,
         file: "broker/server/src/logs/space/trash.rs",
-        place: ".unwrap_or((now, «None»))",
-        wrong: "Some(Deletion::clone(&it).1)",
+        place: "date.filter(|_| «is_corrected»)",
+        wrong: "true",
     },
     Planted {
         fault: "the disk of one follower costs all replicas their records (was a real bug)",

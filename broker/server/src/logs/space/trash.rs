@@ -2,7 +2,7 @@
 //!
 //! The controller checks every request, so two brokers may make the same one.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -16,8 +16,8 @@ use tracing::{info, warn};
 
 use super::StoredBytes;
 use super::budgets::is_planner;
-use crate::logs::Partitions;
 use crate::logs::dirs::LogDirId;
+use crate::logs::{Partitions, Services};
 use crate::peers::clock_check::SKEW_MAX;
 
 /// The interval between two rounds.
@@ -29,56 +29,79 @@ const CONTROLLER_WAIT: Duration = Duration::from_secs(2);
 /// The minimum time for which an undeleted topic waits for its old transactions, and for its owner to raise `retention.ms`.
 const SETTLING: Duration = Duration::from_secs(3_600);
 
+/// The time for which the clocks must have agreed before the date of a deletion counts. A broker that has seen it corrects it meanwhile.
+const CORRECTION_WAIT: Duration = Duration::from_secs(15);
+
 /// A topic, and the time of its last deletion.
 type Deletion = (TopicId, TimestampMs);
 
-/// The ages of deletions or undeletions, by the monotonic clock. Their dates come from the clock of one broker, which may have been wrong.
-/// So only a deletion from before this process goes by its date. Otherwise, frequent restarts would keep it for good.
+/// The ages of deletions or undeletions, by the monotonic clock.
 #[derive(Default)]
 struct Ages {
-    /// The instant at which each was first seen, and its time if it predates this process.
-    seen: BTreeMap<Deletion, (Instant, Option<TimestampMs>)>,
+    first_seen: BTreeMap<Deletion, Instant>,
 }
 
 impl Ages {
-    fn new(partitions: &Partitions, known: impl Iterator<Item = (Deletion, TimestampMs)>) -> Self {
-        let now = partitions.services.platform.clock.instant();
-        Self { seen: known.map(|(deletion, at)| (deletion, (now, Some(at)))).collect() }
-    }
-
-    /// Returns those of `current` that are at least as old as `age`, and forgets the ones that have ended.
+    /// Returns those of `current` that this process has known for at least `age`, and forgets the ones that have ended.
     fn older_than(
         &mut self,
-        partitions: &Partitions,
+        now: Instant,
         current: impl Iterator<Item = Deletion>,
         age: Duration,
     ) -> Vec<Deletion> {
-        let (now, date) = (
-            partitions.services.platform.clock.instant(),
-            partitions.services.peers.trusted_date(),
-        );
-        let first_seen = |it| (it, self.seen.get(&it).copied().unwrap_or((now, None)));
-        self.seen = current.map(first_seen).collect();
-        let is_old = |(since, at): &(Instant, Option<TimestampMs>)| {
-            let dated_ms =
-                date.zip(*at).map_or(0, |(date, at)| date.get().saturating_sub(at.get()));
-            now.since(*since).max(Duration::from_millis(dated_ms.max(0).unsigned_abs())) >= age
-        };
-        self.seen.iter().filter(|(_, seen)| is_old(seen)).map(|(it, _)| *it).collect()
+        let first_seen = |it| (it, self.first_seen.get(&it).copied().unwrap_or(now));
+        self.first_seen = current.map(first_seen).collect();
+        let old = self.first_seen.iter().filter(|(_, since)| now.since(**since) >= age);
+        old.map(|(it, _)| *it).collect()
+    }
+}
+
+/// The expiry of deleted topics. Their dates come from the clock of one broker, which may have been wrong. So only a deletion from before
+/// this process goes by its date: frequent restarts would otherwise keep it for good.
+struct Expiry {
+    ages: Ages,
+    /// The deletions from before this process.
+    inherited: BTreeSet<Deletion>,
+    /// The instant since which the wall clock has been trusted.
+    trusted_since: Option<Instant>,
+}
+
+impl Expiry {
+    fn new(image: &Image) -> Self {
+        let inherited = deletions(image).map(|(deletion, _)| deletion).collect();
+        Self { ages: Ages::default(), inherited, trusted_since: None }
     }
 
-    /// Returns those that this process has seen happen, and whose times are too early. Each comes with the right one.
+    /// Returns the deletions that are at least `delay` old. `date` is `None` while the wall clock cannot be trusted.
+    fn expired(
+        &mut self,
+        image: &Image,
+        now: Instant,
+        date: Option<TimestampMs>,
+        delay: Duration,
+    ) -> Vec<Deletion> {
+        let timed = self.ages.older_than(now, deletions(image).map(|(it, _)| it), delay);
+        self.trusted_since = date.and(self.trusted_since.or(Some(now)));
+        let is_corrected =
+            self.trusted_since.is_some_and(|since| now.since(since) >= CORRECTION_WAIT);
+        let Some(date) = date.filter(|_| is_corrected) else { return timed };
+        let latest = date.get().saturating_sub(delay.as_millis() as i64);
+        let dated =
+            deletions(image).filter(|(it, at)| self.inherited.contains(it) && at.get() <= latest);
+        dated.map(|(it, _)| it).chain(timed).collect()
+    }
+
+    /// Returns the deletions that this process has seen happen, and whose dates are too early. Each comes with the right one.
     fn misdated(
         &self,
-        partitions: &Partitions,
-        current: impl Iterator<Item = (Deletion, TimestampMs)>,
+        image: &Image,
+        now: Instant,
+        date: TimestampMs,
     ) -> Vec<(Deletion, TimestampMs)> {
-        let (now, date) =
-            (partitions.services.platform.clock.instant(), partitions.services.peers.date());
-        let corrected = current.filter_map(|(deletion, at)| {
-            let (since, _) =
-                self.seen.get(&deletion).filter(|(_, inherited)| inherited.is_none())?;
-            let right = date.get() - now.since(*since).as_millis() as i64;
+        let witnessed = deletions(image).filter(|(it, _)| !self.inherited.contains(it));
+        let corrected = witnessed.filter_map(|(deletion, at)| {
+            let right =
+                date.get() - now.since(*self.ages.first_seen.get(&deletion)?).as_millis() as i64;
             (right - at.get() > SKEW_MAX.as_millis() as i64)
                 .then_some((deletion, TimestampMs(right)))
         });
@@ -100,36 +123,36 @@ fn unsettled(image: &Image) -> impl Iterator<Item = Deletion> {
 /// Runs until it is aborted.
 pub(super) async fn run(partitions: Arc<Partitions>, stored: StoredBytes) {
     let partitions = &*partitions;
-    let mut deleted = Ages::new(partitions, deletions(&partitions.image()));
+    let Services { platform, peers, controller, .. } = &partitions.services;
+    let mut expiry = Expiry::new(&partitions.image());
     let mut undeleted = Ages::default();
     loop {
         sleep(INTERVAL).await;
-        let (image, config) = (partitions.image(), partitions.config());
+        let image = partitions.image();
+        let config = partitions.config();
+        let now = platform.clock.instant();
         let delay = Duration::from_millis(config.topics.topic_delete_delay_ms.unsigned_abs());
-        let expired = deleted.older_than(partitions, deletions(&image).map(|(it, _)| it), delay);
+        let expired = expiry.expired(&image, now, peers.trusted_date(), delay);
         let settling = SETTLING.max(2 * config.transactions.transaction_max_timeout);
-        let settled = undeleted.older_than(partitions, unsettled(&image), settling);
+        let settled = undeleted.older_than(now, unsettled(&image), settling);
         if is_planner(partitions, &image) {
             for DeletedTopic { name, id } in purge(partitions, expired).await {
                 info!(topic = %name, %id, "purged a deleted topic, because topic.delete.delay.ms has passed");
             }
             if !settled.is_empty() {
                 let request = SettleTopics { topics: settled };
-                drop(partitions.services.controller.submit_within(request, CONTROLLER_WAIT).await);
+                drop(controller.submit_within(request, CONTROLLER_WAIT).await);
             }
             limit_partitions(partitions).await;
         }
         // A clock that is in doubt may be the wrong one, unless it is the only one.
-        let is_right = partitions
-            .services
-            .peers
-            .clock_check
-            .wrong_by(partitions.services.platform.clock.now())
-            .is_none();
-        let misdated = deleted.misdated(partitions, deletions(&image).filter(|_| is_right));
-        if !misdated.is_empty() {
-            let request = RedateDeletions { topics: misdated };
-            drop(partitions.services.controller.submit_within(request, CONTROLLER_WAIT).await);
+        let now = platform.clock.now();
+        if peers.clock_check.wrong_by(now).is_none() {
+            let misdated = expiry.misdated(&image, now.instant, peers.date());
+            if !misdated.is_empty() {
+                let request = RedateDeletions { topics: misdated };
+                drop(controller.submit_within(request, CONTROLLER_WAIT).await);
+            }
         }
         let image = partitions.image();
         let stored = stored.load_full();
