@@ -166,12 +166,12 @@ fn a_broker_that_has_missed_an_undelete_leads_after_the_next_one() {
     .expect("three brokers");
     let bootstrap = cluster.brokers[0].address().to_string();
     let run = |words: &str| run_sapwood(&bootstrap, words).expect(words);
-    run("topic create logs --replica-assignment 3 -c min.insync.replicas=1");
+    run("topic create logs --replica-assignment 3,3,3 -c min.insync.replicas=1");
     write_numbers(&bootstrap, "logs", 0..3).expect("records");
     run("topic delete logs -y");
-    let folder = cluster.brokers[2].properties().log_dir().join("logs-0");
-    wait::until("the trash", LIMIT, || (!folder.exists()).then_some(()))
-        .expect("the log has moved");
+    let log_dir = cluster.brokers[2].properties().log_dir();
+    let have_moved = || (0..3).all(|index| !log_dir.join(format!("logs-{index}")).exists());
+    wait::until("the trash", LIMIT, || have_moved().then_some(())).expect("the logs have moved");
     cluster.brokers[2].stop().expect("it stops");
     let undeleted = run_sapwood(&bootstrap, "topic undelete logs --timeout 2s");
     assert_has(&undeleted.expect_err("its only replica is down").to_string(), "is back");

@@ -3,13 +3,15 @@
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use protocol::extension::*;
 use protocol::messages::MetadataRequest;
 use protocol::{ApiKey, ErrorCode};
 use sapwood_tests::fixtures::acls::AUTHORIZER;
 use sapwood_tests::fixtures::logins::add_logins;
 use sapwood_tests::metrics::Samples;
-use sapwood_tests::process::{Sapwood, free_port, run_sapwood, wait, write_numbers};
+use sapwood_tests::process::{Sapwood, free_port, http, run_sapwood, wait, write_numbers};
 use sapwood_tests::raw_client::RawClient;
 use serde_json::{Value, json};
 
@@ -43,7 +45,7 @@ impl Secured {
             let audit = properties.dir().join("audit.log").display().to_string();
             properties
                 .set("authorizer.class.name", AUTHORIZER)
-                .set("super.users", "User:ANONYMOUS");
+                .set("super.users", "User:ANONYMOUS;User:ada");
             properties.set("audit.log.file", &audit).set("http.listener", &http.to_string());
         });
         let broker = broker.expect("a broker");
@@ -68,8 +70,12 @@ impl Secured {
 #[test]
 fn each_extension_is_refused_without_its_permission_and_is_counted_under_its_own_name() {
     let mut secured = Secured::start();
+    let address = secured.broker.address().to_string();
+    run_sapwood(&address, "user create ada --password hers").expect("a user");
+    let login = format!("authorization: Basic {}\r\n", STANDARD.encode("ada:hers"));
     let count = |api: ApiKey| {
-        let samples = Samples::of(secured.http).expect("the metrics");
+        let page = http::request_with(secured.http, "GET", "/metrics", &login).expect("a response");
+        let samples = Samples::parse(&page.body).expect("the metrics");
         samples.get(&format!("sapwood_requests_total{{api=\"{api:?}\"}}")).unwrap_or(0.0)
     };
     let described = count(ApiKey::DescribeCluster);
