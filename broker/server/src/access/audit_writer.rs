@@ -21,9 +21,11 @@ pub(super) async fn run(broker: Arc<Broker>) {
     let Some(audit) = &broker.access.audit else { return };
     let Some(mut waiting) = audit.take_waiting() else { return };
     let config = broker.config();
-    let (file, topic) = (&config.audit.audit_log_file, &config.audit.audit_log_topic);
+    let file = &config.audit.audit_log_file;
+    let topic = &config.audit.audit_log_topic;
     let topic = (!topic.is_empty()).then(|| producer(&broker, topic)).flatten();
-    let (mut lines, mut has_failed) = (Vec::new(), false);
+    let mut lines = Vec::new();
+    let mut has_failed = false;
     while waiting.recv_many(&mut lines, LINES_MAX).await > 0 {
         if let Some((producer, topic)) = &topic {
             for line in &lines {
@@ -48,7 +50,8 @@ pub(super) async fn run(broker: Arc<Broker>) {
 
 /// Checks that the file and the topic can be used. A broker must not serve clients that it cannot audit.
 pub(crate) async fn check(config: &config::Audit) -> Result<(), String> {
-    let (file, topic) = (&config.audit_log_file, &config.audit_log_topic);
+    let file = &config.audit_log_file;
+    let topic = &config.audit_log_topic;
     if let (false, Err(error)) = (topic.is_empty(), TopicName::new(topic)) {
         return Err(format!("to topic {topic:?}: {error}. Correct audit.log.topic"));
     }
@@ -68,7 +71,8 @@ async fn append(file: &str, text: &str) -> std::io::Result<()> {
 
 /// Creates the producer for the topic. It authenticates with this broker's inter-broker credentials.
 fn producer(broker: &Broker, topic: &str) -> Option<(Producer, TopicName)> {
-    let (config, image) = (broker.config(), broker.image());
+    let config = broker.config();
+    let image = broker.image();
     let own = image.brokers().get(broker.node_id)?;
     let endpoint = own.endpoint(config.cluster.inter_broker.as_str())?;
     let mut options = ClusterOptions::new(vec![Address::new(&*endpoint.host, endpoint.port)]);

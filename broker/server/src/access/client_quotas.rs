@@ -228,7 +228,8 @@ mod tests {
     fn mutations_are_refused_until_the_rate_is_below_the_quota_again() {
         let entity =
             QuotaEntity::Client(QuotaClient { user: Some(EntityName::Default), client_id: None });
-        let (quota, clients) = ((Quota::new(2.0), entity), ClientQuotas::default());
+        let quota = (Quota::new(2.0), entity);
+        let clients = ClientQuotas::default();
         let at = |seconds| Instant(Duration::from_secs(seconds));
         let admit = |count, now| clients.admit_mutations(quota.clone(), count, at(now));
         assert_eq!(admit(30, 100), Ok(()), "a topic is created completely or not at all");

@@ -96,8 +96,8 @@ impl Clients {
         let name = |parts: [&str; 3]| {
             parts.map(|part| Box::from(&part[..part.floor_char_boundary(NAME_BYTES_MAX)]))
         };
-        let (mut table, mut key) =
-            (self.0.lock(), (address.to_canonical(), name([principal, client_id, software])));
+        let mut table = self.0.lock();
+        let mut key = (address.to_canonical(), name([principal, client_id, software]));
         table.sweep(now);
         let known = table.by_address.get(&key.0);
         if known.is_none_or(|known| !known.contains_key(&key.1)) {
@@ -236,10 +236,8 @@ impl Activity {
 
     fn describe(&self, now: Instant, may_name: impl Fn(&str) -> bool) -> ClientActivity {
         let counts = self.counts.lock();
-        let (rate, ms) = (
-            |rate: RecentRate| rate.per_second(counts.since, now).ceil() as i64,
-            |at| now.since(at).as_millis() as i64,
-        );
+        let rate = |rate: RecentRate| rate.per_second(counts.since, now).ceil() as i64;
+        let ms = |at| now.since(at).as_millis() as i64;
         let name = |topic: Option<&TopicName>| {
             topic.filter(|topic| may_name(topic)).map(ToString::to_string).unwrap_or_default()
         };
@@ -275,7 +273,8 @@ mod tests {
 
     #[test]
     fn invented_names_share_an_entry_and_do_not_hide_other_addresses() {
-        let (clients, now) = (Clients::default(), Instant::default());
+        let clients = Clients::default();
+        let now = Instant::default();
         let track = |address: u32, id: &str| {
             clients.track(Ipv4Addr::from(address).into(), ["User:ada", id, ""], now)
         };

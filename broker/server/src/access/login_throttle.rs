@@ -70,7 +70,8 @@ mod tests {
     fn results_wait_for_the_failures_of_the_same_user_and_address() {
         let throttle = LoginThrottle::new(&BrokerConfig::default());
         let wait = |host: u8, user, is_right: bool, millis| {
-            let (address, now) = ([10, 0, 0, host].into(), Instant(Duration::from_millis(millis)));
+            let address = [10, 0, 0, host].into();
+            let now = Instant(Duration::from_millis(millis));
             let verify = || is_right.then_some(()).ok_or(());
             throttle.attempt((address, Some(user)), now, verify).map(|(_, wait)| wait.as_millis())
         };

@@ -100,7 +100,8 @@ impl Access {
         if is_allowed {
             self.requesters.note(|| self.clock.instant(), client, operation, (resource, name));
         }
-        let (operation, resource) = (operation.name(), resource.name());
+        let operation = operation.name();
+        let resource = resource.name();
         self.record(Event { client, operation, resource, name, is_allowed });
     }
 
@@ -128,9 +129,11 @@ impl Access {
         resource: ResourceType,
         name: &str,
     ) {
-        let (principal, address) = (format!("Link:{link}").into(), Ipv4Addr::UNSPECIFIED.into());
+        let principal = format!("Link:{link}").into();
+        let address = Ipv4Addr::UNSPECIFIED.into();
         let client = &Client::new(principal, address, "", Interface::Link);
-        let (operation, resource) = (operation.name(), resource.name());
+        let operation = operation.name();
+        let resource = resource.name();
         self.audit(Event { client, operation, resource, name, is_allowed: true });
     }
 

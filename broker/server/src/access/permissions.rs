@@ -91,7 +91,8 @@ impl Permissions {
 
     /// Checks that the client may be an idempotent producer. Permission to write to any topic is sufficient (KIP-679).
     pub(crate) fn require_idempotent_write(&self) -> Result<(), Denial> {
-        let (operation, cluster) = (Operation::IdempotentWrite, ResourceType::Cluster);
+        let operation = Operation::IdempotentWrite;
+        let cluster = ResourceType::Cluster;
         let may_write = self.authorizer().is_none_or(|(authorizer, image, requester)| {
             authorizer.allows_any(image.acls(), requester, Operation::Write, ResourceType::Topic)
         });

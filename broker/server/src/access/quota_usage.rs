@@ -49,7 +49,8 @@ impl Broker {
 
     /// Returns the use of the quotas on this broker, starting with those that are closest to their limits.
     pub fn quota_usage(&self) -> Vec<QuotaUsage> {
-        let (image, now) = (self.image(), self.platform.clock.instant());
+        let image = self.image();
+        let now = self.platform.clock.instant();
         let mut partitions = BTreeMap::<QuotaEntity, u64>::new();
         let is_limited = image.quotas().has_any(QuotaKey::Partitions);
         for topic in image.topics().iter().filter(|topic| is_limited && !topic.name.is_internal()) {

@@ -63,7 +63,8 @@ pub(super) struct Pauses {
 
 impl Pauses {
     pub(super) fn add(&mut self, pause: Duration, now: Instant) {
-        let (from, until) = (self.until.map_or(now, |until| until.max(now)), now.after(pause));
+        let from = self.until.map_or(now, |until| until.max(now));
+        let until = now.after(pause);
         if until > from {
             (self.total, self.until) = (self.total + until.since(from), Some(until));
         }

@@ -117,8 +117,9 @@ impl Backlogs {
                     .or_insert_with(|| known.remove(name).unwrap_or_default());
                 let before = topic.deleted_unread;
                 let Some(backlog) = topic.update(positions, now) else { continue };
-                let (id, members, idle_ms) =
-                    (group.id.to_string(), group.members as i32, (now - memory.active_at).max(0));
+                let id = group.id.to_string();
+                let members = group.members as i32;
+                let idle_ms = (now - memory.active_at).max(0);
                 let backlog =
                     Backlog { group: id, topic: name.to_string(), members, idle_ms, ..backlog };
                 if backlog.deleted_unread > before {

@@ -252,7 +252,8 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
     }
 
     async fn load_into(&self, coordinator: &Arc<RunningCoordinator<M>>, loader: Loader<M>) {
-        let (hosted, checks) = (Arc::clone(&coordinator.hosted), Arc::clone(&self.read_checks));
+        let hosted = Arc::clone(&coordinator.hosted);
+        let checks = Arc::clone(&self.read_checks);
         let image = self.controller.image();
         let read = self.workers.run(move || read(&hosted, loader, &image, &checks)).await;
         let Ok(loaded) = read else {
@@ -384,7 +385,8 @@ impl<M: PartitionMachine + 'static> RunningCoordinator<M> {
     fn send(&self, state: &mut State<M>, outputs: Vec<M::Output>) {
         for content in outputs {
             let Some(ticket) = M::reply_ticket(&content) else {
-                let (partition, epoch) = (self.hosted.id.partition, self.epoch);
+                let partition = self.hosted.id.partition;
+                let epoch = self.epoch;
                 let _ = self.outbox.send(Outgoing { partition, epoch, content });
                 continue;
             };
@@ -416,7 +418,8 @@ mod tests {
         hosted: &Arc<HostedPartition>,
         clock: Clock,
     ) -> Arc<RunningCoordinator<txn::Coordinator>> {
-        let (epoch, config) = (LeaderEpoch(0), TransactionConfig::default());
+        let epoch = LeaderEpoch(0);
+        let config = TransactionConfig::default();
         let term = CoordinatorTerm::new(hosted.id.clone(), epoch, config);
         let coordinator = Arc::new(RunningCoordinator {
             hosted: Arc::clone(hosted),
@@ -443,7 +446,8 @@ mod tests {
     /// enough again: its replies waited until they timed out.
     #[tokio::test]
     async fn a_coordinator_is_notified_when_its_partition_acknowledges_again() {
-        let (dir, clock) = (TempDir::new().expect("a directory"), Clock::system());
+        let dir = TempDir::new().expect("a directory");
+        let clock = Clock::system();
         let hosted = hosted(&dir);
         let partition = || hosted.lock().expect("the lock is not poisoned");
         let lead = |partition_epoch, has_eligible: bool| {
@@ -487,7 +491,8 @@ mod tests {
     /// Regression: a request that kept the coordinator busy made the broker report a failed disk.
     #[tokio::test]
     async fn the_work_of_a_coordinator_is_no_disk_operation() {
-        let (dir, clock) = (TempDir::new().expect("a directory"), Clock::system());
+        let dir = TempDir::new().expect("a directory");
+        let clock = Clock::system();
         let hosted = hosted(&dir);
         let alone = Leadership::alone(NodeId(1), LeaderEpoch(0));
         hosted.lock().expect("the lock is free").become_leader(alone, Instant::default());

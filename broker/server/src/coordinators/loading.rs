@@ -21,7 +21,8 @@ pub(super) fn read<M: PartitionMachine>(
         loader.skip_damaged();
     }
     loop {
-        let (plan, at) = (loader.plan(&*lock()?)?, loader.position());
+        let plan = loader.plan(&*lock()?)?;
+        let at = loader.position();
         let Some(plan) = plan else { return Ok(loader) };
         loader.replay(plan.load()).inspect_err(|_| checks.insist(hosted, Some(at)))?;
     }

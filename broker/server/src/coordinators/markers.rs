@@ -80,7 +80,8 @@ pub(super) async fn run(broker: Arc<Broker>, mut outbox: Outbox<Output>) {
         match in_flight.entry((delivery.partition, delivery.markers.id.clone())) {
             Entry::Occupied(mut busy) => drop(busy.insert(Some(delivery))),
             Entry::Vacant(free) => {
-                let (key, broker) = (free.key().clone(), Arc::clone(&broker));
+                let key = free.key().clone();
+                let broker = Arc::clone(&broker);
                 free.insert(None);
                 drop(deliveries.spawn(async move {
                     // After a panic, the coordinator requests the undelivered markers again.
@@ -100,7 +101,8 @@ async fn deliver(broker: &Broker, delivery: Delivery) {
             image.topic(TopicName::TRANSACTION_STATE).and_then(|one| one.partition(partition));
         state.is_some_and(|state| state.leader_epoch == epoch)
     };
-    let (mut left, mut backoff) = (markers.partitions.clone(), BACKOFF_MIN);
+    let mut left = markers.partitions.clone();
+    let mut backoff = BACKOFF_MIN;
     while is_ours() && broker.coordinators.transactions.awaits(partition, &markers) {
         left = write(broker, epoch.get(), &markers, left).await;
         if left.is_empty() {
@@ -120,7 +122,8 @@ async fn write(
 ) -> BTreeSet<TopicPartition> {
     let image = broker.image();
     let mut leaders: BTreeMap<NodeId, BTreeSet<TopicPartition>> = BTreeMap::new();
-    let (mut left, missed) = (BTreeSet::new(), missed(&image, markers));
+    let mut left = BTreeSet::new();
+    let missed = missed(&image, markers);
     for one in partitions {
         if missed.contains_key(&one.topic) {
             left.insert(one);

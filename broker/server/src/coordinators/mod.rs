@@ -7,6 +7,7 @@ mod loading;
 mod markers;
 pub mod positions;
 pub(crate) mod producer_ids;
+pub(crate) mod share_calls;
 mod share_states;
 mod tails;
 mod transaction_verification;
@@ -51,8 +52,8 @@ impl Coordinators {
         let controller = Arc::clone(&services.controller);
         // Group and share coordinators only send replies.
         let (groups, _) = Groups::new(services.clone(), group_config(config));
-        let (updates_max, reply_timeout) =
-            (config.queues.snapshot_update_records_per_snapshot, config.queues.write_timeout);
+        let updates_max = config.queues.snapshot_update_records_per_snapshot;
+        let reply_timeout = config.queues.write_timeout;
         let (share_states, _) =
             ShareStates::new(services.clone(), ShareConfig { updates_max, reply_timeout });
         let (transactions, markers) = Transactions::new(services, transaction_config(config));

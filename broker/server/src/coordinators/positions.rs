@@ -137,7 +137,9 @@ fn group(
 
 /// Adds the start offsets of a share group. It has none in a partition from which no member has fetched.
 async fn add_starts(broker: &Broker, group: &mut Group, share: &ShareGroup) {
-    let (image, mut names, mut places) = (broker.image(), Vec::new(), Vec::new());
+    let image = broker.image();
+    let mut names = Vec::new();
+    let mut places = Vec::new();
     for (id, indexes) in share.partitions() {
         let Some(topic) = image.topics().by_id(id) else { continue };
         names.extend(indexes.iter().map(|index| (topic.name.clone(), PartitionIndex(*index))));

@@ -53,7 +53,8 @@ impl Broker {
     ) -> Result<Offset, ErrorCode> {
         let all = &self.coordinators.share_states;
         let coordinator = all.at(index).ok_or(ErrorCode::NotCoordinator)?;
-        let (hosted, mut after) = (&coordinator.hosted, None);
+        let hosted = &coordinator.hosted;
+        let mut after = None;
         let obsolete = hosted.lock()?.offsets().end;
         let end = loop {
             let checkpoint = |ticket| Input::Checkpoint(ticket, after.take(), self.image());

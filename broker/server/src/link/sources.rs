@@ -126,7 +126,8 @@ impl Broker {
 
     /// Rejects a new topic that belongs at the source of a joined link. Both clusters could otherwise get a part of its records.
     pub(crate) fn check_new_topic(&self, name: &str) -> Result<(), ApiError> {
-        let (image, is_internal) = (self.image(), name.starts_with("__"));
+        let image = self.image();
+        let is_internal = name.starts_with("__");
         let joined =
             self.links.switching.coordination(&image).filter(|it| it.state != LinkState::Switched);
         match joined.filter(|_| !is_internal && image.topic(name).is_none()) {

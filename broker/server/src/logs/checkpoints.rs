@@ -50,7 +50,8 @@ impl Partitions {
         // One at a time, so that older offsets do not overwrite newer ones.
         let guard = self.dirs[log_dir].lock_checkpoints();
         let mut points = CheckpointOffsets::default();
-        let (mut moved, mut kept) = (Vec::new(), self.dirs.unopened());
+        let mut moved = Vec::new();
+        let mut kept = self.dirs.unopened();
         for hosted in self.registry.partitions_in(log_dir) {
             let Ok(partition) = hosted.lock_blocking() else {
                 kept.extend((!hosted.is_retired()).then(|| hosted.id.clone()));

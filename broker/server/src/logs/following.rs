@@ -124,7 +124,8 @@ impl Source {
     }
 
     fn forget(&self, hosted: &HostedPartition) {
-        let (mut state, key) = (self.state.lock(), hosted.key());
+        let mut state = self.state.lock();
+        let key = hosted.key();
         if state.followed.swap_remove(&key).is_some() {
             state.changed.swap_remove(&key);
             state.gone.push(key);

@@ -91,8 +91,9 @@ pub(crate) async fn read(
     bytes_max: usize,
     isolation: Isolation,
 ) -> Result<Chunk, ErrorCode> {
-    let (leader_epoch, last_fetched_epoch, synced) =
-        (LeaderEpoch::NONE, LeaderEpoch::NONE, Offset::ZERO);
+    let leader_epoch = LeaderEpoch::NONE;
+    let last_fetched_epoch = LeaderEpoch::NONE;
+    let synced = Offset::ZERO;
     let wanted = PartitionRequest {
         from,
         bytes_max,

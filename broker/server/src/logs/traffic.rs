@@ -57,7 +57,8 @@ impl TrafficMeter {
     /// Returns the average rates, unless it is too early to tell.
     pub(crate) fn rates(&self, now: Instant) -> Option<Traffic> {
         let Window { start, is_new, .. } = *self.window.lock();
-        let (end, elapsed) = (self.read(now), now.since(start.at));
+        let end = self.read(now);
+        let elapsed = now.since(start.at);
         let seconds = elapsed.max(WARM_UP).as_secs();
         (is_new || elapsed >= WARM_UP).then(|| Traffic {
             bytes_in: end.bytes_in.saturating_sub(start.bytes_in) / seconds,
@@ -76,8 +77,8 @@ mod tests {
 
     #[test]
     fn the_rates_cover_the_last_minutes_of_the_current_leadership() {
-        let (meter, at) =
-            (TrafficMeter::default(), |seconds| Instant(Duration::from_secs(seconds)));
+        let meter = TrafficMeter::default();
+        let at = |seconds| Instant(Duration::from_secs(seconds));
         let written = |seconds| {
             meter.expire(at(seconds));
             meter.rates(at(seconds)).map(|rates| rates.bytes_in)

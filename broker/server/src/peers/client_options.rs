@@ -14,7 +14,8 @@ use crate::Broker;
 impl Broker {
     /// Returns the options of a client that connects to the inter-broker listeners with this broker's credentials.
     pub fn client_options(&self, client_id: &'static str) -> ClusterOptions {
-        let (config, image) = (self.config(), self.image());
+        let config = self.config();
+        let image = self.image();
         let address = |id| {
             let endpoint =
                 image.brokers().get(id)?.endpoint(config.cluster.inter_broker.as_str())?;
@@ -37,7 +38,8 @@ impl Broker {
 
 /// Returns the broker's connector, with a shortcut to its own listener unless TLS needs the advertised host name.
 fn connector(broker: &Broker, own: Option<Address>) -> Arc<dyn Connector> {
-    let (config, inner) = (broker.config(), Arc::clone(&broker.platform.connector));
+    let config = broker.config();
+    let inner = Arc::clone(&broker.platform.connector);
     let mut listeners = config.cluster.listeners.iter();
     let listener = listeners.find(|listener| listener.name == config.cluster.inter_broker);
     let listener = listener.filter(|listener| listener.tls.is_none() && listener.bind.port != 0);

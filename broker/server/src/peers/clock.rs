@@ -19,7 +19,8 @@ const WRONG_MAX: u32 = 3;
 
 /// Runs until it is aborted.
 pub(super) async fn run(peers: Arc<Peers>) {
-    let (mut wrong, mut had_jumped) = (0, false);
+    let mut wrong = 0;
+    let mut had_jumped = false;
     loop {
         // Read the clock before sending the request, because it may jump before the response arrives.
         let sent_at = peers.clock.now();

@@ -339,7 +339,8 @@ mod tests {
     /// Found in simulation: a stale reading from a just-corrected clock confirmed a leader's wrong clock, and records expired.
     #[test]
     fn an_outdated_reading_does_not_confirm_a_wrong_clock() {
-        let (running, restarted) = (ClockCheck::default(), ClockCheck::default());
+        let running = ClockCheck::default();
+        let restarted = ClockCheck::default();
         running.compared(at(0, 0), &[0, 0]);
         for seconds in 1..=12 {
             for check in [&running, &restarted] {

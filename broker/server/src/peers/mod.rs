@@ -154,7 +154,8 @@ impl Peers {
 
     /// Opens a connection to another broker, for one of this broker's own tasks.
     pub(crate) async fn connect(&self, to: NodeId, task: &str) -> Result<Connection, PeerError> {
-        let (config, image) = (self.config(), self.controller.image());
+        let config = self.config();
+        let image = self.controller.image();
         let other = image.brokers().get(to).ok_or(PeerError::UnknownAddress)?;
         let endpoint = other.endpoint(config.cluster.inter_broker.as_str());
         let endpoint = endpoint.ok_or(PeerError::UnknownAddress)?;
@@ -255,7 +256,8 @@ impl Peers {
 
     /// Returns whether all other brokers have exited, so that their ports refuse connections. A silent broker may only be unreachable.
     pub(crate) async fn is_last_alive(&self) -> bool {
-        let (config, image) = (self.config(), self.controller.image());
+        let config = self.config();
+        let image = self.controller.image();
         for other in image.brokers().iter().filter(|other| other.id != self.node_id) {
             let listener = config.cluster.inter_broker.as_str();
             let Some(endpoint) = other.endpoint(listener) else { return false };

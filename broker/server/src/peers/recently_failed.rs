@@ -73,8 +73,8 @@ mod tests {
 
     #[test]
     fn a_broker_is_suspected_for_a_second_and_listed_for_ten_unless_it_responds() {
-        let (failed, at) =
-            (RecentlyFailed::default(), |millis| Instant(Duration::from_millis(millis)));
+        let failed = RecentlyFailed::default();
+        let at = |millis| Instant(Duration::from_millis(millis));
         failed.lost(NodeId(1), at(0));
         failed.lost(NodeId(2), at(500));
         assert_eq!(failed.now(at(999)), [NodeId(1), NodeId(2)]);

@@ -17,9 +17,9 @@ use protocol::{ErrorCode, Isolation};
 use tokio::time::timeout;
 use tracing::warn;
 
-use super::calls;
 use super::partition::{SharePartition, State};
 use crate::Broker;
+use crate::coordinators::share_calls;
 use crate::logs::reads;
 use crate::scheduling::Tenant;
 
@@ -41,7 +41,8 @@ type Letter = (i64, i16, Cause);
 
 /// Runs until it is dropped.
 pub(super) async fn run(broker: &Arc<Broker>, share: &Arc<SharePartition>) {
-    let (mut images, mut changed) = (broker.controller.subscribe(), share.changed.subscribe());
+    let mut images = broker.controller.subscribe();
+    let mut changed = share.changed.subscribe();
     let mut failures = 0_u32;
     loop {
         let Some((letters, settings)) = share.with(pending) else {
@@ -105,13 +106,14 @@ async fn write(
     let Some(name) = settings.dead_letters(&broker.config())? else { return Ok(letters.len()) };
     // A dead letter that fails again would circle forever.
     if name == share.hosted.id.topic {
-        let (first, records) = (letters[0].0, letters.len());
+        let first = letters[0].0;
+        let records = letters.len();
         warn!(group = %share.key.group, partition = %share.hosted.id, first, records, "a share group gives up on its own dead letters");
         return Ok(records);
     }
     let bytes_max = prepare_topic(broker, &name).await?;
-    let (tenant, mut batches) =
-        (Tenant::of(None, std::net::Ipv4Addr::UNSPECIFIED.into()), Vec::new());
+    let tenant = Tenant::of(None, std::net::Ipv4Addr::UNSPECIFIED.into());
+    let mut batches = Vec::new();
     let first = Offset(letters[0].0);
     if settings.copies_dead_letters {
         let chunk = reads::read(
@@ -128,7 +130,9 @@ async fn write(
         let end = batches.last().map_or(start, |batch| batch.header().next_offset());
         letters = &letters[..letters.partition_point(|letter| letter.0 < end.get())];
     }
-    let (source, letters, now) = (Arc::clone(share), letters.to_vec(), broker.date());
+    let source = Arc::clone(share);
+    let letters = letters.to_vec();
+    let now = broker.date();
     let build = move || {
         let is_wanted = |batch: &RecordBatch| {
             let first =
@@ -172,10 +176,8 @@ async fn prepare_topic(broker: &Broker, name: &TopicName) -> Result<usize, Strin
         broker.create(vec![topic]).await;
     }
     let image = broker.image();
-    let (topic, config) = (
-        image.topic(name).ok_or_else(|| format!("topic {name} does not exist"))?,
-        broker.partitions.resolve_topic(&image, name),
-    );
+    let topic = image.topic(name).ok_or_else(|| format!("topic {name} does not exist"))?;
+    let config = broker.partitions.resolve_topic(&image, name);
     match unfitness(&config) {
         Some(why) => Err(format!("topic {name} {why}")),
         None if image.links().is_copy(topic.id) => {
@@ -207,7 +209,8 @@ fn build_batch(
     let size_of = |headers: &[Header]| {
         headers.iter().map(|it| 10 + it.key.len() + len(&it.value)).sum::<usize>()
     };
-    let (mut batch, mut count) = (BatchBuilder::new(BatchOptions::default()), 0);
+    let mut batch = BatchBuilder::new(BatchOptions::default());
+    let mut count = 0;
     for (letter, record) in letters {
         let added = headers(share, letter);
         let size_with = |record: &Record| {
@@ -272,6 +275,6 @@ async fn produce(
     let response = response.map_err(|_| format!("broker {leader} does not respond"))?;
     let mut results = response.responses.into_iter().flat_map(|it| it.partition_responses);
     let result = results.next().ok_or_else(|| failed(ErrorCode::UnknownServerError))?;
-    calls::check(result.error_code)
+    share_calls::check(result.error_code)
         .map_err(|code| result.error_message.map_or_else(|| failed(code), |why| why.to_string()))
 }

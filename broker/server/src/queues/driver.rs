@@ -51,8 +51,8 @@ pub(super) async fn run(broker: Arc<Broker>, share: Arc<SharePartition>) {
 /// Runs rounds until the coordinator fences this window, or deletes or resets its state.
 async fn store(broker: &Arc<Broker>, share: &SharePartition) {
     let mut changed = share.changed.subscribe();
-    let (state_epoch, leader_epoch) =
-        (Box::pin(loading::load(broker, share)).await, share.epoch.get());
+    let state_epoch = Box::pin(loading::load(broker, share)).await;
+    let leader_epoch = share.epoch.get();
     let begin = |state: &mut State| state.begin_round(|| broker.peers.may_be_fenced());
     loop {
         let Some((round, changes)) = share.with(begin) else {
@@ -92,9 +92,12 @@ async fn store(broker: &Arc<Broker>, share: &SharePartition) {
 impl Driver {
     /// Follows the clock and the metadata, until the share-partition is no longer needed here.
     async fn keep_time(&mut self) {
-        let (broker, share) = (Arc::clone(&self.broker), Arc::clone(&self.share));
-        let (mut images, mut changed) = (broker.controller.subscribe(), share.changed.subscribe());
-        let (mut review_at, mut is_stale) = (Instant::now() + REVIEW_INTERVAL, true);
+        let broker = Arc::clone(&self.broker);
+        let share = Arc::clone(&self.share);
+        let mut images = broker.controller.subscribe();
+        let mut changed = share.changed.subscribe();
+        let mut review_at = Instant::now() + REVIEW_INTERVAL;
+        let mut is_stale = true;
         loop {
             if is_stale && !self.follow_metadata() {
                 return;
@@ -117,7 +120,8 @@ impl Driver {
 
     /// Applies the group's configuration. Returns `false` if this broker no longer leads the partition.
     fn follow_metadata(&self) -> bool {
-        let (image, key) = (self.broker.image(), &self.share.key);
+        let image = self.broker.image();
+        let key = &self.share.key;
         let settings = self.broker.resolve_group(&image, &key.group);
         self.share.with(|state| state.configure(settings, &image));
         self.broker.leads(&image, key, self.share.epoch) && !self.share.hosted.is_retired()
@@ -125,7 +129,8 @@ impl Driver {
 
     /// Ends the locks and delays that are over, and returns the time of the next one.
     fn pass_time(&mut self) -> Option<Instant> {
-        let (clock, date) = (self.broker.platform.clock, self.broker.peers.trusted_date());
+        let clock = self.broker.platform.clock;
+        let date = self.broker.peers.trusted_date();
         let now = clock.instant();
         let (tally, size, wake_at) = self.share.with_window(|window| {
             window.pass_time(now, date);
@@ -140,8 +145,9 @@ impl Driver {
     }
 
     fn report(&self, tally: &Tally) {
-        let (metrics, group, partition) =
-            (&self.share.metrics, &self.share.key.group, &self.share.hosted.id);
+        let metrics = &self.share.metrics;
+        let group = &self.share.key.group;
+        let partition = &self.share.hosted.id;
         for (kind, count) in
             Acknowledgement::ALL.iter().zip(tally.acknowledged).filter(|(_, count)| *count > 0)
         {
@@ -158,7 +164,8 @@ impl Driver {
                 if is_expired { AbandonReason::Expired } else { AbandonReason::DeliveryLimit };
             metrics.abandoned.of(reason).add(offsets.end.abs_diff(offsets.start));
             if !is_expired {
-                let (first, last) = (offsets.start, offsets.end - 1);
+                let first = offsets.start;
+                let last = offsets.end - 1;
                 warn!(%group, %partition, first, last, deliveries = count, "a share group gives up on records that no member has accepted");
             }
         }

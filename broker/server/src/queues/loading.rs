@@ -14,9 +14,9 @@ use protocol::{ErrorCode, Isolation};
 use tokio::time::timeout;
 use tracing::warn;
 
-use super::calls;
 use super::partition::SharePartition;
 use crate::Broker;
+use crate::coordinators::share_calls;
 
 /// The first delay after a failure. It doubles up to [`BACKOFF_MAX`]. A new session ends it at once.
 const BACKOFF_MIN: Duration = Duration::from_millis(100);
@@ -24,7 +24,8 @@ const BACKOFF_MAX: Duration = Duration::from_secs(10);
 
 /// Loads the window, however long that takes, and returns the state epoch.
 pub(super) async fn load(broker: &Arc<Broker>, share: &SharePartition) -> i32 {
-    let (mut changed, mut backoff) = (share.changed.subscribe(), BACKOFF_MIN);
+    let mut changed = share.changed.subscribe();
+    let mut backoff = BACKOFF_MIN;
     loop {
         let why = match try_load(broker, share).await {
             Ok(state_epoch) => {
@@ -55,7 +56,7 @@ pub(super) async fn decide(
         let why = format!("The group's partition of __share_group_state is not available: {code}.");
         share.with(|state| state.state_failure = Some(why));
     };
-    calls::decide(broker, &share.key, request, failed).await
+    share_calls::decide(broker, &share.key, request, failed).await
 }
 
 async fn try_load(broker: &Arc<Broker>, share: &SharePartition) -> Result<i32, ErrorCode> {
@@ -123,8 +124,11 @@ async fn restore_lost_state(broker: &Broker, share: &SharePartition) -> Option<(
     let key = &share.key;
     let request =
         ShareGroupDescribeRequest { group_ids: vec![text(&key.group)], ..Default::default() };
-    let group =
-        calls::call_group_coordinator(broker, &key.group, &request, 1).await.ok()?.groups.pop()?;
+    let group = share_calls::call_group_coordinator(broker, &key.group, &request, 1)
+        .await
+        .ok()?
+        .groups
+        .pop()?;
     let mut assigned = group.members.iter().flat_map(|member| &member.assignment.topic_partitions);
     assigned
         .find(|it| it.topic_id == key.topic.0 && it.partitions.contains(&key.partition.get()))?;

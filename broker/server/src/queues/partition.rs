@@ -99,7 +99,8 @@ impl State {
         &mut self,
         may_be_fenced: impl FnOnce() -> bool,
     ) -> Option<(u64, Option<Changes>)> {
-        let (window, is_wanted) = (self.window.as_mut()?, self.round_wanted > self.rounds_begun);
+        let window = self.window.as_mut()?;
+        let is_wanted = self.round_wanted > self.rounds_begun;
         if is_wanted && may_be_fenced() {
             window.touch();
         }
@@ -200,7 +201,8 @@ impl SharePartition {
         let work_for_task = |state: &State| {
             (state.window.as_ref().map(Window::version), state.round_wanted, state.sessions)
         };
-        let (before, result) = (work_for_task(&state), work(&mut state));
+        let before = work_for_task(&state);
+        let result = work(&mut state);
         if let Some(first) = state.queue.front().cloned() {
             let wanted = state.wanted_offset();
             if std::mem::replace(&mut state.wanted, wanted) != wanted && wanted.is_some() {
@@ -291,8 +293,8 @@ impl SharePartition {
             self.hosted.lock_briefly().map_or(i64::MAX, |partition| partition.offsets().end.get());
         let state = self.state.lock();
         let census = state.window.as_ref().map(Window::census);
-        let (start, census) =
-            (census.as_ref().map_or(-1, |it| it.start), census.unwrap_or_default());
+        let start = census.as_ref().map_or(-1, |it| it.start);
+        let census = census.unwrap_or_default();
         Queue {
             topic: self.hosted.id.topic.to_string(),
             partition: self.key.partition.get(),

@@ -147,7 +147,8 @@ mod tests {
 
     #[test]
     fn excess_requests_wait_and_then_are_refused_without_using_quota() {
-        let (throttle, at) = (Throttle::default(), |seconds| Instant(Duration::from_secs(seconds)));
+        let throttle = Throttle::default();
+        let at = |seconds| Instant(Duration::from_secs(seconds));
         let seconds = Duration::from_secs;
         let admit = |now| throttle.admit(1, 0.5, seconds(2), at(now));
         assert_eq!(admit(10), Ok(seconds(0)));

@@ -60,9 +60,8 @@ mod tests {
 
     #[test]
     fn a_quiet_tenant_waits_for_one_item_of_a_busy_one() {
-        let (mut turns, of) = (Turns::default(), |name: &str| {
-            Turn::Of(QuotaEntity::Topic(EntityName::Name(name.into())))
-        });
+        let mut turns = Turns::default();
+        let of = |name: &str| Turn::Of(QuotaEntity::Topic(EntityName::Name(name.into())));
         (1..=3).for_each(|item| turns.push(of("busy"), item));
         turns.push(of("quiet"), 10);
         turns.push(Turn::First, 0);

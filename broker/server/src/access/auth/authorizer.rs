@@ -49,7 +49,8 @@ impl Authorizer {
         if self.super_users.contains(requester.principal) {
             return true;
         }
-        let (mut has_acl, mut is_allowed) = (false, false);
+        let mut has_acl = false;
+        let mut is_allowed = false;
         for entry in acls.applicable_to(resource, name) {
             has_acl = true;
             if !applies_to(entry, requester) {

@@ -46,7 +46,9 @@ impl Exchange {
 fn parse(message: &[u8]) -> Option<(Option<&str>, &str)> {
     let message = std::str::from_utf8(message).ok()?;
     let mut header = message.splitn(3, ',');
-    let (binding, authzid, rest) = (header.next()?, header.next()?, header.next()?);
+    let binding = header.next()?;
+    let authzid = header.next()?;
+    let rest = header.next()?;
     let rest = rest.strip_prefix('\x01').filter(|_| ["n", "y"].contains(&binding))?;
     let token = rest.split('\x01').find_map(|pair| {
         let (scheme, token) = pair.strip_prefix("auth=")?.split_once(' ')?;

@@ -132,7 +132,8 @@ impl Login {
         if let Self::Authenticated { auth, session } = self
             && session.expires()
         {
-            let (auth, before) = (Arc::clone(auth), Some(session.clone()));
+            let auth = Arc::clone(auth);
+            let before = Some(session.clone());
             *self = Self::Pending { auth, chosen: None, before };
         }
         let Self::Pending { auth, chosen: chosen @ None, before } = self else {
@@ -215,7 +216,9 @@ impl Login {
 /// empty or equal to the user name. The password may be in the configuration, or the cluster may have a SCRAM credential for it.
 fn plain(logins: &Logins, users: &Users, token: &[u8]) -> Option<Step> {
     let mut parts = std::str::from_utf8(token).ok()?.split('\0');
-    let (authzid, user, password) = (parts.next()?, parts.next()?, parts.next()?);
+    let authzid = parts.next()?;
+    let user = parts.next()?;
+    let password = parts.next()?;
     let is_well_formed = parts.next().is_none() && !user.is_empty() && !password.is_empty();
     let is_same_user = authzid.is_empty() || authzid == user;
     let is_correct = is_password(std::iter::once(logins), users, user, password);

@@ -61,7 +61,8 @@ impl Exchange {
     /// Answers `n,,n=ada,r=…`. Channel binding is not supported, nor is an authorization identity that differs from the user.
     fn challenge(&mut self, message: Message<'_>, context: LoginContext<'_>) -> Option<Step> {
         let mut parts = message.text().splitn(3, ',');
-        let (binding, authzid) = (parts.next()?, parts.next()?);
+        let binding = parts.next()?;
+        let authzid = parts.next()?;
         let bare = Message::parse(parts.next()?.as_bytes())?;
         let user = unescape(bare.get('n')?);
         let is_same_user =
@@ -87,7 +88,8 @@ impl Exchange {
             (user.into(), Credential::Configuration, Arc::new(decoy))
         });
         let nonce = format!("{}{}", bare.get('r')?, context.unique.simple());
-        let (salt, iterations) = (to_base64(&credential.salt), credential.iterations);
+        let salt = to_base64(&credential.salt);
+        let iterations = credential.iterations;
         let challenge = format!("r={nonce},s={salt},i={iterations}");
         let binding = format!("c={}", to_base64(format!("{binding},{authzid},").as_bytes()));
         let auth_message = format!("{},{challenge}", bare.text());

@@ -64,7 +64,8 @@ fn plain_accepts_only_the_right_password() {
 
 #[test]
 fn login_steps_out_of_order_are_rejected() {
-    let (mut login, nobody) = (pending(), Image::default());
+    let mut login = pending();
+    let nobody = Image::default();
     assert_eq!(login.evaluate(b"\0ada\0hers", context(&nobody)), Err(ErrorCode::IllegalSaslState));
     let other = login.choose("SCRAM-SHA-512", Framing::Requests);
     assert_eq!(other, Err(ErrorCode::UnsupportedSaslMechanism));
@@ -92,7 +93,8 @@ fn users() -> Image {
 
 /// Returns whether SCRAM succeeds with this password, including the client's check of the broker's signature.
 fn proves(user: &str, password: &str) -> bool {
-    let (mut login, users) = (pending(), users());
+    let mut login = pending();
+    let users = users();
     assert_eq!(login.choose("SCRAM-SHA-256", Framing::Requests), Ok(()));
     let user = User { name: user.into(), password: password.into(), is_token: false };
     let mut client = Client::new(ScramHash::Sha256, &user, "nonce".into());
@@ -114,7 +116,8 @@ fn scram_accepts_only_the_right_password() {
 
 /// Returns whether `eve` can authenticate with the right password if her client echoes the nonce as transformed by `nonce_for`.
 fn repeats(nonce_for: impl Fn(&str) -> String) -> bool {
-    let (mut login, hash) = (pending(), ScramHash::Sha256);
+    let mut login = pending();
+    let hash = ScramHash::Sha256;
     assert_eq!(login.choose("SCRAM-SHA-256", Framing::Requests), Ok(()));
     let challenge = login.evaluate(b"n,,n=eve,r=mine", context(&users())).expect("a challenge");
     let nonce = Message::parse(&challenge).and_then(|message| message.get('r'));
@@ -170,7 +173,8 @@ fn invalid_scram_messages_are_rejected() {
 
 #[test]
 fn a_session_ends_with_its_token_although_no_maximum_is_configured() {
-    let (start, minute) = (Now::default(), Duration::from_secs(60));
+    let start = Now::default();
+    let minute = Duration::from_secs(60);
     let until = TimestampMs(start.wall.get() + 60_000);
     let session = |source| Session::new(&auth(), "ada", Mechanism::Plain, source, start);
     for source in [Credential::Token(until), Credential::Delegation("id".into(), until)] {

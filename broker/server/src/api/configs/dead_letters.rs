@@ -10,7 +10,7 @@ use protocol::messages::share::{DescribeShareGroupOffsetsRequest, WantedGroup};
 use crate::Broker;
 use crate::access::permissions::Permissions;
 use crate::api::prelude::*;
-use crate::queues::calls;
+use crate::coordinators::share_calls;
 use crate::queues::dead_letters::unfitness;
 
 const TOPIC: &str = "errors.deadletterqueue.topic.name";
@@ -59,12 +59,12 @@ pub(super) async fn authorize(
     let request = DescribeShareGroupOffsetsRequest {
         groups: vec![WantedGroup { group_id: wire(&resource.name), topics: None }],
     };
-    let group = calls::call_group_coordinator(broker, &resource.name, &request, 0).await.and_then(
-        |mut response| {
+    let group = share_calls::call_group_coordinator(broker, &resource.name, &request, 0)
+        .await
+        .and_then(|mut response| {
             let group = response.groups.pop().unwrap_or_default();
-            calls::check(group.error_code).map(|()| group)
-        },
-    );
+            share_calls::check(group.error_code).map(|()| group)
+        });
     match group {
         Ok(group) => group.topics.iter().try_for_each(|topic| {
             require(Operation::Read, &topic.topic_name, "each topic of the group")

@@ -337,7 +337,8 @@ mod tests {
         session.lock().park(seen, signal.waker());
         assert!(signal.fired().now_or_never().is_some());
 
-        let (seen, signal) = (session.lock().additions(), Signal::after(1));
+        let seen = session.lock().additions();
+        let signal = Signal::after(1);
         session.lock().park(seen, signal.waker());
         let moved = sessions.open(Instant::default(), opening(id, 2, vec![wanted(2, 9)], vec![]));
         moved.expect("the session is known");

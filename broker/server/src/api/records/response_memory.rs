@@ -52,7 +52,8 @@ impl ResponseMemory {
 
     /// Returns whether the responses to this address must be small.
     pub(crate) fn is_scarce(&self, address: IpAddr) -> bool {
-        let (held, share) = (self.held.lock(), self.budget / SHARES);
+        let held = self.held.lock();
+        let share = self.budget / SHARES;
         let has_full_share = held.get(&address).is_some_and(|bytes| *bytes >= share);
         let counted_max = if has_full_share { usize::MAX } else { share };
         held.values().map(|bytes| counted_max.min(*bytes)).sum::<usize>() >= self.budget

@@ -21,15 +21,13 @@ use std::time::Duration;
 use engine::group::GroupId;
 use engine::group::share::{ShareAction, ShareAdmin, StateWork};
 use engine::machine::ApiError;
-use engine::share::{Key, Reply, Request, Stored};
-use futures::{StreamExt, stream};
-use protocol::ids::{PartitionIndex, TopicId};
+use engine::share::Request;
+use protocol::ids::TopicId;
 use protocol::{ErrorCode, messages};
-use tokio::time::{Instant, timeout_at};
 
 use super::pipeline::{Row, row};
 use crate::Broker;
-use crate::queues::calls;
+use crate::coordinators::share_calls::call_states;
 
 pub(super) const APIS: &[Row] = &[
     row::<messages::AlterShareGroupOffsetsRequest>(),
@@ -48,45 +46,6 @@ pub(super) const APIS: &[Row] = &[
 
 /// The maximum time that an administrator's request waits for the share coordinators.
 const ADMIN_WAIT: Duration = Duration::from_secs(10);
-/// The maximum number of requests to share coordinators in flight for one request of a client.
-const IN_FLIGHT_MAX: usize = 256;
-
-/// Sends requests about partitions of a group to their share coordinators, and returns the replies in the same order.
-async fn call_states(
-    broker: &Broker,
-    group: &str,
-    requests: Vec<(TopicId, i32, Request)>,
-    wait: Duration,
-) -> Vec<Result<Reply, ErrorCode>> {
-    let (deadline, group) = (Instant::now() + wait, std::sync::Arc::<str>::from(group));
-    if !requests.is_empty() {
-        drop(timeout_at(deadline, calls::create_state_topic(broker)).await);
-    }
-    let call = |(topic, index, request)| {
-        let key = Key { group: group.clone(), topic, partition: PartitionIndex(index) };
-        async move {
-            let decided = timeout_at(deadline, calls::decide(broker, &key, &request, |_| ()));
-            decided.await.unwrap_or(Err(ErrorCode::CoordinatorNotAvailable))
-        }
-    };
-    let calls: Vec<_> = requests.into_iter().map(call).collect();
-    stream::iter(calls).buffered(IN_FLIGHT_MAX).collect().await
-}
-
-impl Broker {
-    /// Asks the share coordinators for the progress of a group in these partitions. Returns `None` unless all of them respond in time.
-    pub async fn share_progress(
-        &self,
-        group: &str,
-        partitions: &[(TopicId, i32)],
-        wait: Duration,
-    ) -> Option<Vec<Stored>> {
-        let requests =
-            partitions.iter().map(|&(topic, index)| (topic, index, Request::Summarize)).collect();
-        let stored = |reply| if let Ok(Reply::State(stored)) = reply { Some(stored) } else { None };
-        call_states(self, group, requests, wait).await.into_iter().map(stored).collect()
-    }
-}
 
 async fn administer(
     broker: &Broker,

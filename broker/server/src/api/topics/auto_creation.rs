@@ -69,7 +69,8 @@ impl Broker {
                     return warn!(topics, %error, "cannot create topics on first use");
                 }
             };
-        let (mut created, mut refused) = (Vec::new(), Vec::new());
+        let mut created = Vec::new();
+        let mut refused = Vec::new();
         for (name, outcome) in names.iter().zip(outcomes) {
             match outcome {
                 Ok(_) => created.push(name),

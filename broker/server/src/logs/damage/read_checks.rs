@@ -56,9 +56,11 @@ impl ReadChecks {
             Scrutiny::All => true,
             Scrutiny::Sample => self.spend(records.len()),
         };
-        let (mut next, mut epoch) = (from, LeaderEpoch::NONE);
+        let mut next = from;
+        let mut epoch = LeaderEpoch::NONE;
         let mut checked = batches(records.clone()).take(if is_thorough { usize::MAX } else { 1 });
-        let (mut size, mut last_gap) = (0, None);
+        let mut size = 0;
+        let mut last_gap = None;
         let are_intact = checked.all(|batch| {
             let Ok(batch) = batch else { return false };
             let header = batch.header();

@@ -99,7 +99,9 @@ impl Scrubber {
                 Ok(Some(gap)) => match repair::has_records(&self.partitions, hosted, &gap).await {
                     Ok(true) => Damage::Missing(gap.start),
                     Ok(false) | Err(RepairError::NoOtherReplica) => {
-                        let (partition, from, to) = (&hosted.id, gap.start.get(), gap.end.get());
+                        let partition = &hosted.id;
+                        let from = gap.start.get();
+                        let to = gap.end.get();
                         warn!(%partition, from, to, "no in-sync replica has these offsets; unless the topic was compacted once, their records are lost");
                         is_flawed = true;
                         continue;
@@ -134,7 +136,8 @@ impl Scrubber {
                 let Some(mut held) = hosted.lock().ok().filter(|it| it.is_in_service()) else {
                     return;
                 };
-                let (partition, base) = (&hosted.id, segment.base());
+                let partition = &hosted.id;
+                let base = segment.base();
                 match held.log_mut().rebuild_aborted(base) {
                     Ok(()) => {
                         warn!(%partition, %base, "rebuilt a transaction index that failed its check")

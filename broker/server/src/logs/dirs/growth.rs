@@ -56,7 +56,8 @@ impl Growth {
     fn rate(&self, window_ms: u64) -> Option<u64> {
         let mut earlier = self.samples.iter().rev();
         let newest = earlier.next()?;
-        let (mut end, mut slowest) = (newest, u64::MAX);
+        let mut end = newest;
+        let mut slowest = u64::MAX;
         for _ in 0..WINDOWS {
             let start = earlier.find(|sample| sample.age_ms(end.at) >= window_ms)?;
             slowest = slowest.min(per_day(start.peak_bytes, end.peak_bytes, start.age_ms(end.at)));

@@ -88,7 +88,8 @@ impl LogDirs {
         has_metadata: bool,
     ) -> Result<Self, LogsError> {
         let Platform { disk, random, .. } = platform;
-        let (paths, node_id) = (&config.cluster.log_dirs, config.cluster.node_id);
+        let paths = &config.cluster.log_dirs;
+        let node_id = config.cluster.node_id;
         let wanted = match config.node.cluster_id.as_deref() {
             Some(text) => {
                 Some(ClusterId::new(text).ok_or_else(|| LogsError::ClusterId(text.to_owned()))?)
@@ -163,7 +164,8 @@ impl LogDirs {
     /// Returns every partition in the dirs, and finishes any deletions that were interrupted when the broker stopped. A partition
     /// in two dirs is an error, unless one dir was restored from an older copy: then the restored replica is set aside.
     pub(crate) fn find(&self) -> io::Result<Found> {
-        let (mut found, mut moves) = (Vec::<FoundLog>::new(), Vec::new());
+        let mut found = Vec::<FoundLog>::new();
+        let mut moves = Vec::new();
         let mut places = HashMap::new();
         let folders = dir::recover_moves(&self.stores().collect::<Vec<_>>())?;
         for (&LogDir { id: log_dir, store: ref dir, .. }, folders) in self.iter().zip(folders) {

@@ -128,7 +128,8 @@ mod tests {
 
     #[test]
     fn a_long_wait_for_a_lock_ends_but_does_not_make_the_disk_hang() {
-        let (monitor, mutex) = (DiskMonitor::new(1, Duration::from_millis(1), 8), Mutex::new(()));
+        let monitor = DiskMonitor::new(1, Duration::from_millis(1), 8);
+        let mutex = Mutex::new(());
         let _held = mutex.lock();
         std::thread::scope(|scope| {
             let waiter = scope.spawn(|| monitor.lock(&mutex, Patience::Brief).is_none());

@@ -96,7 +96,8 @@ impl Moves {
 
     pub(super) fn add(&self, hosted: Arc<HostedPartition>, target: LogDirId, folders: Move) {
         assert_ne!(hosted.log_dir(), target, "a replica moves to another log dir");
-        let (id, progress) = (hosted.id.clone(), Mutex::default());
+        let id = hosted.id.clone();
+        let progress = Mutex::default();
         self.pending.lock().insert(id, Arc::new(PendingMove { hosted, target, folders, progress }));
         self.added.notify_one();
     }

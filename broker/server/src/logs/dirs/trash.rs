@@ -76,7 +76,8 @@ impl LogDirs {
 
     fn note_trashed(&self, log_dir: LogDirId, log: TrashedLog) {
         let files = self[log_dir].store.trashed_files(&log).unwrap_or_default();
-        let (bytes, inodes) = (files.iter().sum(), files.len() as u64 + 1);
+        let bytes = files.iter().sum();
+        let inodes = files.len() as u64 + 1;
         self.trash.lock().insert((log.key(), log_dir), TrashedCopy { log_dir, log, bytes, inodes });
     }
 

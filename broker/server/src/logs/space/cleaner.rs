@@ -199,7 +199,8 @@ impl Cleaner<'_> {
     /// Compacts one log.
     fn round(&self, job: &Job) -> Outcome {
         let began = self.partitions.services.platform.clock.instant();
-        let (read, left) = (Cell::new(0), Cell::new(0));
+        let read = Cell::new(0);
+        let left = Cell::new(0);
         let throttle = Throttle::new(self.partitions);
         let pace = |bytes| {
             throttle.pass(bytes)?;

@@ -14,7 +14,8 @@ use crate::logs::dirs::TrashedCopy;
 impl Partitions {
     /// Returns the topics in the trash, oldest deletion first.
     pub fn deleted_topics(&self) -> Vec<DeletedTopic> {
-        let (image, delay) = (self.image(), self.config().topics.topic_delete_delay_ms);
+        let image = self.image();
+        let delay = self.config().topics.topic_delete_delay_ms;
         let sizes = self.holdings(&image, |copy| copy.bytes).into_iter();
         let sizes = BTreeMap::from_iter(sizes.map(|(it, bytes)| (it.topic.id, bytes as i64)));
         let describe = |trashed: &std::sync::Arc<TrashedTopic>| DeletedTopic {

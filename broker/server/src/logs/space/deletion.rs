@@ -57,7 +57,9 @@ impl Partitions {
         circumstances: &Circumstances,
     ) -> Result<Range<Offset>, ErrorCode> {
         let deleted = partition.delete(reason, circumstances)?;
-        let (id, from, to) = (&hosted.id, deleted.start, deleted.end);
+        let id = &hosted.id;
+        let from = deleted.start;
+        let to = deleted.end;
         let limit = match reason {
             _ if deleted.is_empty() => return Ok(deleted),
             // The caller knows who has asked, and waits for the checkpoint itself.
@@ -121,7 +123,8 @@ impl Partitions {
 
     /// Deletes records early for a replica whose disk is under pressure. Returns how far each partition may be deleted. Blocks.
     pub(crate) fn free_space(&self, request: &FreeSpace) -> Vec<NewStart> {
-        let (image, replica) = (self.image(), NodeId(request.replica));
+        let image = self.image();
+        let replica = NodeId(request.replica);
         let free = |wanted: &NewStart| {
             let topic = image.topics().by_id(TopicId(wanted.topic_id))?;
             let known = topic.partition(PartitionIndex(wanted.partition))?;
@@ -153,7 +156,9 @@ impl Partitions {
         deleted: Range<Offset>,
         replica: NodeId,
     ) {
-        let (id, from, to) = (&hosted.id, deleted.start, deleted.end);
+        let id = &hosted.id;
+        let from = deleted.start;
+        let to = deleted.end;
         self.services.metrics.totals.records_deleted_early.add(to.get().abs_diff(from.get()));
         warn!(partition = %id, %from, %to, %replica, "deleted records before their retention time, because a disk is under pressure");
         let last = to.get() - 1;

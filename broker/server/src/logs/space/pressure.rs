@@ -147,11 +147,13 @@ impl Partitions {
 
     /// Returns the partitions in a log dir whose topics have `retention.min.ms`, each with the start 0.
     fn opted_in(&self, log_dir: LogDirId) -> Starts {
-        let (image, all) = (self.image(), self.partitions_with(|policy| policy.min_ms.is_some()));
+        let image = self.image();
+        let all = self.partitions_with(|policy| policy.min_ms.is_some());
         let here = all.into_iter().filter(|(hosted, _)| hosted.log_dir() == log_dir);
         let starts = here.filter_map(|(hosted, _)| {
             let known = image.topics().by_id(hosted.topic_id)?.partition(hosted.id.partition)?;
-            let (topic_id, partition) = (hosted.topic_id.0, hosted.id.partition.get());
+            let topic_id = hosted.topic_id.0;
+            let partition = hosted.id.partition.get();
             let leader_epoch = known.leader_epoch.get();
             Some((known.leader?, NewStart { topic_id, partition, leader_epoch, start: 0 }))
         });

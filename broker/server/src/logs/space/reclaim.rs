@@ -36,7 +36,8 @@ impl Partitions {
         let mut partition = hosted.lock_blocking().ok().filter(|it| !it.has_unwritten_start())?;
         let mut log = partition.log_mut();
         let oldest = log.segment_snapshots().next().filter(|it| it.base() < log.start_offset())?;
-        let (live, free) = (oldest.live_bytes().ok()?, log.disk().free_bytes(log.dir()).ok()?);
+        let live = oldest.live_bytes().ok()?;
+        let free = log.disk().free_bytes(log.dir()).ok()?;
         if !is_rewritten(&live, free) {
             return None;
         }
@@ -105,7 +106,8 @@ impl Partitions {
         let wanted = self.free_bytes_min();
         while free < wanted.saturating_add(wanted / 4) {
             // The old files go at the end of each round.
-            let (before, mut room) = (free, free);
+            let before = free;
+            let mut room = free;
             for Prediction { effect, shared } in &mut *predictions {
                 if let Some((_, live)) = shared.take_if(|(_, live)| is_rewritten(live, room)) {
                     (room, free) = (room - (live.end - live.start), free + live.start);

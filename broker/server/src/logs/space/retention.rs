@@ -60,7 +60,8 @@ impl Partitions {
 
     /// Deletes the old segments of a log dir. Their files stay until [`Self::remove_files`].
     pub(in crate::logs) fn delete_old_segments(&self, log_dir: LogDirId) {
-        let (now, topics) = (self.services.platform.clock.instant(), self.registry.topics());
+        let now = self.services.platform.clock.instant();
+        let topics = self.registry.topics();
         for topic in topics.all() {
             for hosted in topic.partitions.iter().flatten().filter(|it| it.log_dir() == log_dir) {
                 match self.retain(hosted, &topic.config) {
@@ -108,8 +109,9 @@ impl Partitions {
         }
         self.services.metrics.totals.segments_deleted.add(retained.segments as u64);
         if retained.segments > 0 {
-            let (segments, bytes, start) =
-                (retained.segments, retained.bytes, partition.offsets().start.get());
+            let segments = retained.segments;
+            let bytes = retained.bytes;
+            let start = partition.offsets().start.get();
             info!(partition = %hosted.id, segments, bytes, start, "deleted old segments");
         }
         Ok(retained.removal)

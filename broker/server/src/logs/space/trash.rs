@@ -224,7 +224,8 @@ fn report(partitions: &Partitions, topics: Vec<DeletedTopic>, why: &str) {
 
 /// Erases the files that a log dir still has of purged topics. `swept` is the last purge for which its strays were searched.
 pub(super) async fn erase(partitions: &Arc<Partitions>, log_dir: LogDirId, swept: &mut u64) {
-    let (needless, image) = (partitions.needless_trash(log_dir), partitions.image());
+    let needless = partitions.needless_trash(log_dir);
+    let image = partitions.image();
     let has_news = std::mem::replace(swept, image.trash().last_purge()) != *swept;
     if needless.is_empty() && !has_news {
         return;

@@ -30,7 +30,8 @@ impl Partitions {
         partition: &mut Partition,
     ) {
         let Some(history) = image.trash().history(hosted.topic_id) else { return };
-        let (end, now) = (partition.offsets().end, self.services.peers.date());
+        let end = partition.offsets().end;
+        let now = self.services.peers.date();
         let fate = |producer, began| history.fate(producer, &hosted.id, began);
         let are_ended =
             hosted.write(|| partition.end_old_transactions(history.state.epoch, fate, now));

@@ -113,7 +113,8 @@ impl Flusher {
 
     /// Makes the small appends durable with one sync, and passes the other requests to the segment flushers.
     async fn write_journal(&self, requests: Vec<SyncRequest>) {
-        let (mut taken, mut tasks) = (Vec::new(), Vec::new());
+        let mut taken = Vec::new();
+        let mut tasks = Vec::new();
         let works = !self.dir().has_failed();
         for request in requests {
             let hosted = &request.hosted;
@@ -144,7 +145,8 @@ impl Flusher {
     }
 
     fn acknowledge(&self, results: impl Iterator<Item = (SyncRequest, Option<Journaled>)>) {
-        let (mut released, mut followers) = (Vec::new(), Vec::new());
+        let mut released = Vec::new();
+        let mut followers = Vec::new();
         for (request, result) in results {
             let noted = result.and_then(|journaled| {
                 let mut partition = request.hosted.try_lock()?;
@@ -230,7 +232,8 @@ impl Flusher {
         let (Ok(flushed), Ok(mut partition)) = (flushed, hosted.lock_blocking()) else {
             return false;
         };
-        let (released, following) = (partition.flushed(flushed), partition.following());
+        let released = partition.flushed(flushed);
+        let following = partition.following();
         drop(partition);
         self.queue().wakes().hand_over(released);
         if let Some(Following { leader, .. }) = following {

@@ -41,7 +41,8 @@ mod tests {
     #[test]
     fn it_is_the_share_of_the_time_that_slow_waits_cover() {
         for (interval, wait, percent) in [(5, 5, 0), (100, 50, 50), (10, 600, 100)] {
-            let (mut saturation, mut now) = (Saturation::default(), Instant::now() + WINDOW);
+            let mut saturation = Saturation::default();
+            let mut now = Instant::now() + WINDOW;
             for _ in 0..100_000 / interval {
                 now += Duration::from_millis(interval);
                 saturation.record(now - Duration::from_millis(wait), now);

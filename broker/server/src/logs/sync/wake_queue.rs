@@ -79,8 +79,10 @@ mod tests {
         let waker = Arc::clone(&wakes);
         let waker = tokio::spawn(async move { waker.run(receiver).await });
         for _ in 0..100 {
-            let (one, other) = (Signal::after(1), Signal::after(1));
-            let (wakes, due) = (Arc::clone(&wakes), vec![one.waker(), other.waker()]);
+            let one = Signal::after(1);
+            let other = Signal::after(1);
+            let wakes = Arc::clone(&wakes);
+            let due = vec![one.waker(), other.waker()];
             let thread = std::thread::Builder::new().spawn(move || wakes.hand_over(due));
             one.fired().await;
             other.fired().await;

@@ -1,21 +1,63 @@
 //! Requests to the coordinators of a share group, on whichever brokers they are.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use client::connection::Call;
 use engine::reconcile::CoordinatorKind;
 use engine::share::{Key, Reply, Request, Stored};
+use futures::{StreamExt, stream};
 use protocol::ErrorCode;
 use protocol::fields::text;
-use protocol::ids::{NodeId, TopicName};
+use protocol::ids::{NodeId, PartitionIndex, TopicId, TopicName};
 use protocol::messages::share_state::*;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::Broker;
 
 /// The first delay before a request is repeated. It doubles up to [`BACKOFF_MAX`]. New metadata ends it at once.
 const BACKOFF_MIN: Duration = Duration::from_millis(10);
 const BACKOFF_MAX: Duration = Duration::from_secs(1);
+/// The maximum number of requests to share coordinators in flight for one request of a client.
+const IN_FLIGHT_MAX: usize = 256;
+
+/// Sends requests about partitions of a group to their share coordinators, and returns the replies in the same order.
+pub(crate) async fn call_states(
+    broker: &Broker,
+    group: &str,
+    requests: Vec<(TopicId, i32, Request)>,
+    wait: Duration,
+) -> Vec<Result<Reply, ErrorCode>> {
+    let deadline = Instant::now() + wait;
+    let group = Arc::<str>::from(group);
+    if !requests.is_empty() {
+        drop(timeout_at(deadline, create_state_topic(broker)).await);
+    }
+    let call = |(topic, index, request)| {
+        let key = Key { group: group.clone(), topic, partition: PartitionIndex(index) };
+        async move {
+            let decided = timeout_at(deadline, decide(broker, &key, &request, |_| ()));
+            decided.await.unwrap_or(Err(ErrorCode::CoordinatorNotAvailable))
+        }
+    };
+    let calls: Vec<_> = requests.into_iter().map(call).collect();
+    stream::iter(calls).buffered(IN_FLIGHT_MAX).collect().await
+}
+
+impl Broker {
+    /// Asks the share coordinators for the progress of a group in these partitions. Returns `None` unless all of them respond in time.
+    pub(super) async fn share_progress(
+        &self,
+        group: &str,
+        partitions: &[(TopicId, i32)],
+        wait: Duration,
+    ) -> Option<Vec<Stored>> {
+        let requests =
+            partitions.iter().map(|&(topic, index)| (topic, index, Request::Summarize)).collect();
+        let stored = |reply| if let Ok(Reply::State(stored)) = reply { Some(stored) } else { None };
+        call_states(self, group, requests, wait).await.into_iter().map(stored).collect()
+    }
+}
 
 /// Repeats a request until a share coordinator has decided on it. `failed` gets each other error.
 pub(crate) async fn decide(
@@ -25,7 +67,8 @@ pub(crate) async fn decide(
     mut failed: impl FnMut(ErrorCode),
 ) -> Result<Reply, ErrorCode> {
     use ErrorCode::{FencedLeaderEpoch, FencedStateEpoch, InvalidRequest};
-    let (mut images, mut backoff) = (broker.controller.subscribe(), BACKOFF_MIN);
+    let mut images = broker.controller.subscribe();
+    let mut backoff = BACKOFF_MIN;
     loop {
         drop(images.borrow_and_update());
         match call(broker, key, request.clone()).await {
@@ -70,7 +113,9 @@ async fn call_remote(
     key: &Key,
     request: Request,
 ) -> Result<Reply, ErrorCode> {
-    let (group_id, topic_id, partition) = (text(&key.group), key.topic.0, key.partition.get());
+    let group_id = text(&key.group);
+    let topic_id = key.topic.0;
+    let partition = key.partition.get();
     macro_rules! send {
         ($version:literal, $request:ident $({ $field:ident })?, $topic:ident, $item:expr) => {{
             let request = $request { group_id, topics: vec![$topic { topic_id, partitions: vec![$item] }], $($field)? };
@@ -97,7 +142,9 @@ async fn call_remote(
         Request::Read { leader_epoch, epoch_starts } => {
             let reading = Reading { partition, leader_epoch, epoch_starts };
             let it = send!(0, ReadShareGroupStateRequest, ReadStateData, reading);
-            let (state_epoch, start, batches) = (it.state_epoch, it.start_offset, it.state_batches);
+            let state_epoch = it.state_epoch;
+            let start = it.start_offset;
+            let batches = it.state_batches;
             let stored = Stored { state_epoch, leader_epoch, start, batches, finished: 0 };
             return Ok(Reply::State(stored));
         }
@@ -105,7 +152,8 @@ async fn call_remote(
             let reading = Reading { partition, ..Reading::default() };
             let it = send!(1, ReadShareGroupStateSummaryRequest, ReadStateData, reading);
             let StateSummary { state_epoch, leader_epoch, start_offset: start, .. } = it;
-            let (finished, batches) = (it.delivery_complete_count, Vec::new());
+            let finished = it.delivery_complete_count;
+            let batches = Vec::new();
             return Ok(Reply::State(Stored {
                 state_epoch,
                 leader_epoch,
