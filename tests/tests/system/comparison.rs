@@ -1,4 +1,4 @@
-//! The suites of `bench/compare`. Each runs briefly on all its brokers, so that it still works when somebody needs it.
+//! Runs each suite of `bench/compare` briefly against all its brokers, to check that it still works.
 
 use std::collections::BTreeSet;
 use std::fs;

@@ -8,7 +8,7 @@
 //! | `space` | everything that deletes records: retention, budgets, disk pressure, the trash and compaction |
 //! | `damage` | finding and repairing damage, and the conditions that the controller hears of |
 //!
-//! Nothing here knows of requests, coordinators or links. All that it needs from the rest of the node is in its `Services`.
+//! This module does not depend on requests, coordinators or links. It reaches the rest of the node only through its `Services`.
 
 mod checkpoints;
 pub(crate) mod damage;

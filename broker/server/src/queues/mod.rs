@@ -1,7 +1,7 @@
 //! The share-partitions that this broker delivers, and the sessions of their members (KIP-932).
 //!
 //! A [`Session`](sessions::Session) has an [`Attachment`] to each of its share-partitions. The first attachment creates the
-//! [`SharePartition`], and its [`driver`] then loads it, stores its changes, and closes it when it is no longer needed.
+//! [`SharePartition`]. A [`driver`] task then loads the share-partition and stores its changes, until no session needs it.
 //!
 //! Locks are taken in this order: the sessions, one session, the list of share-partitions, one share-partition. None is held while the
 //! log's partition is locked.
