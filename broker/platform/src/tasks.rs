@@ -1,4 +1,4 @@
-//! The background tasks of a node. None of them can die unnoticed, and leave a node that keeps its role without doing its work.
+//! The background tasks of a node. A task that died unnoticed would leave a node that keeps its role without doing its work.
 //!
 //! A task whose state can be rebuilt is restarted after a panic. Any other is vital: its panic stops the node.
 
