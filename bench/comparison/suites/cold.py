@@ -6,6 +6,7 @@ Requires root: the broker runs in a control group with a memory limit.
 import ctypes
 import mmap
 import os
+import sys
 import time
 
 from ..cgroups import ControlGroup
@@ -68,6 +69,8 @@ def read_old_records(trial):
         while not seen or reader.poll() is None and time.monotonic() - started < seconds - 2:
             time.sleep(0.5)
             seen.append(look())
+        if reader.poll():
+            sys.exit("the reader of old records has failed")
     took = time.monotonic() - began
     rows = {"before": before, "meanwhile": map(min, zip(*seen))}
     figures = {f"{when}: % in memory, {age} s old": share for when, row in rows.items() for age, share in zip(ages, row)}

@@ -4,6 +4,7 @@ import functools
 import socket
 import ssl
 import struct
+import sys
 import time
 
 from .. import wire
@@ -143,9 +144,12 @@ def beside_noise(broker, quiet, noisy, *noise):
     warm_up(broker, p99)
     alone = p99()
     others = command(broker, "bench", "produce", "-t", "noisy", "-s", SIZE, *noise, "-d", f"{seconds + 3}s", *topic, connection=noisy)
-    with background("nice", "-n", 19, *others):
+    with background("nice", "-n", 19, *others) as process:
         time.sleep(fixed(2, 0))
-        return alone, p99()
+        beside = p99()
+        if process.poll():
+            sys.exit("the noisy clients have failed")
+    return alone, beside
 
 
 def neighbour(trial):
