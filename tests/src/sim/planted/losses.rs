@@ -18,13 +18,6 @@ pub(super) const FAULTS: &[Planted] = &[
         wrong: "false",
     },
     Planted {
-        fault: "a starting broker purges a topic before the wrong date of its deletion is corrected (found by a seed)",
-        by: By::Losses,
-        file: "broker/server/src/logs/space/trash.rs",
-        place: "date.filter(|_| «is_corrected»)",
-        wrong: "true",
-    },
-    Planted {
         fault: "the disk of one follower costs all replicas their records (was a real bug)",
         by: By::Losses,
         file: "broker/engine/src/partition/deletion.rs",

@@ -35,6 +35,9 @@ const CORRECTION_WAIT: Duration = Duration::from_secs(15);
 /// A topic, and the time of its last deletion.
 type Deletion = (TopicId, TimestampMs);
 
+/// A deletion, and the date from which its delay counts. That is the time of the deletion, unless it has been corrected.
+type DatedDeletion = (Deletion, TimestampMs);
+
 /// The ages of deletions or undeletions, by the monotonic clock.
 #[derive(Default)]
 struct Ages {
@@ -67,39 +70,39 @@ struct Expiry {
 }
 
 impl Expiry {
-    fn new(image: &Image) -> Self {
-        let inherited = deletions(image).map(|(deletion, _)| deletion).collect();
+    fn new(deletions: &[DatedDeletion]) -> Self {
+        let inherited = deletions.iter().map(|(deletion, _)| *deletion).collect();
         Self { ages: Ages::default(), inherited, trusted_since: None }
     }
 
     /// Returns the deletions that are at least `delay` old. `date` is `None` while the wall clock cannot be trusted.
     fn expired(
         &mut self,
-        image: &Image,
+        deletions: &[DatedDeletion],
         now: Instant,
         date: Option<TimestampMs>,
         delay: Duration,
     ) -> Vec<Deletion> {
-        let timed = self.ages.older_than(now, deletions(image).map(|(it, _)| it), delay);
+        let timed = self.ages.older_than(now, deletions.iter().map(|(it, _)| *it), delay);
         self.trusted_since = date.and(self.trusted_since.or(Some(now)));
         let is_corrected =
             self.trusted_since.is_some_and(|since| now.since(since) >= CORRECTION_WAIT);
         let Some(date) = date.filter(|_| is_corrected) else { return timed };
         let latest = date.get().saturating_sub(delay.as_millis() as i64);
         let dated =
-            deletions(image).filter(|(it, at)| self.inherited.contains(it) && at.get() <= latest);
-        dated.map(|(it, _)| it).chain(timed).collect()
+            deletions.iter().filter(|(it, at)| self.inherited.contains(it) && at.get() <= latest);
+        dated.map(|(it, _)| *it).chain(timed).collect()
     }
 
     /// Returns the deletions that this process has seen happen, and whose dates are too early. Each comes with the right one.
     fn misdated(
         &self,
-        image: &Image,
+        deletions: &[DatedDeletion],
         now: Instant,
         date: TimestampMs,
-    ) -> Vec<(Deletion, TimestampMs)> {
-        let witnessed = deletions(image).filter(|(it, _)| !self.inherited.contains(it));
-        let corrected = witnessed.filter_map(|(deletion, at)| {
+    ) -> Vec<DatedDeletion> {
+        let witnessed = deletions.iter().filter(|(it, _)| !self.inherited.contains(it));
+        let corrected = witnessed.filter_map(|&(deletion, at)| {
             let right =
                 date.get() - now.since(*self.ages.first_seen.get(&deletion)?).as_millis() as i64;
             (right - at.get() > SKEW_MAX.as_millis() as i64)
@@ -109,9 +112,9 @@ impl Expiry {
     }
 }
 
-fn deletions(image: &Image) -> impl Iterator<Item = (Deletion, TimestampMs)> {
+fn deletions(image: &Image) -> Vec<DatedDeletion> {
     let deleted = image.trash().oldest_first().into_iter();
-    deleted.map(|it| ((it.topic.id, it.deleted_at), image.trash().kept_from(it)))
+    deleted.map(|it| ((it.topic.id, it.deleted_at), image.trash().kept_from(it))).collect()
 }
 
 fn unsettled(image: &Image) -> impl Iterator<Item = Deletion> {
@@ -124,7 +127,7 @@ fn unsettled(image: &Image) -> impl Iterator<Item = Deletion> {
 pub(super) async fn run(partitions: Arc<Partitions>, stored: StoredBytes) {
     let partitions = &*partitions;
     let Services { platform, peers, controller, .. } = &partitions.services;
-    let mut expiry = Expiry::new(&partitions.image());
+    let mut expiry = Expiry::new(&deletions(&partitions.image()));
     let mut undeleted = Ages::default();
     loop {
         sleep(INTERVAL).await;
@@ -132,7 +135,8 @@ pub(super) async fn run(partitions: Arc<Partitions>, stored: StoredBytes) {
         let config = partitions.config();
         let now = platform.clock.instant();
         let delay = Duration::from_millis(config.topics.topic_delete_delay_ms.unsigned_abs());
-        let expired = expiry.expired(&image, now, peers.trusted_date(), delay);
+        let deletions = deletions(&image);
+        let expired = expiry.expired(&deletions, now, peers.trusted_date(), delay);
         let settling = SETTLING.max(2 * config.transactions.transaction_max_timeout);
         let settled = undeleted.older_than(now, unsettled(&image), settling);
         if is_planner(partitions, &image) {
@@ -148,7 +152,7 @@ pub(super) async fn run(partitions: Arc<Partitions>, stored: StoredBytes) {
         // A clock that is in doubt may be the wrong one, unless it is the only one.
         let now = platform.clock.now();
         if peers.clock_check.wrong_by(now).is_none() {
-            let misdated = expiry.misdated(&image, now.instant, peers.date());
+            let misdated = expiry.misdated(&deletions, now.instant, peers.date());
             if !misdated.is_empty() {
                 let request = RedateDeletions { topics: misdated };
                 drop(controller.submit_within(request, CONTROLLER_WAIT).await);
@@ -238,4 +242,46 @@ pub(super) async fn erase(partitions: &Arc<Partitions>, log_dir: LogDirId, swept
         }
     };
     partitions.round(erase).await;
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const DELAY: Duration = Duration::from_secs(86_400);
+    const TODAY: TimestampMs = TimestampMs(1_800_000_000_000);
+    const LAST_WEEK: TimestampMs = TimestampMs(TODAY.0 - 7 * 86_400_000);
+    const DELETION: Deletion = (TopicId::ZERO, LAST_WEEK);
+
+    /// Regression: a clock that was behind had dated the deletion, and a broker that started right after it purged the topic.
+    #[test]
+    fn a_starting_broker_waits_until_a_witness_has_corrected_the_date() {
+        let misdated = [(DELETION, LAST_WEEK)];
+        let mut witness = Expiry::new(&[]);
+        let mut starting = Expiry::new(&misdated);
+        let start = Instant::default();
+        assert_eq!(witness.expired(&misdated, start, Some(TODAY), DELAY), []);
+        assert_eq!(starting.expired(&misdated, start, Some(TODAY), DELAY), []);
+
+        // The witness needs a round, and another if the controller does not respond.
+        let late = start.after(2 * (INTERVAL + CONTROLLER_WAIT));
+        assert_eq!(starting.expired(&misdated, late, Some(TODAY), DELAY), []);
+        let corrected = witness.misdated(&misdated, start, TODAY);
+        assert_eq!(corrected, [(DELETION, TODAY)]);
+        let after_the_wait = start.after(CORRECTION_WAIT);
+        assert_eq!(starting.expired(&corrected, after_the_wait, Some(TODAY), DELAY), []);
+    }
+
+    #[test]
+    fn an_inherited_deletion_expires_by_its_date_once_the_clock_has_been_trusted_for_a_while() {
+        let old = [(DELETION, LAST_WEEK)];
+        let mut expiry = Expiry::new(&old);
+        let mut expired =
+            |waits: u32, date| expiry.expired(&old, Instant(waits * CORRECTION_WAIT), date, DELAY);
+        assert_eq!(expired(0, Some(TODAY)), []);
+        // A doubt starts the wait again.
+        assert_eq!(expired(1, None), []);
+        assert_eq!(expired(2, Some(TODAY)), []);
+        assert_eq!(expired(3, Some(TODAY)), [DELETION]);
+    }
 }
