@@ -44,11 +44,11 @@ pub fn open_transactions(
 
 impl Admin {
     /// Returns the transactional ids of these producers. Omits producers that no coordinator tracks.
+    #[boxed]
     pub async fn transactional_ids(
         &self,
-        producers: impl IntoIterator<Item = ProducerId>,
+        producers: BTreeSet<ProducerId>,
     ) -> Result<BTreeMap<ProducerId, String>, Error> {
-        let producers: BTreeSet<ProducerId> = producers.into_iter().collect();
         if producers.is_empty() {
             // An empty filter would match all producers.
             return Ok(BTreeMap::new());

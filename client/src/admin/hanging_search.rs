@@ -22,7 +22,7 @@ impl Admin {
         open: Vec<OpenTransaction>,
         recent_since: TimestampMs,
     ) -> Result<Vec<OpenTransaction>, Error> {
-        let ids = self.transactional_ids(open.iter().map(|one| one.producer.id)).await?;
+        let ids = self.transactional_ids(open.iter().map(|one| one.producer.id).collect()).await?;
         let mut untracked = self.hanging(open, &ids).await?;
         let is_old = |one: &OpenTransaction| one.producer.last_timestamp < recent_since;
         if untracked.iter().all(is_old) {

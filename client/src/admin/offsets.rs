@@ -47,8 +47,16 @@ impl Admin {
         &self,
         partitions: impl IntoIterator<Item = &TopicPartition>,
     ) -> Result<BTreeMap<TopicPartition, Extent>, Error> {
+        self.list_extents(partitions.into_iter().cloned().collect()).await
+    }
+
+    #[boxed]
+    async fn list_extents(
+        &self,
+        partitions: Vec<TopicPartition>,
+    ) -> Result<BTreeMap<TopicPartition, Extent>, Error> {
         let starts: BTreeMap<TopicPartition, OffsetAt> =
-            partitions.into_iter().map(|of| (of.clone(), OffsetAt::Start)).collect();
+            partitions.into_iter().map(|of| (of, OffsetAt::Start)).collect();
         let ends = starts.keys().map(|of| (of.clone(), OffsetAt::End)).collect();
         let (starts, ends) = tokio::try_join!(
             self.list_offsets(&starts, Isolation::ReadUncommitted),

@@ -69,6 +69,14 @@ impl Admin {
         &self,
         partitions: impl IntoIterator<Item = TopicPartition>,
     ) -> Result<ProducersByPartition, Error> {
+        self.describe_producers_on_leaders(partitions.into_iter().collect()).await
+    }
+
+    #[boxed]
+    async fn describe_producers_on_leaders(
+        &self,
+        partitions: Vec<TopicPartition>,
+    ) -> Result<ProducersByPartition, Error> {
         let wanted = partitions.into_iter().map(|of| (of, ())).collect();
         call_leaders_with_retries(&self.cluster, &wanted, |leader, wanted| async move {
             let partitions: Vec<TopicPartition> = wanted.into_iter().map(|(of, ())| of).collect();

@@ -82,7 +82,7 @@ impl Abort {
         }
         let open = self.open(admin, of).await?;
         let (producer, transaction) = (open.producer.id, open.producer.transaction());
-        let mut ids = admin.transactional_ids([producer]).await?;
+        let mut ids = admin.transactional_ids([producer].into()).await?;
         let hangs = !admin.hanging(vec![open], &ids).await?.is_empty();
         Ok((transaction, ids.remove(&producer).filter(|_| !hangs)))
     }
