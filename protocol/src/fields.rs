@@ -34,7 +34,14 @@ pub trait Field: Sized {
     /// Encodes a value that may be null.
     fn write_nullable(value: Option<&Self>, out: &mut Writer) {
         out.write(&value.map_or(-1_i8, |_| 1));
-        value.into_iter().for_each(|value| out.write(value));
+        if let Some(value) = value {
+            out.write(value);
+        }
+    }
+
+    /// Returns the total number of elements in its lists. The limits of extensions need it, because the guard does not look into them.
+    fn elements(&self) -> usize {
+        0
     }
 }
 
@@ -321,6 +328,10 @@ impl<T: Field> Field for Vec<T> {
     fn write_nullable(value: Option<&Self>, out: &mut Writer) {
         out.nullable_array(value.map(Self::as_slice), |out, element| out.write(element));
     }
+
+    fn elements(&self) -> usize {
+        self.iter().map(|element| 1 + element.elements()).sum()
+    }
 }
 
 impl<T: Field> Field for Option<T> {
@@ -334,6 +345,10 @@ impl<T: Field> Field for Option<T> {
 
     fn write_tagged(&self, out: &mut Writer) {
         if self.is_some() { self.write(out) } else { out.varint(0) }
+    }
+
+    fn elements(&self) -> usize {
+        self.as_ref().map_or(0, T::elements)
     }
 }
 

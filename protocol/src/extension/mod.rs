@@ -108,6 +108,10 @@ macro_rules! messages {
                 $(out.write(&self.$field);)*
                 out.tags(&$crate::fields::Tags::new());
             }
+
+            fn elements(&self) -> usize {
+                0 $(+ $crate::fields::Field::elements(&self.$field))*
+            }
         }
     )+};
 }

@@ -26,8 +26,8 @@ pub(super) trait Api:
     /// The versions that are served.
     const VERSIONS: RangeInclusive<i16>;
     /// The maximum total number of elements in the lists of a request. An element takes a few bytes, but its result
-    /// may take a thousand times as many. The default is enough for all partitions of a broker and their topics.
-    const ITEMS_MAX: usize = 120_000;
+    /// may take a thousand times as many.
+    const ITEMS_MAX: usize = ITEMS_MAX;
     /// The maximum size of a request, beyond which it is not even decoded. By default, only the limit on frames applies.
     const BYTES_MAX: usize = usize::MAX;
     /// True if controller listeners serve the API too, for administrators (KIP-919).
@@ -38,6 +38,11 @@ pub(super) trait Api:
     const NEEDS: &str;
     /// The feature that the cluster must have enabled, and the function that checks this.
     const FEATURE: Option<Feature> = None;
+
+    /// Counts the items inside tagged fields that the guard does not know, and so has not counted.
+    fn tagged_items(&self) -> usize {
+        0
+    }
 
     /// Counts the items that are limited to [`DESCRIPTIONS_MAX`], in a request whose other items are much cheaper.
     fn descriptions(&self) -> usize {
@@ -81,6 +86,8 @@ pub(super) const SHARE_GROUPS: Option<Feature> =
 pub(super) const STREAMS_GROUPS: Option<Feature> =
     Some(("streams.version", Features::has_streams_groups));
 
+/// The usual limit on the items of a request. It is enough for all partitions of a broker and their topics.
+pub(super) const ITEMS_MAX: usize = 120_000;
 /// The maximum number of items in a request to the controller, which handles them in one step while all other requests wait.
 pub(super) const CHANGES_MAX: usize = 20_000;
 /// The limit on items for a request that returns a long description of each item.

@@ -191,7 +191,7 @@ fn process<A: Api>(
     let activity = if is_named { call.peer.track(call.broker, client_id) } else { None };
     let stopwatch = Stopwatch::start(call.broker, A::NAME, activity);
     let within_limits = fits
-        .and_then(|()| check_limit(&call, A::NAME, items, A::ITEMS_MAX))
+        .and_then(|()| check_limit(&call, A::NAME, items + request.tagged_items(), A::ITEMS_MAX))
         .and_then(|()| check_limit(&call, A::NAME, request.descriptions(), DESCRIPTIONS_MAX))
         .and_then(|()| check_feature::<A>(&call));
     let admitted = within_limits.and_then(|()| {

@@ -3,9 +3,9 @@
 use std::net::SocketAddr;
 
 use protocol::ErrorCode;
-use protocol::extension::QueryConsole;
+use protocol::extension::{CommittedOffsets, DescribeTails, QueryConsole};
 use sapwood_tests::fixtures::cluster_console::{HEALTHY, Watched, first};
-use sapwood_tests::process::free_port;
+use sapwood_tests::process::{Sapwood, free_port};
 use sapwood_tests::raw_client::RawClient;
 
 #[tokio::test]
@@ -73,4 +73,14 @@ async fn a_user_sees_who_changed_a_topic_but_no_topic_or_group_that_is_hidden() 
     assert!(refused.content.is_none());
     let allowed = RawClient::connect(watched.cluster.brokers[0].address()).call(0, &request);
     assert!(allowed.content.flatten().is_some());
+}
+
+/// Regression: the usual limit of four megabytes applied, so the lag of very many groups was unknown.
+#[test]
+fn a_coordinator_may_ask_for_the_tails_of_a_million_offsets() {
+    let broker = Sapwood::start().expect("a broker");
+    let offsets = (0..1_000_000).collect();
+    let partitions = vec![CommittedOffsets { topic: "unknown".into(), partition: 0, offsets }];
+    let response = RawClient::connect(broker.address()).call(0, &DescribeTails { partitions });
+    assert_eq!(response.error_code, 0, "{:?}", response.error_message);
 }

@@ -8,8 +8,8 @@ use base64::engine::general_purpose::STANDARD;
 use protocol::extension::*;
 use protocol::messages::MetadataRequest;
 use protocol::{ApiKey, ErrorCode};
-use sapwood_tests::fixtures::acls::AUTHORIZER;
-use sapwood_tests::fixtures::logins::add_logins;
+use sapwood_tests::fixtures::acls::{self, AUTHORIZER};
+use sapwood_tests::fixtures::logins::{add_logins, login, with};
 use sapwood_tests::metrics::Samples;
 use sapwood_tests::process::{Sapwood, free_port, http, run_sapwood, wait, write_numbers};
 use sapwood_tests::raw_client::RawClient;
@@ -142,4 +142,24 @@ fn an_extension_beyond_its_limit_is_refused() {
     let refused = RawClient::connect(broker.address()).call(0, &request);
     assert_eq!(refused.error_code, ErrorCode::InvalidRequest.code());
     assert!(refused.error_message.is_some_and(|why| why.as_str().contains("at most 1048576")));
+
+    let request = DescribeBacklogs { groups: vec![String::new(); 120_001] };
+    let refused = RawClient::connect(broker.address()).call(0, &request);
+    assert_eq!(refused.error_code, ErrorCode::PolicyViolation.code());
+}
+
+#[test]
+fn the_documented_permissions_are_enough() {
+    let (_broker, open, address) = acls::start();
+    let operator = |words: &str| run_sapwood(&open, words).expect(words);
+    operator("acl create --allow ada --cluster --operation cluster-action");
+    let mut ada = RawClient::log_in(address.parse().expect("an address"), "ada", "hers");
+    assert_eq!(ada.call(0, &QueryConsole::default()).error_code, 0);
+
+    operator("acl create --allow ada --cluster --operation alter");
+    operator("topic create logs");
+    operator("topic delete logs -y");
+    let ada = login(&address, "SCRAM-SHA-256", "ada", "hers");
+    let undeleted = with(&ada, &["topic", "undelete", "logs"]);
+    assert_eq!(undeleted.code, Some(0), "{undeleted:?}");
 }

@@ -3,6 +3,11 @@
 use super::prelude::*;
 
 impl Handler for DescribeTails {
+    /// A request may list the committed offsets of all groups.
+    const ITEMS_MAX: usize = usize::MAX;
+    const BYTES_MAX: usize = usize::MAX;
+    const IS_ORDERED: bool = false;
+
     needs!(ClusterAction on Cluster);
 
     async fn handle(self, from: Sender) -> Result<Vec<PartitionTails>, ApiError> {

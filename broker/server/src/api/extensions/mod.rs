@@ -30,6 +30,7 @@ use protocol::codec;
 use protocol::messages::DescribeClusterRequest;
 
 use self::prelude::*;
+use super::call;
 use super::peer::EndpointType;
 use super::pipeline::{Row, row};
 use crate::access::audit::Interface;
@@ -55,6 +56,7 @@ protocol::with_extensions!(rows);
 
 /// The limits, the permissions and the handler of an extension. The items that [`Api`] has too mean the same here.
 trait Handler: Extension {
+    const ITEMS_MAX: usize = call::ITEMS_MAX;
     const BYTES_MAX: usize = 4 << 20;
     const ON_CONTROLLERS: bool = true;
     const NEEDS: &str;
@@ -71,11 +73,16 @@ trait Handler: Extension {
 
 impl<E: Handler> Api for E {
     const VERSIONS: RangeInclusive<i16> = DescribeClusterRequest::VERSIONS;
+    const ITEMS_MAX: usize = <E as Handler>::ITEMS_MAX;
     const BYTES_MAX: usize = <E as Handler>::BYTES_MAX;
     const ON_CONTROLLERS: bool = <E as Handler>::ON_CONTROLLERS;
     const NEEDS: &str = <E as Handler>::NEEDS;
 
     shape!(error_code, error_message);
+
+    fn tagged_items(&self) -> usize {
+        self.elements()
+    }
 
     fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
         Handler::authorize(self, gate)

@@ -59,9 +59,13 @@ macro_rules! changes_links {
         const NEEDS: &str = "Alter on Cluster; AlterConfigs on Cluster";
 
         fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
-            may_describe_links(gate.permissions)?;
             gate.permissions.require(Operation::Alter, ResourceType::Cluster, CLUSTER_NAME)?;
-            gate.permissions.require(Operation::AlterConfigs, ResourceType::Cluster, CLUSTER_NAME)
+            gate.permissions.require(
+                Operation::AlterConfigs,
+                ResourceType::Cluster,
+                CLUSTER_NAME,
+            )?;
+            may_describe_links(gate.permissions)
         }
     };
 }

@@ -4,6 +4,7 @@ use std::io::Write;
 
 use clap::Args;
 use client::admin::Admin;
+use client::error::Kind;
 use protocol::extension::{DeletedTopic, ListDeletedTopics};
 use protocol::ids::{NodeId, TimestampMs, TopicId, TopicName};
 
@@ -139,7 +140,11 @@ impl Undelete {
                 "start any brokers that are down, and free any disk that is full. If no broker has a complete copy, accept the loss with `sapwood topic elect --unclean {name}`"
             ))
         };
-        await_leaders(&admin, &name).await.map_err(unavailable)
+        match await_leaders(&admin, &name).await {
+            // The permission to undelete a topic does not include the one to look at it.
+            Err(error) if error.kind() == Kind::Denied => Ok(()),
+            waited => waited.map_err(unavailable),
+        }
     }
 }
 
