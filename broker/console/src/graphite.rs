@@ -34,7 +34,9 @@ pub struct Graphite {
 impl Graphite {
     /// Pushes metrics until the broker has stopped.
     pub fn start(self, console: Console) {
-        spawn_until_stopped(console.stopping.clone(), async move { self.run(&console).await });
+        spawn_until_stopped(console.stopping.clone(), async move {
+            platform::restart_after_panics("the reports to Graphite", || self.run(&console)).await;
+        });
     }
 
     async fn run(&self, console: &Console) {

@@ -11,7 +11,7 @@ use config::HttpListener;
 use hyper::server::conn::http1;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
-use platform::watch;
+use platform::{restart_after_panics, watch};
 use server::access::auth::PrincipalCell;
 use server::net::port::Port;
 use server::net::tls::ServerTls;
@@ -63,8 +63,11 @@ impl Bound {
     }
 
     /// Serves until the broker has stopped. Open connections are then closed.
-    pub fn serve(self, console: Console) -> JoinHandle<()> {
-        spawn_until_stopped(console.stopping.clone(), accept(self.port, self.tls, console))
+    pub fn serve(self, console: Console) {
+        spawn_until_stopped(console.stopping.clone(), async move {
+            let accept = || accept(&self.port, self.tls.as_ref(), console.clone());
+            restart_after_panics("the HTTP port", accept).await;
+        });
     }
 }
 
@@ -83,7 +86,7 @@ pub(crate) fn spawn_until_stopped(
     })
 }
 
-async fn accept(port: Port, tls: Option<Arc<ServerTls>>, console: Console) {
+async fn accept(port: &Port, tls: Option<&Arc<ServerTls>>, console: Console) {
     let mut open = Vec::new();
     let stopped = console.stopping.clone();
     let router = console.router();
@@ -94,7 +97,7 @@ async fn accept(port: Port, tls: Option<Arc<ServerTls>>, console: Console) {
         let _ = socket2::SockRef::from(&stream).set_tcp_user_timeout(Some(UNREAD_WAIT));
         let service = TowerToHyperService::new(router.clone().layer(Extension(Visitor::new(from))));
         make_room(&mut open);
-        let task = match &tls {
+        let task = match tls {
             None => spawn_until_stopped(stopped.clone(), serve(stream, service)),
             Some(tls) => {
                 let stream = tls.secure(stream, PrincipalCell::default());

@@ -6,12 +6,11 @@ use std::time::Duration;
 
 use client::platform::Connector;
 use config::BrokerConfig;
-use platform::{Cached, watch};
+use platform::{Cached, Tasks, watch};
 use raft::RaftHost;
 use server::Broker;
 use server::telemetry::Compat;
 use tokio::sync::Semaphore;
-use tokio::task::JoinHandle;
 use tracing::info;
 
 use super::derived::Derived;
@@ -93,8 +92,8 @@ impl Console {
         self.joining.get_or_init(|| Joining { host: Arc::clone(host), connector });
     }
 
-    /// Records that the broker has begun to serve clients. Returns a task that records its history and events until it is aborted.
-    pub fn opened(&self, broker: &Arc<Broker>) -> JoinHandle<()> {
+    /// Records that the broker has begun to serve clients. Starts the tasks that record its history and events.
+    pub fn opened(&self, broker: &Arc<Broker>, tasks: &Tasks) {
         let first = self.observer.since.set(broker.platform().clock.instant()).is_ok()
             && broker.reporter().set(self.observer.clone()).is_ok()
             && self.broker.set(Arc::clone(broker)).is_ok();
@@ -102,13 +101,16 @@ impl Console {
         if broker.authorizer().is_some() {
             info!("metrics and the console require a user with Describe permission on the cluster");
         }
-        let sampling = sampler::run(Arc::clone(broker), Arc::clone(&self.observer.history));
-        let (broker, observer) = (Arc::clone(broker), Arc::clone(&self.observer));
-        tokio::spawn(async move {
-            let lag = sampler::run_for_lag(&broker, &observer);
-            let events = events::record(&broker, &observer.events);
-            tokio::join!(sampling, lag, events, observer.copy_events(&broker));
-        })
+        let shared = (Arc::clone(broker), Arc::clone(&self.observer));
+        tasks.restarted("the sampling of traffic", &shared, |(broker, observer)| {
+            sampler::run(broker, Arc::clone(&observer.history))
+        });
+        tasks.restarted("the sampling of lag", &shared, |(broker, observer)| async move {
+            sampler::run_for_lag(&broker, &observer).await;
+        });
+        tasks.restarted("the recording of events", &shared, |(broker, observer)| async move {
+            tokio::join!(events::record(&broker, &observer.events), observer.copy_events(&broker));
+        });
     }
 
     /// Returns the state of the cluster; `None` if the broker is starting, or if the snapshot takes longer than `wait`.

@@ -10,7 +10,7 @@ use engine::controller::{
 };
 use engine::metadata::SnapshotSchedule;
 use openraft::ServerState;
-use platform::watch;
+use platform::{restart_after_panics, watch};
 use protocol::ids::NodeId;
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
@@ -148,8 +148,10 @@ impl ControllerLoop {
             begun = self.parts.begin(&self.is_participating) => Some(begun),
         };
         let (raft, session) = (self.parts.raft.clone(), self.deps.controller.session_timeout);
-        let watch = self.parts.contact.clone().watch(raft, self.failure_detector.clone(), session);
-        let watch = tokio::spawn(watch);
+        let contact = self.parts.contact.clone();
+        let peers = self.failure_detector.clone();
+        let watch = move || contact.clone().watch(raft.clone(), peers.clone(), session);
+        let watch = tokio::spawn(restart_after_panics("the contact with the quorum", watch));
         let outcome = match begun {
             Some(Ok(late_answers)) => tokio::select! {
                 biased;
@@ -234,7 +236,9 @@ impl ControllerLoop {
         let is_changing = leads && membership::is_changing(metrics);
         let was_changing = std::mem::replace(&mut self.is_changing, is_changing);
         if is_changing && !was_changing {
-            tokio::spawn(Arc::clone(&self.parts.members).complete_change());
+            let members = Arc::clone(&self.parts.members);
+            let complete = move || Arc::clone(&members).complete_change();
+            tokio::spawn(restart_after_panics("a change of voters", complete));
         }
         let term = leads.then_some(metrics.current_term);
         if self.role.term() != term {
@@ -267,10 +271,12 @@ impl ControllerLoop {
 
     /// Watches the disk, to transfer the leadership if it hangs.
     fn watch_disk(&self) {
-        if let Role::Active(term, _) = &self.role {
+        if let Role::Active(term, _) = self.role {
             let (raft, writer) = (self.parts.raft.clone(), self.parts.writer.clone());
             let disk_timeout = self.deps.controller.session_timeout;
-            tokio::spawn(disk_watchdog::watch(raft, writer, *term, disk_timeout));
+            let watch =
+                move || disk_watchdog::watch(raft.clone(), writer.clone(), term, disk_timeout);
+            tokio::spawn(restart_after_panics("the watchdog of the metadata disk", watch));
         }
     }
 

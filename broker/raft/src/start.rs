@@ -154,6 +154,7 @@ pub(crate) async fn open(
     let controllers = recovered.controllers(options, &addresses);
     let Recovered { journal, contents, snapshots, saved, known } = recovered;
     let (writer, task) = Writer::new(journal, deps.platform.workers.clone());
+    // If it panics, the next write fails, which stops Raft and the node.
     tokio::spawn(task.run());
     let log = LogStore::new(contents, writer.clone(), snapshots.saved());
     let state_machine = StateMachine::new(snapshots, saved, writer.clone(), &deps);

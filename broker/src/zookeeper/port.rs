@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use config::HostPort;
 use platform::watch;
-use server::Broker;
+use server::lifecycle::Node;
 use server::net::port;
 use tokio::task::{JoinHandle, JoinSet};
 use tracing::info;
@@ -29,16 +29,12 @@ impl Port {
     }
 
     /// Serves until the broker begins to stop. Its clients can then resume their sessions on another broker.
-    pub(crate) fn serve(
-        self,
-        broker: &Arc<Broker>,
-        mut stopping: watch::Receiver<bool>,
-    ) -> JoinHandle<()> {
-        let config = broker.config();
+    pub(crate) fn serve(self, node: &Node, mut stopping: watch::Receiver<bool>) -> JoinHandle<()> {
+        let config = node.broker.config();
         let listener = config.zookeeper.client_listener(&config.cluster);
         let listener = listener.expect("the configuration was checked");
-        let service = Arc::new(Service::new(Arc::clone(broker), listener.name.to_string()));
-        tokio::spawn(async move {
+        let service = Arc::new(Service::new(Arc::clone(&node.broker), listener.name.to_string()));
+        tokio::spawn(node.tasks.guard("the ZooKeeper port", async move {
             tokio::select! {
                 () = accept(&self.0, &service) => {}
                 () = Box::pin(log::follow(&service)) => {}
@@ -48,7 +44,7 @@ impl Port {
                 () = follow_metadata(&service) => {}
                 _ = stopping.changed() => {}
             }
-        })
+        }))
     }
 }
 

@@ -15,8 +15,7 @@ use engine::machine::{Now, Ticket};
 use engine::partition::{WaiterId, Watch};
 use futures::future;
 use parking_lot::{Mutex, MutexGuard, RwLock};
-use platform::watch;
-use platform::{Clock, Workers};
+use platform::{Clock, Workers, restart_after_panics, watch};
 use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicName};
 use raft::RaftHost;
@@ -208,7 +207,9 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
             known.give_up();
         }
         let all = Arc::clone(self);
-        tokio::spawn(async move { all.drive(&coordinator).await });
+        tokio::spawn(
+            async move { restart_after_panics(M::NAME, || all.drive(&coordinator)).await },
+        );
     }
 
     /// Stops the coordinator of a partition that this broker no longer leads.

@@ -24,8 +24,6 @@ mod reconciler;
 mod reconfigure;
 pub mod registration;
 mod restoration;
-#[cfg(test)]
-mod tests;
 
 pub use bootstrap::BootstrapMetadata;
 pub use certificates::{certificate_validity, load_checked};

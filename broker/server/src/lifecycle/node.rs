@@ -165,7 +165,8 @@ impl OpenedNode {
 pub struct Node {
     /// The state that the tasks of the node share.
     pub broker: Arc<Broker>,
-    pub(super) tasks: Tasks,
+    /// The background tasks, which end when the node stops.
+    pub tasks: Tasks,
     /// One receiver per flusher, notified when that flusher exits.
     flushers: Vec<oneshot::Receiver<()>>,
     /// True once clients are served.

@@ -49,6 +49,12 @@ pub(in crate::logs) fn start(partitions: &Arc<Partitions>, tasks: &Tasks) {
 }
 
 async fn scrub_suspects(scrubber: Scrubber) {
+    // A panic drops the suspicions that this task has taken, and reads do not raise them again.
+    for hosted in scrubber.partitions.registry.partitions() {
+        if *hosted.scrutiny.lock() == Scrutiny::All {
+            scrubber.partitions.read_checks.insist(&hosted, None);
+        }
+    }
     loop {
         for (hosted, offset) in scrubber.partitions.read_checks.next().await {
             let is_beyond_repair = scrubber.scrub(&hosted, offset, false).await;

@@ -25,8 +25,6 @@ pub(super) struct Running {
     listeners: Vec<JoinHandle<()>>,
     /// Other controllers are served until this node's controller has stopped.
     for_controllers: watch::Sender<bool>,
-    /// The task that records the data for the console's pages.
-    console: JoinHandle<()>,
 }
 
 impl Running {
@@ -53,13 +51,13 @@ impl Running {
         serve_controllers(&node, for_controllers, &last);
         let node = node.join(endpoints(&bound)).await?;
         // Started before clients are served, so that the console includes all requests. Until then, connections wait in the backlog.
-        let console = console.opened(&node.broker);
+        console.opened(&node.broker, &node.tasks);
         node.enter().await;
         let mut listeners = serve_clients(&node, bound, &shutdown);
-        listeners.extend(zookeeper.map(|port| port.serve(&node.broker, shutdown.subscribe())));
+        listeners.extend(zookeeper.map(|port| port.serve(&node, shutdown.subscribe())));
         info!(node_id = node.broker.node_id().get(), cluster_id = %node.broker.cluster_id(), http = http_address.map(tracing::field::display), took = ?clock.instant().0, "the broker is ready");
         let for_controllers = last;
-        Ok(Self { node, addresses, http_address, shutdown, listeners, for_controllers, console })
+        Ok(Self { node, addresses, http_address, shutdown, listeners, for_controllers })
     }
 
     /// Returns the address of the first listener, for display to the user.
@@ -94,8 +92,6 @@ impl Running {
         for listener in self.listeners {
             let _ = tokio::time::timeout_at(drained, listener).await;
         }
-        self.console.abort();
-        let _ = self.console.await;
         self.node.stop().await;
         self.for_controllers.send_replace(true);
     }
@@ -110,3 +106,6 @@ async fn bind_zookeeper(config: &BrokerConfig) -> Result<Option<zookeeper::Port>
         error,
     })
 }
+
+#[cfg(test)]
+mod tests;
