@@ -49,7 +49,7 @@ fn build() -> Result<PathBuf> {
     cargo.current_dir(paths::workspace()).args(["build", "--quiet", "--profile=test"]);
     // With the workspace and a test selected, cargo gives the dependencies the same features as in
     // `cargo test --workspace`, and so reuses that build.
-    cargo.args(["--workspace", "--bin", "sapwood", "--test", "cost"]);
+    cargo.args(["--workspace", "--bin", "sapwood", "--test", "sim"]);
     ran("cargo build of the broker", &mut cargo, BUILD_LIMIT)?;
     Ok(paths::target_dir().join("debug").join("sapwood"))
 }

@@ -26,6 +26,7 @@ mod fault;
 mod fleet;
 mod history;
 mod journals;
+mod judge;
 mod leaderless;
 mod link;
 mod log;
@@ -51,6 +52,7 @@ mod world;
 
 pub use check::Violation;
 pub use history::{Event, Mark, Timed};
+pub use judge::{assert_repeatable, judge};
 pub use log::write_log;
 pub use nemesis::FaultCounts;
 pub use partial::PartialFailure;

@@ -5,6 +5,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 
 /// A Rust file.
 #[derive(Clone, Debug)]
@@ -40,11 +41,18 @@ pub fn workspace() -> PathBuf {
 /// Reads the Rust files of the workspace that are not tests. Tests are the files in `tests` directories, and modules declared with
 /// `#[cfg(test)]`.
 pub fn sources() -> Vec<Source> {
+    // Reading them takes seconds, and several tests need them.
+    static SOURCES: LazyLock<Vec<Source>> = LazyLock::new(read_sources);
+    SOURCES.clone()
+}
+
+fn read_sources() -> Vec<Source> {
     let mut sources = Vec::new();
     let mut test_files = BTreeSet::new();
     for (path, text) in files(&["rs"]) {
-        test_files.extend(test_modules(&path, &without_literals(&text)));
-        sources.push(Source::new(&path, &text));
+        let code = without_literals(&text);
+        test_files.extend(test_modules(&path, &code));
+        sources.push(Source { path, code: without_tests(&code) });
     }
     sources.retain(|source| !is_test(&source.path, &test_files));
     sources

@@ -80,10 +80,10 @@ fn test_of(by: By) -> &'static str {
 /// Runs the simulation that should notice the fault, until a seed fails. That seed must pass without the fault.
 fn first_failing_seed(tree: &Path, home: &Path, number: usize, by: By) -> Option<u64> {
     let test = test_of(by);
-    let [package, target] = if matches!(by, By::Journal | By::Copies) {
-        ["-psapwood-storage", "log"]
-    } else {
-        ["--workspace", "sim"]
+    let [package, target] = match by {
+        By::Journal | By::Copies => ["-psapwood-storage", "log"],
+        By::Broker | By::Cluster | By::Replicas => ["--workspace", "sim"],
+        By::Careless | By::Budgets | By::Undelete | By::Losses => ["--workspace", "scenarios"],
     };
     let failing = |seeds: &str, switch: &str| {
         let output = Command::new(env!("CARGO"))

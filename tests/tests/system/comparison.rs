@@ -70,7 +70,7 @@ fn run_briefly(suite: &str) {
 fn null_broker() -> PathBuf {
     let mut cargo = Command::new(env!("CARGO"));
     cargo.current_dir(workspace()).args(["build", "--quiet", "--profile=test"]);
-    cargo.args(["--workspace", "--example", "null-broker", "--test", "cost"]);
+    cargo.args(["--workspace", "--example", "null-broker", "--test", "sim"]);
     ran("cargo build of the null broker", &mut cargo, LIMIT).expect("the null broker");
     target_dir().join("debug/examples/null-broker")
 }

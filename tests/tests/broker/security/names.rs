@@ -66,7 +66,13 @@ fn no_command_prints_the_control_characters_of_a_name() {
 #[test]
 fn the_text_log_escapes_the_control_characters_of_a_name() {
     let dir = tempfile::tempdir().expect("a directory");
-    let properties = Properties::alone(dir.path());
+    let mut properties = Properties::alone(dir.path());
+    // The log names the group when the session of its member expires.
+    properties
+        .set("group.consumer.min.session.timeout.ms", "2000")
+        .set("group.consumer.session.timeout.ms", "2000")
+        .set("group.consumer.min.heartbeat.interval.ms", "1000")
+        .set("group.consumer.heartbeat.interval.ms", "1000");
     let mut command = sapwood_command().expect("the binary");
     command
         .args(["server", "start", "--log-format", "text", "--config"])

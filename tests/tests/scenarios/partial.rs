@@ -4,8 +4,7 @@ use sapwood_tests::sim::PartialFailure::{
     Budgets, Damage, FullDisks, History, Losses, SickNode, Undelete,
 };
 use sapwood_tests::sim::Scale::Partial;
-
-use super::judge;
+use sapwood_tests::sim::judge;
 
 #[test]
 fn a_sick_node_does_not_stop_the_healthy_ones() {

@@ -1,0 +1,113 @@
+//! Runs many seeds for a test, and reports those that break a promise.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use super::{Outcome, Scale, run, write_log};
+
+/// Checks that no seed breaks a promise. For the default seeds, returns how often each kind of fault occurred, because runs without faults
+/// prove nothing. `test` is the filter that selects the calling test.
+pub fn judge(
+    test: &str,
+    usual: &std::ops::Range<u64>,
+    scale: Scale,
+) -> Option<BTreeMap<&'static str, u32>> {
+    let seeds = seeds(usual);
+    if let Ok(filter) = std::env::var("SAPWOOD_LOG") {
+        write_log(&filter);
+    }
+    let is_alone = seeds.end == seeds.start + 1;
+    let outcomes = run_all(seeds.clone(), scale);
+    let broken: Vec<_> = outcomes.iter().filter(|run| !run.violations.is_empty()).collect();
+    let reports: Vec<String> =
+        broken.iter().map(|outcome| report(outcome, (test, scale), is_alone)).collect();
+    assert!(
+        broken.is_empty(),
+        "{} of {} runs broke a promise:\n{}",
+        broken.len(),
+        outcomes.len(),
+        reports.concat()
+    );
+
+    let mut fault_counts: BTreeMap<&str, u32> = BTreeMap::new();
+    for (kind, count) in outcomes.iter().flat_map(|run| &run.fault_counts) {
+        *fault_counts.entry(kind).or_default() += count;
+    }
+    println!("{fault_counts:?}");
+    (seeds == *usual).then_some(fault_counts)
+}
+
+/// Checks that two runs of a seed are identical.
+pub fn assert_repeatable(seed: u64, scale: Scale) {
+    let [first, second] = [run(seed, scale), run(seed, scale)];
+    let parted = first.events.iter().zip(&second.events).find(|(one, other)| one != other);
+    assert_eq!(first.trace, second.trace, "the runs of seed {seed} differ at {parted:?}");
+}
+
+/// The number of failed runs to report. After that many failures, no more runs are started. `SAPWOOD_REPORTS` changes it.
+const REPORTS: u64 = 3;
+
+fn reports() -> u64 {
+    let wanted = std::env::var("SAPWOOD_REPORTS").ok();
+    wanted.map_or(REPORTS, |text| text.parse().expect("SAPWOOD_REPORTS must be a number"))
+}
+
+/// The selected seeds: one, a range, or the default ones.
+fn seeds(usual: &std::ops::Range<u64>) -> std::ops::Range<u64> {
+    let Ok(text) = std::env::var("SAPWOOD_SEEDS") else { return usual.clone() };
+    let number =
+        |text: &str| text.parse::<u64>().expect("SAPWOOD_SEEDS must be a number or a range a..b");
+    match text.split_once("..") {
+        Some((from, to)) => number(from)..number(to),
+        None => number(&text)..number(&text) + 1,
+    }
+}
+
+/// Runs the seeds on all processors, until a few have broken a promise.
+fn run_all(seeds: std::ops::Range<u64>, scale: Scale) -> Vec<Outcome> {
+    let (next, broken) = (AtomicU64::new(seeds.start), AtomicU64::new(0));
+    let reports = reports();
+    let threads = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
+    let share = || {
+        let take = || {
+            let seed = next.fetch_add(1, Ordering::Relaxed);
+            let is_enough = broken.load(Ordering::Relaxed) >= reports;
+            (seed < seeds.end && !is_enough).then_some(seed)
+        };
+        let note = |outcome: &Outcome| {
+            if let Some(first) = outcome.violations.first() {
+                broken.fetch_add(1, Ordering::Relaxed);
+                // With `--nocapture`, a long search prints each failure as soon as it is found.
+                println!("seed {}: {first}", outcome.seed);
+            }
+        };
+        let judged = |mut outcome: Outcome| {
+            if outcome.violations.is_empty() {
+                // Drop the events of a successful run: nothing reads them, and thousands of runs are kept.
+                outcome.events = Vec::new();
+            }
+            outcome
+        };
+        let outcomes = std::iter::from_fn(take).map(|seed| run(seed, scale));
+        outcomes.inspect(note).map(judged).collect::<Vec<_>>()
+    };
+    std::thread::scope(|scope| {
+        let threads: Vec<_> = (0..threads).map(|_| scope.spawn(share)).collect();
+        threads.into_iter().flat_map(|thread| thread.join().expect("no run panics")).collect()
+    })
+}
+
+/// Returns the report of a failed run. If this was the only seed that ran, the report lists all events.
+fn report(outcome: &Outcome, (test, scale): (&str, Scale), is_alone: bool) -> String {
+    let is_short = matches!(scale, Scale::Alone | Scale::Cluster | Scale::Replicas);
+    let executable = if is_short { "sim" } else { "scenarios" };
+    let mut text = String::new();
+    if is_alone {
+        outcome.events.iter().for_each(|event| text.push_str(&format!("{event}\n")));
+    }
+    outcome.violations.iter().take(5).for_each(|found| text.push_str(&format!("  {found}\n")));
+    let seed = outcome.seed;
+    format!(
+        "{text}seed {seed} broke a promise. To repeat it:\n  SAPWOOD_SEEDS={seed} cargo test --workspace --test {executable} {test}\nFor the log of the brokers, add SAPWOOD_LOG=debug\n"
+    )
+}
