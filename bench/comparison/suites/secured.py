@@ -64,7 +64,8 @@ def traffic(how, trial):
         before = broker.cpu()
         bench(broker, "produce", "-t", topic, "-n", count, "-s", SIZE, "--batch", "1MB", connection=connection)
         between = broker.cpu()
-        bench(broker, "consume", "-t", topic, "-n", count, connection=connection)
+        # A cold Kafka may take longer than the default to create its offsets topic, and form the first group.
+        bench(broker, "consume", "-t", topic, "-n", count, "--idle-timeout", "2m", connection=connection)
         after = broker.cpu()
         broker.delete(topic)
         size = count * SIZE / GB
