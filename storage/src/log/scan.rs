@@ -82,9 +82,16 @@ impl Scan {
     pub(super) fn next(&mut self) -> Result<Option<PositionedHeader>, OpenError> {
         let batch = match self.batches.next()? {
             Some(Piece::Batch { batch, .. }) if batch.verify_crc().is_ok() => Some(batch),
-            Some(Piece::Damage { problem: BatchError::Magic(magic), .. }) if is_later(magic) => {
-                let what = "a record batch".to_owned();
-                return Err(OpenError::Newer { what, version: magic.to_string() });
+            // The rest of a torn batch can have any byte in the place of the magic. Every format begins with the base offset.
+            Some(Piece::Damage { problem: BatchError::Magic(magic), position, .. })
+                if is_later(magic) =>
+            {
+                let offsets = self.rules.expected..=self.rules.limit;
+                if self.batches.offset_at(position)?.is_some_and(|it| offsets.contains(&it)) {
+                    let what = "a record batch".to_owned();
+                    return Err(OpenError::Newer { what, version: magic.to_string() });
+                }
+                None
             }
             // A torn write can also leave a magic of 0, so only the checksum identifies an old message.
             Some(Piece::Damage {
@@ -131,7 +138,7 @@ impl Rules {
     }
 }
 
-/// Returns whether `magic`, a signed byte, denotes the format of a later release. A power cut leaves either the current magic or 0.
+/// Returns whether `magic`, a signed byte, denotes the format of a later release.
 fn is_later(magic: u8) -> bool {
     magic > MAGIC && magic < 0x80
 }

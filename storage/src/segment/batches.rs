@@ -12,6 +12,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use protocol::batch::message_set::begins_with_message;
 use protocol::batch::{BatchError, BatchHeader, HEADER_LEN, LOG_OVERHEAD, RecordBatch};
+use protocol::ids::Offset;
 
 use super::WalkError;
 use crate::disk::{AnyFile, DiskFile};
@@ -115,6 +116,12 @@ impl Batches {
             Some(Piece::Zeros { .. }) => BatchError::Truncated { needed: HEADER_LEN, got: 0 },
         };
         Err(WalkError::Damaged { position, cause })
+    }
+
+    /// Returns the first eight bytes at a position, as an offset.
+    pub(crate) fn offset_at(&mut self, position: u64) -> io::Result<Option<Offset>> {
+        let head = self.bytes(position, LOG_OVERHEAD as u64)?;
+        Ok(head.first_chunk().map(|bytes| Offset(i64::from_be_bytes(*bytes))))
     }
 
     /// Returns whether an intact message of format 0 or 1 begins at a position. Only an adopted log can have one.

@@ -83,7 +83,10 @@ fn start_on(machine: &mut Machine, disk: MemDisk, case: &str) -> Vec<BTreeMap<Of
 
 #[test]
 fn mixed_copies_get_no_entry_that_was_written_for_other_bytes() {
-    for (seed, number) in seeds().flat_map(|seed| (0..100).map(move |it| (seed, seed * 100 + it))) {
+    // Here the rest of a torn batch follows the restored one, and was once taken for a later format.
+    let torn = (95, 9_569);
+    let histories = seeds().flat_map(|seed| (0..100).map(move |it| (seed, seed * 100 + it)));
+    for (seed, number) in histories.chain([torn]) {
         let (mut machine, earlier, later) = history(number);
         let case = |what: &str| format!("\nseed {seed}: history {number}, {what}");
         let expected = start_on(&mut machine, disk_with(later.only(|_| true)), &case("no mix"));
