@@ -48,13 +48,23 @@ pub fn shows_progress() -> bool {
 
 /// Returns whether to use colours on standard error.
 pub fn is_colored() -> bool {
+    uses_colors(&io::stderr())
+}
+
+/// Returns whether to use colours on standard output.
+pub fn is_output_colored() -> bool {
+    uses_colors(&io::stdout())
+}
+
+fn uses_colors(stream: &impl IsTerminal) -> bool {
     match chosen().color {
         ColorChoice::Always => true,
         ColorChoice::Never => false,
         // no-color.org: the variable must be set and not empty.
         ColorChoice::Auto => {
             std::env::var_os("NO_COLOR").is_none_or(|set| set.is_empty())
-                && io::stderr().is_terminal()
+                && std::env::var_os("TERM").is_none_or(|name| name != "dumb")
+                && stream.is_terminal()
         }
     }
 }

@@ -5,6 +5,8 @@
 
 mod lag;
 mod replicas;
+mod verdict;
 
 pub use self::lag::{lag, unread};
 pub use self::replicas::{Condition, Replicas};
+pub use self::verdict::{Finding, Severity, Verdict};

@@ -19,6 +19,7 @@ mod properties;
 mod ready;
 mod sapwood;
 pub mod signal;
+mod terminal;
 pub mod wait;
 
 pub use access_log::{AccessLog, Line};
@@ -32,6 +33,7 @@ pub use proc_stat::{cpu_seconds, forget_peak_bytes, peak_bytes, resident_bytes};
 pub use properties::Properties;
 pub use ready::{is_serving, wait_until_serving};
 pub use sapwood::{Environment, Sapwood, binary};
+pub use terminal::Terminal;
 
 /// Keeps the journal from restoring a segment of a killed broker, as if its entries had never reached the disk.
 pub fn revoke_journal_entries(segment: &std::path::Path) {

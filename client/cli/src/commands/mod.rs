@@ -28,6 +28,7 @@ mod top;
 pub(crate) mod topic;
 mod txn;
 mod user;
+mod verdict;
 mod version;
 
 use std::io::Write;
