@@ -15,6 +15,16 @@ pub fn interrupt(pid: u32) {
     send(pid, libc::SIGINT);
 }
 
+/// Tells the process that its terminal is gone (SIGHUP).
+pub fn hang_up(pid: u32) {
+    send(pid, libc::SIGHUP);
+}
+
+/// Asks the process to quit, as Ctrl-\ does (SIGQUIT).
+pub fn quit(pid: u32) {
+    send(pid, libc::SIGQUIT);
+}
+
 /// Kills the process, as a crash would (SIGKILL).
 pub fn kill(pid: u32) {
     send(pid, libc::SIGKILL);

@@ -88,7 +88,7 @@ pub(super) async fn clients(
     Ok(merge_clients(reports.into_iter().map(|(_, client)| client), topic))
 }
 
-fn user_of(client: &ClientActivity) -> &str {
+pub(super) fn user_of(client: &ClientActivity) -> &str {
     client.principal.strip_prefix("User:").unwrap_or(&client.principal)
 }
 

@@ -51,7 +51,7 @@ pub enum Commands {
     /// List the clients, with their traffic, their throttle times and their errors
     #[command(subcommand)]
     Client(client::Client),
-    /// Watch the busiest topics and clients, and the groups that are furthest behind
+    /// Watch the topics, partitions, clients and groups on a live screen
     Top(top::Top),
     /// List transactions and abort them
     #[command(subcommand)]

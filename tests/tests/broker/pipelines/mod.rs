@@ -4,6 +4,7 @@ mod clients;
 mod erasure;
 mod lag;
 mod limits;
+mod top;
 mod trim;
 mod undelete;
 

@@ -19,6 +19,7 @@ use client::admin::{Admin, GroupDescription};
 use client::error::Error;
 
 pub(super) use self::backlog::{BACKLOG_COLUMNS, backlog_cells};
+pub(super) use self::progress::{Progress, total_lag};
 use super::configs::Config;
 use crate::complete;
 use crate::failure::Failure;

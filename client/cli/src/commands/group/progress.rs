@@ -13,22 +13,22 @@ use crate::failure::Failure;
 
 /// The progress in a partition that has a committed offset or is assigned to a member.
 #[derive(Debug)]
-pub(super) struct Progress<'a> {
+pub(crate) struct Progress<'a> {
     /// The partition.
-    pub(super) partition: TopicPartition,
+    pub(crate) partition: TopicPartition,
     /// The committed offset, if there is one.
-    pub(super) committed: Option<CommittedOffset>,
+    pub(crate) committed: Option<CommittedOffset>,
     /// The lag of a share group, which has no committed offset.
     unfinished: Option<i64>,
     /// The start and end of the partition.
-    pub(super) extent: Extent,
+    pub(crate) extent: Extent,
     /// The member that the partition is assigned to.
-    pub(super) member: Option<&'a GroupMember>,
+    pub(crate) member: Option<&'a GroupMember>,
 }
 
 impl<'a> Progress<'a> {
     /// Returns the progress in each partition that is assigned or has a committed offset.
-    pub(super) async fn of(admin: &Admin, group: &'a GroupDescription) -> Result<Vec<Self>, Error> {
+    pub(crate) async fn of(admin: &Admin, group: &'a GroupDescription) -> Result<Vec<Self>, Error> {
         let (committed, shared) = match group.is_share() {
             true => (GroupOffsets::new(), admin.share_offsets(&group.group).await?),
             false => (admin.committed_offsets(&group.group).await?, BTreeMap::new()),
@@ -58,7 +58,7 @@ impl<'a> Progress<'a> {
     }
 
     /// Returns the lag in records, if it is known.
-    pub(super) fn lag(&self) -> Option<i64> {
+    pub(crate) fn lag(&self) -> Option<i64> {
         health::lag(self.committed.as_ref().map(|it| it.offset), self.unfinished, self.extent)
     }
 
@@ -69,7 +69,7 @@ impl<'a> Progress<'a> {
 }
 
 /// Returns the total lag, if it is known for all partitions.
-pub(super) fn total_lag(progress: &[Progress<'_>]) -> Option<i64> {
+pub(crate) fn total_lag(progress: &[Progress<'_>]) -> Option<i64> {
     progress.iter().map(Progress::lag).sum()
 }
 

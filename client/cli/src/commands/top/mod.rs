@@ -1,15 +1,26 @@
 //! `sapwood top`: a live view of the busiest topics and clients, and of the groups that are furthest behind.
+//!
+//! On a terminal, a [`session`] joins four parts: [`poll`] asks the brokers, [`state`] applies their reports and the user's keys,
+//! [`draw`] renders that state, and [`screen`] owns the terminal. Pipes and `--once` get plain tables.
+
+mod draw;
+mod poll;
+mod screen;
+mod session;
+mod state;
 
 use std::collections::BTreeMap;
-use std::io::Write;
+use std::io::{self, IsTerminal, Write};
 use std::ops::ControlFlow;
 
 use clap::Args;
 use client::admin::{Admin, merge_topics};
+use client::untrusted::printable;
 use protocol::extension::{Backlog, DescribeBacklogs};
 
 use super::client::{clients, listing};
 use super::group::{BACKLOG_COLUMNS, backlog_cells};
+use super::verdict::verdict;
 use crate::args::DurationArg;
 use crate::brokers::BrokerArgs;
 use crate::failure::{Failure, Outcome};
@@ -19,7 +30,7 @@ use crate::watch::WatchArgs;
 /// The arguments.
 #[derive(Debug, Args)]
 pub struct Top {
-    /// Number of rows in each list
+    /// Number of rows in each list, with --once or in a pipe
     #[arg(short = 'n', long, value_name = "N", default_value_t = 10)]
     rows: usize,
     /// Time between updates
@@ -46,6 +57,9 @@ const GROUPS: &[Column] = &{
 
 impl Top {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
+        if !self.once && screen::is_available() {
+            return Box::pin(session::run(&self.brokers, self.interval.0)).await;
+        }
         let admin = self.brokers.admin()?;
         if self.once {
             return self.print(&admin, out).await;
@@ -93,6 +107,9 @@ impl Top {
         ]
         .map(|rate| size(rate.unsigned_abs()));
         let throttled = clients.iter().filter(|client| client.is_throttled).count();
+        if io::stdout().is_terminal() {
+            writeln!(out, "{}\n", printable(Box::pin(verdict(admin)).await.headline()))?;
+        }
         writeln!(
             out,
             "{}: {written}/s in, {read}/s out; {}, {throttled} throttled",

@@ -1,0 +1,119 @@
+//! The header: the title, the verdict, and a caveat about the figures.
+
+use client::health::Severity;
+use client::untrusted::printable;
+use ratatui::Frame;
+use ratatui::layout::Rect;
+use ratatui::style::Style;
+use ratatui::text::{Line, Span};
+
+use super::text::{elide, marked, words, wrap_within};
+use super::{ACCENT, BOLD, DIM, style};
+use crate::commands::top::poll::Source;
+use crate::commands::top::state::{App, Item, Tone, Value};
+use crate::output::counted;
+
+/// Draws the line with the cluster's address, its brokers and clients, and the time between updates.
+pub(super) fn draw_title(frame: &mut Frame<'_>, area: Rect, app: &App) {
+    let pause = app.facts.pause(app.page.list().kind.source()).max(app.interval);
+    let pace = match app.is_paused {
+        true => Span::styled(" PAUSED ", style(Tone::Warning).reversed()),
+        false => Span::styled(format!(" every {} ", Value::time(pause)), DIM),
+    };
+    let first = app.bootstrap.split(',').next().unwrap_or_default();
+    let address = elide(&printable(first), usize::from(area.width) / 4);
+    let mut line = Line::from_iter([Span::styled(" sapwood top  ", ACCENT), Span::raw(address)]);
+    for count in counts(app) {
+        if line.width() + 3 + count.width() + pace.width() <= usize::from(area.width) {
+            line.extend([Span::styled(" · ", DIM), count]);
+        }
+    }
+    frame.render_widget(line, area);
+    frame.render_widget(pace.into_right_aligned_line(), area);
+}
+
+fn counts(app: &App) -> Vec<Span<'static>> {
+    if !app.facts.is_current(Source::Clients, app.now) {
+        return Vec::new();
+    }
+    let clients = &app.facts.clients;
+    let brokers = counted(clients.brokers, "broker");
+    let connected = clients.all.values().filter(|it| it.is_notable() && it.connections > 0);
+    let mut counts = vec![
+        match clients.lost.len() {
+            0 => Span::raw(brokers),
+            lost => {
+                Span::styled(format!("{} of {brokers}", clients.brokers - lost), style(Tone::Bad))
+            }
+        },
+        Span::raw(counted(connected.count(), "client")),
+    ];
+    let throttled = clients.all.values().filter(|it| it.is_throttled).count();
+    if throttled > 0 {
+        counts.push(Span::styled(format!("{throttled} throttled"), style(Tone::Warning)));
+    }
+    counts
+}
+
+/// Returns the reason why the figures are old or incomplete, if they are.
+pub(super) fn caveat(app: &App, width: usize) -> Vec<Line<'static>> {
+    match app.facts.caveat(app.page.list().kind.source(), app.now) {
+        None => Vec::new(),
+        Some((Tone::Quiet, text)) => wrap_within(words(&text, DIM), width + 2, 2),
+        Some((tone, text)) => marked(&mark(tone), wrap_within(words(&text, style(tone)), width, 2)),
+    }
+}
+
+/// Returns the headline, its advice, and the number of further findings. The page of an item leaves out the advice.
+pub(super) fn verdict(app: &App, width: usize) -> Vec<Line<'static>> {
+    let Some(verdict) = &app.facts.verdict else {
+        let is_connected = app.facts.has_answered(Source::Clients);
+        return vec![Line::styled(
+            if is_connected { "Checking the pipelines…" } else { "Connecting…" },
+            DIM,
+        )];
+    };
+    let problem = verdict.findings.first().filter(|it| it.severity > Severity::Notice);
+    let is_current = [Source::Clients, Source::Verdict].map(|it| app.facts.is_current(it, app.now));
+    let (tone, headline) = match is_current {
+        [true, true] => {
+            (problem.map_or(Tone::Good, |it| tone(it.severity)), verdict.headline().into())
+        }
+        _ => (Tone::Quiet, format!("Last verdict: {}", verdict.headline())),
+    };
+    let emphasis = if tone == Tone::Quiet { DIM } else { style(tone).patch(BOLD) };
+    let mut lines = marked(&mark(tone), wrap_within(words(&headline, emphasis), width, 2));
+    if let Some(problem) = problem.filter(|_| app.page.subject == Item::Cluster) {
+        let advice = wrap_within(words(&problem.advice, Style::new()), width - 2, 2);
+        lines.extend(marked(&Span::raw("  "), advice));
+    }
+    let more = verdict.findings.len() - usize::from(problem.is_some());
+    if more > 0 {
+        let count = counted(more, if problem.is_some() { "more finding" } else { "notice" });
+        let hint = Span::styled(format!("  {count}: press v"), DIM);
+        match lines.last_mut().filter(|last| last.width() + hint.width() <= width) {
+            Some(last) => last.push_span(hint),
+            None => lines.push(hint.into()),
+        }
+    }
+    lines
+}
+
+pub(super) fn tone(severity: Severity) -> Tone {
+    match severity {
+        Severity::Notice => Tone::Quiet,
+        Severity::Warning => Tone::Warning,
+        Severity::Error => Tone::Bad,
+    }
+}
+
+/// Returns a symbol that shows the tone even without colours.
+pub(super) fn mark(tone: Tone) -> Span<'static> {
+    let symbol = match tone {
+        Tone::Quiet => "· ",
+        Tone::Good => "✓ ",
+        Tone::Warning => "! ",
+        Tone::Bad => "✗ ",
+    };
+    Span::styled(symbol, style(tone))
+}

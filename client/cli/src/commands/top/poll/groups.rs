@@ -1,0 +1,196 @@
+//! The groups of a cluster. One request to each broker returns the lag of all groups as a time. The lag in records takes several
+//! requests for each group, so the groups take turns, and those on the screen come first.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use client::admin::Admin;
+use client::error::Error;
+use futures::future::join_all;
+use protocol::extension::{Backlog, ClientActivity, DescribeBacklogs};
+use protocol::ids::{TopicName, TopicPartition};
+
+use super::Interest;
+use crate::commands::group::{Progress, total_lag};
+
+/// The number of groups whose lag is counted in one round.
+const COUNTED_MAX: usize = 32;
+/// The cost of the requests that count the lag of one group, in items.
+const COUNT_COST: usize = 100;
+
+/// The groups that the user may describe.
+#[derive(Debug, Default)]
+pub(crate) struct Groups {
+    pub(crate) all: BTreeMap<String, Group>,
+    /// The positions of the groups that this round has counted.
+    pub(crate) positions: BTreeMap<String, Vec<Position>>,
+}
+
+/// One group.
+#[derive(Debug, Default)]
+pub(crate) struct Group {
+    pub(crate) state: Option<String>,
+    pub(crate) backlogs: Vec<Backlog>,
+    count: Option<Arc<Count>>,
+}
+
+/// The position of a group in a partition.
+#[derive(Debug)]
+pub(crate) struct Position {
+    pub(crate) partition: TopicPartition,
+    pub(crate) committed: Option<i64>,
+    pub(crate) end: Option<i64>,
+    pub(crate) lag: Option<i64>,
+    /// The client id of the member that reads the partition.
+    pub(crate) member: Option<String>,
+}
+
+/// The result of a group's last turn.
+#[derive(Debug, Default)]
+struct Count {
+    round: u64,
+    lag: Option<i64>,
+    lags: BTreeMap<TopicName, Option<i64>>,
+    /// The client id and the address of each member, unless the requests have failed.
+    members: Option<Vec<(String, String)>>,
+}
+
+impl Groups {
+    pub(super) fn cost(&self) -> usize {
+        let listed = self.all.values().map(|group| group.backlogs.len().max(1));
+        listed.chain(self.positions.values().map(|all| COUNT_COST + all.len())).sum()
+    }
+}
+
+impl Group {
+    /// Returns the lag in records, in one topic or in all.
+    pub(crate) fn lag(&self, topic: Option<&str>) -> Option<i64> {
+        let count = self.count.as_ref()?;
+        topic.map_or(count.lag, |topic| *count.lags.get(topic)?)
+    }
+
+    /// Returns the backlog in one topic, or the worst of all.
+    pub(crate) fn backlog(&self, topic: Option<&str>) -> Option<Backlog> {
+        Backlog::worst(self.backlogs.iter().filter(|it| topic.is_none_or(|name| it.topic == name)))
+    }
+
+    pub(crate) fn topics(&self) -> BTreeSet<&str> {
+        let counted = self.count.iter().flat_map(|count| count.lags.keys().map(TopicName::as_str));
+        counted.chain(self.backlogs.iter().map(|it| it.topic.as_str())).collect()
+    }
+
+    pub(crate) fn member_count(&self) -> Option<i64> {
+        let reported = self.backlogs.first().map(|it| i64::from(it.members));
+        reported.or_else(|| Some(self.members()?.len() as i64))
+    }
+
+    pub(crate) fn has_member(&self, client: &ClientActivity) -> bool {
+        let mut members = self.members().into_iter().flatten();
+        members.any(|(id, address)| *id == client.client_id && *address == client.address)
+    }
+
+    fn members(&self) -> Option<&[(String, String)]> {
+        self.count.as_ref()?.members.as_deref()
+    }
+}
+
+/// Remembers the last count of each group.
+#[derive(Debug, Default)]
+pub(super) struct Meter {
+    round: u64,
+    counts: BTreeMap<String, Arc<Count>>,
+}
+
+impl Meter {
+    pub(super) async fn ask(
+        &mut self,
+        admin: &Admin,
+        interest: &Interest,
+    ) -> Result<Groups, Error> {
+        let mut groups = Groups { all: listed(admin).await?, ..Groups::default() };
+        self.round += 1;
+        self.counts.retain(|name, _| groups.all.contains_key(name));
+        let names = self.next_turns(&groups, interest);
+        let counted = join_all(names.iter().map(|name| Box::pin(count(admin, name)))).await;
+        for (name, counted) in names.into_iter().zip(counted) {
+            let (count, positions) = counted.unwrap_or_default();
+            self.counts.insert(name.clone(), Arc::new(Count { round: self.round, ..count }));
+            groups.positions.insert(name, positions);
+        }
+        for (name, group) in &mut groups.all {
+            group.count = self.counts.get(name).cloned();
+        }
+        Ok(groups)
+    }
+
+    /// Returns the groups to count: the open one, those on the screen, those that are behind, and the rest. Equals take turns.
+    fn next_turns(&self, groups: &Groups, interest: &Interest) -> Vec<String> {
+        let mut all = Vec::from_iter(&groups.all);
+        all.sort_by_cached_key(|&(name, group)| {
+            (
+                interest.open_group.as_ref() != Some(name),
+                !interest.groups.contains(name),
+                group.backlogs.iter().all(|it| it.age_ms.is_none()),
+                self.counts.get(name).map(|count| count.round),
+            )
+        });
+        all.into_iter().take(COUNTED_MAX).map(|(name, _)| name.clone()).collect()
+    }
+}
+
+/// Returns the groups of the brokers that answer. `Admin::known_groups` would also request the metadata of all topics.
+async fn listed(admin: &Admin) -> Result<BTreeMap<String, Group>, Error> {
+    let mut groups = BTreeMap::<String, Group>::new();
+    let backlogs =
+        admin.ask_all(&DescribeBacklogs::default(), "describe the lag of groups").await?;
+    for (_, backlog) in backlogs.items {
+        groups.entry(backlog.group.clone()).or_default().backlogs.push(backlog);
+    }
+    let view = admin.cluster().view();
+    let lists = join_all(view.brokers.keys().map(|id| admin.list_groups_of(*id))).await;
+    for listed in lists.into_iter().flatten().flatten() {
+        groups.entry(listed.group).or_default().state = listed.state;
+    }
+    Ok(groups)
+}
+
+async fn count(admin: &Admin, name: &str) -> Result<(Count, Vec<Position>), Error> {
+    let group = admin.describe_any_group(name).await?;
+    let progress = Progress::of(admin, &group).await?;
+    let topics = progress.chunk_by(|one, other| one.partition.topic == other.partition.topic);
+    let members = group.members.iter();
+    let members = members.map(|it| (it.client_id.clone(), it.host.trim_start_matches('/').into()));
+    let count = Count {
+        round: 0,
+        lag: total_lag(&progress),
+        lags: topics.map(|all| (all[0].partition.topic.clone(), total_lag(all))).collect(),
+        members: Some(members.collect()),
+    };
+    let positions = progress.iter().map(|it| Position {
+        partition: it.partition.clone(),
+        committed: it.committed.as_ref().map(|committed| committed.offset.get()),
+        end: it.extent.end.map(|end| end.get()),
+        lag: it.lag(),
+        member: it.member.map(|member| member.client_id.clone()),
+    });
+    Ok((count, positions.collect()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn among_many_groups_only_a_few_are_counted_and_the_visible_ones_come_first() {
+        let mut groups = Groups::default();
+        groups.all.extend((0..10_000).map(|number| (number.to_string(), Group::default())));
+        let backlogs = vec![Backlog { age_ms: Some(1), ..Backlog::default() }];
+        groups.all.insert("behind".into(), Group { backlogs, ..Group::default() });
+        let mut meter = Meter::default();
+        meter.counts.insert("0".into(), Arc::default());
+        let interest = Interest { groups: vec!["77".into()], ..Interest::default() };
+        let turns = meter.next_turns(&groups, &interest);
+        assert_eq!(turns.len(), COUNTED_MAX);
+        assert_eq!(turns[..3], ["77", "behind", "1"]);
+    }
+}

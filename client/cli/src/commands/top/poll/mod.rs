@@ -1,0 +1,192 @@
+//! The poller, which asks the brokers for the figures on the screen.
+//!
+//! Each [`Source`] has its own loop and connections, so a slow one delays no other. Its *cost* is the number of items in its last
+//! answer. The cost sets the pause before the next request, and a costly source is asked only while the screen shows it.
+
+mod clients;
+mod groups;
+mod partitions;
+
+use std::cell::Cell;
+use std::time::Duration;
+
+use client::admin::Admin;
+use client::cluster::{Cluster, ClusterOptions};
+use client::error::Error;
+use client::health::Verdict;
+use protocol::extension::ListClients;
+use tokio::sync::{mpsc, watch};
+
+pub(super) use self::clients::{ClientName, Clients};
+pub(super) use self::groups::{Group, Groups};
+pub(super) use self::partitions::{Partition, Partitions};
+use crate::commands::verdict::verdict;
+
+/// The average rate at which one source may list items.
+const ITEMS_PER_SECOND: f64 = 2_500.0;
+/// The longest pause that a cost can cause.
+const PAUSE_MAX: Duration = Duration::from_secs(30);
+/// The highest cost of a source that is asked even while it is hidden, so that its history has no gaps.
+const HIDDEN_COST_MAX: usize = 2_000;
+/// The shortest pause between two verdicts.
+const VERDICT_PAUSE_MIN: Duration = Duration::from_secs(5);
+/// The part of `--timeout` after which a broker counts as lost: 5 seconds by default.
+const TIMEOUT_DIVISOR: u32 = 6;
+
+/// The loops that ask the brokers.
+pub(super) struct Poller {
+    options: ClusterOptions,
+    interval: Duration,
+    interest: watch::Receiver<Interest>,
+    reports: mpsc::Sender<Report>,
+    costs: [Cell<usize>; Source::COUNT],
+}
+
+/// A kind of figures.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Source {
+    Clients,
+    Partitions,
+    Groups,
+    Verdict,
+}
+
+impl Source {
+    pub(super) const COUNT: usize = 4;
+}
+
+/// The figures that the screen needs.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Interest {
+    pub(super) is_paused: bool,
+    /// The sources of the figures on the screen.
+    pub(super) sources: Vec<Source>,
+    /// The group whose page is open.
+    pub(super) open_group: Option<String>,
+    /// The groups on the screen.
+    pub(super) groups: Vec<String>,
+}
+
+/// The outcome of one round of requests.
+pub(super) struct Report {
+    pub(super) source: Source,
+    pub(super) result: Result<Answer, Error>,
+    /// The time until the next round.
+    pub(super) pause: Duration,
+}
+
+/// The figures of one source.
+pub(super) enum Answer {
+    Clients(Clients),
+    Partitions(Partitions),
+    Groups(Groups),
+    Verdict(Verdict),
+}
+
+impl Poller {
+    pub(super) fn new(
+        options: ClusterOptions,
+        interval: Duration,
+        interest: watch::Receiver<Interest>,
+        reports: mpsc::Sender<Report>,
+    ) -> Self {
+        Self { options, interval, interest, reports, costs: Default::default() }
+    }
+
+    /// Sends reports until it is dropped. Returns only if the first request fails, as with a wrong address, login or product.
+    pub(super) async fn run(&self) -> Error {
+        let first = Admin::new(Cluster::lazily(self.options.clone()));
+        if let Err(error) = first.ask_all(&ListClients {}, "list the clients").await {
+            return error;
+        }
+        drop(first);
+        let mut partitions = partitions::Meter::default();
+        let mut groups = groups::Meter::default();
+        tokio::join!(
+            Box::pin(self.repeat(Source::Clients, async |admin| {
+                Clients::ask(admin).await.map(Answer::Clients)
+            })),
+            Box::pin(self.repeat(Source::Partitions, async |admin| {
+                partitions.ask(admin).await.map(Answer::Partitions)
+            })),
+            Box::pin(self.repeat(Source::Groups, async |admin| {
+                let interest = self.interest.borrow().clone();
+                groups.ask(admin, &interest).await.map(Answer::Groups)
+            })),
+            Box::pin(self.repeat(Source::Verdict, async |admin| {
+                Ok(Answer::Verdict(Box::pin(verdict(admin)).await))
+            })),
+        );
+        Error::Closed
+    }
+
+    async fn repeat(
+        &self,
+        source: Source,
+        mut ask: impl AsyncFnMut(&Admin) -> Result<Answer, Error>,
+    ) {
+        let admin = self.impatient_admin();
+        let cost = &self.costs[source as usize];
+        let mut interest = self.interest.clone();
+        while interest.wait_for(|interest| interest.wants(source, cost.get())).await.is_ok() {
+            let result = ask(&admin).await;
+            if let Ok(answer) = &result {
+                cost.set(self.cost(answer));
+            }
+            let pause = pause(source, cost.get(), self.interval);
+            if self.reports.send(Report { source, result, pause }).await.is_err() {
+                return;
+            }
+            tokio::time::sleep(pause).await;
+        }
+    }
+
+    fn cost(&self, answer: &Answer) -> usize {
+        match answer {
+            Answer::Clients(clients) => clients.cost(),
+            Answer::Partitions(partitions) => partitions.all.len(),
+            Answer::Groups(groups) => groups.cost(),
+            // The verdict looks at everything that the other sources list.
+            Answer::Verdict(_) => {
+                self.costs[..Source::Verdict as usize].iter().map(Cell::get).sum()
+            }
+        }
+    }
+
+    /// Returns a client that soon gives up on a broker that hangs, so that the figures of the others stay current.
+    fn impatient_admin(&self) -> Admin {
+        let mut options = self.options.clone();
+        let limit = options.operation_timeout / TIMEOUT_DIVISOR;
+        options.operation_timeout = limit;
+        options.connection.request_timeout = limit;
+        options.connection.connect_timeout = limit;
+        Admin::new(Cluster::lazily(options))
+    }
+}
+
+impl Interest {
+    fn wants(&self, source: Source, cost: usize) -> bool {
+        !self.is_paused && (cost <= HIDDEN_COST_MAX || self.sources.contains(&source))
+    }
+}
+
+fn pause(source: Source, cost: usize, interval: Duration) -> Duration {
+    let least = if source == Source::Verdict { interval.max(VERDICT_PAUSE_MIN) } else { interval };
+    Duration::from_secs_f64(cost as f64 / ITEMS_PER_SECOND).min(PAUSE_MAX).max(least)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_large_list_is_requested_less_often_and_only_while_it_is_shown() {
+        let interval = Duration::from_secs(2);
+        assert_eq!(pause(Source::Partitions, 100, interval), interval);
+        assert_eq!(pause(Source::Partitions, 50_000, interval), Duration::from_secs(20));
+        let interest = Interest { sources: vec![Source::Groups], ..Interest::default() };
+        assert!(interest.wants(Source::Groups, 10_000));
+        assert!(interest.wants(Source::Partitions, 100));
+        assert!(!interest.wants(Source::Partitions, 50_000));
+    }
+}
