@@ -32,7 +32,8 @@ commonLabels: {}
 commonAnnotations: {}
 clusterDomain: cluster.local
 
-# Keys of server.properties, such as `log.retention.hours: 72`. A change restarts the brokers one at a time.
+# Keys of server.properties, such as `log.retention.hours: 72` or `--set config.log.retention.hours=72`.
+# A change restarts the brokers one at a time.
 config: {}
 
 storage:

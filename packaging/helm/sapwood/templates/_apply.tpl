@@ -23,9 +23,17 @@
 {{- if and .Values.security.enabled .Values.monitoring.podMonitor }}
   {{- $acls = append $acls (dict "principal" "User:metrics" "operations" (list "describe") "resource" "cluster") }}
 {{- end }}
+{{- $topics := deepCopy (.Values.topics | default list) }}
+{{- range $topic := $topics }}
+  {{- with $topic.config }}
+    {{- $config := dict }}
+    {{- include "sapwood.flatten" (list $config "" .) }}
+    {{- $_ := set $topic "config" $config }}
+  {{- end }}
+{{- end }}
 {{- /* An empty section would let --prune delete everything of its kind. */}}
 {{- $file := dict }}
-{{- range $section, $items := dict "topics" .Values.topics "users" $users "acls" $acls "quotas" .Values.quotas }}
+{{- range $section, $items := dict "topics" $topics "users" $users "acls" $acls "quotas" .Values.quotas }}
   {{- if $items }}{{ $_ := set $file $section $items }}{{ end }}
 {{- end }}
 {{- if $file }}{{ set $file "keep_topics" .Values.apply.keepTopics | toYaml }}{{ end }}

@@ -164,3 +164,22 @@ the same. Takes (list $ SECRET COMMON-NAME HOSTS).
 {{- end -}}
 {{ toJson $data }}
 {{- end }}
+
+{{/*
+Copies settings into one flat map. `--set config.log.retention.hours=72` arrives as nested maps, and becomes the key
+log.retention.hours. Takes (list FLAT PREFIX SETTINGS).
+*/}}
+{{- define "sapwood.flatten" -}}
+{{- $flat := first . }}
+{{- $prefix := index . 1 }}
+{{- range $name, $value := last . }}
+  {{- $key := print $prefix $name }}
+  {{- if kindIs "map" $value }}
+    {{- include "sapwood.flatten" (list $flat (print $key ".") $value) }}
+  {{- else if hasKey $flat $key }}
+    {{- fail (printf "%s is set twice: as nested values, and as one name with dots. Use one form in all files and flags" $key) }}
+  {{- else }}
+    {{- $_ := set $flat $key $value }}
+  {{- end }}
+{{- end }}
+{{- end }}

@@ -28,6 +28,8 @@ node.id and broker.rack, and replaces each %{…}. Takes (list $ IS-CONTROLLER).
 {{- $isSecured := .Values.security.enabled }}
 {{- $nodes := ternary "SSL" "PLAINTEXT" $isSecured }}
 {{- $clients := ternary "SASL_SSL" "PLAINTEXT" $isSecured }}
+{{- $own := dict }}
+{{- include "sapwood.flatten" (list $own "" .Values.config) }}
 {{- $config := dict }}
 {{- if gt (int .Values.controllers) 1 }}
   {{- $config = dict "default.replication.factor" 3 "min.insync.replicas" 2 }}
@@ -57,7 +59,7 @@ authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 {{- $subject := .Values.security.tls.subject | default (printf "CN=%s" (include "sapwood.globalName" .)) }}
 super.users={{ concat (list "User:admin" (printf "User:%s" $subject)) .Values.security.superUsers | join ";" | replace `\` `\\` }}
 {{- end }}
-{{- range $key, $value := mergeOverwrite $config .Values.config }}
+{{- range $key, $value := mergeOverwrite $config $own }}
 {{ $key }}={{ ternary $value (toJson $value) (kindIs "string" $value) | replace `\` `\\` | replace "\n" `\n` }}
 {{- end }}
 {{- end }}

@@ -35,10 +35,12 @@
 {{- if and .Values.security.tls.issuerRef (gt (len (include "sapwood.globalName" .)) 64) }}
   {{- fail (printf "the certificate's common name %s is longer than 64 bytes. Set a shorter fullnameOverride" (include "sapwood.globalName" .)) }}
 {{- end }}
-{{- if hasKey .Values.config "password.encoder.secret" }}
+{{- $config := dict }}
+{{- include "sapwood.flatten" (list $config "" .Values.config) }}
+{{- if hasKey $config "password.encoder.secret" }}
   {{- fail "the chart sets config.password.encoder.secret itself. Remove it, and name your own Secret in security.encoderSecret" }}
 {{- end }}
-{{- range $key, $_ := .Values.config }}
+{{- range $key, $_ := $config }}
   {{- if regexMatch `^((node|broker)\.id|process\.roles|(advertised\.)?listeners|listener\.security\.protocol\.map|(controller|inter\.broker)\.listener\.names?|controller\.quorum\.(voters|bootstrap\.servers)|log\.dirs?|http\.listener|super\.users)$` $key }}
     {{- fail (printf "the chart sets config.%s itself. Remove it" $key) }}
   {{- end }}

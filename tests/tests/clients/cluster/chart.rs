@@ -76,6 +76,20 @@ fn the_chart_renders_valid_configurations() {
 }
 
 #[test]
+fn nested_settings_become_keys_with_dots_and_keep_their_digits() {
+    // Helm reads the numbers of JSON and of a file of values as floats.
+    let command = r#"template sapwood --set-json config.log.retention={"bytes":1000000}"#;
+    let values = "guard.enabled=false,config.log.retention.hours=72,config.min.insync.replicas=1,\
+                  topics[0].name=logs,topics[0].config.retention.ms=86400000";
+    let (is_ok, rendered) = helm_with(command, values);
+    assert!(is_ok && rendered.contains(" retention.ms: 86400000\n"), "{rendered}");
+    let file = file_in(&rendered, "broker.properties");
+    for line in ["log.retention.hours=72", "log.retention.bytes=1000000", "min.insync.replicas=1"] {
+        assert!(file.lines().any(|one| one == line), "{line} is not in {file}");
+    }
+}
+
+#[test]
 fn the_chart_explains_values_that_cannot_work() {
     for (values, reason) in [
         ("replicas=2", "replicas=2 is below controllers=3"),
@@ -90,6 +104,8 @@ fn the_chart_explains_values_that_cannot_work() {
         ("security.tls.secretName=ours", "no effect without security.enabled"),
         ("security.enabled=true,apply.prune=true", "would delete all users"),
         (r"config.node\.id=7", "the chart sets config.node.id itself"),
+        ("config.node.id=7", "the chart sets config.node.id itself"),
+        (r"config.num.partitions=1,config.num\.partitions=2", "num.partitions is set twice"),
         (r"config.password\.encoder\.secret=x", "security.encoderSecret"),
     ] {
         let (is_ok, output) =
