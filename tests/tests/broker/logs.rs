@@ -28,25 +28,34 @@ fn lines(text: &str) -> Vec<Value> {
 
 /// Returns whether the line reports the end of a connection.
 fn tells_of_a_connection(line: &Value) -> bool {
-    line["target"] == "broker::net::listener" && line["message"] == "connection ended"
+    line["log.logger"] == "broker::net::listener" && line["message"] == "connection ended"
 }
 
 #[test]
-fn json_log_lines_begin_with_the_same_fields() {
+fn json_log_lines_follow_the_elastic_common_schema() {
     let mut broker = Sapwood::start().expect("a broker");
+    run(&broker, &["cluster", "config", "set", "--broker", "1", "--loggers", "root=DEBUG"]);
+    run(&broker, &["topic", "create", "logs"]);
+    run(&broker, &["topic", "consume", "logs", "-g", "readers", "-e"]);
     broker.stop().expect("a clean shutdown");
     let lines = lines(&broker.child().output());
     assert!(!lines.is_empty(), "{}", broker.child().output());
     for line in &lines {
         let names: Vec<&String> = line.as_object().expect("an object").keys().collect();
-        assert_eq!(names[..4], ["ts", "level", "target", "message"], "{line}");
-        let time = line["ts"].as_str().expect("a text");
+        let (first, others) = names.split_at(5);
+        assert_eq!(first, ["@timestamp", "log.level", "message", "ecs.version", "log.logger"]);
+        let is_known = |name: &str| matches!(name, "error.message" | "user.name" | "labels");
+        assert!(others.iter().all(|name| is_known(name)), "{line}");
+        let mut labels = line["labels"].as_object().into_iter().flatten();
+        assert!(labels.all(|(name, value)| !name.contains('.') && value.is_string()), "{line}");
+        let time = line["@timestamp"].as_str().expect("a text");
         assert!(time.len() == 27 && time.ends_with('Z') && time.contains('T'), "{time}");
     }
     let serves =
         lines.iter().find(|line| line["message"] == "the broker is ready").expect("a log line");
-    assert_eq!((&serves["level"], &serves["node_id"]), (&"INFO".into(), &1.into()), "{serves}");
-    assert_eq!(serves["target"], "broker::server::running");
+    assert_eq!([&serves["log.level"], &serves["labels"]["node_id"]], ["INFO", "1"], "{serves}");
+    assert_eq!(serves["log.logger"], "broker::server::running");
+    assert!(lines.iter().any(|line| line["labels"]["group"] == "readers"), "{lines:?}");
 }
 
 #[test]

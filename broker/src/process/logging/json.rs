@@ -1,7 +1,8 @@
-//! A log format for programs: one JSON object per line, with the same few fields on every line.
+//! A log format for programs: one JSON object per line, in the Elastic Common Schema (ECS).
 //!
-//! These are `ts` (RFC 3339, UTC), `level`, `target` (the logger) and `message`, followed by the event's own fields, such
-//! as `partition`, `client_id` and `error`. An event field named `ts`, `level` or `target` gets the prefix `field_`.
+//! Every line begins with `@timestamp` (RFC 3339, UTC), `log.level`, `message`, `ecs.version` and `log.logger`. An event's own fields
+//! follow. Their names are chosen all over the code, and one name may hold a number here and text there. Elasticsearch rejects an
+//! event with a field of another type than its index has. So they all go where ECS keeps custom fields: into `labels`, as strings.
 
 use std::fmt::{self, Debug};
 
@@ -14,8 +15,11 @@ use tracing_subscriber::fmt::time::{FormatTime, SystemTime};
 use tracing_subscriber::fmt::{FmtContext, FormatEvent, FormatFields};
 use tracing_subscriber::registry::LookupSpan;
 
-/// The fields that every line has.
-const OURS: [&str; 4] = ["ts", "level", "target", "message"];
+const ECS_VERSION: &str = "8.11.0";
+
+/// The fields of events for which ECS has a string field, each with the name of that field.
+const IN_ECS: [(&str, &str); 3] =
+    [("message", "message"), ("error", "error.message"), ("user", "user.name")];
 
 /// Writes events as JSON.
 #[derive(Clone, Copy, Debug)]
@@ -36,53 +40,38 @@ where
         SystemTime.format_time(&mut Writer::new(&mut time))?;
         let metadata = event.metadata();
         let mut line = Line::default();
-        line.0.insert("ts".into(), time.into());
-        line.0.insert("level".into(), metadata.level().as_str().into());
-        line.0.insert("target".into(), logger_name(metadata.target()).into());
+        line.fields.insert("@timestamp".into(), time.into());
+        line.fields.insert("log.level".into(), metadata.level().as_str().into());
         // Inserted now, so that the message precedes the event's other fields regardless of their order.
-        line.0.insert("message".into(), "".into());
+        line.fields.insert("message".into(), "".into());
+        line.fields.insert("ecs.version".into(), ECS_VERSION.into());
+        line.fields.insert("log.logger".into(), logger_name(metadata.target()).into());
         event.record(&mut line);
-        writeln!(writer, "{}", Value::Object(line.0))
+        if !line.labels.is_empty() {
+            line.fields.insert("labels".into(), line.labels.into());
+        }
+        writeln!(writer, "{}", Value::Object(line.fields))
     }
 }
 
 /// The fields of a line.
 #[derive(Default)]
-struct Line(Map<String, Value>);
-
-impl Line {
-    fn put(&mut self, field: &Field, value: Value) {
-        let name = match field.name() {
-            "message" => "message".to_owned(),
-            name if OURS.contains(&name) => format!("field_{name}"),
-            name => name.to_owned(),
-        };
-        self.0.insert(name, value);
-    }
+struct Line {
+    fields: Map<String, Value>,
+    labels: Map<String, Value>,
 }
 
 impl Visit for Line {
+    /// Also receives the numbers and the booleans.
     fn record_debug(&mut self, field: &Field, value: &dyn Debug) {
-        self.put(field, format!("{value:?}").into());
+        self.record_str(field, &format!("{value:?}"));
     }
 
     fn record_str(&mut self, field: &Field, value: &str) {
-        self.put(field, value.into());
-    }
-
-    fn record_i64(&mut self, field: &Field, value: i64) {
-        self.put(field, value.into());
-    }
-
-    fn record_u64(&mut self, field: &Field, value: u64) {
-        self.put(field, value.into());
-    }
-
-    fn record_f64(&mut self, field: &Field, value: f64) {
-        self.put(field, value.into());
-    }
-
-    fn record_bool(&mut self, field: &Field, value: bool) {
-        self.put(field, value.into());
+        match IN_ECS.iter().find(|(ours, _)| *ours == field.name()) {
+            Some((_, name)) => self.fields.insert((*name).into(), value.into()),
+            // Elasticsearch would make an object of a name with a dot.
+            None => self.labels.insert(field.name().replace('.', "_"), value.into()),
+        };
     }
 }

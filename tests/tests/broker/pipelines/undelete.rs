@@ -9,20 +9,24 @@ use sapwood_tests::process::{Cluster, run_sapwood, wait, write_numbers};
 
 use super::{LIMIT, Pipeline, assert_has, name};
 
+/// Checks that the broker has logged this message with this label.
+fn assert_logged(pipeline: &mut Pipeline, message: &str, label: &str) {
+    let log = pipeline.0.child().output();
+    let message = format!(r#""message":"{message}""#);
+    assert!(log.lines().any(|line| line.contains(&message) && line.contains(label)), "{log}");
+}
+
 #[tokio::test]
 async fn a_topic_returns_beside_its_successor_after_a_crash() {
     let mut pipeline = Pipeline::start();
     pipeline.run("topic create logs -c retention.ms=3d");
     pipeline.write("logs", 10, 10).await;
     pipeline.run("topic trim logs --offset 2 -y");
-    assert_has(
-        &pipeline.0.child().output(),
-        r#""deleted records on request","partition":"logs-0""#,
-    );
+    assert_logged(&mut pipeline, "deleted records on request", r#""partition":"logs-0""#);
     pipeline.run("topic consume logs -g indexers -n 4");
     let before = pipeline.run("topic consume logs -e -J");
     pipeline.run("topic delete logs -y");
-    assert_has(&pipeline.0.child().output(), r#""message":"deleted a topic","topic":"logs""#);
+    assert_logged(&mut pipeline, "deleted a topic", r#""topic":"logs""#);
     pipeline.run("topic create logs");
     pipeline.write("logs", 1, 5).await;
     pipeline.0.kill();
