@@ -1,6 +1,6 @@
 //! A certificate authority, and the certificates that it signs.
 
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
@@ -8,9 +8,17 @@ use rcgen::{
     BasicConstraints, CertificateParams, DnType, Error, ExtendedKeyUsagePurpose, IsCa, Issuer,
     KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256, date_time_ymd,
 };
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject;
 
-/// The validity period of certificates. They have to be replaced by hand, and nothing works once they have expired.
+/// The validity period of certificates. Nothing renews them by itself, and nothing works once they have expired.
 const YEARS: i32 = 10;
+
+/// The name of every authority that this command creates.
+const NAME: &str = "sapwood authority";
+
+/// The last line of a certificate in PEM format.
+const PEM_END: &str = "-----END CERTIFICATE-----";
 
 pub(super) struct Authority {
     certificate: String,
@@ -21,7 +29,7 @@ impl Authority {
     /// Creates an authority with a new key, or with an existing key in PEM format. The name is always the same, so the
     /// existing CA certificate also verifies the certificates that this authority signs.
     pub(super) fn new(key: Option<&str>) -> Result<Self, Error> {
-        let mut params = params("sapwood authority", &[])?;
+        let mut params = params(NAME, &[])?;
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
         let key =
@@ -51,6 +59,35 @@ impl Authority {
         let certificate = params.signed_by(&key, &self.issuer)?;
         Ok(key.serialize_pem() + &certificate.pem())
     }
+
+    /// Returns whether these certificates, in PEM format, include that of this authority.
+    pub(super) fn is_in(&self, trusted: &str) -> bool {
+        self.certificate_in(trusted).is_some()
+    }
+
+    /// Returns when this authority's certificate among `trusted` expires, as the time since 1970.
+    pub(super) fn ends_in(&self, trusted: &str) -> Option<Duration> {
+        client::tls::ends(&[self.certificate_in(trusted)?])
+    }
+
+    /// Returns these certificates without those of our other authorities. Those that the operator has added stay.
+    pub(super) fn without_predecessors(&self, trusted: &str) -> String {
+        let is_predecessor = |section: &str| {
+            let certificate = CertificateDer::from_pem_slice(section.as_bytes());
+            certificate.is_ok_and(|it| contains(&it, NAME.as_bytes())) && !self.is_in(section)
+        };
+        let kept = trusted.split_inclusive(PEM_END).filter(|section| !is_predecessor(section));
+        kept.collect::<String>().trim_start().to_owned()
+    }
+
+    fn certificate_in(&self, trusted: &str) -> Option<CertificateDer<'static>> {
+        let mut certificates = CertificateDer::pem_slice_iter(trusted.as_bytes()).flatten();
+        certificates.find(|certificate| contains(certificate, self.issuer.key().public_key_raw()))
+    }
+}
+
+fn contains(certificate: &[u8], part: &[u8]) -> bool {
+    certificate.windows(part.len()).any(|bytes| bytes == part)
 }
 
 fn params(name: &str, hosts: &[&str]) -> Result<CertificateParams, Error> {

@@ -2,11 +2,13 @@
 
 use std::fs::{self, OpenOptions, Permissions};
 use std::io::{self, Write};
-use std::os::unix::fs::{OpenOptionsExt, PermissionsExt, fchown};
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt, chown, fchown};
 use std::path::{Path, PathBuf};
 
 use cli::Failure;
 use client::properties::Properties;
+
+use super::authority::Authority;
 
 /// The Unix group that the packaged service runs as.
 const SERVICE_GROUP: &str = "sapwood";
@@ -59,12 +61,47 @@ impl Files {
                 OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path)?;
             fchown(&file, None, group)?;
             file.set_permissions(Permissions::from_mode(mode))?;
-            file.write_all(text.as_bytes())
+            file.write_all(text.as_bytes())?;
+            file.sync_all()
         };
         create().map_err(|error| {
             Failure::other(&format!("write {}", path.display()), &error)
                 .advise("choose another directory, or remove the existing files")
         })
+    }
+
+    /// Writes a file, which may exist. In that case it keeps its owner and permissions. A broker never sees half of it.
+    pub(super) fn replace(&self, name: &str, text: &str, readers: Readers) -> Result<(), Failure> {
+        let new_name = format!("{name}.new");
+        let path = self.dir.join(name);
+        let new = self.dir.join(&new_name);
+        // An interrupted run may have left this file. If it cannot be removed, `create` says so.
+        let _ = fs::remove_file(&new);
+        let old = fs::metadata(&path).ok();
+        self.create(&new_name, text, if old.is_some() { Readers::Owner } else { readers })?;
+        let replace = || -> io::Result<()> {
+            if let Some(old) = old {
+                chown(&new, Some(old.uid()), Some(old.gid()))?;
+                fs::set_permissions(&new, old.permissions())?;
+            }
+            fs::rename(&new, &path)
+        };
+        replace().map_err(|error| Failure::other(&format!("replace {}", path.display()), &error))
+    }
+
+    /// Reads a file that an earlier run has written.
+    pub(super) fn read(&self, name: &str) -> Result<String, Failure> {
+        let path = self.dir.join(name);
+        fs::read_to_string(&path).map_err(|error| {
+            Failure::other(&format!("read {}", path.display()), &error)
+                .advise("restore the file from your backup of this directory")
+        })
+    }
+
+    /// Reads the authority whose key is in this file.
+    pub(super) fn authority(&self, name: &str) -> Result<Authority, Failure> {
+        Authority::new(Some(&self.read(name)?))
+            .map_err(|error| Failure::other(&format!("use {name}"), &error))
     }
 
     /// Reads all `.properties` files that can be read.

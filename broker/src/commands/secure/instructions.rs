@@ -1,6 +1,12 @@
 //! The instructions that are printed once the files exist.
 
+use std::path::Path;
+use std::time::Duration;
+
+use jiff::Timestamp;
+
 use super::lines::ClusterSettings;
+use super::renewal::Step;
 use super::{ADMIN, MONITORING, PASSWORD_FILE};
 
 pub(super) fn for_new_cluster(settings: &ClusterSettings<'_>) -> String {
@@ -42,6 +48,61 @@ Before a new broker can join, authorize it as the administrator:
 Then add {targets} to the targets in prometheus.yml.
 "
     )
+}
+
+const COPY_CERTIFICATES: &str = "\
+Copy each HOST.pem over the file on its host, with the same owner and mode.
+The broker loads it within seconds, without a restart.";
+
+/// Returns the instructions after new certificates. `ends` is the expiry of their authority, as the time since 1970.
+pub(super) fn for_renewal(dir: &Path, hosts: &[String], ends: Option<Duration>) -> String {
+    let ends = ends.and_then(|ends| Timestamp::from_second(ends.as_secs().try_into().ok()?).ok());
+    let ends = ends.map_or_else(String::new, |ends| {
+        let day = ends.strftime("%F");
+        format!(
+            "The authority expires on {day}. Replace it before then: see --replace-authority.\n"
+        )
+    });
+    format!(
+        "renewed the certificates of {} in {}\n\n{COPY_CERTIFICATES}\nClients need no change.\n{ends}",
+        hosts.join(", "),
+        dir.display()
+    )
+}
+
+/// Returns the instructions after a step of replacing the authority.
+pub(super) fn after_step(dir: &Path, step: Step, hosts: &[String]) -> String {
+    let (dir, hosts) = (dir.display(), hosts.join(", "));
+    match step {
+        Step::Add => format!(
+            "step 1 of 3: {dir}/ca.pem trusts the old authority and a new one
+
+Copy ca.pem to every broker ({hosts}), every client and Prometheus.
+Brokers load it without a restart, but most clients need one.
+After the next step, a client with the old file cannot connect.
+When all of them have the new file, run:
+
+  sapwood server secure {dir} --replace-authority switch
+"
+        ),
+        Step::Switch => format!(
+            "step 2 of 3: the certificates of {hosts} in {dir} are from the new authority
+
+{COPY_CERTIFICATES}
+If you have signed certificates of clients with ca.key, sign them again.
+When no certificate from the old authority is in use, run:
+
+  sapwood server secure {dir} --replace-authority retire
+"
+        ),
+        Step::Retire => format!(
+            "step 3 of 3: {dir}/ca.pem no longer trusts the old authority
+
+Copy ca.pem to every broker ({hosts}), every client and Prometheus.
+Open connections stay open. If the old key was stolen, restart the brokers one at a time.
+"
+        ),
+    }
 }
 
 fn start(settings: &ClusterSettings<'_>, host: &str) -> String {

@@ -4,9 +4,9 @@ mod authority;
 mod files;
 mod instructions;
 mod lines;
+mod renewal;
 
 use std::collections::BTreeSet;
-use std::fs;
 use std::io::Write;
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -20,6 +20,7 @@ use super::generate::{PASSWORD_FILE, monitoring_files};
 use authority::Authority;
 use files::{Files, Readers};
 use lines::{ClusterSettings, HTTP_PORT};
+use renewal::Step;
 
 /// The administrator's settings. If this file exists, the directory already describes a cluster.
 const ADMIN: &str = "admin.properties";
@@ -35,7 +36,7 @@ const MONITORING: &str = "monitoring";
 /// Grafana. With three or more hosts, topics have three replicas, of which two must be in sync.
 ///
 /// To add a broker later, run the command again with the same directory and the new host. It reuses the authority, the
-/// passwords, the ports and the brokers' directory. Existing files are never replaced.
+/// passwords, the ports and the brokers' directory. Only --renew and --replace-authority replace existing files.
 #[derive(Debug, Args)]
 pub struct Secure {
     /// The directory, which is created if it does not exist
@@ -55,6 +56,12 @@ pub struct Secure {
     /// The group, by name or number, that may read the files of the brokers [default: sapwood, if it exists and you are root]
     #[arg(long, value_name = "GROUP")]
     group: Option<String>,
+    /// Give every broker in DIR, or those of --host, a new key and certificate; running brokers load them without a restart
+    #[arg(long, conflicts_with_all = ["port", "http_port", "broker_dir"])]
+    renew: bool,
+    /// Replace the certificate authority without an outage, in three steps; each prints what to do before the next
+    #[arg(long, value_name = "STEP", conflicts_with_all = ["renew", "hosts", "port", "http_port", "broker_dir"])]
+    replace_authority: Option<Step>,
 }
 
 impl Secure {
@@ -65,9 +72,19 @@ impl Secure {
                 let what = format!("--http-port {} is also a port of the brokers", self.http_port);
                 return Err(Failure::usage(what).advise("choose another --http-port or --port"));
             }
+            if (self.renew || self.replace_authority.is_some()) && !self.dir.is_dir() {
+                return Err(Failure::missing(format!("{} is no directory", self.dir.display())));
+            }
             let files = Files::open(&self.dir, self.group.as_deref())?;
             let mut seen = BTreeSet::new();
-            let hosts = self.hosts.iter().filter(|host| seen.insert(*host)).cloned().collect();
+            let hosts: Vec<String> =
+                self.hosts.iter().filter(|host| seen.insert(*host)).cloned().collect();
+            if let Some(step) = self.replace_authority {
+                return Ok(out.write_all(renewal::replace_authority(&files, step)?.as_bytes())?);
+            }
+            if self.renew {
+                return Ok(out.write_all(renewal::renew(&files, &hosts)?.as_bytes())?);
+            }
             match files.dir.join(ADMIN).exists() {
                 false => self.create_cluster(&files, hosts, out),
                 true => extend(&files, hosts, out),
@@ -127,17 +144,11 @@ fn extend(files: &Files, mut hosts: Vec<String>, out: &mut dyn Write) -> Result<
             "{} already contains a cluster's files",
             dir.display()
         ))
-        .advise("add a broker with --host NAME, or choose another directory"));
+        .advise("add a broker with --host NAME, renew the certificates with --renew, or choose another directory"));
     }
-    let read = |name: &str| {
-        fs::read_to_string(dir.join(name)).map_err(|error| {
-            Failure::other(&format!("read {}", dir.join(name).display()), &error)
-                .advise("restore the file: it is required to add a broker")
-        })
-    };
-    let authority = Authority::new(Some(&read("ca.key")?))
-        .map_err(|error| Failure::other("use ca.key", &error))?;
-    let (admin, nodes) = (Properties::parse(read(ADMIN)?.as_bytes()).ok(), files.properties());
+    let authority = files.authority("ca.key")?;
+    let (admin, nodes) =
+        (Properties::parse(files.read(ADMIN)?.as_bytes()).ok(), files.properties());
     let settings =
         admin.and_then(|admin| ClusterSettings::parse(dir, &admin, &nodes)).ok_or_else(|| {
             Failure::failed(format!("cannot find the hosts and passwords in {}", dir.display()))

@@ -12,6 +12,7 @@ mod logins;
 mod names;
 mod partial;
 mod quotas;
+mod renewal;
 mod rights;
 mod secure;
 mod truststores;
