@@ -86,7 +86,8 @@ impl FrameDecoder {
     }
 
     /// Appends bytes that were read elsewhere.
-    pub fn feed(&mut self, bytes: &[u8]) {
+    #[cfg(test)]
+    fn feed(&mut self, bytes: &[u8]) {
         self.buffer.extend_from_slice(bytes);
     }
 

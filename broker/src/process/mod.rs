@@ -3,7 +3,9 @@
 
 mod demo;
 mod dev;
+mod dev_banner;
 mod dev_cluster;
+mod dev_member;
 mod logging;
 mod monitoring;
 mod running;

@@ -18,7 +18,8 @@ use server::lifecycle::StartError;
 use server::lifecycle::load_checked;
 
 use super::demo::Demo;
-use super::dev::{DevOptions, EphemeralDir, banner};
+use super::dev::{DevOptions, EphemeralDir};
+use super::dev_banner::Banner;
 use super::dev_cluster;
 use super::logging::{self, LogFormat};
 use super::running::Running;
@@ -116,12 +117,15 @@ pub fn dev(options: &DevOptions) -> ExitCode {
     }
     match sources {
         Ok((_, dir)) if options.nodes > 1 => run_to_end(dev_cluster::run(options, dir)),
-        Ok((sources, dir)) => serve(&sources, move |running| {
-            let address = running.first_address();
-            print!("{}", banner(&address, running.http_address(), &dir, options));
-            let address = options.demo.then(|| address.parse().ok()).flatten();
-            address.map(Demo::begin)
-        }),
+        Ok((sources, dir)) => {
+            serve(&sources, dev_cluster::prepare_demo(options, &dir), |running| {
+                let address = running.first_address();
+                let demo = address.parse().ok().filter(|_| options.demo);
+                let console = running.http_address();
+                print!("{}", Banner { options, address, console, dir: &dir, members: Vec::new() });
+                demo.map(|address| Demo::begin(vec![address]))
+            })
+        }
         Err(error) => fail(exit::CONFIGURATION, &error.to_string()),
     }
 }
@@ -132,12 +136,13 @@ pub fn run(arguments: &StartArguments) -> ExitCode {
     let sources =
         Sources::of_process(arguments.config.as_deref(), arguments.settings(), arguments.lenient);
     match sources {
-        Ok(sources) => serve(&sources, |running| {
+        Ok(sources) => serve(&sources, async { Ok(()) }, |running| {
             let addresses = running.addresses();
             note(format!("sapwood {} serves on {addresses}", env!("CARGO_PKG_VERSION")));
             if sources.is_in_image() {
                 announce_as_kafka(&sources);
             }
+            None
         }),
         Err(error) => fail(exit::CONFIGURATION, &error.to_string()),
     }
@@ -195,8 +200,12 @@ fn name_keytab(settings: &Settings) {
     }
 }
 
-/// Serves until asked to stop. The result of `announce` is kept while the broker runs, and dropped before it stops.
-fn serve<T>(sources: &Sources, announce: impl FnOnce(&Running) -> T) -> ExitCode {
+/// Awaits `prepare`, and then serves until asked to stop. If `announce` begins a demo, that stops before the broker.
+fn serve(
+    sources: &Sources,
+    prepare: impl Future<Output = io::Result<()>>,
+    announce: impl FnOnce(&Running) -> Option<Demo>,
+) -> ExitCode {
     raise_file_limit();
     let settings = match configure(sources) {
         Ok(settings) => settings,
@@ -204,7 +213,7 @@ fn serve<T>(sources: &Sources, announce: impl FnOnce(&Running) -> T) -> ExitCode
     };
     #[cfg(feature = "gssapi")]
     name_keytab(&settings);
-    run_to_end(run_until_asked(settings, announce))
+    run_to_end(run_until_asked(settings, prepare, announce))
 }
 
 /// Runs the main task of the process on a new runtime, and reports its error.
@@ -222,15 +231,20 @@ fn run_to_end<E: Display>(task: impl Future<Output = Result<(), E>>) -> ExitCode
     }
 }
 
-async fn run_until_asked<T>(
+async fn run_until_asked(
     settings: Settings,
-    announce: impl FnOnce(&Running) -> T,
+    prepare: impl Future<Output = io::Result<()>>,
+    announce: impl FnOnce(&Running) -> Option<Demo>,
 ) -> Result<(), StartError> {
     // Installed first, so that no signal is missed while the broker starts.
     let mut stop = StopSignals::listen()?;
     supervisor::starting();
+    let start = async {
+        prepare.await?;
+        Box::pin(Running::start(settings)).await
+    };
     let running = tokio::select! {
-        running = Running::start(settings) => running?,
+        running = start => running?,
         // Startup may be interrupted at any step: the next start continues from the state on disk.
         why = stop.recv() => {
             tracing::info!(why, "stopping");
@@ -241,7 +255,7 @@ async fn run_until_asked<T>(
     supervisor::serving(&running.addresses());
     // The watchdog task runs until the runtime ends: closing many logs may take longer than the watchdog's timeout.
     let _watchdog = supervisor::watchdog();
-    let beside = announce(&running);
+    let demo = announce(&running);
     let why = tokio::select! {
         why = stop.recv() => why,
         failed = running.failed() => {
@@ -251,7 +265,9 @@ async fn run_until_asked<T>(
     };
     tracing::info!(why, "stopping");
     supervisor::stopping(why);
-    drop(beside);
+    if let Some(demo) = demo {
+        demo.stop().await;
+    }
     running.stop().await;
     Ok(())
 }

@@ -267,32 +267,6 @@ fn a_server_starts_with_flags_instead_of_a_configuration_file() {
     child.stop(LIMIT).expect("sapwood exits");
 }
 
-#[test]
-fn the_demo_keeps_writing_records_to_its_topic() {
-    let dir = TempDir::new().expect("a directory");
-    let at = format!("127.0.0.1:{}", free_port());
-    let port = at.rsplit(':').next().expect("a port");
-    let mut dev = Command::new(binary().expect("the binary"));
-    dev.args(["dev", "--demo", "--ephemeral", "--port", port]).env_clear();
-    let mut child = Child::start("dev", &mut dev, &dir.path().join("out")).expect("sapwood starts");
-    wait::until("the banner to appear", LIMIT, || {
-        child.output().contains(&format!("sapwood topic consume demo -b {at}")).then_some(())
-    })
-    .unwrap_or_else(|late| panic!("{late}\n{}", child.output_tail()));
-    let read = wait::until("records in the topic", LIMIT, || {
-        let line = ["topic", "consume", "demo", "-o", "start", "-n", "12", "-b", &at];
-        let output = CmdOutput::by_sapwood(&line).expect("sapwood runs");
-        (output.code == Some(0)).then_some(output.out)
-    })
-    .unwrap_or_else(|late| panic!("{late}\n{}", child.output_tail()));
-    for line in read.lines() {
-        let record: Value = serde_json::from_str(line).expect("JSON");
-        assert!(record["path"].is_string() && record["status"].is_number(), "{record}");
-    }
-    assert_eq!(read.lines().count(), 12);
-    assert!(child.stop(LIMIT).expect("sapwood exits").success());
-}
-
 /// Runs a command that must succeed, and parses its JSON output.
 fn json_of(broker: &Sapwood, line: &[&str]) -> Value {
     let at = broker.address().to_string();

@@ -1,83 +1,86 @@
-//! `sapwood dev`: the data of its single broker, and of its clusters.
+//! `sapwood dev`: the README's commands, the demo, and the data of the single broker and of clusters.
 
+use std::collections::BTreeSet;
 use std::fs;
-use std::net::{Ipv4Addr, TcpListener};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
-use sapwood_tests::process::{Child, free_port, run_sapwood, sapwood_command, wait};
-use tempfile::TempDir;
+use sapwood_tests::fixtures::laptop::Laptop;
+use sapwood_tests::fixtures::readme::{Reader, modes};
+use sapwood_tests::process::wait;
+use serde_json::Value;
 
-const LIMIT: Duration = Duration::from_secs(60);
+const LIMIT: Duration = Duration::from_secs(120);
 
-/// A user's data directory, and the first port of the brokers.
-struct Laptop {
-    home: TempDir,
-    port: u16,
+/// The system tier tries every order, each in a new home directory.
+#[test]
+fn the_commands_of_the_readme_work_with_each_mode_after_each_other() {
+    let modes = modes();
+    let mut reader = Reader::new(Laptop::with_free_ports());
+    for index in [0, 1, 2, 0, 2, 1, 0] {
+        reader.visit(&modes[index]);
+    }
 }
 
-impl Laptop {
-    fn new() -> Self {
-        let is_free = |port| TcpListener::bind((Ipv4Addr::LOCALHOST, port)).is_ok();
-        loop {
-            // The calls reserve the ports of the brokers. Their controllers listen 1,000 higher.
-            let ports = [(); 3].map(|()| free_port());
-            if ports[2] == ports[0] + 2 && ports.iter().all(|port| is_free(port + 1_000)) {
-                return Self { home: TempDir::new().expect("a directory"), port: ports[0] };
-            }
-        }
-    }
+/// Runs a command, and returns the rows of its table.
+fn rows(laptop: &Laptop, words: &str) -> Vec<Value> {
+    let output = laptop.run(&format!("sapwood {words} -o json 2>/dev/null"));
+    serde_json::from_str(&output).unwrap_or_else(|_| panic!("{words}: {output}"))
+}
 
-    fn data(&self) -> PathBuf {
-        self.home.path().join("data")
-    }
-
-    /// Runs one command against this many brokers. Returns its output, and the directory that the banner names.
-    fn run(&self, nodes: u16, words: &str) -> (String, PathBuf) {
-        let mut dev = sapwood_command().expect("the binary");
-        dev.args(["dev", "-n", &nodes.to_string(), "--port", &self.port.to_string()]);
-        dev.args(["--override", "http.listener=", "--dir"]).arg(self.data());
-        let log = TempDir::new().expect("a directory");
-        let mut dev = Child::start("dev", &mut dev, &log.path().join("out")).expect("it starts");
-        let dir = wait::until("the banner", LIMIT, || {
-            assert!(dev.ended().is_none(), "dev -n {nodes}: {}", dev.output_tail());
-            dev.output().lines().find_map(|line| Some(line.strip_prefix("data ")?.trim().into()))
-        });
-        let output = run_sapwood(&format!("127.0.0.1:{}", self.port), words);
-        assert!(dev.stop(LIMIT).expect("it stops").success());
-        (output.expect(words), dir.expect("it serves"))
-    }
-
-    fn create(&self, nodes: u16) -> PathBuf {
-        self.run(nodes, &format!("topic create on-{nodes} -p 1")).1
-    }
-
-    fn assert_kept(&self, nodes: u16) {
-        assert_eq!(self.run(nodes, "topic list -o name").0.trim(), format!("on-{nodes}"));
-    }
+/// Waits until a command prints two rows, and both meet the condition.
+fn await_two(laptop: &Laptop, words: &str, is_met: impl Fn(&Value) -> bool) {
+    let met = wait::until_slowly(words, LIMIT, || {
+        let rows = rows(laptop, words);
+        (rows.len() == 2 && rows.iter().all(&is_met)).then_some(())
+    });
+    assert!(met.is_ok(), "{:?}", rows(laptop, words));
 }
 
 #[test]
-fn a_cluster_and_the_single_broker_keep_their_own_data() {
-    let laptop = Laptop::new();
-    for nodes in [2, 1] {
-        laptop.create(nodes);
-    }
-    for nodes in [2, 1] {
-        laptop.assert_kept(nodes);
-    }
+fn the_demo_has_history_and_lag_and_a_restart_neither_repeats_events_nor_leaves_lag() {
+    let laptop = Laptop::with_free_ports();
+    laptop.start("dev --demo").stop();
+    let demo = laptop.start("dev --demo");
+    await_two(&laptop, "group lag", |group| {
+        group["members"] == 1 && group["lag"].as_i64() > Some(0) && group["pace"] == "reading"
+    });
+    laptop.run("sapwood topic consume demo-counts --read-committed -o start -n 1");
+    demo.stop();
+
+    let _dev = laptop.start("dev");
+    await_two(&laptop, "group lag", |group| group["members"] == 0 && group["lag"] == 0);
+    // One partition has the events of one host.
+    let events = laptop.run("sapwood topic consume demo-logs -p 4 -o start -e 2>/dev/null");
+    let events: Vec<Value> = events.lines().map(|it| serde_json::from_str(it).expect(it)).collect();
+    let texts = |path: &'static str| {
+        events.iter().map(move |it| it.pointer(path).and_then(Value::as_str).expect(path))
+    };
+    assert!(texts("/@timestamp").is_sorted_by(|one, next| one < next), "events are repeated");
+    let minutes = BTreeSet::from_iter(texts("/@timestamp").map(|time| &time[..16]));
+    assert!(minutes.len() >= 60, "{minutes:?}");
+    assert_eq!(BTreeSet::from_iter(texts("/log/level")), ["error", "info", "warn"].into());
+
+    let all = laptop.run("sapwood topic consume demo-logs -o -100 -e 2>/dev/null");
+    let host = |line| serde_json::from_str::<Value>(line).expect(line)["host"]["name"].to_string();
+    assert_eq!(BTreeSet::from_iter(all.lines().map(host)).len(), 5);
 }
 
 #[test]
 #[ignore = "slow: starts many clusters"]
 fn clusters_in_the_layout_of_earlier_releases_keep_their_data() {
-    let laptop = Laptop::new();
+    let laptop = Laptop::with_free_ports();
     let set_aside = format!("cluster-of-3.{:032}-stray", 7);
-    let dirs = [1, 2, 3].map(|nodes| laptop.create(nodes));
-    let move_to = |dir: &Path, name| fs::rename(dir, laptop.data().join(name)).expect("a move");
+    let dirs = [1, 2, 3].map(|nodes| {
+        let dev = laptop.start(&format!("dev -n {nodes}"));
+        laptop.run(&format!("sapwood topic create on-{nodes} -p 1"));
+        dev.fact("data")
+    });
+    let move_to = |dir, name| fs::rename(Path::new(dir), laptop.data().join(name)).expect("a move");
     move_to(&dirs[1], "cluster-of-2");
     move_to(&dirs[2], &set_aside);
     for nodes in [1, 2, 3] {
-        laptop.assert_kept(nodes);
+        let _dev = laptop.start(&format!("dev -n {nodes}"));
+        assert_eq!(laptop.run("sapwood topic list -o name").trim(), format!("on-{nodes}"));
     }
 }

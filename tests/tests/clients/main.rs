@@ -24,6 +24,7 @@ mod migrate;
 mod mirror;
 mod node;
 mod old_clients;
+mod picture;
 mod prometheus;
 mod python;
 mod releases;

@@ -9,5 +9,6 @@ mod hung_disk;
 mod packages;
 mod packages_shipped;
 mod partitions;
+mod readme;
 mod secure;
 mod sick;

@@ -9,6 +9,7 @@ mod extensions;
 mod limits;
 mod links;
 mod logins;
+mod logstash;
 mod names;
 mod partial;
 mod quotas;

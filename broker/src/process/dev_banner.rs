@@ -1,0 +1,110 @@
+//! The banner of `sapwood dev`: the text that it prints once it serves, with commands to try.
+//!
+//! Every suggested command succeeds however often it is repeated, because the data outlives the broker.
+
+use std::fmt::{self, Display};
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+
+use cli::BrokerArgs;
+
+use super::demo::LOGS;
+use super::dev::DevOptions;
+
+/// The facts that the banner tells.
+pub(super) struct Banner<'a> {
+    pub(super) options: &'a DevOptions,
+    /// The address of the first broker.
+    pub(super) address: String,
+    pub(super) console: Option<SocketAddr>,
+    pub(super) dir: &'a Path,
+    /// The address and the process id of each broker of a cluster; empty for a single broker.
+    pub(super) members: Vec<(String, u32)>,
+}
+
+impl Display for Banner<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.write_facts(f)?;
+        writeln!(f, "\nTry, in another terminal:")?;
+        if let Some(dir) = dir_missing_from_path() {
+            let dir = dir.display().to_string().replace('\'', r"'\''");
+            writeln!(f, "  export PATH='{dir}':\"$PATH\"")?;
+        }
+        self.write_commands(f)?;
+        writeln!(f, "\nCtrl-C stops Sapwood.")
+    }
+}
+
+impl Banner<'_> {
+    fn write_facts(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let version = env!("CARGO_PKG_VERSION");
+        writeln!(f, "sapwood {version} serves Kafka clients on {}", self.address)?;
+        writeln!(f, "data     {}", self.dir.display())?;
+        if let Some(console) = self.console {
+            writeln!(f, "console  http://{console}/")?;
+            if self.options.demo {
+                writeln!(f, "logs     http://{console}/topics/{LOGS}/records")?;
+            }
+        }
+        for (id, (address, pid)) in (1..).zip(&self.members) {
+            writeln!(f, "broker {id} {address}  process {pid}")?;
+        }
+        match self.options.no_auto_create {
+            false => {
+                writeln!(f, "Topics are created on first use (--no-auto-create disables this).")
+            }
+            true => writeln!(f, "Unknown topics are refused (--no-auto-create)."),
+        }
+    }
+
+    fn write_commands(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let brokers = brokers_flag(&self.address, BrokerArgs::selects_default());
+        let topic = if self.options.demo { LOGS } else { "hello" };
+        if self.options.demo {
+            writeln!(f, "  sapwood topic consume {topic} -o -2 -e{brokers}")?;
+            writeln!(f, "  sapwood group lag{brokers}")?;
+        } else {
+            writeln!(f, "  sapwood topic create {topic} -p 3 --if-not-exists{brokers}")?;
+            writeln!(f, "  echo 'hello, log' | sapwood topic produce {topic}{brokers}")?;
+            writeln!(f, "  sapwood topic consume {topic} -o start -e{brokers}")?;
+        }
+        writeln!(f, "  sapwood top{brokers}")?;
+        writeln!(f, "  sapwood bench{brokers}")?;
+        if let Some((_, pid)) = self.members.last() {
+            writeln!(f, "Kill a broker, and see what happens. It restarts after ten seconds.")?;
+            writeln!(f, "  kill -9 {pid}")?;
+            writeln!(f, "  sapwood topic describe {topic}{brokers}")?;
+        }
+        Ok(())
+    }
+}
+
+/// Returns the flag that suggested commands need in order to reach this address. Without it, they could run on a profile's cluster.
+fn brokers_flag(address: &str, selects_default: bool) -> String {
+    if selects_default && address.ends_with(":9092") {
+        String::new()
+    } else {
+        format!(" -b {address}")
+    }
+}
+
+/// Returns the directory of this program if a shell would not find `sapwood`, as after `cargo run`.
+fn dir_missing_from_path() -> Option<PathBuf> {
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    if std::env::split_paths(&path).any(|dir| dir.join("sapwood").is_file()) {
+        return None;
+    }
+    std::env::current_exe().ok()?.parent().map(Path::to_owned)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn commands_name_the_broker_unless_it_is_the_default() {
+        assert_eq!(brokers_flag("localhost:9092", true), "");
+        assert_eq!(brokers_flag("localhost:9092", false), " -b localhost:9092");
+        assert_eq!(brokers_flag("localhost:19092", true), " -b localhost:19092");
+    }
+}

@@ -1,0 +1,154 @@
+//! A broker that `sapwood dev` runs as a child process.
+
+use std::io;
+use std::net::SocketAddr;
+use std::os::unix::process::CommandExt;
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+use std::time::Duration;
+
+use client::address::Address;
+use rustix::process::{Pid, Signal, kill_process};
+use tokio::time::Instant;
+
+use super::dev::DevOptions;
+use super::logging::{VARIABLE, usual_levels};
+
+/// The offset from a broker's usual client port to its controller port.
+const TO_CONTROLLER_PORT: u16 = 1_000;
+
+/// The time for which a killed broker stays down, so that the user can watch the failover.
+const DEAD_FOR: Duration = Duration::from_secs(10);
+
+/// One of the brokers. It is killed if it still runs when this is dropped.
+pub(super) struct Member {
+    pub(super) id: u16,
+    settings: Vec<String>,
+    port: u16,
+    /// True if it has neither a console nor a log.
+    is_hidden: bool,
+    /// True if Ctrl-C must not reach it, because the demo needs it until the demo has stopped.
+    is_shielded: bool,
+    process: Option<Child>,
+    /// The time at which it is restarted.
+    dead_until: Option<Instant>,
+}
+
+impl Member {
+    /// Creates the broker with this id, which begins at 1. It serves clients on `port`.
+    pub(super) fn new(id: u16, port: u16, options: &DevOptions, dir: &Path) -> Self {
+        let settings = match options.nodes {
+            1 => DevOptions { port, ..options.clone() }.settings(dir),
+            _ => cluster_settings(id, port, options, dir),
+        };
+        Self {
+            id,
+            settings,
+            port,
+            is_hidden: false,
+            is_shielded: options.demo,
+            process: None,
+            dead_until: None,
+        }
+    }
+
+    /// Turns off its console and its log.
+    pub(super) fn hidden(mut self) -> Self {
+        self.settings.push("http.listener=".to_owned());
+        self.is_hidden = true;
+        self
+    }
+
+    pub(super) fn address(&self) -> Address {
+        Address::new("127.0.0.1", self.port)
+    }
+
+    /// Returns the address of its console, if it has one.
+    pub(super) fn console(&self) -> Option<SocketAddr> {
+        self.settings.iter().rev().find_map(|it| it.strip_prefix("http.listener="))?.parse().ok()
+    }
+
+    pub(super) fn pid(&self) -> u32 {
+        self.process.as_ref().map_or(0, Child::id)
+    }
+
+    pub(super) fn start(&mut self) -> io::Result<()> {
+        let mut command = Command::new(std::env::current_exe()?);
+        command.args(["server", "start", "--quiet"]).stdin(Stdio::null()).stdout(Stdio::null());
+        command.args(self.settings.iter().flat_map(|setting| ["--override", setting]));
+        // By default only errors are logged: this process prints the status messages for all brokers.
+        let levels = std::env::var(VARIABLE).unwrap_or_else(|_| usual_levels("error"));
+        command.env(VARIABLE, levels);
+        if self.is_hidden {
+            command.stderr(Stdio::null());
+        }
+        if self.is_shielded {
+            command.process_group(0);
+        }
+        self.process = Some(command.spawn()?);
+        self.dead_until = None;
+        Ok(())
+    }
+
+    pub(super) fn is_running(&mut self) -> bool {
+        self.process.as_mut().is_some_and(|process| matches!(process.try_wait(), Ok(None)))
+    }
+
+    /// Restarts the broker some time after it has ended.
+    pub(super) fn poll(&mut self) -> io::Result<()> {
+        let ended = match &mut self.process {
+            Some(process) => process.try_wait()?,
+            None => None,
+        };
+        if let Some(status) = ended {
+            self.process = None;
+            self.dead_until = Some(Instant::now() + DEAD_FOR);
+            println!("broker {} has exited ({status}); it restarts in {DEAD_FOR:?}", self.id);
+        }
+        if self.dead_until.is_some_and(|until| until <= Instant::now()) {
+            self.start()?;
+            println!("broker {} has restarted (process {})", self.id, self.pid());
+        }
+        Ok(())
+    }
+
+    pub(super) fn request_stop(&mut self) {
+        if self.is_running()
+            && let Some(pid) = Pid::from_raw(self.pid() as i32)
+        {
+            // A process that has just ended needs no signal.
+            let _ = kill_process(pid, Signal::TERM);
+        }
+    }
+}
+
+impl Drop for Member {
+    fn drop(&mut self) {
+        if let Some(process) = &mut self.process {
+            // Both calls do nothing if the process has ended.
+            let _ = process.kill();
+            let _ = process.wait();
+        }
+    }
+}
+
+fn cluster_settings(id: u16, port: u16, options: &DevOptions, dir: &Path) -> Vec<String> {
+    let controller = |id: u16| format!("127.0.0.1:{}", options.port + id - 1 + TO_CONTROLLER_PORT);
+    let voters = (1..=options.nodes).map(|id| format!("{id}@{}", controller(id)));
+    let voters: Vec<String> = voters.collect();
+    let mut settings = vec![
+        format!("node.id={id}"),
+        format!("log.dirs={}", dir.join(format!("node-{id}")).display()),
+        format!("listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://{}", controller(id)),
+        "controller.listener.names=CONTROLLER".to_owned(),
+        format!("controller.quorum.voters={}", voters.join(",")),
+        format!("default.replication.factor={}", options.nodes.min(3)),
+        format!("offsets.topic.replication.factor={}", options.nodes.min(3)),
+        format!("min.insync.replicas={}", options.nodes.min(3) / 2 + 1),
+        format!("http.listener=127.0.0.1:{}", 9_644 + id - 1),
+        format!("auto.create.topics.enable={}", !options.no_auto_create),
+        "group.initial.rebalance.delay.ms=0".to_owned(),
+    ];
+    settings.extend(options.overrides.iter().cloned());
+    settings
+}
