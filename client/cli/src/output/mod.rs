@@ -8,7 +8,9 @@ mod cell;
 mod escaping;
 mod listing;
 mod page;
+mod paint;
 mod table;
+mod width;
 
 use std::io::{self, Write};
 
@@ -21,7 +23,9 @@ pub use client::wording::{counted, shortened, size};
 pub(crate) use escaping::Escaping;
 pub use listing::{Column, Listing};
 pub use page::Page;
+pub use paint::{Tone, paint};
 pub use table::Columns;
+pub use width::{terminal_width, text_width, wrap};
 
 /// An output format.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
