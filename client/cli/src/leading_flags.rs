@@ -20,6 +20,7 @@ pub fn move_leading_flags(
     let mut words = words.into_iter();
     let mut line: Vec<OsString> = words.next().into_iter().collect();
     let mut leading = Vec::new();
+    let mut unknown = None;
     let mut command = program;
     while command.has_subcommands() {
         let Some(word) = words.next() else { break };
@@ -32,8 +33,8 @@ pub fn move_leading_flags(
         } else if let Some(takes_next) = takes_next(program, &text) {
             (&mut line, takes_next)
         } else {
-            // Help or an invalid argument: leave the rest unchanged, so that the error message is accurate.
-            line.push(word);
+            // Help, the command's own argument or an invalid one: leave the rest unchanged, so that an error message is accurate.
+            unknown = Some(word);
             break;
         };
         to.push(word);
@@ -43,7 +44,7 @@ pub fn move_leading_flags(
     if !command.has_subcommands() || command.is_args_conflicts_with_subcommands_set() {
         line.append(&mut leading);
     }
-    line.extend(words);
+    line.extend(unknown.into_iter().chain(words));
     line
 }
 
@@ -108,6 +109,7 @@ mod tests {
             ),
             ("-o -10 topic consume a", "topic consume -o -10 a"),
             ("topic list -b h:1", "topic list -b h:1"),
+            ("-b h:1 cluster moves --interval 2s", "cluster moves -b h:1 --interval 2s"),
         ] {
             assert_eq!(moved(typed), meant);
         }
