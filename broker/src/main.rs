@@ -64,8 +64,6 @@ enum Command {
     /// Inspect partitions on disk, even while a broker is running; changes nothing
     #[command(subcommand)]
     Log(LogCommand),
-    /// Load-test any broker that speaks Kafka's protocol
-    #[command(subcommand)]
     Bench(bench::command::Bench),
     InstallShims(InstallShims),
     /// Write a Grafana dashboard, alert rules, or a Prometheus configuration

@@ -59,7 +59,7 @@ pub(super) struct RecordArgs {
 }
 
 /// The options of producers.
-#[derive(Clone, Debug, Args)]
+#[derive(Clone, Debug, Default, Args)]
 #[command(next_help_heading = "Writing")]
 pub(super) struct ProducerArgs {
     /// Replicas that must acknowledge a record [default: all]

@@ -21,7 +21,7 @@ const COLUMNS: &[Column] = &[
 
 /// The arguments.
 #[derive(Debug, Args)]
-pub struct Compare {
+pub(super) struct Compare {
     /// The earlier result, written by `--json` or by OpenMessaging's benchmark
     #[arg(value_name = "BEFORE")]
     before: PathBuf,

@@ -21,7 +21,7 @@ const POLL_RECORDS: usize = 10_000;
 
 /// The arguments.
 #[derive(Debug, Args)]
-pub struct Consume {
+pub(super) struct Consume {
     #[command(flatten)]
     topic: TopicArgs,
     /// Read as members of this group [default: a new group]
@@ -99,6 +99,7 @@ impl Consume {
             }),
             warmup: self.extent.warmup.0,
             duration: self.extent.duration.map(|span| span.0),
+            grace: Plan::GRACE,
             interval: self.outputs.interval(),
             backlog: None,
             phases: Vec::new(),

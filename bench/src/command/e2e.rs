@@ -16,7 +16,7 @@ use crate::quantity::Rate;
 
 /// The arguments.
 #[derive(Debug, Args)]
-pub struct EndToEnd {
+pub(super) struct EndToEnd {
     #[command(flatten)]
     topic: TopicArgs,
     /// Total records per second across all producers, or max for no limit
@@ -52,7 +52,6 @@ impl EndToEnd {
         let options = self.producer.options(&self.brokers)?;
         let mut session = Session::open(&self.brokers).await?;
         let topic = self.topic.ensure(&session.cluster).await?;
-        session.cluster.require(std::slice::from_ref(&topic)).await?;
         let count = self.extent.num.map(|count| count.0);
         let duration = self.extent.duration.map(|span| span.0);
         let plan = Plan {
@@ -85,6 +84,7 @@ impl EndToEnd {
             }),
             warmup: self.extent.warmup.0,
             duration: duration.or(count.is_none().then_some(DURATION)),
+            grace: Plan::GRACE,
             interval: self.outputs.interval(),
             backlog: None,
             phases: Vec::new(),

@@ -13,6 +13,7 @@ use protocol::ids::TopicName;
 use serde_json::Value;
 
 use super::args::{ProducerArgs, RecordArgs};
+use super::grade::Grade;
 use super::outputs::Outputs;
 use super::search::Search;
 use super::session::{Session, run_id};
@@ -22,12 +23,9 @@ use crate::engine::{self, End, Outcome, Plan, Writing};
 use crate::quantity::Rate;
 use crate::result::document;
 
-/// The fraction of the target rate that must be reached.
-const REACHED: f64 = 0.98;
-
 /// The arguments.
 #[derive(Debug, Args)]
-pub struct Max {
+pub(super) struct Max {
     #[command(flatten)]
     topic: TopicArgs,
     /// Maximum 99th percentile of the latency
@@ -63,11 +61,9 @@ impl Max {
         let mut search = self.search()?;
         let mut session = Session::open(&self.brokers).await?;
         let topic = self.topic.ensure(&session.cluster).await?;
-        session.cluster.require(std::slice::from_ref(&topic)).await?;
         let mut plan = self.plan(&session, topic)?;
         let mut run_info = session.describe("max", &plan);
         let environment = session.environment(&plan).await?;
-        let broker = session.broker().cloned();
         let mut files = self.outputs.files()?;
         let mut best: Option<Value> = None;
         while let Some(rate) = search.next() {
@@ -75,7 +71,7 @@ impl Max {
                 writing.rate = Rate::PerSecond(rate);
             }
             let signals = &mut session.signals;
-            let outcome = engine::run(&plan, broker.as_ref(), signals, &mut files).await?;
+            let outcome = engine::run(&plan, &session.local_brokers, signals, &mut files).await?;
             files.next_run();
             match outcome.end {
                 End::Aborted(code) => std::process::exit(code.into()),
@@ -124,6 +120,7 @@ impl Max {
             reading: None,
             warmup: probe / 5,
             duration: Some(probe),
+            grace: Plan::GRACE,
             interval: self.outputs.interval(),
             backlog: None,
             phases: Vec::new(),
@@ -156,22 +153,14 @@ impl Max {
     ) -> Result<bool, Failure> {
         let total = &outcome.total;
         let (reached, p99) = (total.write_rate(), total.stats.response.quantile(0.99));
-        let why = if let Some(error) = total.stats.errors.keys().next() {
-            error
-        } else if reached < rate * REACHED {
-            "not reached"
-        } else if p99 > self.p99.0 {
-            "too slow"
-        } else {
-            "sustained"
-        };
+        let grade = Grade::of(rate, reached, &total.stats, self.p99.0);
         writeln!(
             out,
-            "at {rate:.0} records/sec: {reached:.0} records/sec, {:.2} ms 99th: {why}",
+            "at {rate:.0} records/sec: {reached:.0} records/sec, {:.2} ms 99th: {grade}",
             ms(p99)
         )?;
         out.flush()?;
-        Ok(why == "sustained")
+        Ok(grade == Grade::Sustained)
     }
 }
 

@@ -4,9 +4,11 @@
 //! `Session`, which runs it, shows its progress, and writes the requested files.
 
 mod args;
+mod assess;
 mod compare;
 mod consume;
 mod e2e;
+mod grade;
 mod max;
 mod outputs;
 mod produce;
@@ -20,12 +22,26 @@ mod topic;
 use std::io::Write;
 use std::process::ExitCode;
 
-use clap::Subcommand;
+use clap::{Args, Subcommand};
 use cli::Failure;
 
-/// The load tester.
+/// Load-test any broker that speaks Kafka's protocol
+///
+/// Without a command, it tests the cluster for about a minute, with topics of its own that it removes. It shows the highest sustainable
+/// rate, the latencies at half of it, what limits it, and whether every record arrived.
+#[derive(Debug, Args)]
+#[command(args_conflicts_with_subcommands = true)]
+// Only some of the subcommands take a cluster, so they do not inherit its flags.
+#[command(mut_args(|flag| flag.global(false)))]
+pub struct Bench {
+    #[command(subcommand)]
+    command: Option<Command>,
+    #[command(flatten)]
+    assess: assess::Assess,
+}
+
 #[derive(Debug, Subcommand)]
-pub enum Bench {
+enum Command {
     /// Write records at a given rate or as fast as possible, and measure their latencies
     Produce(produce::Produce),
     /// Read records as fast as possible, and check those marked by `--verify`
@@ -47,9 +63,14 @@ pub enum Bench {
 impl Bench {
     /// Runs the command to its end.
     pub fn run(self) -> ExitCode {
-        cli::perform(async |out| self.perform(out).await)
+        cli::perform(async |out| match self.command {
+            Some(command) => Box::pin(command.perform(out)).await,
+            None => Box::pin(self.assess.run(out)).await,
+        })
     }
+}
 
+impl Command {
     async fn perform(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         match self {
             Self::Produce(produce) => produce.run(out).await,

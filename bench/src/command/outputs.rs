@@ -30,9 +30,9 @@ pub(super) struct Outputs {
     /// Write the histograms of each interval, in the log format of HdrHistogram
     #[arg(long, value_name = "FILE")]
     hdr: Option<PathBuf>,
-    /// Time between two reports
-    #[arg(long, value_name = "TIME", default_value = "5s")]
-    reporting_interval: DurationArg,
+    /// Time between two reports [default: 5s, or 1s with --html]
+    #[arg(long, value_name = "TIME")]
+    reporting_interval: Option<DurationArg>,
     /// Print lines instead of a panel, even on a terminal
     #[arg(long)]
     no_panel: bool,
@@ -41,7 +41,9 @@ pub(super) struct Outputs {
 impl Outputs {
     /// Returns the time between two reports.
     pub(super) fn interval(&self) -> Duration {
-        self.reporting_interval.0.max(Duration::from_millis(100))
+        // A chart needs more points than a log needs lines.
+        let usual = Duration::from_secs(if self.html.is_some() { 1 } else { 5 });
+        self.reporting_interval.map_or(usual, |given| given.0).max(Duration::from_millis(100))
     }
 
     /// Creates the files that are written during the run.
@@ -63,15 +65,23 @@ impl Outputs {
 
     /// Writes the files that need the whole result.
     pub(super) fn write(&self, result: &Value) -> Result<(), Failure> {
-        if let Some(path) = &self.json {
-            let text = serde_json::to_string_pretty(result).unwrap_or_default();
-            write(path, &(text + "\n"))?;
-        }
-        if let Some(path) = &self.html {
-            write(path, &html(&Page::of(&StoredResult::new(result.clone()))))?;
-        }
-        Ok(())
+        write_result(result, self.json.as_deref(), self.html.as_deref())
     }
+}
+
+/// Writes a result as JSON and as a page, to the files that are given.
+pub(super) fn write_result(
+    result: &Value,
+    json: Option<&Path>,
+    page: Option<&Path>,
+) -> Result<(), Failure> {
+    if let Some(path) = json {
+        write(path, &format!("{result:#}\n"))?;
+    }
+    if let Some(path) = page {
+        write(path, &html(&Page::of(&StoredResult::new(result.clone()))))?;
+    }
+    Ok(())
 }
 
 /// Writes a file.

@@ -14,7 +14,7 @@ use crate::quantity::Rate;
 
 /// The arguments.
 #[derive(Debug, Args)]
-pub struct Produce {
+pub(super) struct Produce {
     #[command(flatten)]
     topic: TopicArgs,
     /// Total records per second across all clients, such as 50k, or max for no limit. With a fixed rate, latency is measured from each
@@ -45,7 +45,6 @@ impl Produce {
         let options = self.producer.options(&self.brokers)?;
         let mut session = Session::open(&self.brokers).await?;
         let topic = self.topic.ensure(&session.cluster).await?;
-        session.cluster.require(std::slice::from_ref(&topic)).await?;
         let count = self.extent.num.map(|count| count.0);
         let duration = self.extent.duration.map(|span| span.0);
         let plan = Plan {
@@ -64,6 +63,7 @@ impl Produce {
             reading: None,
             warmup: self.extent.warmup.0,
             duration: duration.or(count.is_none().then_some(DURATION)),
+            grace: Plan::GRACE,
             interval: self.outputs.interval(),
             backlog: None,
             phases: Vec::new(),

@@ -18,7 +18,7 @@ use crate::queue::{Count, Crew, Drain, Progress};
 
 /// The arguments.
 #[derive(Debug, Args)]
-pub struct Queue {
+pub(super) struct Queue {
     /// Read as members of this share group [default: a new group that starts at the first record, and is deleted afterwards]
     #[arg(short, long, value_name = "GROUP", add = complete::groups())]
     group: Option<String>,

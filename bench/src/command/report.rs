@@ -12,7 +12,7 @@ use crate::report::{Page, html, markdown, svg};
 
 /// The arguments.
 #[derive(Debug, Args)]
-pub struct Report {
+pub(super) struct Report {
     /// The result, written by `--json` or by OpenMessaging's benchmark
     #[arg(value_name = "RESULT")]
     result: PathBuf,
@@ -38,7 +38,7 @@ impl Report {
     /// Writes each chart to its own file: `run.svg` becomes `run-1.svg`, `run-2.svg` and so on.
     fn write_drawings(&self, out: &mut (dyn Write + Send), page: &Page) -> Result<(), Failure> {
         let stem = self.output.file_stem().unwrap_or_default().to_string_lossy().into_owned();
-        for (number, chart) in (1..).zip(&page.charts) {
+        for (number, chart) in (1..).zip(page.sides().flat_map(|side| &side.charts)) {
             let path = self.output.with_file_name(format!("{stem}-{number}.svg"));
             save(out, &path, &svg(chart, true))?;
         }

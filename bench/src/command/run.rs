@@ -32,7 +32,7 @@ const BACKLOG_LEFT: f64 = 1000.0;
 
 /// The arguments.
 #[derive(Debug, Args)]
-pub struct Run {
+pub(super) struct Run {
     /// The workload file
     #[arg(value_name = "WORKLOAD.yaml")]
     workload: PathBuf,
@@ -172,6 +172,7 @@ impl Run {
             reading: workload.is_read().then_some(reading),
             warmup: workload.warmup(),
             duration: Some(workload.duration()),
+            grace: Plan::GRACE,
             interval: self.outputs.interval(),
             backlog: (workload.consumer_backlog_size_gb > 0.0).then_some(backlog),
             phases,

@@ -1,4 +1,4 @@
-//! A search for the highest rate that a cluster sustains: doubles the rate until it is too high, then bisects the range.
+//! A search for the highest rate that a cluster sustains: multiplies the rate until it is too high, then bisects the range.
 
 /// The state of a search.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -9,27 +9,45 @@ pub(super) struct Search {
     exceeded: Option<f64>,
     min: f64,
     max: f64,
+    /// The first rate to try.
+    start: f64,
+    /// The factor between two rates, until one is sustained and another is not.
+    leap: f64,
     /// The search ends when the relative difference between `sustained` and `exceeded` is at most this value.
     precision: f64,
 }
 
 impl Search {
+    /// Creates a search that starts at `min`, and doubles the rate.
     pub(super) fn new(min: f64, max: f64, precision: f64) -> Self {
-        Self { sustained: None, exceeded: None, min, max, precision }
+        Self { sustained: None, exceeded: None, min, max, start: min, leap: 2.0, precision }
+    }
+
+    /// Starts at another rate, and leaps up or down from it by this factor.
+    pub(super) fn leaping_from(self, start: f64, leap: f64) -> Self {
+        Self { start, leap, ..self }
+    }
+
+    /// Lowers the highest rate to try.
+    pub(super) fn stay_below(&mut self, max: f64) {
+        self.max = self.max.min(max);
     }
 
     /// Returns the next rate to try, or `None` when the search is over.
     pub(super) fn next(&self) -> Option<f64> {
-        match (self.sustained, self.exceeded) {
-            (None, None) => Some(self.min),
-            (None, Some(_)) => None,
-            (Some(sustained), None) if sustained >= self.max => None,
-            (Some(sustained), None) => Some((sustained * 2.0).min(self.max)),
+        let rate = match (self.sustained, self.exceeded) {
+            (None, None) => Some(self.start),
+            (None, Some(exceeded)) => {
+                (exceeded > self.min).then(|| (exceeded / self.leap).max(self.min))
+            }
+            (Some(sustained), _) if sustained >= self.max => None,
+            (Some(sustained), None) => Some(sustained * self.leap),
             (Some(sustained), Some(exceeded)) => {
                 let is_near = exceeded / sustained <= 1.0 + self.precision;
                 (!is_near).then(|| (sustained * exceeded).sqrt())
             }
-        }
+        };
+        rate.map(|rate| rate.min(self.max))
     }
 
     /// Records whether a rate was sustained.
@@ -64,6 +82,19 @@ mod tests {
             let found = search.found().expect("the lowest rate is sustained");
             prop_assert!(found <= limit && limit <= found * 1.051, "{found} of {limit}");
             prop_assert!(steps < 20, "{steps}");
+        }
+
+        #[test]
+        fn a_leaping_search_finds_a_limit_on_either_side_of_its_start(limit in 10.0f64..4e6) {
+            let mut search = Search::new(10.0, 1e9, 0.05).leaping_from(1_000.0, 4.0);
+            let mut steps = 0;
+            while let Some(rate) = search.next() {
+                search.record(rate, rate <= limit);
+                steps += 1;
+            }
+            let found = search.found().expect("the lowest rate is sustained");
+            prop_assert!(found <= limit && limit <= found * 1.051, "{found} of {limit}");
+            prop_assert!(steps <= 12, "{steps}");
         }
     }
 

@@ -1,22 +1,30 @@
 //! The session: runs a plan, shows its progress, and writes its results.
 
 use std::io::Write;
+use std::time::Duration;
 
 use cli::{BrokerArgs, Failure, Signals};
-use client::{Cluster, ClusterOptions};
+use client::cluster::{Broker, Lane, TopicSelection};
+use client::{Address, Cluster, ClusterOptions};
+use futures::future::join_all;
 use rand::RngExt;
 
 use super::outputs::Outputs;
 use crate::engine::{self, End, Outcome, Plan};
-use crate::machine::{BrokerProcess, Environment};
+use crate::machine::{Environment, LocalBrokers};
 use crate::result::{RunInfo, document};
 use crate::screen::print_summary;
+
+/// The time limit for a first connection to each broker. The run starts even if some do not respond.
+const GREETING_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// A connection to the cluster to be measured.
 pub(super) struct Session {
     pub(super) cluster: Cluster,
     pub(super) signals: Signals,
-    broker: Option<BrokerProcess>,
+    pub(super) local_brokers: LocalBrokers,
+    /// The addresses of the brokers that have responded.
+    reachable: Vec<Address>,
 }
 
 impl Session {
@@ -24,25 +32,30 @@ impl Session {
     pub(super) async fn open(brokers: &BrokerArgs) -> Result<Self, Failure> {
         let cluster = brokers.cluster()?;
         let signals = Signals::new();
-        let address = cluster.any().await?.address().clone();
-        let broker = BrokerProcess::at(&address.host, address.port);
-        Ok(Self { cluster, signals, broker })
+        // If no broker is there at all, fail at once.
+        cluster.any().await?;
+        let view = cluster.retrying(|| cluster.refresh(TopicSelection::Brokers)).await?;
+        let reach = async |broker: &Broker| {
+            let connection = cluster.node(broker.id, Lane::Ordinary);
+            tokio::time::timeout(GREETING_TIMEOUT, connection).await.ok()?.ok()?;
+            Some(broker.address.clone())
+        };
+        let reachable = join_all(view.brokers.values().map(reach)).await;
+        let reachable = reachable.into_iter().flatten().collect();
+        Ok(Self { cluster, signals, local_brokers: LocalBrokers::of(&view), reachable })
     }
 
-    /// Returns the options with which each producer and consumer connects.
+    /// Returns the options with which each producer and consumer connects. They name all brokers, since the given one may die.
     pub(super) fn options(&self) -> ClusterOptions {
-        self.cluster.options().clone()
-    }
-
-    /// Returns the broker's process, if it runs on this machine.
-    pub(super) fn broker(&self) -> Option<&BrokerProcess> {
-        self.broker.as_ref()
+        let mut options = self.cluster.options().clone();
+        options.bootstrap.extend(self.reachable.iter().cloned());
+        options
     }
 
     /// Collects the environment of a run: the machine, the cluster, and the topic and client settings.
     pub(super) async fn environment(&self, plan: &Plan) -> Result<Environment, Failure> {
         let here = Environment::of_this_machine();
-        let mut all = here.with_cluster(&self.cluster, &plan.topics, self.broker()).await?;
+        let mut all = here.with_cluster(&self.cluster, &plan.topics, &self.local_brokers).await?;
         all.client_config = plan.settings();
         Ok(all)
     }
@@ -87,13 +100,13 @@ impl Session {
             );
         }
         let mut observer = outputs.observer()?;
-        let broker = self.broker.as_ref();
-        let outcome = engine::run(plan, broker, &mut self.signals, &mut observer).await?;
+        let brokers = &self.local_brokers;
+        let outcome = engine::run(plan, brokers, &mut self.signals, &mut observer).await?;
         drop(observer);
         if let End::Aborted(code) = outcome.end {
             std::process::exit(code.into());
         }
-        print_summary(out, &outcome, broker)?;
+        print_summary(out, &outcome, brokers)?;
         out.flush()?;
         outputs.write(&document(run_info, &outcome, &environment))?;
         verdict(&outcome)

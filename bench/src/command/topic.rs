@@ -2,9 +2,10 @@
 
 use clap::Args;
 use cli::{Failure, complete, setting};
-use client::Cluster;
 use client::admin::{Admin, NewTopic};
 use client::cluster::TopicSelection;
+use client::error::Kind;
+use client::{Cluster, Error};
 use protocol::ErrorCode;
 use protocol::ids::TopicName;
 
@@ -33,7 +34,7 @@ impl TopicArgs {
     /// Returns the topic, and creates it if necessary.
     pub(super) async fn ensure(&self, cluster: &Cluster) -> Result<TopicName, Failure> {
         let name = self.name()?;
-        let view = cluster.refresh(TopicSelection::Topics(vec![name.clone()])).await?;
+        let view = cluster.retrying(|| cluster.refresh(TopicSelection::one(&name))).await?;
         if view.topics.contains_key(&name) {
             return Ok(name);
         }
@@ -56,7 +57,14 @@ impl TopicArgs {
     /// Returns the topic, and fails if it does not exist.
     pub(super) async fn require(&self, cluster: &Cluster) -> Result<TopicName, Failure> {
         let name = self.name()?;
-        cluster.require(std::slice::from_ref(&name)).await?;
+        // Only a lost broker is worth another attempt. A missing topic fails at once.
+        let attempt = || async {
+            match cluster.require(std::slice::from_ref(&name)).await {
+                Err(error) if error.kind() == Kind::Unreachable => Err(error),
+                answered => Ok(answered),
+            }
+        };
+        cluster.retrying(attempt).await??;
         Ok(name)
     }
 
@@ -70,16 +78,19 @@ impl TopicArgs {
 /// Topics that already exist are accepted.
 pub(super) async fn create(cluster: &Cluster, topics: &[NewTopic]) -> Result<(), Failure> {
     let admin = Admin::new(cluster.clone());
-    for (_, created) in admin.create_topics(topics, false).await? {
-        match created {
-            Err(error) if error.code() != Some(ErrorCode::TopicAlreadyExists) => {
-                return Err(error.into());
-            }
-            _ => {}
-        }
-    }
+    cluster.retrying(|| create_missing(&admin, topics)).await?;
     let names: Vec<TopicName> =
         topics.iter().filter_map(|topic| TopicName::new(&topic.name).ok()).collect();
     cluster.retrying(|| cluster.require(&names)).await?;
+    Ok(())
+}
+
+async fn create_missing(admin: &Admin, topics: &[NewTopic]) -> Result<(), Error> {
+    for (_, created) in admin.create_topics(topics, false).await? {
+        match created {
+            Err(error) if error.code() != Some(ErrorCode::TopicAlreadyExists) => return Err(error),
+            _ => {}
+        }
+    }
     Ok(())
 }

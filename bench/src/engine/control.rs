@@ -46,6 +46,18 @@ impl RunControl {
     }
 }
 
+/// Stops the threads of a run when it is dropped, including those that still wait for the start.
+#[derive(Debug)]
+pub(super) struct Halt<'a>(pub(super) &'a RunControl);
+
+impl Drop for Halt<'_> {
+    fn drop(&mut self) {
+        self.0.readers.raise();
+        self.0.writers.raise();
+        self.0.go();
+    }
+}
+
 impl Start {
     /// Returns the time since the start.
     pub(super) fn elapsed(self) -> Duration {

@@ -22,7 +22,7 @@ const SLEEP_MAX: Duration = Duration::from_millis(50);
 /// The minimum time that a driver sleeps: a shorter sleep would last more than twice as long as requested.
 const SLEEP_MIN: Duration = Duration::from_micros(5);
 /// The error for records that were due but not sent before the end.
-const OMITTED: &str = "scheduled but never sent";
+pub(crate) const OMITTED: &str = "scheduled but never sent";
 
 /// A producer, and the state for writing with it.
 #[derive(Debug)]

@@ -36,14 +36,15 @@ use client::Cluster;
 use protocol::ids::{TopicName, TopicPartition};
 use tokio::sync::{mpsc, oneshot};
 
-use crate::machine::BrokerProcess;
+use crate::machine::LocalBrokers;
 use crate::measure::{Interval, Total};
 use crate::result::Row;
 use crate::verify::Verdict;
-use control::RunControl;
+use control::{Halt, RunControl};
 use monitor::RunMonitor;
 use reader_pool::ReaderPool;
 
+pub(crate) use driver::OMITTED;
 pub use phase::Phase;
 pub use plan::{Backlog, Plan, Reading, Subscription, Writing};
 
@@ -92,17 +93,18 @@ pub struct Outcome {
     pub gaps: Vec<String>,
 }
 
-/// Runs a plan.
+/// Runs a plan. If the future is dropped, the run's threads stop writing and reading.
 ///
 /// # Errors
 /// If the run cannot start. Later errors are counted in the result.
 pub async fn run(
     plan: &Plan,
-    broker: Option<&BrokerProcess>,
+    brokers: &LocalBrokers,
     signals: &mut Signals,
     observer: &mut dyn Observer,
 ) -> Result<Outcome, Failure> {
     let control = Arc::new(RunControl::default());
+    let _halt = Halt(&control);
     let (readers_work, readers_done) = mpsc::channel(1);
     let (writers_work, writers_done) = mpsc::channel(1);
     let reader_pool = match &plan.reading {
@@ -114,22 +116,13 @@ pub async fn run(
         }
     };
     let writers = match &plan.writing {
-        Some(writing) => write(plan, writing, &control, writers_work).await,
+        Some(writing) => write(plan, writing, &control, writers_work).await?,
         None => {
             drop(writers_work);
-            Ok(Vec::new())
+            Vec::new()
         }
     };
-    let writers = match writers {
-        Ok(writers) => writers,
-        Err(failure) => {
-            control.readers.raise();
-            control.writers.raise();
-            control.go();
-            return Err(failure);
-        }
-    };
-    let mut monitor = RunMonitor::new(plan, &control, broker, writers, reader_pool);
+    let mut monitor = RunMonitor::new(plan, &control, brokers, writers, reader_pool);
     control.go();
     let end = monitor.follow(writers_done, readers_done, signals, observer).await?;
     Ok(monitor.outcome(end))
@@ -178,7 +171,6 @@ async fn read(
             _ = signals.next() => false,
         };
         if !found {
-            control.readers.raise();
             let found = reader_pool.positioned();
             return Err(Failure::failed("the consumers were not ready in time")
                 .because(format!("{found} of {expected} partitions have a reader")));
@@ -190,7 +182,7 @@ async fn read(
 /// Returns the partitions of each topic.
 async fn partitions(plan: &Plan) -> Result<BTreeMap<TopicName, Vec<TopicPartition>>, Failure> {
     let cluster = Cluster::lazily(plan.cluster.clone());
-    let view = cluster.require(&plan.topics).await?;
+    let view = cluster.retrying(|| cluster.require(&plan.topics)).await?;
     let of = |name: &TopicName| {
         let topic = view.topics.get(name)?;
         let partition = |index| TopicPartition { topic: name.clone(), partition: index };

@@ -14,26 +14,24 @@ use super::plan::Plan;
 use super::reader_pool::ReaderPool;
 use super::writer;
 use super::{End, Observer, Outcome};
-use crate::machine::{BrokerProcess, Usage};
+use crate::machine::{LocalBrokers, Usage};
 use crate::measure::{Interval, Stats, Tally, Total};
 use crate::result::Row;
 
 /// The time between two collections.
 const COLLECTION_INTERVAL: Duration = Duration::from_millis(250);
-/// The grace period after the end of a run, in which writers may still send overdue records.
-const GRACE: Duration = Duration::from_secs(10);
 
 /// A run in progress.
 pub(super) struct RunMonitor<'a> {
     plan: &'a Plan,
     control: Arc<RunControl>,
-    broker: Option<&'a BrokerProcess>,
+    brokers: LocalBrokers,
     writers: Vec<writer::Running>,
     reader_pool: ReaderPool,
     phases: Option<BacklogPhases>,
     /// The current interval.
     current: Interval,
-    /// The resource usage of this process and of the broker at the start of the current interval.
+    /// The resource usage of this process and of the brokers at the start of the current interval.
     used: (Usage, Option<Usage>),
     rows: Vec<Row>,
     total: Total,
@@ -53,16 +51,16 @@ impl<'a> RunMonitor<'a> {
     pub(super) fn new(
         plan: &'a Plan,
         control: &Arc<RunControl>,
-        broker: Option<&'a BrokerProcess>,
+        brokers: &LocalBrokers,
         writers: Vec<writer::Running>,
         reader_pool: ReaderPool,
     ) -> Self {
-        let used = (Usage::of("self").unwrap_or_default(), broker.and_then(BrokerProcess::usage));
+        let used = (Usage::of("self").unwrap_or_default(), brokers.usage());
         let holds = plan.duration.unwrap_or_default();
         Self {
             plan,
             control: Arc::clone(control),
-            broker,
+            brokers: brokers.clone(),
             writers,
             reader_pool,
             phases: plan.backlog.map(|backlog| BacklogPhases::new(backlog, plan.warmup, holds)),
@@ -170,7 +168,7 @@ impl<'a> RunMonitor<'a> {
         self.current.backlog = self.left_to_read();
         let client = Usage::of("self").unwrap_or(self.used.0);
         self.current.client = client.since(self.used.0);
-        let broker = self.broker.and_then(BrokerProcess::usage);
+        let broker = self.brokers.usage();
         self.current.broker = broker.zip(self.used.1).map(|(broker, before)| broker.since(before));
     }
 
@@ -213,7 +211,7 @@ impl<'a> RunMonitor<'a> {
             let is_paused = phase.is_some_and(|phase| phase.pauses_readers);
             self.control.are_readers_paused.store(is_paused, Ordering::Relaxed);
         }
-        if self.plan.end().is_some_and(|end| now >= end + GRACE) {
+        if self.plan.end().is_some_and(|end| now >= end + self.plan.grace) {
             self.control.writers.raise();
         }
         if self.is_interrupted {

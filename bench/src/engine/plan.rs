@@ -30,6 +30,8 @@ pub struct Plan {
     pub warmup: Duration,
     /// The duration of the measurement, or `None` if it has no time limit.
     pub duration: Option<Duration>,
+    /// The time after the end in which writers may still send overdue records.
+    pub grace: Duration,
     /// The time between two reports.
     pub interval: Duration,
     /// The backlog that readers accumulate while they pause, and then drain.
@@ -95,6 +97,9 @@ pub enum Subscription {
 }
 
 impl Plan {
+    /// The usual grace period.
+    pub const GRACE: Duration = Duration::from_secs(10);
+
     /// Returns the time after the start at which writing ends, or `None` if it depends on a record count or a backlog.
     pub fn end(&self) -> Option<Duration> {
         match self.backlog {

@@ -175,7 +175,8 @@ impl WritingLane {
         let length = self.writing.transaction_length;
         for (share, topic) in &self.producers {
             let cluster = Cluster::lazily(self.cluster.clone());
-            connect(&cluster, topic).await?;
+            // A leader may have died a moment ago. Its successor is known after a few seconds.
+            cluster.retrying(|| connect(&cluster, topic)).await?;
             let tracker = Arc::new(DeliveryTracker {
                 control: Arc::clone(&self.control),
                 recorder: Arc::clone(&self.recorder),

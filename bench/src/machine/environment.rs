@@ -5,12 +5,13 @@ use std::path::Path;
 
 use client::admin::{Admin, ConfigEntry, ConfigSource, Resource};
 use client::cluster::TopicSelection;
+use client::settings::Settings;
 use client::{Cluster, Error};
 use protocol::ids::TopicName;
 use serde::{Deserialize, Serialize};
 
-use super::BrokerProcess;
 use super::files::{file_system, value, whole};
+use super::{BrokerProcess, LocalBrokers};
 use crate::clock;
 
 /// The environment of a run, as stored in its result.
@@ -23,7 +24,7 @@ pub struct Environment {
     pub tool: String,
     /// The build profile of the tool. Anything but `release` is slow enough to affect the measurements.
     pub build: String,
-    /// The command line.
+    /// The command line, without the values of secret settings.
     pub command: Vec<String>,
     /// The model of the CPU.
     pub cpu: String,
@@ -39,7 +40,7 @@ pub struct Environment {
     pub cluster_id: Option<String>,
     /// The number of brokers in the cluster.
     pub brokers: usize,
-    /// The broker's program name and process ID, if it runs on this machine.
+    /// The program name and process ID of each broker that runs on this machine.
     pub broker_process: Option<String>,
     /// The file system of the broker's first log dir, if the broker runs on this machine.
     pub broker_file_system: Option<String>,
@@ -60,7 +61,7 @@ impl Environment {
             started_at: now(),
             tool: format!("sapwood {}", env!("CARGO_PKG_VERSION")),
             build: cli::BUILD.into(),
-            command: std::env::args().collect(),
+            command: std::env::args().map(without_secret).collect(),
             cpu: value("/proc/cpuinfo", "model name").unwrap_or_default(),
             cpus: std::thread::available_parallelism().map_or(1, usize::from),
             memory: value("/proc/meminfo", "MemTotal").unwrap_or_default(),
@@ -79,25 +80,38 @@ impl Environment {
         mut self,
         cluster: &Cluster,
         topics: &[TopicName],
-        broker: Option<&BrokerProcess>,
+        brokers: &LocalBrokers,
     ) -> Result<Self, Error> {
-        let view = cluster.refresh(TopicSelection::Brokers).await?;
+        let view = cluster.retrying(|| cluster.refresh(TopicSelection::Brokers)).await?;
         let admin = Admin::new(cluster.clone());
         self.cluster_id.clone_from(&view.cluster_id);
         self.brokers = view.brokers.len();
-        if let Some(id) = view.brokers.keys().next() {
+        for id in view.brokers.keys() {
             self.broker_config = non_default_configs(&admin, Resource::Broker(Some(*id))).await;
+            if !self.broker_config.is_empty() {
+                break;
+            }
         }
         if let Some(topic) = topics.first() {
             self.topic_config =
                 non_default_configs(&admin, Resource::Topic(topic.to_string())).await;
         }
-        if let Some(broker) = broker {
-            self.broker_process = Some(format!("{} ({})", broker.name, broker.pid));
+        if let Some(broker) = brokers.processes().first() {
+            let each = brokers.processes().iter().map(|it| format!("{} ({})", it.name, it.pid));
+            self.broker_process = Some(Vec::from_iter(each).join(", "));
             self.broker_file_system =
                 log_dir_file_system(broker, self.broker_config.get("log.dirs"));
         }
         Ok(self)
+    }
+}
+
+/// Hides the value in a word such as `sasl.password=x`, because people pass results on.
+fn without_secret(word: String) -> String {
+    let mut keys = word.match_indices('=').map(|(at, _)| &word[..at]);
+    match keys.find(|key| Settings::is_secret(key)) {
+        Some(key) => format!("{key}=(hidden)"),
+        None => word,
     }
 }
 

@@ -22,7 +22,7 @@ pub struct Interval {
     pub in_flight: u64,
     /// The resources used by this process.
     pub client: Usage,
-    /// The resources used by the broker, if it runs on this machine.
+    /// The resources used by the brokers that run on this machine, if there are any.
     pub broker: Option<Usage>,
 }
 
@@ -67,7 +67,7 @@ pub struct Total {
     pub stats: Stats,
     /// The resources used by this process.
     pub client: Usage,
-    /// The resources used by the broker, if it runs on this machine.
+    /// The resources used by the brokers that run on this machine, if there are any.
     pub broker: Option<Usage>,
 }
 

@@ -50,7 +50,7 @@ impl Chart {
         let rates = named(&[("written", "publishRate"), ("read", "consumeRate")]);
         let megabytes =
             named(&[("written", "publishThroughputMB"), ("read", "consumeThroughputMB")]);
-        let cpu = named(&[("this client", "clientCpuPercent"), ("broker", "brokerCpuPercent")]);
+        let cpu = named(&[("this client", "clientCpuPercent"), ("brokers", "brokerCpuPercent")]);
         let response = match result.series("responseLatencyMax").is_empty() {
             true => "publishLatency",
             false => "responseLatency",

@@ -2,60 +2,138 @@
 
 use std::fmt::Write;
 
+use cli::output::Tone;
+
 use super::chart::Chart;
 use super::page::Page;
 use super::svg::{STYLE, escaped, svg};
+use crate::assessment::{Assessment, Step};
+use crate::wording::{self, records_per_second};
 
-const PAGE_STYLE: &str = "\
-:root{color-scheme:light dark}\
-body{font:16px/1.5 system-ui,sans-serif;max-width:60rem;margin:2rem auto;padding:0 1rem;background:#fff;color:#1a1d21}\
-h1{font-size:1.5rem}h2{font-size:1.15rem;margin:2rem 0 .5rem}\
-table{border-collapse:collapse;font-variant-numeric:tabular-nums;font-size:.85rem}\
-th,td{text-align:right;padding:.2rem .7rem;border-bottom:1px solid #8884}th:first-child,td:first-child{text-align:left}\
-.wide{overflow-x:auto}.facts td{text-align:left;overflow-wrap:anywhere}svg{width:100%;height:auto}\
-.figures{display:grid;grid-template-columns:repeat(auto-fill,minmax(9rem,1fr));gap:.6rem;padding:0;list-style:none}\
-.figures li{border:1px solid #8884;border-radius:.4rem;padding:.4rem .7rem}.figures b{display:block;font-size:1.15rem}\
-.figures span{font-size:.8rem;opacity:.75}summary{cursor:pointer;font-size:.85rem}section{break-inside:avoid}\
-@media (prefers-color-scheme:dark){body{background:#14171a;color:#e4e7ea}}\
-@media print{body{max-width:none;margin:0;background:#fff;color:#000;font-size:11pt}details:not([open])>*{display:none}}";
+/// The style sheet of the web console, so that both look alike.
+const CONSOLE_STYLE: &str = include_str!("../../../broker/console/src/pages/style.css");
+/// The rules that only a report needs.
+const PAGE_STYLE: &str = include_str!("style.css");
 
 /// Returns the content of the file.
 pub fn html(page: &Page) -> String {
-    let mut out = String::new();
-    let title = escaped(&page.title);
-    let _ = write!(
-        out,
+    let titles = Vec::from_iter(page.sides().map(|side| escaped(&side.title)));
+    let title = titles.join(" against ");
+    let tone = class(page.headline.tone);
+    let headline = escaped(&page.headline.text);
+    let sides: String = page.sides().map(|it| side(it, page.against.is_some())).collect();
+    format!(
         "<!DOCTYPE html>\n<html lang=\"en\"><head><meta charset=\"utf-8\">\
          <meta name=\"viewport\" content=\"width=device-width,initial-scale=1\">\
-         <title>{title}</title><style>{PAGE_STYLE}{STYLE}</style></head>\n<body><h1>{title}</h1>\n"
-    );
-    for note in &page.notes {
-        let _ = writeln!(out, "<p>{}</p>", escaped(note));
+         <title>{title}</title><style>{CONSOLE_STYLE}{PAGE_STYLE}{STYLE}</style></head>\n\
+         <body><main><div class=\"title\"><h1>{title}</h1><p class=\"quiet\">sapwood bench</p></div>\n\
+         <section class=\"finding {tone}\"><h2>{headline}</h2></section>\n\
+         <div class=\"sides\">{sides}</div></main></body></html>\n"
+    )
+}
+
+/// Returns the console's class for a tone.
+fn class(tone: Tone) -> &'static str {
+    match tone {
+        Tone::Bad => "critical",
+        Tone::Warning => "degraded",
+        Tone::Good | Tone::Dim | Tone::Bold => "good",
     }
-    out += "<ul class=\"figures\">\n";
-    for (name, number, unit) in &page.figures {
-        let (name, unit) = (escaped(name), escaped(unit));
-        let _ = writeln!(out, "<li><span>{name}</span><b>{number}</b><span>{unit}</span></li>");
+}
+
+/// Returns all parts about one cluster. They share their rows with those of a second cluster.
+fn side(page: &Page, is_named: bool) -> String {
+    let name = if is_named { format!("<h2>{}</h2>", escaped(&page.title)) } else { String::new() };
+    let figures = page.figures.iter().map(|(name, value, unit)| (name, format!("{value} {unit}")));
+    let notes = page.notes.iter().map(|note| format!("<p class=\"quiet\">{}</p>", escaped(note)));
+    let assessment = page.assessment.as_ref();
+    let parts = [
+        name + &list("tiles", page.leading.iter().cloned()),
+        assessment.map(findings).unwrap_or_default() + &String::from_iter(notes),
+        assessment.map(|it| steps(&it.steps)).unwrap_or_default(),
+        charts(page),
+        folded("All figures", &list("facts", figures))
+            + &folded("Environment", &list("facts", page.environment.iter().cloned())),
+    ];
+    let parts = String::from_iter(parts.map(|part| format!("<div>{part}</div>\n")));
+    format!("<section>{parts}</section>")
+}
+
+/// Returns names with their values.
+fn list(class: &str, entries: impl IntoIterator<Item = (impl AsRef<str>, String)>) -> String {
+    let mut out = format!("<dl class=\"{class}\">");
+    for (name, value) in entries {
+        let name = escaped(name.as_ref());
+        let value = escaped(&value);
+        let _ = writeln!(out, "<div><dt>{name}</dt><dd>{value}</dd></div>");
     }
-    out += "</ul>\n";
-    for chart in &page.charts {
-        let (title, unit) = (escaped(&chart.title), escaped(chart.unit));
-        let _ = write!(out, "<section><h2>{title}, {unit}</h2>\n{}\n", svg(chart, false));
+    out + "</dl>"
+}
+
+fn folded(summary: &str, content: &str) -> String {
+    format!("<details><summary>{summary}</summary>{content}</details>")
+}
+
+fn findings(assessment: &Assessment) -> String {
+    let findings = [
+        ("Records", assessment.arrivals.to_string()),
+        ("Limit", assessment.limit.summary()),
+        ("Next step", assessment.limit.advice.clone()),
+        ("Sustained means", assessment.criterion()),
+        ("Setup", assessment.setup.to_string()),
+    ];
+    list("facts", findings)
+}
+
+/// Returns the rates that the search tried, in ascending order.
+fn steps(steps: &[Step]) -> String {
+    let mut steps = Vec::from_iter(steps);
+    steps.sort_by(|one, other| one.rate.total_cmp(&other.rate));
+    let highest = steps.last().map_or(1.0, |step| step.rate);
+    let mut out = "<h2>Rates tried</h2><div class=\"scroll\"><table class=\"steps\"><thead><tr>\
+                   <th class=\"number\">Rate</th><th>Reached</th><th class=\"number\">p99</th>\
+                   <th>Result</th></tr></thead><tbody>\n"
+        .to_owned();
+    for step in steps {
+        let rate = records_per_second(step.rate);
+        let p99 = wording::time(step.p99_ms);
+        let tone = class(if step.is_sustained { Tone::Good } else { Tone::Warning });
         let _ = writeln!(
             out,
-            "<details><summary>Data table</summary>{}</details></section>",
-            table(chart)
+            "<tr><td class=\"number\">{rate}</td><td><meter max=\"{highest:.0}\" value=\"{:.0}\">\
+             </meter></td><td class=\"number\">{p99}</td>\
+             <td><span class=\"badge {tone}\">{}</span></td></tr>",
+            step.reached,
+            escaped(&step.result)
         );
     }
-    out += "<section><h2>Environment</h2><div class=\"wide\"><table class=\"facts\">\n";
-    for (name, value) in &page.environment {
-        let _ = writeln!(out, "<tr><td>{}</td><td>{}</td></tr>", escaped(name), escaped(value));
+    out + "</tbody></table></div>"
+}
+
+fn charts(page: &Page) -> String {
+    let mut out = match page.assessment.as_ref().map(|it| &it.at_half) {
+        Some(Some(half)) => {
+            format!("<h2>At half of the rate: {}</h2>", records_per_second(half.rate))
+        }
+        Some(None) => "<h2>The last rate tried</h2>".to_owned(),
+        None => String::new(),
+    };
+    out += "<div class=\"charts\">";
+    for chart in &page.charts {
+        let (title, unit) = (escaped(&chart.title), escaped(chart.unit));
+        let _ = writeln!(
+            out,
+            "<figure class=\"chart\"><figcaption><strong>{title} <small>{unit}</small></strong>\
+             </figcaption>{}{}</figure>",
+            svg(chart, false),
+            folded("Data table", &table(chart))
+        );
     }
-    out + "</table></div></section>\n</body></html>\n"
+    out + "</div>"
 }
 
 fn table(chart: &Chart) -> String {
-    let mut out = format!("<div class=\"wide\"><table><tr><th>{}</th>", escaped(chart.x_axis));
+    let mut out = format!("<div class=\"scroll\"><table><tr><th>{}</th>", escaped(chart.x_axis));
     for line in &chart.lines {
         let _ = write!(out, "<th>{}</th>", escaped(&line.name));
     }
@@ -103,7 +181,7 @@ mod tests {
         assert_eq!(page.charts.len(), 3);
         assert_eq!(text.matches("<svg").count(), 3);
         assert_eq!(text.matches("Data table").count(), 3);
-        assert!(text.contains("prefers-color-scheme:dark") && text.contains("@media print"));
+        assert!(text.contains("prefers-color-scheme: dark") && text.contains("@media print"));
         assert!(text.contains("a &amp; b") && text.contains("&lt;script&gt;"));
     }
 }

@@ -6,7 +6,15 @@ use super::page::Page;
 
 /// Returns the whole text.
 pub fn markdown(page: &Page) -> String {
-    let mut out = format!("# {}\n\n", page.title);
+    Vec::from_iter(page.sides().map(side)).join("\n")
+}
+
+fn side(page: &Page) -> String {
+    let mut out = format!("# {}\n\n**{}**\n\n", page.title, page.headline.text);
+    if let Some(assessment) = &page.assessment {
+        let _ =
+            writeln!(out, "Limit: {}. {}\n", assessment.limit.summary(), assessment.limit.advice);
+    }
     for note in &page.notes {
         let _ = writeln!(out, "{note}\n");
     }

@@ -1,16 +1,27 @@
 //! A page: the content of a report, in any format.
 
+use cli::output::{Tone, size};
 use serde_json::Value;
 
 use super::chart::Chart;
-use crate::compare::METRICS;
+use crate::assessment::{Assessment, Headline};
+use crate::compare::{METRICS, Metric};
 use crate::result::StoredResult;
+use crate::wording::{self, records_per_second};
 
 /// The content of a report.
 #[derive(Clone, Debug)]
 pub struct Page {
     /// The title, which describes the load.
     pub title: String,
+    /// The verdict. If there is a second cluster, it compares the two.
+    pub headline: Headline,
+    /// The few figures that matter most: name and value.
+    pub leading: Vec<(&'static str, String)>,
+    /// The assessment, if the result is that of `sapwood bench` without a command. The figures and charts then show its last run.
+    pub assessment: Option<Assessment>,
+    /// The page of a second cluster.
+    pub against: Option<Box<Self>>,
     /// The figures of the whole run: name, value and unit.
     pub figures: Vec<(String, String, &'static str)>,
     /// The notes that a reader needs to judge the figures.
@@ -27,14 +38,82 @@ impl Page {
         let figures = METRICS.iter().filter_map(|metric| {
             Some((metric.name.to_owned(), shown(metric.of(result)?), metric.unit))
         });
+        let assessment: Option<Assessment> =
+            result.at("/assessment").and_then(|it| serde_json::from_value(it.clone()).ok());
+        let against = result.at("/against").map(|it| Self::of(&StoredResult::new(it.clone())));
+        let headline = match (&assessment, against.as_ref().and_then(|it| it.assessment.as_ref())) {
+            (Some(one), Some(other)) => Headline::of_both(one, other),
+            (Some(one), None) => Headline::of(one),
+            (None, _) => headline(result),
+        };
         Self {
-            title: title(result),
+            title: assessment.as_ref().map_or_else(|| title(result), |it| it.cluster.clone()),
+            headline,
+            leading: leading(result, assessment.as_ref()),
             figures: figures.collect(),
-            notes: notes(result),
+            notes: assessment.as_ref().map_or_else(|| notes(result), |it| it.notes.clone()),
             charts: Chart::all(result),
             environment: environment(result),
+            assessment,
+            against: against.map(Box::new),
         }
     }
+
+    /// Returns this page, and that of the second cluster if there is one.
+    pub fn sides(&self) -> impl Iterator<Item = &Self> {
+        std::iter::once(self).chain(self.against.as_deref())
+    }
+}
+
+fn figure(result: &StoredResult, name: &str) -> Option<f64> {
+    Metric::named(name)?.of(result)
+}
+
+/// Returns the verdict on a single run.
+fn headline(result: &StoredResult) -> Headline {
+    let rate = match figure(result, "rate") {
+        Some(rate) => format!("Wrote {}", records_per_second(rate)),
+        None => format!("Read {}", records_per_second(figure(result, "read-rate").unwrap_or(0.0))),
+    };
+    let is_found = |name: &str| {
+        result.at(&format!("/verified/{name}")).and_then(Value::as_u64).is_some_and(|it| it > 0)
+    };
+    let is_faulty =
+        ["lost", "duplicated", "reordered", "corrupt", "aborted"].into_iter().any(is_found);
+    let (tone, ending) = if is_faulty {
+        (Tone::Bad, ", but the records read do not match the records written")
+    } else if figure(result, "errors") > Some(0.0) {
+        (Tone::Bad, ", but there were errors")
+    } else if is_found("verified") && figure(result, "lost").is_some() {
+        (Tone::Good, ", and every record arrived")
+    } else {
+        (Tone::Good, "")
+    };
+    Headline { tone, text: rate + ending }
+}
+
+fn leading(result: &StoredResult, assessment: Option<&Assessment>) -> Vec<(&'static str, String)> {
+    let time = |name: &str| figure(result, name).map(wording::time);
+    let bandwidth = |rate: f64| Some(size((rate * result.number("messageSize")?) as u64) + "/s");
+    let all = match assessment {
+        Some(assessment) => {
+            let rate = assessment.sustainable_rate;
+            let time = |name: &str| assessment.at_half.as_ref().and_then(|_| time(name));
+            [
+                ("Sustainable rate", rate.map(records_per_second)),
+                ("Throughput", rate.and_then(bandwidth)),
+                ("Acknowledged, p99 at half", time("p99")),
+                ("End to end, p99 at half", time("e2e-p99")),
+            ]
+        }
+        None => [
+            ("Written", figure(result, "rate").map(records_per_second)),
+            ("Read", figure(result, "read-rate").map(records_per_second)),
+            ("Acknowledged, p99", time("p99")),
+            ("End to end, p99", time("e2e-p99")),
+        ],
+    };
+    all.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
 }
 
 fn shown(number: f64) -> String {

@@ -5,23 +5,21 @@ use std::fmt::Write;
 use super::chart::Chart;
 use super::scale::{Scale, label};
 
-const WIDTH: f64 = 720.0;
-const HEIGHT: f64 = 260.0;
+const WIDTH: f64 = 560.0;
+const HEIGHT: f64 = 220.0;
 /// The margins for the axis labels and the legend: left, right, top, bottom.
-const LEFT: f64 = 58.0;
-const RIGHT: f64 = 12.0;
-const TOP: f64 = 26.0;
+const LEFT: f64 = 46.0;
+const RIGHT: f64 = 22.0;
+const TOP: f64 = 30.0;
 const BOTTOM: f64 = 34.0;
 
-/// The CSS for light and dark backgrounds. Lines differ in dash pattern as well as in color.
+/// The CSS of a drawing. Lines differ in dash pattern as well as in color. They have the console's colors in a page, and fixed ones in a
+/// file of their own.
 pub(super) const STYLE: &str = "\
-.c-bg{fill:none}.c-grid{stroke:#8884;stroke-width:1}.c-text{fill:currentColor;font:11px system-ui,sans-serif;opacity:.8}\
-.c-line{fill:none;stroke-width:2;stroke-linejoin:round}.c-dot{stroke:none}\
-.c-0{stroke:#1b6ec2;fill:#1b6ec2}.c-1{stroke:#c2571b;fill:#c2571b}.c-2{stroke:#2e8b57;fill:#2e8b57}.c-3{stroke:#8b4fb0;fill:#8b4fb0}.c-4{stroke:#b02a4c;fill:#b02a4c}\
-.c-line.c-0,.c-line.c-1,.c-line.c-2,.c-line.c-3,.c-line.c-4{fill:none}\
-.c-line.c-1{stroke-dasharray:7 3}.c-line.c-2{stroke-dasharray:2 3}.c-line.c-3{stroke-dasharray:9 3 2 3}.c-line.c-4{stroke-dasharray:4 4}\
-@media (prefers-color-scheme:dark){.c-0{stroke:#6db3ff;fill:#6db3ff}.c-1{stroke:#ffa15c;fill:#ffa15c}.c-2{stroke:#69d39b;fill:#69d39b}.c-3{stroke:#cfa2ee;fill:#cfa2ee}.c-4{stroke:#ff7f9f;fill:#ff7f9f}}\
-@media print{.c-text{opacity:1}}";
+.c-grid{stroke:var(--rule,#8884);stroke-width:1}.c-text{fill:var(--quiet,currentColor);font:11px system-ui,sans-serif}\
+.c-line{fill:none;stroke:var(--c);stroke-width:1.75;stroke-linejoin:round}.c-dot{fill:var(--c)}\
+.c-0{--c:var(--line-0,#b5651d)}.c-1{--c:var(--line-1,#3f86a8)}.c-2{--c:var(--well,#2e8b57)}.c-3{--c:var(--edge,#978d81)}.c-4{--c:var(--warn,#c2453a)}\
+.c-line.c-1{stroke-dasharray:7 3}.c-line.c-2{stroke-dasharray:2 3}.c-line.c-3{stroke-dasharray:9 3 2 3}.c-line.c-4{stroke-dasharray:4 4;stroke-width:1}";
 
 /// Escapes a string for markup.
 pub(super) fn escaped(text: &str) -> String {

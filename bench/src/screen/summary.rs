@@ -2,21 +2,26 @@
 
 use std::io::{self, Write};
 
-use cli::output::{Columns, size};
+use cli::output::{Columns, Tone, paint, size, terminal_width, wrap};
 
 use super::summary_lines;
 use crate::engine::{End, Outcome};
 use crate::latency::Latencies;
-use crate::machine::{BrokerProcess, Usage};
+use crate::machine::{LocalBrokers, Usage};
 use crate::measure::{Digest, QUANTILES, Tally, Total};
+use crate::wording::{self, grouped, records_per_second};
 
-/// Prints the summary line of Kafka's tool, followed by a table of all latencies and the resources that the run used.
+/// Prints the rates, for a program in the format of Kafka's tool, followed by a table of all latencies and the resources that the run used.
 pub(crate) fn print_summary(
     out: &mut (dyn Write + Send),
     outcome: &Outcome,
-    broker: Option<&BrokerProcess>,
+    brokers: &LocalBrokers,
 ) -> io::Result<()> {
-    for line in summary_lines(&outcome.total) {
+    let opening = match terminal_width() {
+        Some(width) => readable_lines(outcome).iter().map(|line| wrap(line, width, 6)).collect(),
+        None => summary_lines(&outcome.total),
+    };
+    for line in opening {
         writeln!(out, "{line}")?;
     }
     print_times(out, outcome)?;
@@ -28,10 +33,42 @@ pub(crate) fn print_summary(
     };
     writeln!(out)?;
     writeln!(out, "client  {}", used(total.client, moved))?;
-    if let (Some(usage), Some(BrokerProcess { pid, name })) = (total.broker, broker) {
-        writeln!(out, "broker  {}, process {pid} ({name})", used(usage, moved))?;
+    if let (Some(usage), [first, others @ ..]) = (total.broker, brokers.processes()) {
+        let pids = Vec::from_iter(brokers.processes().iter().map(|it| it.pid.to_string()));
+        let noun = if others.is_empty() { "process" } else { "processes" };
+        let pids = pids.join(", ");
+        let name = &first.name;
+        writeln!(out, "broker  {}, {noun} {pids} ({name})", used(usage, moved))?;
     }
     print_notes(out, outcome)
+}
+
+/// Returns the rates and the outcome of the verification, for a person.
+fn readable_lines(outcome: &Outcome) -> Vec<String> {
+    let Total { took, stats, .. } = &outcome.total;
+    let seconds = took.as_secs_f64().max(f64::MIN_POSITIVE);
+    let rates = |(verb, tally): (&str, Tally)| {
+        let rate = paint(Tone::Bold, &records_per_second(tally.records as f64 / seconds));
+        let bytes = size((tally.bytes as f64 / seconds) as u64);
+        let records = grouped(tally.records);
+        let took = wording::time(seconds * 1000.0);
+        format!("{verb} {rate} ({bytes}/s): {records} records in {took}")
+    };
+    let moved = [("Wrote", stats.written), ("Read ", stats.read)];
+    let mut lines = Vec::from_iter(moved.into_iter().filter(|it| it.1.records > 0).map(rates));
+    if stats.error_count() > 0 {
+        lines.push(paint(Tone::Bad, &format!("✗ {} errors", grouped(stats.error_count()))));
+    }
+    match outcome.verdict {
+        Some(verdict) if !verdict.is_clean() => {
+            lines.push(paint(Tone::Bad, "✗ The records read do not match the records written"));
+        }
+        Some(verdict) if verdict.verified > 0 && verdict.lost.is_some() => {
+            lines.push(paint(Tone::Good, "✓ Every acknowledged record arrived, once and in order"));
+        }
+        _ => {}
+    }
+    lines
 }
 
 fn print_times(out: &mut (dyn Write + Send), outcome: &Outcome) -> io::Result<()> {

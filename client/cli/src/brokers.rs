@@ -82,6 +82,27 @@ impl BrokerArgs {
         Ok(Admin::new(named.cluster_of(EndpointType::Controllers)?))
     }
 
+    /// Returns the arguments for a second cluster, given by its addresses or by the name of a profile. It gets none of this cluster's
+    /// settings, which may include a password.
+    pub fn of_another(&self, cluster: &str) -> Self {
+        let is_address = cluster.contains(':');
+        Self {
+            brokers: is_address.then(|| cluster.to_owned()),
+            profile: (!is_address).then(|| cluster.to_owned()),
+            settings: Vec::new(),
+            command_config: None,
+            timeout: self.timeout,
+        }
+    }
+
+    /// Returns a short name for the cluster: that of the given profile, or else its first address.
+    pub fn cluster_name(&self) -> Result<String, Failure> {
+        match (&self.brokers, &self.profile) {
+            (None, Some(profile)) => Ok(profile.clone()),
+            _ => Ok(self.bootstrap()?.split(',').next().unwrap_or_default().to_owned()),
+        }
+    }
+
     /// Adds default settings, which the command line overrides.
     pub fn add_defaults(&mut self, settings: Vec<(String, String)>) {
         self.settings.splice(0..0, settings);

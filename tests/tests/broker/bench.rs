@@ -180,7 +180,7 @@ fn a_target_rate_is_kept_and_latency_counts_from_the_scheduled_time() {
     for foreign in ["http:", "https:", "src=", "href=", "url(", "@import", "<script", "<link"] {
         assert!(!page.contains(foreign), "{foreign}");
     }
-    assert!(page.matches("<svg").count() >= 4 && page.contains("prefers-color-scheme:dark"));
+    assert!(page.matches("<svg").count() >= 4 && page.contains("prefers-color-scheme: dark"));
     let log = std::fs::read_to_string(dir.path().join("e.hlog")).expect("the log");
     assert!(log.contains("Tag=end-to-end,"), "{log}");
     let table = std::fs::read_to_string(dir.path().join("e.csv")).expect("the table");

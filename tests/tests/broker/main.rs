@@ -3,6 +3,7 @@
 
 mod answers;
 mod bench;
+mod bench_assessment;
 mod bench_trouble;
 mod cli;
 mod client;

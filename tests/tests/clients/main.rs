@@ -1,6 +1,7 @@
 //! The clients tier (`tests/run clients`): common clients and tools, in the versions that people
 //! use. The tests install most of them.
 
+mod bench;
 mod clock;
 mod cluster;
 mod connect;

@@ -44,6 +44,7 @@ fn plan() -> Plan {
         }),
         warmup: Duration::ZERO,
         duration: None,
+        grace: Plan::GRACE,
         interval: seconds(5),
         backlog: None,
         phases: Vec::new(),
@@ -75,7 +76,7 @@ fn monitor(plan: &Plan) -> RunMonitor<'_> {
     let lanes = lanes.into_iter().map(|lane| lane.start(done.clone()).expect("a thread"));
     let reader_pool = ReaderPool { lanes: lanes.collect(), verifiers, partitions: 1 };
     reader_pool.lanes[0].recorder.positioned.store(1, Ordering::Relaxed);
-    RunMonitor::new(plan, &control, None, Vec::new(), reader_pool)
+    RunMonitor::new(plan, &control, &LocalBrokers::default(), Vec::new(), reader_pool)
 }
 
 impl RunMonitor<'_> {

@@ -1,0 +1,115 @@
+//! `sapwood bench` without a command: assesses a cluster, or two, in about a minute each.
+//!
+//! An [`Examiner`] searches for the highest sustainable rate, as `bench max` does, and then measures the latencies at half of it. Each
+//! rate is a [`Trial`](trial::Trial) with readers, on a [`ScratchTopic`](scratch_topic::ScratchTopic) of its own. A
+//! [`Survey`](survey::Survey) of the brokers tells how much it may write, and what held it back.
+
+mod examiner;
+mod scratch_topic;
+mod survey;
+mod trial;
+
+use std::io::Write;
+use std::path::PathBuf;
+
+use clap::Args;
+use cli::terminal::note;
+use cli::{BrokerArgs, DurationArg, Failure, Signals};
+use serde_json::Value;
+
+use super::args::RecordArgs;
+use super::outputs::write_result;
+use crate::assessment::Assessment;
+use crate::quantity::Rate;
+use crate::screen::print_assessments;
+use examiner::Examiner;
+
+/// The arguments.
+#[derive(Debug, Args)]
+pub(super) struct Assess {
+    /// Test a second cluster with the same load, and show both side by side
+    #[arg(long, value_name = "HOST:PORT|PROFILE")]
+    against: Option<String>,
+    /// Approximate time for each cluster
+    #[arg(short, long, value_name = "TIME", default_value = "60s")]
+    duration: DurationArg,
+    /// Time within which 99% of the records must be acknowledged and read
+    #[arg(long, value_name = "TIME", default_value = "100ms")]
+    p99: DurationArg,
+    /// Highest rate to try, such as 50k, to spare a cluster that is in use
+    #[arg(long, value_name = "RATE")]
+    max: Option<Rate>,
+    /// Disk space that the test may use at a time, for all replicas together [default: a quarter of what is left before a disk is under
+    /// pressure, up to 16GiB]
+    #[arg(long, value_name = "SIZE", value_parser = client::quantity::bytes)]
+    space: Option<u64>,
+    /// Replication factor [default: 3, or the number of brokers if there are fewer]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(i16).range(1..))]
+    replicas: Option<i16>,
+    /// Write the result as JSON
+    #[arg(long, value_name = "FILE")]
+    json: Option<PathBuf>,
+    /// Write the result as an HTML page with charts
+    #[arg(long, value_name = "FILE")]
+    html: Option<PathBuf>,
+    #[command(flatten)]
+    records: RecordArgs,
+    #[command(flatten)]
+    brokers: BrokerArgs,
+}
+
+impl Assess {
+    pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
+        let mut signals = Signals::new();
+        let examiners = tokio::select! {
+            examiners = Box::pin(self.connect()) => examiners?,
+            _ = signals.next() => return Err(interrupted()),
+        };
+        // The clusters take turns, because they share the tester's processors.
+        let mut assessments = Vec::new();
+        let mut results = Vec::new();
+        for examiner in examiners {
+            let (assessment, result) = Box::pin(examiner.assess(&mut signals)).await?;
+            assessments.push(assessment);
+            results.push(result);
+        }
+        let printed = print_assessments(out, &assessments).and_then(|()| out.flush());
+        self.save(results)?;
+        printed?;
+        verdict(&assessments)
+    }
+
+    /// Connects to all clusters, so that a wrong address is noticed before any load begins.
+    async fn connect(&self) -> Result<Vec<Examiner<'_>>, Failure> {
+        let mut examiners = vec![Examiner::connect(self, &self.brokers).await?];
+        if let Some(other) = &self.against {
+            examiners.push(Examiner::connect(self, &self.brokers.of_another(other)).await?);
+        }
+        Ok(examiners)
+    }
+
+    /// Writes the files. The result of a second cluster goes inside that of the first.
+    fn save(&self, results: Vec<Value>) -> Result<(), Failure> {
+        let result = results.into_iter().reduce(|mut first, second| {
+            first["against"] = second;
+            first
+        });
+        write_result(&result.unwrap_or_default(), self.json.as_deref(), self.html.as_deref())?;
+        if let Some(path) = &self.html {
+            note(format_args!("wrote {}", path.display()));
+        }
+        Ok(())
+    }
+}
+
+/// Fails if a cluster sustained no rate, or if not every record arrived.
+fn verdict(assessments: &[Assessment]) -> Result<(), Failure> {
+    match assessments.iter().find(|assessment| !assessment.is_passed()) {
+        Some(failed) => Err(Failure::failed(format!("{} did not pass the test", failed.cluster))),
+        None => Ok(()),
+    }
+}
+
+fn interrupted() -> Failure {
+    Failure::failed("the test was interrupted")
+}

@@ -1,0 +1,113 @@
+//! A trial: one run at a fixed rate, in which every record is read back.
+
+use std::time::Duration;
+
+use cli::Failure;
+
+use super::survey::Survey;
+use crate::assessment::{Evidence, Step};
+use crate::clock::ms;
+use crate::command::grade::{Grade, p99};
+use crate::engine::{OMITTED, Observer, Outcome, Plan};
+use crate::machine::{Counters, Load, LocalBrokers};
+use crate::measure::{Interval, Total};
+use crate::screen::Progress;
+
+/// A finished trial.
+#[derive(Debug)]
+pub(super) struct Trial {
+    pub(super) rate: f64,
+    pub(super) plan: Plan,
+    pub(super) outcome: Outcome,
+    pub(super) grade: Grade,
+    pub(super) evidence: Evidence,
+    /// True if a broker came or went meanwhile, so that the latencies are those of a failover.
+    pub(super) is_disturbed: bool,
+}
+
+impl Trial {
+    /// Judges a run by its outcome, and by the surveys before and after it.
+    pub(super) fn judge(
+        plan: Plan,
+        (mut outcome, load): (Outcome, Load),
+        [before, after]: [&Survey; 2],
+        p99_limit: Duration,
+    ) -> Self {
+        let rate = plan.writing.as_ref().and_then(|it| it.rate.per_second()).unwrap_or_default();
+        // A trial overloads the cluster on purpose. The records that it never sent are no errors: they lower the rate that it reached.
+        outcome.total.stats.errors.remove(OMITTED);
+        // The rates fall while the last records drain, which would only distort the charts.
+        let end = plan.duration.unwrap_or_default() + plan.interval / 2;
+        outcome.rows.retain(|row| row.ended <= end.as_secs_f64());
+        let stats = &outcome.total.stats;
+        let arrived = outcome.verdict.unwrap_or_default().verified;
+        let reached = arrived as f64 / plan.end().unwrap_or_default().as_secs_f64();
+        let is_throttled = !after.throttled_since(before).is_zero();
+        let grade = match Grade::of(rate, reached, stats, p99_limit) {
+            failed @ Grade::Failed(_) => failed,
+            _ if is_throttled => Grade::Throttled,
+            grade => grade,
+        };
+        let evidence = Evidence {
+            error: stats.errors.keys().next().cloned(),
+            is_throttled,
+            processors: std::thread::available_parallelism().map_or(1, usize::from),
+            load,
+            slowest_disk: after.slowest_disk_since(before),
+            // Reading always takes a little longer, so writing must be well within the limit.
+            are_readers_late: grade == Grade::TooSlow
+                && stats.response.quantile(0.99) < p99_limit / 2,
+        };
+        Self { rate, plan, outcome, grade, evidence, is_disturbed: before.brokers != after.brokers }
+    }
+
+    /// Returns its summary.
+    pub(super) fn step(&self) -> Step {
+        let is_sustained = self.grade == Grade::Sustained && !self.is_disturbed;
+        Step {
+            rate: self.rate,
+            reached: if is_sustained { self.rate } else { self.outcome.total.write_rate() },
+            p99_ms: ms(p99(&self.outcome.total.stats)),
+            is_sustained,
+            result: match self.is_disturbed {
+                true => "a broker came or went".to_owned(),
+                false => self.grade.to_string(),
+            },
+        }
+    }
+}
+
+/// Shows the progress of a trial, and measures the load between its warm-up and its end.
+#[derive(Debug)]
+pub(super) struct Watch<'a> {
+    plan: &'a Plan,
+    brokers: &'a LocalBrokers,
+    progress: &'a Progress,
+    first: Option<Counters>,
+    pub(super) load: Load,
+}
+
+impl<'a> Watch<'a> {
+    pub(super) fn new(plan: &'a Plan, brokers: &'a LocalBrokers, progress: &'a Progress) -> Self {
+        Self { plan, brokers, progress, first: None, load: Load::default() }
+    }
+}
+
+impl Observer for Watch<'_> {
+    fn update(&mut self, interval: &Interval, _: &Total) {
+        let now = interval.ended;
+        let end = self.plan.end().unwrap_or_default();
+        self.progress.advance(now.div_duration_f64(end));
+        if (self.plan.warmup..end).contains(&now) {
+            let counters = Counters::read(now, self.brokers);
+            match &self.first {
+                Some(first) => self.load = counters.since(first),
+                None => self.first = Some(counters),
+            }
+        }
+    }
+
+    fn interval(&mut self, _: &Interval) -> Result<(), Failure> {
+        Ok(())
+    }
+}
