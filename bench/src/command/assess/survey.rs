@@ -57,13 +57,15 @@ impl Survey {
     /// Returns the bytes that a trial may store, on all brokers together, since they may share one disk.
     ///
     /// By default, that is a quarter of the space below `usage_max_percent`, from which a broker deletes the records of other topics. The
-    /// rest is for their growth, and for the space that segments reserve. The user may give another amount, up to half of the free space.
+    /// rest is for their growth, and for the space that segments reserve. A laptop's disk is often fuller than that, and still gives a
+    /// thousandth of its size. The user may give another amount, up to half of the free space.
     pub(super) fn space(&self, given: Option<u64>, usage_max_percent: u64) -> Result<u64, Failure> {
         let room = |(broker, dir): &(NodeId, LogDir)| {
             let total = u64::try_from(dir.total_bytes?).ok().filter(|total| *total > 0)?;
             let free = u64::try_from(dir.usable_bytes?).ok()?;
             let reserve = total / 100 * 100u64.saturating_sub(usage_max_percent);
-            let room = if given.is_some() { free / 2 } else { free.saturating_sub(reserve) / 4 };
+            let usual = (free.saturating_sub(reserve) / 4).max((total / 1024).min(free / 4));
+            let room = if given.is_some() { free / 2 } else { usual };
             Some((room, *broker, free, total))
         };
         match self.dirs.iter().filter_map(room).min() {
@@ -139,7 +141,8 @@ mod tests {
         for (free, given, space) in [
             (&[90, 19][..], None, Some(GIB)),
             (&[99], None, Some(SPACE_MAX)),
-            (&[90, 15], None, None),
+            (&[90, 15], None, Some(100 << 20)),
+            (&[0], None, None),
             (&[10], Some(GIB), Some(GIB)),
             (&[10], Some(50 * GIB), Some(5 * GIB)),
             (&[0], Some(GIB), None),
