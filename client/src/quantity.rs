@@ -23,7 +23,7 @@ pub fn bytes(text: &str) -> Result<u64, String> {
 }
 
 /// Parses a duration whose numbers all have units, such as `3d`, `1.5h` or `1 d 12 h`. Returns milliseconds.
-fn milliseconds(mut text: &str) -> Option<u64> {
+pub(crate) fn milliseconds(mut text: &str) -> Option<u64> {
     let mut total = None;
     while !text.is_empty() {
         let (number, rest) = text.split_at(text.find(|c: char| !c.is_ascii_digit() && c != '.')?);

@@ -1,16 +1,34 @@
-//! Filters for the records to print.
+//! Filters for the records to print or dump.
 
 use clap::Args;
+use client::consumer::Record;
+use client::filter::{Conditions, Filter, Text, TimeRange};
+use client::moment::Moment;
+use protocol::ids::TimestampMs;
 use regex::bytes::Regex;
 
-use client::consumer::Record;
-
+use crate::clock;
 use crate::parse::header;
 
 /// The arguments. A record must match all of them.
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Filters")]
 pub(super) struct FilterArgs {
+    /// Only records whose JSON fields and headers meet these conditions, such as 'log.level=error status>=500'
+    #[arg(long = "where", value_name = "CONDITIONS")]
+    conditions: Option<Conditions>,
+    /// Only records whose value contains this text
+    #[arg(long, value_name = "TEXT")]
+    value_contains: Option<Text>,
+    /// Only records whose key contains this text
+    #[arg(long, value_name = "TEXT")]
+    key_contains: Option<Text>,
+    /// Only records with this timestamp or a later one, such as 2026-01-31T12:00 (UTC) or -1h
+    #[arg(long, value_name = "TIME", value_parser = time, allow_hyphen_values = true)]
+    pub(super) from: Option<TimestampMs>,
+    /// Only records with an earlier timestamp; stops at the current end of the partitions
+    #[arg(long, value_name = "TIME", value_parser = time, allow_hyphen_values = true)]
+    pub(super) to: Option<TimestampMs>,
     /// Only records whose value matches this regular expression
     #[arg(long, value_name = "REGEX")]
     grep: Option<Regex>,
@@ -23,8 +41,19 @@ pub(super) struct FilterArgs {
 }
 
 impl FilterArgs {
-    /// Returns whether to print a record. A missing key or value does not match any expression.
-    pub(super) fn accepts(&self, record: &Record) -> bool {
+    /// Returns a function that tells whether a record matches all arguments.
+    pub(super) fn matcher(&self) -> impl Fn(&Record) -> bool {
+        let filter = Filter {
+            key: self.key_contains.clone().unwrap_or_default(),
+            value: self.value_contains.clone().unwrap_or_default(),
+            conditions: self.conditions.clone().unwrap_or_default(),
+            times: TimeRange { from: self.from, to: self.to },
+        };
+        move |record| filter.matches(record) && self.matches_patterns(record)
+    }
+
+    /// Checks the arguments that only the commands have. A missing key or value does not match any expression.
+    fn matches_patterns(&self, record: &Record) -> bool {
         let matches = |pattern: &Option<Regex>, bytes: Option<&[u8]>| {
             pattern.as_ref().is_none_or(|p| bytes.is_some_and(|bytes| p.is_match(bytes)))
         };
@@ -37,4 +66,8 @@ impl FilterArgs {
             && matches(&self.key, record.key.as_deref())
             && self.headers.iter().all(has)
     }
+}
+
+fn time(text: &str) -> Result<TimestampMs, String> {
+    text.parse::<Moment>().map(|moment| moment.timestamp(clock::now()))
 }

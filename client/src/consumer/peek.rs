@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use protocol::batch::BatchHeader;
+use protocol::batch::{BatchHeader, batches};
 use protocol::ids::{Offset, ProducerId, TopicPartition};
 use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use protocol::messages::fetch_response::PartitionData;
@@ -23,13 +23,15 @@ use crate::wire::by_topic;
 pub struct Peek {
     fetched: CompletedFetch,
     bytes: usize,
+    end: Offset,
+    throttle: Duration,
 }
 
 impl Peek {
     /// The maximum size of a batch after decompression.
     pub const UNPACKED_BYTES_MAX: usize = 16 << 20;
-    /// The maximum number of headers that are returned with a record.
-    const HEADERS_MAX: usize = 100;
+    /// The maximum number of headers that are returned with a record. Each takes 64 bytes, however short it is.
+    pub const HEADERS_MAX: usize = 1 << 16;
 
     /// Fetches up to `bytes_max` from the partition's leader, without waiting for new records. A larger first batch is returned anyway.
     #[boxed]
@@ -39,17 +41,20 @@ impl Peek {
         from: Offset,
         bytes_max: i32,
     ) -> Result<Self, Error> {
-        let data = fetch(cluster, of, from, bytes_max, Isolation::ReadCommitted).await?;
+        let (data, throttle) =
+            fetch(cluster, of, from, bytes_max, Isolation::ReadCommitted).await?;
         let aborted = data.aborted_transactions.iter().flatten().map(|aborted| Aborted {
             producer: ProducerId(aborted.producer_id.0),
             first: Offset(aborted.first_offset),
         });
         let records = data.records.unwrap_or_default();
         let bytes = records.len();
+        let last = batches(records.clone()).map_while(Result::ok).last();
+        let end = last.map_or(from, |batch| batch.header().last_offset().next());
         let mut fetched = CompletedFetch::new(of.clone(), from, records, aborted.collect(), true);
         fetched.unpacked_bytes_max = Self::UNPACKED_BYTES_MAX;
         fetched.headers_max = Self::HEADERS_MAX;
-        Ok(Self { fetched, bytes })
+        Ok(Self { fetched, bytes, end, throttle })
     }
 
     /// Returns the header of the batch that contains an offset, or else of the next one, even if its transaction is open or aborted.
@@ -61,7 +66,7 @@ impl Peek {
         at: Offset,
     ) -> Result<Option<BatchHeader>, Error> {
         match fetch(cluster, of, at, 1, Isolation::ReadUncommitted).await {
-            Ok(data) => Ok(data.records.and_then(|records| BatchHeader::read(&records).ok())),
+            Ok((data, _)) => Ok(data.records.and_then(|records| BatchHeader::read(&records).ok())),
             Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => Ok(None),
             Err(error) => Err(error),
         }
@@ -70,6 +75,16 @@ impl Peek {
     /// Returns the size of the fetched batches.
     pub fn fetched_bytes(&self) -> usize {
         self.bytes
+    }
+
+    /// Returns the offset after the fetched batches. The next fetch can begin there before these are decoded.
+    pub fn end_offset(&self) -> Offset {
+        self.end
+    }
+
+    /// Returns the time for which a quota delays the next fetch.
+    pub fn throttle(&self) -> Duration {
+        self.throttle
     }
 
     /// Returns the first offset of the batch that the last record or error came from.
@@ -97,7 +112,7 @@ async fn fetch(
     from: Offset,
     bytes_max: i32,
     isolation: Isolation,
-) -> Result<PartitionData, Error> {
+) -> Result<(PartitionData, Duration), Error> {
     let partition = FetchPartition::default()
         .with_partition(of.partition.get())
         .with_fetch_offset(from.get())
@@ -119,5 +134,5 @@ async fn fetch(
     let mut partitions = response.responses.into_iter().flat_map(|topic| topic.partitions);
     let data = partitions.next().unwrap_or_default();
     Error::check(data.error_code, None, doing)?;
-    Ok(data)
+    Ok((data, Duration::from_millis(response.throttle_time_ms.try_into().unwrap_or(0))))
 }

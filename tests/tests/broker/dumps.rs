@@ -121,3 +121,40 @@ async fn nothing_is_loaded_or_printed_in_a_changed_form() {
     );
     assert!(refusal("topic consume original -p 0 -n 2 -f %v{json}").contains("not UTF-8"));
 }
+
+#[tokio::test]
+async fn consume_and_dump_select_the_same_records_even_if_timestamps_are_out_of_order() {
+    let broker = Sapwood::start().expect("a broker");
+    let dir = tempfile::tempdir().expect("a directory");
+    let client = TestClient::to(broker.address());
+    let topic = NewTopic::new("t").partitions(1).config("retention.ms", "-1");
+    let topic = client.create(topic).await.expect("a topic");
+    let record = |(n, second): (usize, i64)| {
+        let record = Record::new(topic.clone(), format!(r#"{{"n":{n},"even":{}}}"#, n % 2 == 0));
+        record.key(format!("k{n}")).timestamp(TimestampMs(second * 1000))
+    };
+    client
+        .write([10, 20, 90, 30, 5, 40].into_iter().enumerate().map(record))
+        .await
+        .expect("records");
+
+    let run = |words: String| run_sapwood(&broker.address().to_string(), &words).expect(&words);
+    let cases = [
+        ("--where even=true", "k0k2k4"),
+        ("--where n>=2 --value-contains false", "k3k5"),
+        ("--key-contains 4", "k4"),
+        ("--from 20 --to 40", "k1k3"),
+        ("--from -1h", ""),
+        ("-o 1:4 --where n!=2", "k1k3"),
+        ("-o -2", "k4k5"),
+        ("-o @20:90", "k1"),
+    ];
+    for (number, (flags, keys)) in cases.into_iter().enumerate() {
+        assert_eq!(run(format!("topic consume t -e -f %k {flags}")), keys, "{flags}");
+        let file = dir.path().join(number.to_string()).display().to_string();
+        run(format!("topic dump t --file {file} {flags}"));
+        run(format!("topic create copy-{number} -p 1 -c retention.ms=-1"));
+        run(format!("topic load copy-{number} --file {file}"));
+        assert_eq!(run(format!("topic consume copy-{number} -e -f %k")), keys, "a dump: {flags}");
+    }
+}

@@ -1,10 +1,9 @@
-//! Argument value types: times, offsets, codecs and so on.
+//! Argument value types: durations, offsets, codecs and so on.
 
 mod duration;
 mod offset;
 mod offset_range;
 mod partitions;
-mod time;
 
 use clap::ValueEnum;
 
@@ -14,7 +13,6 @@ pub use duration::DurationArg;
 pub(crate) use offset::OffsetArg;
 pub(crate) use offset_range::{OffsetRange, RangeEnd};
 pub(crate) use partitions::PartitionsArg;
-pub(crate) use time::TimeArg;
 
 /// A compression codec, by Kafka's name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]

@@ -2,9 +2,10 @@
 
 use std::str::FromStr;
 
+use client::moment::Moment;
 use protocol::ids::{Offset, TimestampMs};
 
-use super::TimeArg;
+use crate::clock;
 
 /// An offset such as `start`, `end`, `100`, `-10`, `+10`, `@1700000000000`, `@2026-01-31T12:00` or `@-1h`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -20,14 +21,14 @@ pub(crate) enum OffsetArg {
     /// This many records after the start of each partition.
     AfterStart(i64),
     /// The first record with this timestamp or a later one.
-    Time(TimeArg),
+    Time(Moment),
 }
 
 impl OffsetArg {
     /// Returns the timestamp, if this is a time.
     pub(crate) fn timestamp(self) -> Option<TimestampMs> {
         match self {
-            Self::Time(time) => Some(time.timestamp()),
+            Self::Time(time) => Some(time.timestamp(clock::now())),
             _ => None,
         }
     }
@@ -84,9 +85,9 @@ mod tests {
         assert_eq!(parse("42"), Ok(OffsetArg::At(Offset(42))));
         assert_eq!(parse("-10"), Ok(OffsetArg::BeforeEnd(10)));
         assert_eq!(parse("+10"), Ok(OffsetArg::AfterStart(10)));
-        let at = TimeArg::At(TimestampMs(1_700_000_000_000));
+        let at = Moment::At(TimestampMs(1_700_000_000_000));
         assert_eq!(parse("@1700000000000"), Ok(OffsetArg::Time(at)));
-        assert_eq!(parse("@-1h"), Ok(OffsetArg::Time(TimeArg::Ago(3_600_000))));
+        assert_eq!(parse("@-1h"), Ok(OffsetArg::Time(Moment::Ago(3_600_000))));
         for invalid in ["", "-", "--1", "@", "@-", "1x", "stop"] {
             assert!(parse(invalid).is_err(), "{invalid}");
         }

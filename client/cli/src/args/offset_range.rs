@@ -2,9 +2,10 @@
 
 use std::str::FromStr;
 
+use client::moment::Moment;
 use protocol::ids::Offset;
 
-use super::{OffsetArg, TimeArg};
+use super::OffsetArg;
 
 /// A range of the form `BEGIN`, `BEGIN:STOP` or `:STOP`: `5:20`, `start:end`, `@-1h:end`, `@2026-01-31:2026-02-01`,
 /// `:end`. The record at `STOP` is not included.
@@ -24,7 +25,7 @@ pub(crate) enum RangeEnd {
     /// This offset, or the end of the partition if that is lower.
     At(Offset),
     /// The first record with this timestamp or a later one.
-    Time(TimeArg),
+    Time(Moment),
 }
 
 impl FromStr for OffsetRange {
@@ -74,10 +75,10 @@ mod tests {
             range(Some(OffsetArg::At(Offset(5))), Some(RangeEnd::At(Offset(20))))
         );
         assert_eq!(parse(":end"), range(None, Some(RangeEnd::End)));
-        let hour = TimeArg::Ago(3_600_000);
+        let hour = Moment::Ago(3_600_000);
         assert_eq!(parse("@-1h:end"), range(Some(OffsetArg::Time(hour)), Some(RangeEnd::End)));
         let (first, second) = (1_704_067_200_000, 1_704_153_600_000);
-        let at = |ms| TimeArg::At(TimestampMs(ms));
+        let at = |ms| Moment::At(TimestampMs(ms));
         for text in [
             "@2024-01-01T00:00:2024-01-02T00:00",
             "@2024-01-01:@2024-01-02",

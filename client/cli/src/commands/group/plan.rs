@@ -7,6 +7,7 @@ use client::admin::{Admin, Extent, GroupOffsets, Isolation, OffsetAt};
 use protocol::ids::{Offset, PartitionIndex, TopicName, TopicPartition};
 
 use crate::args::OffsetArg;
+use crate::clock;
 use crate::failure::Failure;
 
 /// The new position.
@@ -43,7 +44,7 @@ pub(super) async fn plan(
     let extents = admin.extents(wanted).await?;
     let times = match target {
         Target::To(OffsetArg::Time(moment)) => {
-            let at = OffsetAt::Timestamp(moment.timestamp());
+            let at = OffsetAt::Timestamp(moment.timestamp(clock::now()));
             let wanted = wanted.iter().map(|of| (of.clone(), at)).collect();
             admin.list_offsets(&wanted, Isolation::ReadUncommitted).await?
         }

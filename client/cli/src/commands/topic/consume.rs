@@ -8,6 +8,7 @@ use std::time::Duration;
 use clap::Args;
 use client::admin::Extent;
 use client::consumer::{Consumer, ConsumerOptions, Isolation, Record};
+use client::moment::Moment;
 use client::offsets::OffsetAt;
 use client::record_json;
 use client::untrusted::command_line;
@@ -117,6 +118,7 @@ impl Consume {
         mut remaining: Remaining,
         out: &mut (dyn Write + Send),
     ) -> Result<(), Failure> {
+        let matches = self.filter.matcher();
         let mut signals = Signals::new();
         let mut pipe_closed = pin!(closed_pipe::wait());
         while remaining.count > 0 && !remaining.is_at_end(consumer).await? {
@@ -126,7 +128,7 @@ impl Consume {
                 _ = signals.next() => return Ok(()),
                 () = &mut pipe_closed => return Ok(()),
             };
-            match self.print_all(&records, format, &mut remaining, out) {
+            match self.print_all(&records, &matches, format, &mut remaining, out) {
                 Ok(skipped) => put_back(consumer, skipped),
                 Err(error) => {
                     // There is no way to know how much of the output was written.
@@ -142,6 +144,7 @@ impl Consume {
     fn print_all<'a>(
         &self,
         records: &'a [Record],
+        matches: impl Fn(&Record) -> bool,
         format: &Format,
         remaining: &mut Remaining,
         out: &mut (dyn Write + Send),
@@ -150,7 +153,7 @@ impl Consume {
         for record in records {
             if remaining.count == 0 || remaining.is_beyond_end(record) {
                 skipped.push(record);
-            } else if self.filter.accepts(record) {
+            } else if matches(record) {
                 let printed = self.num.unwrap_or(u64::MAX) - remaining.count;
                 self.print(record, printed, format, out)?;
                 remaining.count -= 1;
@@ -213,12 +216,15 @@ impl Consume {
     }
 
     fn begin(&self) -> Option<OffsetArg> {
-        self.offset?.begin
+        // A group resumes from its committed offsets, so `--from` only filters its records.
+        let from = self.filter.from.filter(|_| self.group.is_none());
+        let given = self.offset.and_then(|range| range.begin);
+        given.or(from.map(|from| OffsetArg::Time(Moment::At(from))))
     }
 
     fn stop(&self) -> Option<RangeEnd> {
         let given = self.offset.and_then(|range| range.stop);
-        given.or(self.exit_at_end.then_some(RangeEnd::End))
+        given.or((self.exit_at_end || self.filter.to.is_some()).then_some(RangeEnd::End))
     }
 
     fn is_relative(&self) -> bool {

@@ -11,16 +11,18 @@ use client::cluster::Topic;
 use client::consumer::{Consumer, ConsumerOptions, Isolation, Record};
 use client::offsets::OffsetAt;
 use protocol::batch::{BatchBuilder, BatchOptions, Compression};
-use protocol::ids::Offset;
+use protocol::ids::{Offset, TimestampMs};
 use tokio::time::Instant;
 
 use super::remaining::{Ends, Remaining};
 use super::{name, require};
-use crate::args::Codec;
+use crate::args::{Codec, OffsetRange, RangeEnd};
 use crate::brokers::BrokerArgs;
+use crate::clock;
 use crate::complete;
 use crate::dump_file::DumpWriter;
 use crate::failure::Failure;
+use crate::filter::FilterArgs;
 use crate::output::counted;
 use crate::progress::Status;
 use crate::terminal::note;
@@ -41,6 +43,11 @@ pub struct Dump {
     /// Compression of the file [default: none]
     #[arg(short = 'z', long, value_enum)]
     compression: Option<Codec>,
+    /// Range of each partition to dump, as in `topic consume`: 5:20, -10 for the last ten, @-1h:end [default: start:end]
+    #[arg(short, long, value_name = "WHERE", allow_hyphen_values = true)]
+    offset: Option<OffsetRange>,
+    #[command(flatten)]
+    filter: FilterArgs,
     #[command(flatten)]
     brokers: BrokerArgs,
 }
@@ -68,17 +75,15 @@ impl Dump {
         Ok(())
     }
 
-    /// Writes the records up to the current last stable offsets, and returns their number.
+    /// Writes the matching records up to the current last stable offsets, and returns their number.
     async fn copy(
         &self,
         admin: &Admin,
         topic: &Topic,
         out: &mut (dyn Write + Send),
     ) -> Result<usize, Failure> {
-        let (starts, ends) = (
-            offsets(admin, topic, OffsetAt::Start).await?,
-            offsets(admin, topic, OffsetAt::End).await?,
-        );
+        let (starts, ends) = self.range(admin, topic).await?;
+        let matches = self.filter.matcher();
         let mut options = ConsumerOptions {
             fetch_bytes_max: 8 << 20,
             poll_records_max: 10_000,
@@ -105,7 +110,7 @@ impl Dump {
         let (mut before, mut advanced_at) = (total, began);
         while before > 0 {
             let mut records = consumer.poll(POLL).await?;
-            records.retain(|record| !remaining.is_beyond_end(record));
+            records.retain(|record| !remaining.is_beyond_end(record) && matches(record));
             for some in records.chunk_by(|one, other| one.partition == other.partition) {
                 self.write(some, &mut writer)?;
             }
@@ -123,6 +128,30 @@ impl Dump {
         }
         Ok(usize::try_from(writer.finish().map_err(|error| self.unwritable(&error))?)
             .unwrap_or(usize::MAX))
+    }
+
+    /// Returns the offsets at which the dump begins and ends.
+    async fn range(&self, admin: &Admin, topic: &Topic) -> Result<(Ends, Ends), Failure> {
+        let mut starts = offsets(admin, topic, OffsetAt::Start).await?;
+        let mut ends = offsets(admin, topic, OffsetAt::End).await?;
+        let begin = self.offset.and_then(|range| range.begin);
+        let since = begin.and_then(|begin| begin.timestamp()).max(self.filter.from);
+        let firsts = match since {
+            Some(time) => first_from(admin, time, &ends).await?,
+            None => starts.clone(),
+        };
+        for (of, start) in &mut starts {
+            let given = begin.and_then(|begin| begin.offset(*start, ends[of]));
+            *start = given.unwrap_or(*start).max(firsts[of]).min(ends[of]);
+        }
+        match self.offset.and_then(|range| range.stop) {
+            None | Some(RangeEnd::End) => {}
+            Some(RangeEnd::At(stop)) => ends.values_mut().for_each(|end| *end = stop.min(*end)),
+            Some(RangeEnd::Time(stop)) => {
+                ends = first_from(admin, stop.timestamp(clock::now()), &ends).await?;
+            }
+        }
+        Ok((starts, ends))
     }
 
     /// Returns the failure for a write. Even a closed pipe is one, because the dump is incomplete.
@@ -170,6 +199,17 @@ async fn offsets(admin: &Admin, topic: &Topic, at: OffsetAt) -> Result<Ends, Fai
     let known = topic.topic_partitions().map(|of| {
         let offset = listed.remove(&of).transpose()?.and_then(|found| found.offset);
         Ok((of.clone(), offset.ok_or_else(|| Failure::unknown_end(&of))?))
+    });
+    known.collect()
+}
+
+/// Returns the offset of the first record from this time on in every partition, or its end if there is none before that.
+async fn first_from(admin: &Admin, time: TimestampMs, ends: &Ends) -> Result<Ends, Failure> {
+    let wanted = ends.keys().map(|of| (of.clone(), OffsetAt::Timestamp(time))).collect();
+    let mut listed = admin.list_offsets(&wanted, Isolation::ReadCommitted).await?;
+    let known = ends.iter().map(|(of, end)| {
+        let found = listed.remove(of).ok_or_else(|| Failure::unknown_end(of))??;
+        Ok((of.clone(), found.offset.map_or(*end, |offset| offset.min(*end))))
     });
     known.collect()
 }

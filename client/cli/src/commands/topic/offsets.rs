@@ -6,12 +6,13 @@ use std::io::Write;
 use clap::Args;
 use client::admin::{Admin, Isolation, ListedOffset, OffsetAt};
 use client::error::Error;
+use client::moment::Moment;
 use protocol::ids::{Offset, TopicPartition};
 
 use super::selection::chosen;
 use super::{Selection, require};
-use crate::args::TimeArg;
 use crate::brokers::BrokerArgs;
+use crate::clock;
 use crate::failure::{Failure, Outcome};
 use crate::output::{Column, Listing, OutputArgs};
 
@@ -38,7 +39,7 @@ enum When {
     Earliest,
     Latest,
     MaxTimestamp,
-    At(TimeArg),
+    At(Moment),
 }
 
 impl std::str::FromStr for When {
@@ -60,7 +61,7 @@ impl When {
             Self::Earliest => OffsetAt::Start,
             Self::Latest => OffsetAt::End,
             Self::MaxTimestamp => OffsetAt::MaxTimestamp,
-            Self::At(moment) => OffsetAt::Timestamp(moment.timestamp()),
+            Self::At(moment) => OffsetAt::Timestamp(moment.timestamp(clock::now())),
         }
     }
 }

@@ -10,6 +10,7 @@ use client::offsets::OffsetAt;
 use protocol::ids::{Offset, TopicPartition};
 
 use crate::args::RangeEnd;
+use crate::clock;
 use crate::failure::Failure;
 
 /// The offset in each partition at which reading stops.
@@ -107,7 +108,7 @@ pub(super) async fn ends(
         RangeEnd::At(offset) => ends.values_mut().for_each(|end| *end = offset.min(*end)),
         // If no record has this timestamp or a later one, read to the end.
         RangeEnd::Time(time) => {
-            for (of, found) in list(OffsetAt::Timestamp(time.timestamp())).await? {
+            for (of, found) in list(OffsetAt::Timestamp(time.timestamp(clock::now()))).await? {
                 ends.entry(of).and_modify(|end| *end = found.min(*end));
             }
         }

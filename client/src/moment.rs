@@ -6,14 +6,13 @@ use jiff::civil::{Date, DateTime};
 use jiff::tz::TimeZone;
 use protocol::ids::TimestampMs;
 
-use super::DurationArg;
-use crate::clock;
+use crate::quantity::milliseconds;
 
 /// A time such as `2026-01-31`, `20260131`, `2026-01-31T12:00`, `2026-01-31T12:00:30.5Z`, `2026-01-31T12:00+02:00`,
 /// `1767225600000` (milliseconds since 1970, or seconds with up to ten digits) or `-1h` (an hour ago). The default time
 /// zone is UTC, so that a command does not depend on the machine that it runs on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum TimeArg {
+pub enum Moment {
     /// This time.
     At(TimestampMs),
     /// This many milliseconds ago.
@@ -25,23 +24,25 @@ const SECONDS_DIGITS_MAX: usize = 10;
 /// Eight digits that form a valid date are read as a date. As seconds, they would be a time in the early 1970s, which is rarely intended.
 const DATE_DIGITS: usize = 8;
 
-impl TimeArg {
-    /// Returns the timestamp.
-    pub(crate) fn timestamp(self) -> TimestampMs {
-        match self {
-            Self::At(at) => at,
-            Self::Ago(ms) => TimestampMs(clock::now().get().saturating_sub(ms)),
-        }
+impl Moment {
+    /// Returns the timestamp. It is never negative, because ListOffsets gives negative ones other meanings.
+    pub fn timestamp(self, now: TimestampMs) -> TimestampMs {
+        let ms = match self {
+            Self::At(at) => at.get(),
+            Self::Ago(ms) => now.get().saturating_sub(ms),
+        };
+        TimestampMs(ms.max(0))
     }
 }
 
-impl FromStr for TimeArg {
+impl FromStr for Moment {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
         if let Some(ago) = text.strip_prefix('-') {
-            let ago: DurationArg = ago.parse().map_err(|_| invalid(text))?;
-            return i64::try_from(ago.0.as_millis()).map(Self::Ago).map_err(|_| invalid(text));
+            let seconds = || ago.parse::<u64>().ok()?.checked_mul(1000);
+            let ms = milliseconds(ago).or_else(seconds).and_then(|ms| i64::try_from(ms).ok());
+            return ms.map(Self::Ago).ok_or_else(|| invalid(text));
         }
         let is_number = text.bytes().all(|byte| byte.is_ascii_digit());
         let ms = match (is_number, text.len()) {
@@ -88,15 +89,15 @@ mod tests {
 
     #[test]
     fn times_parse_in_utc_unless_a_zone_is_given() {
-        let ms = |text: &str| text.parse::<TimeArg>();
-        let at = |ms| Ok(TimeArg::At(TimestampMs(ms)));
+        let ms = |text: &str| text.parse::<Moment>();
+        let at = |ms| Ok(Moment::At(TimestampMs(ms)));
         assert_eq!(ms("2024-01-01"), at(1_704_067_200_000));
         assert_eq!(ms("2024-01-01T00:00"), at(1_704_067_200_000));
         assert_eq!(ms("2024-01-01T00:00:00Z"), at(1_704_067_200_000));
         assert_eq!(ms("2024-01-01T02:00+02:00"), at(1_704_067_200_000));
         assert_eq!(ms("1704067200000"), at(1_704_067_200_000));
         assert_eq!(ms("1704067200"), at(1_704_067_200_000));
-        assert_eq!(ms("-90m"), Ok(TimeArg::Ago(5_400_000)));
+        assert_eq!(ms("-90m"), Ok(Moment::Ago(5_400_000)));
         for invalid in ["", "-", "yesterday", "2024-13-01", "2024-01-01T25:00", "1h"] {
             assert!(ms(invalid).is_err(), "{invalid}");
         }
@@ -104,8 +105,8 @@ mod tests {
 
     #[test]
     fn a_date_without_dashes_is_not_read_as_seconds() {
-        let ms = |text: &str| text.parse::<TimeArg>();
-        let at = |ms| Ok(TimeArg::At(TimestampMs(ms)));
+        let ms = |text: &str| text.parse::<Moment>();
+        let at = |ms| Ok(Moment::At(TimestampMs(ms)));
         assert_eq!(ms("20240101"), at(1_704_067_200_000), "not a day in August 1970");
         assert_eq!(ms("20241301"), at(20_241_301_000), "there is no thirteenth month");
     }
@@ -113,9 +114,9 @@ mod tests {
     #[test]
     fn a_named_time_zone_without_an_offset_is_rejected() {
         for invalid in ["2024-01-01T12:00[Europe/Berlin]", "2024-01-01[Europe/Berlin]"] {
-            assert!(invalid.parse::<TimeArg>().is_err(), "{invalid}");
+            assert!(invalid.parse::<Moment>().is_err(), "{invalid}");
         }
         let parsed = "2024-01-01T01:00+01:00[Europe/Berlin]".parse();
-        assert_eq!(parsed, Ok(TimeArg::At(TimestampMs(1_704_067_200_000))), "the offset is enough");
+        assert_eq!(parsed, Ok(Moment::At(TimestampMs(1_704_067_200_000))), "the offset is enough");
     }
 }

@@ -1,0 +1,68 @@
+//! Filters, which select records by their text, their JSON fields, their headers and their time. The commands and the web console
+//! share them.
+//!
+//! A filter may see every record of a large topic, so it builds no tree of a JSON value. It first looks for a piece of literal text
+//! that every match has. Only a value with that text is walked, and only as far as the field.
+
+mod conditions;
+mod json;
+mod text;
+
+use std::ops::Range;
+
+use protocol::ids::TimestampMs;
+
+pub use conditions::{Conditions, texts};
+pub use text::Text;
+
+use crate::consumer::Record;
+
+/// The tests that a record must all pass. The default filter accepts every record.
+#[derive(Clone, Debug, Default)]
+pub struct Filter {
+    /// The text that the key must contain.
+    pub key: Text,
+    /// The text that the value must contain. The spaces and escapes of JSON do not matter.
+    pub value: Text,
+    /// The conditions on JSON fields and headers.
+    pub conditions: Conditions,
+    /// The timestamps to accept.
+    pub times: TimeRange,
+}
+
+/// A range of timestamps.
+///
+/// Timestamps need not increase with offsets. A reader may begin at the first record from `from` on, which ListOffsets finds. But it
+/// must read to the end of the log, because a record in the range can follow any number of later ones.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct TimeRange {
+    /// The first timestamp in the range.
+    pub from: Option<TimestampMs>,
+    /// The first timestamp after the range.
+    pub to: Option<TimestampMs>,
+}
+
+impl Filter {
+    /// Returns whether a record passes all tests.
+    pub fn matches(&self, record: &Record) -> bool {
+        self.times.contains(record.timestamp)
+            && self.key.is_in(record.key.as_deref().unwrap_or_default())
+            && self.value.is_in_value(record.value.as_deref().unwrap_or_default())
+            && self.conditions.hold_for(record)
+    }
+
+    /// Returns the byte ranges in the text of a field that the filter looks for. They are in no order, and may overlap.
+    pub fn marks_in_field(&self, name: &str, text: &str) -> Vec<Range<usize>> {
+        [self.value.marks(text), self.conditions.marks(name, text)].concat()
+    }
+}
+
+impl TimeRange {
+    /// Returns whether a timestamp is in the range.
+    pub fn contains(&self, time: TimestampMs) -> bool {
+        self.from.is_none_or(|from| from <= time) && self.to.is_none_or(|to| time < to)
+    }
+}
+
+#[cfg(test)]
+mod tests;

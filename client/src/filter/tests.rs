@@ -1,0 +1,97 @@
+use bytes::Bytes;
+use proptest::prelude::*;
+use protocol::batch::{Header, TimestampType};
+use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicName, TopicPartition};
+
+use super::*;
+
+fn record(value: impl Into<Bytes>) -> Record {
+    let topic = TopicName::new("t").expect("a valid name");
+    Record {
+        partition: TopicPartition { topic, partition: PartitionIndex(0) },
+        offset: Offset(0),
+        leader_epoch: LeaderEpoch::NONE,
+        timestamp: TimestampMs(5),
+        timestamp_type: TimestampType::CreateTime,
+        key: None,
+        value: Some(value.into()),
+        headers: vec![Header::new("source", Some("web"))],
+    }
+}
+
+fn filter(conditions: &str) -> Filter {
+    Filter { conditions: conditions.parse().expect(conditions), ..Filter::default() }
+}
+
+const EVENT: &str = r#" {"note": "\"level\":\"info\" }", "log": {"file": [1, {}]}, "log.level": "\u0065rror",
+    "id": 9007199254740993, "status" : 504, "spans": [{"name": "a"}, {"name": "b"}], "tags": ["x", "y z"], "who": "M\u00fcller"}"#;
+
+#[test]
+fn conditions_find_fields_by_their_paths() {
+    for conditions in [
+        "log.level=error",
+        "log.level = error status>=500 status<1e3",
+        "id=9007199254740993",
+        "spans.name=b",
+        "tags=\"y z\" tags!=z",
+        "who~MÜLL who>L",
+        "missing!=1 missing!~a",
+        "header:source=web header:other!=web",
+    ] {
+        assert!(filter(conditions).matches(&record(EVENT)), "{conditions}");
+    }
+    for conditions in
+        ["level=info", "id=9007199254740992", "status>504", "tags!=x", "missing<1", "name=a"]
+    {
+        assert!(!filter(conditions).matches(&record(EVENT)), "{conditions}");
+    }
+}
+
+#[test]
+fn text_is_found_as_it_is_stored_and_as_it_is_displayed() {
+    let is_found =
+        |text: &str| Filter { value: text.into(), ..Filter::default() }.matches(&record(EVENT));
+    for text in ["", "u00fc", "Müller", "error", "\"status\": 504", "[ \"x\","] {
+        assert!(is_found(text), "{text}");
+    }
+    assert!(!is_found("müller") && !is_found("y  z"));
+}
+
+#[test]
+fn malformed_conditions_are_refused() {
+    for text in ["oops", "=1", "a b=1", "a=\"open", "a!1", &"a=1 ".repeat(21)] {
+        assert!(text.parse::<Conditions>().is_err(), "{text}");
+    }
+}
+
+#[test]
+fn a_required_value_replaces_its_opposite() {
+    let mut conditions = filter("a!=1 b~1").conditions;
+    conditions.require("a", true, "1").expect("there is room");
+    assert_eq!(conditions.to_string(), "b~1 a=1");
+}
+
+#[test]
+fn deep_nesting_does_not_overflow_the_stack() {
+    let deep = record("[".repeat(100_000) + &"]".repeat(100_000));
+    assert!(!filter("a>0").matches(&deep));
+}
+
+proptest! {
+    #[test]
+    fn a_required_value_selects_its_record_after_printing_and_parsing(name in ".{1,8}", value in ".{0,8}") {
+        let event = record(serde_json::json!({ &name: &value }).to_string());
+        for is_equal in [true, false] {
+            let mut conditions = Conditions::default();
+            conditions.require(&name, is_equal, &value).expect("there is room");
+            prop_assert_eq!(filter(&conditions.to_string()).matches(&event), is_equal);
+        }
+    }
+
+    #[test]
+    fn malformed_json_causes_no_panic(value in r#"\{[\[\]{}"\\:, a.1]{0,30}"#) {
+        let filter = Filter { value: "a, \"".into(), ..Filter::default() };
+        filter.matches(&record(value.clone()));
+        texts("a.a", &record(value), 9);
+    }
+}
