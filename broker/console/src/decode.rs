@@ -5,15 +5,20 @@ use std::time::Duration;
 
 use client::consumer::Record;
 use client::coordinator_topics::CoordinatorTopic;
+use client::filter;
 use protocol::ids::TimestampMs;
 use serde::de::IgnoredAny;
 use tokio::time::Instant;
 
 use super::avro::{self, Schema};
-use super::{filter, search};
+use super::search::{self, Level, PAGE_WORKERS};
 
 /// The maximum number of characters of a key or value that are shown in a list of records.
 pub(crate) const LISTED_CHARS: usize = 2000;
+/// The maximum number of headers of a record that are shown.
+const HEADERS_MAX: usize = 100;
+/// The maximum number of elements of an array that are shown in a column.
+const ELEMENTS_MAX: usize = 100;
 /// The time for which the values of one page are decoded.
 const DECODE_TIME: Duration = Duration::from_secs(1);
 
@@ -52,10 +57,22 @@ pub(crate) struct DisplayRecord {
     /// The format in which the value is shown, or the reason why it is not in the chosen one.
     pub(crate) remark: String,
     pub(crate) headers: Vec<(String, Option<String>)>,
-    /// The text for each of the decoder's columns.
-    pub(crate) columns: Vec<String>,
+    /// The number of headers, including those that are not shown.
+    pub(crate) header_count: usize,
+    pub(crate) level: Level,
+    /// The cell for each of the decoder's columns.
+    pub(crate) columns: Vec<Cell>,
     /// The size of the key, value and headers.
     pub(crate) bytes: usize,
+}
+
+/// The text of a JSON field or a header in its column.
+#[derive(Clone, Debug)]
+pub(crate) struct Cell {
+    pub(crate) name: String,
+    pub(crate) text: String,
+    /// True if the text is exactly one value, so that a filter can ask for it.
+    pub(crate) is_whole: bool,
 }
 
 impl Decoder {
@@ -71,13 +88,13 @@ impl Decoder {
             }
             shown
         };
-        search::on_worker(decode).await.unwrap_or_default()
+        PAGE_WORKERS.run(decode).await.unwrap_or_default()
     }
 
     fn decode(&self, record: &Record) -> DisplayRecord {
         let (value, remark) = record.value.as_deref().map(|value| self.value(value)).unzip();
         let short = |data: &[u8]| cut(&readable(data, self.chars_max / 10), self.chars_max / 10);
-        let headers = record.headers.iter();
+        let headers = record.headers.iter().take(HEADERS_MAX);
         let headers =
             headers.map(|header| (short(&header.key), header.value.as_deref().map(short)));
         let key = record.key.as_deref().map(|key| readable(key, self.chars_max));
@@ -85,9 +102,14 @@ impl Decoder {
             Some((key, value)) => (Some(key), value, None),
             None => (key, value, remark),
         };
-        let document = std::cell::LazyCell::new(|| filter::document(record));
         let column = |name: &String| {
-            cut(&filter::texts(name, record, || document.as_ref()).join(", "), self.chars_max / 4)
+            let texts = filter::texts(name, record, ELEMENTS_MAX);
+            let text = cut(&texts.join(", "), self.chars_max / 4);
+            Cell {
+                name: name.clone(),
+                is_whole: !text.is_empty() && texts == [text.as_str()],
+                text,
+            }
         };
         DisplayRecord {
             columns: self.columns.iter().map(column).collect(),
@@ -98,6 +120,8 @@ impl Decoder {
             value: value.map(|value| cut(&value, self.chars_max)),
             remark: remark.unwrap_or_default(),
             headers: headers.collect(),
+            header_count: record.headers.len(),
+            level: Level::of(record.value.as_deref()),
             bytes: search::size(record),
         }
     }

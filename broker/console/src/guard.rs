@@ -1,6 +1,7 @@
 //! Access control for the HTTP port.
 //!
 //! If access control lists are enabled, clients use basic authentication (RFC 7617), and their user needs `DESCRIBE` on `CLUSTER`.
+//! Without that, `READ` on any topic makes the user a [`Reader`].
 //! The brokers check all other permissions, because pages send their requests as that user ([`super::sessions`]). Health checks
 //! need no login, because supervisors have no credentials.
 
@@ -20,7 +21,7 @@ use protocol::impersonation::Impersonation;
 use server::Broker;
 use server::access::LoginThrottle;
 use server::access::audit::{ANONYMOUS, Client, Interface};
-use server::access::auth::is_password;
+use server::access::auth::{Requester, is_password};
 use server::access::permissions::Permissions;
 
 use super::exposure::BYPASS;
@@ -39,6 +40,10 @@ impl Visitor {
         Arc::new(Self { address, user: Mutex::default() })
     }
 }
+
+/// Marks the request of a user who may read topics, but may not describe the cluster. It gets only the pages of records.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Reader;
 
 /// The extent to which the console acts on behalf of its visitors.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -130,15 +135,33 @@ pub(crate) async fn require_login(
             Err(response) => return response,
         };
         principal = permissions.principal().expect("an authorizer checks the rights").to_owned();
+        if is_reader(broker, Requester { principal: &principal, host: from.address.ip() }) {
+            request.extensions_mut().insert(Reader);
+        } else if permissions
+            .require(Operation::Describe, ResourceType::Cluster, CLUSTER_NAME)
+            .is_err()
+        {
+            return ask_for_login();
+        }
         request.extensions_mut().insert(permissions);
     }
     request.extensions_mut().insert(Impersonation { principal, address: from.address.ip() });
     next.run(request).await
 }
 
+fn is_reader(broker: &Broker, user: Requester<'_>) -> bool {
+    let image = broker.image();
+    let cluster = (ResourceType::Cluster, CLUSTER_NAME);
+    broker.authorizer().is_some_and(|authorizer| {
+        !authorizer.allows(image.acls(), user, Operation::Describe, cluster)
+            && authorizer.allows_any(image.acls(), user, Operation::Read, ResourceType::Topic)
+    })
+}
+
 fn ask_for_login() -> Response {
     let challenge = [(header::WWW_AUTHENTICATE, "Basic realm=\"sapwood\", charset=\"UTF-8\"")];
-    let text = "log in as a user with Describe permission on the cluster\n";
+    let text =
+        "log in as a user with Describe permission on the cluster, or Read permission on a topic\n";
     (StatusCode::UNAUTHORIZED, challenge, text).into_response()
 }
 
@@ -149,7 +172,7 @@ fn credentials(headers: &HeaderMap) -> Option<(String, String)> {
     credentials.split_once(':').map(|(user, password)| (user.to_owned(), password.to_owned()))
 }
 
-/// Returns the user's rights, if the password is right and the user may use the console.
+/// Returns the user's rights, if the password is right.
 async fn log_in(
     broker: &Broker,
     from: &Visitor,
@@ -177,9 +200,7 @@ async fn log_in(
     if from.user.lock().replace(user.to_owned()).as_deref() != Some(user) {
         access.record_login(&client(&principal), "HTTP", true);
     }
-    let permissions = Permissions::new(broker, || client(&principal));
-    let allowed = permissions.require(Operation::Describe, ResourceType::Cluster, CLUSTER_NAME);
-    allowed.map(|()| permissions).map_err(|_| ask_for_login())
+    Ok(Permissions::new(broker, || client(&principal)))
 }
 
 /// Returns whether a browser has sent the request on behalf of another site. Browsers send `Sec-Fetch-Site` only to HTTPS and loopback

@@ -127,9 +127,9 @@ impl Track {
         self.now
     }
 
-    /// Returns the rates of the last hour, oldest first.
+    /// Returns the rates of the last hour, oldest first. They end with the current rates, so that a chart agrees with the tiles beside it.
     pub(crate) fn rates(&self) -> Vec<Rates> {
-        self.points.iter().copied().collect()
+        self.points.iter().copied().chain([self.now]).collect()
     }
 
     /// Returns one of the rates over the last hour, oldest first.

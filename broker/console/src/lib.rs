@@ -12,7 +12,6 @@ mod decode;
 mod derived;
 mod events;
 mod exposure;
-mod filter;
 mod graphite;
 mod guard;
 mod health;

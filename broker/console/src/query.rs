@@ -9,13 +9,14 @@ use std::time::Duration;
 
 use client::admin::{Admin, Isolation, OffsetAt};
 use client::cluster::{Lane, Topic, TopicSelection};
+use client::error::Kind;
 use client::{Cluster, Error};
 use engine::metadata::Image;
 use futures::future::{join, join_all};
 use futures::stream::{self, StreamExt};
 use parking_lot::Mutex;
 use protocol::extension::Extension;
-use protocol::ids::{NodeId, Offset, TopicName, TopicPartition};
+use protocol::ids::{NodeId, Offset, TimestampMs, TopicName, TopicPartition};
 use protocol::messages::MetadataRequest;
 use server::Broker;
 use tokio::time::{Instant, timeout, timeout_at};
@@ -40,9 +41,13 @@ pub(crate) struct ClusterQuery {
     pub(crate) admin: Admin,
     /// The brokers that answer.
     pub(crate) reachable: BTreeSet<NodeId>,
+    /// The date at which the inquiry began.
+    pub(crate) now: TimestampMs,
     image: Arc<Image>,
     deadline: Instant,
     notes: Mutex<Vec<String>>,
+    /// True if notes and errors must not tell which brokers exist or have a problem.
+    is_discreet: bool,
 }
 
 impl ClusterQuery {
@@ -51,9 +56,11 @@ impl ClusterQuery {
         let mut inquiry = Self {
             admin: Admin::new(cluster.clone()),
             reachable: BTreeSet::new(),
+            now: broker.date(),
             image: broker.image(),
             deadline: Instant::now() + PAGE_TIME,
             notes: Mutex::default(),
+            is_discreet: false,
         };
         let view = inquiry.call(cluster.refresh(TopicSelection::Brokers)).await?;
         let ids: Vec<NodeId> = broker.image().brokers().iter().map(|one| one.id).collect();
@@ -72,6 +79,11 @@ impl ClusterQuery {
         Ok(inquiry)
     }
 
+    /// Returns an inquiry for a user who may not describe the cluster. It says that records are missing, but not why.
+    pub(crate) fn into_discreet(self) -> Self {
+        Self { notes: Mutex::default(), is_discreet: true, ..self }
+    }
+
     pub(crate) fn cluster(&self) -> &Cluster {
         self.admin.cluster()
     }
@@ -87,7 +99,13 @@ impl ClusterQuery {
         step: impl Future<Output = Result<T, Error>>,
     ) -> Result<T, Error> {
         let answer = timeout_at(self.step_deadline(), Box::pin(step)).await;
-        answer.unwrap_or_else(|_| Err(timed_out(STEP_TIME)))
+        match answer {
+            Ok(Err(error)) if self.is_discreet && error.kind() == Kind::Unreachable => {
+                Err(timed_out(STEP_TIME))
+            }
+            Ok(answer) => answer,
+            Err(_) => Err(timed_out(STEP_TIME)),
+        }
     }
 
     /// Like [`Self::call`], but notes a failure.
@@ -141,15 +159,26 @@ impl ClusterQuery {
         at: OffsetAt,
         isolation: Isolation,
     ) -> Offsets {
+        let listed = self.listed(partitions, at, isolation).await.into_iter();
+        listed.filter_map(|(of, offset)| Some((of, offset?))).collect()
+    }
+
+    /// Like [`Self::offsets`], but also returns the partitions whose leader has answered that there is no such offset.
+    pub(crate) async fn listed(
+        &self,
+        partitions: &[TopicPartition],
+        at: OffsetAt,
+        isolation: Isolation,
+    ) -> BTreeMap<TopicPartition, Option<Offset>> {
         let mut requests = Vec::new();
         for led in self.by_leader(partitions).into_values() {
             let wanted: BTreeMap<_, _> = led.into_iter().map(|of| (of, at)).collect();
             requests.push(async move { self.admin.list_offsets(&wanted, isolation).await });
         }
-        let mut offsets = Offsets::new();
+        let mut offsets = BTreeMap::new();
         for (of, listed) in self.get_all(requests).await.into_iter().flatten() {
             match listed {
-                Ok(listed) => offsets.extend(listed.offset.map(|offset| (of, offset))),
+                Ok(listed) => offsets.extend([(of, listed.offset)]),
                 Err(error) => self.note(sentence(&error)),
             }
         }
@@ -204,6 +233,7 @@ impl ClusterQuery {
     }
 
     pub(crate) fn note(&self, note: String) {
+        let note = if self.is_discreet { "Some records cannot be read.".to_owned() } else { note };
         let mut notes = self.notes.lock();
         if notes.len() < NOTES_MAX && !notes.contains(&note) {
             notes.push(note);

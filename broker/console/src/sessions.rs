@@ -21,6 +21,8 @@ const LIFETIME: Duration = Duration::from_secs(60);
 const RETRY_TIME: Duration = Duration::from_millis(400);
 /// The time limit for a change, and for the response to any request.
 pub(crate) const CHANGE_TIME: Duration = Duration::from_secs(10);
+/// The time limit for a fetch of a long search. A quota may delay the fetch, or its partition may need a new leader.
+const SEARCH_TIME: Duration = Duration::from_secs(30);
 
 /// The sessions of recent visitors, oldest first.
 #[derive(Debug, Default)]
@@ -42,7 +44,7 @@ impl Sessions {
         if sessions.len() == SESSIONS_MAX {
             sessions.pop_front();
         }
-        let cluster = connect(broker, user, RETRY_TIME);
+        let cluster = connect(broker, user, RETRY_TIME, CHANGE_TIME);
         sessions.push_back(Session { user: user.clone(), cluster: cluster.clone() });
         tokio::spawn(expire(Arc::downgrade(self), user.clone()));
         cluster
@@ -59,13 +61,23 @@ async fn expire(sessions: Weak<Sessions>, user: Impersonation) {
 
 /// Returns connections for one change. They are not shared, because a change that waits for the controller would block other requests.
 pub(crate) fn for_changing(broker: &Broker, user: &Impersonation) -> Cluster {
-    connect(broker, user, CHANGE_TIME / 2)
+    connect(broker, user, CHANGE_TIME / 2, CHANGE_TIME)
 }
 
-fn connect(broker: &Broker, user: &Impersonation, retry_time: Duration) -> Cluster {
+/// Returns connections for one long search. They are not shared, because its fetches would delay those of the user's pages.
+pub(crate) fn for_searching(broker: &Broker, user: &Impersonation) -> Cluster {
+    connect(broker, user, SEARCH_TIME, SEARCH_TIME)
+}
+
+fn connect(
+    broker: &Broker,
+    user: &Impersonation,
+    retry_time: Duration,
+    response_time: Duration,
+) -> Cluster {
     let mut options = broker.client_options("sapwood-console");
     options.operation_timeout = retry_time;
-    options.connection.request_timeout = CHANGE_TIME;
+    options.connection.request_timeout = response_time;
     options.connection.impersonation = broker.authorizer().map(|_| user.clone());
     Cluster::lazily(options)
 }

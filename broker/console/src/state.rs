@@ -99,7 +99,9 @@ impl Console {
             && self.broker.set(Arc::clone(broker)).is_ok();
         assert!(first, "a broker starts once");
         if broker.authorizer().is_some() {
-            info!("metrics and the console require a user with Describe permission on the cluster");
+            info!(
+                "metrics and the console's pages about the cluster require a user with Describe permission on the cluster"
+            );
         }
         let shared = (Arc::clone(broker), Arc::clone(&self.observer));
         tasks.restarted("the sampling of traffic", &shared, |(broker, observer)| {

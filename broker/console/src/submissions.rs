@@ -6,7 +6,9 @@ use aws_lc_rs::hmac;
 use aws_lc_rs::rand::SystemRandom;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use client::moment::Moment;
 use parking_lot::Mutex;
+use protocol::ids::TimestampMs;
 
 /// The maximum number of results that wait for their browser to follow the redirect.
 const RESULTS_MAX: usize = 32;
@@ -82,7 +84,16 @@ impl Fields {
 
     /// Returns a field as it was sent; an empty string if it is missing.
     pub(crate) fn text(&self, name: &str) -> &str {
-        self.0.get(name).map_or("", String::as_str)
+        self.given(name).unwrap_or_default()
+    }
+
+    /// Returns a field as it was sent, even if it is empty.
+    pub(crate) fn given(&self, name: &str) -> Option<&str> {
+        self.0.get(name).map(String::as_str)
+    }
+
+    pub(crate) fn set(&mut self, name: &str, value: &str) {
+        self.0.insert(name.to_owned(), value.to_owned());
     }
 
     /// Returns a field without the white space around it; `None` if that leaves nothing.
@@ -103,17 +114,14 @@ impl Fields {
         self.get(name).map(parse).transpose()
     }
 
-    /// Parses a field that holds a time or nothing. A time without an offset is in UTC.
-    pub(crate) fn time(&self, name: &str) -> Result<Option<i64>, client::Error> {
-        let parse = |text: &str| {
-            let in_utc = || jiff::tz::Offset::UTC.to_timestamp(text.parse()?);
-            let time = text.parse::<jiff::Timestamp>().or_else(|_| in_utc());
-            let why = format!(
-                "the field \"{name}\" needs a time such as 2026-01-31T14:30, not \"{text}\""
-            );
-            time.map(|time| time.as_millisecond().max(0)).map_err(|_| client::Error::Invalid(why))
-        };
-        self.get(name).map(parse).transpose()
+    /// Parses a field that holds a [`Moment`] or nothing.
+    pub(crate) fn time(
+        &self,
+        name: &str,
+        now: TimestampMs,
+    ) -> Result<Option<TimestampMs>, client::Error> {
+        let moment = self.get(name).map(str::parse::<Moment>).transpose();
+        Ok(moment.map_err(client::Error::Invalid)?.map(|moment| moment.timestamp(now)))
     }
 
     /// Parses a field with a `key=value` pair on each line.
@@ -161,7 +169,7 @@ mod tests {
             [fields.text("a"), fields.text("b"), fields.text("c")],
             ["x ä=\ny", "%zz%4", ""]
         );
-        assert_eq!(fields.time("t"), Ok(Some(60_000)));
+        assert_eq!(fields.time("t", TimestampMs(0)), Ok(Some(TimestampMs(60_000))));
     }
 
     #[test]

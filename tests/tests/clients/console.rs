@@ -6,8 +6,9 @@ use std::process::{Command, Stdio};
 
 use client::admin::NewTopic;
 use client::producer::{Producer, Record};
+use protocol::ids::TimestampMs;
 use sapwood_tests::peers::browser_script;
-use sapwood_tests::process::{CmdOutput, Sapwood, free_port, target_dir};
+use sapwood_tests::process::{CmdOutput, Sapwood, free_port, target_dir, wait};
 use sapwood_tests::test_client::TestClient;
 
 /// A record value with HTML markup, which the page must escape.
@@ -81,10 +82,27 @@ async fn every_page_works_in_light_and_dark_mode_on_desktop_and_phone() {
     assert!(browser.wait().expect("node exits").success() && seen, "see the output of the browser");
 }
 
+#[tokio::test]
+async fn the_viewer_streams_cancels_zooms_and_filters_and_shows_twenty_events_on_a_laptop() {
+    let shown = broker().await;
+    let client = TestClient::to(shown.broker.address());
+    add_log_events(&client).await;
+    let large = client.create(NewTopic::new("large").partitions(1)).await.expect("a topic");
+    let hay = (0..1000).map(|_| Record::new(large.clone(), "hay ".repeat(25_000)));
+    let needle = Record::new(large.clone(), "a needle");
+    client.write([needle].into_iter().chain(hay)).await.expect("records are written");
+    let pictures = target_dir().join("console");
+    std::fs::create_dir_all(&pictures).expect("a directory for pictures");
+    let mut node = browser_script("console_viewer.js").expect("a browser");
+    node.arg(format!("http://{}", shown.http)).arg(pictures);
+    assert!(node.status().expect("node runs").success(), "see the output of the browser");
+}
+
 /// Writes events as Logstash does with the Elastic Common Schema, and deletes a topic.
 async fn add_log_events(client: &TestClient) {
     let topic = client.create(NewTopic::new("events")).await.expect("a topic");
-    let event = |number: usize| {
+    let first_ms = wait::wall_ms() - 60_000;
+    let event = |number: i64| {
         let (level, status, message) = match number % 10 {
             0 => (
                 "error",
@@ -99,6 +117,7 @@ async fn add_log_events(client: &TestClient) {
             "log": {"level": level, "file": {"path": "/var/log/nginx/error.log"}}, "message": message, "service": {"name": "shop"},
         });
         Record::new(topic.clone(), event.to_string())
+            .timestamp(TimestampMs(first_ms + 200 * number))
     };
     client.write((0..300).map(event)).await.expect("events are written");
     let deleted = client.create(NewTopic::new("mistake")).await.expect("a topic");

@@ -14,7 +14,7 @@ use server::Broker;
 use server::access::auth::Requester;
 
 use super::layout::layout;
-use crate::guard::Mode;
+use crate::guard::{Mode, Reader};
 use crate::query::{ClusterQuery, sentence};
 use crate::state::Console;
 use crate::submissions::Fields;
@@ -30,6 +30,8 @@ pub(super) struct PageContext {
     pub(super) fields: Fields,
     /// True if the form that has redirected to this page has failed.
     pub(super) has_failed: bool,
+    /// True if the user may not describe the cluster.
+    is_reader: bool,
 }
 
 /// A page that says why a request cannot be served.
@@ -53,7 +55,8 @@ impl FromRequestParts<Console> for PageContext {
         let has_failed = sent.is_some();
         fields.extend(sent.unwrap_or_default());
         let (console, broker) = (console.clone(), Arc::clone(broker));
-        Ok(Self { console, broker, user, mode, fields, has_failed })
+        let is_reader = parts.extensions.get::<Reader>().is_some();
+        Ok(Self { console, broker, user, mode, fields, has_failed, is_reader })
     }
 }
 
@@ -61,12 +64,13 @@ impl PageContext {
     /// Begins to ask the cluster.
     pub(super) async fn inquire(&self) -> Result<ClusterQuery, PageError> {
         let cluster = self.console.sessions.for_reading(&self.broker, &self.user);
-        ClusterQuery::begin(&self.broker, cluster).await.map_err(|error| {
+        let inquiry = ClusterQuery::begin(&self.broker, cluster).await.map_err(|error| {
+            let cause = if self.is_reader { String::new() } else { sentence(&error) };
             // The failure is the broker's own, whatever its error code says.
-            let why =
-                format!("The console cannot use the inter-broker listener. {}", sentence(&error));
+            let why = format!("The console cannot use the inter-broker listener. {cause}");
             PageError(StatusCode::SERVICE_UNAVAILABLE, why)
-        })
+        })?;
+        Ok(if self.is_reader { inquiry.into_discreet() } else { inquiry })
     }
 
     /// Returns whether the ACLs allow an operation. This only saves requests that would be denied: the brokers make the decisions.

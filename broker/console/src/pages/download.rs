@@ -15,8 +15,9 @@ use futures::stream;
 use super::context::{PageContext, PageError};
 use super::record_query;
 use super::records::require_read;
+use super::stretches::Extents;
 use super::tail::credential_of;
-use crate::search::{Ranges, Search, on_worker};
+use crate::search::{PAGE_WORKERS, Search, Stretch};
 
 /// The number of records in a page.
 const RECORDS: usize = 2_000;
@@ -28,13 +29,10 @@ pub(super) async fn stream(
     let inquiry = context.inquire().await?;
     let topic = inquiry.topic(&name).await?;
     require_read(&context, &name)?;
-    let search = record_query::search(&context.fields)?;
-    let mut ranges = record_query::extents(&inquiry, &topic, &context.fields).await?;
-    let is_complete = ranges.len() == topic.partitions.len()
-        || (ranges.len() == 1 && context.fields.get("partition").is_some());
-    record_query::narrow(&inquiry, &context.fields, &search, &mut ranges).await?;
+    let search = record_query::search(&context.fields, context.broker.date())?;
+    let extents = Extents::list(&inquiry, &topic, &context.fields).await?;
     let unavailable = |why: String| PageError(StatusCode::SERVICE_UNAVAILABLE, why);
-    if !is_complete {
+    if extents.has_gaps {
         return Err(unavailable(format!(
             "Some partitions cannot be read. {}",
             inquiry.notes().join(" ")
@@ -43,17 +41,20 @@ pub(super) async fn stream(
     let permit = Arc::clone(&context.console.tails)
         .try_acquire_owned()
         .map_err(|_| unavailable("Too many downloads are running.".into()))?;
+    let mut stretches = extents.narrow(&inquiry, &context.fields, &search).await?;
     // A log is read fastest from its start, and the file can then be written to another topic in the right order.
     let search = Search { newest_first: false, limit: RECORDS, ..search };
+    stretches.retain(|stretch| stretch.count() > 0);
+    stretches.reverse();
     let shared = Arc::new((credential_of(&context), context, search, permit));
-    let pages = stream::try_unfold(ranges, move |ranges| {
+    let pages = stream::try_unfold(stretches, move |stretches| {
         let shared = Arc::clone(&shared);
         async move {
             let (credential, context, search, _) = &*shared;
             if credential_of(context) != *credential {
                 return Err(io::Error::other("the user's password has changed"));
             }
-            Box::pin(next_page(context, search, ranges)).await
+            Box::pin(next_page(context, search, stretches)).await
         }
     });
     let disposition = format!("attachment; filename=\"{}.jsonl\"", topic.name);
@@ -67,20 +68,19 @@ pub(super) async fn stream(
         .into_response())
 }
 
+/// Returns the next lines of the file, and the stretches that remain. The last stretch in the list is the next one.
 async fn next_page(
     context: &PageContext,
     search: &Search,
-    mut ranges: Ranges,
-) -> io::Result<Option<(Vec<u8>, Ranges)>> {
-    // One partition at a time, so that no page holds the matches of many.
-    let Some((of, range)) = ranges.pop_first() else { return Ok(None) };
+    mut stretches: Vec<Stretch>,
+) -> io::Result<Option<(Vec<u8>, Vec<Stretch>)>> {
+    let Some(stretch) = stretches.pop() else { return Ok(None) };
     let inquiry = context.inquire().await.map_err(|PageError(_, why)| io::Error::other(why))?;
-    let notes = inquiry.notes().len();
-    let found = search.run(&inquiry, Ranges::from([(of.clone(), range.clone())])).await;
-    if inquiry.notes().len() > notes || found.remaining.get(&of) == Some(&range) {
-        return Err(io::Error::other(format!("cannot read {of}")));
+    let found = search.run(&inquiry, &context.user, vec![stretch.clone()]).await;
+    if found.has_gaps || found.remaining.first() == Some(&stretch) {
+        return Err(io::Error::other(format!("cannot read {}", stretch.partition)));
     }
-    ranges.extend(found.remaining);
+    stretches.extend(found.remaining);
     let print = move || {
         let mut lines = Vec::new();
         found
@@ -89,5 +89,5 @@ async fn next_page(
             .try_for_each(|record| client::record_json::print(record, &mut lines))
             .map(|()| lines)
     };
-    Ok(Some((on_worker(print).await.ok_or(io::ErrorKind::Other)??, ranges)))
+    Ok(Some((PAGE_WORKERS.run(print).await.ok_or(io::ErrorKind::Other)??, stretches)))
 }

@@ -9,6 +9,13 @@ tokio::task_local! {
     pub(super) static BANNER: Markup;
     /// The result of the form that has redirected to the page.
     pub(super) static RESULT: Markup;
+    /// Set while a page is rendered for a reader, who must learn nothing about the cluster.
+    pub(super) static READER: ();
+}
+
+/// Returns whether the page is rendered for a [reader](super::reader).
+pub(super) fn is_for_reader() -> bool {
+    READER.try_with(|()| ()).is_ok()
 }
 
 /// Wraps `content` in the page layout. `here` is the path of the active menu entry.
@@ -26,6 +33,7 @@ pub(super) fn layout(title: &str, here: &str, content: &Markup) -> Markup {
                 title { (title) " · Sapwood" }
                 link rel="stylesheet" href="/style.css";
                 link rel="stylesheet" href="/forms.css";
+                link rel="stylesheet" href="/records.css";
                 link rel="icon" href="/icon.svg" type="image/svg+xml";
             }
             body {
@@ -33,19 +41,23 @@ pub(super) fn layout(title: &str, here: &str, content: &Markup) -> Markup {
                     a.skip href="#content" { "Skip to content" }
                     nav aria-label="Pages" {
                         a.brand href="/" { img src="/icon.svg" alt="" width="24" height="24"; span { "Sapwood" } }
-                        (entry("/", "Overview"))
-                        (entry("/topics", "Topics"))
-                        (entry("/groups", "Groups"))
-                        (entry("/clients", "Clients"))
-                        (entry("/transactions", "Transactions"))
-                        (entry("/brokers", "Brokers"))
-                        (entry("/events", "Events"))
-                        (entry("/access", "Access"))
-                        (entry("/settings", "Settings"))
-                        (entry("/metrics", "Metrics"))
+                        @if is_for_reader() {
+                            (entry("/topics", "Topics"))
+                        } @else {
+                            (entry("/", "Overview"))
+                            (entry("/topics", "Topics"))
+                            (entry("/groups", "Groups"))
+                            (entry("/clients", "Clients"))
+                            (entry("/transactions", "Transactions"))
+                            (entry("/brokers", "Brokers"))
+                            (entry("/events", "Events"))
+                            (entry("/access", "Access"))
+                            (entry("/settings", "Settings"))
+                            (entry("/metrics", "Metrics"))
+                        }
                     }
                 }
-                main id="content" { (BANNER.try_with(Markup::clone).unwrap_or_default()) (RESULT.try_with(Markup::clone).unwrap_or_default()) (content) }
+                main id="content" { @if !is_for_reader() { (BANNER.try_with(Markup::clone).unwrap_or_default()) } (RESULT.try_with(Markup::clone).unwrap_or_default()) (content) }
                 footer { "Sapwood " (env!("CARGO_PKG_VERSION")) }
             }
         }

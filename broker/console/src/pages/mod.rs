@@ -1,7 +1,7 @@
 //! The web pages of the broker.
 //!
 //! Each request renders the whole page on the server. Pages work without JavaScript and load nothing from other hosts. There is
-//! one optional script, which updates a topic's newest records. Pages with forms start from a [`context::PageContext`].
+//! one optional script, which streams searches and new records. Pages with forms start from a [`context::PageContext`].
 
 mod access;
 mod broker;
@@ -18,19 +18,25 @@ mod findings;
 mod form;
 mod group;
 mod groups;
+mod histogram;
 mod layout;
+mod marks;
 mod new_topic;
 mod numbers;
 mod overview;
 mod paging;
 mod queue;
+mod reader;
 mod record_query;
 mod record_row;
 mod records;
 mod reset;
 mod runbooks;
+mod search_bar;
+mod search_stream;
 mod send;
 mod settings;
+mod stretches;
 mod tail;
 mod topic;
 mod topic_changes;
@@ -49,6 +55,8 @@ use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodRouter, get, post};
 
+pub(crate) use reader::confine;
+
 use super::guard::why_closed;
 use super::state::Console;
 
@@ -63,6 +71,8 @@ pub(crate) fn router(console: &Console) -> Router<Console> {
         .route("/topics", get(topics::page))
         .route("/topics/{topic}", get(topic::page))
         .route("/topics/{topic}/download", get(download::stream))
+        .route(reader::HOME, get(reader::page))
+        .route("/topics/{topic}/search", get(search_stream::stream))
         .route("/topics/{topic}/tail", get(tail::stream))
         .route("/brokers", get(brokers::page))
         .route("/brokers/{id}", get(broker::page))
@@ -79,7 +89,8 @@ pub(crate) fn router(console: &Console) -> Router<Console> {
         .route("/runbooks", get(runbooks::page))
         .route("/forms.css", file("text/css; charset=utf-8", include_str!("forms.css")))
         .route("/style.css", file("text/css; charset=utf-8", include_str!("style.css")))
-        .route("/tail.js", file("text/javascript; charset=utf-8", include_str!("tail.js")))
+        .route("/records.css", file("text/css; charset=utf-8", include_str!("records.css")))
+        .route("/records.js", file("text/javascript; charset=utf-8", include_str!("records.js")))
         .route("/icon.svg", file("image/svg+xml", include_str!("icon.svg")))
         .layer(middleware::map_response(add_security_headers))
 }

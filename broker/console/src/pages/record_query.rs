@@ -1,17 +1,14 @@
 //! The query of a URL that selects records, and the format in which they are shown.
 
 use client::Error;
-use client::admin::{Isolation, OffsetAt};
-use client::cluster::Topic;
 use client::consumer::Record;
-use protocol::ids::{PartitionIndex, TimestampMs, TopicPartition};
+use client::filter::{self, Conditions, Filter, TimeRange};
+use protocol::ids::TimestampMs;
 
 use super::layout::in_path;
 use crate::avro::Schema;
 use crate::decode::{Decoder, Format};
-use crate::filter::{self, Filter};
-use crate::query::ClusterQuery;
-use crate::search::{Ranges, Search};
+use crate::search::Search;
 use crate::submissions::Fields;
 
 /// The number of records on a page, unless the query has a `limit`.
@@ -22,7 +19,9 @@ const LIMIT_MAX: usize = 500;
 /// The maximum number of columns for JSON fields.
 const COLUMNS_MAX: usize = 12;
 /// The value of the field `columns` that asks for whole values.
-const NO_COLUMNS: &str = "-";
+pub(super) const NO_COLUMNS: &str = "-";
+/// The number of records from which the usual columns are chosen.
+pub(super) const SAMPLE: usize = 10;
 
 /// The fields that choose the format.
 pub(super) const FORMAT_FIELDS: &[&str] = &["format", "schema"];
@@ -31,11 +30,12 @@ pub(super) const SEARCH_FIELDS: &[&str] = &[
     "key",
     "value",
     "where",
+    "from",
+    "to",
     "columns",
     "partition",
     "order",
     "offset",
-    "time",
     "limit",
     "format",
     "schema",
@@ -47,16 +47,45 @@ pub(super) fn repeat(fields: &Fields, names: &[&str]) -> String {
     set.map(|name| format!("{name}={}&", in_path(fields.text(name)))).collect()
 }
 
-pub(super) fn search(fields: &Fields) -> Result<Search, Error> {
-    let newest_first = fields.text("order") != "oldest";
+/// Applies the fields that change a search, and returns its new query; `None` if there are none.
+///
+/// `since` replaces the time range. `field` adds a condition for the value in `is`, or against the value in `not`.
+pub(super) fn changed(fields: &Fields) -> Result<Option<String>, Error> {
+    let mut changed = fields.clone();
+    if let Some(since) = fields.given("since") {
+        changed.set("from", since);
+        changed.set("to", "");
+    } else if let Some(name) = fields.given("field") {
+        let mut conditions = conditions(fields)?;
+        let unwanted = fields.given("not");
+        let value = unwanted.unwrap_or(fields.text("is"));
+        conditions.require(name, unwanted.is_none(), value).map_err(Error::Invalid)?;
+        changed.set("where", &conditions.to_string());
+    } else {
+        return Ok(None);
+    }
+    Ok(Some(repeat(&changed, SEARCH_FIELDS)))
+}
+
+pub(super) fn search(fields: &Fields, now: TimestampMs) -> Result<Search, Error> {
+    let times = TimeRange { from: fields.time("from", now)?, to: fields.time("to", now)? };
+    if times.from.zip(times.to).is_some_and(|(from, to)| from >= to) {
+        return Err(Error::Invalid("the time range must begin before its end".into()));
+    }
     Ok(Search {
-        key: fields.text("key").into(),
-        value: fields.text("value").into(),
-        filter: Filter::parse(fields.text("where")).map_err(Error::Invalid)?,
-        since: fields.time("time")?.filter(|_| !newest_first),
-        newest_first,
+        filter: Filter {
+            key: fields.text("key").into(),
+            value: fields.text("value").into(),
+            conditions: conditions(fields)?,
+            times,
+        },
+        newest_first: fields.text("order") != "oldest",
         limit: fields.number("limit")?.unwrap_or(LIMIT_DEFAULT).clamp(1, LIMIT_MAX),
     })
+}
+
+fn conditions(fields: &Fields) -> Result<Conditions, Error> {
+    fields.text("where").parse().map_err(Error::Invalid)
 }
 
 pub(super) fn decoder(fields: &Fields, chars_max: usize) -> Result<Decoder, Error> {
@@ -86,77 +115,10 @@ pub(super) fn usual_columns(records: &[Record]) -> Vec<String> {
         &["log.level", "level", "severity"],
         &["message", "msg", "log"],
     ];
-    let documents: Vec<_> = records.iter().take(10).filter_map(filter::document).collect();
     let is_present = |name: &&&str| {
-        documents
-            .iter()
-            .any(|document| filter::field(document, name).is_some_and(|value| value.is_string()))
+        let mut texts = records.iter().take(SAMPLE).flat_map(|it| filter::texts(name, it, 1));
+        texts.any(|text| !text.starts_with('{'))
     };
     let found = USUAL.map(|names| names.iter().find(is_present));
     found.iter().flatten().filter(|_| found[3].is_some()).map(ToString::to_string).collect()
-}
-
-/// Returns the committed offsets of the selected partitions, as far as their leaders answer.
-pub(super) async fn extents(
-    inquiry: &ClusterQuery,
-    topic: &Topic,
-    fields: &Fields,
-) -> Result<Ranges, Error> {
-    let only = fields.number("partition")?.map(PartitionIndex);
-    let mut partitions: Vec<TopicPartition> = topic.topic_partitions().collect();
-    partitions.retain(|of| only.is_none_or(|only| only == of.partition));
-    if partitions.is_empty() {
-        let last = topic.partitions.len().saturating_sub(1);
-        return Err(Error::Invalid(format!("the partitions of {} are 0 to {last}", topic.name)));
-    }
-    let extents = inquiry.extents(&partitions, Isolation::ReadCommitted).await.into_iter();
-    Ok(extents.map(|(of, (start, end))| (of, start.get()..end.get())).collect())
-}
-
-/// Narrows the ranges to the records from the query's starting point on: the end of the last page, an offset, or a time.
-pub(super) async fn narrow(
-    inquiry: &ClusterQuery,
-    fields: &Fields,
-    search: &Search,
-    ranges: &mut Ranges,
-) -> Result<(), Error> {
-    // A boundary is the first offset of a search for the oldest records, or the offset after the first one of a search for the newest.
-    let after = i64::from(search.newest_first);
-    let begin_at = |range: &mut std::ops::Range<i64>, boundary: i64| match search.newest_first {
-        true => range.end = range.end.min(boundary),
-        false => range.start = range.start.max(boundary),
-    };
-    if let Some(cursor) = fields.get("at") {
-        let cursor = parse_cursor(cursor);
-        ranges
-            .retain(|of, range| cursor.get(&of.partition).map(|at| begin_at(range, *at)).is_some());
-        return Ok(());
-    }
-    if let Some(offset) = fields.number::<i64>("offset")? {
-        ranges.values_mut().for_each(|range| begin_at(range, offset.saturating_add(after)));
-    }
-    if let Some(time) = fields.time("time")? {
-        // The form has whole seconds, and the newest records include those of the given second.
-        let at = OffsetAt::Timestamp(TimestampMs(time + after * 1000));
-        let partitions: Vec<TopicPartition> = ranges.keys().cloned().collect();
-        let found = inquiry.offsets(&partitions, at, Isolation::ReadCommitted).await;
-        for (of, range) in ranges {
-            begin_at(range, found.get(of).map_or(i64::MAX, |offset| offset.get()));
-        }
-    }
-    Ok(())
-}
-
-/// Formats an offset for each partition as `0:12,3:40`.
-pub(super) fn cursor(offsets: impl Iterator<Item = (PartitionIndex, i64)>) -> String {
-    offsets.map(|(index, offset)| format!("{index}:{offset}")).collect::<Vec<_>>().join(",")
-}
-
-/// Parses a [`cursor`], and ignores invalid parts.
-pub(super) fn parse_cursor(text: &str) -> std::collections::BTreeMap<PartitionIndex, i64> {
-    let pair = |pair: &str| {
-        let (index, offset) = pair.split_once(':')?;
-        Some((PartitionIndex(index.parse().ok()?), offset.parse().ok()?))
-    };
-    text.split(',').filter_map(pair).collect()
 }

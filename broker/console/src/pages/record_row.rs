@@ -1,35 +1,50 @@
 //! A record as a row of a table. The row shows one line of the value, and expands without JavaScript.
 
+use client::filter::Filter;
 use maud::{Markup, html};
 
+use super::marks::{self, marked};
 use super::record_query::{FORMAT_FIELDS, repeat};
-use crate::decode::DisplayRecord;
+use crate::decode::{Cell, DisplayRecord};
+use crate::search::Level;
 use crate::submissions::Fields;
 
 /// The size of the longest JSON text that is highlighted. The markup is several times as large.
 const HIGHLIGHTED_BYTES_MAX: usize = 64 << 10;
 
-/// Renders the rows of these records. `fields` is the query that has selected them.
-pub(super) fn rows(records: &[DisplayRecord], topic: &str, fields: &Fields) -> Markup {
+/// Renders the rows of these records. `fields` is the query that has selected them, and `filter` is its filter.
+pub(super) fn rows(
+    records: &[DisplayRecord],
+    topic: &str,
+    fields: &Fields,
+    filter: &Filter,
+) -> Markup {
     let format = repeat(fields, FORMAT_FIELDS);
     let is_expanded = matches!(fields.text("format"), "json" | "hex");
+    let text = |cell: &Cell| marked(&cell.text, filter.marks_in_field(&cell.name, &cell.text));
     html! {
         @for record in records {
-            tr {
+            tr data-level=[(record.level != Level::Other).then(|| record.level.name())] {
                 td.time { (record.time) }
                 td.number data-label="partition" { (record.partition) }
                 td.number data-label="offset" {
                     a.cell href={ "/topics/" (topic) "/records/" (record.partition) "/" (record.offset) "?" (format) } { (record.offset) }
                 }
-                td.data.key.null[record.key.is_none()] { (data(record.key.as_deref())) }
+                td.data.key.null[record.key.is_none()] {
+                    @match &record.key { Some(key) => (marked(key, filter.key.marks(key))), None => (data(None)) }
+                }
                 @let (last, others) = record.columns.split_last().map_or((None, &[][..]), |(last, others)| (Some(last), others));
-                @for text in others { td.data.field { (text) } }
+                @for cell in others {
+                    @let is_level = Level::named(cell.text.as_bytes()) == Some(record.level);
+                    td.data.field.level[is_level] { @if cell.is_whole { span { (text(cell)) } } @else { (text(cell)) } }
+                }
                 td.data.value {
                     input type="checkbox" aria-label="Expand the record" autocomplete="off" checked[is_expanded];
-                    @if let Some(text) = last.filter(|text| !text.is_empty()) { div.lead { (text) } }
-                    div.text { (value(record)) }
+                    @if let Some(cell) = last.filter(|cell| !cell.text.is_empty()) { div.lead { (text(cell)) } }
+                    div.text.json[record.remark == "JSON"] { (value(record, filter)) }
                     div.notes {
-                        @for (name, value) in &record.headers { span.state { (name) ": " (value.as_deref().unwrap_or("null")) } }
+                        @for (name, value) in &record.headers { span { (name) ": " (value.as_deref().unwrap_or("null")) } }
+                        (more_headers(record))
                         @if record.remark.starts_with("not ") { span.state.poor { (record.remark) } }
                     }
                 }
@@ -43,33 +58,18 @@ pub(super) fn data(text: Option<&str>) -> Markup {
     html! { @match text { Some(text) => (text), None => i.quiet { "null" } } }
 }
 
-/// Renders the value of a record, with highlighting if it is shown as JSON.
-pub(super) fn value(record: &DisplayRecord) -> Markup {
-    let is_json = record.remark.starts_with("JSON") || record.remark.starts_with("Avro");
-    match record.value.as_deref() {
-        Some(json) if is_json && json.len() <= HIGHLIGHTED_BYTES_MAX => highlight(json),
-        other => data(other),
-    }
+/// Renders the number of headers that are not shown, if there are any.
+pub(super) fn more_headers(record: &DisplayRecord) -> Markup {
+    let more = record.header_count - record.headers.len();
+    html! { @if more > 0 { i.quiet { "and " (more) " more, which a download includes" } } }
 }
 
-/// Highlights the names and the strings in JSON, which may be cut off at any point.
-fn highlight(json: &str) -> Markup {
-    let (mut parts, mut rest) = (Vec::new(), json);
-    while let Some(start) = rest.find('"') {
-        let mut is_escaped = false;
-        let length = rest[start + 1..].bytes().position(|byte| {
-            let closes = byte == b'"' && !is_escaped;
-            is_escaped = byte == b'\\' && !is_escaped;
-            closes
-        });
-        let end = length.map_or(rest.len(), |length| start + length + 2);
-        parts.push((&rest[..start], &rest[start..end], rest[end..].starts_with(':')));
-        rest = &rest[end..];
-    }
-    html! {
-        @for (before, string, is_name) in parts {
-            (before) span class=(if is_name { "member" } else { "string" }) { (string) }
-        }
-        (rest)
+/// Renders the value of a record, with highlighting if it is shown as JSON.
+pub(super) fn value(record: &DisplayRecord, filter: &Filter) -> Markup {
+    let is_json = record.remark.starts_with("JSON") || record.remark.starts_with("Avro");
+    match record.value.as_deref() {
+        Some(json) if is_json && json.len() <= HIGHLIGHTED_BYTES_MAX => marks::json(json, filter),
+        Some(text) => marked(text, filter.value.marks(text)),
+        None => data(None),
     }
 }

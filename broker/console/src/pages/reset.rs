@@ -10,7 +10,7 @@ use client::health::unread;
 use maud::{Markup, html};
 use protocol::ErrorCode;
 use protocol::acl::{Operation, ResourceType};
-use protocol::ids::{Offset, PartitionIndex, TimestampMs, TopicName, TopicPartition};
+use protocol::ids::{Offset, PartitionIndex, TopicName, TopicPartition};
 
 use super::context::{PageContext, PageError, with_notes};
 use super::form::{Done, Form};
@@ -93,7 +93,7 @@ async fn plan(
     let needs = |what: &str| Error::Invalid(format!("enter {what}"));
     let at_time = match fields.text("to") {
         "time" => {
-            let at = OffsetAt::Timestamp(TimestampMs(fields.time("time")?.ok_or(needs("a time"))?));
+            let at = OffsetAt::Timestamp(fields.time("time", inquiry.now)?.ok_or(needs("a time"))?);
             let wanted: BTreeMap<_, _> = partitions.iter().map(|of| (of.clone(), at)).collect();
             inquiry.call(inquiry.admin.list_offsets(&wanted, Isolation::ReadUncommitted)).await?
         }

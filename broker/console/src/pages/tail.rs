@@ -4,7 +4,6 @@
 //! older ones are skipped, and the event says how many. Nothing is buffered for slow clients: the next read starts only after the previous
 //! event has been sent. The id of an event holds the next offset of each partition, so that a browser that reconnects resumes there.
 
-use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,16 +14,16 @@ use axum::response::sse::{Event, KeepAlive, Sse};
 use axum::response::{IntoResponse, Response};
 use engine::metadata::ScramCredential;
 use futures::stream::{self, StreamExt};
-use protocol::ids::PartitionIndex;
 use serde::Serialize;
 use tokio::sync::OwnedSemaphorePermit;
 
 use super::context::{PageContext, PageError};
-use super::record_query::{self, cursor, parse_cursor};
+use super::record_query;
 use super::record_row::rows;
 use super::records::require_read;
+use super::stretches::{Extents, Positions, parse_positions, positions_text};
 use crate::decode::LISTED_CHARS;
-use crate::search::Search;
+use crate::search::{Search, Stretch};
 
 /// The pause between reads.
 const PAUSE: Duration = Duration::from_millis(500);
@@ -38,7 +37,7 @@ struct Tail {
     topic: String,
     search: Search,
     /// The offsets up to which partitions have been shown.
-    positions: BTreeMap<PartitionIndex, i64>,
+    positions: Positions,
     /// The credential with which the user has logged in.
     credential: Option<Arc<ScramCredential>>,
     _permit: OwnedSemaphorePermit,
@@ -60,15 +59,15 @@ pub(super) async fn stream(
 ) -> Result<Response, PageError> {
     context.inquire().await?.topic(&topic).await?;
     require_read(&context, &topic)?;
-    let search =
-        Search { newest_first: true, limit: RECORDS, ..record_query::search(&context.fields)? };
+    let search = record_query::search(&context.fields, context.broker.date())?;
+    let search = Search { newest_first: true, limit: RECORDS, ..search };
     let Ok(permit) = Arc::clone(&context.console.tails).try_acquire_owned() else {
         let why = "Too many clients are following topics. Try again later.";
         return Err(PageError(StatusCode::SERVICE_UNAVAILABLE, why.into()));
     };
     // A browser that reconnects sends the id of the last event.
     let last = headers.get("last-event-id").and_then(|id| id.to_str().ok());
-    let positions = parse_cursor(last.unwrap_or(context.fields.text("from")));
+    let positions = parse_positions(last.unwrap_or(context.fields.text("shown")));
     let credential = credential_of(&context);
     let tail = Box::new(Tail { context, topic, search, positions, credential, _permit: permit });
     let events = stream::unfold(tail, |mut tail| async move {
@@ -81,7 +80,7 @@ pub(super) async fn stream(
             passed_over: 0,
             notes: vec![why],
         });
-        let id = cursor(tail.positions.iter().map(|(index, offset)| (*index, *offset)));
+        let id = positions_text(&tail.positions);
         let event = Event::default().id(id).json_data(update).ok()?;
         Some((Ok::<_, Infallible>(event), tail))
     });
@@ -100,15 +99,15 @@ impl Tail {
         let (inquiry, fields) = (self.context.inquire().await?, &self.context.fields);
         let topic = inquiry.topic(&self.topic).await?;
         let decoder = record_query::decoder(fields, LISTED_CHARS)?;
-        let mut ranges = record_query::extents(&inquiry, &topic, fields).await?;
-        for (of, range) in &mut ranges {
-            let shown = self.positions.insert(of.partition, range.end);
-            range.start = range.start.max(shown.unwrap_or(range.end));
+        let mut stretches = Extents::list(&inquiry, &topic, fields).await?.stretches;
+        for Stretch { partition, offsets } in &mut stretches {
+            let shown = self.positions.insert(partition.partition, offsets.end);
+            offsets.start = offsets.start.max(shown.unwrap_or(offsets.end));
         }
-        let found = self.search.run(&inquiry, ranges).await;
-        let passed_over = found.remaining.values().map(|range| range.end - range.start).sum();
-        let rows =
-            rows(&decoder.decode_all(found.records).await, &topic.name, fields).into_string();
+        let found = self.search.run(&inquiry, &self.context.user, stretches).await;
+        let passed_over = found.remaining.iter().map(Stretch::count).sum();
+        let records = decoder.decode_all(found.records).await;
+        let rows = rows(&records, &topic.name, fields, &self.search.filter).into_string();
         Ok(Update { rows, passed_over, notes: inquiry.notes() })
     }
 }

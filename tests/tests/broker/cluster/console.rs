@@ -47,6 +47,8 @@ async fn a_user_sees_who_changed_a_topic_but_no_topic_or_group_that_is_hidden() 
     watched.run("user create ada --password hers");
     watched.run("acl create --allow ada --operation describe --cluster");
     watched.run("acl create --allow ada --operation describe --topic orders");
+    watched.run("user create eve --password hers");
+    watched.run("acl create --allow eve --operation read --topic orders");
     watched.create("secret", 1, &[3]).await;
     watched.create("orders", 1, &[3]).await;
     watched.run("topic consume secret -g secret-readers -n 1");
@@ -66,6 +68,9 @@ async fn a_user_sees_who_changed_a_topic_but_no_topic_or_group_that_is_hidden() 
         let text = watched.shows_to("ada:hers", 1, path, pattern);
         assert!(!text.contains("secret") && !text.contains("7654321"), "{path}: {text}");
     }
+
+    let text = watched.shows_to("eve:hers", 1, "/topics/orders/records", "cannot be read");
+    assert!(!text.to_lowercase().contains("broker") && !text.contains("offline"), "{text}");
 
     let request = QueryConsole { question: r#""Report""#.into() };
     let refused = RawClient::log_in(users, "ada", "hers").call(0, &request);

@@ -6,11 +6,13 @@ use sapwood_tests::process::{Properties, Sapwood};
 use super::rights::listen_everywhere;
 use super::visitor::{Visitor, escape};
 
-const PAGES: [&str; 8] = [
+const PAGES: [&str; 10] = [
     "/",
     "/topics",
     "/topics/t/records",
+    "/topics/t/search",
     "/topics/t/tail",
+    "/records",
     "/groups",
     "/brokers",
     "/events",

@@ -6,6 +6,7 @@ mod queues;
 mod records;
 mod rights;
 mod secured;
+mod viewer;
 mod visitor;
 
 use std::io::Write;

@@ -9,7 +9,7 @@ use sapwood_tests::test_client::TestClient;
 
 use super::visitor::{Visitor, assert_fails, between, escape, text};
 
-async fn start(partitions: i32) -> (Sapwood, TestClient, TopicName, Visitor) {
+pub(super) async fn start(partitions: i32) -> (Sapwood, TestClient, TopicName, Visitor) {
     let visitor = Visitor::of_free_port();
     let broker = Sapwood::start_with(|properties| {
         properties.set("http.listener", &visitor.address.to_string());
@@ -21,19 +21,24 @@ async fn start(partitions: i32) -> (Sapwood, TestClient, TopicName, Visitor) {
     (broker, client, topic, visitor)
 }
 
+/// Returns the numbers of the rows whose text begins with `n=NUMBER;`.
+pub(super) fn numbers(html: &str) -> Vec<i32> {
+    let unmarked = html.replace("<mark>", "").replace("</mark>", "");
+    between(&unmarked, ">n=", ";").iter().map(|n| n.parse().expect("a number")).collect()
+}
+
 /// Follows a search through all its pages. Returns the numbers in the values, and the number of pages that were cut short.
-fn search(visitor: &Visitor, query: &str) -> (Vec<i32>, usize) {
-    let (mut numbers, mut cut_short) = (Vec::new(), 0);
+pub(super) fn search(visitor: &Visitor, query: &str) -> (Vec<i32>, usize) {
+    let (mut found, mut cut_short) = (Vec::new(), 0);
     let mut next = Some(format!("/topics/t/records?{query}"));
     while let Some(path) = next {
         let page = visitor.complete(&path);
-        numbers
-            .extend(between(&page, ">n=", ";").iter().map(|n| n.parse::<i32>().expect("a number")));
+        found.extend(numbers(&page));
         cut_short += usize::from(page.contains("The search stopped"));
         next =
             between(&page, "rel=\"next\" href=\"", "\"").pop().map(|to| to.replace("&amp;", "&"));
     }
-    (numbers, cut_short)
+    (found, cut_short)
 }
 
 #[tokio::test]
@@ -57,8 +62,8 @@ async fn a_search_pages_through_every_committed_match_once() {
     assert_eq!(found("key=k7&value=n%3D7&order=oldest"), [7, 77]);
     assert_eq!(found("partition=1&offset=2"), [7, 4, 1]);
     assert_eq!(found("partition=1&offset=31&order=oldest"), [94, 97]);
-    assert_eq!(found("time=1970-01-01T00:00:03"), [3, 2, 1, 0]);
-    assert_eq!(found("time=1970-01-01T00:01:37&order=oldest"), [97, 98, 99]);
+    assert_eq!(found("to=1970-01-01T00:00:04"), [3, 2, 1, 0]);
+    assert_eq!(found("from=1970-01-01T00:01:37&order=oldest"), [97, 98, 99]);
     visitor.sees("/topics/t/records?partition=3", "The partitions of t are 0 to 2.");
     visitor.sees("/topics/t/records?offset=x", "needs a whole number");
 }

@@ -151,6 +151,41 @@ fn a_user_sees_and_changes_only_what_the_acls_allow() {
     secured.audited("User:broker 127.0.0.1 SUBMIT /topics/logs/delete false");
 }
 
+#[test]
+fn a_user_who_may_only_read_a_topic_searches_it_and_learns_nothing_else() {
+    let secured = Secured::start();
+    let root = secured.console.logged_in("broker:theirs");
+    let ada = secured.console.logged_in("ada:hers");
+    for topic in ["logs", "secret"] {
+        root.submit("/new-topic", &[("name", topic), ("partitions", "1")]).expect("a topic");
+        root.submit(&format!("/topics/{topic}/send"), &[("value", "a record")]).expect("a record");
+    }
+    assert_eq!(ada.get("/topics/logs/records").status, 401);
+    secured.run("acl create --allow ada --operation read --topic logs");
+
+    assert!(!ada.sees("/records", "logs").contains("secret"));
+    for path in ["records", "records/0/0", "search", "download"] {
+        let page = ada.sees(&format!("/topics/logs/{path}"), "a record");
+        assert!(!page.contains("Brokers") && !page.contains("ACLs"), "{page}");
+        for hidden in ["secret", "missing"] {
+            assert_eq!(ada.get(&format!("/topics/{hidden}/{path}")).status, 403, "{hidden} {path}");
+        }
+    }
+    for (path, target) in
+        [("/", "/records"), ("/topics", "/records"), ("/topics/logs", "/topics/logs/records")]
+    {
+        assert_eq!(ada.get(path).header("location"), Some(target));
+    }
+    let others = "/metrics /brokers /brokers/1 /clients /events /groups /groups/g /transactions \
+                  /access /settings /new-topic /deleted-topics /topics/logs/settings \
+                  /topics/logs/acls /topics/logs/send /topics/logs/records/../../../metrics";
+    for path in others.split(' ') {
+        assert_eq!(ada.get(path).status, 403, "{path}");
+    }
+    assert_eq!(ada.post("/topics/logs/delete", "", &[("confirm", "logs")]).status, 403);
+    assert_eq!(ada.get("/records.js").status, 200);
+}
+
 fn forged_forms_are_refused(root: &Visitor, other_token: &str) {
     let (path, token) = ("/topics/logs/delete", root.token());
     let status =

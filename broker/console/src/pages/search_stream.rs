@@ -1,0 +1,179 @@
+//! `/topics/{topic}/search`: a search without a budget, which reports its progress as lines of JSON.
+//!
+//! The search advances by one turn for each line that the connection takes. A slow browser therefore slows its own search down and
+//! holds no turn meanwhile, and a closed connection cancels the search.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::body::Body;
+use axum::extract::Path;
+use axum::http::{StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use client::consumer::Record;
+use engine::metadata::ScramCredential;
+use futures::stream;
+use protocol::ids::{Offset, PartitionIndex};
+use serde::Serialize;
+use tokio::time::Instant;
+
+use super::context::{PageContext, PageError};
+use super::record_row::rows;
+use super::records::require_read;
+use super::stretches::{Extents, remaining_text};
+use super::tail::credential_of;
+use super::{histogram, numbers, record_query, words};
+use crate::decode::LISTED_CHARS;
+use crate::query::ClusterQuery;
+use crate::search::{Goal, Scan, Search, Turn, Turns};
+use crate::sessions;
+
+/// The time after which a search ends its turn, and reports.
+const TURN_TIME: Duration = Duration::from_millis(400);
+
+/// Limits the searches that are open. Each has its own connections, and keeps a page of records.
+static OPEN: Turns = Turns::new(16, 4);
+/// Limits the searches that read at once, and with them the memory for fetches. A user's searches take turns with each other.
+static READING: Turns = Turns::new(4, 1);
+
+struct Stream {
+    context: PageContext,
+    /// Collects the notes. Its deadline does not apply.
+    inquiry: ClusterQuery,
+    topic: String,
+    search: Arc<Search>,
+    goal: Goal,
+    scan: Scan,
+    /// The number of offsets to search.
+    offsets: i64,
+    began: Instant,
+    /// The records of the rows that were sent last.
+    sent: Vec<(PartitionIndex, Offset)>,
+    /// The credential with which the user has logged in.
+    credential: Option<Arc<ScramCredential>>,
+    _place: Turn,
+}
+
+/// A line of the response.
+#[derive(Serialize)]
+struct Update {
+    /// The fraction of the offsets that has been searched.
+    progress: f64,
+    /// The number of records that were compared.
+    scanned: u64,
+    matches: u64,
+    summary: String,
+    /// The chart as HTML, unless the query continues an earlier page.
+    histogram: Option<String>,
+    /// All rows of the page as HTML, if they have changed.
+    rows: Option<String>,
+    /// The parameter `at` for the next page, which is empty if there is none. It is missing until the rows are final.
+    next: Option<String>,
+    /// The reasons why records may be missing.
+    notes: Vec<String>,
+    /// True in the last line. A response that ends without it has failed.
+    done: bool,
+}
+
+pub(super) async fn stream(
+    Path(topic): Path<String>,
+    context: PageContext,
+) -> Result<Response, PageError> {
+    let stream = Box::new(Box::pin(Stream::begin(context, topic)).await?);
+    let lines = stream::unfold(Some(stream), |stream| async move {
+        let mut stream = stream?;
+        let update = Box::pin(stream.advance()).await?;
+        let line = serde_json::to_string(&update).ok()? + "\n";
+        Some((Ok::<_, Infallible>(line), (!update.done).then_some(stream)))
+    });
+    // nginx would hold the lines back without the second header.
+    let headers =
+        [(header::CONTENT_TYPE.as_str(), "application/x-ndjson"), ("x-accel-buffering", "no")];
+    Ok((headers, Body::from_stream(lines)).into_response())
+}
+
+impl Stream {
+    async fn begin(context: PageContext, name: String) -> Result<Self, PageError> {
+        let inquiry = context.inquire().await?;
+        let topic = inquiry.topic(&name).await?;
+        require_read(&context, &name)?;
+        let fields = &context.fields;
+        let now = context.broker.date();
+        let search = Arc::new(record_query::search(fields, now)?);
+        record_query::decoder(fields, LISTED_CHARS)?;
+        let Some(place) = OPEN.try_take(&context.user) else {
+            let why = "Too many searches are running. Cancel one, or try again later.";
+            return Err(PageError(StatusCode::TOO_MANY_REQUESTS, why.into()));
+        };
+        let extents = Extents::list(&inquiry, &topic, fields).await?;
+        let stretches = extents.narrow(&inquiry, fields, &search).await?;
+        let goal = if fields.get("at").is_some() { Goal::Page } else { Goal::Count };
+        let cluster = sessions::for_searching(&context.broker, &context.user);
+        let mut scan = Scan::new(Arc::clone(&search), goal, cluster, stretches);
+        scan.chart_range(now);
+        Ok(Self {
+            credential: credential_of(&context),
+            context,
+            inquiry,
+            topic: name,
+            search,
+            goal,
+            offsets: scan.offsets_left(),
+            scan,
+            began: Instant::now(),
+            sent: Vec::new(),
+            _place: place,
+        })
+    }
+
+    /// Searches for one turn. Returns `None` if the user's password has changed.
+    async fn advance(&mut self) -> Option<Update> {
+        // A user who is over a quota waits without a turn.
+        tokio::time::sleep(self.scan.throttle).await;
+        let _turn = READING.take(&self.context.user).await;
+        if credential_of(&self.context) != self.credential {
+            return None;
+        }
+        self.scan.advance(&self.inquiry, Instant::now() + TURN_TIME).await;
+        let found = self.scan.found();
+        let rows = self.changed_rows(found.records).await;
+        let tally = &self.scan.tally;
+        Some(Update {
+            progress: 1.0 - self.scan.offsets_left() as f64 / self.offsets.max(1) as f64,
+            scanned: tally.scanned,
+            matches: tally.matches,
+            summary: self.summary(),
+            histogram: (self.goal == Goal::Count)
+                .then(|| histogram::chart(&tally.histogram).into_string()),
+            rows,
+            next: (!found.is_cut_short).then(|| remaining_text(&found.remaining)),
+            notes: self.inquiry.notes(),
+            done: self.scan.is_done(),
+        })
+    }
+
+    async fn changed_rows(&mut self, records: Vec<Record>) -> Option<String> {
+        let ids: Vec<_> = records.iter().map(|it| (it.partition.partition, it.offset)).collect();
+        if ids == self.sent {
+            return None;
+        }
+        self.sent = ids;
+        let fields = &self.context.fields;
+        let records = record_query::decoder(fields, LISTED_CHARS).ok()?.decode_all(records).await;
+        Some(rows(&records, &self.topic, fields, &self.search.filter).into_string())
+    }
+
+    fn summary(&self) -> String {
+        let tally = &self.scan.tally;
+        let is_throttled = !self.scan.throttle.is_zero();
+        format!(
+            "{} {} in {}, {:.1}\u{a0}s{}",
+            numbers::whole(tally.matches),
+            words::agree(tally.matches as usize, "match", "matches"),
+            words::count(tally.scanned as usize, "record"),
+            self.began.elapsed().as_secs_f64(),
+            if is_throttled { ", slowed by a quota" } else { "" },
+        )
+    }
+}

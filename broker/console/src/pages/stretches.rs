@@ -1,0 +1,156 @@
+//! The offsets that a query searches, and their form in a URL.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use client::Error;
+use client::admin::{Isolation, OffsetAt};
+use client::cluster::Topic;
+use protocol::ids::{PartitionIndex, TimestampMs, TopicPartition};
+
+use crate::query::ClusterQuery;
+use crate::search::{Search, Stretch};
+use crate::submissions::Fields;
+
+/// The committed offsets of the partitions that a query selects.
+#[derive(Debug)]
+pub(super) struct Extents {
+    /// One stretch for each partition whose leader has answered.
+    pub(super) stretches: Vec<Stretch>,
+    /// True if a leader has not answered.
+    pub(super) has_gaps: bool,
+}
+
+/// An offset for each partition.
+pub(super) type Positions = BTreeMap<PartitionIndex, i64>;
+
+impl Extents {
+    pub(super) async fn list(
+        inquiry: &ClusterQuery,
+        topic: &Topic,
+        fields: &Fields,
+    ) -> Result<Self, Error> {
+        let only = fields.number("partition")?.map(PartitionIndex);
+        let mut partitions: Vec<TopicPartition> = topic.topic_partitions().collect();
+        partitions.retain(|of| only.is_none_or(|only| only == of.partition));
+        if partitions.is_empty() {
+            let last = topic.partitions.len().saturating_sub(1);
+            return Err(Error::Invalid(format!(
+                "the partitions of {} are 0 to {last}",
+                topic.name
+            )));
+        }
+        let extents = inquiry.extents(&partitions, Isolation::ReadCommitted).await;
+        let has_gaps = extents.len() < partitions.len();
+        if has_gaps && inquiry.is_complete() {
+            inquiry.note(format!("Some partitions of {} cannot be read.", topic.name));
+        }
+        let stretches = extents.into_iter().map(|(partition, (start, end))| Stretch {
+            partition,
+            offsets: start.get()..end.get(),
+        });
+        Ok(Self { stretches: stretches.collect(), has_gaps })
+    }
+
+    pub(super) fn ends(&self) -> Positions {
+        self.stretches.iter().map(|it| (it.partition.partition, it.offsets.end)).collect()
+    }
+
+    /// Returns the offsets to search: those that the previous page has left, or else those of the starting offset and the time range.
+    pub(super) async fn narrow(
+        self,
+        inquiry: &ClusterQuery,
+        fields: &Fields,
+        search: &Search,
+    ) -> Result<Vec<Stretch>, Error> {
+        if let Some(remaining) = fields.get("at") {
+            return Ok(self.intersect(remaining));
+        }
+        let mut stretches = self.stretches;
+        let shown = parse_positions(fields.text("shown"));
+        let first = fields.number::<i64>("offset")?;
+        for Stretch { partition, offsets } in &mut stretches {
+            offsets.end = shown
+                .get(&partition.partition)
+                .map_or(offsets.end, |end| offsets.end.min(*end).max(0));
+            match first {
+                Some(first) if search.newest_first => {
+                    offsets.end = offsets.end.min(first.saturating_add(1)).max(0)
+                }
+                Some(first) => offsets.start = offsets.start.max(first),
+                None => {}
+            }
+        }
+        if let Some(from) = search.filter.times.from {
+            stretches =
+                split(inquiry, stretches, from).await.into_iter().map(|[_, rest]| rest).collect();
+        }
+        // The records after the end of the time range are searched too, because some of them may be late. They are read last.
+        if let Some(to) = search.filter.times.to.filter(|_| search.newest_first) {
+            stretches = split(inquiry, stretches, to).await.into_flattened();
+        }
+        Ok(stretches)
+    }
+
+    /// Parses the result of [`remaining_text`], and keeps the offsets that exist. Ignores invalid parts.
+    fn intersect(&self, text: &str) -> Vec<Stretch> {
+        let extents: BTreeMap<_, _> =
+            self.stretches.iter().map(|it| (it.partition.partition, it)).collect();
+        let parse = |part: &str| {
+            let (index, offsets) = part.split_once(':')?;
+            let (start, end) = offsets.split_once('-')?;
+            let extent = extents.get(&PartitionIndex(index.parse().ok()?))?;
+            let offsets = within(&extent.offsets, start.parse().ok()?)
+                ..within(&extent.offsets, end.parse().ok()?);
+            Some(Stretch { partition: extent.partition.clone(), offsets })
+        };
+        text.split(',').filter_map(parse).collect()
+    }
+}
+
+/// Splits each stretch before the first record from this time on.
+async fn split(inquiry: &ClusterQuery, all: Vec<Stretch>, time: TimestampMs) -> Vec<[Stretch; 2]> {
+    let partitions: Vec<TopicPartition> = all.iter().map(|it| it.partition.clone()).collect();
+    let found =
+        inquiry.listed(&partitions, OffsetAt::Timestamp(time), Isolation::ReadCommitted).await;
+    let halves = |Stretch { partition, offsets }| {
+        let at = match found.get(&partition) {
+            Some(first) => within(&offsets, first.map_or(i64::MAX, |first| first.get())),
+            // Without an answer from the leader, any record may be that recent.
+            None => offsets.start,
+        };
+        [offsets.start..at, at..offsets.end]
+            .map(|offsets| Stretch { partition: partition.clone(), offsets })
+    };
+    all.into_iter().map(halves).collect()
+}
+
+fn within(range: &Range<i64>, offset: i64) -> i64 {
+    offset.min(range.end).max(range.start)
+}
+
+/// Formats stretches as `0:5-12,3:0-40`.
+pub(super) fn remaining_text(stretches: &[Stretch]) -> String {
+    let text = |it: &Stretch| {
+        format!("{}:{}-{}", it.partition.partition, it.offsets.start, it.offsets.end)
+    };
+    stretches.iter().map(text).collect::<Vec<_>>().join(",")
+}
+
+/// Formats positions as `0:12,3:40`.
+pub(super) fn positions_text(positions: &Positions) -> String {
+    positions
+        .iter()
+        .map(|(index, offset)| format!("{index}:{offset}"))
+        .collect::<Vec<_>>()
+        .join(",")
+}
+
+/// Parses the result of [`positions_text`], and ignores invalid parts.
+pub(super) fn parse_positions(text: &str) -> Positions {
+    let pair = |pair: &str| {
+        let (index, offset) = pair.split_once(':')?;
+        Some((PartitionIndex(index.parse().ok()?), offset.parse().ok()?))
+    };
+    text.split(',').filter_map(pair).collect()
+}

@@ -1,0 +1,114 @@
+//! A search for records (docs/decisions/search.md).
+//!
+//! ```text
+//! Search ─► Scan ─► Window   some offsets of one partition: fetched on the network threads, and matched on `Workers`
+//!            ├────► Page     the first matches, merged by timestamp
+//!            └────► Tally    the number of records and matches, and their `Histogram`
+//! ```
+//!
+//! A scan advances only while its owner waits for it, and holds no fetched data in between. Dropping it cancels it. The next page
+//! starts from the offsets that this one does not cover, so paging neither skips nor repeats a record.
+
+mod histogram;
+mod level;
+mod page;
+mod scan;
+mod turns;
+mod window;
+mod workers;
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use client::consumer::Record;
+use client::filter::Filter;
+use protocol::ids::TopicPartition;
+use protocol::impersonation::Impersonation;
+use tokio::time::timeout_at;
+
+pub(crate) use histogram::{Counts, Histogram};
+pub(crate) use level::Level;
+pub(crate) use scan::{Goal, Scan};
+pub(crate) use turns::{Turn, Turns};
+pub(crate) use workers::PAGE_WORKERS;
+
+use crate::query::ClusterQuery;
+
+/// The number of bytes after which the search of a page stops.
+const BUDGET_BYTES: usize = 64 << 20;
+/// The number of bytes that a record or header counts for, in addition to its key and value.
+const OVERHEAD_BYTES: usize = 64;
+
+/// Limits the searches of pages that run at once, and with them their memory.
+static RUNNING: Turns = Turns::new(4, 3);
+
+/// The records to search for.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Search {
+    pub(crate) filter: Filter,
+    pub(crate) newest_first: bool,
+    /// The maximum number of records on a page.
+    pub(crate) limit: usize,
+}
+
+/// Offsets that are to be searched. If a partition has two stretches, the second one is unlikely to have matches, and is read last.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Stretch {
+    pub(crate) partition: TopicPartition,
+    pub(crate) offsets: Range<i64>,
+}
+
+/// One page of a search.
+#[derive(Debug)]
+pub(crate) struct Found {
+    pub(crate) records: Vec<Record>,
+    /// The stretches for the next page. None of them is empty.
+    pub(crate) remaining: Vec<Stretch>,
+    /// The number of records that were compared.
+    pub(crate) scanned: u64,
+    /// True if records that have not been scanned may still belong on the page.
+    pub(crate) is_cut_short: bool,
+    /// True if records could not be read, or not completely. The notes of the inquiry say why.
+    pub(crate) has_gaps: bool,
+}
+
+impl Search {
+    /// Searches until a page is complete, or its budget of time or bytes is spent.
+    pub(crate) async fn run(
+        &self,
+        inquiry: &ClusterQuery,
+        user: &Impersonation,
+        stretches: Vec<Stretch>,
+    ) -> Found {
+        let cluster = inquiry.cluster().clone();
+        let mut scan = Scan::new(Arc::new(self.clone()), Goal::QuickPage, cluster, stretches);
+        let deadline = inquiry.step_deadline();
+        let advance = async {
+            let _turn = RUNNING.take(user).await;
+            scan.advance(inquiry, deadline).await;
+        };
+        // A window changes the scan only when it completes, so the deadline may cancel it at any point.
+        let _ = timeout_at(deadline, advance).await;
+        scan.found()
+    }
+}
+
+impl Stretch {
+    /// Returns the number of offsets.
+    pub(crate) fn count(&self) -> i64 {
+        (self.offsets.end - self.offsets.start).max(0)
+    }
+}
+
+/// Returns the size of a record's key, value and headers.
+pub(crate) fn size(record: &Record) -> usize {
+    let length = |data: &Option<Bytes>| data.as_ref().map_or(0, Bytes::len);
+    let headers = record.headers.iter().map(|header| header.key.len() + length(&header.value));
+    length(&record.key) + length(&record.value) + headers.sum::<usize>()
+}
+
+/// Returns the number of bytes that a record counts for in the limits of a search.
+fn weight(record: &Record) -> usize {
+    size(record) + (1 + record.headers.len()) * OVERHEAD_BYTES
+}

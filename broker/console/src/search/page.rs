@@ -1,0 +1,96 @@
+//! A page: the first matches of a search.
+//!
+//! The matches of all stretches are merged by timestamp, but those of one stretch keep their order. The page therefore holds the
+//! beginning of each stretch's matches, and the next page can resume each stretch at a single offset.
+
+use std::collections::BTreeMap;
+
+use client::consumer::Record;
+
+use super::{Search, weight};
+
+/// The size at which a page is full, even if it has fewer records than its limit.
+const PAGE_BYTES_MAX: usize = 8 << 20;
+
+/// The matches so far.
+#[derive(Debug)]
+pub(super) struct Page {
+    limit: usize,
+    newest_first: bool,
+    records: BTreeMap<Place, Record>,
+    bytes: usize,
+    /// The share of each stretch.
+    shares: Vec<Share>,
+}
+
+/// The place of a record in the order of the page.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Place {
+    rank: i64,
+    stretch: usize,
+    number: usize,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Share {
+    /// The highest rank so far. A record with a timestamp that is out of order gets the rank of the record before it.
+    rank: i64,
+    /// The number of matches that were added.
+    count: usize,
+    /// The offset of the first match that does not fit on the page.
+    left_out: Option<i64>,
+}
+
+impl Page {
+    pub(super) fn new(search: &Search, stretches: usize) -> Self {
+        Self {
+            limit: search.limit,
+            newest_first: search.newest_first,
+            records: BTreeMap::new(),
+            bytes: 0,
+            shares: vec![Share { rank: i64::MIN, count: 0, left_out: None }; stretches],
+        }
+    }
+
+    /// Returns the number of further matches of a stretch that may belong on the page.
+    pub(super) fn room_for(&self, stretch: usize) -> usize {
+        let share = &self.shares[stretch];
+        if share.left_out.is_some() { 0 } else { self.limit.saturating_sub(share.count) }
+    }
+
+    /// Returns the offset of the first match of a stretch that is not on the page.
+    pub(super) fn left_out(&self, stretch: usize) -> Option<i64> {
+        self.shares[stretch].left_out
+    }
+
+    /// Adds the next matches of a stretch, in the order of the search. `left_out` is the offset of a match that follows them.
+    pub(super) fn add(&mut self, stretch: usize, matches: Vec<Record>, left_out: Option<i64>) {
+        let share = &mut self.shares[stretch];
+        if share.left_out.is_some() {
+            return;
+        }
+        share.left_out = left_out;
+        for record in matches {
+            let time = record.timestamp.get();
+            share.rank = share.rank.max(if self.newest_first { !time } else { time });
+            share.count += 1;
+            self.bytes += weight(&record);
+            self.records.insert(Place { rank: share.rank, stretch, number: share.count }, record);
+        }
+        while is_overfull(self.records.len(), self.limit, self.bytes)
+            && let Some((place, record)) = self.records.pop_last()
+        {
+            self.bytes -= weight(&record);
+            self.shares[place.stretch].left_out = Some(record.offset.get());
+        }
+    }
+
+    pub(super) fn records(&self) -> Vec<Record> {
+        self.records.values().cloned().collect()
+    }
+}
+
+/// Returns whether this many records of this total size are too many for a page. A single record always fits.
+pub(super) fn is_overfull(count: usize, limit: usize, bytes: usize) -> bool {
+    count > limit || (count > 1 && bytes > PAGE_BYTES_MAX)
+}

@@ -1,0 +1,291 @@
+//! A scan: the progress of a search. It reads the windows of all stretches in rounds, a few at a time.
+
+use std::collections::VecDeque;
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+
+use client::admin::{Admin, Isolation, OffsetAt};
+use client::consumer::Peek;
+use client::{Cluster, Error, ErrorCode};
+use futures::stream::{FuturesUnordered, StreamExt};
+use protocol::ids::{TimestampMs, TopicPartition};
+use tokio::time::Instant;
+
+use super::page::Page;
+use super::window::{Reader, Tally, Window};
+use super::workers::{PAGE_WORKERS, STREAM_WORKERS};
+use super::{BUDGET_BYTES, Found, Search, Stretch};
+use crate::query::{ClusterQuery, sentence};
+
+/// The size of a fetch. For a quick page it shrinks with the number of partitions, so that one round fits into the budget.
+const FETCH_BYTES: Range<usize> = 16 << 10..1 << 20;
+/// The size of a window in a search without a budget. The last fetch of a window reads beyond its end, so large ones waste less.
+const WINDOW_BYTES: usize = 32 << 20;
+/// The time that a window should take. Windows of a slow disk or network are smaller, so that a search keeps reporting its progress.
+const WINDOW_TIME: Duration = Duration::from_millis(250);
+/// The factor by which a window may have more offsets than the one before it.
+const GROWTH_MAX: f64 = 16.0;
+/// The number of windows that a scan reads at once.
+const CONCURRENT_MAX: usize = 4;
+
+/// The point at which a scan ends.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Goal {
+    /// The page is complete, or [`BUDGET_BYTES`] have been read.
+    QuickPage,
+    /// The page is complete.
+    Page,
+    /// All matches have been counted.
+    Count,
+}
+
+/// The state of a search.
+#[derive(Debug)]
+pub(crate) struct Scan {
+    search: Arc<Search>,
+    goal: Goal,
+    reader: Arc<Reader>,
+    cursors: Vec<Cursor>,
+    /// The indexes of the cursors that wait for their next window: first stretches, and second ones.
+    queues: [VecDeque<usize>; 2],
+    page: Page,
+    pub(crate) tally: Tally,
+    spent_bytes: usize,
+    /// The time for which a quota delays the next fetch.
+    pub(crate) throttle: Duration,
+    has_gaps: bool,
+}
+
+/// The progress in one stretch.
+#[derive(Debug)]
+struct Cursor {
+    /// The offsets that have not been scanned.
+    rest: Stretch,
+    is_second: bool,
+    /// The number of offsets in the next window. It adapts to the size of the records.
+    span: i64,
+    has_failed: bool,
+}
+
+/// The result of reading a window.
+enum Outcome {
+    Read(Box<Window>, Duration),
+    /// Retention has overtaken the scan, and the log now starts at this offset.
+    Deleted(i64),
+    Failed(Error),
+}
+
+impl Scan {
+    /// Prepares a scan. The stretches of a partition must be adjacent in the list.
+    pub(crate) fn new(
+        search: Arc<Search>,
+        goal: Goal,
+        cluster: Cluster,
+        stretches: Vec<Stretch>,
+    ) -> Self {
+        let reader = if goal == Goal::QuickPage {
+            let share = BUDGET_BYTES / 4 / stretches.len().max(1);
+            let fetch_bytes = share.clamp(FETCH_BYTES.start, FETCH_BYTES.end);
+            Reader { cluster, workers: &PAGE_WORKERS, fetch_bytes, window_bytes: 2 * fetch_bytes }
+        } else {
+            let fetch_bytes = FETCH_BYTES.end;
+            Reader { cluster, workers: &STREAM_WORKERS, fetch_bytes, window_bytes: WINDOW_BYTES }
+        };
+        let mut cursors = Vec::<Cursor>::new();
+        let mut queues = <[VecDeque<usize>; 2]>::default();
+        for rest in stretches {
+            let is_second = cursors.last().is_some_and(|it| it.rest.partition == rest.partition);
+            queues[usize::from(is_second)].push_back(cursors.len());
+            cursors.push(Cursor { rest, is_second, span: search.limit as i64, has_failed: false });
+        }
+        Self {
+            page: Page::new(&search, cursors.len()),
+            search,
+            goal,
+            reader: Arc::new(reader),
+            cursors,
+            queues,
+            tally: Tally::default(),
+            spent_bytes: 0,
+            throttle: Duration::ZERO,
+            has_gaps: false,
+        }
+    }
+
+    /// Extends the axis of the histogram to the time range of the search. A range without an end reaches until `now`.
+    pub(crate) fn chart_range(&mut self, now: TimestampMs) {
+        let times = self.search.filter.times;
+        let last = times.to.map(|to| TimestampMs(to.get() - 1)).or(times.from.map(|_| now));
+        for time in [times.from, last].into_iter().flatten() {
+            self.tally.histogram.cover(time);
+        }
+    }
+
+    /// Reads windows until the goal is reached, but begins none after the deadline. Problems become notes of the inquiry.
+    ///
+    /// A scan without a budget also stops when a quota throttles it, so that its owner can wait without holding a turn.
+    pub(crate) async fn advance(&mut self, inquiry: &ClusterQuery, deadline: Instant) {
+        let mut running = FuturesUnordered::new();
+        let mut has_time = true;
+        loop {
+            while has_time
+                && self.may_begin(running.len())
+                && let Some(index) = self.queues.iter_mut().find_map(VecDeque::pop_front)
+            {
+                if self.wants_more(index) {
+                    let of = self.cursors[index].rest.partition.clone();
+                    let outcome = read(Arc::clone(&self.reader), of, self.next_window(index));
+                    running.push(async move { (index, outcome.await) });
+                }
+            }
+            let Some((index, outcome)) = running.next().await else { return };
+            if let Some(gap) = self.apply(index, outcome) {
+                self.has_gaps = true;
+                inquiry.note(gap);
+            }
+            self.queues[usize::from(self.cursors[index].is_second)].push_back(index);
+            let should_rest = self.goal != Goal::QuickPage && !self.throttle.is_zero();
+            has_time = Instant::now() < deadline && !should_rest;
+        }
+    }
+
+    pub(crate) fn is_done(&self) -> bool {
+        !(0..self.cursors.len()).any(|index| self.wants_more(index))
+    }
+
+    /// Returns the number of offsets that have not been scanned.
+    pub(crate) fn offsets_left(&self) -> i64 {
+        self.cursors.iter().map(|cursor| cursor.rest.count()).sum()
+    }
+
+    /// Returns the page so far.
+    pub(crate) fn found(&self) -> Found {
+        let remaining = (0..self.cursors.len()).map(|index| self.beyond_page(index));
+        let may_add = |index| self.wants_more(index) && self.page.room_for(index) > 0;
+        Found {
+            records: self.page.records(),
+            remaining: remaining.filter(|stretch| stretch.count() > 0).collect(),
+            scanned: self.tally.scanned,
+            is_cut_short: (0..self.cursors.len()).any(may_add),
+            has_gaps: self.has_gaps,
+        }
+    }
+
+    fn may_begin(&self, running: usize) -> bool {
+        // The fetches of a throttled connection would only wait for each other.
+        let running_max = if self.throttle.is_zero() { CONCURRENT_MAX } else { 1 };
+        running < running_max && (self.goal != Goal::QuickPage || self.spent_bytes < BUDGET_BYTES)
+    }
+
+    fn wants_more(&self, index: usize) -> bool {
+        let cursor = &self.cursors[index];
+        let is_needed = self.goal == Goal::Count || self.page.room_for(index) > 0;
+        is_needed && !cursor.has_failed && cursor.rest.count() > 0
+    }
+
+    fn next_window(&self, index: usize) -> Window {
+        let Cursor { rest, span, .. } = &self.cursors[index];
+        let Range { start, end } = rest.offsets;
+        let offsets = match self.search.newest_first {
+            true => start.max(end - span)..end,
+            false => start..end.min(start.saturating_add(*span)),
+        };
+        Window::new(Arc::clone(&self.search), offsets, self.page.room_for(index))
+    }
+
+    /// Advances a cursor. Returns the reason why records are missing, if any are.
+    fn apply(&mut self, index: usize, outcome: Outcome) -> Option<String> {
+        let cursor = &mut self.cursors[index];
+        let of = &cursor.rest.partition;
+        match outcome {
+            Outcome::Failed(error) => {
+                cursor.has_failed = true;
+                Some(sentence(&error))
+            }
+            Outcome::Deleted(start) => {
+                cursor.rest.offsets.start = start.min(cursor.rest.offsets.end);
+                Some(format!("The oldest records of {} were deleted during the search.", of.topic))
+            }
+            // The log has been truncated since the search began.
+            Outcome::Read(window, _) if window.reached == window.offsets.start => {
+                cursor.has_failed = true;
+                Some(format!("{of} has no records from offset {} on.", window.reached))
+            }
+            Outcome::Read(window, took) => self.take_window(index, *window, took),
+        }
+    }
+
+    fn take_window(&mut self, index: usize, window: Window, took: Duration) -> Option<String> {
+        self.spent_bytes += window.cost();
+        self.throttle = window.throttle;
+        let cursor = &mut self.cursors[index];
+        let Range { start, end } = window.offsets;
+        if self.search.newest_first && window.reached < end {
+            // The newest records of the window were not reached, so a smaller window must take its place.
+            cursor.span = (window.reached - start).min(end - window.reached);
+            return None;
+        }
+        cursor.span = next_span(&self.reader, &window, took);
+        let mut matches = Vec::from(window.matches);
+        if self.search.newest_first {
+            // A batch that was skipped is skipped as a whole, even if it begins before this window.
+            let skipped = window.skipped.as_ref().map_or(start, |(batch, _)| *batch);
+            cursor.rest.offsets.end = start.min(skipped).max(cursor.rest.offsets.start);
+            matches.reverse();
+        } else {
+            cursor.rest.offsets.start = window.reached;
+        }
+        self.page.add(index, matches, window.left_out);
+        self.tally.merge(&window.tally);
+        let skipped =
+            window.skipped.map(|(_, why)| format!("{} The batch is left out.", sentence(&why)));
+        let headers =
+            || format!("Only the first {} headers of a record are read.", Peek::HEADERS_MAX);
+        skipped.or(window.lacks_headers.then(headers))
+    }
+
+    /// Returns the offsets of a stretch that the page does not cover.
+    fn beyond_page(&self, index: usize) -> Stretch {
+        let mut rest = self.cursors[index].rest.clone();
+        match self.page.left_out(index) {
+            Some(next) if self.search.newest_first => rest.offsets.end = next + 1,
+            Some(next) => rest.offsets.start = next,
+            None => {}
+        }
+        rest
+    }
+}
+
+async fn read(reader: Arc<Reader>, of: TopicPartition, window: Window) -> Outcome {
+    let began = Instant::now();
+    let first = window.offsets.start;
+    match Box::pin(reader.read(&of, window)).await {
+        Ok(window) => Outcome::Read(Box::new(window), began.elapsed()),
+        Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => {
+            let start = log_start(&reader.cluster, &of).await.filter(|start| *start > first);
+            start.map_or(Outcome::Failed(error), Outcome::Deleted)
+        }
+        Err(error) => Outcome::Failed(error),
+    }
+}
+
+async fn log_start(cluster: &Cluster, of: &TopicPartition) -> Option<i64> {
+    let wanted = [(of.clone(), OffsetAt::Start)].into();
+    let listed = Admin::new(cluster.clone()).list_offsets(&wanted, Isolation::ReadCommitted).await;
+    Some(listed.ok()?.remove(of)?.ok()?.offset?.get())
+}
+
+/// Returns the number of offsets with which the next window has the right size, if its records are like those of this one.
+fn next_span(reader: &Reader, window: &Window, took: Duration) -> i64 {
+    // Aborted records are fetched but not scanned, whereas the last fetch may be mostly outside the window.
+    let fetched = window.fetched_bytes.saturating_sub(reader.fetch_bytes);
+    let used = window.tally.bytes.max(fetched).max(1) as f64;
+    let in_time = match window.throttle.is_zero() {
+        true => used * WINDOW_TIME.div_duration_f64(took),
+        false => 0.0,
+    };
+    let wanted = in_time.clamp(reader.fetch_bytes as f64, reader.window_bytes as f64);
+    let covered = (window.reached - window.offsets.start) as f64;
+    ((covered * (wanted / used).min(GROWTH_MAX)) as i64).max(1)
+}

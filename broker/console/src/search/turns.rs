@@ -1,0 +1,59 @@
+//! Turns: a limited number of places, which users share fairly.
+//!
+//! A request first waits for one of its user's own places, and only then joins the common queue. A user with many requests therefore
+//! has no more of them in that queue than any other user.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Weak};
+
+use parking_lot::Mutex;
+use protocol::impersonation::Impersonation;
+use server::access::audit::ANONYMOUS;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit};
+
+/// The places.
+#[derive(Debug)]
+pub(crate) struct Turns {
+    all: Semaphore,
+    per_user: usize,
+    /// The places of the users that hold or wait for one, by principal. An anonymous user goes by its address.
+    users: Mutex<BTreeMap<String, Weak<Semaphore>>>,
+}
+
+/// A place, which is free again when this is dropped.
+#[derive(Debug)]
+pub(crate) struct Turn {
+    _common: SemaphorePermit<'static>,
+    _own: OwnedSemaphorePermit,
+}
+
+impl Turns {
+    pub(crate) const fn new(all: usize, per_user: usize) -> Self {
+        Self { all: Semaphore::const_new(all), per_user, users: Mutex::new(BTreeMap::new()) }
+    }
+
+    /// Waits for a place.
+    pub(crate) async fn take(&'static self, user: &Impersonation) -> Turn {
+        let own = self.places_of(user).acquire_owned().await.expect("it is never closed");
+        Turn { _common: self.all.acquire().await.expect("it is never closed"), _own: own }
+    }
+
+    /// Takes a place if one is free.
+    pub(crate) fn try_take(&'static self, user: &Impersonation) -> Option<Turn> {
+        let own = self.places_of(user).try_acquire_owned().ok()?;
+        Some(Turn { _common: self.all.try_acquire().ok()?, _own: own })
+    }
+
+    fn places_of(&self, user: &Impersonation) -> Arc<Semaphore> {
+        let name = match user.principal.as_str() {
+            ANONYMOUS => user.address.to_string(),
+            principal => principal.to_owned(),
+        };
+        let mut users = self.users.lock();
+        users.retain(|_, places| places.strong_count() > 0);
+        let known = users.get(&name).and_then(Weak::upgrade);
+        let places = known.unwrap_or_else(|| Arc::new(Semaphore::new(self.per_user)));
+        users.insert(name, Arc::downgrade(&places));
+        places
+    }
+}

@@ -1,0 +1,164 @@
+//! The log viewer: searches that stream through a topic, their histogram, time ranges, marks, and filters by a click.
+
+use std::io::{BufRead, BufReader, Write};
+use std::net::TcpStream;
+
+use client::producer::Record;
+use protocol::ids::{PartitionIndex, TimestampMs, TopicName};
+use sapwood_tests::process::{run_sapwood, wait};
+use serde_json::Value;
+
+use super::records::{numbers, search, start};
+use super::visitor::{LIMIT, Visitor, between, escape, text};
+
+/// Returns a log event of this second since 1970. Every tenth one is an error.
+fn event(topic: &TopicName, n: i32, second: i64) -> Record {
+    let level = if n % 10 == 0 { "ERROR" } else { "info" };
+    let json = format!(r#"{{"log":{{"level":"{level}"}},"message":"n={n}; <b>done</b>"}}"#);
+    Record::new(topic.clone(), json).timestamp(TimestampMs(second * 1000))
+}
+
+/// Streams a search to its end. Returns its last line, and the numbers in its last rows.
+fn streamed(visitor: &Visitor, query: &str) -> (Value, Vec<i32>) {
+    let complete = || {
+        let body = visitor.get(&format!("/topics/t/search?columns=message&{query}")).body;
+        let lines: Vec<Value> = body.lines().flat_map(serde_json::from_str).collect();
+        let rows = lines.iter().rev().find_map(|line| line["rows"].as_str()).unwrap_or_default();
+        let last = lines.last().filter(|last| last["notes"] == serde_json::json!([]))?;
+        Some((last.clone(), numbers(rows)))
+    };
+    let (last, numbers) = wait::until("a complete search", LIMIT, complete).expect(query);
+    assert_eq!(last["done"], true);
+    (last, numbers)
+}
+
+#[tokio::test]
+async fn a_stream_counts_every_committed_match_in_a_time_range_even_out_of_order() {
+    let (_broker, client, topic, visitor) = start(2).await;
+    // The first record has a clock that is far ahead, and the last one is late.
+    let second = |n: i32| match n {
+        0 => 900,
+        599 => 100,
+        n => i64::from(n),
+    };
+    let record = |n: i32| event(&topic, n, second(n)).partition(PartitionIndex(n % 2));
+    client.write((0..300).map(record)).await.expect("records");
+    let aborted = client.leave_open("aborted", record(110)).await.expect("a transaction");
+    aborted.abort_transaction().await.expect("it is aborted");
+    client.write((300..600).map(record)).await.expect("records");
+    let _open = client.leave_open("open", record(110)).await.expect("a transaction");
+    visitor.sees("/topics/t/records?partition=0", "n=598;");
+
+    let (all, newest) = streamed(&visitor, "partition=0&limit=3");
+    assert_eq!((&all["matches"], &all["progress"]), (&300.into(), &1.0.into()));
+    assert_eq!(newest, [598, 596, 594]);
+    let next = all["next"].as_str().expect("a next page");
+    assert_eq!(streamed(&visitor, &format!("limit=3&at={next}")).1, [592, 590, 588]);
+
+    let range = "from=1970-01-01T00:01:40&to=1970-01-01T00:02:00";
+    for order in ["newest", "oldest"] {
+        let query = format!("{range}&order={order}&limit=4");
+        let (last, _) = streamed(&visitor, &query);
+        let chart = last["histogram"].as_str().expect("a chart");
+        assert!(text(chart).contains("2 error 19 info"), "{chart}");
+        assert!(chart.contains("data-from=\"1970-01-01T00:01:40\""), "{chart}");
+        assert!(chart.contains("00:01:40.000: 1 error, 1 info"), "{chart}");
+        let mut paged = search(&visitor, &query).0;
+        paged.sort_unstable();
+        assert_eq!(paged, Vec::from_iter((100..120).chain([599])), "{order}");
+    }
+    assert_eq!(visitor.get("/topics/t/search?from=yesterday").status, 400);
+}
+
+#[tokio::test]
+async fn a_stream_reads_a_partition_of_many_fetches_exactly_once_in_both_directions() {
+    let (_broker, client, topic, visitor) = start(1).await;
+    // The sizes vary so much that the search misjudges its windows.
+    let padding = |n: i32| "x".repeat(if n % 1000 < 40 { 50_000 } else { 10 });
+    let record = |n: i32| Record::new(topic.clone(), format!("n={n};{}", padding(n)));
+    client.write((0..4000).map(record)).await.expect("records");
+    for (order, first) in [("newest", 3900), ("oldest", 100)] {
+        let query = format!("value=00%3B&limit=7&order={order}");
+        let (last, numbers) = streamed(&visitor, &query);
+        assert_eq!((&last["scanned"], &last["matches"]), (&4000.into(), &39.into()));
+        let paged = search(&visitor, &query).0;
+        assert_eq!((paged.len(), paged[0], &paged[..7]), (39, first, &numbers[..]));
+    }
+}
+
+/// Begins a search, and reads only the status of its response.
+fn open_search(visitor: &Visitor) -> (TcpStream, String) {
+    let mut connection = TcpStream::connect(visitor.address).expect("a connection");
+    let request = b"GET /topics/t/search HTTP/1.1\r\nhost: localhost\r\n\r\n";
+    connection.write_all(request).expect("the request is sent");
+    let mut status = String::new();
+    BufReader::new(&connection).read_line(&mut status).expect("a response");
+    (connection, status)
+}
+
+#[tokio::test]
+async fn quotas_slow_searches_down_and_closing_one_makes_room_for_another() {
+    let (broker, client, topic, visitor) = start(1).await;
+    let records = (0..80).map(|_| Record::new(topic.clone(), "x".repeat(100_000)));
+    client.write(records).await.expect("records");
+    let quota = "quota set --client sapwood-console --fetch 1kB";
+    run_sapwood(&broker.address().to_string(), quota).expect("a quota");
+    let admitted = || {
+        let open = || Some(open_search(&visitor)).filter(|(_, status)| status.contains("200"));
+        wait::until("a search to begin", LIMIT, open).expect("a search").0
+    };
+    let mut running = Vec::from_iter((0..4).map(|_| admitted()));
+    let is_refused = || open_search(&visitor).1.contains("429").then_some(());
+    wait::until("a refusal", LIMIT, is_refused).expect("a user has four searches at most");
+    running.pop();
+    admitted();
+}
+
+#[tokio::test]
+async fn rows_have_levels_and_marks_and_a_click_changes_the_filter() {
+    let (_broker, client, topic, visitor) = start(1).await;
+    let lines = ["12:00:01 WARN done", "[debug] done", "an error is done"];
+    let lines = lines.map(|line| Record::new(topic.clone(), line));
+    client.write([event(&topic, 10, 1)].into_iter().chain(lines)).await.expect("records");
+
+    let page = visitor.complete("/topics/t/records?order=oldest");
+    assert_eq!(between(&page, "<tr data-level=\"", "\""), ["error", "warning", "debug"]);
+    let page = visitor.complete("/topics/t/records?value=%3Cb%3E&where=log.level~rro");
+    assert_eq!(between(&page, "<mark>", "</mark>"), ["RRO", "&lt;b&gt;", "RRO", "&lt;b&gt;"]);
+    assert!(!page.contains("<b>done"), "{page}");
+
+    let target = |query: &str| {
+        let answer = visitor.get(&format!("/topics/t/records?{query}"));
+        answer.header("location").expect("a redirect").replace("/topics/t/records?", "")
+    };
+    assert_eq!(target("where=a%3D1+b%3D2&field=a&not=1"), "where=b%3D2%20a%21%3D1");
+    assert_eq!(target("key=k&from=-1h&to=-1m&since=-15m"), "key=k&from=-15m");
+    let exact = target(&format!("field=message&is={}", escape("n=10; <b>done</b>")));
+    visitor.sees(&format!("/topics/t/records?{exact}"), "1 shown of 4 scanned");
+}
+
+#[tokio::test]
+async fn a_filter_and_a_download_see_the_headers_that_a_page_leaves_out() {
+    let (_broker, client, topic, visitor) = start(1).await;
+    let record = Record::new(topic, "v");
+    let record = (0..300).fold(record, |all, n| all.header(format!("h{n}"), "v"));
+    client.write([record]).await.expect("a record");
+    visitor.sees("/topics/t/records?where=header:h299%3Dv", "h99: v and 200 more");
+    let line: Value = serde_json::from_str(&visitor.get("/topics/t/download").body).expect("JSON");
+    assert_eq!(line["headers"].as_array().map(Vec::len), Some(300));
+}
+
+#[tokio::test]
+async fn a_tile_and_its_chart_show_the_same_rate() {
+    let (broker, _client, _, visitor) = start(1).await;
+    let busy = || {
+        let write = "bench produce -t t --no-create -n 50 -s 10";
+        run_sapwood(&broker.address().to_string(), write).expect("records");
+        let page = visitor.get("/brokers/1").body;
+        let tile = between(&page, "<dt>Records in</dt><dd>", "</dd>").pop();
+        tile.filter(|tile| tile != "0/s").map(|tile| (tile, page))
+    };
+    let (tile, page) = wait::until("traffic", LIMIT, busy).expect("a rate");
+    let chart = between(&page, "<strong>Records</strong>", "</figcaption>").remove(0);
+    assert_eq!(between(&chart, "<b>", "</b>"), [tile]);
+}
