@@ -36,6 +36,7 @@ suites!(
     groups,
     pipelines,
     queues,
+    search,
     secured,
     startup,
     tester,
