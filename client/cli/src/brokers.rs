@@ -147,23 +147,24 @@ impl BrokerArgs {
         };
         let chosen = self.profile.clone().or_else(|| variable("SAPWOOD_PROFILE"));
         let chosen = chosen.map(|name| profiles.named(&name)).transpose()?;
-        let in_use = profiles.in_use().map(|(_, profile)| profile);
-        let of = |profile: Option<&Profile>| profile?.brokers.clone();
-        let given = self.gather(chosen)?;
+        let profile = chosen.or(profiles.in_use().map(|(_, profile)| profile));
+        let own = profile.and_then(|it| it.brokers.as_deref()).unwrap_or(DEFAULT_BROKERS);
+        let in_settings = self.gather(chosen)?.get("bootstrap.servers").map(str::to_owned);
         let named = (self.brokers.clone())
-            .or_else(|| given.get("bootstrap.servers").map(str::to_owned))
-            .or_else(|| of(chosen))
+            .or_else(|| in_settings.clone())
+            .or_else(|| chosen?.brokers.clone())
             .or_else(|| variable("SAPWOOD_BROKERS"))
             .or_else(|| variable("KAFKA_BOOTSTRAP_SERVERS"));
-        // The settings of the profile in use are meant for that profile's cluster, so they do not apply if another cluster is given.
-        let (brokers, settings) = match named {
-            Some(brokers) => (brokers, given),
-            None => {
-                let profile = chosen.or(in_use);
-                (of(profile).unwrap_or_else(|| DEFAULT_BROKERS.into()), self.gather(profile)?)
-            }
+        // A profile's settings have its credentials, so they go to other brokers only on request.
+        let applies = match (&named, chosen) {
+            (None, _) => true,
+            (Some(_), Some(chosen)) if self.profile.is_some() || chosen.brokers.is_none() => true,
+            // Settings that name their own brokers describe a connection of their own.
+            (Some(_), None) if in_settings.is_some() => false,
+            (Some(named), _) => are_among(named, own),
         };
-        Ok(Resolved { brokers, settings })
+        let settings = self.gather(profile.filter(|_| applies))?;
+        Ok(Resolved { brokers: named.unwrap_or_else(|| own.to_owned()), settings })
     }
 
     fn gather(&self, profile: Option<&Profile>) -> Result<Settings, Failure> {
@@ -179,6 +180,12 @@ impl BrokerArgs {
         }
         Ok(settings)
     }
+}
+
+/// Returns whether every address in one list is also in the other, by name and port.
+fn are_among(some: &str, all: &str) -> bool {
+    let parse = |list: &str| Address::parse_list(&list.to_ascii_lowercase()).ok();
+    parse(some).zip(parse(all)).is_some_and(|(some, all)| some.iter().all(|it| all.contains(it)))
 }
 
 /// Prints a warning for each key in a file of client settings that no client has.
@@ -244,6 +251,28 @@ mod tests {
         all.profiles.insert("local".into(), Profile::default());
         assert_eq!(brokers(&["--profile", "local"], &all, &[]), DEFAULT_BROKERS);
         assert_eq!(brokers(&[], &all, &[("SAPWOOD_PROFILE", "local")]), DEFAULT_BROKERS);
+    }
+
+    #[test]
+    fn the_settings_of_a_profile_go_only_to_its_own_brokers() {
+        let settings = [("security.protocol".to_owned(), "SSL".to_owned())].into();
+        let mut all = profiles();
+        all.profiles.insert("used".into(), Profile { brokers: Some("a:1,b".into()), settings });
+        let applies = |line: &str, in_environment: bool| {
+            let variable = |name: &str| {
+                (in_environment && name == "SAPWOOD_PROFILE").then(|| OsString::from("used"))
+            };
+            let resolved = Line::parse_from(line.split(' ')).brokers.resolve(&all, variable);
+            resolved.expect("valid arguments").settings.get("security.protocol").is_some()
+        };
+        for in_environment in [false, true] {
+            for line in ["x", "x -b a:1", "x -b B:9092,a:1", "x -b c:1 --profile used"] {
+                assert!(applies(line, in_environment), "{line}");
+            }
+            for line in ["x -b a:2", "x -b c:1", "x -b a:1,c:1", "x -X bootstrap.servers=c:1"] {
+                assert!(!applies(line, in_environment), "{line}");
+            }
+        }
     }
 
     #[test]
