@@ -3,8 +3,10 @@
 use std::io::Write;
 
 use clap::Args;
-use client::admin::{CreatedTopic, NewTopic};
+use client::admin::{Admin, CreatedTopic, NewTopic};
+use client::cluster::TopicSelection;
 use client::error::Error;
+use client::warnings::{Facts, Replication, Topic};
 use protocol::ErrorCode;
 
 use super::assignment::Assignment;
@@ -12,6 +14,7 @@ use crate::brokers::BrokerArgs;
 use crate::failure::{Failure, Outcome};
 use crate::output::counted;
 use crate::parse::setting;
+use crate::terminal::note;
 
 /// The arguments.
 #[derive(Debug, Args)]
@@ -54,15 +57,23 @@ impl Create {
         let topics: Vec<NewTopic> = self.topics.iter().map(topic).collect();
         let admin = self.brokers.admin()?;
         let mut outcome = Outcome::default();
+        let mut single = Vec::new();
         for (name, result) in admin.create_topics(&topics, self.dry_run).await? {
             match result {
-                Ok(created) => self.print(out, &name, &created)?,
+                Ok(created) => {
+                    self.print(out, &name, &created)?;
+                    if created.replicas.or(self.replicas) == Some(1) {
+                        single.push(name.to_string());
+                    }
+                }
                 Err(error) if self.if_not_exists && exists(&error) => {
                     writeln!(out, "topic \"{name}\" already exists")?;
                 }
                 Err(error) => outcome.failed(error.into()),
             }
         }
+        out.flush()?;
+        warn_of_single_replicas(&admin, single).await;
         outcome.done()
     }
 
@@ -85,6 +96,20 @@ impl Create {
             write!(out, " and {replicas} replicas each")?;
         }
         writeln!(out)
+    }
+}
+
+/// Warns of topics with one replica, unless the cluster has only one broker.
+async fn warn_of_single_replicas(admin: &Admin, names: Vec<String>) {
+    if names.is_empty() {
+        return;
+    }
+    // The topics exist, so a failure here must not fail the command.
+    let Ok(view) = admin.cluster().refresh(TopicSelection::Brokers).await else { return };
+    let replication = Replication { factor: 1, min_in_sync: None };
+    let topics = names.into_iter().map(|name| Topic { name, replication }).collect();
+    for warning in (Facts { brokers: view.brokers.len(), topics, ..Facts::default() }).warnings() {
+        note(format!("warning: {}\n  try: {}", warning.detail, warning.advice));
     }
 }
 
