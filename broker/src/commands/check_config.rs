@@ -38,12 +38,12 @@ pub struct CheckConfig {
 
 const KEYS: &[Column] = &[
     Column::text("key"),
-    Column::text("value"),
+    Column::prose("value").essential(),
     Column::text("source"),
-    Column::text("default"),
-    Column::text("changed"),
-    Column::text("class"),
-    Column::text("meaning").wide(),
+    Column::prose("default").minor(),
+    Column::text("changed").minor(),
+    Column::text("class").minor(),
+    Column::prose("meaning").wide(),
 ];
 const PROBLEMS: &[Column] =
     &[Column::text("severity"), Column::text("what"), Column::text("why"), Column::text("remedy")];
@@ -51,7 +51,7 @@ const PROBLEMS: &[Column] =
 impl CheckConfig {
     /// Runs `sapwood server check-config`.
     pub fn run(&self) -> ExitCode {
-        super::run_with_output(|out| self.print(out))
+        cli::perform(async |out| self.print(out))
     }
 
     fn print(&self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
@@ -113,9 +113,9 @@ fn row(entry: &Entry) -> [Cell; 7] {
     let page = page.expect("every entry of a report has a broker's row");
     [
         entry.full_key.as_str().into(),
-        entry.value.as_deref().into(),
+        Cell::setting(entry.key, entry.value.as_deref()),
         entry.origin.as_ref().map_or("default".into(), ToString::to_string).into(),
-        page.row.default.into(),
+        Cell::setting(entry.key, page.row.default),
         page.changed().into(),
         class(entry.class).into(),
         page.row.doc.trim().into(),

@@ -19,7 +19,7 @@ pub struct TerminalArgs {
     /// Print only results and errors: no notes, warnings or progress
     #[arg(short, long, global = true)]
     quiet: bool,
-    /// Use colours in help and logs; auto means on a terminal, unless NO_COLOR is set
+    /// Use colours in tables, help and logs; auto means on a terminal, unless NO_COLOR is set
     #[arg(long, value_name = "WHEN", value_enum, default_value_t, global = true)]
     color: ColorChoice,
 }
@@ -34,6 +34,11 @@ impl TerminalArgs {
 
 fn chosen() -> TerminalArgs {
     CHOSEN.get().copied().unwrap_or_default()
+}
+
+/// Returns whether the process runs one of Sapwood's own commands, and not a script or a test.
+pub(crate) fn is_chosen() -> bool {
+    CHOSEN.get().is_some()
 }
 
 /// Returns whether only errors should go to standard error.

@@ -7,6 +7,7 @@ use clap::Args;
 
 use crate::args::DurationArg;
 use crate::failure::Failure;
+use crate::output::{Tone, paint, terminal_height};
 
 /// The arguments of a command that can be repeated.
 #[derive(Clone, Copy, Debug, Args)]
@@ -57,6 +58,22 @@ fn show(out: &mut (dyn Write + Send), output: &[u8]) -> io::Result<()> {
         // Move to the top left corner, and clear the screen. `out` would escape these codes.
         write!(io::stdout(), "\x1b[H\x1b[J")?;
     }
-    out.write_all(output)?;
+    match terminal_height() {
+        Some(rows) => out.write_all(clipped(&String::from_utf8_lossy(output), rows).as_bytes())?,
+        None => out.write_all(output)?,
+    }
     out.flush()
+}
+
+/// Keeps the first lines of output that would scroll the headings off a terminal with this many rows.
+fn clipped(output: &str, rows: usize) -> String {
+    let count = output.lines().count();
+    if count < rows {
+        return output.to_owned();
+    }
+    // One row is for the notice, and one for the cursor.
+    let kept = rows.saturating_sub(2);
+    let notice = format!("{} more lines do not fit; run it without --watch", count - kept);
+    let lines = String::from_iter(output.split_inclusive('\n').take(kept));
+    format!("{lines}{}\n", paint(Tone::Dim, &notice))
 }

@@ -37,6 +37,7 @@ mod signals;
 mod stalled_consumers;
 mod streams_groups;
 mod systemd;
+mod tables;
 mod tidy;
 mod transactions;
 mod unopened;

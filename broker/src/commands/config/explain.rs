@@ -43,7 +43,7 @@ fn page(key: &catalogue::Page) -> Page {
     let is_broker = key.owner == Owner::Broker;
     let default = match row.default {
         Some("") => Cell::shown("", "empty"),
-        default => default.into(),
+        default => Cell::setting(row.key, default),
     };
     let page = Page::new("key", row.key)
         .fact("of", owner(key.owner))

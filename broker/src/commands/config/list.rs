@@ -3,7 +3,7 @@
 use std::io::Write;
 
 use cli::Failure;
-use cli::output::{Column, Listing, OutputArgs};
+use cli::output::{Cell, Column, Listing, OutputArgs};
 use config::catalogue::{Page, pages};
 use regex::Regex;
 
@@ -22,13 +22,13 @@ pub struct List {
 const COLUMNS: &[Column] = &[
     Column::text("key"),
     Column::text("of"),
-    Column::text("type"),
-    Column::text("default"),
-    Column::text("changed"),
+    Column::text("type").minor(),
+    Column::prose("default").essential(),
+    Column::text("changed").minor(),
     Column::text("class"),
     Column::text("unit").wide(),
-    Column::text("range").wide(),
-    Column::text("meaning").wide(),
+    Column::prose("range").wide(),
+    Column::prose("meaning").wide(),
 ];
 
 impl List {
@@ -41,7 +41,7 @@ impl List {
                 page.row.key.into(),
                 owner(page.owner).into(),
                 page.row.kind.name().into(),
-                page.row.default.into(),
+                Cell::setting(page.row.key, page.row.default),
                 page.changed().into(),
                 class(page.row.class).into(),
                 page.unit().into(),

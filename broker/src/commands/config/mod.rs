@@ -19,7 +19,7 @@ pub enum ConfigCommand {
 impl ConfigCommand {
     /// Runs `sapwood server config …`.
     pub fn run(&self) -> ExitCode {
-        super::run_with_output(|out| match self {
+        cli::perform(async |out| match self {
             Self::Explain(explain) => explain.print(out),
             Self::List(list) => list.print(out),
         })

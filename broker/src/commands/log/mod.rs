@@ -31,7 +31,7 @@ impl LogCommand {
     pub fn run(&self) -> ExitCode {
         match self {
             Self::Dump(dump) => run_with_output(|out| dump.run(out)),
-            Self::Verify(verify) => run_with_output(|out| verify.run(out)),
+            Self::Verify(verify) => cli::perform(async |out| verify.run(out)),
         }
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 
-use cli::output::{self, OutputFormat, counted, size};
+use cli::output::{self, OutputFormat, counted, fitted, paint_state, size};
 use config::{BrokerConfig, Problem, Severity};
 use raft::Adopted;
 use serde::Serialize;
@@ -72,9 +72,11 @@ impl Report<'_> {
             summary.print(out)?;
         }
         for Problem { severity, what, why, remedy } in self.problems {
-            writeln!(out, "{:<12}{what}: {why}", label(*severity))?;
+            let padding = " ".repeat(12 - label(*severity).len());
+            let label = paint_state("severity", label(*severity));
+            writeln!(out, "{}", fitted(&format!("{label}{padding}{what}: {why}"), 12))?;
             if *severity != Severity::Info {
-                writeln!(out, "{:<12}try: {remedy}", "")?;
+                writeln!(out, "{}", fitted(&format!("{:<12}try: {remedy}", ""), 17))?;
             }
         }
         let conclusion = match (self.adopted, self.ok) {
@@ -86,7 +88,7 @@ impl Report<'_> {
             }
             (false, false) => return writeln!(out, "Nothing was changed."),
         };
-        writeln!(out, "{conclusion}\nTo go back to Kafka: sapwood server release")
+        writeln!(out, "{}\nTo go back to Kafka: sapwood server release", fitted(conclusion, 0))
     }
 }
 

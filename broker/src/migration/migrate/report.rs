@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 
 use cli::Failure;
-use cli::output::{Cell, Column, Listing, OutputArgs, OutputFormat, Page};
+use cli::output::{Cell, Column, Listing, OutputArgs, OutputFormat, Page, fitted, paint_state};
 
 use super::findings::{self, Finding, Impact};
 use super::method::Method;
@@ -11,8 +11,11 @@ use super::source::Source;
 use super::steps::{self, Endpoints, Step};
 use crate::migration::kraft::releases;
 
-const METHODS: &[Column] =
-    &[Column::text("method"), Column::text("possible"), Column::text("detail")];
+const METHODS: &[Column] = &[
+    Column::text("method"),
+    Column::text("possible").essential(),
+    Column::prose("detail").essential(),
+];
 const FINDINGS: &[Column] =
     &[Column::text("impact"), Column::text("subject"), Column::text("detail"), Column::text("try")];
 const STEPS: &[Column] = &[Column::number("step"), Column::text("action"), Column::text("command")];
@@ -64,16 +67,18 @@ impl<'a> Report<'a> {
             writeln!(out, "\nDifferences:")?;
         }
         for Finding { impact, subject, detail, advice } in &self.findings {
-            writeln!(out, "  {:9}  {subject}: {detail}", impact.name())?;
+            let padding = " ".repeat(9_usize.saturating_sub(impact.name().len()));
+            let impact = paint_state("impact", impact.name());
+            writeln!(out, "{}", fitted(&format!("  {impact}{padding}  {subject}: {detail}"), 13))?;
             if let Some(advice) = advice {
-                writeln!(out, "  {:9}  try: {advice}", "")?;
+                writeln!(out, "{}", fitted(&format!("  {:9}  try: {advice}", ""), 18))?;
             }
         }
         if !self.steps.is_empty() {
             writeln!(out, "\nSteps (--method {}):", self.method.name())?;
         }
         for (number, Step { action, command }) in (1..).zip(&self.steps) {
-            writeln!(out, "  {number:2}. {action}")?;
+            writeln!(out, "{}", fitted(&format!("  {number:2}. {action}"), 6))?;
             if let Some(command) = command {
                 writeln!(out, "        {command}")?;
             }

@@ -47,15 +47,15 @@ const COLUMNS: &[Column] = &[
     Column::text("client"),
     Column::text("user"),
     Column::text("address"),
-    Column::text("software"),
-    Column::number("in_bytes_s"),
-    Column::number("out_bytes_s"),
+    Column::text("software").minor(),
+    Column::number("in_bytes_s").essential(),
+    Column::number("out_bytes_s").essential(),
     Column::number("requests_s").wide(),
     Column::number("connections").wide(),
     Column::number("idle_ms").wide(),
     Column::number("throttled_ms"),
     Column::text("topics"),
-    Column::text("last_error"),
+    Column::prose("last_error"),
 ];
 
 impl Client {
@@ -64,6 +64,9 @@ impl Client {
         let mut outcome = Outcome::default();
         let mut clients =
             clients(&list.brokers.admin()?, list.topic.as_deref(), &mut outcome).await?;
+        if !list.all {
+            clients.iter_mut().for_each(forget_own_error);
+        }
         clients.retain(|it| {
             (list.all || it.is_notable())
                 && list
@@ -86,6 +89,16 @@ pub(super) async fn clients(
 ) -> Result<Vec<ClientActivity>, Failure> {
     let reports = outcome.known(admin.ask_all(&ListClients {}, "list the clients").await?);
     Ok(merge_clients(reports.into_iter().map(|(_, client)| client), topic))
+}
+
+/// Forgets the error of an admin command of this tool, since its user has seen it or it was retried.
+fn forget_own_error(client: &mut ClientActivity) {
+    if client.client_id == "sapwood" && client.software.starts_with("sapwood") {
+        client.last_error.take_if(|error| {
+            error.api != protocol::messages::ApiKey::Produce as i16
+                && error.code != protocol::ErrorCode::SaslAuthenticationFailed.code()
+        });
+    }
 }
 
 pub(super) fn user_of(client: &ClientActivity) -> &str {

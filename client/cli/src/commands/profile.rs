@@ -117,11 +117,11 @@ pub struct Show {
 
 const COLUMNS: &[Column] = &[
     Column::text("name"),
-    Column::text("current"),
-    Column::text("brokers"),
+    Column::text("current").essential(),
+    Column::prose("brokers"),
     Column::number("settings"),
 ];
-const SETTINGS: &[Column] = &[Column::text("key"), Column::text("value")];
+const SETTINGS: &[Column] = &[Column::text("key"), Column::prose("value").essential()];
 
 impl Profile {
     pub(super) fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
@@ -242,7 +242,7 @@ impl Show {
         for (key, value) in &profile.settings {
             let cell = match Settings::is_secret(key) {
                 true => Cell::shown(None::<&str>, "(secret)"),
-                false => value.as_str().into(),
+                false => Cell::setting(key, Some(value)),
             };
             settings.row([key.as_str().into(), cell]);
         }

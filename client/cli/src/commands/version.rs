@@ -26,9 +26,9 @@ const BROKERS: &[Column] = &[
     Column::number("broker"),
     Column::text("address"),
     Column::number("apis"),
-    Column::number("produce_version"),
-    Column::number("fetch_version"),
-    Column::number("metadata_version"),
+    Column::number("produce_version").titled("produce"),
+    Column::number("fetch_version").titled("fetch"),
+    Column::number("metadata_version").titled("metadata"),
 ];
 
 impl Version {

@@ -7,26 +7,33 @@ use protocol::ids::{
 };
 use serde_json::Value;
 
-use super::size;
+use super::{Tone, size, units};
 
 /// A value for programs, with separate text for users if the plain value is hard to read.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Cell {
     value: Value,
     shown: Option<String>,
+    /// The text on a terminal, if it differs from that in a pipe.
+    on_terminal: Option<String>,
+    tone: Option<Tone>,
 }
 
 impl Cell {
+    fn new(value: Value, shown: Option<String>) -> Self {
+        Self { value, shown, on_terminal: None, tone: None }
+    }
+
     /// Creates a cell for a size in bytes, which users see with a unit.
     pub fn bytes(bytes: Option<i64>) -> Self {
         let shown = bytes.and_then(|bytes| u64::try_from(bytes).ok()).map(size);
-        Self { value: bytes.into(), shown }
+        Self::new(bytes.into(), shown)
     }
 
     /// Creates a cell for a timestamp: milliseconds since 1970 for programs, a date for users.
     pub fn time(at: Option<TimestampMs>) -> Self {
         let known = at.and_then(|at| Timestamp::from_millisecond(at.get()).ok());
-        Self { value: at.map(TimestampMs::get).into(), shown: known.map(|at| format!("{at:.0}")) }
+        Self::new(at.map(TimestampMs::get).into(), known.map(|at| format!("{at:.0}")))
     }
 
     /// Creates a cell for a duration: milliseconds for programs; hours, minutes and seconds for users.
@@ -36,12 +43,36 @@ impl Cell {
             ..2 => format!("{:#}", SignedDuration::from_secs(seconds)),
             days => format!("{days}d {}h", seconds % DAY / 3_600),
         };
-        Self { value: ms.into(), shown: ms.map(|ms| show(ms / 1000)) }
+        Self::new(ms.into(), ms.map(|ms| show(ms / 1000)))
     }
 
     /// Creates a value with separate text for users.
     pub fn shown(value: impl Into<Self>, shown: impl Into<String>) -> Self {
-        Self { value: value.into().value, shown: Some(shown.into()) }
+        Self::new(value.into().value, Some(shown.into()))
+    }
+
+    /// Creates a cell for the value of a setting. A terminal shows it with the unit that `key` implies.
+    pub fn setting(key: &str, value: Option<&str>) -> Self {
+        Self { on_terminal: value.and_then(|value| units::setting(key, value)), ..value.into() }
+    }
+
+    /// Replaces the text on a terminal. Pipes are not affected.
+    pub fn on_terminal(self, text: impl Into<String>) -> Self {
+        Self { on_terminal: Some(text.into()), ..self }
+    }
+
+    /// Sets the tone, for a condition that the text does not reveal. States get theirs by themselves.
+    pub fn toned(self, tone: Option<Tone>) -> Self {
+        Self { tone, ..self }
+    }
+
+    pub(super) fn tone(&self) -> Option<Tone> {
+        self.tone
+    }
+
+    /// Returns the text for a terminal, if the command has chosen one.
+    pub(super) fn own_terminal_text(&self) -> Option<&str> {
+        self.on_terminal.as_deref().or(self.shown.as_deref())
     }
 
     /// The value for programs.
@@ -81,13 +112,13 @@ fn plain(value: &Value) -> String {
 
 impl From<Value> for Cell {
     fn from(value: Value) -> Self {
-        Self { value, shown: None }
+        Self::new(value, None)
     }
 }
 
 impl<T: Into<Self>> From<Option<T>> for Cell {
     fn from(value: Option<T>) -> Self {
-        value.map_or(Self { value: Value::Null, shown: None }, Into::into)
+        value.map_or(Self::new(Value::Null, None), Into::into)
     }
 }
 

@@ -6,49 +6,27 @@ use client::untrusted::printable;
 use serde_json::{Map, Value};
 
 use super::cell::Cell;
-use super::plain;
+use super::column::{Column, Kind};
 use super::table::Columns;
-
-/// A column, with the name of its field.
-#[derive(Clone, Copy, Debug)]
-pub struct Column {
-    key: &'static str,
-    is_number: bool,
-    is_wide: bool,
-}
-
-impl Column {
-    /// Creates a text column. The key is in lower case, with `_` between words.
-    pub const fn text(key: &'static str) -> Self {
-        Self { key, is_number: false, is_wide: false }
-    }
-
-    /// Creates a number column, which is right-aligned.
-    pub const fn number(key: &'static str) -> Self {
-        Self { key, is_number: true, is_wide: false }
-    }
-
-    /// Hides the column in tables, except with `--output wide`.
-    pub const fn wide(self) -> Self {
-        Self { is_wide: true, ..self }
-    }
-
-    fn heading(&self) -> String {
-        plain(self.key).to_ascii_uppercase().replace('_', "-")
-    }
-}
 
 /// Rows with a cell for each column. The first column holds the name of the item.
 #[derive(Clone, Debug)]
 pub struct Listing {
-    columns: &'static [Column],
-    rows: Vec<Vec<Cell>>,
+    pub(super) columns: &'static [Column],
+    pub(super) rows: Vec<Vec<Cell>>,
+    pub(super) is_whole: bool,
 }
 
 impl Listing {
     /// Creates an empty listing.
     pub fn new(columns: &'static [Column]) -> Self {
-        Self { columns, rows: Vec::new() }
+        Self { columns, rows: Vec::new(), is_whole: false }
+    }
+
+    /// Forbids a terminal to hide or shorten anything: for changes that a user approves, and for
+    /// commands without `--output`.
+    pub fn whole(self) -> Self {
+        Self { is_whole: true, ..self }
     }
 
     /// Adds a row, with a cell for each column.
@@ -81,8 +59,8 @@ impl Listing {
     ) -> io::Result<()> {
         let shown: Vec<usize> =
             (0..self.columns.len()).filter(|at| is_wide || !self.columns[*at].is_wide).collect();
-        let names: Vec<String> = shown.iter().map(|at| self.columns[*at].heading()).collect();
-        let is_number = |position: &usize| self.columns[shown[*position]].is_number;
+        let names: Vec<String> = shown.iter().map(|at| self.columns[*at].piped_heading()).collect();
+        let is_number = |position: &usize| self.columns[shown[*position]].kind == Kind::Number;
         let numbers: Vec<usize> = (0..shown.len()).filter(is_number).collect();
         let mut table = Columns::new(names.iter().map(String::as_str), headings).right(&numbers);
         for row in &self.rows {
@@ -92,14 +70,14 @@ impl Listing {
     }
 
     pub(super) fn print_csv(&self, out: &mut (dyn Write + Send), headings: bool) -> io::Result<()> {
-        let mut csv = csv::Writer::from_writer(out);
+        let mut csv = csv::Writer::from_writer(Vec::new());
         if headings {
             csv.write_record(self.csv_headings())?;
         }
         for row in self.csv_rows() {
             csv.write_record(row)?;
         }
-        csv.flush()
+        super::write_csv(out, csv)
     }
 
     pub(super) fn csv_headings(&self) -> impl Iterator<Item = &'static str> {

@@ -2,14 +2,23 @@
 //!
 //! A command fills a [`Listing`] (rows with fixed columns) or [`Page`]s (facts about one item, with listings), regardless
 //! of the output format. A fact is a key-value pair. The keys of columns and facts are the field names in JSON, YAML and CSV, and must not
-//! change. Headings are the same words in capitals.
+//! change. In a pipe, headings are the same words in capitals, and tables must not change either. On a terminal, `screen` fits
+//! them to the width, and adds units and colours.
 
+mod abbreviations;
 mod cell;
+mod column;
 mod escaping;
+mod fit;
+mod grid;
 mod listing;
 mod page;
 mod paint;
+mod reading;
+mod screen;
+mod states;
 mod table;
+mod units;
 mod width;
 
 use std::io::{self, Write};
@@ -20,11 +29,16 @@ use serde_json::Value;
 
 pub use cell::Cell;
 pub use client::wording::{counted, shortened, size};
+pub use column::Column;
 pub(crate) use escaping::Escaping;
-pub use listing::{Column, Listing};
+pub use listing::Listing;
 pub use page::Page;
 pub use paint::{Tone, paint};
+use screen::Screen;
+pub use screen::fitted;
+pub use states::paint_state;
 pub use table::Columns;
+pub(crate) use width::terminal_height;
 pub use width::{terminal_width, text_width, wrap};
 
 /// An output format.
@@ -59,6 +73,9 @@ pub struct OutputArgs {
 impl OutputArgs {
     /// Prints a listing.
     pub fn print(self, out: &mut (dyn Write + Send), listing: &Listing) -> io::Result<()> {
+        if let Some(screen) = Screen::of(self) {
+            return screen.print(out, listing);
+        }
         match self.format {
             OutputFormat::Table => listing.print_table(out, false, !self.no_headers),
             OutputFormat::Wide => listing.print_table(out, true, !self.no_headers),
@@ -71,6 +88,9 @@ impl OutputArgs {
 
     /// Prints pages as a list, even if there is only one.
     pub fn print_pages(self, out: &mut (dyn Write + Send), pages: &[Page]) -> io::Result<()> {
+        if let Some(screen) = Screen::of(self) {
+            return screen.print_pages(out, pages);
+        }
         let as_json = || Value::Array(pages.iter().map(Page::as_json).collect());
         match self.format {
             OutputFormat::Table => page::print_all(out, pages, false, !self.no_headers),
@@ -91,6 +111,11 @@ impl OutputArgs {
         }
     }
 
+    /// Returns whether a person reads the output as a table on a terminal.
+    pub fn is_on_screen(self) -> bool {
+        Screen::of(self).is_some()
+    }
+
     /// Returns whether only names are printed, so that no other data is needed.
     pub fn is_names(self) -> bool {
         self.format == OutputFormat::Name
@@ -106,6 +131,12 @@ pub fn json(out: &mut (dyn Write + Send), value: &impl Serialize) -> io::Result<
 /// Prints a YAML document.
 pub fn yaml(out: &mut (dyn Write + Send), value: &impl Serialize) -> io::Result<()> {
     out.write_all(crate::yaml::write(&serde_json::to_value(value)?).as_bytes())
+}
+
+/// Prints CSV in one write, because [`Escaping`] cannot judge half a character.
+fn write_csv(out: &mut (dyn Write + Send), csv: csv::Writer<Vec<u8>>) -> io::Result<()> {
+    out.write_all(&csv.into_inner().map_err(csv::IntoInnerError::into_error)?)?;
+    out.flush()
 }
 
 /// Returns a key without its `_ms` suffix, for use as a heading. Durations show their unit in the cell instead.

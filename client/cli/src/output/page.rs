@@ -47,6 +47,17 @@ impl Page {
         self
     }
 
+    /// Returns the facts for users, with or without those of `--output wide`.
+    pub(super) fn facts(&self, is_wide: bool) -> impl Iterator<Item = (&'static str, &Cell)> {
+        let shown = self.facts.iter().filter(move |fact| is_wide || !fact.is_wide);
+        shown.map(|fact| (fact.key, &fact.cell))
+    }
+
+    /// Returns the listings that have rows.
+    pub(super) fn listings(&self) -> impl Iterator<Item = &Listing> {
+        self.parts.iter().map(|(_, listing)| listing).filter(|listing| !listing.is_empty())
+    }
+
     pub(super) fn as_json(&self) -> Value {
         let facts = self.facts.iter().map(|fact| (fact.key.into(), fact.cell.value().clone()));
         let parts = self.parts.iter().map(|(key, listing)| ((*key).into(), listing.as_json()));
@@ -58,13 +69,12 @@ impl Page {
     }
 
     fn print(&self, out: &mut (dyn Write + Send), is_wide: bool, headings: bool) -> io::Result<()> {
-        let shown = || self.facts.iter().filter(|fact| is_wide || !fact.is_wide);
-        let width = shown().map(|fact| plain(fact.key).len()).max().unwrap_or(0);
-        for fact in shown() {
-            let label = plain(fact.key).replace('_', " ");
-            writeln!(out, "{label:width$}  {}", fact.cell.text())?;
+        let width = self.facts(is_wide).map(|(key, _)| plain(key).len()).max().unwrap_or(0);
+        for (key, cell) in self.facts(is_wide) {
+            let label = plain(key).replace('_', " ");
+            writeln!(out, "{label:width$}  {}", cell.text())?;
         }
-        for (_, listing) in self.parts.iter().filter(|(_, listing)| !listing.is_empty()) {
+        for listing in self.listings() {
             writeln!(out)?;
             listing.print_table(out, is_wide, headings)?;
         }
@@ -94,7 +104,7 @@ pub(super) fn print_csv(
     pages: &[Page],
     headings: bool,
 ) -> io::Result<()> {
-    let mut csv = csv::Writer::from_writer(out);
+    let mut csv = csv::Writer::from_writer(Vec::new());
     for (at, page) in pages.iter().enumerate() {
         let headings = headings && at == 0;
         match (page.parts.first(), page.facts.first()) {
@@ -114,7 +124,7 @@ pub(super) fn print_csv(
             }
         }
     }
-    csv.flush()
+    super::write_csv(out, csv)
 }
 
 #[cfg(test)]

@@ -19,9 +19,16 @@ pub fn terminal_width() -> Option<usize> {
     })
 }
 
+/// Returns the number of rows of standard output, if it is a terminal that reports it.
+pub(crate) fn terminal_height() -> Option<usize> {
+    let size = io::stdout().is_terminal().then(window_size)?.ok()?;
+    Some(usize::from(size.rows)).filter(|rows| *rows > 0)
+}
+
 /// Returns the number of columns that one line takes. It may be painted.
 pub fn text_width(text: &str) -> usize {
-    runs(text).map(|(_, run)| Span::raw(printable_lines(run)).width()).sum()
+    let of_run = |run: &str| printable_lines(run).chars().map(char_width).sum::<usize>();
+    runs(text).map(|(_, run)| of_run(run)).sum()
 }
 
 /// Breaks text at spaces into lines of at most `width` columns. It may be painted.
@@ -88,10 +95,13 @@ impl Lines {
     }
 }
 
-/// Returns the number of columns that a printable character takes.
+/// Returns the number of columns that a printable character takes at most.
 pub(super) fn char_width(c: char) -> usize {
-    let mut bytes = [0; 4];
-    Span::raw(&*c.encode_utf8(&mut bytes)).width()
+    match c {
+        // The variation selector makes the character before it an emoji of two columns.
+        ' '..='~' | '\u{fe0f}' => 1,
+        _ => Span::raw(&*c.encode_utf8(&mut [0; 4])).width(),
+    }
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
-use cli::output::{Column, Listing, OutputArgs, OutputFormat, json, yaml};
+use cli::output::{Column, Listing, OutputArgs, OutputFormat, fitted, json, paint_state, yaml};
 use protocol::ids::Offset;
 use serde_json::{Value, json};
 
@@ -76,7 +76,7 @@ impl Problem {
         let name = self.file.file_name().unwrap_or(self.file.as_os_str()).to_string_lossy();
         let position = self.position.map(|at| format!(", byte {at}")).unwrap_or_default();
         let offset = self.offset.map(|at| format!(", offset {at}")).unwrap_or_default();
-        writeln!(out, "  {name}{position}{offset}: {}", self.what)
+        writeln!(out, "{}", fitted(&format!("  {name}{position}{offset}: {}", self.what), 4))
     }
 
     fn json(&self) -> Value {
@@ -92,8 +92,8 @@ impl Problem {
 impl PartitionReport {
     fn print(&self, out: &mut (dyn Write + Send)) -> io::Result<()> {
         let state = match self.problems.len() {
-            0 => "ok".to_owned(),
-            count => counted(count as u64, "problem"),
+            0 => paint_state("verdict", "ok"),
+            count => paint_state("problems", &counted(count as u64, "problem")),
         };
         let holes = match self.holes {
             0 => String::new(),
@@ -103,15 +103,15 @@ impl PartitionReport {
             (Some(first), Some(last)) => format!("offsets {first}..{last}"),
             _ => "empty".into(),
         };
-        writeln!(
-            out,
+        let line = format!(
             "{}: {offsets}, {}, {}, {}, {} bytes{holes}: {state}",
             self.dir.display(),
             counted(self.segments, "segment"),
             counted_as(self.batches, "batch", "batches"),
             counted(self.records, "record"),
             self.bytes,
-        )?;
+        );
+        writeln!(out, "{}", fitted(&line, 4))?;
         self.problems.iter().try_for_each(|problem| problem.print(out))
     }
 

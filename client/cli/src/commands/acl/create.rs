@@ -59,7 +59,7 @@ impl Create {
             }
         }
         if !succeeded.is_empty() {
-            self.output.print(out, &table(&succeeded))?;
+            self.output.print(out, &table(&succeeded).whole())?;
         }
         outcome.done()
     }

@@ -41,11 +41,11 @@ impl AclCommand {
 const COLUMNS: &[Column] = &[
     Column::text("principal"),
     Column::text("host"),
-    Column::text("permission"),
-    Column::text("operation"),
-    Column::text("resource"),
-    Column::text("name"),
-    Column::text("pattern"),
+    Column::text("permission").titled("effect").essential(),
+    Column::text("operation").essential(),
+    Column::text("resource").essential(),
+    Column::text("name").essential(),
+    Column::text("pattern").essential(),
 ];
 
 /// Formats entries as a table.

@@ -28,9 +28,9 @@ pub struct ApiVersions {
 const COLUMNS: &[Column] = &[
     Column::number("broker"),
     Column::number("key"),
-    Column::text("api"),
-    Column::number("min_version"),
-    Column::number("max_version"),
+    Column::text("api").essential(),
+    Column::number("min_version").titled("min"),
+    Column::number("max_version").titled("max"),
     Column::text("used"),
 ];
 

@@ -25,13 +25,13 @@ pub struct Brokers {
 
 const COLUMNS: &[Column] = &[
     Column::number("broker"),
-    Column::text("address"),
+    Column::text("address").essential(),
     Column::text("rack"),
     Column::text("controller"),
-    Column::text("fenced"),
+    Column::text("fenced").minor(),
     Column::number("leads"),
     Column::number("replicas"),
-    Column::text("cordoned"),
+    Column::text("cordoned").minor(),
 ];
 
 impl Brokers {

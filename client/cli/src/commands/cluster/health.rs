@@ -35,7 +35,8 @@ pub struct Health {
     brokers: BrokerArgs,
 }
 
-const COLUMNS: &[Column] = &[Column::text("check"), Column::text("ok"), Column::text("detail")];
+const COLUMNS: &[Column] =
+    &[Column::text("check"), Column::text("ok").essential(), Column::prose("detail").essential()];
 
 impl Health {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {

@@ -22,12 +22,12 @@ pub struct Logdirs {
 
 const COLUMNS: &[Column] = &[
     Column::number("broker"),
-    Column::text("log_dir"),
+    Column::text("log_dir").essential(),
     Column::number("partitions"),
     Column::number("size_bytes"),
-    Column::number("usable_bytes"),
+    Column::number("usable_bytes").titled("free").essential(),
     Column::number("total_bytes"),
-    Column::text("cordoned"),
+    Column::text("cordoned").minor(),
 ];
 
 impl Logdirs {

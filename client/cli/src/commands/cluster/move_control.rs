@@ -72,9 +72,9 @@ struct Cancel {
 const COLUMNS: &[Column] = &[
     Column::text("partition"),
     Column::text("from"),
-    Column::text("to"),
-    Column::number("copied_bytes"),
-    Column::number("total_bytes"),
+    Column::text("to").essential(),
+    Column::number("copied_bytes").essential(),
+    Column::number("total_bytes").essential(),
 ];
 
 impl Moves {

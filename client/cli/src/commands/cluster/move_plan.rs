@@ -19,7 +19,7 @@ const MOVE_COLUMNS: &[Column] = &[
     Column::text("partition"),
     Column::text("replicas"),
     Column::text("new_replicas"),
-    Column::number("copied_bytes"),
+    Column::number("copied_bytes").titled("to copy"),
 ];
 
 const BROKER_COLUMNS: &[Column] = &[
@@ -35,7 +35,7 @@ const DISK_COLUMNS: &[Column] = &[
     Column::number("broker"),
     Column::text("log_dir"),
     Column::text("new_log_dir"),
-    Column::number("copied_bytes"),
+    Column::number("copied_bytes").titled("to copy"),
 ];
 
 /// The planned moves between brokers, and between the log directories of each broker.
@@ -110,7 +110,7 @@ impl<'a> Plan<'a> {
 
     /// Prints the moves, and the load of each broker before and after them.
     pub(super) fn print(&self, out: &mut (dyn Write + Send)) -> io::Result<()> {
-        let mut disks = Listing::new(DISK_COLUMNS);
+        let mut disks = Listing::new(DISK_COLUMNS).whole();
         for (id, moves) in &self.disks {
             for DiskMove { partition, bytes, from, to } in moves {
                 let copied = Cell::bytes((*bytes).try_into().ok());
@@ -170,7 +170,7 @@ impl<'a> Plan<'a> {
 
 fn moves_listing(moves: &[Move]) -> Listing {
     let listed = |ids: &[NodeId]| ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(",");
-    let mut listing = Listing::new(MOVE_COLUMNS);
+    let mut listing = Listing::new(MOVE_COLUMNS).whole();
     for one in moves {
         let [before, after] =
             [&one.partition.replicas, &one.replicas].map(|ids| listed(ids).into());
@@ -185,7 +185,7 @@ fn loads_listing(
     after: &BTreeMap<NodeId, Load>,
     has_traffic: bool,
 ) -> Listing {
-    let mut listing = Listing::new(BROKER_COLUMNS);
+    let mut listing = Listing::new(BROKER_COLUMNS).whole();
     for ((id, before), after) in before.iter().zip(after.values()) {
         listing.row([
             (*id).into(),

@@ -74,9 +74,9 @@ pub struct Plan {
 
 const COLUMNS: &[Column] = &[
     Column::text("quantity"),
-    Column::number("value"),
+    Column::number("value").essential(),
     Column::text("unit").wide(),
-    Column::text("arithmetic"),
+    Column::prose("arithmetic"),
 ];
 
 impl Plan {
@@ -260,7 +260,8 @@ impl Sheet {
         let mut listing = Listing::new(COLUMNS);
         for Step { quantity, amount, arithmetic } in self.steps {
             let value = Cell::shown(amount.value as u64, amount.to_string());
-            listing.row([quantity.into(), value, amount.unit.name().into(), arithmetic.into()]);
+            let quantity = Cell::from(quantity).on_terminal(quantity.replace('_', " "));
+            listing.row([quantity, value, amount.unit.name().into(), arithmetic.into()]);
         }
         listing
     }

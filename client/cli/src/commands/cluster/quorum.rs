@@ -25,9 +25,9 @@ pub struct Quorum {
 
 const COLUMNS: &[Column] = &[
     Column::number("node"),
-    Column::text("role"),
+    Column::text("role").essential(),
     Column::number("end_offset"),
-    Column::number("lag"),
+    Column::number("lag").essential(),
     Column::number("last_fetch_ms_ago"),
     Column::number("last_caught_up_ms_ago"),
 ];

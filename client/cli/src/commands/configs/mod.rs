@@ -15,7 +15,7 @@ pub(super) use verbs::{Config, Owner};
 
 const COLUMNS: &[Column] = &[
     Column::text("key"),
-    Column::text("value"),
+    Column::prose("value").essential(),
     Column::text("source"),
     Column::text("read_only").wide(),
     Column::text("sensitive").wide(),
@@ -60,7 +60,7 @@ pub(super) fn listing<'a>(configs: impl Iterator<Item = &'a ConfigEntry>) -> Lis
 fn shown(config: &ConfigEntry) -> Cell {
     match &config.value {
         None if config.sensitive => Cell::shown(None::<&str>, "(secret)"),
-        value => value.as_deref().into(),
+        value => Cell::setting(&config.name, value.as_deref()),
     }
 }
 

@@ -10,12 +10,12 @@ const REUSED_FOR: std::time::Duration = std::time::Duration::from_secs(1);
 
 /// The columns of [`backlog_cells`].
 pub(crate) const BACKLOG_COLUMNS: [Column; 6] = [
-    Column::text("pace"),
-    Column::number("oldest_unread_ms"),
-    Column::number("stalled_ms"),
-    Column::number("catch_up_ms"),
+    Column::text("pace").essential(),
+    Column::number("oldest_unread_ms").titled("behind by"),
+    Column::number("stalled_ms").minor(),
+    Column::number("catch_up_ms").titled("catches up"),
     Column::number("expires_ms"),
-    Column::number("deleted_unread"),
+    Column::number("deleted_unread").minor(),
 ];
 
 /// Returns the backlogs of these groups, or of all groups, as far as they are known.

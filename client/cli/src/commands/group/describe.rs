@@ -30,33 +30,33 @@ pub struct Describe {
 
 const PARTITIONS: &[Column] = &[
     Column::text("topic"),
-    Column::number("partition"),
-    Column::number("committed_offset"),
-    Column::number("start_offset").wide(),
-    Column::number("end_offset"),
-    Column::number("lag"),
-    Column::text("member_id"),
-    Column::text("instance_id"),
-    Column::text("client_id"),
+    Column::number("partition").essential(),
+    Column::number("committed_offset").titled("committed"),
+    Column::number("start_offset").titled("start").wide(),
+    Column::number("end_offset").titled("end"),
+    Column::number("lag").essential(),
+    Column::text("member_id").titled("member").minor(),
+    Column::text("instance_id").titled("instance").minor(),
+    Column::text("client_id").titled("client"),
     Column::text("host"),
-    Column::text("metadata").wide(),
+    Column::prose("metadata").wide(),
 ];
 const MEMBERS: &[Column] = &[
-    Column::text("member_id"),
-    Column::text("instance_id"),
-    Column::text("client_id"),
+    Column::text("member_id").titled("member").minor(),
+    Column::text("instance_id").titled("instance").minor(),
+    Column::text("client_id").titled("client"),
     Column::text("host"),
     Column::number("partitions"),
-    Column::text("assignment"),
+    Column::prose("assignment").essential(),
 ];
 const TASKS: &[Column] = &[
-    Column::text("member_id"),
+    Column::text("member_id").titled("member").minor(),
     Column::text("process_id").wide(),
-    Column::text("client_id"),
+    Column::text("client_id").titled("client"),
     Column::text("host"),
-    Column::text("active_tasks"),
-    Column::text("standby_tasks"),
-    Column::text("warmup_tasks"),
+    Column::prose("active_tasks").titled("active").essential(),
+    Column::prose("standby_tasks").titled("standby"),
+    Column::prose("warmup_tasks").titled("warm-up"),
 ];
 
 impl Describe {

@@ -45,15 +45,18 @@ pub struct Lag {
 const GROUPS: &[Column] = &{
     let [pace, age, stalled, catch_up, expires, deleted] = BACKLOG_COLUMNS;
     let [group, state] = [Column::text("group"), Column::text("state")];
-    let [members, partitions, lag] =
-        [Column::number("members"), Column::number("partitions"), Column::number("lag")];
+    let [members, partitions, lag] = [
+        Column::number("members").minor(),
+        Column::number("partitions").minor(),
+        Column::number("lag").essential(),
+    ];
     [
         group,
         state,
         members,
         partitions,
         lag,
-        Column::number("worst_partition_lag").wide(),
+        Column::number("worst_partition_lag").titled("worst lag").wide(),
         pace,
         age,
         stalled,
@@ -66,16 +69,16 @@ const TOPICS: &[Column] = &{
     let [pace, age, stalled, catch_up, expires, deleted] = BACKLOG_COLUMNS;
     let [group, topic, partitions, lag] = [
         Column::text("group"),
-        Column::text("topic"),
-        Column::number("partitions"),
-        Column::number("lag"),
+        Column::text("topic").essential(),
+        Column::number("partitions").minor(),
+        Column::number("lag").essential(),
     ];
     [
         group,
         topic,
         partitions,
         lag,
-        Column::number("worst_partition_lag").wide(),
+        Column::number("worst_partition_lag").titled("worst lag").wide(),
         pace,
         age,
         stalled,

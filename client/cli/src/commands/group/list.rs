@@ -29,10 +29,10 @@ pub struct List {
 
 const COLUMNS: &[Column] = &[
     Column::text("group"),
-    Column::text("state"),
+    Column::text("state").essential(),
     Column::text("type"),
-    Column::text("protocol_type"),
-    Column::number("coordinator"),
+    Column::text("protocol_type").titled("protocol").minor(),
+    Column::number("coordinator").minor(),
 ];
 
 impl List {

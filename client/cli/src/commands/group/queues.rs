@@ -7,16 +7,16 @@ use crate::output::{Cell, Column, Listing, Page};
 
 const PARTITIONS: &[Column] = &[
     Column::text("topic"),
-    Column::number("partition"),
-    Column::number("start_offset"),
-    Column::number("lag"),
+    Column::number("partition").essential(),
+    Column::number("start_offset").titled("start").minor(),
+    Column::number("lag").essential(),
     Column::number("members"),
     Column::number("held"),
     Column::number("waiting"),
     Column::number("blocked"),
-    Column::number("archiving"),
+    Column::number("archiving").minor(),
 ];
-const REASONS: &[Column] = &[Column::text("partition"), Column::text("reason")];
+const REASONS: &[Column] = &[Column::text("partition"), Column::prose("reason").essential()];
 
 /// Adds the partitions to a page, and the reasons why their records are unfinished.
 pub(super) fn add(page: Page, group: &GroupDescription, queues: &Queues) -> Page {

@@ -64,7 +64,7 @@ const COLUMNS: &[Column] = &[
     Column::number("partition"),
     Column::number("prior_offset"),
     Column::number("new_offset"),
-    Column::text("note"),
+    Column::prose("note"),
 ];
 
 impl Seek {
@@ -170,7 +170,7 @@ fn offsets(committed: &GroupOffsets) -> BTreeMap<TopicPartition, Offset> {
 }
 
 fn listing(moves: &[Move]) -> Listing {
-    let mut listing = Listing::new(COLUMNS);
+    let mut listing = Listing::new(COLUMNS).whole();
     for m in moves {
         listing.row([
             (&m.partition.topic).into(),

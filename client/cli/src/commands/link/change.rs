@@ -59,7 +59,11 @@ pub struct Leave {
     change: Change,
 }
 
-const CHECKS: &[Column] = &[Column::text("check"), Column::text("passed"), Column::text("detail")];
+const CHECKS: &[Column] = &[
+    Column::text("check"),
+    Column::text("passed").essential(),
+    Column::prose("detail").essential(),
+];
 
 impl Switch {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {

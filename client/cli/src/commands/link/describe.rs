@@ -32,23 +32,23 @@ pub struct Describe {
 
 const TOPICS: &[Column] = &[
     Column::text("topic"),
-    Column::text("state"),
-    Column::text("begun_or_switched").wide(),
+    Column::text("state").essential(),
+    Column::text("begun_or_switched").titled("since").wide(),
     Column::number("partitions"),
-    Column::number("lag"),
-    Column::text("problem"),
+    Column::number("lag").essential(),
+    Column::prose("problem"),
 ];
 const PARTITIONS: &[Column] = &[
     Column::text("topic"),
-    Column::number("partition"),
-    Column::text("state"),
-    Column::number("end_offset"),
-    Column::number("source_end_offset"),
-    Column::number("lag"),
-    Column::text("problem"),
+    Column::number("partition").essential(),
+    Column::text("state").essential(),
+    Column::number("end_offset").titled("end").minor(),
+    Column::number("source_end_offset").titled("source end").minor(),
+    Column::number("lag").essential(),
+    Column::prose("problem"),
 ];
-const PROBLEMS: &[Column] = &[Column::text("problem")];
-const EVENTS: &[Column] = &[Column::text("event")];
+const PROBLEMS: &[Column] = &[Column::prose("problem")];
+const EVENTS: &[Column] = &[Column::prose("event")];
 
 impl Describe {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {

@@ -22,9 +22,9 @@ const COLUMNS: &[Column] = &[
     Column::text("link"),
     Column::text("source"),
     Column::text("source_cluster").wide(),
-    Column::text("state"),
+    Column::text("state").essential(),
     Column::number("topics"),
-    Column::number("lag"),
+    Column::number("lag").essential(),
     Column::number("problems"),
 ];
 

@@ -8,7 +8,7 @@ use protocol::extension::DescribeQuotaUsage;
 use super::{CONNECTIONS, FETCHED, MUTATIONS, PARTITIONS, PRODUCED, REQUEST_TIME, STORAGE};
 use crate::brokers::BrokerArgs;
 use crate::failure::{Failure, Outcome};
-use crate::output::{Cell, Column, Listing, OutputArgs};
+use crate::output::{Cell, Column, Listing, OutputArgs, Tone};
 
 /// The arguments.
 #[derive(Debug, Args)]
@@ -29,20 +29,23 @@ const COLUMNS: &[Column] = &[
     Column::text("topic"),
     Column::number("produce_bytes_s"),
     Column::number("fetch_bytes_s"),
-    Column::number("request_time_percent"),
+    Column::number("request_time_percent").titled("request time %"),
     Column::number("mutations_s"),
     Column::number("connections_s"),
     Column::number("storage_bytes"),
     Column::number("partitions"),
 ];
 
+/// The use of a quota from which a terminal highlights it.
+const NEARLY_USED_PERCENT: i64 = 90;
+
 const USAGE: &[Column] = &[
     Column::text("entity"),
-    Column::text("quota"),
-    Column::number("broker"),
+    Column::text("quota").essential(),
+    Column::number("broker").essential(),
     Column::number("limit"),
     Column::number("used"),
-    Column::number("used_percent"),
+    Column::number("used_percent").titled("use").essential(),
     Column::number("throttled_ms"),
 ];
 
@@ -51,7 +54,7 @@ impl List {
         if self.usage {
             return self.list_usage(out).await;
         }
-        let mut listing = Listing::new(COLUMNS);
+        let mut listing = Listing::new(COLUMNS).whole();
         for (entity, values) in self.brokers.admin()?.describe_quotas(&[]).await? {
             let named = |kind: &str| {
                 let part = entity.iter().find(|(found, _)| found == kind);
@@ -97,14 +100,15 @@ impl List {
                     Cell::shown(value, value.to_string())
                 }
             };
-            let percent = ((100.0 * used / limit).round() as i64).into();
+            let percent = (100.0 * used / limit).round() as i64;
             listing.row([
                 it.entity().into(),
                 it.key.as_str().into(),
                 broker.into(),
                 amount(limit),
                 amount(used),
-                percent,
+                Cell::from(percent)
+                    .toned((percent >= NEARLY_USED_PERCENT).then_some(Tone::Warning)),
                 Cell::span(Some(it.throttled_ms)),
             ]);
         }

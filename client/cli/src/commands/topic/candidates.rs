@@ -38,7 +38,7 @@ pub(super) async fn list(
             ends.extend(held.end.map(|end| ((held.partition, *broker), end)));
         }
     }
-    let mut listing = Listing::new(COLUMNS);
+    let mut listing = Listing::new(COLUMNS).whole();
     for of in partitions {
         let known = |id: &NodeId| ends.get(&(of.clone(), *id)).copied();
         let all = replicas(view, of);

@@ -51,10 +51,10 @@ pub struct Purge {
 
 const COLUMNS: &[Column] = &[
     Column::text("name"),
-    Column::number("partitions"),
+    Column::number("partitions").minor(),
     Column::number("size_bytes"),
-    Column::text("deleted"),
-    Column::text("kept_until"),
+    Column::text("deleted").minor(),
+    Column::text("kept_until").essential(),
     Column::text("id"),
 ];
 

@@ -6,13 +6,14 @@ use std::io::Write;
 use clap::Args;
 use client::admin::{Admin, ConfigEntry, ConfigSource, Extent, Isolation, OffsetAt, Resource};
 use client::cluster::Topic;
+use client::health::Replicas;
 use protocol::ids::TopicPartition;
 
 use super::{Selection, facts, with_nearest};
 use crate::brokers::BrokerArgs;
 use crate::commands::configs;
 use crate::failure::{Failure, Outcome};
-use crate::output::{Cell, Column, Listing, OutputArgs, OutputFormat, Page};
+use crate::output::{Cell, Column, Listing, OutputArgs, OutputFormat, Page, Tone};
 
 /// The arguments.
 #[derive(Debug, Args)]
@@ -25,27 +26,35 @@ pub struct Describe {
     /// Only the settings, including defaults
     #[arg(short, long)]
     configs: bool,
+    /// Add the size and the traffic of each partition, as a terminal and `-o wide` do
+    #[arg(long, conflicts_with = "configs")]
+    rates: bool,
     #[command(flatten)]
     output: OutputArgs,
     #[command(flatten)]
     brokers: BrokerArgs,
 }
 
-/// All columns except for the size.
-const PARTITIONS: &[Column] = WITH_SIZES.split_at(WITH_SIZES.len() - 1).0;
-/// All columns. Sizes are only fetched with `--partitions`, since a broker has to check each segment of a partition.
-const WITH_SIZES: &[Column] = &[
+/// The columns without the size and the rates, for which a broker has to check each segment of a partition.
+const PARTITIONS: &[Column] = WITH_RATES.split_at(WITH_RATES.len() - 3).0;
+const WITH_SIZES: &[Column] = WITH_RATES.split_at(WITH_RATES.len() - 2).0;
+const WITH_RATES: &[Column] = &[
     Column::number("partition"),
-    Column::number("leader"),
-    Column::number("leader_epoch"),
+    Column::number("leader").essential(),
+    Column::number("leader_epoch").titled("epoch").minor(),
     Column::text("replicas"),
-    Column::text("in_sync_replicas"),
-    Column::text("offline_replicas").wide(),
-    Column::number("start_offset"),
-    Column::number("last_stable_offset").wide(),
-    Column::number("end_offset"),
+    Column::text("in_sync_replicas").titled("in sync").essential(),
+    Column::text("offline_replicas").titled("offline").wide(),
+    Column::number("start_offset").titled("start"),
+    Column::number("last_stable_offset").titled("last stable").wide(),
+    Column::number("end_offset").titled("end").essential(),
     Column::number("size_bytes"),
+    Column::number("in_bytes_s").essential(),
+    Column::number("out_bytes_s"),
 ];
+
+/// The write rate below which no partition counts as hot, in bytes per second.
+const HOT_RATE_MIN: u64 = 16 << 10;
 
 impl Describe {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
@@ -98,13 +107,28 @@ impl Describe {
         all.iter().filter(move |config| everything || config.source != ConfigSource::Default)
     }
 
+    fn columns(&self) -> &'static [Column] {
+        if self.rates || self.output.is_on_screen() || self.output.format == OutputFormat::Wide {
+            WITH_RATES
+        } else if self.partitions {
+            WITH_SIZES
+        } else {
+            PARTITIONS
+        }
+    }
+
     async fn partitions(
         &self,
         admin: &Admin,
         topic: &Topic,
         outcome: &mut Outcome,
     ) -> Result<Listing, Failure> {
-        let extents = facts::extents(admin, &[topic]).await?;
+        let columns = self.columns();
+        let topics = [topic];
+        let measured = if columns.len() > PARTITIONS.len() { &topics[..] } else { &[] };
+        let (extents, on_leaders) =
+            tokio::join!(facts::extents(admin, &topics), facts::on_leaders(admin, measured));
+        let extents = extents?;
         let is_unknown = |of: &TopicPartition| extents.get(of).is_none_or(|it| it.end.is_none());
         if let Some(of) = topic.topic_partitions().find(is_unknown) {
             outcome.failed(Failure::unknown_end(&of));
@@ -113,30 +137,41 @@ impl Describe {
             OutputFormat::Table => BTreeMap::new(),
             _ => last_stable(admin, extents.keys()).await?,
         };
-        let sizes = match self.partitions {
-            true => Some(facts::sizes_on_leaders(admin, &[topic]).await),
-            false => None,
-        };
-        let mut listing = Listing::new(if sizes.is_some() { WITH_SIZES } else { PARTITIONS });
+        let written = on_leaders.values().filter_map(|it| Some(it.traffic?.bytes_in)).sum();
+        let mut listing = Listing::new(columns);
         for partition in &topic.partitions {
             let of = TopicPartition { topic: topic.name.clone(), partition: partition.index };
             let Extent { start, end } = extents.get(&of).copied().unwrap_or_default();
-            let mut row: Vec<Cell> = vec![
+            let on_leader = on_leaders.get(&of);
+            let traffic = on_leader.and_then(|it| it.traffic);
+            let is_hot =
+                traffic.is_some_and(|it| is_hot(it.bytes_in, written, topic.partitions.len()));
+            let is_behind = !Replicas::of(partition).are_all_in_sync();
+            let row = [
                 partition.index.into(),
                 partition.leader.into(),
                 partition.leader_epoch.into(),
                 partition.replicas.as_slice().into(),
-                partition.in_sync.as_slice().into(),
+                Cell::from(partition.in_sync.as_slice()).toned(is_behind.then_some(Tone::Warning)),
                 partition.offline.as_slice().into(),
                 start.into(),
                 stable.get(&of).copied().into(),
                 end.into(),
+                Cell::bytes(on_leader.map(|it| it.size_bytes)),
+                Cell::bytes(traffic.map(|it| it.bytes_in as i64))
+                    .toned(is_hot.then_some(Tone::Warning)),
+                Cell::bytes(traffic.map(|it| it.bytes_out as i64)),
             ];
-            row.extend(sizes.as_ref().map(|sizes| Cell::bytes(sizes.get(&of).copied())));
-            listing.row(row);
+            listing.row(row.into_iter().take(columns.len()));
         }
         Ok(listing)
     }
+}
+
+/// Returns whether a partition is written more than twice as fast as the others of its topic, on average.
+fn is_hot(rate: u64, of_topic: u64, partitions: usize) -> bool {
+    let of_others = (of_topic - rate).checked_div(partitions as u64 - 1);
+    rate >= HOT_RATE_MIN && of_others.is_some_and(|mean| rate > 2 * mean)
 }
 
 /// Returns the last stable offset of each partition.

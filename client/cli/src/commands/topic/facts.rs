@@ -79,15 +79,25 @@ fn by_leader(topics: &[&Topic]) -> BTreeMap<NodeId, Vec<TopicPartition>> {
     led
 }
 
-/// Returns the size of each partition on its leader. Sizes that a broker does not report are left out, since the rest
-/// is still worth printing.
+/// Returns the replica of each partition on its leader. Replicas that a broker does not report are left out, since the
+/// rest is still worth printing.
+pub(crate) async fn on_leaders(
+    admin: &Admin,
+    topics: &[&Topic],
+) -> BTreeMap<TopicPartition, LogDirPartition> {
+    let led = by_leader(topics);
+    let asking = led.iter().map(|(leader, partitions)| admin.log_dirs_with(*leader, partitions));
+    let dirs = join_all(asking).await.into_iter().filter_map(Result::ok).flatten();
+    let replicas = dirs.filter_map(|(_, dir)| dir.ok()).flat_map(|dir| dir.partitions);
+    replicas.filter(|it| !it.is_future).map(|it| (it.partition.clone(), it)).collect()
+}
+
+/// Returns the size of each partition on its leader, as far as it is known.
 pub(crate) async fn sizes_on_leaders(
     admin: &Admin,
     topics: &[&Topic],
 ) -> BTreeMap<TopicPartition, i64> {
-    let led = by_leader(topics);
-    let asking = led.iter().map(|(leader, partitions)| admin.sizes_on(*leader, partitions));
-    join_all(asking).await.into_iter().filter_map(Result::ok).flatten().collect()
+    on_leaders(admin, topics).await.into_iter().map(|(of, it)| (of, it.size_bytes)).collect()
 }
 
 /// Returns the committed offsets or start offsets of all groups that the user may describe. Groups that cannot be read are left out.

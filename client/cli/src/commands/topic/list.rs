@@ -13,7 +13,7 @@ use regex::Regex;
 use super::facts::{self, Reassignments, TopicConfigs};
 use crate::brokers::BrokerArgs;
 use crate::failure::{Failure, Outcome};
-use crate::output::{Cell, Column, Listing, OutputArgs};
+use crate::output::{Cell, Column, Listing, OutputArgs, Tone};
 
 /// The arguments.
 #[derive(Debug, Args)]
@@ -135,7 +135,7 @@ impl List {
 fn row(topic: &Topic, sizes: Option<&BTreeMap<TopicName, i64>>) -> Vec<Cell> {
     let mut row = vec![
         (&topic.name).into(),
-        topic.partitions.len().into(),
+        partitions(topic),
         replicas(topic).into(),
         topic.internal.into(),
         topic.id.to_string().into(),
@@ -144,6 +144,17 @@ fn row(topic: &Topic, sizes: Option<&BTreeMap<TopicName, i64>>) -> Vec<Cell> {
         row.insert(3, Cell::bytes(Some(sizes.get(&topic.name).copied().unwrap_or(0))));
     }
     row
+}
+
+/// Returns the number of partitions. A terminal also shows how many have no leader.
+fn partitions(topic: &Topic) -> Cell {
+    let count = topic.partitions.len();
+    match topic.partitions.iter().filter(|one| Replicas::of(one).is_offline(|_| false)).count() {
+        0 => count.into(),
+        offline => Cell::from(count)
+            .on_terminal(format!("{offline} of {count} offline"))
+            .toned(Some(Tone::Bad)),
+    }
 }
 
 /// Returns the replication factor of a topic, or the highest one if its partitions differ.

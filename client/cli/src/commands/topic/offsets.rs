@@ -68,14 +68,14 @@ impl When {
 
 const EXTENTS: &[Column] = &[
     Column::text("topic"),
-    Column::number("partition"),
+    Column::number("partition").essential(),
     Column::number("start_offset"),
-    Column::number("end_offset"),
+    Column::number("end_offset").essential(),
 ];
 const ONE: &[Column] = &[
     Column::text("topic"),
-    Column::number("partition"),
-    Column::number("offset"),
+    Column::number("partition").essential(),
+    Column::number("offset").essential(),
     Column::number("timestamp"),
     Column::number("leader_epoch").wide(),
 ];

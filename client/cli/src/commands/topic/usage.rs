@@ -30,14 +30,14 @@ pub struct Usage {
 const TOPICS: &[Column] = &[
     Column::text("topic"),
     Column::number("replicas"),
-    Column::number("size_bytes"),
-    Column::number("largest_bytes"),
+    Column::number("size_bytes").essential(),
+    Column::number("largest_bytes").titled("largest replica"),
 ];
 const PARTITIONS: &[Column] = &[
     Column::text("topic"),
-    Column::number("partition"),
-    Column::number("broker"),
-    Column::number("size_bytes"),
+    Column::number("partition").essential(),
+    Column::number("broker").essential(),
+    Column::number("size_bytes").essential(),
     Column::number("offset_lag"),
     Column::text("log_dir").wide(),
 ];

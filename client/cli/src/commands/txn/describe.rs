@@ -24,7 +24,7 @@ pub struct Describe {
     brokers: BrokerArgs,
 }
 
-const PARTITIONS: &[Column] = &[Column::text("topic"), Column::number("partition")];
+const PARTITIONS: &[Column] = &[Column::text("topic"), Column::number("partition").essential()];
 
 impl Describe {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {

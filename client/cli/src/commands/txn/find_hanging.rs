@@ -44,8 +44,8 @@ const COLUMNS: &[Column] = &[
     Column::number("producer_epoch").wide(),
     Column::number("coordinator_epoch").wide(),
     Column::number("start_offset"),
-    Column::text("last_timestamp"),
-    Column::text("ended_by"),
+    Column::text("last_timestamp").titled("last write"),
+    Column::text("ended_by").titled("end it with"),
 ];
 
 impl FindHanging {
@@ -71,7 +71,7 @@ impl FindHanging {
             .filter_map(|(of, producers)| Some((of, outcome.note(producers)?)));
         let idle_since = self.open_for.as_ref().map(|idle| before_now(idle.0));
         let open = open_transactions(answered, idle_since.unwrap_or(TimestampMs(i64::MAX)));
-        let mut listing = Listing::new(COLUMNS);
+        let mut listing = Listing::new(COLUMNS).whole();
         for hanging in admin.find_hanging(open, idle_since.unwrap_or(before_now(RECENT))).await? {
             listing.row(row(&hanging));
         }

@@ -59,9 +59,9 @@ const STATES: [&str; 7] = [
 const COLUMNS: &[Column] = &[
     Column::text("transactional_id"),
     Column::number("producer_id"),
-    Column::text("state"),
-    Column::number("coordinator"),
-    Column::number("open_for_ms"),
+    Column::text("state").essential(),
+    Column::number("coordinator").minor(),
+    Column::number("open_for_ms").essential(),
 ];
 
 impl List {

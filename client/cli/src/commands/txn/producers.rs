@@ -31,13 +31,13 @@ pub struct Producers {
 
 const COLUMNS: &[Column] = &[
     Column::text("topic"),
-    Column::number("partition"),
-    Column::number("producer_id"),
-    Column::number("producer_epoch"),
-    Column::number("last_sequence"),
-    Column::text("last_timestamp"),
-    Column::number("coordinator_epoch"),
-    Column::number("transaction_start_offset"),
+    Column::number("partition").essential(),
+    Column::number("producer_id").titled("producer").essential(),
+    Column::number("producer_epoch").titled("epoch").minor(),
+    Column::number("last_sequence").titled("sequence").minor(),
+    Column::text("last_timestamp").titled("last write"),
+    Column::number("coordinator_epoch").minor(),
+    Column::number("transaction_start_offset").titled("open from").essential(),
 ];
 
 impl Producers {

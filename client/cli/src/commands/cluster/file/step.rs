@@ -59,8 +59,8 @@ const COLUMNS: &[Column] = &[
     Column::text("kind"),
     Column::text("action"),
     Column::text("key"),
-    Column::text("before"),
-    Column::text("after"),
+    Column::prose("before"),
+    Column::prose("after"),
 ];
 
 /// The text in place of a secret.
@@ -79,11 +79,11 @@ struct Row {
 
 /// Returns a table with a row for each change.
 pub(super) fn listing(steps: &[Step]) -> Listing {
-    let mut listing = Listing::new(COLUMNS);
+    let mut listing = Listing::new(COLUMNS).whole();
     for Row { name, kind, action, key, before, after } in steps.iter().flat_map(Step::rows) {
-        let cells: [Cell; 6] =
-            [name.into(), kind.into(), action.into(), key.into(), before.into(), after.into()];
-        listing.row(cells);
+        let [before, after] = [before, after]
+            .map(|value| Cell::setting(key.as_deref().unwrap_or_default(), value.as_deref()));
+        listing.row([name.into(), kind.into(), action.into(), key.into(), before, after]);
     }
     listing
 }

@@ -87,12 +87,12 @@ struct Sum {
 
 const COLUMNS: &[Column] = &[
     Column::text("client"),
-    Column::number("key"),
-    Column::text("api"),
+    Column::number("key").minor(),
+    Column::text("api").essential(),
     Column::number("version"),
-    Column::number("requests"),
-    Column::number("request_bytes"),
-    Column::number("mean_us"),
+    Column::number("requests").essential(),
+    Column::number("request_bytes").titled("sent"),
+    Column::number("mean_us").titled("mean time"),
 ];
 
 impl Summary {

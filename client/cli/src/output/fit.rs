@@ -1,0 +1,107 @@
+//! The fit of a table: the columns that a terminal has room for, and their widths.
+
+/// The spaces between columns.
+pub(super) const GAP: usize = 2;
+
+/// An ordinary column is hidden rather than squeezing others below this width.
+const COMFORTABLE: usize = 30;
+/// A minor column is hidden rather than squeezing others below this width.
+const GENEROUS: usize = 50;
+
+/// The claim of a column to room, the strongest first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Rank {
+    /// The table is useless without it.
+    Essential,
+    /// One of its cells shows a problem.
+    Alarming,
+    Ordinary,
+    Minor,
+    /// None of its cells has a value, so it is shown only if the whole table fits.
+    Blank,
+}
+
+/// The room that a column needs.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Need {
+    pub(super) rank: Rank,
+    /// The least width at which it is readable; at most `full`.
+    pub(super) least: usize,
+    /// The width of its longest cell or its heading.
+    pub(super) full: usize,
+    /// True if it loses nothing when it is narrow, because its cells wrap.
+    pub(super) wraps: bool,
+}
+
+/// Returns the width of each column, which is 0 for a hidden one. Returns `None` if the essential
+/// columns do not fit into `room`.
+pub(super) fn widths(needs: &[Need], room: usize) -> Option<Vec<usize>> {
+    let kept = kept(needs, room)?;
+    let mut widths = vec![0; needs.len()];
+    for at in &kept {
+        widths[*at] = needs[*at].least;
+    }
+    // The narrowest column grows first, and names grow before text that can wrap.
+    for _ in total(needs, &kept, 0)..room {
+        let squeezed = kept.iter().filter(|at| widths[**at] < needs[**at].full);
+        let next =
+            squeezed.min_by_key(|at| (needs[**at].wraps || widths[**at] >= GENEROUS, widths[**at]));
+        let Some(at) = next else { break };
+        widths[*at] += 1;
+    }
+    Some(widths)
+}
+
+/// Admits the columns by rank, and from the left within a rank.
+fn kept(needs: &[Need], room: usize) -> Option<Vec<usize>> {
+    let of = |rank| (0..needs.len()).filter(move |at| needs[*at].rank == rank);
+    let all = Vec::from_iter(0..needs.len());
+    if total(needs, &all, usize::MAX) <= room {
+        return Some(all);
+    }
+    let mut kept = Vec::from_iter(of(Rank::Essential).chain(of(Rank::Alarming)));
+    if total(needs, &kept, 0) > room {
+        return None;
+    }
+    for (rank, limit) in [(Rank::Ordinary, COMFORTABLE), (Rank::Minor, GENEROUS)] {
+        for at in of(rank) {
+            kept.push(at);
+            if total(needs, &kept, limit) > room {
+                kept.pop();
+            }
+        }
+    }
+    Some(kept)
+}
+
+/// Returns the width of these columns, if each is squeezed to `limit` as far as it can be.
+fn total(needs: &[Need], kept: &[usize], limit: usize) -> usize {
+    let each = kept.iter().map(|at| limit.clamp(needs[*at].least, needs[*at].full) + GAP);
+    each.sum::<usize>().saturating_sub(GAP)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn rigid(rank: Rank, width: usize) -> Need {
+        Need { rank, least: width, full: width, wraps: false }
+    }
+
+    #[test]
+    fn the_least_important_columns_go_first() {
+        let ranks = [Rank::Essential, Rank::Blank, Rank::Minor, Rank::Ordinary, Rank::Alarming];
+        let needs = ranks.map(|rank| rigid(rank, 8));
+        assert_eq!(widths(&needs, 48), Some(vec![8, 8, 8, 8, 8]));
+        assert_eq!(widths(&needs, 47), Some(vec![8, 0, 8, 8, 8]));
+        assert_eq!(widths(&needs, 37), Some(vec![8, 0, 0, 8, 8]));
+        assert_eq!(widths(&needs, 27), Some(vec![8, 0, 0, 0, 8]));
+        assert_eq!(widths(&needs, 17), None);
+    }
+
+    #[test]
+    fn one_long_name_does_not_push_the_numbers_out() {
+        let name = Need { full: 249, ..rigid(Rank::Essential, 16) };
+        assert_eq!(widths(&[name, rigid(Rank::Ordinary, 10)], 80), Some(vec![68, 10]));
+    }
+}
