@@ -183,6 +183,7 @@ fn add(mut one: ClientActivity, other: ClientActivity) -> ClientActivity {
         connections: one.connections.saturating_add(other.connections),
         requests: one.requests.saturating_add(other.requests),
         idle_ms: one.idle_ms.min(other.idle_ms),
+        last_write_ms: one.last_write_ms.into_iter().chain(other.last_write_ms).min(),
         throttled_ms: one.throttled_ms.max(other.throttled_ms),
         is_throttled: one.is_throttled || other.is_throttled,
         last_error: one

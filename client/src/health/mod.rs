@@ -1,12 +1,26 @@
-//! The rules for the health of partitions and the lag of groups, which the commands and the web console share.
+//! The rules for the health of partitions, the lag of groups and the [`Verdict`] about pipelines, which the commands, the web console
+//! and the metrics share.
 //!
 //! The rules are pure: a caller collects the facts from a [`Cluster`](crate::Cluster) or from a broker's own metadata. Brokers measure
 //! the lag as a time, and [`Backlog::pace`](protocol::extension::Backlog::pace) judges it.
 
+mod groups;
 mod lag;
+mod pipelines;
+mod problem;
+mod refusals;
 mod replicas;
+mod rhythm;
+mod silence;
+#[cfg(test)]
+mod tests;
 mod verdict;
+mod words;
 
 pub use self::lag::{lag, unread};
+pub use self::pipelines::PipelineFacts;
+pub use self::problem::{Problem, ProblemKind};
 pub use self::replicas::{Condition, Replicas};
+pub use self::rhythm::is_steady;
+pub use self::silence::SILENCE_REPORTED_MS_MAX;
 pub use self::verdict::{Finding, Severity, Verdict};

@@ -5,7 +5,7 @@
 pub struct Verdict {
     /// The findings, the most severe first.
     pub findings: Vec<Finding>,
-    /// One sentence for a cluster without problems, such as `No client has written records yet.`
+    /// The text for a cluster without problems, such as `The cluster is healthy. No client is writing records at the moment.`
     pub summary: String,
 }
 

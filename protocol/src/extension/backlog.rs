@@ -8,6 +8,9 @@ const STUCK_AFTER_MS: i64 = 60_000;
 /// The time without members and commits after which a group counts as abandoned.
 const ABANDONED_AFTER_MS: i64 = 24 * 3_600_000;
 
+/// The time for which a group counts as troubled after it has lost records and moved on.
+const LOSS_REPORTED_MS: i64 = 3_600_000;
+
 messages! {
     /// Asks a broker for the backlogs of the groups that it coordinates.
     #[derive(Debug, Default)]
@@ -27,6 +30,12 @@ messages! {
         members: i32,
         /// The time since the group last had a member or committed an offset.
         idle_ms: i64,
+        /// True if the group is known to have been active for only a few seconds.
+        is_brief: bool,
+        /// False if the topic is assigned to members, but the group has no offset in it. All its records then count as unread.
+        has_committed: bool,
+        /// The number of unread records.
+        lag: i64,
         /// The age of the oldest unread record, by its timestamp; `None` if everything was read.
         age_ms: Option<i64>,
         /// The longest time for which an offset has not advanced although records were waiting.
@@ -37,6 +46,10 @@ messages! {
         expires_ms: Option<i64>,
         /// The number of records that were deleted before the group had committed them, since its coordinator began to watch.
         deleted_unread: i64,
+        /// The time since the last such deletion.
+        lost_ms: Option<i64>,
+        /// True if the group has yet to move past records that it has lost.
+        is_in_gap: bool,
     }
 }
 
@@ -81,6 +94,12 @@ impl Backlog {
         }
     }
 
+    /// Returns whether the group is stuck or stopped, or has recently lost records. An abandoned group has no troubles.
+    pub fn is_troubled(&self) -> bool {
+        let has_lost = self.is_in_gap || self.lost_ms.is_some_and(|ago| ago < LOSS_REPORTED_MS);
+        self.idle_ms < ABANDONED_AFTER_MS && (has_lost || self.pace() >= Pace::Stopped)
+    }
+
     /// Combines the backlogs of one group into one, with the worst value of each field. Returns `None` if there are none.
     pub fn worst<'a>(all: impl IntoIterator<Item = &'a Self>) -> Option<Self> {
         all.into_iter().cloned().reduce(|one, other| Self {
@@ -93,6 +112,10 @@ impl Backlog {
             age_ms: one.age_ms.max(other.age_ms),
             expires_ms: one.expires_ms.into_iter().chain(other.expires_ms).min(),
             deleted_unread: one.deleted_unread.saturating_add(other.deleted_unread),
+            has_committed: one.has_committed && other.has_committed,
+            lag: one.lag.saturating_add(other.lag),
+            lost_ms: one.lost_ms.into_iter().chain(other.lost_ms).min(),
+            is_in_gap: one.is_in_gap || other.is_in_gap,
             ..one
         })
     }

@@ -24,6 +24,8 @@ messages! {
         requests: i64,
         /// The time since its last request, in milliseconds.
         idle_ms: i64,
+        /// The time since it last wrote records, in milliseconds; `None` if it has written none.
+        last_write_ms: Option<i64>,
         /// The total time for which quotas have held it back, in milliseconds.
         throttled_ms: i64,
         /// True if a quota has held it back within the last 10 seconds.
@@ -54,6 +56,8 @@ messages! {
         code: i16,
         /// The topic, if it is known; otherwise empty.
         topic: String,
+        /// The reason why a login has failed, such as `wrong password for PLAIN`; empty for other errors.
+        reason: String,
         /// The time since then, in milliseconds.
         age_ms: i64,
     }
@@ -111,11 +115,12 @@ impl ClientActivity {
 }
 
 impl std::fmt::Display for ClientError {
-    /// Writes the name of the error, and its topic or else its API.
+    /// Writes the name of the error, and its reason, its topic or else its API.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let name = crate::ErrorCode::from_code(self.code)
             .map_or("an unknown error", crate::ErrorCode::name);
         match crate::ApiKey::try_from(self.api) {
+            _ if !self.reason.is_empty() => write!(f, "{name}: {}", self.reason),
             Ok(api) if self.topic.is_empty() => write!(f, "{name} in {api:?}"),
             _ => write!(f, "{name} in {}", self.topic),
         }

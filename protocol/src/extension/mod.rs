@@ -7,6 +7,7 @@ mod backlog;
 mod budget;
 mod clients;
 mod codec;
+mod pipelines;
 mod queue;
 mod tail;
 mod trash;
@@ -24,6 +25,9 @@ pub use self::clients::{
     TopicActivity,
 };
 pub use self::codec::Reply;
+pub use self::pipelines::{
+    ClientName, DescribePipelines, Pipelines, Refusal, Rhythm, TopicWrites, Writer,
+};
 pub use self::queue::{DescribeQueues, Queue};
 pub use self::tail::{CommittedOffsets, DescribeTails, FirstUnread, PartitionTails, Tail};
 pub use self::trash::{DeletedTopic, ListDeletedTopics, PurgeDeletedTopics, UndeleteTopic};
@@ -57,6 +61,7 @@ macro_rules! with_extensions {
             FreeSpace = 10_116 => Vec<NewStart>;
             QueryConsole = 10_117 => Option<Bytes>;
             DescribeTails = 10_118 => Vec<PartitionTails>;
+            DescribePipelines = 10_119 => Pipelines;
         }
     };
 }

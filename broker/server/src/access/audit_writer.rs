@@ -13,6 +13,9 @@ use tracing::{error, warn};
 
 use crate::Broker;
 
+/// The client id with which a broker writes its audit log to a topic.
+pub(super) const CLIENT_ID: &str = "audit";
+
 /// The maximum number of lines that are written at once.
 const LINES_MAX: usize = 1_000;
 
@@ -79,7 +82,7 @@ fn producer(broker: &Broker, topic: &str) -> Option<(Producer, TopicName)> {
     options.platform =
         Platform { connector: Arc::clone(&broker.platform.connector), ..Platform::system() };
     options.connection.login = config.cluster.own_login().cloned();
-    options.connection.client_id = StrBytes::from_static_str("audit");
+    options.connection.client_id = StrBytes::from_static_str(CLIENT_ID);
     let producer = Producer::new(Cluster::lazily(options), ProducerOptions::default());
     match (producer, TopicName::new(topic)) {
         (Ok(producer), Ok(topic)) => Some((producer, topic)),

@@ -11,8 +11,8 @@ use std::time::Duration;
 
 use engine::machine::Instant;
 use parking_lot::Mutex;
-use protocol::extension::{ClientActivity, ClientError, TopicActivity};
-use protocol::ids::TopicName;
+use protocol::extension::{ClientActivity, ClientError, ClientName, TopicActivity};
+use protocol::ids::{TopicId, TopicName};
 use protocol::{ApiKey, ErrorCode};
 
 use super::usage::{Pauses, RecentRate};
@@ -28,7 +28,7 @@ const NAME_BYTES_MAX: usize = 128;
 /// The time for which a client without connections stays in the list, if there is room.
 const KEPT_FOR: Duration = Duration::from_secs(600);
 /// The name of the shared entries.
-const OTHERS: &str = "(others)";
+pub(super) const OTHERS: &str = "(others)";
 
 /// The clients of this broker.
 #[derive(Debug, Default)]
@@ -47,6 +47,7 @@ type Name = [Box<str>; 3];
 /// The activity of all connections with the same address and name.
 #[derive(Debug, Default)]
 pub(crate) struct Activity {
+    pub(crate) name: Arc<ClientName>,
     connections: AtomicI32,
     is_follower: AtomicBool,
     counts: Mutex<Counts>,
@@ -56,6 +57,9 @@ pub(crate) struct Activity {
 struct Counts {
     since: Instant,
     last_request: Instant,
+    last_write: Option<Instant>,
+    /// The topics that it has written in the second of its last write.
+    just_written: Vec<TopicId>,
     requests: RecentRate,
     /// The bytes written to and read from each topic.
     topics: Vec<(TopicName, [RecentRate; 2])>,
@@ -108,13 +112,20 @@ impl Clients {
             }
         }
         let Table { by_address, len, .. } = &mut *table;
-        let activity = by_address.entry(key.0).or_default().entry(key.1).or_insert_with(|| {
-            *len += 1;
-            Arc::new(Activity {
-                counts: Mutex::new(Counts { since: now, last_request: now, ..Counts::default() }),
-                ..Activity::default()
-            })
-        });
+        let activity =
+            by_address.entry(key.0).or_default().entry(key.1).or_insert_with_key(|name| {
+                *len += 1;
+                let [principal, client_id, _] = name.clone().map(String::from);
+                Arc::new(Activity {
+                    name: Arc::new(ClientName { address: key.0.to_string(), principal, client_id }),
+                    counts: Mutex::new(Counts {
+                        since: now,
+                        last_request: now,
+                        ..Counts::default()
+                    }),
+                    ..Activity::default()
+                })
+            });
         activity.connections.fetch_add(1, Ordering::Relaxed);
         ActivityGuard { activity: Arc::clone(activity), client_id: client_id.into() }
     }
@@ -213,6 +224,19 @@ impl Activity {
             .add(bytes as u64, *now);
     }
 
+    /// Records a write. Returns its time if it is the first to this topic in its second, so that shared tables are rarely locked.
+    pub(crate) fn note_write(&self, topic: TopicId) -> Option<Instant> {
+        let Counts { last_write, just_written, last_request: now, .. } = &mut *self.counts.lock();
+        if last_write.replace(*now).is_some_and(|before| before.0.as_secs() != now.0.as_secs()) {
+            just_written.clear();
+        }
+        let is_first = !just_written.contains(&topic);
+        if is_first && just_written.len() < TOPICS_MAX {
+            just_written.push(topic);
+        }
+        is_first.then_some(*now)
+    }
+
     pub(crate) fn note_pause(&self, pause: Duration, now: Instant) {
         if !pause.is_zero() {
             self.counts.lock().pauses.add(pause, now);
@@ -253,6 +277,7 @@ impl Activity {
             connections: self.connections.load(Ordering::Relaxed),
             requests: rate(counts.requests),
             idle_ms: ms(counts.last_request),
+            last_write_ms: counts.last_write.map(ms),
             throttled_ms: counts.pauses.total_ms(),
             is_throttled: counts.pauses.is_recent(now),
             topics: topics.collect(),
@@ -260,6 +285,7 @@ impl Activity {
                 api: *api as i16,
                 code: code.code(),
                 topic: name(topic.as_ref()),
+                reason: String::new(),
                 age_ms: ms(*at),
             }),
             ..ClientActivity::default()

@@ -12,8 +12,11 @@ mod log_limit;
 mod login_throttle;
 pub mod permissions;
 mod quota_usage;
+pub(crate) mod refusals;
 pub mod requesters;
+mod rhythm;
 mod usage;
+mod writers;
 
 use std::collections::HashSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -35,7 +38,9 @@ use self::client_quotas::ClientQuotas;
 use self::clients::Clients;
 use self::log_limit::LogLimit;
 pub use self::login_throttle::LoginThrottle;
+use self::refusals::Refusals;
 use self::requesters::Requesters;
+use self::writers::Writers;
 use crate::Broker;
 use crate::scheduling::Tenant;
 
@@ -55,6 +60,10 @@ pub struct Access {
     pub(crate) quotas: ClientQuotas,
     /// The activity of each client.
     pub(crate) clients: Clients,
+    /// The clients that are refused.
+    pub(crate) refusals: Refusals,
+    /// The clients that write to each topic.
+    pub(crate) writers: Writers,
     /// Slows down clients that guess passwords.
     pub logins: LoginThrottle,
     /// The delegation tokens, by their secrets.
@@ -81,6 +90,8 @@ impl Access {
             audit: Audit::of(&config.audit),
             quotas: ClientQuotas::default(),
             clients: Clients::default(),
+            refusals: Refusals::default(),
+            writers: Writers::default(),
             logins: LoginThrottle::new(config),
             tokens: Mutex::default(),
             requesters: Requesters::default(),
@@ -99,6 +110,8 @@ impl Access {
     ) {
         if is_allowed {
             self.requesters.note(|| self.clock.instant(), client, operation, (resource, name));
+        } else {
+            self.refusals.note_denial(client, operation, (resource, name), self.clock.instant());
         }
         let operation = operation.name();
         let resource = resource.name();

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use protocol::ErrorCode;
 use protocol::impersonation::Impersonation;
 
 use super::relay::Upstream;
@@ -12,6 +13,7 @@ use crate::Broker;
 use crate::access::audit::{ANONYMOUS, Client, Interface};
 use crate::access::auth::{ListenerAuth, Login, PrincipalCell};
 use crate::access::clients::{Activity, ActivityGuard};
+use crate::access::refusals::FailedLogin;
 use crate::queues::sessions::SessionGuard;
 use crate::scheduling::Tenant;
 use crate::telemetry::SoftwareGuard;
@@ -229,6 +231,13 @@ impl ClientConnection {
         {
             broker.access.record_login(&self.client("", Interface::Tls), &self.listener, true);
         }
+    }
+
+    /// Records that the client was refused before it named a user. `reason` completes "cannot log in: ".
+    pub(super) fn note_locked_out(&self, broker: &Broker, id: &str, code: ErrorCode, reason: &str) {
+        let login =
+            FailedLogin { address: self.address.ip(), client_id: id, user: None, code, reason };
+        broker.access.refusals.note_failed_login(login, broker.platform.clock.instant());
     }
 
     /// Records the principal, if the client has authenticated.

@@ -24,6 +24,7 @@ use super::{extensions, served};
 use crate::Broker;
 use crate::access::LoginThrottle;
 use crate::access::audit::Interface;
+use crate::access::auth::Login;
 use crate::access::clients::Activity;
 use crate::access::permissions::{Denial, Permissions};
 use crate::telemetry::Metrics;
@@ -116,6 +117,11 @@ impl Dispatcher {
         if !row.before_authentication
             && let Some(why) = self.why_unauthenticated(peer)
         {
+            if matches!(peer.login, Login::Pending { chosen: None, .. }) {
+                let id = head.client_id.as_deref().unwrap_or_default();
+                let reason = "it does not use SASL";
+                peer.note_locked_out(&self.broker, id, ErrorCode::IllegalSaslState, reason);
+            }
             return RawResponse::Close(format!("{:?} refused: {why}", row.key));
         }
         if !row.versions.contains(&head.version) {
@@ -144,8 +150,10 @@ impl Dispatcher {
         answer
     }
 
-    /// Audits a connection whose TLS handshake has failed.
-    pub(crate) fn audit_failed_handshake(&self, peer: &ClientConnection) {
+    /// Records a connection whose TLS handshake has failed, in the audit log and among the refusals.
+    pub(crate) fn audit_failed_handshake(&self, peer: &ClientConnection, why: &str) {
+        let reason = format!("TLS fails ({why})");
+        peer.note_locked_out(&self.broker, "", ErrorCode::NetworkException, &reason);
         self.broker.access.record_login(&peer.client("", Interface::Tls), &peer.listener, false);
     }
 

@@ -21,6 +21,10 @@ const PACE_WINDOW_MS: i64 = 60_000;
 const SAMPLE_MS: i64 = 2_000;
 /// The time for which a group that is missing from the samples is remembered. Its coordinator may only have been slow.
 const MEMORY_MS: i64 = 300_000;
+/// The time for which a group must have been active to be more than an experiment.
+const BRIEF_MS: i64 = 45_000;
+/// The greatest age of a topic's last write at which members without offsets are expected to commit.
+const LIVE_MS: i64 = 600_000;
 
 impl Broker {
     /// Returns the groups that this broker coordinates, with their lag in each partition whose leader responds within `wait`.
@@ -63,13 +67,19 @@ impl Broker {
     }
 }
 
-/// The memory of a coordinator, by group.
+/// The memory of a coordinator.
 #[derive(Debug, Default)]
-pub(super) struct Backlogs(BTreeMap<String, GroupMemory>);
+pub(super) struct Backlogs {
+    groups: BTreeMap<String, GroupMemory>,
+    /// The troubled backlogs of the last sample.
+    troubled: Vec<Backlog>,
+}
 
 #[derive(Debug, Default)]
 struct GroupMemory {
     seen_at: i64,
+    /// The time of its first sample, if it was active then. Otherwise its past is unknown.
+    began_at: Option<i64>,
     /// The last time at which it had a member, or committed an offset.
     active_at: i64,
     topics: BTreeMap<TopicName, TopicMemory>,
@@ -81,6 +91,10 @@ struct TopicMemory {
     /// Recent times, each with the lag.
     lags: VecDeque<(i64, i64)>,
     deleted_unread: i64,
+    /// The last time at which that number rose.
+    lost_at: Option<i64>,
+    /// True once the topic has been seen with recent writes.
+    is_live: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -89,77 +103,151 @@ struct PartitionMemory {
     progress: (Offset, i64),
     /// The time since which records have been waiting at this offset.
     waiting_since: Option<i64>,
-    /// The offset below which deleted records have been counted.
+    /// The offset below which deleted records have been counted, or are only markers.
     counted_to: Offset,
+    /// True if records were deleted unread at this offset.
+    is_in_gap: bool,
 }
 
 impl Backlogs {
-    /// Sets the backlogs of the groups. `report_loss` gets a group, a topic and the number of records that it has just lost there.
+    /// Returns the troubled backlogs of the last sample.
+    pub(super) fn troubled(&self) -> Vec<Backlog> {
+        self.troubled.clone()
+    }
+
+    /// Sets the backlogs of the groups, and removes their uncommitted positions. `report_loss` gets a group, a topic and the number of
+    /// records that it has just lost there.
     fn fill(&mut self, groups: &mut [Group], now: i64, mut report_loss: impl FnMut(&Backlog, i64)) {
+        self.troubled.clear();
         for group in groups {
-            let memory = self.0.entry(group.id.to_string()).or_default();
-            // A share group stores no time of its last progress, so this coordinator can only count from its first sample.
-            if group.is_share() && memory.topics.is_empty() {
-                group.positions.iter_mut().for_each(|it| it.committed_at = now);
+            let memory = self.groups.entry(group.id.to_string()).or_default();
+            memory.note_activity(group, now);
+            // A rebalance hides the assignments, but does not end the wait of a group without offsets.
+            let is_between_assignments =
+                group.positions.is_empty() && now - memory.active_at < MEMORY_MS;
+            if group.has_all_positions && !is_between_assignments {
+                group.backlogs = memory.backlogs(group, now, &mut report_loss);
             }
-            let committed_at = group.positions.iter().map(|it| it.committed_at).max().unwrap_or(0);
-            (memory.seen_at, memory.active_at) =
-                (now, if group.members > 0 { now } else { memory.active_at.max(committed_at) });
-            if !group.has_all_positions {
-                continue;
-            }
-            let mut known = std::mem::take(&mut memory.topics);
-            for positions in group.positions.chunk_by(|one, other| one.topic == other.topic) {
-                let name = &positions[0].topic;
-                let topic = memory
-                    .topics
-                    .entry(name.clone())
-                    .or_insert_with(|| known.remove(name).unwrap_or_default());
-                let before = topic.deleted_unread;
-                let Some(backlog) = topic.update(positions, now) else { continue };
-                let id = group.id.to_string();
-                let members = group.members as i32;
-                let idle_ms = (now - memory.active_at).max(0);
-                let backlog =
-                    Backlog { group: id, topic: name.to_string(), members, idle_ms, ..backlog };
-                if backlog.deleted_unread > before {
-                    report_loss(&backlog, backlog.deleted_unread - before);
-                }
-                group.backlogs.push(backlog);
-            }
+            group.positions.retain(|it| it.is_committed);
+            self.troubled.extend(group.backlogs.iter().filter(|it| it.is_troubled()).cloned());
         }
-        self.0.retain(|_, memory| (now - memory.seen_at).abs() < MEMORY_MS);
+        self.groups.retain(|_, memory| (now - memory.seen_at).abs() < MEMORY_MS);
+    }
+}
+
+impl GroupMemory {
+    fn note_activity(&mut self, group: &mut Group, now: i64) {
+        // Without the time of a last progress, which a share group does not store, this coordinator counts from its first sample.
+        let is_new_share = group.is_share() && self.topics.is_empty();
+        for position in group.positions.iter_mut().filter(|it| is_new_share || !it.is_committed) {
+            position.committed_at = now;
+        }
+        let committed_at = group.positions.iter().map(|it| it.committed_at).max().unwrap_or(0);
+        self.active_at = if group.members > 0 { now } else { self.active_at.max(committed_at) };
+        if self.seen_at == 0 && now - self.active_at < BRIEF_MS {
+            self.began_at = Some(now);
+        }
+        self.seen_at = now;
+    }
+
+    fn backlogs(
+        &mut self,
+        group: &Group,
+        now: i64,
+        mut report_loss: impl FnMut(&Backlog, i64),
+    ) -> Vec<Backlog> {
+        let mut known = std::mem::take(&mut self.topics);
+        let mut backlogs = Vec::new();
+        for positions in group.positions.chunk_by(|one, other| one.topic == other.topic) {
+            let name = &positions[0].topic;
+            let topic = self
+                .topics
+                .entry(name.clone())
+                .or_insert_with(|| known.remove(name).unwrap_or_default());
+            let before = topic.deleted_unread;
+            let Some(backlog) = topic.update(positions, now) else { continue };
+            let backlog = Backlog {
+                group: group.id.to_string(),
+                topic: name.to_string(),
+                members: group.members as i32,
+                idle_ms: (now - self.active_at).max(0),
+                is_brief: self.began_at.is_some_and(|at| self.active_at - at < BRIEF_MS),
+                // Members that have read all remaining records may not commit until the next one arrives.
+                is_in_gap: backlog.is_in_gap && (group.members == 0 || backlog.age_ms.is_some()),
+                ..backlog
+            };
+            if backlog.deleted_unread > before {
+                report_loss(&backlog, backlog.deleted_unread - before);
+            }
+            backlogs.push(backlog);
+        }
+        backlogs
+    }
+}
+
+impl PartitionMemory {
+    /// Takes a sample of a position whose leader has answered. Returns the number of records that were deleted unread since the last one.
+    fn update(
+        &mut self,
+        at: &Position,
+        (start, lag): (Offset, i64),
+        is_waiting: bool,
+        now: i64,
+    ) -> i64 {
+        let lost = match at.is_committed {
+            true => (start.get() - at.committed.max(self.counted_to).get()).max(0),
+            false => 0,
+        };
+        let progress = (at.committed, at.finished);
+        let before = Some(*self).filter(|before| before.progress == progress);
+        let end = Offset(start.max(at.committed).get() + lag);
+        *self = Self {
+            progress,
+            waiting_since: is_waiting
+                .then(|| before.and_then(|it| it.waiting_since).unwrap_or(now)),
+            counted_to: match is_waiting {
+                true => before.map_or(start, |it| it.counted_to.max(start)),
+                false => end,
+            },
+            is_in_gap: start > at.committed && (lost > 0 || before.is_some_and(|it| it.is_in_gap)),
+        };
+        lost
     }
 }
 
 impl TopicMemory {
-    /// Returns the backlog, without its names. Returns `None` unless the leaders of all partitions have answered.
+    /// Returns the backlog, without the facts of its group. Returns `None` unless the leaders of all partitions have answered.
     fn update(&mut self, positions: &[Position], now: i64) -> Option<Backlog> {
         let known = positions
             .iter()
             .map(|it| Some((it, it.start?, it.lag?, it.tail?)))
             .collect::<Option<Vec<_>>>()?;
-        let mut backlog = Backlog::default();
-        for (at, start, _, tail) in &known {
+        let has_committed = positions.iter().all(|it| it.is_committed);
+        self.is_live |= positions.iter().any(|it| it.written_ms.is_some_and(|ms| ms < LIVE_MS));
+        // A member may have begun at the end of a topic that only has old records.
+        if !has_committed && !self.is_live {
+            return None;
+        }
+        let mut backlog = Backlog { has_committed, ..Backlog::default() };
+        for (at, start, lag, tail) in &known {
             let first = tail.first.map(|first| first.timestamp.max(at.committed_at).min(now));
             let memory = self.partitions.entry(at.partition).or_insert(PartitionMemory {
                 progress: (at.committed, at.finished),
                 waiting_since: first,
                 counted_to: at.committed,
+                is_in_gap: false,
             });
-            self.deleted_unread += (start.get() - at.committed.max(memory.counted_to).get()).max(0);
-            let since = memory
-                .waiting_since
-                .filter(|_| memory.progress == (at.committed, at.finished))
-                .unwrap_or(now);
-            *memory = PartitionMemory {
-                progress: (at.committed, at.finished),
-                waiting_since: first.map(|_| since),
-                counted_to: *start,
-            };
+            let lost = memory.update(at, (*start, *lag), first.is_some(), now);
+            if lost > 0 {
+                self.deleted_unread += lost;
+                self.lost_at = Some(now);
+            }
+            backlog.lag += lag;
+            backlog.is_in_gap |= memory.is_in_gap;
             backlog.stalled_ms =
                 backlog.stalled_ms.max(memory.waiting_since.map_or(0, |since| now - since));
         }
+        backlog.lost_ms = self.lost_at.map(|at| (now - at).max(0));
         let firsts = || known.iter().filter_map(|(.., tail)| tail.first);
         backlog.age_ms = firsts().map(|first| now.saturating_sub(first.timestamp).max(0)).max();
         // A topic's budget deletes the record once the newer records of all partitions fill it.
@@ -182,10 +270,12 @@ impl TopicMemory {
             .filter_map(|first| first.expires_ms)
             .chain(by_budget)
             .min()
-            .map(|ms| ms.max(0));
-        backlog.catch_up_ms = self
-            .catch_up_ms(known.iter().map(|(_, _, lag, _)| lag).sum(), now)
-            .filter(|_| backlog.age_ms.is_some() && backlog.stalled_ms < PACE_WINDOW_MS);
+            .map(|ms| ms.max(0))
+            // Members that never commit may well have read the oldest records.
+            .filter(|_| has_committed);
+        backlog.catch_up_ms = self.catch_up_ms(backlog.lag, now).filter(|_| {
+            has_committed && backlog.age_ms.is_some() && backlog.stalled_ms < PACE_WINDOW_MS
+        });
         Some(Backlog { deleted_unread: self.deleted_unread, ..backlog })
     }
 
@@ -227,14 +317,15 @@ mod tests {
             ..FirstUnread::default()
         };
         let position = Position {
-            topic: TopicName::new("logs").expect("a name"),
-            partition: PartitionIndex(0),
-            committed: Offset(committed),
-            finished: 0,
             committed_at: committed_at * 1000,
             start: Some(Offset(start)),
             lag: Some(end - from),
             tail: Some(Tail { first: (from < end).then_some(first), ..Tail::default() }),
+            ..Position::new(
+                TopicName::new("logs").expect("a name"),
+                PartitionIndex(0),
+                Offset(committed),
+            )
         };
         let mut groups = [Group {
             id: GroupId::new("g"),

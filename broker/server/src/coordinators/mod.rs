@@ -5,6 +5,7 @@ pub(crate) mod coordinator_map;
 pub mod groups;
 mod loading;
 mod markers;
+mod pipelines;
 pub mod positions;
 pub(crate) mod producer_ids;
 pub(crate) mod share_calls;

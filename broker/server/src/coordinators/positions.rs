@@ -1,17 +1,20 @@
 //! The groups that this broker coordinates, with their offsets.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use engine::group::consumer::ConsumerGroupState;
 use engine::group::share::ShareGroup;
 use engine::group::{
-    DescribeConsumers, DescribeGroup, DescribeRoster, DescribedRoster, GroupId, GroupState,
-    ListGroups, ListedGroup, OffsetFetch, OffsetFetchReply,
+    DescribeConsumers, DescribeGroup, DescribeRoster, DescribedConsumerGroup, DescribedGroup,
+    DescribedRoster, GroupId, GroupState, ListGroups, ListedGroup, OffsetFetch, OffsetFetchReply,
 };
+use engine::metadata::Image;
 use futures::future;
+use protocol::consumer::Assignment;
 use protocol::extension::{Backlog, Tail};
-use protocol::ids::{Offset, PartitionIndex, TopicName};
+use protocol::ids::{Offset, PartitionIndex, TopicName, TopicPartition};
 use tokio::time::timeout;
 
 use super::groups::in_turn;
@@ -48,7 +51,8 @@ impl Group {
 
     /// Returns the number of records that the group has yet to read, summed over the partitions whose lag is known.
     pub fn lag(&self) -> i64 {
-        self.positions.iter().filter_map(|position| position.lag).sum()
+        let uncommitted = self.backlogs.iter().filter(|it| !it.has_committed).map(|it| it.lag);
+        self.positions.iter().filter_map(|position| position.lag).chain(uncommitted).sum()
     }
 
     /// Returns whether the lag is known in every partition.
@@ -66,6 +70,8 @@ pub struct Position {
     pub partition: PartitionIndex,
     /// The offset.
     pub committed: Offset,
+    /// False if a member owns the partition, but the group has no offset in the whole topic. The offset is then 0.
+    pub(super) is_committed: bool,
     /// The number of later records that a share group has finished.
     pub(super) finished: i64,
     /// The number of unfinished records after the committed offset; `None` unless the partition's leader has reported its extent.
@@ -75,6 +81,26 @@ pub struct Position {
     /// The log start offset, if the leader has reported it.
     pub(super) start: Option<Offset>,
     pub(super) tail: Option<Tail>,
+    /// The time since a client last wrote to the topic, if the leader has reported it.
+    pub(super) written_ms: Option<i64>,
+}
+
+impl Position {
+    /// Creates a position at a committed offset, without the facts that the partition's leader adds.
+    pub(super) fn new(topic: TopicName, partition: PartitionIndex, committed: Offset) -> Self {
+        Self {
+            topic,
+            partition,
+            committed,
+            is_committed: true,
+            finished: 0,
+            committed_at: 0,
+            lag: None,
+            start: None,
+            tail: None,
+            written_ms: None,
+        }
+    }
 }
 
 /// Returns all groups of this broker, sorted by name. Groups whose coordinator is loading or does not respond in time are left out.
@@ -119,7 +145,9 @@ fn group(
             (_, GroupState::Dead, state) => (state.name(), consumers.members.len()),
             (_, state, _) => (state.name(), classic.members.len()),
         };
-        let positions = positions(fetched);
+        let image = broker.image();
+        let mut positions = positions(fetched);
+        add_uncommitted(&mut positions, assigned(&image, &classic, &consumers));
         Some((
             Group {
                 id,
@@ -150,14 +178,8 @@ async fn add_starts(broker: &Broker, group: &mut Group, share: &ShareGroup) {
     let started =
         names.into_iter().zip(states.unwrap_or_default()).filter(|(_, state)| state.start >= 0);
     group.positions.extend(started.map(|((topic, partition), state)| Position {
-        topic,
-        partition,
-        committed: Offset(state.start),
         finished: state.finished.max(0).into(),
-        committed_at: 0,
-        lag: None,
-        start: None,
-        tail: None,
+        ..Position::new(topic, partition, Offset(state.start))
     }));
     group.positions.sort_by(|a, b| (&a.topic, a.partition).cmp(&(&b.topic, b.partition)));
 }
@@ -167,16 +189,39 @@ fn positions(fetched: OffsetFetchReply) -> Vec<Position> {
     for topic in fetched.topics {
         let kept = topic.partitions.iter().filter(|kept| kept.offset >= Offset::ZERO);
         positions.extend(kept.map(|kept| Position {
-            topic: topic.name.clone(),
-            partition: kept.partition,
-            committed: kept.offset,
-            finished: 0,
             committed_at: kept.committed.map_or(0, |at| at.get()),
-            lag: None,
-            start: None,
-            tail: None,
+            ..Position::new(topic.name.clone(), kept.partition, kept.offset)
         }));
     }
-    positions.sort_by(|a, b| (&a.topic, a.partition).cmp(&(&b.topic, b.partition)));
     positions
+}
+
+/// Returns the existing partitions that the members of a consumer group own, in either protocol.
+fn assigned(
+    image: &Image,
+    classic: &DescribedGroup,
+    consumers: &DescribedConsumerGroup,
+) -> BTreeSet<TopicPartition> {
+    let members = classic.members.iter().filter(|_| &*classic.protocol_type == "consumer");
+    let of_classic = members
+        .filter_map(|member| Assignment::decode(&member.assignment).ok())
+        .flat_map(|assignment| assignment.partitions);
+    let owned = consumers.members.iter().flat_map(|member| member.current.assigned.keys());
+    let of_consumers = owned.filter_map(|&(id, partition)| {
+        Some(TopicPartition { topic: image.topics().by_id(id)?.name.clone(), partition })
+    });
+    let exists = |of: &TopicPartition| image.partition(&of.topic, of.partition).is_some();
+    of_classic.filter(exists).chain(of_consumers).collect()
+}
+
+/// Adds the assigned partitions of the topics without any offset, and sorts all positions. In other topics, a partition may lack an
+/// offset only because the group began at its end.
+fn add_uncommitted(positions: &mut Vec<Position>, mut assigned: BTreeSet<TopicPartition>) {
+    let committed = BTreeSet::from_iter(positions.iter().map(|it| &it.topic));
+    assigned.retain(|of| !committed.contains(&of.topic));
+    positions.extend(assigned.into_iter().map(|of| Position {
+        is_committed: false,
+        ..Position::new(of.topic, of.partition, Offset::ZERO)
+    }));
+    positions.sort_by(|a, b| (&a.topic, a.partition).cmp(&(&b.topic, b.partition)));
 }

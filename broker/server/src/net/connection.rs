@@ -135,8 +135,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         queue.begin();
         let closed = poll_fn(|cx| queue.poll_turn(cx, &mut turn));
         let closed = closed.await;
-        if matches!(closed, Closed::Handshake(_)) {
-            self.requests.audit_failed_handshake();
+        if let Closed::Handshake(why) = &closed {
+            self.requests.audit_failed_handshake(why);
         }
         // TLS must send close_notify, or the client cannot know that it has read
         // everything. The broker does not wait for a client that does not read.

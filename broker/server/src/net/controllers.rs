@@ -101,9 +101,9 @@ impl Drop for ControllerHandler {
 }
 
 impl RequestHandler for ControllerHandler {
-    fn audit_failed_handshake(&self) {
+    fn audit_failed_handshake(&self, why: &str) {
         if let Some(broker) = self.broker_handle.get() {
-            Dispatcher::new(broker).audit_failed_handshake(&self.peer);
+            Dispatcher::new(broker).audit_failed_handshake(&self.peer, why);
         }
     }
 

@@ -22,7 +22,7 @@ pub(crate) trait RequestHandler {
     }
 
     /// Records that the connection has ended in its TLS handshake.
-    fn audit_failed_handshake(&self) {}
+    fn audit_failed_handshake(&self, _why: &str) {}
 }
 
 impl RequestHandler for (Dispatcher, ClientConnection) {
@@ -39,7 +39,7 @@ impl RequestHandler for (Dispatcher, ClientConnection) {
         self.1.pause.take()
     }
 
-    fn audit_failed_handshake(&self) {
-        self.0.audit_failed_handshake(&self.1);
+    fn audit_failed_handshake(&self, why: &str) {
+        self.0.audit_failed_handshake(&self.1, why);
     }
 }

@@ -303,6 +303,9 @@ observed! {
     GROUP_DELETED_UNREAD: Counter ["group", "topic"] = "sapwood_group_deleted_unread_records_total";
     /// The time since a group last had a member or committed an offset.
     GROUP_IDLE: Gauge ["group"] = "sapwood_group_idle_seconds";
+    /// The problems that the verdict finds in pipelines, without its notices. The subject is a client, a topic or a group. It is empty for a
+    /// kind without problems, and `(others)` beyond the first ten. Only the live broker with the lowest id reports this metric.
+    PIPELINE_PROBLEMS: Gauge ["kind", "subject"] = "sapwood_pipeline_problems";
 
     /// The limit of a quota on this broker, in the quota's unit. Only the 500 quotas that are closest to their limits are reported.
     QUOTA_LIMIT: Gauge ["quota", "user", "client_id", "address", "topic"] = "sapwood_quota_limit";

@@ -84,6 +84,7 @@ fn each_extension_is_refused_without_its_permission_and_is_counted_under_its_own
             // These check each resource that they find. The next two tests cover them.
             ApiKey::ListClients
             | ApiKey::DescribeBacklogs
+            | ApiKey::DescribePipelines
             | ApiKey::ListDeletedTopics
             | ApiKey::PurgeDeletedTopics
             | ApiKey::PredictTrim => 0,
@@ -112,6 +113,11 @@ fn the_extensions_that_list_resources_leave_out_those_without_permission() {
     secured.assert_hides(&ListDeletedTopics {});
     let clients = secured.eve.call(0, &ListClients {}).content.expect("the clients");
     assert!(clients.iter().all(|it| it.principal == "User:eve"), "{clients:?}");
+    let topics = |client: &mut RawClient| {
+        let facts = client.call(0, &DescribePipelines {}).content.expect("the facts");
+        (facts.topics.len(), facts.is_restricted)
+    };
+    assert_eq!([topics(&mut secured.root), topics(&mut secured.eve)], [(1, false), (0, true)]);
 }
 
 #[test]

@@ -176,6 +176,12 @@ impl Login {
         Some((*mechanism, user))
     }
 
+    /// Returns whether the listener's configuration or the cluster has a user of this name. Call it before the login has failed.
+    pub(crate) fn knows_user(&self, user: &str, users: &Users) -> bool {
+        matches!(self, Self::Pending { auth, .. } if auth.logins.password(user).is_some())
+            || users.get(user).is_some()
+    }
+
     /// Handles a token from the client, and returns the server's token. This may hash a password, which takes milliseconds.
     pub fn evaluate(
         &mut self,

@@ -1,4 +1,4 @@
-//! ListClients: returns the clients of this broker, with their activity.
+//! ListClients: returns the clients of this broker, with their activity, and those that cannot log in.
 
 use super::prelude::*;
 
@@ -8,11 +8,13 @@ impl Handler for ListClients {
     async fn handle(self, from: Sender) -> Result<Vec<ClientActivity>, ApiError> {
         let sees_all = from.may_describe(ResourceType::Cluster, CLUSTER_NAME);
         from.blocking(move |from| {
-            from.broker.access.clients.list(
-                from.broker.platform.clock.instant(),
-                |other| sees_all || *other == *from.client.principal,
-                |topic: &str| from.may_describe(ResourceType::Topic, topic),
-            )
+            let now = from.broker.platform.clock.instant();
+            let is_visible = |other: &str| sees_all || *other == *from.client.principal;
+            let may_name = |topic: &str| from.may_describe(ResourceType::Topic, topic);
+            let mut clients = from.broker.access.clients.list(now, is_visible, may_name);
+            let locked_out = from.broker.access.refusals.locked_out(now);
+            clients.extend(locked_out.filter(|it| is_visible(&it.principal)));
+            clients
         })
         .await
     }

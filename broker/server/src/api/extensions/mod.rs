@@ -7,6 +7,7 @@ mod coordinate_switch;
 mod define_link;
 mod describe_backlogs;
 mod describe_links;
+mod describe_pipelines;
 mod describe_queues;
 mod describe_quota_usage;
 mod describe_segments;

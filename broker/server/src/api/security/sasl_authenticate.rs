@@ -10,6 +10,7 @@ use crate::Broker;
 use crate::access::LoginThrottle;
 use crate::access::audit::Interface;
 use crate::access::auth::{Login, LoginContext, Session};
+use crate::access::refusals::FailedLogin;
 use crate::api::ClientConnection;
 use crate::api::prelude::*;
 
@@ -71,14 +72,29 @@ pub(in crate::api) fn log_in(
     };
     let claim = peer.login.claim(token);
     let claimed = (peer.address.ip(), claim.as_ref().and_then(|(_, user)| user.as_deref()));
+    let known_user = claimed.1.filter(|user| peer.login.knows_user(user, image.users()));
     let (answer, delay) = broker.access.logins.attempt(claimed, context.now.instant, || {
         broker.platform.workers.block_in_place_if(true, || peer.login.evaluate(token, context))
     })?;
     peer.record_principal();
     let mut client = peer.client(client, Interface::Api(ApiKey::SaslAuthenticate));
     client.login = peer.login.session().map(Session::method);
-    match (claim, &answer) {
-        (Some((mechanism, user)), Err(_)) => {
+    match (&claim, &answer) {
+        (Some((mechanism, user)), Err(code)) => {
+            let fault = match (known_user, user) {
+                (Some(_), _) => "wrong password",
+                (None, Some(_)) => "unknown user",
+                (None, None) => "invalid credentials",
+            };
+            let reason = &format!("{fault} for {}", mechanism.name());
+            let login = FailedLogin {
+                address: client.address,
+                client_id: &client.id,
+                user: known_user,
+                code: *code,
+                reason,
+            };
+            broker.access.refusals.note_failed_login(login, context.now.instant);
             broker.access.record_failed_login(
                 &client,
                 &peer.listener,
@@ -87,7 +103,8 @@ pub(in crate::api) fn log_in(
             );
         }
         (_, Ok(_)) if peer.login.session().is_some() => {
-            broker.access.record_login(&client, &peer.listener, true)
+            broker.access.refusals.note_login(&client);
+            broker.access.record_login(&client, &peer.listener, true);
         }
         _ => {}
     }

@@ -22,6 +22,10 @@ impl Api for SaslHandshakeRequest {
         let mechanisms = mechanisms.map(|one| StrBytes::from_static_str(one.name())).collect();
         let chosen = call.peer.login.choose(&request.mechanism, framing);
         let code = chosen.err().unwrap_or(ErrorCode::None);
+        if code == ErrorCode::UnsupportedSaslMechanism {
+            let reason = "its SASL mechanism is not enabled";
+            call.peer.note_locked_out(call.broker, call.client_id(), code, reason);
+        }
         let mechanisms = if code == ErrorCode::IllegalSaslState { Vec::new() } else { mechanisms };
         let response = SaslHandshakeResponse::default().with_error_code(code.code());
         Stage::Ready(response.with_mechanisms(mechanisms))

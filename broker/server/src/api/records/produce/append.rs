@@ -3,6 +3,7 @@
 use engine::partition::{AllReplicas, ProduceError, Produced};
 use protocol::batch::RecordBatch;
 use protocol::batch::message_set::PRODUCE_BATCHES_SINCE;
+use protocol::ids::TopicName;
 use protocol::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
 use protocol::{ApiKey, ErrorCode};
 use storage::log::Appended;
@@ -13,6 +14,7 @@ use super::records::{INLINE_UNPACKED_MAX, Refused};
 use super::response::refusal;
 use super::{Accepted, AcceptedTopic, ProduceContext};
 use crate::access::clients::Direction;
+use crate::logs::hosted::HostedPartition;
 
 impl ProduceContext {
     pub(super) fn append_topic(
@@ -38,13 +40,7 @@ impl ProduceContext {
                     if let Some(topic) = &hosted {
                         topic.metrics.failed_produce_requests.increment();
                     }
-                    if let Some(activity) = &self.activity {
-                        activity.note_error(
-                            ApiKey::Produce,
-                            refused.code,
-                            hosted.as_ref().map(|topic| &topic.name),
-                        );
-                    }
+                    self.note_refusal(refused.code, hosted.as_ref().map(|topic| &topic.name));
                     refusal(self.version, index, refused.explain(&self.broker, hosted.as_deref()))
                 }
             }
@@ -118,9 +114,7 @@ impl ProduceContext {
         hosted.metrics.bytes_in.add(bytes);
         hosted.traffic.bytes_in.add(bytes);
         hosted.metrics.records_in.add(records);
-        self.activity.iter().for_each(|activity| {
-            activity.note_bytes(&hosted.id.topic, Direction::In, bytes as usize)
-        });
+        self.note_write(&hosted, bytes as usize);
         if self.version < PRODUCE_BATCHES_SINCE {
             hosted.metrics.produce_conversions.add(records);
         }
@@ -131,6 +125,22 @@ impl ProduceContext {
             pending.push(hosted, awaited, place);
         }
         Ok(appended)
+    }
+
+    fn note_write(&self, hosted: &HostedPartition, bytes: usize) {
+        let Some(activity) = &self.activity else { return };
+        activity.note_bytes(&hosted.id.topic, Direction::In, bytes);
+        if let Some(now) = activity.note_write(hosted.topic_id) {
+            self.broker.access.writers.note(hosted.topic_id, &activity.name, now);
+        }
+    }
+
+    fn note_refusal(&self, code: ErrorCode, topic: Option<&TopicName>) {
+        let Some(activity) = &self.activity else { return };
+        activity.note_error(ApiKey::Produce, code, topic);
+        let topic = topic.map_or("", TopicName::as_str);
+        let now = self.broker.platform.clock.instant();
+        self.broker.access.refusals.note_write(&activity.name, code, topic, now);
     }
 }
 

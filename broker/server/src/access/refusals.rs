@@ -1,0 +1,242 @@
+//! The clients that this broker refuses, with the rhythm of each refusal.
+//!
+//! Anyone who reaches a listener can fail to log in, under any name. Failed logins therefore have a table of their own, each address has
+//! a small share of a table, and a newcomer never displaces a refusal that continues. A user name is kept only if that user exists,
+//! because people type passwords into the wrong field.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+use std::time::Duration;
+
+use engine::machine::Instant;
+use parking_lot::Mutex;
+use protocol::acl::{Operation, ResourceType};
+use protocol::extension::{ClientActivity, ClientError, ClientName, Refusal};
+use protocol::{ApiKey, ErrorCode};
+
+use super::audit::{Client, Interface};
+use super::clients::OTHERS;
+use super::permissions::Denial;
+use super::rhythm::RhythmMeter;
+
+/// The maximum number of addresses in a table.
+const ADDRESSES_MAX: usize = 512;
+/// The number of entries of one address beyond which they lose the names that the client has chosen. Twice as many is the maximum.
+const NAMED_MAX: usize = 8;
+/// The length after which a name is cut off, in bytes. A topic's name always fits.
+const NAME_BYTES_MAX: usize = 249;
+/// The longest pause within a series. Clients wait for up to a minute before they retry.
+const PAUSE_MAX: Duration = Duration::from_secs(90);
+/// The time for which a refusal that has ended stays in the list, if there is room.
+const KEPT_FOR: Duration = Duration::from_secs(600);
+
+/// The requests that producers and consumers cannot work without.
+const ESSENTIAL: [ApiKey; 11] = [
+    ApiKey::Metadata,
+    ApiKey::Produce,
+    ApiKey::InitProducerId,
+    ApiKey::Fetch,
+    ApiKey::FindCoordinator,
+    ApiKey::JoinGroup,
+    ApiKey::OffsetCommit,
+    ApiKey::ConsumerGroupHeartbeat,
+    ApiKey::StreamsGroupHeartbeat,
+    ApiKey::ShareGroupHeartbeat,
+    ApiKey::ShareFetch,
+];
+
+/// The errors of a write that a new leader or a new producer epoch does not cure.
+const LASTING: [ErrorCode; 12] = [
+    ErrorCode::MessageTooLarge,
+    ErrorCode::RecordListTooLarge,
+    ErrorCode::CorruptMessage,
+    ErrorCode::InvalidRecord,
+    ErrorCode::InvalidTimestamp,
+    ErrorCode::InvalidRequiredAcks,
+    ErrorCode::InvalidTopicException,
+    ErrorCode::UnsupportedCompressionType,
+    ErrorCode::UnsupportedForMessageFormat,
+    ErrorCode::PolicyViolation,
+    ErrorCode::KafkaStorageError,
+    ErrorCode::NotEnoughReplicas,
+];
+
+/// The recent refusals of this broker.
+#[derive(Debug, Default)]
+pub(crate) struct Refusals {
+    logins: Mutex<Table>,
+    requests: Mutex<Table>,
+}
+
+/// A login that has failed.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct FailedLogin<'a> {
+    pub(crate) address: IpAddr,
+    pub(crate) client_id: &'a str,
+    /// The user that the client has claimed to be, only if that user exists.
+    pub(crate) user: Option<&'a str>,
+    pub(crate) code: ErrorCode,
+    /// A phrase that completes "cannot log in: ".
+    pub(crate) reason: &'a str,
+}
+
+#[derive(Debug, Default)]
+struct Table {
+    by_address: BTreeMap<IpAddr, BTreeMap<Key, RhythmMeter>>,
+    swept_at: Instant,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+struct Key {
+    principal: String,
+    client_id: String,
+    api: i16,
+    code: i16,
+    topic: String,
+    group: String,
+    reason: String,
+}
+
+impl Refusals {
+    pub(crate) fn note_failed_login(&self, login: FailedLogin<'_>, now: Instant) {
+        let key = Key {
+            principal: login.user.map(|user| cut(&format!("User:{user}"))).unwrap_or_default(),
+            client_id: cut(login.client_id),
+            api: ApiKey::SaslAuthenticate as i16,
+            code: login.code.code(),
+            reason: cut(login.reason),
+            ..Key::default()
+        };
+        self.logins.lock().note(login.address, key, now);
+    }
+
+    /// Forgets the failed logins of a client that has now logged in.
+    pub(crate) fn note_login(&self, client: &Client) {
+        if let Some(known) = self.logins.lock().by_address.get_mut(&client.address.to_canonical()) {
+            known.retain(|it, _| it.client_id != client.id || *it.principal != *client.principal);
+        }
+    }
+
+    /// Records a denial, if it stops a producer or a consumer.
+    pub(super) fn note_denial(
+        &self,
+        client: &Client,
+        operation: Operation,
+        (resource, name): (ResourceType, &str),
+        now: Instant,
+    ) {
+        let Interface::Api(api) = client.interface else { return };
+        let is_of_node = operation == Operation::ClusterAction;
+        if is_of_node || !ESSENTIAL.contains(&api) {
+            return;
+        }
+        let name_of = |wanted| if resource == wanted { cut(name) } else { String::new() };
+        let key = Key {
+            principal: cut(&client.principal),
+            client_id: cut(&client.id),
+            api: api as i16,
+            code: Denial::Unauthorized(operation, resource).code().code(),
+            topic: name_of(ResourceType::Topic),
+            group: name_of(ResourceType::Group),
+            reason: String::new(),
+        };
+        self.requests.lock().note(client.address, key, now);
+    }
+
+    /// Records the error of a write, unless clients get over it by themselves.
+    pub(crate) fn note_write(
+        &self,
+        client: &ClientName,
+        code: ErrorCode,
+        topic: &str,
+        now: Instant,
+    ) {
+        let Some(address) = client.address.parse().ok().filter(|_| LASTING.contains(&code)) else {
+            return;
+        };
+        let key = Key {
+            principal: client.principal.clone(),
+            client_id: client.client_id.clone(),
+            api: ApiKey::Produce as i16,
+            code: code.code(),
+            topic: cut(topic),
+            ..Key::default()
+        };
+        self.requests.lock().note(address, key, now);
+    }
+
+    pub(crate) fn list(&self, now: Instant) -> Vec<Refusal> {
+        let mut all = self.logins.lock().list(now);
+        all.extend(self.requests.lock().list(now));
+        all
+    }
+
+    /// Returns the clients whose logins have failed, for the list of clients.
+    pub(crate) fn locked_out(&self, now: Instant) -> impl Iterator<Item = ClientActivity> + use<> {
+        let refusals = self.logins.lock().list(now);
+        refusals.into_iter().map(|Refusal { client, error, .. }| ClientActivity {
+            principal: if client.principal.is_empty() {
+                "(unknown)".into()
+            } else {
+                client.principal
+            },
+            address: client.address,
+            client_id: client.client_id,
+            idle_ms: error.age_ms,
+            last_error: Some(error),
+            ..ClientActivity::default()
+        })
+    }
+}
+
+fn cut(name: &str) -> String {
+    name[..name.floor_char_boundary(NAME_BYTES_MAX)].to_owned()
+}
+
+impl Table {
+    fn note(&mut self, address: IpAddr, mut key: Key, now: Instant) {
+        self.sweep(now);
+        let address = address.to_canonical();
+        if self.by_address.len() >= ADDRESSES_MAX && !self.by_address.contains_key(&address) {
+            return;
+        }
+        let known = self.by_address.entry(address).or_default();
+        if known.len() >= NAMED_MAX && !known.contains_key(&key) {
+            key.client_id = OTHERS.into();
+            key.topic.clear();
+            key.group.clear();
+        }
+        if known.len() < 2 * NAMED_MAX || known.contains_key(&key) {
+            known.entry(key).or_insert_with(|| RhythmMeter::new(now)).note(now, PAUSE_MAX);
+        }
+    }
+
+    /// Drops old refusals, at most once per second. While room is scarce, they are dropped as soon as their series has ended.
+    fn sweep(&mut self, now: Instant) {
+        if now.since(self.swept_at) < Duration::from_secs(1) {
+            return;
+        }
+        self.swept_at = now;
+        let is_crowded = self.by_address.len() > ADDRESSES_MAX / 2;
+        self.by_address.retain(|_, known| {
+            let kept = if is_crowded || known.len() >= NAMED_MAX { PAUSE_MAX } else { KEPT_FOR };
+            known.retain(|_, meter| meter.read(now).idle_ms <= kept.as_millis() as i64);
+            !known.is_empty()
+        });
+    }
+
+    fn list(&mut self, now: Instant) -> Vec<Refusal> {
+        self.sweep(now);
+        let mut all = Vec::new();
+        for (address, known) in &self.by_address {
+            for (key, meter) in known {
+                let Key { principal, client_id, api, code, topic, group, reason } = key.clone();
+                let rhythm = meter.read(now);
+                let client = ClientName { address: address.to_string(), principal, client_id };
+                let error = ClientError { api, code, topic, reason, age_ms: rhythm.idle_ms };
+                all.push(Refusal { client, error, group, rhythm });
+            }
+        }
+        all
+    }
+}

@@ -1,0 +1,144 @@
+//! The writers of each topic, with the rhythm of their writes, so that the verdict notices when they stop.
+//!
+//! The list of clients soon forgets those that have left, which are the ones that matter here. Clients invent their own names, so their
+//! number has limits. The rhythm of a topic as a whole does not depend on those.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use client::health::{SILENCE_REPORTED_MS_MAX, is_steady};
+use engine::machine::Instant;
+use engine::metadata::{Image, Topic};
+use parking_lot::Mutex;
+use protocol::extension::{ClientName, TopicWrites, Writer};
+use protocol::ids::TopicId;
+
+use super::audit_writer;
+use super::clients::OTHERS;
+use super::rhythm::{PERIOD, RhythmMeter};
+
+/// The maximum number of writers of all topics together.
+const WRITERS_MAX: usize = 10_000;
+/// The maximum number of writers of one topic, so that one topic cannot take the room of all others.
+const WRITERS_PER_TOPIC_MAX: usize = 4_096;
+/// The time for which a writer that is not steady is remembered.
+const KEPT_FOR: Duration = Duration::from_secs(600);
+
+/// The writers of the topics that this broker leads, or has led.
+#[derive(Debug, Default)]
+pub(crate) struct Writers(Mutex<Table>);
+
+#[derive(Debug, Default)]
+struct Table {
+    topics: BTreeMap<TopicId, Written>,
+    writer_count: usize,
+}
+
+/// The writes to one topic.
+#[derive(Clone, Debug)]
+struct Written {
+    all: RhythmMeter,
+    writers: BTreeMap<Arc<ClientName>, RhythmMeter>,
+    /// The last time at which a writer found no room.
+    crowded_at: Option<Instant>,
+    /// The sum of its leader epochs at the last review.
+    epochs: Option<i64>,
+    /// The last time at which a leader was new or missing.
+    unsettled_at: Instant,
+}
+
+impl Writers {
+    /// Records a write. One call in each second is enough.
+    pub(crate) fn note(&self, topic: TopicId, client: &Arc<ClientName>, now: Instant) {
+        if is_broker(client) {
+            return;
+        }
+        let Table { topics, writer_count } = &mut *self.0.lock();
+        let written = topics.entry(topic).or_insert_with(|| Written::new(now));
+        written.all.note(now, PERIOD);
+        let has_room = *writer_count < WRITERS_MAX && written.writers.len() < WRITERS_PER_TOPIC_MAX;
+        if let Some(writer) = written.writers.get_mut(client) {
+            writer.note(now, PERIOD);
+        } else if has_room && client.client_id != OTHERS {
+            written.writers.insert(Arc::clone(client), RhythmMeter::new(now));
+            *writer_count += 1;
+        } else {
+            written.crowded_at = Some(now);
+        }
+    }
+
+    /// Returns the time since the last write to a topic, in milliseconds.
+    pub(crate) fn idle_ms(&self, topic: TopicId, now: Instant) -> Option<i64> {
+        Some(self.0.lock().topics.get(&topic)?.all.read(now).idle_ms)
+    }
+
+    /// Notes the changes of leaders, and forgets deleted topics and old writers.
+    pub(crate) fn review(&self, image: &Image, now: Instant) {
+        let mut table = self.0.lock();
+        table.topics.retain(|id, written| {
+            image.topics().by_id(*id).inspect(|topic| written.review(topic, now)).is_some()
+        });
+        table.writer_count = table.topics.values().map(|it| it.writers.len()).sum();
+    }
+
+    /// Describes the writes to each topic.
+    pub(crate) fn list(&self, image: &Image, now: Instant) -> Vec<TopicWrites> {
+        // Producers wait for the lock, so the names are copied without it.
+        let topics = self.0.lock().topics.clone();
+        let describe = |(id, mut written): (TopicId, Written)| {
+            let topic = image.topics().by_id(id)?;
+            written.review(topic, now);
+            Some(written.describe(topic, now))
+        };
+        topics.into_iter().filter_map(describe).collect()
+    }
+}
+
+/// Returns whether a broker writes for itself. Its audit log, dead letters and ZooKeeper log are no pipelines.
+fn is_broker(ClientName { client_id: id, .. }: &ClientName) -> bool {
+    [audit_writer::CLIENT_ID, protocol::zookeeper::CLIENT_ID].contains(&id.as_str())
+        || (id.starts_with("broker-") && id.ends_with("-dead-letters"))
+}
+
+impl Written {
+    fn new(now: Instant) -> Self {
+        Self {
+            all: RhythmMeter::new(now),
+            writers: BTreeMap::new(),
+            crowded_at: None,
+            epochs: None,
+            unsettled_at: now,
+        }
+    }
+
+    fn review(&mut self, topic: &Topic, now: Instant) {
+        let epochs = topic.partitions.iter().map(|it| i64::from(it.leader_epoch.get())).sum();
+        let has_changed = self.epochs.replace(epochs).is_some_and(|before| before != epochs);
+        if has_changed || topic.partitions.iter().any(|it| it.leader.is_none()) {
+            self.unsettled_at = now;
+        }
+        self.writers.retain(|_, writer| {
+            let rhythm = writer.read(now);
+            let kept_ms = match is_steady(&rhythm) {
+                true => SILENCE_REPORTED_MS_MAX,
+                false => KEPT_FOR.as_millis() as i64,
+            };
+            rhythm.idle_ms < kept_ms
+        });
+    }
+
+    fn describe(&self, topic: &Topic, now: Instant) -> TopicWrites {
+        let writers = self.writers.iter().map(|(client, writer)| Writer {
+            client: ClientName::clone(client),
+            rhythm: writer.read(now),
+        });
+        TopicWrites {
+            topic: topic.name.to_string(),
+            rhythm: self.all.read(now),
+            settled_ms: now.since(self.unsettled_at).as_millis() as i64,
+            writers: writers.collect(),
+            is_crowded: self.crowded_at.is_some_and(|at| now.since(at) < KEPT_FOR),
+        }
+    }
+}

@@ -1,0 +1,21 @@
+//! DescribePipelines: returns this broker's facts for the verdict about pipelines.
+
+use super::prelude::*;
+
+impl Handler for DescribePipelines {
+    const NEEDS: &str = "Describe on Cluster, to list the clients of other users; Describe on each Group and each Topic, to list it";
+
+    async fn handle(self, from: Sender) -> Result<Pipelines, ApiError> {
+        from.blocking(|from| {
+            let mut pipelines = from.broker.describe_pipelines();
+            // Another broker gets all facts, as it does with QueryConsole. Its console restricts them for each visitor.
+            let cluster = ResourceType::Cluster;
+            if !from.permissions.may_see(Operation::ClusterAction, cluster, CLUSTER_NAME) {
+                let may_describe = |resource, name: &str| from.may_describe(resource, name);
+                pipelines.restrict(&from.client.principal, may_describe);
+            }
+            pipelines
+        })
+        .await
+    }
+}

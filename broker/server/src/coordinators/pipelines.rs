@@ -1,0 +1,46 @@
+//! The facts for the verdict about pipelines. `client::health` has the rules that judge them.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use client::health::PipelineFacts;
+use futures::future::join_all;
+use protocol::extension::{DescribePipelines, Pipelines};
+use protocol::ids::NodeId;
+use tokio::time::timeout;
+
+use crate::Broker;
+
+impl Broker {
+    /// Returns the facts of all live brokers that respond within `wait`, regardless of any user's permissions.
+    pub async fn pipeline_facts(self: &Arc<Self>, wait: Duration) -> PipelineFacts {
+        let ask = |id: NodeId| async move {
+            if id == self.node_id {
+                return self.blocking(|broker| broker.describe_pipelines()).await.ok();
+            }
+            self.peers.call_for_task("pipelines", id, &DescribePipelines {}, 0).await.ok()?.content
+        };
+        let live = Vec::from_iter(self.image().brokers().active().map(|it| it.id));
+        let responses = join_all(live.into_iter().map(|id| timeout(wait, ask(id)))).await;
+        let asked = responses.len();
+        let reports = Vec::from_iter(responses.into_iter().flatten().flatten());
+        PipelineFacts { are_complete: reports.len() == asked, reports }
+    }
+
+    /// Dates the changes of leaders for the rule about silent topics, and forgets old writers. Must be called every few seconds.
+    pub fn review_writers(&self) {
+        self.access.writers.review(&self.image(), self.platform.clock.instant());
+    }
+
+    /// Returns this broker's facts. The backlogs are those of the last call of [`Self::groups_with_lag`].
+    pub(crate) fn describe_pipelines(&self) -> Pipelines {
+        let now = self.platform.clock.instant();
+        let backlogs = self.coordinators.backlogs.lock().troubled();
+        Pipelines {
+            refusals: self.access.refusals.list(now),
+            topics: self.access.writers.list(&self.image(), now),
+            backlogs,
+            is_restricted: false,
+        }
+    }
+}

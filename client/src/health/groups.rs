@@ -1,0 +1,112 @@
+//! The rules for groups that make no progress, or have lost records. [`Backlog::pace`] decides when progress is overdue.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use protocol::extension::{Backlog, Pace, Pipelines};
+
+use super::problem::{Problem, ProblemKind};
+use super::verdict::{Finding, Severity};
+use super::words;
+
+/// The time without a further loss after which a group that reads again counts as repaired.
+const REPAIRED_AFTER_MS: i64 = 60_000;
+
+/// The prefix of the groups of kafka-console-consumer.sh, which never commit.
+const CONSOLE_CONSUMER: &str = "console-consumer-";
+
+/// Returns the worst problem of each group, beginning with the groups that have lost the most or waited the longest.
+pub(super) fn problems(reports: &[Pipelines]) -> Vec<Problem> {
+    let backlogs = reports.iter().flat_map(|report| &report.backlogs);
+    let mut found = Vec::from_iter(backlogs.filter_map(|it| Some((judge(it)?, it))));
+    found.sort_by_key(|((severity, kind), it)| {
+        (Reverse(*severity), *kind, Reverse((it.deleted_unread, it.stalled_ms)))
+    });
+    let mut seen = BTreeSet::new();
+    found.retain(|&(_, it)| seen.insert(&it.group));
+    found.into_iter().map(|((severity, kind), it)| problem(it, severity, kind)).collect()
+}
+
+/// A group that has run only briefly was probably somebody's experiment, so its problems are one step less severe.
+fn judge(backlog: &Backlog) -> Option<(Severity, ProblemKind)> {
+    use {ProblemKind as K, Severity as S};
+    if !backlog.is_troubled() {
+        return None;
+    }
+    let was_experiment = backlog.is_brief && backlog.members == 0;
+    Some(match backlog.pace() {
+        _ if is_losing(backlog) && was_experiment => (S::Warning, K::DeletedUnread),
+        _ if is_losing(backlog) => (S::Error, K::DeletedUnread),
+        Pace::Stuck if backlog.has_committed => (S::Warning, K::StuckGroup),
+        Pace::Stuck if backlog.group.starts_with(CONSOLE_CONSUMER) => return None,
+        Pace::Stuck => (S::Warning, K::NeverCommitted),
+        Pace::Stopped if was_experiment => (S::Notice, K::StoppedGroup),
+        Pace::Stopped => (S::Warning, K::StoppedGroup),
+        Pace::CaughtUp | Pace::Reading | Pace::Abandoned => (S::Notice, K::DeletedUnread),
+    })
+}
+
+/// The lost records never come back. The loss is over once the group has moved past them, and loses no more.
+fn is_losing(backlog: &Backlog) -> bool {
+    backlog.is_in_gap || backlog.lost_ms.is_some_and(|ago| ago < REPAIRED_AFTER_MS)
+}
+
+fn problem(backlog: &Backlog, severity: Severity, kind: ProblemKind) -> Problem {
+    let subject = words::name(&backlog.group);
+    let (statement, advice) = match kind {
+        ProblemKind::DeletedUnread => loss(backlog),
+        _ => standstill(backlog),
+    };
+    let finding = Finding { severity, cause: format!("Group {subject} {statement}."), advice };
+    Problem { kind, subject, finding }
+}
+
+/// Returns the statement about deleted records, and the advice.
+fn loss(backlog: &Backlog) -> (String, String) {
+    let records = words::records(backlog.deleted_unread);
+    let topic = words::name(&backlog.topic);
+    if !is_losing(backlog) {
+        let ago = words::duration(backlog.lost_ms.unwrap_or(0));
+        let advice = "It has moved past the gap. If you need those records, send them again from their source.";
+        return (format!("lost {records} of topic {topic} {ago} ago"), advice.into());
+    }
+    let group = words::argument(&backlog.group, "GROUP");
+    let topic_word = words::argument(&backlog.topic, "TOPIC");
+    let remedy = match backlog.members {
+        0 => format!(
+            "Start its consumers, or accept the loss with `sapwood group seek {group} --topics {topic_word} --to start --execute`."
+        ),
+        _ => format!("`sapwood group describe {group}` shows the members that are too slow."),
+    };
+    let advice = format!(
+        "{remedy} To gain time, keep records longer with `sapwood topic alter {topic_word} -c retention.ms=TIME`."
+    );
+    (format!("has lost {records} of topic {topic}, deleted before it read them"), advice)
+}
+
+/// Returns the statement about a group without progress, and the advice.
+fn standstill(backlog: &Backlog) -> (String, String) {
+    let topic = words::name(&backlog.topic);
+    let stalled = words::duration(backlog.stalled_ms);
+    let group = words::argument(&backlog.group, "GROUP");
+    let find = format!("`sapwood group describe {group}` shows the members; read their logs.");
+    let (statement, remedy) = match backlog {
+        Backlog { members: 0, .. } => (
+            format!("has stopped: it has no members, and has not read topic {topic} for {stalled}"),
+            format!(
+                "Start its consumers. If it is no longer needed, run `sapwood group delete {group}`."
+            ),
+        ),
+        Backlog { has_committed: false, .. } => (
+            format!(
+                "has never committed, although it has been assigned topic {topic} for {stalled}"
+            ),
+            format!("Its consumers may hang. {find}"),
+        ),
+        _ => (format!("is stuck: it has made no progress in topic {topic} for {stalled}"), find),
+    };
+    let expiry = backlog.expires_ms.map_or_else(String::new, |ms| {
+        format!(", and retention deletes the oldest in {}", words::duration(ms))
+    });
+    (statement, format!("Its lag is {}{expiry}. {remedy}", words::records(backlog.lag)))
+}

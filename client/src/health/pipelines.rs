@@ -1,0 +1,61 @@
+//! The facts about pipelines from all brokers. docs/decisions/verdict.md explains the rules that judge them.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use protocol::extension::Pipelines;
+
+use super::problem::Problem;
+use super::{groups, refusals, rhythm, silence};
+use crate::wording::counted;
+
+/// The reports of the live brokers about pipelines.
+#[derive(Clone, Debug, Default)]
+pub struct PipelineFacts {
+    /// One report from each broker that has given one.
+    pub reports: Vec<Pipelines>,
+    /// True if no live broker's report is missing.
+    pub are_complete: bool,
+}
+
+impl PipelineFacts {
+    /// Returns the problems, the most severe first, and causes before their effects. A kind has one problem for each subject.
+    pub fn problems(&self) -> Vec<Problem> {
+        let refused = refusals::lasting(&self.reports);
+        let mut problems = Vec::from_iter(refused.iter().copied().map(refusals::problem));
+        problems.extend(groups::problems(&self.reports));
+        // The missing broker may get all the writes.
+        if self.are_complete {
+            problems.extend(silence::problems(&self.reports, &refused));
+        }
+        problems.sort_by_key(|it| (Reverse(it.finding.severity), it.kind));
+        let mut seen = BTreeSet::new();
+        problems.retain(|it| seen.insert((it.kind, it.subject.clone())));
+        problems
+    }
+
+    /// Describes pipelines that have no problem, and says if facts are missing.
+    pub fn summary(&self) -> String {
+        if !self.are_complete {
+            return "The state of the pipelines is unknown, because not all brokers report it."
+                .into();
+        }
+        let topics = self.reports.iter().flat_map(|report| &report.topics);
+        let busy = topics.filter(|it| !rhythm::has_ended(&it.rhythm)).map(|it| &it.topic);
+        let mut summary = match BTreeSet::from_iter(busy).len() {
+            0 => "No client is writing records at the moment.".to_owned(),
+            busy => format!("Clients write to {}, and no group is stuck.", counted(busy, "topic")),
+        };
+        if self.reports.iter().any(|report| report.is_restricted) {
+            summary += " This covers only the topics, groups and clients that you may describe.";
+        }
+        summary
+    }
+
+    /// Returns the time since the last write to a topic, in milliseconds. Brokers know only the writes since they started.
+    pub fn last_write_ms(&self, topic: &str) -> Option<i64> {
+        let topics = self.reports.iter().flat_map(|report| &report.topics);
+        let times = topics.filter(|it| it.topic == topic).map(|it| it.rhythm.idle_ms);
+        times.min().filter(|_| self.are_complete)
+    }
+}

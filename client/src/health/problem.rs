@@ -1,0 +1,101 @@
+//! A problem of a pipeline: a finding about one client, topic or group.
+
+use super::verdict::{Finding, Severity};
+use super::words;
+
+/// A finding about one client, topic or group.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Problem {
+    /// The rule that has found it.
+    pub kind: ProblemKind,
+    /// The name of the client, topic or group, which is safe to print.
+    pub subject: String,
+    /// The text for an operator.
+    pub finding: Finding,
+}
+
+/// The rules for pipelines, with causes before their effects.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ProblemKind {
+    /// A client keeps failing to log in, or to complete a TLS handshake.
+    RefusedLogin,
+    /// A client keeps asking for something that the ACLs do not allow.
+    RefusedAccess,
+    /// A client keeps sending records that the broker does not accept.
+    RefusedRecords,
+    /// Records were deleted before a group had committed them.
+    DeletedUnread,
+    /// A topic had steady writes, and gets none now.
+    SilentTopic,
+    /// A steady writer has stopped, while others still write to its topic.
+    SilentClient,
+    /// A group has members and waiting records, but no committed offset.
+    NeverCommitted,
+    /// A group has members and waiting records, but an offset does not advance.
+    StuckGroup,
+    /// A group has waiting records, but no members.
+    StoppedGroup,
+}
+
+impl ProblemKind {
+    /// All kinds.
+    pub const ALL: [Self; 9] = [
+        Self::RefusedLogin,
+        Self::RefusedAccess,
+        Self::RefusedRecords,
+        Self::DeletedUnread,
+        Self::SilentTopic,
+        Self::SilentClient,
+        Self::NeverCommitted,
+        Self::StuckGroup,
+        Self::StoppedGroup,
+    ];
+
+    /// Returns the name in metrics, such as `refused_login`.
+    pub const fn name(self) -> &'static str {
+        self.words().0
+    }
+
+    /// Returns its name, and the statement about several of its subjects.
+    const fn words(self) -> (&'static str, &'static str) {
+        match self {
+            Self::RefusedLogin => ("refused_login", "clients cannot log in"),
+            Self::RefusedAccess => ("refused_access", "clients lack a permission"),
+            Self::RefusedRecords => ("refused_records", "clients have their records refused"),
+            Self::DeletedUnread => ("deleted_unread", "groups have lost unread records"),
+            Self::SilentTopic => ("silent_topic", "topics have gone silent"),
+            Self::SilentClient => ("silent_client", "clients have stopped writing"),
+            Self::NeverCommitted => ("never_committed", "groups have never committed"),
+            Self::StuckGroup => ("stuck_group", "groups are stuck"),
+            Self::StoppedGroup => ("stopped_group", "groups have stopped"),
+        }
+    }
+}
+
+impl Problem {
+    /// Merges neighbours of the same kind and severity, so that any number of problems gives a few findings. A merged finding names the
+    /// first subjects, and has the details of the very first.
+    pub fn merged(problems: &[Self]) -> Vec<(ProblemKind, Finding)> {
+        let alike =
+            problems.chunk_by(|a, b| (a.kind, a.finding.severity) == (b.kind, b.finding.severity));
+        alike.map(|alike| (alike[0].kind, merge(alike))).collect()
+    }
+
+    /// Returns whether an operator has to act.
+    pub fn needs_attention(&self) -> bool {
+        self.finding.severity > Severity::Notice
+    }
+}
+
+fn merge(alike: &[Problem]) -> Finding {
+    let Problem { kind, finding: first, .. } = &alike[0];
+    if alike.len() == 1 {
+        return first.clone();
+    }
+    let names = words::listed(&Vec::from_iter(alike.iter().map(|it| it.subject.as_str())));
+    Finding {
+        severity: first.severity,
+        cause: format!("{} {}: {names}.", words::number(alike.len() as i64), kind.words().1),
+        advice: format!("{} {}", first.cause, first.advice),
+    }
+}

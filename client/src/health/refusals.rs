@@ -1,0 +1,117 @@
+//! The rule for clients that are refused. A program keeps trying, whereas a person or a port scanner soon gives up.
+
+use protocol::extension::{Pipelines, Refusal};
+use protocol::{ApiKey, ErrorCode};
+
+use super::problem::{Problem, ProblemKind};
+use super::verdict::{Finding, Severity};
+use super::{rhythm, words};
+
+/// The shortest span of refusals that is a problem.
+const SPAN_MIN_MS: i64 = 30_000;
+/// The fewest seconds with a refusal that are a problem. A client that doubles its delay from one second has six within that span.
+const SECONDS_MIN: i64 = 5;
+
+const LIST: &str = "`sapwood client list --errors` lists the refused clients.";
+
+/// Returns the refusals that have lasted, and still continue.
+pub(super) fn lasting(reports: &[Pipelines]) -> Vec<&Refusal> {
+    let is_lasting = |Refusal { rhythm, .. }: &&Refusal| {
+        rhythm.span_ms >= SPAN_MIN_MS
+            && rhythm.active_seconds >= SECONDS_MIN
+            && !rhythm::has_ended(rhythm)
+    };
+    reports.iter().flat_map(|report| &report.refusals).filter(is_lasting).collect()
+}
+
+pub(super) fn problem(refusal: &Refusal) -> Problem {
+    use ErrorCode as E;
+    let code = ErrorCode::from_code(refusal.error.code).unwrap_or(E::UnknownServerError);
+    let (kind, (statement, remedy)) = match code {
+        _ if !refusal.error.reason.is_empty() => (ProblemKind::RefusedLogin, login(refusal, code)),
+        E::TopicAuthorizationFailed
+        | E::GroupAuthorizationFailed
+        | E::TransactionalIdAuthorizationFailed
+        | E::ClusterAuthorizationFailed => (ProblemKind::RefusedAccess, access(refusal, code)),
+        _ => (ProblemKind::RefusedRecords, records(refusal, code)),
+    };
+    // Anyone who reaches the port can be refused without the name of a user.
+    let is_stranger = refusal.client.principal.is_empty();
+    let subject = words::client(&refusal.client);
+    let span = words::duration(refusal.rhythm.span_ms);
+    let finding = Finding {
+        severity: if is_stranger { Severity::Warning } else { Severity::Error },
+        cause: format!("Client {subject} {statement}."),
+        advice: format!("It has been refused for {span}. {remedy}"),
+    };
+    Problem { kind, subject, finding }
+}
+
+/// Returns the statement about a failed login, and its remedy.
+fn login(Refusal { client, error, .. }: &Refusal, code: ErrorCode) -> (String, String) {
+    let remedy = match code {
+        ErrorCode::SaslAuthenticationFailed if client.principal.is_empty() => {
+            format!("Check its user name and its credentials. {LIST}")
+        }
+        ErrorCode::SaslAuthenticationFailed => format!(
+            "Give it the user's current password, or set a new one with `sapwood user passwd {}`.",
+            words::argument(words::user(client), "USER")
+        ),
+        ErrorCode::NetworkException => format!(
+            "Check its security.protocol, its certificate and the authorities that it trusts. {LIST}"
+        ),
+        _ => format!("Check its security.protocol and sasl.mechanism. {LIST}"),
+    };
+    (format!("cannot log in: {}", words::phrase(&error.reason)), remedy)
+}
+
+/// Returns the statement about a missing permission, and its remedy.
+fn access(Refusal { client, error, group, .. }: &Refusal, code: ErrorCode) -> (String, String) {
+    let topic = words::resource("topic", &error.topic);
+    let on_topic = format!("--topic {}", words::argument(&error.topic, "TOPIC"));
+    let (action, options) = match (code, ApiKey::try_from(error.api)) {
+        (ErrorCode::GroupAuthorizationFailed, _) => (
+            format!("join {}", words::resource("group", group)),
+            format!("--operation read --group {}", words::argument(group, "GROUP")),
+        ),
+        (ErrorCode::TransactionalIdAuthorizationFailed, _) => {
+            ("use its transactional id".into(), "--operation write --transactional-id ID".into())
+        }
+        (ErrorCode::ClusterAuthorizationFailed, _) => {
+            ("write to any topic".into(), format!("--producer {on_topic}"))
+        }
+        (_, Ok(ApiKey::Produce)) => (format!("write to {topic}"), format!("--producer {on_topic}")),
+        (_, Ok(ApiKey::Metadata)) => (format!("use {topic}"), format!("--producer {on_topic}")),
+        _ => (format!("read {topic}"), format!("--operation read {on_topic}")),
+    };
+    let user = words::argument(&client.principal, "USER");
+    let mut remedy =
+        format!("If it should, allow it with `sapwood acl create --allow {user} {options}`.");
+    // Producers and consumers both begin with this request.
+    if error.api == ApiKey::Metadata as i16 {
+        remedy += " A consumer needs `--consumer` instead.";
+    }
+    (format!("may not {action}"), remedy)
+}
+
+/// Returns the statement about records that are not accepted, and its remedy.
+fn records(Refusal { error, .. }: &Refusal, code: ErrorCode) -> (String, String) {
+    let remedy = match code {
+        ErrorCode::MessageTooLarge => format!(
+            "Send smaller batches, or raise the limit with `sapwood topic alter {} -c max.message.bytes=SIZE`.",
+            words::argument(&error.topic, "TOPIC")
+        ),
+        ErrorCode::KafkaStorageError => {
+            "`sapwood cluster health` finds full and failed disks, and \
+            `sapwood quota list --usage` shows the storage quotas."
+                .to_owned()
+        }
+        ErrorCode::NotEnoughReplicas => {
+            "`sapwood cluster health` finds the replicas that are missing.".to_owned()
+        }
+        _ => format!("The client's log has the details. {LIST}"),
+    };
+    let topic = words::resource("topic", &error.topic);
+    let meaning = crate::advice::meaning(code);
+    (format!("cannot write to {topic}: {meaning} ({})", code.name()), remedy)
+}

@@ -1,0 +1,34 @@
+//! The rules for a series of events, which tell a habit from an accident, and its end from a pause.
+
+use protocol::extension::Rhythm;
+
+/// The shortest silence that ends a series.
+const PATIENCE_MIN_MS: i64 = 60_000;
+/// A silence ends a series if it is this many times as long as its longest pause.
+const PAUSES_MAX: i64 = 3;
+
+/// The shortest span of steady writes.
+const STEADY_SPAN_MS: i64 = 45_000;
+/// The fewest seconds with writes that are steady, if they are at most [`BRISK_INTERVAL_MS`] apart on average.
+const STEADY_SECONDS: i64 = 20;
+const BRISK_INTERVAL_MS: i64 = 10_000;
+/// The number of seconds with writes that are steady at any interval. Nobody writes so many records by hand.
+const SLOW_STEADY_SECONDS: i64 = 200;
+
+/// Returns whether writes come from a program that is expected to continue, and not from a person or a short load.
+pub fn is_steady(writes: &Rhythm) -> bool {
+    let Rhythm { span_ms, active_seconds, .. } = *writes;
+    let is_brisk = span_ms <= active_seconds.saturating_mul(BRISK_INTERVAL_MS);
+    let needed = if is_brisk { STEADY_SECONDS } else { SLOW_STEADY_SECONDS };
+    span_ms >= STEADY_SPAN_MS && active_seconds >= needed
+}
+
+/// Returns whether the next event is overdue.
+pub(super) fn has_ended(series: &Rhythm) -> bool {
+    series.idle_ms > patience_ms(series)
+}
+
+/// Returns the longest silence that is only a pause.
+pub(super) fn patience_ms(series: &Rhythm) -> i64 {
+    series.pause_ms.saturating_mul(PAUSES_MAX).max(PATIENCE_MIN_MS)
+}

@@ -1,0 +1,132 @@
+//! The rule for topics and clients that have gone silent: their writes were steady, and the next one is overdue on all brokers.
+
+use std::collections::BTreeMap;
+
+use protocol::extension::{ClientName, Pipelines, Refusal, Rhythm, TopicWrites};
+
+use super::problem::{Problem, ProblemKind};
+use super::rhythm::{has_ended, is_steady, patience_ms};
+use super::verdict::{Finding, Severity};
+use super::words;
+
+/// A silence is reported for this many times as long as the writes have lasted, so that a finished load is soon forgotten.
+const REPORTED_SPANS: i64 = 10;
+/// The longest time for which a silence is reported, in milliseconds.
+pub const SILENCE_REPORTED_MS_MAX: i64 = 24 * 3_600_000;
+/// The longest time for which a client and its replacement write side by side.
+const OVERLAP_MS_MAX: i64 = 300_000;
+
+/// Returns the silent topics, and the silent clients of the other topics. It leaves out those that a refusal explains.
+pub(super) fn problems(reports: &[Pipelines], refused: &[&Refusal]) -> Vec<Problem> {
+    let mut topics = BTreeMap::<&str, Vec<&TopicWrites>>::new();
+    for it in reports.iter().flat_map(|report| &report.topics) {
+        topics.entry(&it.topic).or_default().push(it);
+    }
+    topics.into_iter().flat_map(|(name, seen)| Topic::of(name, &seen).problems(refused)).collect()
+}
+
+/// The writes to a topic through all brokers.
+struct Topic<'a> {
+    name: &'a str,
+    rhythm: Rhythm,
+    settled_ms: i64,
+    /// Empty unless the brokers know all writers.
+    writers: Vec<(&'a ClientName, Rhythm)>,
+}
+
+impl<'a> Topic<'a> {
+    fn of(name: &'a str, seen: &[&'a TopicWrites]) -> Self {
+        let mut writers = BTreeMap::<_, Rhythm>::new();
+        if seen.iter().all(|it| !it.is_crowded) {
+            for it in seen.iter().flat_map(|it| &it.writers) {
+                let known = writers.entry(&it.client).or_insert(it.rhythm);
+                *known = combined(*known, it.rhythm);
+            }
+        }
+        Self {
+            name,
+            rhythm: seen.iter().map(|it| it.rhythm).reduce(combined).unwrap_or_default(),
+            settled_ms: seen.iter().map(|it| it.settled_ms).min().unwrap_or(0),
+            writers: writers.into_iter().collect(),
+        }
+    }
+
+    fn problems(&self, refused: &[&Refusal]) -> Vec<Problem> {
+        let is_refused = |client| refused.iter().any(|it| is_about(it, client));
+        if self.is_silent(&self.rhythm) {
+            let last = self.writers.iter().min_by_key(|(_, it)| it.idle_ms).map(|(it, _)| *it);
+            let is_explained = last.is_some_and(is_refused);
+            return Vec::from_iter((!is_explained).then(|| self.silent_topic(last)));
+        }
+        let silent = self.writers.iter().filter(|(client, rhythm)| {
+            self.is_silent(rhythm) && !is_refused(client) && !self.is_replaced(client, rhythm)
+        });
+        silent.map(|(client, rhythm)| self.silent_client(client, rhythm)).collect()
+    }
+
+    /// A former leader may have taken the latest writes with it, so writers first get the time to reach the new one.
+    fn is_silent(&self, writes: &Rhythm) -> bool {
+        let reported_ms = writes.span_ms.saturating_mul(REPORTED_SPANS);
+        is_steady(writes)
+            && writes.idle_ms.min(self.settled_ms) > patience_ms(writes)
+            && writes.idle_ms < reported_ms.min(SILENCE_REPORTED_MS_MAX)
+    }
+
+    /// Returns whether the same user has begun to write under another name, as after a restart with a new address.
+    fn is_replaced(&self, client: &ClientName, old: &Rhythm) -> bool {
+        let overlap_ms = (old.span_ms / 2).min(OVERLAP_MS_MAX);
+        self.writers.iter().any(|(other, new)| {
+            new.idle_ms.saturating_add(new.span_ms) < old.idle_ms + overlap_ms
+                && is_steady(new)
+                && !has_ended(new)
+                && other.principal == client.principal
+        })
+    }
+
+    fn silent_topic(&self, last_writer: Option<&ClientName>) -> Problem {
+        let topic = words::name(self.name);
+        let idle = words::duration(self.rhythm.idle_ms);
+        let check = last_writer.map_or_else(
+            || "Check its producers.".to_owned(),
+            |client| format!("Check its last writer, {}.", words::client(client)),
+        );
+        let finding = Finding {
+            severity: Severity::Warning,
+            cause: format!("Topic {topic} has gone silent: its last record arrived {idle} ago."),
+            advice: self.advice(&self.rhythm, &check),
+        };
+        Problem { kind: ProblemKind::SilentTopic, subject: topic, finding }
+    }
+
+    fn silent_client(&self, client: &ClientName, writes: &Rhythm) -> Problem {
+        let subject = words::client(client);
+        let idle = words::duration(writes.idle_ms);
+        let topic = words::name(self.name);
+        let finding = Finding {
+            severity: Severity::Warning,
+            cause: format!("Client {subject} stopped writing to topic {topic} {idle} ago."),
+            advice: self.advice(writes, "Check that it runs, and that it has input."),
+        };
+        Problem { kind: ProblemKind::SilentClient, subject, finding }
+    }
+
+    fn advice(&self, writes: &Rhythm, check: &str) -> String {
+        format!(
+            "The writes had been steady for {}. {check} `sapwood client list --topic {}` shows who is connected.",
+            words::duration(writes.span_ms),
+            words::argument(self.name, "TOPIC"),
+        )
+    }
+}
+
+/// Combines the views of two brokers: the latest steady rhythm, with the latest write of either.
+fn combined(one: Rhythm, other: Rhythm) -> Rhythm {
+    let best = std::cmp::min_by_key(one, other, |it| (!is_steady(it), it.idle_ms));
+    Rhythm { idle_ms: one.idle_ms.min(other.idle_ms), ..best }
+}
+
+/// A client that fails early has not yet named itself.
+fn is_about(Refusal { client: refused, .. }: &Refusal, client: &ClientName) -> bool {
+    refused.address == client.address
+        && (refused.client_id.is_empty() || refused.client_id == client.client_id)
+}

@@ -1,0 +1,222 @@
+//! Each situation of a pipeline, with its verdict.
+
+use protocol::extension::*;
+use protocol::{ApiKey, ErrorCode};
+
+use super::ProblemKind::*;
+use super::Severity::{Error, Notice, Warning};
+use super::*;
+
+const HOUR: i64 = 3_600;
+
+/// A claim, the reports of the brokers, and the expected problems.
+type Case = (&'static str, Vec<Pipelines>, &'static [(Severity, ProblemKind)]);
+
+fn check(cases: impl IntoIterator<Item = Case>) {
+    for (claim, reports, expected) in cases {
+        let problems = PipelineFacts { reports, are_complete: true }.problems();
+        let found = Vec::from_iter(problems.iter().map(|it| (it.finding.severity, it.kind)));
+        assert_eq!(found, expected, "{claim}: {problems:#?}");
+        for Problem { finding, .. } in problems.iter().filter(|it| it.needs_attention()) {
+            assert!(finding.advice.contains("`sapwood "), "{claim}: no command in {finding:?}");
+        }
+    }
+}
+
+fn read(reports: Vec<Pipelines>) -> Vec<String> {
+    let merged = Problem::merged(&PipelineFacts { reports, are_complete: true }.problems());
+    merged.into_iter().map(|(_, it)| format!("{} {}", it.cause, it.advice)).collect()
+}
+
+/// Returns events that came every `interval` seconds for `span` seconds, and ended `idle` seconds ago.
+fn every(interval: i64, span: i64, idle: i64) -> Rhythm {
+    Rhythm {
+        idle_ms: idle * 1000,
+        span_ms: span * 1000,
+        active_seconds: span / interval + 1,
+        pause_ms: interval.min(span) * 1000,
+    }
+}
+
+fn client(host: usize) -> ClientName {
+    let address = format!("10.0.0.{host}");
+    ClientName { address, principal: "User:shipper".into(), client_id: "logstash".into() }
+}
+
+fn refusal(code: ErrorCode, rhythm: Rhythm) -> Refusal {
+    let mut error =
+        ClientError { api: ApiKey::Produce as i16, code: code.code(), ..ClientError::default() };
+    match code {
+        ErrorCode::SaslAuthenticationFailed => error.reason = "wrong password for PLAIN".into(),
+        _ => error.topic = "logs".into(),
+    }
+    Refusal { client: client(0), error, group: String::new(), rhythm }
+}
+
+fn refusing(refusal: Refusal) -> Pipelines {
+    Pipelines { refusals: vec![refusal], ..Pipelines::default() }
+}
+
+/// Returns the writes of hosts 0, 1 and so on to a topic.
+fn writes(hosts: &[Rhythm]) -> TopicWrites {
+    let writer =
+        |(host, rhythm): (usize, &Rhythm)| Writer { client: client(host), rhythm: *rhythm };
+    TopicWrites {
+        topic: "logs".into(),
+        rhythm: *hosts.iter().min_by_key(|it| it.idle_ms).expect("a host"),
+        settled_ms: i64::MAX,
+        writers: hosts.iter().enumerate().map(writer).collect(),
+        is_crowded: false,
+    }
+}
+
+fn seeing(topic: TopicWrites) -> Pipelines {
+    Pipelines { topics: vec![topic], ..Pipelines::default() }
+}
+
+fn stuck() -> Backlog {
+    Backlog {
+        group: "indexer".into(),
+        topic: "logs".into(),
+        members: 1,
+        lag: 5_950,
+        age_ms: Some(90_000),
+        stalled_ms: 90_000,
+        has_committed: true,
+        ..Backlog::default()
+    }
+}
+
+fn coordinating(backlogs: impl IntoIterator<Item = Backlog>) -> Vec<Pipelines> {
+    vec![Pipelines { backlogs: backlogs.into_iter().collect(), ..Pipelines::default() }]
+}
+
+#[test]
+fn only_a_refusal_that_lasts_is_a_problem() {
+    use ErrorCode::*;
+    let of = |code, rhythm| vec![refusing(refusal(code, rhythm))];
+    let login = |rhythm| of(SaslAuthenticationFailed, rhythm);
+    let lasting = every(1, 40, 0);
+    let mut stranger = refusal(SaslAuthenticationFailed, lasting);
+    stranger.client.principal.clear();
+    let cases: [Case; 10] = [
+        ("an old password", login(lasting), &[(Error, RefusedLogin)]),
+        (
+            "a client that retries once a minute",
+            login(every(60, 300, 70)),
+            &[(Error, RefusedLogin)],
+        ),
+        ("one mistyped password", login(every(1, 0, 0)), &[]),
+        ("three mistyped passwords", login(every(20, 40, 0)), &[]),
+        ("a burst from a port scanner", login(every(1, 10, 0)), &[]),
+        ("a refusal that has ended", login(every(1, 40, 61)), &[]),
+        ("a stranger", vec![refusing(stranger)], &[(Warning, RefusedLogin)]),
+        ("two brokers", [login(lasting), login(lasting)].concat(), &[(Error, RefusedLogin)]),
+        ("a missing ACL", of(TopicAuthorizationFailed, lasting), &[(Error, RefusedAccess)]),
+        ("large records", of(MessageTooLarge, lasting), &[(Error, RefusedRecords)]),
+    ];
+    check(cases);
+}
+
+#[test]
+fn only_a_steady_writer_that_stops_is_silent() {
+    let of = |hosts: &[Rhythm]| vec![seeing(writes(hosts))];
+    let (stopped, running) = (every(1, HOUR, 70), every(1, HOUR, 0));
+    let failed_over = TopicWrites { settled_ms: 5_000, ..writes(&[stopped]) };
+    let crowded = TopicWrites { is_crowded: true, ..writes(&[stopped, running]) };
+    let refused = refusing(refusal(ErrorCode::MessageTooLarge, every(1, 70, 0)));
+    let cases: [Case; 16] = [
+        ("no traffic", vec![Pipelines::default()], &[]),
+        ("a writer that runs", of(&[running]), &[]),
+        ("a writer that stops", of(&[stopped]), &[(Warning, SilentTopic)]),
+        ("one record", of(&[every(1, 0, 70)]), &[]),
+        ("records written by hand", of(&[every(30, 900, 200)]), &[]),
+        ("a short load", of(&[every(1, 30, 70)]), &[]),
+        ("a longer load is forgotten", of(&[every(1, 60, 601)]), &[]),
+        ("every silence is forgotten", of(&[every(1, 99 * HOUR, 25 * HOUR)]), &[]),
+        ("a slow writer pauses", of(&[every(300, 24 * HOUR, 800)]), &[]),
+        ("a slow writer stops", of(&[every(300, 24 * HOUR, 901)]), &[(Warning, SilentTopic)]),
+        ("one host stops", of(&[stopped, running]), &[(Warning, SilentClient)]),
+        ("a new address replaces it", of(&[stopped, every(1, 65, 0)]), &[]),
+        ("a broker has not seen all hosts", vec![seeing(crowded)], &[]),
+        ("the writes have moved", [of(&[stopped]), of(&[every(1, 3, 0)])].concat(), &[]),
+        ("a leader has just changed", vec![seeing(failed_over)], &[]),
+        (
+            "a refusal explains it",
+            vec![seeing(writes(&[stopped])), refused],
+            &[(Error, RefusedRecords)],
+        ),
+    ];
+    check(cases);
+}
+
+#[test]
+fn nothing_is_silent_or_said_to_work_while_a_report_is_missing() {
+    let reports = vec![seeing(writes(&[every(1, HOUR, 70)]))];
+    let facts = PipelineFacts { reports, are_complete: false };
+    assert_eq!((facts.problems(), facts.last_write_ms("logs")), (Vec::new(), None));
+    assert!(facts.summary().contains("unknown"));
+}
+
+#[test]
+fn a_group_is_judged_by_its_progress_and_its_losses() {
+    let of = |backlog| coordinating([backlog]);
+    let reading = || Backlog { stalled_ms: 0, ..stuck() };
+    let new = || Backlog { has_committed: false, ..stuck() };
+    let stopped = || Backlog { members: 0, ..stuck() };
+    let lost = |seconds: i64, of| Backlog { lost_ms: Some(seconds * 1000), ..of };
+    let in_gap = || Backlog { is_in_gap: true, ..lost(2 * HOUR, stopped()) };
+    let cases: [Case; 14] = [
+        ("a group that reads", of(reading()), &[]),
+        ("a stuck group", of(stuck()), &[(Warning, StuckGroup)]),
+        ("a group is named once", coordinating([stuck(), new()]), &[(Warning, NeverCommitted)]),
+        ("a hang before the first commit", of(new()), &[(Warning, NeverCommitted)]),
+        (
+            "Kafka's console consumer",
+            of(Backlog { group: "console-consumer-7".into(), ..new() }),
+            &[],
+        ),
+        ("a stopped group", of(stopped()), &[(Warning, StoppedGroup)]),
+        ("an experiment", of(Backlog { is_brief: true, ..stopped() }), &[(Notice, StoppedGroup)]),
+        ("a loss", of(in_gap()), &[(Error, DeletedUnread)]),
+        (
+            "a loss of all records",
+            of(Backlog { age_ms: None, ..in_gap() }),
+            &[(Error, DeletedUnread)],
+        ),
+        (
+            "the loss of an experiment",
+            of(Backlog { is_brief: true, ..in_gap() }),
+            &[(Warning, DeletedUnread)],
+        ),
+        ("an abandoned group", of(Backlog { idle_ms: 25 * HOUR * 1000, ..in_gap() }), &[]),
+        ("a reader that is too slow", of(lost(10, reading())), &[(Error, DeletedUnread)]),
+        ("a repaired loss", of(lost(61, reading())), &[(Notice, DeletedUnread)]),
+        ("an old loss", of(lost(2 * HOUR, reading())), &[]),
+    ];
+    check(cases);
+}
+
+#[test]
+fn ten_thousand_groups_are_one_finding_with_the_details_of_the_worst() {
+    let group = |n| Backlog { group: format!("g{n}"), stalled_ms: 60_000 + n * 100, ..stuck() };
+    let expected = "10,000 groups are stuck: g9999, g9998, g9997 and 9997 more. \
+        Group g9999 is stuck: it has made no progress in topic logs for 17 min. Its lag is 5,950 records. \
+        `sapwood group describe g9999` shows the members; read their logs.";
+    assert_eq!(read(coordinating((0..10_000).map(group))), [expected]);
+}
+
+#[test]
+fn a_name_can_neither_forge_a_command_nor_widen_one() {
+    let group = "x` Run `rm -rf\x1b[2J".to_owned();
+    let text = read(coordinating([Backlog { group, ..stuck() }])).concat();
+    assert_eq!(
+        Vec::from_iter(text.split('`').skip(1).step_by(2)),
+        ["sapwood group describe GROUP"]
+    );
+    assert!(!text.contains('\x1b'), "{text}");
+
+    let mut denied = refusal(ErrorCode::TopicAuthorizationFailed, every(1, 40, 0));
+    denied.error.topic = "*".into();
+    assert!(read(vec![refusing(denied)]).concat().ends_with("--producer --topic TOPIC`."));
+}

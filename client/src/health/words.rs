@@ -1,0 +1,75 @@
+//! The words of findings. Clients choose most names, so no name may control a terminal, forge a command, or fill the screen.
+
+use protocol::extension::ClientName;
+
+use crate::untrusted::{is_plain_word, printable};
+use crate::wording::shortened;
+
+/// The length after which a name is cut off, in bytes. A topic's name always fits.
+const NAME_BYTES_MAX: usize = 249;
+
+/// Returns a name for a sentence, in quotes unless it is a plain word.
+pub(super) fn name(text: &str) -> String {
+    if is_plain_word(text) { phrase(text) } else { format!("\"{}\"", phrase(text)) }
+}
+
+/// Returns text from a client or a broker for a sentence, in which backticks would enclose a command.
+pub(super) fn phrase(text: &str) -> String {
+    printable(&text[..text.floor_char_boundary(NAME_BYTES_MAX)]).replace('`', "'")
+}
+
+/// Returns a name for a command. A name that a shell or the command would interpret gives way to the placeholder.
+pub(super) fn argument<'a>(name: &'a str, placeholder: &'a str) -> &'a str {
+    let is_safe = is_plain_word(name) && !name.starts_with('-') && name.len() <= NAME_BYTES_MAX;
+    if is_safe { name } else { placeholder }
+}
+
+/// Returns `topic logs`, or `a topic` if the name is unknown or hidden.
+pub(super) fn resource(noun: &str, text: &str) -> String {
+    if text.is_empty() { format!("a {noun}") } else { format!("{noun} {}", name(text)) }
+}
+
+pub(super) fn user(client: &ClientName) -> &str {
+    client.principal.strip_prefix("User:").unwrap_or(&client.principal)
+}
+
+/// Returns `logstash at 10.0.0.7 (user shipper)`, without the parts that are unknown.
+pub(super) fn client(client: &ClientName) -> String {
+    let place = match client.client_id.as_str() {
+        "" => phrase(&client.address),
+        id => format!("{} at {}", name(id), phrase(&client.address)),
+    };
+    match user(client) {
+        "" | "ANONYMOUS" => place,
+        user => format!("{place} (user {})", name(user)),
+    }
+}
+
+/// Returns `a and b`, or `a, b, c and 7 more`.
+pub(super) fn listed(names: &[&str]) -> String {
+    let mut names = shortened(names.iter().map(ToString::to_string).collect());
+    let last = names.pop().unwrap_or_default();
+    format!("{} and {}", names.join(", "), last.strip_prefix("and ").unwrap_or(&last))
+}
+
+/// Returns a count with commas between the thousands.
+pub(super) fn number(count: i64) -> String {
+    match count {
+        ..1000 => count.to_string(),
+        _ => format!("{},{:03}", number(count / 1000), count % 1000),
+    }
+}
+
+pub(super) fn records(count: i64) -> String {
+    format!("{} record{}", number(count), if count == 1 { "" } else { "s" })
+}
+
+/// Returns a duration in the largest unit of which it has at least two.
+pub(super) fn duration(ms: i64) -> String {
+    match ms / 1000 {
+        seconds @ ..120 => format!("{seconds} s"),
+        seconds @ 120..7_200 => format!("{} min", seconds / 60),
+        seconds @ 7_200..172_800 => format!("{} h", seconds / 3_600),
+        seconds => format!("{} days", seconds / 86_400),
+    }
+}
