@@ -53,7 +53,8 @@ impl Position {
 impl GroupLag {
     /// Returns the lag, summed over the partitions in which it is known.
     pub(crate) fn lag(&self) -> i64 {
-        self.positions.iter().filter_map(Position::lag).sum()
+        let uncommitted = self.backlogs.iter().filter(|it| !it.has_committed).map(|it| it.lag);
+        self.positions.iter().filter_map(Position::lag).chain(uncommitted).sum()
     }
 
     /// Returns whether the lag is known in every partition.
@@ -163,10 +164,11 @@ async fn add_extents(inquiry: &ClusterQuery, groups: &mut [GroupLag]) {
     .await;
     for group in &mut *groups {
         let topics: BTreeSet<&str> = group.topics().into_iter().map(TopicName::as_str).collect();
+        let is_shown = |it: &Backlog| topics.is_empty() || topics.contains(&*it.topic);
         let own = backlogs
             .iter()
             .map(|(_, it)| it)
-            .filter(|it| it.group == group.description.group && topics.contains(&*it.topic));
+            .filter(|it| it.group == group.description.group && is_shown(it));
         group.backlogs = own.cloned().collect();
     }
     for position in groups.iter_mut().flat_map(|group| &mut group.positions) {

@@ -1,8 +1,11 @@
 //! Serves `/metrics`, in Prometheus' text format.
 
+use std::sync::Arc;
+
 use axum::extract::State;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use client::health::{PipelineFacts, ProblemKind};
 use server::Broker;
 use server::coordinators::positions::Group;
 use server::link;
@@ -14,6 +17,9 @@ use super::derived::Threads;
 use super::observer::ANSWER_WAIT;
 use super::state::Console;
 use super::{observe, transactions};
+
+/// The maximum number of subjects of one kind of problem that get a series of their own.
+const SUBJECTS_MAX: usize = 10;
 
 /// Handles `/metrics`.
 pub(crate) async fn page(State(console): State<Console>) -> Response {
@@ -34,7 +40,8 @@ pub(crate) async fn text(console: &Console, compat: &[Compat]) -> Result<String,
         observe::process(console, &mut page);
         return Ok(page.finish(&DROPPED_SERIES));
     };
-    let groups = broker.groups_with_lag(ANSWER_WAIT).await;
+    let (groups, facts) =
+        tokio::join!(broker.groups_with_lag(ANSWER_WAIT), facts_to_report(console, broker));
     let transactions = transactions::coordinated(broker).await;
     let (broker, compat, console) = (broker.clone(), compat.to_vec(), console.clone());
     let threads = Threads::now();
@@ -46,11 +53,38 @@ pub(crate) async fn text(console: &Console, compat: &[Compat]) -> Result<String,
             link::metrics::observe(&broker, page);
             observe::groups(&groups, page);
             pipeline(&broker, &groups, page);
+            if let Some(facts) = &facts {
+                problems(facts, page);
+            }
             observe::transactions(&broker, &transactions, page);
             console.derived.observe(&broker, threads, page);
         })
     };
     tokio::task::spawn_blocking(write).await
+}
+
+/// Returns the facts about pipelines on the one broker that reports their problems, so that a round of scrapes collects them once.
+async fn facts_to_report(console: &Console, broker: &Broker) -> Option<Arc<PipelineFacts>> {
+    let reporter = broker.image().brokers().active().map(|it| it.id).min()?;
+    if reporter == broker.node_id() { Some(console.pipelines(ANSWER_WAIT).await) } else { None }
+}
+
+/// Adds the problems that the verdict finds in pipelines.
+fn problems(facts: &PipelineFacts, page: &mut Page) {
+    let problems = facts.problems();
+    for kind in ProblemKind::ALL {
+        let mut found =
+            problems.iter().filter(|it| it.kind == kind && it.needs_attention()).peekable();
+        if found.peek().is_none() {
+            page.sample(&PIPELINE_PROBLEMS, &[kind.name(), ""], 0.0);
+        }
+        for problem in found.by_ref().take(SUBJECTS_MAX) {
+            page.sample(&PIPELINE_PROBLEMS, &[kind.name(), &problem.subject], 1.0);
+        }
+        if let others @ 1.. = found.count() {
+            page.sample(&PIPELINE_PROBLEMS, &[kind.name(), "(others)"], others as f64);
+        }
+    }
 }
 
 /// Adds the lag of groups as a time, and the use of quotas.

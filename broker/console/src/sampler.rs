@@ -1,4 +1,4 @@
-//! Samples the counters every two seconds, and the lag of groups every ten, for the charts.
+//! Samples the counters every two seconds, and the lag of groups every ten, for the charts and the verdict.
 
 use std::sync::Arc;
 
@@ -33,6 +33,7 @@ pub(crate) async fn run_for_lag(broker: &Arc<Broker>, observer: &Observer) {
     samples.tick().await;
     loop {
         samples.tick().await;
+        drop(broker.blocking(|broker| broker.review_writers()).await);
         let groups = broker.groups_with_lag(ANSWER_WAIT).await;
         let complete = groups.iter().filter(|group| group.is_complete());
         let lags = complete.map(|group| (group.id.to_string(), group.lag())).collect();

@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use client::health::PipelineFacts;
 use client::platform::Connector;
 use config::BrokerConfig;
 use platform::{Cached, Tasks, watch};
@@ -15,7 +16,7 @@ use tracing::info;
 
 use super::derived::Derived;
 use super::exposure::Exposure;
-use super::observer::Observer;
+use super::observer::{ANSWER_WAIT, Observer};
 use super::sessions::Sessions;
 use super::snapshot::ClusterSnapshot;
 use super::startup::{Joining, MissingQuorum};
@@ -41,6 +42,7 @@ pub struct Console {
     pub(crate) is_https: bool,
     pub(crate) observer: Arc<Observer>,
     surveys: Arc<Cached<ClusterSnapshot>>,
+    pipelines: Arc<Cached<PipelineFacts>>,
     /// Empty until the metadata log is open.
     joining: Arc<OnceLock<Joining>>,
     missing_quorum: Arc<Cached<MissingQuorum>>,
@@ -79,6 +81,7 @@ impl Console {
             is_https: config.telemetry.http_listener.is_secure,
             observer,
             surveys: Arc::default(),
+            pipelines: Arc::default(),
             joining: Arc::default(),
             missing_quorum: Arc::default(),
             tails: Arc::new(Semaphore::new(TAILS_MAX)),
@@ -119,6 +122,13 @@ impl Console {
     pub(crate) async fn snapshot(&self, wait: Duration) -> Option<Arc<ClusterSnapshot>> {
         let broker = self.broker()?;
         self.surveys.get(wait, || ClusterSnapshot::take(Arc::clone(broker))).await
+    }
+
+    /// Returns the facts of all brokers about pipelines. They are incomplete if the broker is starting, or if they take longer than `wait`.
+    pub(crate) async fn pipelines(&self, wait: Duration) -> Arc<PipelineFacts> {
+        let Some(broker) = self.broker().cloned() else { return Arc::default() };
+        let collect = || async move { Some(broker.pipeline_facts(ANSWER_WAIT).await) };
+        self.pipelines.get(wait, collect).await.unwrap_or_default()
     }
 
     /// Returns the quorum if the broker cannot start without it.

@@ -12,3 +12,4 @@ mod partitions;
 mod readme;
 mod secure;
 mod sick;
+mod verdict;

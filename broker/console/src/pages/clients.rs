@@ -73,6 +73,7 @@ pub(super) fn table(clients: &[ClientActivity]) -> Markup {
         th.wide scope="col" { "Topics" }
         th.number scope="col" { "In" }
         th.number scope="col" { "Out" }
+        th.number.wide scope="col" { "Last write" }
         th.number.wide scope="col" { "Throttled" }
         th.wide scope="col" { "Last error" }
     };
@@ -86,6 +87,7 @@ pub(super) fn table(clients: &[ClientActivity]) -> Markup {
                     @if it.topics.len() > TOPICS_MAX { " and " (it.topics.len() - TOPICS_MAX) " more" }
                 }
                 @for rate in <[i64; 2]>::from(it.bytes()) { td.number { (numbers::bytes_per_second(rate as f32)) } }
+                td.number.wide { @match it.last_write_ms { Some(ms) => { (numbers::milliseconds(ms)) " ago" } None => "–" } }
                 td.number.wide { (super::groups::time(Some(it.throttled_ms).filter(|ms| *ms > 0))) }
                 td.name.wide { @match &it.last_error { Some(error) => { (error) div.quiet { (numbers::milliseconds(error.age_ms)) " ago" } } None => "–" } }
             }

@@ -10,6 +10,7 @@ use maud::{Markup, html};
 
 use super::diagnosis::{Finding, Severity, diagnose, start_advice};
 use super::layout::{BANNER, layout, starting};
+use super::pipelines::Pipelines;
 use super::viewer::Viewer;
 use super::words::{agree, count, list};
 use crate::startup::MissingQuorum;
@@ -31,11 +32,13 @@ pub(super) async fn with_banner(
     if request.method() != Method::GET || request.uri().path() == "/" {
         return next.run(request).await;
     }
-    let snapshot = console.snapshot(BANNER_WAIT).await;
+    let (snapshot, facts) =
+        tokio::join!(console.snapshot(BANNER_WAIT), console.pipelines(BANNER_WAIT));
     let findings = snapshot.map(|snapshot| {
         snapshot.work(broker, || diagnose(&snapshot, &|topic| viewer.may_name_topic(topic)))
     });
-    BANNER.scope(banner(&findings.unwrap_or_default()), next.run(request)).await
+    let pipelines = Pipelines::judge(broker, &facts, &viewer);
+    BANNER.scope(banner(&pipelines.after(findings.unwrap_or_default())), next.run(request)).await
 }
 
 fn banner(findings: &[Finding]) -> Markup {

@@ -25,6 +25,7 @@ mod new_topic;
 mod numbers;
 mod overview;
 mod paging;
+mod pipelines;
 mod queue;
 mod reader;
 mod record_query;

@@ -1,4 +1,4 @@
-//! `/`: the state of the whole cluster, beginning with the cause of any problem.
+//! `/`: the state of the whole cluster, beginning with the verdict.
 
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
@@ -6,6 +6,7 @@ use maud::{Markup, html};
 
 use super::diagnosis::{Finding, Severity, diagnose};
 use super::layout::{in_path, layout, scrolling_table, starting};
+use super::pipelines::Pipelines;
 use super::viewer::Viewer;
 use super::widgets::{overloaded, tile};
 use super::words::count;
@@ -22,11 +23,15 @@ const SHOWN: usize = 8;
 
 pub(super) async fn page(State(console): State<Console>, viewer: Viewer) -> Response {
     let Some(broker) = console.broker() else { return starting() };
-    let (snapshot, lags) =
-        tokio::join!(console.snapshot(SURVEY_WAIT), answers(broker, &Question::Lag));
+    let (snapshot, lags, facts) = tokio::join!(
+        console.snapshot(SURVEY_WAIT),
+        answers(broker, &Question::Lag),
+        console.pipelines(SURVEY_WAIT)
+    );
     let Some(snapshot) = snapshot else { return overloaded() };
     let found =
         snapshot.work(broker, || diagnose(&snapshot, &|topic| viewer.may_name_topic(topic)));
+    let pipelines = Pipelines::judge(broker, &facts, &viewer);
     let mut groups = snapshot.work(broker, || lag::combine(&lags));
     groups.retain(|group| viewer.may_name_group(&group.id));
     let history = Track::sum(snapshot.reports().map(|report| &report.history[..]));
@@ -35,7 +40,7 @@ pub(super) async fn page(State(console): State<Console>, viewer: Viewer) -> Resp
             h1 { "Cluster overview" }
             p.quiet { code { (broker.cluster_id()) } ", as seen by node " (snapshot.here) }
         }
-        (verdict(&snapshot, &found))
+        (verdict(&snapshot, found, pipelines))
         (snapshot.work(broker, || warnings::section(broker, &snapshot, &viewer)))
         (tiles(&snapshot))
         (chart::load(&history))
@@ -49,7 +54,9 @@ pub(super) async fn page(State(console): State<Console>, viewer: Viewer) -> Resp
     layout("Overview", "/", &content).into_response()
 }
 
-fn verdict(snapshot: &ClusterSnapshot, found: &[Finding]) -> Markup {
+fn verdict(snapshot: &ClusterSnapshot, of_cluster: Vec<Finding>, pipelines: Pipelines) -> Markup {
+    let summary = pipelines.summary.clone();
+    let found = pipelines.after(of_cluster);
     html! {
         @if found.iter().all(|finding| finding.severity == Severity::Notice) {
             section.finding.good {
@@ -59,11 +66,11 @@ fn verdict(snapshot: &ClusterSnapshot, found: &[Finding]) -> Markup {
                         1 => "The broker is up",
                         _ => "All brokers are up",
                     }
-                    ", and every partition accepts reads and writes."
+                    ", and every partition accepts reads and writes. " (summary)
                 }
             }
         }
-        @for finding in found { (findings::card(finding)) }
+        @for finding in &found { (findings::card(finding)) }
     }
 }
 

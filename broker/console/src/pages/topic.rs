@@ -21,7 +21,7 @@ use super::words::NONE_FOUND;
 use super::{clients, groups, numbers, records, topic_changes, words};
 use crate::consumers;
 use crate::history::{Rates, Track};
-use crate::observer::{PeerResponse, Question, query_all};
+use crate::observer::{ANSWER_WAIT, PeerResponse, Question, query_all};
 use crate::query::ClusterQuery;
 
 /// The number of records to show, and of clients.
@@ -48,9 +48,13 @@ pub(super) async fn page(
     ))
     .await;
     let clients = clients::of_topic(&inquiry, Some(&name)).await;
+    let last_write_ms = context.console.pipelines(ANSWER_WAIT).await.last_write_ms(&name);
     let content = html! {
         (heading(&name, "Overview"))
-        dl.tiles { (tiles(&topic, &extents, &sizes)) (retention(&context, &topic)) }
+        dl.tiles {
+            (tiles(&topic, &extents, &sizes)) (retention(&context, &topic))
+            @if let Some(ms) = last_write_ms { (tile("Last write", format!("{} ago", numbers::milliseconds(ms)))) }
+        }
         (charts(traffic))
         h2 { "Partitions" }
         (partitions(&topic, &extents, &sizes))

@@ -4,7 +4,9 @@ use std::convert::Infallible;
 
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
+use client::health::PipelineFacts;
 use protocol::acl::{Operation, ResourceType};
+use server::access::audit::ANONYMOUS;
 use server::access::permissions::Permissions;
 
 use crate::state::Console;
@@ -24,6 +26,17 @@ impl Viewer {
                 .permissions
                 .as_ref()
                 .is_some_and(|permissions| permissions.may_see(operation, resource, name))
+    }
+
+    /// Returns the facts about pipelines that the user may see.
+    pub(super) fn restrict(&self, facts: &PipelineFacts) -> PipelineFacts {
+        let principal = self.permissions.as_ref().and_then(Permissions::principal);
+        let may_describe = |resource, name: &str| self.may(Operation::Describe, resource, name);
+        let mut facts = facts.clone();
+        for report in &mut facts.reports {
+            report.restrict(principal.unwrap_or(ANONYMOUS), may_describe);
+        }
+        facts
     }
 
     pub(super) fn may_name_topic(&self, name: &str) -> bool {

@@ -31,7 +31,7 @@ pub struct List {
     /// Only clients that a quota is holding back
     #[arg(long)]
     throttled: bool,
-    /// Only clients that were sent an error
+    /// Only clients that were sent an error, or cannot log in
     #[arg(long)]
     errors: bool,
     /// Include clients that have neither written nor read records, such as the brokers and admin tools
@@ -56,6 +56,7 @@ const COLUMNS: &[Column] = &[
     Column::number("throttled_ms"),
     Column::text("topics"),
     Column::prose("last_error"),
+    Column::number("last_write_ms").wide(),
 ];
 
 impl Client {
@@ -127,6 +128,7 @@ pub(super) fn listing(clients: &[ClientActivity]) -> Listing {
             Cell::span(Some(it.throttled_ms).filter(|ms| *ms > 0)),
             Cell::shown(topics, shown),
             error.into(),
+            Cell::span(it.last_write_ms),
         ]);
     }
     listing

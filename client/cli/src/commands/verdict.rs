@@ -1,9 +1,148 @@
 //! Collects the facts for the verdict, with which `doctor` and `top` begin.
 
+use std::cmp::Reverse;
+use std::time::Duration;
+
 use client::admin::Admin;
-use client::health::Verdict;
+use client::error::Error;
+use client::health::{Finding, PipelineFacts, Problem, Severity, Verdict};
+use futures::future::join_all;
+use protocol::ErrorCode;
+use protocol::extension::DescribePipelines;
+use protocol::ids::NodeId;
+use tokio::time::timeout;
+
+use super::cluster::cause::Cause;
+use super::cluster::checks::{self, Check};
+use super::cluster::survey::{CONNECT_TIMEOUT, Survey};
+
+/// The time after which a cluster that has not described itself counts as down.
+const SURVEY_TIMEOUT: Duration = Duration::from_secs(10);
+
+const SEE_DOCTOR: &str = "`sapwood doctor` checks everything.";
 
 /// Judges the cluster and its pipelines. A request that fails becomes a finding.
-pub(super) async fn verdict(_admin: &Admin) -> Verdict {
-    Verdict { findings: Vec::new(), summary: "The cluster works.".into() }
+///
+/// It costs one request for the metadata of all topics, two small ones, and one to each broker, which responds from its memory.
+pub(super) async fn verdict(admin: &Admin) -> Verdict {
+    let survey = match timeout(SURVEY_TIMEOUT, Box::pin(Survey::of(admin))).await {
+        Ok(Ok(survey)) => survey,
+        Ok(Err(error)) => return only(failure(&error)),
+        Err(_) => {
+            return only(finding(Severity::Error, "the cluster does not respond", SEE_DOCTOR));
+        }
+    };
+    let pipelines = Collected::ask(admin, survey.responding().map(|broker| broker.id));
+    let (of_cluster, pipelines) = tokio::join!(of_cluster(admin, &survey), pipelines);
+    let pipelines = pipelines.within(&survey);
+    let mut findings = Vec::from_iter(of_cluster.into_iter().chain(pipelines.silent_broker()));
+    findings.extend(Problem::merged(&pipelines.facts.problems()).into_iter().map(|(_, it)| it));
+    findings.sort_by_key(|finding| Reverse(finding.severity));
+    let cluster = match survey.controller {
+        Ok(_) => "The cluster is healthy.",
+        Err(_) => "The brokers respond, but the state of the controllers is unknown.",
+    };
+    Verdict { findings, summary: format!("{cluster} {}", pipelines.summary()) }
+}
+
+/// The responses of the brokers to a request for their facts about pipelines.
+#[derive(Debug)]
+pub(super) struct Collected {
+    pub(super) facts: PipelineFacts,
+    /// True if a broker does not know the request.
+    is_unsupported: bool,
+    /// The first broker that has failed to respond.
+    silent: Option<NodeId>,
+}
+
+impl Collected {
+    /// Asks these brokers, and waits a few seconds at most.
+    pub(super) async fn ask(admin: &Admin, brokers: impl Iterator<Item = NodeId>) -> Self {
+        let ask = |id| async move {
+            let response = admin.ask(id, &DescribePipelines {}, "describe the pipelines");
+            (id, timeout(CONNECT_TIMEOUT, response).await)
+        };
+        let mut all = Self { facts: PipelineFacts::default(), is_unsupported: false, silent: None };
+        for (id, response) in join_all(brokers.map(ask)).await {
+            match response {
+                Ok(Ok(report)) => all.facts.reports.push(report),
+                Ok(Err(error)) if error.code() == Some(ErrorCode::UnsupportedVersion) => {
+                    all.is_unsupported = true;
+                }
+                _ => all.silent = all.silent.or(Some(id)),
+            }
+        }
+        all.facts.are_complete = !all.is_unsupported && all.silent.is_none();
+        all
+    }
+
+    /// Accounts for the live brokers that were not asked, because they are unreachable.
+    pub(super) fn within(mut self, survey: &Survey) -> Self {
+        self.facts.are_complete &= survey.unreachable.is_empty();
+        self
+    }
+
+    /// Describes pipelines that have no problem.
+    pub(super) fn summary(&self) -> String {
+        match self.is_unsupported {
+            true => {
+                "Its pipelines are not checked, because that needs a current release of Sapwood."
+                    .into()
+            }
+            false => self.facts.summary(),
+        }
+    }
+
+    /// Reports a broker that has a connection, but does not respond on it.
+    pub(super) fn silent_broker(&self) -> Option<Finding> {
+        let cause = format!("broker {} does not respond in time", self.silent?);
+        Some(finding(Severity::Warning, &cause, "`sapwood cluster health` checks each broker."))
+    }
+}
+
+/// Returns the cause of an outage, or else the worst condition of partitions.
+async fn of_cluster(admin: &Admin, survey: &Survey) -> Option<Finding> {
+    if let Some(Cause { detail, advice }) = Cause::of(survey) {
+        return Some(finding(
+            Severity::Error,
+            &detail,
+            &format!("{} {SEE_DOCTOR}", sentence(&advice)),
+        ));
+    }
+    let checks = match timeout(CONNECT_TIMEOUT, checks::of_partitions(admin, survey)).await {
+        Ok(Ok(checks)) => checks,
+        Ok(Err(error)) => return Some(failure(&error)),
+        Err(_) => {
+            return Some(finding(Severity::Warning, "some replicas are not in sync", SEE_DOCTOR));
+        }
+    };
+    let [leaders, replicas, writes] =
+        <[Check; 3]>::try_from(checks).expect("there are three checks");
+    let conditions = [
+        (leaders, Severity::Error, "partitions are offline"),
+        (writes, Severity::Error, "partitions reject writes with acks=all"),
+        (replicas, Severity::Warning, "partitions are under-replicated"),
+    ];
+    let (check, severity, statement) = conditions.into_iter().find(|(check, ..)| !check.is_ok())?;
+    Some(finding(severity, &format!("{statement}: {}", check.problems.join(", ")), SEE_DOCTOR))
+}
+
+fn only(finding: Finding) -> Verdict {
+    Verdict { findings: vec![finding], summary: String::new() }
+}
+
+fn failure(error: &Error) -> Finding {
+    let advice = error.advice().map_or_else(|| SEE_DOCTOR.to_owned(), |advice| sentence(&advice));
+    finding(Severity::Error, &error.to_string(), &advice)
+}
+
+fn finding(severity: Severity, phrase: &str, advice: &str) -> Finding {
+    Finding { severity, cause: sentence(phrase), advice: advice.to_owned() }
+}
+
+/// Turns the phrase of an error or a check into a sentence.
+fn sentence(phrase: &str) -> String {
+    let mut chars = phrase.chars();
+    let first = String::from_iter(chars.next().map(|first| first.to_ascii_uppercase()));
+    format!("{first}{}.", chars.as_str().trim_end_matches('.'))
 }

@@ -7,6 +7,7 @@ mod limits;
 mod top;
 mod trim;
 mod undelete;
+mod verdict;
 
 use std::time::Duration;
 

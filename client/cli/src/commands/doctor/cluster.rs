@@ -6,8 +6,8 @@ use client::error::Kind;
 use protocol::extension::ListRefusedLogins;
 use protocol::messages::ApiKey;
 
-use super::finding::Finding;
-use super::{disks, queues, risks, transactions};
+use super::finding::{Finding, PASSED};
+use super::{disks, pipelines, queues, risks, transactions};
 use crate::commands::cluster::cause::Cause;
 use crate::commands::cluster::checks::{self, Check};
 use crate::commands::cluster::survey::{Survey, Unreachable, responsive_admin};
@@ -37,6 +37,7 @@ pub(super) async fn all(cluster: &Cluster) -> (Option<Finding>, Vec<Finding>) {
         findings.push(advertised(admin.cluster(), &survey, broker).await);
     }
     findings.extend(risks::of_connections(cluster.options(), &survey).await);
+    findings.extend(pipelines::all(&admin, &survey).await);
     // If the user is not authorized to inspect the cluster, report that only once, with advice.
     if let Err(error) = &survey.controller
         && error.kind() == Kind::Denied
@@ -80,7 +81,7 @@ async fn refused_login(admin: &Admin, survey: &Survey) -> Option<Finding> {
 
 fn finding(Check { name, problems }: Check) -> Finding {
     match problems.is_empty() {
-        true => Finding::ok(name, "yes"),
+        true => Finding::ok(name, PASSED),
         false => Finding::error(name, problems.join("; "), None),
     }
 }

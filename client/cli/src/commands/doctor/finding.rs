@@ -2,6 +2,9 @@
 
 use client::warnings::Warning;
 
+/// The detail of a check whose name says everything.
+pub(super) const PASSED: &str = "yes";
+
 /// The verdict of a check, in the order of severity.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Verdict {
@@ -33,12 +36,14 @@ pub(super) struct Finding {
     pub(super) detail: String,
     /// The advice, if there is any.
     pub(super) advice: Option<String>,
+    /// True if the rules for pipelines have found it. Its texts are then whole sentences.
+    pub(super) is_of_pipeline: bool,
 }
 
 impl Finding {
     pub(super) fn ok(check: impl Into<String>, detail: impl Into<String>) -> Self {
         let (check, detail) = (check.into(), detail.into());
-        Self { check, verdict: Verdict::Ok, detail, advice: None }
+        Self { check, verdict: Verdict::Ok, detail, advice: None, is_of_pipeline: false }
     }
 
     pub(super) fn warning(
@@ -67,6 +72,6 @@ impl Finding {
 impl From<Warning> for Finding {
     fn from(Warning { subject, detail, advice, is_critical }: Warning) -> Self {
         let verdict = if is_critical { Verdict::Error } else { Verdict::Warning };
-        Self { check: subject, verdict, detail, advice: Some(advice) }
+        Self { verdict, ..Self::warning(subject, detail, advice) }
     }
 }

@@ -1,7 +1,7 @@
 //! `sapwood doctor`: checks everything that a working cluster depends on, and reports problems.
 //!
 //! It checks this machine's limits and disk, the host names, ports and protocol of the given brokers, the advertised addresses, the
-//! health of the cluster, the rules of [`client::warnings`], hanging transactions, and share groups. It prints the cause of an outage first, then
+//! health of the cluster and of its pipelines, the rules of [`client::warnings`], hanging transactions, and share groups. It prints the cause of an outage first, then
 //! the other problems, the warnings, and the checks that passed.
 
 mod cluster;
@@ -9,7 +9,9 @@ mod disks;
 mod finding;
 mod machine;
 mod network;
+mod pipelines;
 mod queues;
+mod report;
 mod risks;
 mod transactions;
 
@@ -21,8 +23,8 @@ use clap::Args;
 
 use crate::brokers::BrokerArgs;
 use crate::failure::Failure;
-use crate::output::{Column, Listing, OutputArgs, counted};
-use finding::Verdict;
+use crate::output::{Column, Listing, OutputArgs, OutputFormat, counted, terminal_width};
+use finding::{Finding, Verdict};
 
 /// The arguments.
 #[derive(Debug, Args)]
@@ -49,21 +51,28 @@ impl Doctor {
         let (addresses, (cause, others)) =
             tokio::join!(network::bootstrap(cluster.options()), Box::pin(cluster::all(&cluster)));
         findings.extend(addresses.into_iter().chain(others));
-        findings.sort_by_key(|finding| Reverse(finding.verdict));
+        findings.sort_by_key(|finding| Reverse((finding.verdict, finding.is_of_pipeline)));
         findings.splice(..0, cause);
-        let mut listing = Listing::new(COLUMNS);
-        for finding in &findings {
-            listing.row([
-                finding.check.as_str().into(),
-                finding.verdict.word().into(),
-                finding.detail.as_str().into(),
-                finding.advice.as_deref().into(),
-            ]);
+        match terminal_width().filter(|_| self.output.format == OutputFormat::Table) {
+            Some(width) => write!(out, "{}", report::render(&findings, width))?,
+            None => self.output.print(out, &listing(&findings))?,
         }
-        self.output.print(out, &listing)?;
         match findings.iter().filter(|finding| finding.verdict == Verdict::Error).count() {
             0 => Ok(()),
             wrong => Err(Failure::unhealthy(format!("{} found", counted(wrong, "problem")))),
         }
     }
+}
+
+fn listing(findings: &[Finding]) -> Listing {
+    let mut listing = Listing::new(COLUMNS);
+    for finding in findings {
+        listing.row([
+            finding.check.as_str().into(),
+            finding.verdict.word().into(),
+            finding.detail.as_str().into(),
+            finding.advice.as_deref().into(),
+        ]);
+    }
+    listing
 }

@@ -115,6 +115,13 @@ impl Sum {
         (self.unknown == 0).then_some(number)
     }
 
+    /// Returns the cells for the partitions, the lag and the worst lag. Only its coordinator knows the lag of a group without offsets.
+    fn cells(&self, backlog: Option<&Backlog>) -> [Cell; 3] {
+        let uncommitted = backlog.filter(|it| !it.has_committed).map(|it| it.lag);
+        let lag = self.of_all(self.lag).or(uncommitted);
+        [self.partitions.into(), lag.into(), self.of_all(self.worst).into()]
+    }
+
     /// Returns a failure if a group's lag exceeds `max` records or is unknown.
     fn excess(&self, group: &str, max: i64) -> Option<Failure> {
         let failure = if self.lag > max {
@@ -192,17 +199,15 @@ impl Lag {
                 topics.entry(line.partition.topic.clone()).or_default().add(line);
             }
             let own: Vec<&Backlog> = backlogs.iter().filter(|it| it.group == name).collect();
-            let (worst, sums) = (Backlog::worst(own.iter().copied()), |sum: &Sum| {
-                [sum.partitions.into(), sum.of_all(sum.lag).into(), sum.of_all(sum.worst).into()]
-            });
+            let worst = Backlog::worst(own.iter().copied());
             if self.topics {
                 for (topic, sum) in topics {
-                    let backlog = backlog_cells(own.iter().copied().find(|it| it.topic == *topic));
+                    let backlog = own.iter().copied().find(|it| it.topic == *topic);
                     listing.row(
                         [Cell::from(name.as_str()), (&topic).into()]
                             .into_iter()
-                            .chain(sums(&sum))
-                            .chain(backlog),
+                            .chain(sum.cells(backlog))
+                            .chain(backlog_cells(backlog)),
                     );
                 }
             } else {
@@ -211,8 +216,12 @@ impl Lag {
                     group.state.as_str().into(),
                     group.members.len().into(),
                 ];
-                listing
-                    .row(first.into_iter().chain(sums(&all)).chain(backlog_cells(worst.as_ref())));
+                listing.row(
+                    first
+                        .into_iter()
+                        .chain(all.cells(worst.as_ref()))
+                        .chain(backlog_cells(worst.as_ref())),
+                );
             }
             let excess = self.max.and_then(|max| all.excess(&name, max));
             let excess = excess.or_else(|| too_old(&name, worst.as_ref(), self.max_age?));

@@ -12,6 +12,7 @@ use protocol::ids::TopicPartition;
 use super::{Selection, facts, with_nearest};
 use crate::brokers::BrokerArgs;
 use crate::commands::configs;
+use crate::commands::verdict::Collected;
 use crate::failure::{Failure, Outcome};
 use crate::output::{Cell, Column, Listing, OutputArgs, OutputFormat, Page, Tone};
 
@@ -61,6 +62,7 @@ impl Describe {
         let admin = self.brokers.admin()?;
         let mut outcome = Outcome::default();
         let mut pages = Vec::new();
+        let mut pipelines = None;
         for name in self.topics.names(admin.cluster()).await? {
             let view = match admin.cluster().require(std::slice::from_ref(&name)).await {
                 Ok(view) => view,
@@ -70,7 +72,14 @@ impl Describe {
                 }
             };
             let Some(topic) = view.topics.get(&name) else { continue };
-            pages.push(self.page(&admin, topic, &mut outcome).await?);
+            let page = self.page(&admin, topic, &mut outcome).await?;
+            if pipelines.is_none() && !self.output.is_names() && !self.configs {
+                pipelines = Some(Collected::ask(&admin, view.brokers.keys().copied()).await.facts);
+            }
+            pages.push(with_last_write(
+                page,
+                pipelines.as_ref().and_then(|it| it.last_write_ms(&name)),
+            ));
         }
         self.output.print_pages(out, &pages)?;
         outcome.done()
@@ -182,4 +191,14 @@ async fn last_stable(
     let wanted = partitions.map(|of| (of.clone(), OffsetAt::End)).collect();
     let listed = admin.list_offsets(&wanted, Isolation::ReadCommitted).await?;
     Ok(listed.into_iter().filter_map(|(of, at)| Some((of, at.ok()?.offset?))).collect())
+}
+
+/// Adds the time since the last write, if the brokers know it. The plain table in a pipe keeps its lines.
+fn with_last_write(page: Page, ms: Option<i64>) -> Page {
+    let Some(ms) = ms else { return page };
+    let cell = Cell::shown(ms, format!("{:#} ago", jiff::SignedDuration::from_secs(ms / 1000)));
+    match crate::output::terminal_width() {
+        Some(_) => page.fact("last_write_ms", cell),
+        None => page.wide_fact("last_write_ms", cell),
+    }
 }

@@ -1,0 +1,33 @@
+//! Checks the pipelines, with the rules of [`client::health`].
+
+use client::admin::Admin;
+use client::health::{self, Problem, Severity};
+
+use super::finding::{Finding, Verdict};
+use crate::commands::cluster::survey::Survey;
+use crate::commands::verdict::Collected;
+
+/// The name of the check that passes if the pipelines have no problem.
+pub(super) const CHECK: &str = "pipelines";
+
+/// Returns a finding for each kind of problem, and one that has passed unless something needs attention.
+pub(super) async fn all(admin: &Admin, survey: &Survey) -> Vec<Finding> {
+    let brokers = survey.responding().map(|broker| broker.id);
+    let collected = Collected::ask(admin, brokers).await.within(survey);
+    let problems = Problem::merged(&collected.facts.problems()).into_iter();
+    let mut findings = Vec::from_iter(collected.silent_broker().map(|it| finding(CHECK, it)));
+    findings.extend(problems.map(|(kind, it)| finding(&kind.name().replace('_', " "), it)));
+    if findings.iter().all(|it| it.verdict == Verdict::Ok) {
+        findings.push(Finding { is_of_pipeline: true, ..Finding::ok(CHECK, collected.summary()) });
+    }
+    findings
+}
+
+fn finding(check: &str, health::Finding { severity, cause, advice }: health::Finding) -> Finding {
+    let verdict = match severity {
+        Severity::Notice => Verdict::Ok,
+        Severity::Warning => Verdict::Warning,
+        Severity::Error => Verdict::Error,
+    };
+    Finding { verdict, is_of_pipeline: true, ..Finding::warning(check, cause, advice) }
+}

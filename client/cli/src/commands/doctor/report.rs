@@ -1,0 +1,91 @@
+//! The report for a terminal: the verdict, a paragraph for each problem, and a few lines for the checks that have passed.
+
+use client::untrusted::printable;
+
+use super::finding::{Finding, PASSED, Verdict};
+use super::pipelines;
+use crate::output::{Tone, counted, paint, wrap};
+
+/// The width of the labels, which is the indent of their paragraphs.
+const INDENT: usize = 9;
+/// The widest text that is comfortable to read.
+const WIDTH_MAX: usize = 110;
+/// Stands for the spaces in a command while the text is wrapped, so that the command stays on one line.
+const UNBROKEN_SPACE: &str = "\u{a0}";
+
+/// Renders findings, which must be sorted with the worst first.
+pub(super) fn render(findings: &[Finding], width: usize) -> String {
+    let width = width.min(WIDTH_MAX);
+    let (passed, notable): (Vec<_>, Vec<_>) =
+        findings.iter().partition(|it| it.verdict == Verdict::Ok && it.advice.is_none());
+    let paragraphs = notable.into_iter().map(paragraph).chain(passed_checks(&passed));
+    let mut blocks = vec![wrap(&headline(findings), width, 0)];
+    blocks.extend(paragraphs.map(|text| wrap(&text, width, INDENT).replace(UNBROKEN_SPACE, " ")));
+    blocks.join("\n\n") + "\n"
+}
+
+fn headline(findings: &[Finding]) -> String {
+    let count = |verdict| findings.iter().filter(|it| it.verdict == verdict).count();
+    let problems = counted(count(Verdict::Error), "problem");
+    let warnings = counted(count(Verdict::Warning), "warning");
+    let (tone, verdict, rest) =
+        match (count(Verdict::Error), findings.iter().find(|it| is_summary(it))) {
+            (0, Some(summary)) => (Tone::Good, "The cluster is healthy.", summary.detail.clone()),
+            (0, None) => {
+                (Tone::Warning, "A pipeline needs attention.", format!("Found {warnings}."))
+            }
+            _ if count(Verdict::Warning) == 0 => {
+                (Tone::Bad, "Something is broken.", format!("Found {problems}."))
+            }
+            _ => (Tone::Bad, "Something is broken.", format!("Found {problems} and {warnings}.")),
+        };
+    format!("{} {rest}", paint(Tone::Bold, &paint(tone, verdict)))
+}
+
+fn is_summary(finding: &Finding) -> bool {
+    finding.check == pipelines::CHECK && finding.verdict == Verdict::Ok
+}
+
+fn paragraph(finding: &Finding) -> String {
+    let label = match finding.verdict {
+        Verdict::Error => label(Tone::Bad, finding.verdict.word()),
+        Verdict::Warning => label(Tone::Warning, finding.verdict.word()),
+        Verdict::Ok => label(Tone::Dim, "note"),
+    };
+    let detail = printable(&finding.detail);
+    let text = match finding.is_of_pipeline {
+        true => paint(Tone::Bold, &detail),
+        false => format!("{}: {detail}", paint(Tone::Bold, &printable(&finding.check))),
+    };
+    let advice = finding.advice.as_deref().map(|advice| {
+        let lead = if finding.is_of_pipeline { "" } else { "try: " };
+        format!("\n{lead}{}", with_commands(&printable(advice)))
+    });
+    format!("{label}{text}{}", advice.unwrap_or_default())
+}
+
+/// Keeps each command in backticks in one piece, so that it can be copied.
+fn with_commands(text: &str) -> String {
+    let parts = text.split('`').enumerate().map(|(at, part)| match at % 2 {
+        1 => part.replace(' ', UNBROKEN_SPACE),
+        _ => part.to_owned(),
+    });
+    Vec::from_iter(parts).join("`")
+}
+
+/// Returns a line for each check that has measured something, and one list of the others.
+fn passed_checks(passed: &[&Finding]) -> Option<String> {
+    let (plain, measured): (Vec<&Finding>, Vec<_>) =
+        passed.iter().filter(|it| !is_summary(it)).partition(|it| it.detail == PASSED);
+    let mut lines = Vec::from_iter(measured.iter().map(|it| {
+        format!("{}: {}", printable(&it.check), paint(Tone::Dim, &printable(&it.detail)))
+    }));
+    if !plain.is_empty() {
+        lines.push(Vec::from_iter(plain.iter().map(|it| it.check.as_str())).join(", "));
+    }
+    (!lines.is_empty()).then(|| label(Tone::Good, Verdict::Ok.word()) + &lines.join("\n"))
+}
+
+fn label(tone: Tone, word: &str) -> String {
+    paint(tone, word) + &" ".repeat(INDENT - word.len())
+}

@@ -1,0 +1,132 @@
+//! The facts behind the verdict. A test in the system tier waits until the rules find problems in them.
+
+use std::io::{Read, Write};
+use std::net::{SocketAddr, TcpStream};
+
+use bytes::Bytes;
+use client::consumer::ConsumerOptions;
+use protocol::extension::DescribePipelines;
+use protocol::messages::{SaslAuthenticateRequest, SaslHandshakeRequest};
+use sapwood_tests::authority::Authority;
+use sapwood_tests::fixtures::doctor::doctor;
+use sapwood_tests::fixtures::listeners::add_tls;
+use sapwood_tests::fixtures::logins::{add_logins, login, with};
+use sapwood_tests::member::Member;
+use sapwood_tests::process::{Properties, Terminal, sapwood_command};
+use sapwood_tests::raw_client::{RawClient, member};
+
+use super::{Pipeline, assert_has, name};
+
+#[test]
+fn a_failed_login_is_listed_until_it_succeeds_but_never_with_a_name_that_no_user_has() {
+    let pipeline = Pipeline::start_with(Properties::enable_scram_and_acls);
+    pipeline.run("user create shipper --password right");
+    pipeline.run("user create eve --password hers");
+    let run = |user: &str, password: &str, command: &[&str]| {
+        let address = pipeline.0.properties().scram_address();
+        let mut settings = login(address, "SCRAM-SHA-256", user, password);
+        settings.push("client.id=logstash".into());
+        with(&settings, command).out
+    };
+    run("shipper", "old", &["topic", "list"]);
+    run("hunter2", "shipper", &["topic", "list"]);
+    let errors = || pipeline.run("client list --errors -o csv");
+    for (user, reason) in [("shipper", "wrong password"), ("(unknown)", "unknown user")] {
+        let row = pipeline.await_row("client list --errors", |row| row["user"] == user);
+        let expected = format!("SASL_AUTHENTICATION_FAILED: {reason} for SCRAM-SHA-256");
+        assert_eq!((&row["client"], &row["last_error"]), (&"logstash".into(), &expected.into()));
+    }
+    assert!(!errors().contains("hunter2"), "{}", errors());
+    assert!(!run("eve", "hers", &["client", "list", "--all"]).contains("SASL_AUTH"));
+    let verdict = doctor(&pipeline.0.address().to_string());
+    assert!(verdict.iter().any(|row| row.starts_with("pipelines | ok")), "{verdict:#?}");
+
+    run("shipper", "right", &["topic", "list"]);
+    assert!(!errors().contains("wrong password"), "{}", errors());
+}
+
+#[test]
+fn invented_names_neither_fill_the_table_nor_hide_a_real_user() {
+    let mut logins = String::new();
+    let pipeline = Pipeline::start_with(|properties| {
+        logins = add_logins(properties);
+        properties.set("connection.failed.authentication.delay.ms", "0");
+    });
+    pipeline.run("user create shipper --password right");
+    let address: SocketAddr = logins.parse().expect("an address");
+    for number in 0..20 {
+        let mut settings = login(&logins, "PLAIN", &format!("user{number}"), "guess");
+        settings.push(format!("client.id=client{number}"));
+        with(&settings, &["topic", "list"]);
+    }
+    let mut shipper = RawClient::connect(address);
+    shipper.call(1, &SaslHandshakeRequest::default().with_mechanism("PLAIN".into()));
+    let token = Bytes::from_static(b"\0shipper\0old");
+    shipper.call(2, &SaslAuthenticateRequest::default().with_auth_bytes(token));
+
+    let facts = RawClient::connect(pipeline.0.address()).call(0, &DescribePipelines {});
+    let refusals = facts.content.expect("the facts").refusals;
+    assert_eq!(refusals.len(), 10, "eight names, all others, and the real user: {refusals:#?}");
+    assert!(refusals.iter().any(|it| it.client.principal == "User:shipper"));
+}
+
+#[test]
+fn a_failed_tls_handshake_is_listed() {
+    let authority = Authority::new("ours").expect("an authority");
+    let key_store = authority.sign("broker", &["127.0.0.1"]).expect("a certificate");
+    let pipeline = Pipeline::start_with(|properties| _ = add_tls(properties, &key_store));
+    let listeners = pipeline.0.properties().get("advertised.listeners");
+    let (_, address) = listeners.rsplit_once("SSL://").expect("a TLS listener");
+    let mut plaintext = TcpStream::connect(address).expect("a connection");
+    plaintext.write_all(b"GET / HTTP/1.0\r\n\r\n").expect("a request");
+    drop(plaintext.read_to_end(&mut Vec::new()));
+    let error = "NETWORK_EXCEPTION: TLS fails (it does not speak TLS)";
+    pipeline.await_row("client list --errors", |row| row["last_error"] == error);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn members_that_never_commit_have_a_backlog_in_both_protocols() {
+    let pipeline = Pipeline::start();
+    pipeline.run("topic create logs");
+    pipeline.write("logs", 7, 10).await;
+    let options = ConsumerOptions { auto_commit: None, ..Member::options("classic") };
+    let _classic = Member::join(&pipeline.client(), &name("logs"), options);
+    let mut modern = RawClient::connect(pipeline.0.address());
+    modern.join(&member("modern"));
+    for group in ["classic", "modern"] {
+        let row = pipeline.await_row(&format!("group lag {group}"), |row| !row["pace"].is_null());
+        assert_eq!((&row["lag"], &row["deleted_unread"]), (&7.into(), &0.into()), "{row}");
+        assert!(row["expires_ms"].is_null(), "its members may have read those records: {row}");
+    }
+}
+
+#[test]
+fn a_topic_and_a_client_show_their_last_write() {
+    let pipeline = Pipeline::start();
+    pipeline.run("topic create logs");
+    assert!(pipeline.rows("topic describe logs")[0]["last_write_ms"].is_null());
+    pipeline.produce("logs -X client.id=shipper", b"a line\n");
+    for words in ["topic describe logs", "client list -t logs"] {
+        assert!(pipeline.rows(words)[0]["last_write_ms"].is_i64(), "{words}");
+    }
+}
+
+#[test]
+fn on_a_terminal_doctor_opens_with_its_verdict_and_fits_80_columns() {
+    let doctor = |address: &str| {
+        let mut command = sapwood_command().expect("the binary");
+        command.args(["doctor", "-b", address, "--timeout", "5s"]);
+        let mut terminal = Terminal::start(command, 80, 60).expect("a terminal");
+        terminal.wait().expect("it ends");
+        let screen = terminal.text();
+        assert!(screen.lines().all(|line| line.chars().count() <= 80), "{screen}");
+        screen
+    };
+    let pipeline = Pipeline::start();
+    let screen = doctor(&pipeline.0.address().to_string());
+    // This machine's disk may be nearly full.
+    let is_idle = screen.starts_with("The cluster is healthy. No client is writing records");
+    assert!(is_idle || screen.contains("wrong    log dir"), "{screen}");
+    assert_has(&screen, "a controller is active");
+    assert!(doctor("127.0.0.1:1").starts_with("Something is broken. Found 2 problems"));
+}
