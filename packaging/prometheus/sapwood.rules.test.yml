@@ -382,6 +382,33 @@ tests:
       - *silent_at_first
       - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodFetchErrors"}', value: 1}]}
 
+  - name: a shipper has an old password
+    interval: 1m
+    input_series:
+      - {series: 'sapwood_pipeline_problems{job="sapwood", instance="a", kind="refused_login"}', values: 0x19 stale}
+      - {series: 'sapwood_pipeline_problems{job="sapwood", instance="a", kind="refused_login", subject="logstash"}', values: _x20 1x39}
+    promql_expr_test:
+      - *silent_at_first
+      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodClientRefused", kind="refused_login", subject="logstash"}', value: 1}]}
+
+  - name: a topic goes silent
+    interval: 1m
+    input_series:
+      - {series: 'sapwood_pipeline_problems{job="sapwood", instance="a", kind="silent_topic"}', values: 0x19 stale}
+      - {series: 'sapwood_pipeline_problems{job="sapwood", instance="a", kind="silent_topic", subject="t"}', values: _x20 1x39}
+    promql_expr_test:
+      - *silent_at_first
+      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodWritesStopped", kind="silent_topic", subject="t"}', value: 1}]}
+
+  - name: an indexer hangs before its first commit
+    interval: 1m
+    input_series:
+      - {series: 'sapwood_pipeline_problems{job="sapwood", instance="a", kind="never_committed"}', values: 0x19 stale}
+      - {series: 'sapwood_pipeline_problems{job="sapwood", instance="a", kind="never_committed", subject="g"}', values: _x20 1x39}
+    promql_expr_test:
+      - *silent_at_first
+      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodGroupNeverCommitted", kind="never_committed", subject="g"}', value: 1}]}
+
   - name: a group is stuck in a partition that is not on its coordinator
     interval: 1m
     input_series:

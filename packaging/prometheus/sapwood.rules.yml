@@ -286,6 +286,37 @@ groups:
           description: sapwood_response_errors_total shows the errors.
           runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodproduceerrors{{ end }}'
 
+      # The next three alerts are findings of the verdict, which `sapwood doctor` explains.
+      - alert: SapwoodClientRefused
+        expr: |
+          max by (job, namespace, cluster, kind, subject) (sapwood_pipeline_problems{kind=~"refused_.*"}) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: Client {{ $labels.subject }} is refused
+          description: It may be dropping its records. `sapwood doctor` names the reason and the remedy.
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodclientrefused{{ end }}'
+
+      - alert: SapwoodWritesStopped
+        expr: |
+          max by (job, namespace, cluster, kind, subject) (sapwood_pipeline_problems{kind=~"silent_.*"}) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.subject }} has gone silent"
+          description: Its writes were steady, and have stopped. `sapwood doctor` names the last writer.
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodwritesstopped{{ end }}'
+
+      - alert: SapwoodGroupNeverCommitted
+        expr: |
+          max by (job, namespace, cluster, kind, subject) (sapwood_pipeline_problems{kind="never_committed"}) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: Consumer group {{ $labels.subject }} has never committed
+          description: It has members, and records are waiting. `sapwood group describe` shows the members.
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodgroupnevercommitted{{ end }}'
+
       - alert: SapwoodFetchErrors
         expr: |
           sum by (job, namespace, cluster) (rate(sapwood_topic_failed_fetch_requests_total[2m]))
