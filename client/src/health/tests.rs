@@ -199,7 +199,8 @@ fn a_group_is_judged_by_its_progress_and_its_losses() {
 
 #[test]
 fn ten_thousand_groups_are_one_finding_with_the_details_of_the_worst() {
-    let group = |n| Backlog { group: format!("g{n}"), stalled_ms: 60_000 + n * 100, ..stuck() };
+    let group =
+        |n: i64| Backlog { group: format!("g{n}"), stalled_ms: 60_000 + n * 100, ..stuck() };
     let expected = "10,000 groups are stuck: g9999, g9998, g9997 and 9997 more. \
         Group g9999 is stuck: it has made no progress in topic logs for 17 min. Its lag is 5,950 records. \
         `sapwood group describe g9999` shows the members; read their logs.";

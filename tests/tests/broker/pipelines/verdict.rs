@@ -12,10 +12,10 @@ use sapwood_tests::fixtures::doctor::doctor;
 use sapwood_tests::fixtures::listeners::add_tls;
 use sapwood_tests::fixtures::logins::{add_logins, login, with};
 use sapwood_tests::member::Member;
-use sapwood_tests::process::{Properties, Terminal, sapwood_command};
+use sapwood_tests::process::{Properties, Terminal, sapwood_command, wait};
 use sapwood_tests::raw_client::{RawClient, member};
 
-use super::{Pipeline, assert_has, name};
+use super::{LIMIT, Pipeline, assert_has, name};
 
 #[test]
 fn a_failed_login_is_listed_until_it_succeeds_but_never_with_a_name_that_no_user_has() {
@@ -90,9 +90,16 @@ async fn members_that_never_commit_have_a_backlog_in_both_protocols() {
     pipeline.run("topic create logs");
     pipeline.write("logs", 7, 10).await;
     let options = ConsumerOptions { auto_commit: None, ..Member::options("classic") };
-    let _classic = Member::join(&pipeline.client(), &name("logs"), options);
+    let classic = Member::join(&pipeline.client(), &name("logs"), options);
+    let has_joined = async || classic.events().share() > 0;
+    wait::until_async("an assignment", LIMIT, has_joined).await.expect("it joins");
     let mut modern = RawClient::connect(pipeline.0.address());
-    modern.join(&member("modern"));
+    let topics = vec![protocol::messages::TopicName("logs".into())];
+    modern.join(
+        &member("modern")
+            .with_subscribed_topic_regex(None)
+            .with_subscribed_topic_names(Some(topics)),
+    );
     for group in ["classic", "modern"] {
         let row = pipeline.await_row(&format!("group lag {group}"), |row| !row["pace"].is_null());
         assert_eq!((&row["lag"], &row["deleted_unread"]), (&7.into(), &0.into()), "{row}");
