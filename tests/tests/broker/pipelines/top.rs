@@ -18,7 +18,7 @@ const END: &str = "\x1b[F";
 struct Top(Terminal);
 
 impl Top {
-    fn command(bootstrap: impl ToString) -> Command {
+    fn command(bootstrap: impl std::fmt::Display) -> Command {
         let mut command = sapwood_command().expect("the binary");
         command.args(["top", "--interval", "500ms", "-b", &bootstrap.to_string()]);
         command

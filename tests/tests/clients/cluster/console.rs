@@ -74,6 +74,9 @@ async fn outages(mut browser: Browser) {
         watched.shows(id, "/groups/py", "State Empty Lag 26 ");
     }
 
+    // A group that stays behind would be a finding of its own after the outages.
+    watched.run("topic consume old-audit -g py -e");
+
     let address = watched.cluster.brokers[2].address();
     watched.cluster.brokers[2].kill();
     let dead = first(&format!(

@@ -73,7 +73,7 @@ impl Describe {
             };
             let Some(topic) = view.topics.get(&name) else { continue };
             let page = self.page(&admin, topic, &mut outcome).await?;
-            if pipelines.is_none() && !self.output.is_names() && !self.configs {
+            if pipelines.is_none() && self.shows_last_write() {
                 pipelines = Some(Collected::ask(&admin, view.brokers.keys().copied()).await.facts);
             }
             pages.push(with_last_write(
@@ -114,6 +114,11 @@ impl Describe {
         let is_table = [OutputFormat::Table, OutputFormat::Wide].contains(&self.output.format);
         let everything = self.configs || !is_table;
         all.iter().filter(move |config| everything || config.source != ConfigSource::Default)
+    }
+
+    fn shows_last_write(&self) -> bool {
+        let is_plain = self.output.format == OutputFormat::Table && !self.output.is_on_screen();
+        !self.configs && !self.output.is_names() && !is_plain
     }
 
     fn columns(&self) -> &'static [Column] {

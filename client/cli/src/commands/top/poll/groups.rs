@@ -1,4 +1,4 @@
-//! The groups of a cluster. One request to each broker returns the lag of all groups as a time. The lag in records takes several
+//! The groups of a cluster. One request to each broker returns the lag of all groups. Their positions and members take several
 //! requests for each group, so the groups take turns, and those on the screen come first.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -65,8 +65,10 @@ impl Groups {
 impl Group {
     /// Returns the lag in records, in one topic or in all.
     pub(crate) fn lag(&self, topic: Option<&str>) -> Option<i64> {
-        let count = self.count.as_ref()?;
-        topic.map_or(count.lag, |topic| *count.lags.get(topic)?)
+        self.backlog(topic).map(|backlog| backlog.lag).or_else(|| {
+            let count = self.count.as_ref()?;
+            topic.map_or(count.lag, |topic| *count.lags.get(topic)?)
+        })
     }
 
     /// Returns the backlog in one topic, or the worst of all.
