@@ -203,14 +203,19 @@ impl<'a> Examiner<'a> {
             removed?;
         }
         let (measured, after) = measured?;
-        let before = std::mem::replace(&mut self.survey, after);
+        let before = self.replace_survey(after);
         let trial = Trial::judge(plan, measured, [&before, &self.survey], self.arguments.p99.0);
-        self.lost.extend(before.brokers.difference(&self.survey.brokers));
         self.arrivals.add(&trial.outcome);
         // Let a quota recover, or the next trial would pay for this one.
         tokio::time::sleep(self.survey.throttled_since(&before).min(length)).await;
-        self.survey = Survey::of(&self.session.cluster).await?;
+        self.replace_survey(Survey::of(&self.session.cluster).await?);
         Ok(trial)
+    }
+
+    /// Notes the brokers that have disappeared since the previous survey, and returns that one.
+    fn replace_survey(&mut self, survey: Survey) -> Survey {
+        self.lost.extend(self.survey.brokers.difference(&survey.brokers));
+        std::mem::replace(&mut self.survey, survey)
     }
 
     async fn create(&self, topic: &ScratchTopic, signals: &mut Signals) -> Result<(), Failure> {

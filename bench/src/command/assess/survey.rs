@@ -9,7 +9,7 @@ use cli::Failure;
 use cli::output::size;
 use client::Cluster;
 use client::admin::{Admin, LogDir};
-use client::cluster::TopicSelection;
+use client::cluster::{Lane, TopicSelection};
 use futures::future::join_all;
 use protocol::extension::ListClients;
 use protocol::ids::NodeId;
@@ -32,7 +32,7 @@ const SPACE_MIN: u64 = 1 << 20;
 #[derive(Clone, Debug)]
 pub(super) struct Survey {
     at: Instant,
-    /// The live brokers.
+    /// The live brokers that the tester can reach.
     pub(super) brokers: BTreeSet<NodeId>,
     dirs: Vec<(NodeId, LogDir)>,
     /// The total time for which each broker has throttled clients with our client id, in milliseconds.
@@ -44,7 +44,9 @@ impl Survey {
     pub(super) async fn of(cluster: &Cluster) -> Result<Self, Failure> {
         let view = cluster.retrying(|| cluster.refresh(TopicSelection::Brokers)).await?;
         let admin = Admin::new(cluster.clone());
-        let brokers = BTreeSet::from_iter(view.brokers.keys().copied());
+        // The metadata still lists a broker that has just died.
+        let connected = join_all(view.brokers.keys().map(|id| connected(cluster, *id))).await;
+        let brokers = BTreeSet::from_iter(connected.into_iter().flatten());
         let (dirs, throttled_ms) = tokio::join!(
             join_all(brokers.iter().map(|id| log_dirs(&admin, *id))),
             join_all(brokers.iter().map(|id| throttled_ms(&admin, *id))),
@@ -102,6 +104,11 @@ impl Survey {
         };
         self.dirs.iter().filter_map(share).max_by(|one, other| one.1.total_cmp(&other.1))
     }
+}
+
+/// Returns the broker if it accepts a connection.
+async fn connected(cluster: &Cluster, broker: NodeId) -> Option<NodeId> {
+    timeout(ANSWER_TIMEOUT, cluster.node(broker, Lane::Ordinary)).await.ok()?.ok().map(|_| broker)
 }
 
 /// Describes a broker's log directories, without their partitions.
