@@ -12,7 +12,7 @@ mod verdict;
 use std::time::Duration;
 
 use client::producer::Record;
-use protocol::ids::TopicName;
+use protocol::ids::{TimestampMs, TopicName};
 use sapwood_tests::process::{CmdOutput, Properties, Sapwood, run_sapwood, wait};
 use sapwood_tests::test_client::TestClient;
 use serde_json::Value;
@@ -136,4 +136,16 @@ async fn produce_reads_what_consume_prints_as_json() {
     assert_eq!(pipeline.produce("to -J", printed.as_bytes()).code, Some(0));
     assert_eq!(pipeline.run("topic consume to -e -J"), printed.replace("\"from\"", "\"to\""));
     assert_has(&pipeline.produce("to -J", b"{\"message\":1}\n").err, "the field \"value\"");
+}
+
+#[tokio::test]
+async fn a_group_that_reads_up_to_a_time_keeps_the_later_records() {
+    let pipeline = Pipeline::start();
+    pipeline.run("topic create logs");
+    let two_hours_ago = TimestampMs(wait::wall_ms() - 7_200_000);
+    let old = Record::new(name("logs"), "old").timestamp(two_hours_ago);
+    pipeline.client().write([old, Record::new(name("logs"), "new")]).await.expect("records");
+    assert_has(&pipeline.fail("topic consume logs -g g --to -1h"), "-o :@TIME");
+    assert_eq!(pipeline.run("topic consume logs -g g -o :@-1h"), "old\n");
+    assert_eq!(pipeline.run("topic consume logs -g g -e"), "new\n");
 }

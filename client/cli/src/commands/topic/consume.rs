@@ -199,8 +199,14 @@ impl Consume {
 
     /// Rejects start positions that a group cannot use. A group resumes from its committed offsets, and `start` or
     /// `end` only apply to partitions without one. Reading the wrong records would be worse than reading none.
+    /// Also rejects `--to`, which reads on past the records that are too new.
     fn check_group(&self) -> Result<(), Failure> {
         match (&self.group, self.begin()) {
+            (Some(_), _) if self.filter.to.is_some() => {
+                Err(Failure::usage("--to cannot be used with a consumer group")
+                    .because("the group would commit the later records without printing them")
+                    .advise("-o :@TIME stops at the first record that is too new"))
+            }
             (None, _) | (_, None | Some(OffsetArg::Start | OffsetArg::End)) => Ok(()),
             (Some(group), Some(_)) => {
                 Err(Failure::usage("a consumer group resumes from its committed offsets")
