@@ -11,7 +11,6 @@ use platform::{Cached, Tasks, watch};
 use raft::RaftHost;
 use server::Broker;
 use server::telemetry::Compat;
-use tokio::sync::Semaphore;
 use tracing::info;
 
 use super::derived::Derived;
@@ -22,10 +21,6 @@ use super::snapshot::ClusterSnapshot;
 use super::startup::{Joining, MissingQuorum};
 use super::submissions::Submissions;
 use super::{events, sampler};
-
-/// The maximum number of browsers that tail or download topics at once. Each keeps a connection open, and the remaining connections must stay free for
-/// health checks and metrics scrapers.
-const TAILS_MAX: usize = 64;
 
 /// The maximum time that a page waits for the state of the cluster. Brokers that do not respond take less.
 pub(crate) const SURVEY_WAIT: Duration = Duration::from_secs(20);
@@ -47,8 +42,6 @@ pub struct Console {
     joining: Arc<OnceLock<Joining>>,
     missing_quorum: Arc<Cached<MissingQuorum>>,
     pub(crate) derived: Arc<Derived>,
-    /// Permits for browsers that follow a topic.
-    pub(crate) tails: Arc<Semaphore>,
     pub(crate) sessions: Arc<Sessions>,
     pub(crate) submissions: Arc<Submissions>,
 }
@@ -84,7 +77,6 @@ impl Console {
             pipelines: Arc::default(),
             joining: Arc::default(),
             missing_quorum: Arc::default(),
-            tails: Arc::new(Semaphore::new(TAILS_MAX)),
             sessions: Arc::default(),
             submissions: Arc::default(),
         }

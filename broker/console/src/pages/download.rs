@@ -16,7 +16,7 @@ use super::context::{PageContext, PageError};
 use super::record_query;
 use super::records::require_read;
 use super::stretches::Extents;
-use super::tail::credential_of;
+use super::tail::{credential_of, take_place};
 use crate::search::{PAGE_WORKERS, Search, Stretch};
 
 /// The number of records in a page.
@@ -31,22 +31,17 @@ pub(super) async fn stream(
     require_read(&context, &name)?;
     let search = record_query::search(&context.fields, context.broker.date())?;
     let extents = Extents::list(&inquiry, &topic, &context.fields).await?;
-    let unavailable = |why: String| PageError(StatusCode::SERVICE_UNAVAILABLE, why);
     if extents.has_gaps {
-        return Err(unavailable(format!(
-            "Some partitions cannot be read. {}",
-            inquiry.notes().join(" ")
-        )));
+        let why = format!("Some partitions cannot be read. {}", inquiry.notes().join(" "));
+        return Err(PageError(StatusCode::SERVICE_UNAVAILABLE, why));
     }
-    let permit = Arc::clone(&context.console.tails)
-        .try_acquire_owned()
-        .map_err(|_| unavailable("Too many downloads are running.".into()))?;
+    let place = take_place(&context)?;
     let mut stretches = extents.narrow(&inquiry, &context.fields, &search).await?;
     // A log is read fastest from its start, and the file can then be written to another topic in the right order.
     let search = Search { newest_first: false, limit: RECORDS, ..search };
     stretches.retain(|stretch| stretch.count() > 0);
     stretches.reverse();
-    let shared = Arc::new((credential_of(&context), context, search, permit));
+    let shared = Arc::new((credential_of(&context), context, search, place));
     let pages = stream::try_unfold(stretches, move |stretches| {
         let shared = Arc::clone(&shared);
         async move {

@@ -15,7 +15,6 @@ use axum::response::{IntoResponse, Response};
 use engine::metadata::ScramCredential;
 use futures::stream::{self, StreamExt};
 use serde::Serialize;
-use tokio::sync::OwnedSemaphorePermit;
 
 use super::context::{PageContext, PageError};
 use super::record_query;
@@ -23,7 +22,7 @@ use super::record_row::rows;
 use super::records::require_read;
 use super::stretches::{Extents, Positions, parse_positions, positions_text};
 use crate::decode::LISTED_CHARS;
-use crate::search::{Search, Stretch};
+use crate::search::{Search, Stretch, Turn, Turns};
 
 /// The pause between reads.
 const PAUSE: Duration = Duration::from_millis(500);
@@ -31,6 +30,10 @@ const PAUSE: Duration = Duration::from_millis(500);
 const RECORDS: usize = 50;
 /// The time after which a stream ends. The browser then reconnects, and its password is checked again.
 const LIFETIME: Duration = Duration::from_secs(300);
+
+/// Limits the browsers that tail or download topics at once. Each keeps a connection open, and the remaining connections must stay free
+/// for health checks and metrics scrapers.
+static OPEN: Turns = Turns::new(64, 16);
 
 struct Tail {
     context: PageContext,
@@ -40,7 +43,7 @@ struct Tail {
     positions: Positions,
     /// The credential with which the user has logged in.
     credential: Option<Arc<ScramCredential>>,
-    _permit: OwnedSemaphorePermit,
+    _place: Turn,
 }
 
 #[derive(Serialize)]
@@ -61,15 +64,12 @@ pub(super) async fn stream(
     require_read(&context, &topic)?;
     let search = record_query::search(&context.fields, context.broker.date())?;
     let search = Search { newest_first: true, limit: RECORDS, ..search };
-    let Ok(permit) = Arc::clone(&context.console.tails).try_acquire_owned() else {
-        let why = "Too many clients are following topics. Try again later.";
-        return Err(PageError(StatusCode::SERVICE_UNAVAILABLE, why.into()));
-    };
+    let place = take_place(&context)?;
     // A browser that reconnects sends the id of the last event.
     let last = headers.get("last-event-id").and_then(|id| id.to_str().ok());
     let positions = parse_positions(last.unwrap_or(context.fields.text("shown")));
     let credential = credential_of(&context);
-    let tail = Box::new(Tail { context, topic, search, positions, credential, _permit: permit });
+    let tail = Box::new(Tail { context, topic, search, positions, credential, _place: place });
     let events = stream::unfold(tail, |mut tail| async move {
         tokio::time::sleep(PAUSE).await;
         if credential_of(&tail.context) != tail.credential {
@@ -86,6 +86,12 @@ pub(super) async fn stream(
     });
     let events = events.take_until(tokio::time::sleep(LIFETIME));
     Ok(Sse::new(events).keep_alive(KeepAlive::default()).into_response())
+}
+
+/// Takes a place for a stream of live records or a download. Fails if the user or the broker has none left.
+pub(super) fn take_place(context: &PageContext) -> Result<Turn, PageError> {
+    let why = "Too many live views and downloads are open. Close one, or try again later.";
+    OPEN.try_take(&context.user).ok_or_else(|| PageError(StatusCode::TOO_MANY_REQUESTS, why.into()))
 }
 
 pub(super) fn credential_of(context: &PageContext) -> Option<Arc<ScramCredential>> {

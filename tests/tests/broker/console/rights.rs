@@ -295,3 +295,23 @@ fn without_a_login_an_open_port_makes_no_changes_and_bypasses_no_listener() {
     assert!(visitor.post("/new-topic", "", &[]).body.contains("would bypass"));
     assert_eq!(visitor.get("/metrics").status, 200);
 }
+
+#[test]
+fn one_user_cannot_take_all_live_streams() {
+    let secured = Secured::start();
+    secured.run("topic create logs -p 1");
+    secured.run("acl create --allow ada --operation read --topic logs");
+    let [root, ada] = ["broker:theirs", "ada:hers"].map(|it| secured.console.logged_in(it));
+    let follow = |user: &Visitor| {
+        let open = || Some(user.open("/topics/logs/tail")).filter(|(_, it)| it.contains("200"));
+        wait::until("a stream to begin", LIMIT, open).expect("a stream").0
+    };
+    let mut streams = Vec::from_iter((0..16).map(|_| follow(&ada)));
+    for path in ["/topics/logs/tail", "/topics/logs/download"] {
+        let is_refused = || ada.open(path).1.contains("429").then_some(());
+        wait::until("a refusal", LIMIT, is_refused).expect(path);
+    }
+    follow(&root);
+    streams.pop();
+    follow(&ada);
+}

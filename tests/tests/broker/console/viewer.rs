@@ -1,8 +1,5 @@
 //! The log viewer: searches that stream through a topic, their histogram, time ranges, marks, and filters by a click.
 
-use std::io::{BufRead, BufReader, Write};
-use std::net::TcpStream;
-
 use client::producer::Record;
 use protocol::ids::{PartitionIndex, TimestampMs, TopicName};
 use sapwood_tests::process::{run_sapwood, wait};
@@ -86,16 +83,6 @@ async fn a_stream_reads_a_partition_of_many_fetches_exactly_once_in_both_directi
     }
 }
 
-/// Begins a search, and reads only the status of its response.
-fn open_search(visitor: &Visitor) -> (TcpStream, String) {
-    let mut connection = TcpStream::connect(visitor.address).expect("a connection");
-    let request = b"GET /topics/t/search HTTP/1.1\r\nhost: localhost\r\n\r\n";
-    connection.write_all(request).expect("the request is sent");
-    let mut status = String::new();
-    BufReader::new(&connection).read_line(&mut status).expect("a response");
-    (connection, status)
-}
-
 #[tokio::test]
 async fn quotas_slow_searches_down_and_closing_one_makes_room_for_another() {
     let (broker, client, topic, visitor) = start(1).await;
@@ -104,11 +91,12 @@ async fn quotas_slow_searches_down_and_closing_one_makes_room_for_another() {
     let quota = "quota set --client sapwood-console --fetch 1kB";
     run_sapwood(&broker.address().to_string(), quota).expect("a quota");
     let admitted = || {
-        let open = || Some(open_search(&visitor)).filter(|(_, status)| status.contains("200"));
+        let open =
+            || Some(visitor.open("/topics/t/search")).filter(|(_, status)| status.contains("200"));
         wait::until("a search to begin", LIMIT, open).expect("a search").0
     };
     let mut running = Vec::from_iter((0..4).map(|_| admitted()));
-    let is_refused = || open_search(&visitor).1.contains("429").then_some(());
+    let is_refused = || visitor.open("/topics/t/search").1.contains("429").then_some(());
     wait::until("a refusal", LIMIT, is_refused).expect("a user has four searches at most");
     running.pop();
     admitted();

@@ -1,7 +1,8 @@
 //! A visitor of the console without a browser.
 
 use std::fmt::Write;
-use std::net::{Ipv4Addr, SocketAddr};
+use std::io::{BufRead, BufReader, Write as _};
+use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 use std::time::Duration;
 
 use base64::Engine;
@@ -42,6 +43,16 @@ impl Visitor {
 
     pub(super) fn get(&self, path: &str) -> Response {
         http::request_with(self.address, "GET", path, &self.headers).expect("an answer")
+    }
+
+    /// Requests a stream, and returns the open connection and the status line.
+    pub(super) fn open(&self, path: &str) -> (TcpStream, String) {
+        let mut connection = TcpStream::connect(self.address).expect("a connection");
+        let request = format!("GET {path} HTTP/1.1\r\nhost: localhost\r\n{}\r\n", self.headers);
+        connection.write_all(request.as_bytes()).expect("the request is sent");
+        let mut status = String::new();
+        BufReader::new(&connection).read_line(&mut status).expect("a response");
+        (connection, status)
     }
 
     /// Loads a page until its text includes `wanted`, and returns the text.
