@@ -1,8 +1,9 @@
 //! The signals that a broker or a development cluster receives. By default, each of them would kill the process without a word.
 
 use std::task::Poll;
-use std::{fs, future, io};
+use std::{future, io};
 
+use cli::may_ignore_hangup;
 use rustix::process::Signal as Number;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
@@ -68,12 +69,4 @@ impl Listeners {
         })
         .await
     }
-}
-
-/// Returns whether the process may have been started with SIGHUP ignored, as by `nohup`. A listener would undo that.
-fn may_ignore_hangup() -> bool {
-    let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
-    let mask = mask.and_then(|mask| u128::from_str_radix(mask.trim(), 16).ok());
-    mask.is_none_or(|mask| mask & (1 << (Number::HUP.as_raw() - 1)) != 0)
 }

@@ -45,7 +45,7 @@ pub use commands::Commands;
 pub use failure::{Exit, Failure};
 pub use leading_flags::move_leading_flags;
 pub use parse::{key_value, setting};
-pub use signals::Signals;
+pub use signals::{Signals, may_ignore_hangup};
 
 /// Runs a command on its own runtime, with standard output and standard error.
 pub fn run(commands: Commands) -> ExitCode {

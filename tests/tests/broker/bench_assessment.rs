@@ -128,6 +128,24 @@ fn an_interrupted_test_leaves_no_topic_and_that_of_a_killed_one_expires() {
     assert_has(&settings.expect("the topic remains"), &["600000"]);
 }
 
+/// A terminal that closes may cause several signals. `env` undoes a `nohup` around the tests.
+#[test]
+fn a_test_whose_terminal_hangs_up_leaves_no_topic() {
+    let (_broker, bootstrap, dir) = stage();
+    let test = bench(&bootstrap, dir.path(), "-d 1h --max 50");
+    let mut command = Command::new("env");
+    command.args(["-i", "--default-signal=HUP"]).arg(test.get_program()).args(test.get_args());
+    let log = dir.path().join("log");
+    let mut test = Child::start("the test", command.current_dir(dir.path()), &log).expect("a test");
+    scratch_topic(&bootstrap);
+    let ended = wait::until("the end of the test", LIMIT, || {
+        signal::hang_up(test.pid());
+        test.ended()
+    });
+    assert_eq!(ended.expect("the test ends").code(), Some(1), "{}", test.output());
+    assert_eq!(everything(&bootstrap), "");
+}
+
 #[test]
 fn the_rate_stays_within_the_disk_space_that_the_test_may_use() {
     let (_broker, bootstrap, _) = stage();

@@ -60,7 +60,7 @@ pub(super) struct Assess {
 
 impl Assess {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
-        let mut signals = Signals::new();
+        let mut signals = Signals::with_hangup();
         let examiners = tokio::select! {
             examiners = Box::pin(self.connect()) => examiners?,
             _ = signals.next() => return Err(interrupted()),
