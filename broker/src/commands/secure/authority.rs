@@ -72,10 +72,7 @@ impl Authority {
 
     /// Returns these certificates without those of our other authorities. Those that the operator has added stay.
     pub(super) fn without_predecessors(&self, trusted: &str) -> String {
-        let is_predecessor = |section: &str| {
-            let certificate = CertificateDer::from_pem_slice(section.as_bytes());
-            certificate.is_ok_and(|it| contains(&it, NAME.as_bytes())) && !self.is_in(section)
-        };
+        let is_predecessor = |section: &str| is_ours(section) && !self.is_in(section);
         let kept = trusted.split_inclusive(PEM_END).filter(|section| !is_predecessor(section));
         kept.collect::<String>().trim_start().to_owned()
     }
@@ -84,6 +81,11 @@ impl Authority {
         let mut certificates = CertificateDer::pem_slice_iter(trusted.as_bytes()).flatten();
         certificates.find(|certificate| contains(certificate, self.issuer.key().public_key_raw()))
     }
+}
+
+/// Returns whether the first certificate in this PEM text is from an authority that this command has created.
+pub(super) fn is_ours(pem: &str) -> bool {
+    CertificateDer::from_pem_slice(pem.as_bytes()).is_ok_and(|it| contains(&it, NAME.as_bytes()))
 }
 
 fn contains(certificate: &[u8], part: &[u8]) -> bool {

@@ -50,7 +50,10 @@ impl Files {
 
     /// Writes a new file. Fails if it exists.
     pub(super) fn create(&self, name: &str, text: &str, readers: Readers) -> Result<(), Failure> {
-        let path = self.dir.join(name);
+        self.create_at(&self.dir.join(name), text, readers)
+    }
+
+    fn create_at(&self, path: &Path, text: &str, readers: Readers) -> Result<(), Failure> {
         let (group, mode) = match (readers, self.group) {
             (Readers::Everyone, _) => (None, 0o644),
             (Readers::Brokers, Some(group)) => (Some(group), 0o640),
@@ -58,7 +61,7 @@ impl Files {
         };
         let create = || -> io::Result<()> {
             let mut file =
-                OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path)?;
+                OpenOptions::new().write(true).create_new(true).mode(0o600).open(path)?;
             fchown(&file, None, group)?;
             file.set_permissions(Permissions::from_mode(mode))?;
             file.write_all(text.as_bytes())?;
@@ -71,14 +74,16 @@ impl Files {
     }
 
     /// Writes a file, which may exist. In that case it keeps its owner and permissions. A broker never sees half of it.
+    /// A symbolic link stays, and its target is replaced.
     pub(super) fn replace(&self, name: &str, text: &str, readers: Readers) -> Result<(), Failure> {
-        let new_name = format!("{name}.new");
         let path = self.dir.join(name);
-        let new = self.dir.join(&new_name);
+        let path = fs::canonicalize(&path).unwrap_or(path);
+        let mut new = path.clone();
+        new.as_mut_os_string().push(".new");
         // An interrupted run may have left this file. If it cannot be removed, `create` says so.
         let _ = fs::remove_file(&new);
         let old = fs::metadata(&path).ok();
-        self.create(&new_name, text, if old.is_some() { Readers::Owner } else { readers })?;
+        self.create_at(&new, text, if old.is_some() { Readers::Owner } else { readers })?;
         let replace = || -> io::Result<()> {
             if let Some(old) = old {
                 chown(&new, Some(old.uid()), Some(old.gid()))?;

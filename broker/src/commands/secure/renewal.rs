@@ -15,7 +15,7 @@ use std::fs;
 
 use cli::Failure;
 
-use super::authority::Authority;
+use super::authority::{Authority, is_ours};
 use super::files::{Files, Readers};
 use super::{MONITORING, instructions};
 
@@ -107,12 +107,23 @@ fn trusted_authority(files: &Files, key: &str) -> Result<(Authority, String), Fa
 }
 
 fn sign(files: &Files, authority: &Authority, hosts: &[String]) -> Result<(), Failure> {
+    hosts.iter().try_for_each(|host| check_issuer(files, &format!("{host}.pem")))?;
     for host in hosts {
         let failed = |error| Failure::other(&format!("create a certificate for {host}"), &error);
         let identity = authority.sign(host).map_err(failed)?;
         files.replace(&format!("{host}.pem"), &identity, Readers::Brokers)?;
     }
     Ok(())
+}
+
+/// Fails if this file exists, and the operator has obtained it elsewhere. Its key may have no other copy.
+fn check_issuer(files: &Files, name: &str) -> Result<(), Failure> {
+    if files.dir.join(name).symlink_metadata().is_err() || is_ours(&files.read(name)?) {
+        return Ok(());
+    }
+    Err(Failure::failed(format!("{name} has no certificate from this command's authority"))
+        .because("its key and its names would be lost, so no file was changed")
+        .advise("move the file away to get a new one, or renew only others with --renew --host"))
 }
 
 /// Replaces `ca.pem`, and the copy that Prometheus uses.

@@ -1,7 +1,7 @@
 //! Renewing the certificates of `server secure`, and replacing its authority.
 
 use std::fs::{self, Permissions};
-use std::os::unix::fs::{MetadataExt, PermissionsExt};
+use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
 use std::path::Path;
 
 use sapwood_tests::authority::{Authority, text};
@@ -117,4 +117,31 @@ fn steps_keep_modes_and_other_authorities_and_are_refused_out_of_order() {
     assert!(read("ca.pem").contains(others.trim()));
     let mode = |name| fs::metadata(path(name)).expect(name).mode() & 0o777;
     assert_eq!(["one.pem", "ca.key", "ca.pem"].map(mode), [0o440, 0o600, 0o644]);
+}
+
+#[test]
+fn renewal_spares_the_certificate_of_another_issuer_and_follows_a_link() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let path = |name: &str| dir.path().join(name);
+    let read = |name: &str| fs::read_to_string(path(name)).expect(name);
+    let secure = format!("server secure {}", text(dir.path()));
+    sapwood(&format!("{secure} --host one --host two"));
+    fs::rename(path("one.pem"), path("target")).expect("a move");
+    symlink("target", path("one.pem")).expect("a link");
+    let other = Authority::new("other").expect("an authority");
+    fs::copy(other.sign("two", &["two"]).expect("a certificate"), path("two.pem")).expect("a copy");
+
+    let before = ["target", "two.pem"].map(read);
+    sapwood(&format!("{secure} --replace-authority add"));
+    for flags in ["--renew", "--replace-authority switch"] {
+        let words = format!("{secure} {flags}");
+        let output = CmdOutput::by_sapwood(&Vec::from_iter(words.split(' '))).expect("it runs");
+        assert!(output.code == Some(1) && output.err.contains("two.pem has no"), "{output:?}");
+        assert_eq!(["target", "two.pem"].map(read), before);
+    }
+    sapwood(&format!("{secure} --renew --host one"));
+    assert!(path("one.pem").is_symlink() && read("target") != before[0]);
+    fs::remove_file(path("two.pem")).expect("the file is moved away");
+    sapwood(&format!("{secure} --renew --host two"));
+    assert!(path("two.pem").is_file());
 }
