@@ -11,6 +11,7 @@ use std::time::Duration;
 use cli::terminal::note;
 use client::address::Address;
 use client::cluster::{Cluster, ClusterOptions, TopicSelection};
+use client::error::Error;
 use storage::dir::{DEV_CLUSTERS_DIR, Folder};
 use tokio::time::{Instant, sleep};
 
@@ -97,14 +98,17 @@ pub(super) async fn prepare_demo(options: &DevOptions, dir: &Path) -> io::Result
         await_brokers(&addresses).await;
         demo::write_history(addresses.clone()).await
     };
-    // No failure is reported here. The real start meets the same cause, and the demo then writes what is missing.
-    tokio::select! {
-        _ = Box::pin(write) => {}
-        _ = first_to_end(&mut members) => {}
-        () = sleep(HISTORY_MAX) => {}
-    }
+    let failure = tokio::select! {
+        written = Box::pin(write) => written.err(),
+        _ = first_to_end(&mut members) => None,
+        () = sleep(HISTORY_MAX) => None,
+    };
     stop_all(&mut members).await;
-    Ok(())
+    match failure {
+        Some(Error::Invalid(why)) => Err(io::Error::other(why)),
+        // The real start meets the cause of any other failure too, and the demo then writes what is missing.
+        _ => Ok(()),
+    }
 }
 
 fn free_ports(count: u16) -> io::Result<Vec<u16>> {

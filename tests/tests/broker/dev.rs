@@ -67,6 +67,19 @@ fn the_demo_has_history_and_lag_and_a_restart_neither_repeats_events_nor_leaves_
 }
 
 #[test]
+fn the_demo_does_not_write_to_a_topic_of_the_user() {
+    let laptop = Laptop::with_free_ports();
+    let dev = laptop.start("dev");
+    laptop.run("sapwood topic create demo-logs -p 5; echo mine | sapwood topic produce demo-logs");
+    dev.stop();
+    let demo = "timeout 100 sapwood dev --demo --port 0 --override http.listener=";
+    let output = laptop.shell(&format!("{demo} || echo code $?"));
+    assert!(output.contains("is not the demo's") && output.ends_with("code 1\n"), "{output}");
+    let _dev = laptop.start("dev");
+    assert_eq!(laptop.run("sapwood topic consume demo-logs -e 2>/dev/null"), "mine\n");
+}
+
+#[test]
 #[ignore = "slow: starts many clusters"]
 fn clusters_in_the_layout_of_earlier_releases_keep_their_data() {
     let laptop = Laptop::with_free_ports();

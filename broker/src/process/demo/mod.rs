@@ -17,7 +17,7 @@ mod stage;
 use std::time::Duration;
 
 use client::address::Address;
-use client::admin::{Admin, NewTopic};
+use client::admin::{Admin, NewTopic, Resource};
 use client::error::Error;
 use client::offsets::CommittedOffset;
 use futures::FutureExt;
@@ -95,19 +95,35 @@ async fn run(stage: &Stage) -> Result<(), Error> {
     mark_as_read(stage).await
 }
 
-/// Creates the topics, unless they exist from an earlier run.
+/// Creates the topics, unless they exist from an earlier run. Fails with [`Error::Invalid`] if one of them is the user's own.
 async fn create_topics(stage: &Stage) -> Result<(), Error> {
-    let topics = [(LOGS, HOSTS.len() as i32), (COUNTS, 1)].map(|(name, partitions)| {
+    let admin = Admin::new(stage.client("demo"));
+    for (name, partitions) in [(LOGS, HOSTS.len() as i32), (COUNTS, 1)] {
         let topic = NewTopic::new(name).partitions(partitions);
-        LIMITS.iter().fold(topic, |topic, (key, value)| topic.config(*key, *value))
-    });
-    for (_, created) in Admin::new(stage.client("demo")).create_topics(&topics, false).await? {
-        match created {
-            Err(error) if error.code() != Some(ErrorCode::TopicAlreadyExists) => return Err(error),
-            _ => {}
+        let topic = LIMITS.iter().fold(topic, |topic, (key, value)| topic.config(*key, *value));
+        for (_, created) in admin.create_topics(&[topic], false).await? {
+            match created {
+                Err(error) if error.code() == Some(ErrorCode::TopicAlreadyExists) => {
+                    check_origin(&admin, name).await?;
+                }
+                Err(error) => return Err(error),
+                Ok(_) => {}
+            }
         }
     }
     Ok(())
+}
+
+/// Recognizes a topic of the demo by its limits. The user may have changed one of them, to see what happens.
+async fn check_origin(admin: &Admin, name: &str) -> Result<(), Error> {
+    let entries = admin.describe_configs_with_synonyms(&Resource::Topic(name.into())).await?;
+    let settings = entries.iter().filter_map(|it| Some((it.name.as_str(), it.value.as_deref()?)));
+    if settings.filter(|setting| LIMITS.contains(setting)).count() >= LIMITS.len() - 1 {
+        return Ok(());
+    }
+    Err(Error::Invalid(format!(
+        "the topic \"{name}\" exists, but is not the demo's; add --ephemeral, or delete the topic"
+    )))
 }
 
 /// Moves both groups to the end of the logs.
