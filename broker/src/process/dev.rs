@@ -14,7 +14,8 @@ pub struct DevOptions {
     /// The port to listen on, at 127.0.0.1; 0 picks a free one
     #[arg(long, default_value_t = 9092)]
     pub port: u16,
-    /// The number of brokers; several form a cluster, each in its own process, on this port and the following ones
+    /// The number of brokers; several form a cluster, each in its own process, on this port and the following ones. Their
+    /// controllers listen 1000 ports higher, and their consoles on the port of http.listener and the following ones
     #[arg(short, long, default_value_t = 1, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=9))]
     pub nodes: u16,
     /// The directory for the data [default: the user's data directory]

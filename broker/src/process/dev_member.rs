@@ -149,6 +149,14 @@ fn cluster_settings(id: u16, port: u16, options: &DevOptions, dir: &Path) -> Vec
         format!("auto.create.topics.enable={}", !options.no_auto_create),
         "group.initial.rebalance.delay.ms=0".to_owned(),
     ];
-    settings.extend(options.overrides.iter().cloned());
+    let own = |setting: &String| own_console(setting, id).unwrap_or_else(|| setting.clone());
+    settings.extend(options.overrides.iter().map(own));
     settings
+}
+
+/// Gives a broker its own port if this setting names a fixed one for the console. The first broker keeps that port.
+fn own_console(setting: &str, id: u16) -> Option<String> {
+    let (host, port) = setting.strip_prefix("http.listener=")?.rsplit_once(':')?;
+    let port = port.parse::<u16>().ok().filter(|port| *port != 0)?;
+    Some(format!("http.listener={host}:{}", u32::from(port) + u32::from(id) - 1))
 }

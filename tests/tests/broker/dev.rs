@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 use std::fs;
+use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Duration;
 
 use sapwood_tests::fixtures::laptop::Laptop;
 use sapwood_tests::fixtures::readme::{Reader, modes};
-use sapwood_tests::process::wait;
+use sapwood_tests::process::{http, wait};
 use serde_json::Value;
 
 const LIMIT: Duration = Duration::from_secs(120);
@@ -77,6 +78,23 @@ fn the_demo_does_not_write_to_a_topic_of_the_user() {
     assert!(output.contains("is not the demo's") && output.ends_with("code 1\n"), "{output}");
     let _dev = laptop.start("dev");
     assert_eq!(laptop.run("sapwood topic consume demo-logs -e 2>/dev/null"), "mine\n");
+}
+
+#[test]
+fn the_consoles_of_a_cluster_count_up_from_the_given_port() {
+    // The second laptop only reserves consecutive ports.
+    let laptops = [(); 2].map(|()| Laptop::with_free_ports());
+    let [broker, console]: [SocketAddr; 2] =
+        laptops.each_ref().map(|it| it.address().parse().expect("an address"));
+    // The `#` hides the flags that the laptop adds.
+    let words = format!("dev -n 3 --port {} --override http.listener={console} #", broker.port());
+    let dev = laptops[0].start(&words);
+    assert_eq!(dev.fact("console"), format!("http://{console}/"));
+    for port in console.port()..console.port() + 3 {
+        let page = http::get((console.ip(), port).into(), "/metrics").expect("a console");
+        assert_eq!(page.status, 200);
+    }
+    assert!(laptops[0].shell("sapwood dev --help").contains("controllers"));
 }
 
 #[test]
