@@ -122,6 +122,14 @@ impl OutputArgs {
     }
 }
 
+/// Prints a table for a command that has no `--output`, and therefore does not suggest `-o wide`.
+pub(crate) fn table(out: &mut (dyn Write + Send), listing: &Listing) -> io::Result<()> {
+    match Screen::of(OutputArgs::default()) {
+        Some(mut screen) => screen.print_table(out, listing),
+        None => listing.print_table(out, false, true),
+    }
+}
+
 /// Prints a JSON document.
 pub fn json(out: &mut (dyn Write + Send), value: &impl Serialize) -> io::Result<()> {
     serde_json::to_writer_pretty(&mut *out, value)?;

@@ -72,7 +72,8 @@ impl Screen {
         self.print_omissions(out)
     }
 
-    fn print_table(&mut self, out: &mut dyn Write, listing: &Listing) -> io::Result<()> {
+    /// Prints the table alone, without a line about its omissions.
+    pub(super) fn print_table(&mut self, out: &mut dyn Write, listing: &Listing) -> io::Result<()> {
         let mut grid = Grid::of(listing, self.is_wide);
         let needs = grid.needs(self.is_wide || listing.is_whole);
         let Some(widths) = fit::widths(&needs, self.width) else {

@@ -281,3 +281,21 @@ fn once_begins_with_the_verdict_only_on_a_terminal() {
     top.assert_ends_with(0);
     assert_has(&top.0.text(), &format!(".\n\n{address}: 0 B/s in"));
 }
+
+#[test]
+fn once_fits_a_narrow_terminal_and_suggests_no_flag_that_it_lacks() {
+    let pipeline = Pipeline::start();
+    let topic = "long-".repeat(20);
+    pipeline.run(&format!("topic create {topic}"));
+    let shortened = wait::until_slowly("a shortened name", LIMIT, || {
+        pipeline.produce(&topic, &[b'x'; 10_000]);
+        let mut command = Top::command(pipeline.0.address());
+        command.arg("--once");
+        let mut terminal = Terminal::start(command, 50, 100).expect("a terminal");
+        assert!(terminal.wait().expect("it ends").success(), "{terminal:?}");
+        terminal.text().contains('…').then_some(terminal)
+    });
+    let terminal = shortened.expect("the topic is listed");
+    assert!((0..100).all(|row| !terminal.screen().row_wrapped(row)), "{terminal:?}");
+    assert!(!terminal.text().contains("-o wide"), "{terminal:?}");
+}

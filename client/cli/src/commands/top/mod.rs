@@ -24,7 +24,7 @@ use super::verdict::verdict;
 use crate::args::DurationArg;
 use crate::brokers::BrokerArgs;
 use crate::failure::{Failure, Outcome};
-use crate::output::{Cell, Column, Listing, OutputArgs, counted, size};
+use crate::output::{Cell, Column, Listing, counted, fitted, size, table};
 use crate::watch::WatchArgs;
 
 /// The arguments.
@@ -108,20 +108,21 @@ impl Top {
         .map(|rate| size(rate.unsigned_abs()));
         let throttled = clients.iter().filter(|client| client.is_throttled).count();
         if io::stdout().is_terminal() {
-            writeln!(out, "{}\n", printable(Box::pin(verdict(admin)).await.headline()))?;
+            let headline = printable(Box::pin(verdict(admin)).await.headline());
+            writeln!(out, "{}\n", fitted(&headline, 0))?;
         }
-        writeln!(
-            out,
+        let totals = format!(
             "{}: {written}/s in, {read}/s out; {}, {throttled} throttled",
             self.brokers.bootstrap()?,
             counted(clients.len(), "client")
-        )?;
+        );
+        writeln!(out, "{}", fitted(&totals, 2))?;
         clients.truncate(self.rows);
         for listing in
             [topics, listing(&clients), groups].iter().filter(|listing| !listing.is_empty())
         {
             writeln!(out)?;
-            OutputArgs::default().print(out, listing)?;
+            table(out, listing)?;
         }
         outcome.done()
     }
