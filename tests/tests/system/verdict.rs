@@ -49,7 +49,8 @@ impl Site {
         let broker = broker.expect("a broker");
         let firewall = RawClient::connect(broker.address());
         let site = Self { broker, http, firewall, is_firewall_on: true, seconds: 0 };
-        site.run("topic create web mail firewall audit notes");
+        // The records of the firewall are dated 1970.
+        site.run("topic create web mail firewall audit notes -c retention.ms=-1");
         site.run("user create web --password rotated");
         for user in ["mail", "ops", "guest"] {
             site.run(&format!("user create {user} --password secret"));
