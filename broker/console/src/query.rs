@@ -163,7 +163,7 @@ impl ClusterQuery {
         listed.filter_map(|(of, offset)| Some((of, offset?))).collect()
     }
 
-    /// Like [`Self::offsets`], but also returns the partitions whose leader has answered that there is no such offset.
+    /// Like [`Self::offsets`], but also returns the partitions that have no matching offset, with `None`.
     pub(crate) async fn listed(
         &self,
         partitions: &[TopicPartition],

@@ -79,7 +79,7 @@ async fn serve(
     outcome
 }
 
-/// Writes the history of the demo, if there is one, through brokers that run only for that, on ports that nobody knows.
+/// Writes the demo's history, if the demo is on. It uses temporary brokers on random ports.
 ///
 /// The brokers that the user watches would count an hour of events as the traffic of a few seconds. That peak would flatten their
 /// charts for the next hour.

@@ -141,7 +141,7 @@ async fn each_broken_pipeline_is_named_until_it_is_repaired() {
         site.join("firewall", ConsumerOptions { auto_commit: None, ..Member::options("indexer") });
     site.write("audit", 10);
     let archiver = site.join("audit", Member::options("archiver"));
-    // A developer's experiment is no pipeline.
+    // A developer's experiment is not a pipeline.
     site.write("notes", 2);
     site.run("topic consume notes -g experiment -o start -n 1");
 

@@ -13,7 +13,7 @@ use crate::command::topic::create;
 /// The time for which the records remain if the tester is killed before it removes the topic.
 const RETENTION: Duration = Duration::from_secs(600);
 
-/// A topic of the tester. Its name contains the random id of a run, so it is nobody else's.
+/// A topic of the tester. Its name contains the random id of a run, so no other topic has that name.
 #[derive(Debug)]
 pub(super) struct ScratchTopic {
     admin: Admin,

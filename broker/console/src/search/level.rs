@@ -29,7 +29,7 @@ pub(crate) enum Level {
     Warning,
     Info,
     Debug,
-    /// The record is no log event, or names no known level.
+    /// The record is not a log event, or its level is unknown.
     Other,
 }
 

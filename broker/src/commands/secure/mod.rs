@@ -73,7 +73,7 @@ impl Secure {
                 return Err(Failure::usage(what).advise("choose another --http-port or --port"));
             }
             if (self.renew || self.replace_authority.is_some()) && !self.dir.is_dir() {
-                return Err(Failure::missing(format!("{} is no directory", self.dir.display())));
+                return Err(Failure::missing(format!("{} is not a directory", self.dir.display())));
             }
             let files = Files::open(&self.dir, self.group.as_deref())?;
             let mut seen = BTreeSet::new();

@@ -95,7 +95,7 @@ fn retire(files: &Files) -> Result<(), Failure> {
     trust(files, &authority.without_predecessors(&trusted))
 }
 
-/// Returns the authority with this key file, and the text of `ca.pem`. Fails if nobody would accept its certificates.
+/// Returns the authority with this key file, and the text of `ca.pem`. Fails if clients would reject its certificates.
 fn trusted_authority(files: &Files, key: &str) -> Result<(Authority, String), Failure> {
     let authority = files.authority(key)?;
     let trusted = files.read("ca.pem")?;

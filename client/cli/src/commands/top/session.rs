@@ -58,7 +58,7 @@ fn handle(event: &Event, app: &mut App, screen: &mut Screen) -> io::Result<()> {
     Ok(())
 }
 
-/// Converts an error of the terminal. A closed window is no failure, and could not show one.
+/// Converts an error of the terminal. A closed window does not count as a failure.
 fn lost(error: &io::Error) -> Failure {
     match Errno::from_io_error(error) {
         Some(Errno::IO) => Failure::silent(Exit::Done),
