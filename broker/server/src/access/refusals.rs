@@ -82,7 +82,7 @@ pub(crate) struct FailedLogin<'a> {
 
 #[derive(Debug, Default)]
 struct Table {
-    by_address: BTreeMap<IpAddr, BTreeMap<Key, RhythmMeter>>,
+    by_address: BTreeMap<IpAddr, BTreeMap<Key, Series>>,
     swept_at: Instant,
 }
 
@@ -95,6 +95,34 @@ struct Key {
     topic: String,
     group: String,
     reason: String,
+}
+
+/// A series of equal refusals.
+#[derive(Debug)]
+struct Series {
+    meter: RhythmMeter,
+    /// True if a client with this name has logged in since the series began.
+    has_logged_in: bool,
+    /// True if a refusal has followed such a login. Several programs then share the name, and a login says nothing about the others.
+    is_shared: bool,
+}
+
+impl Series {
+    fn new(now: Instant) -> Self {
+        Self { meter: RhythmMeter::new(now), has_logged_in: false, is_shared: false }
+    }
+
+    fn note(&mut self, now: Instant) {
+        if self.meter.read(now).idle_ms > PAUSE_MAX.as_millis() as i64 {
+            *self = Self::new(now);
+        }
+        self.is_shared |= self.has_logged_in;
+        self.meter.note(now, PAUSE_MAX);
+    }
+
+    fn is_repaired(&self) -> bool {
+        self.has_logged_in && !self.is_shared
+    }
 }
 
 impl Refusals {
@@ -110,10 +138,13 @@ impl Refusals {
         self.logins.lock().note(login.address, key, now);
     }
 
-    /// Forgets the failed logins of a client that has now logged in.
+    /// Hides the failed logins of a client that has now logged in, unless they continue.
     pub(crate) fn note_login(&self, client: &Client) {
         if let Some(known) = self.logins.lock().by_address.get_mut(&client.address.to_canonical()) {
-            known.retain(|it, _| it.client_id != client.id || *it.principal != *client.principal);
+            for (key, series) in known {
+                series.has_logged_in |=
+                    key.client_id == client.id && *key.principal == *client.principal;
+            }
         }
     }
 
@@ -207,7 +238,7 @@ impl Table {
             key.group.clear();
         }
         if known.len() < 2 * NAMED_MAX || known.contains_key(&key) {
-            known.entry(key).or_insert_with(|| RhythmMeter::new(now)).note(now, PAUSE_MAX);
+            known.entry(key).or_insert_with(|| Series::new(now)).note(now);
         }
     }
 
@@ -220,7 +251,7 @@ impl Table {
         let is_crowded = self.by_address.len() > ADDRESSES_MAX / 2;
         self.by_address.retain(|_, known| {
             let kept = if is_crowded || known.len() >= NAMED_MAX { PAUSE_MAX } else { KEPT_FOR };
-            known.retain(|_, meter| meter.read(now).idle_ms <= kept.as_millis() as i64);
+            known.retain(|_, series| series.meter.read(now).idle_ms <= kept.as_millis() as i64);
             !known.is_empty()
         });
     }
@@ -229,9 +260,9 @@ impl Table {
         self.sweep(now);
         let mut all = Vec::new();
         for (address, known) in &self.by_address {
-            for (key, meter) in known {
+            for (key, series) in known.iter().filter(|(_, series)| !series.is_repaired()) {
                 let Key { principal, client_id, api, code, topic, group, reason } = key.clone();
-                let rhythm = meter.read(now);
+                let rhythm = series.meter.read(now);
                 let client = ClientName { address: address.to_string(), principal, client_id };
                 let error = ClientError { api, code, topic, reason, age_ms: rhythm.idle_ms };
                 all.push(Refusal { client, error, group, rhythm });

@@ -43,6 +43,11 @@ fn a_failed_login_is_listed_until_it_succeeds_but_never_with_a_name_that_no_user
 
     run("shipper", "right", &["topic", "list"]);
     assert!(!errors().contains("wrong password"), "{}", errors());
+
+    // A second program has the same name, and still the old password.
+    run("shipper", "old", &["topic", "list"]);
+    run("shipper", "right", &["topic", "list"]);
+    assert_has(&errors(), "wrong password");
 }
 
 #[test]
