@@ -35,8 +35,8 @@ pub(super) fn problem(refusal: &Refusal) -> Problem {
         | E::ClusterAuthorizationFailed => (ProblemKind::RefusedAccess, access(refusal, code)),
         _ => (ProblemKind::RefusedRecords, records(refusal, code)),
     };
-    // Anyone who reaches the port can be refused without the name of a user.
-    let is_stranger = refusal.client.principal.is_empty();
+    // Anyone who reaches the port can be refused without the name of a user, or with one that every cluster has, such as `admin`.
+    let is_stranger = refusal.client.principal.is_empty() || refusal.is_configured_user;
     let subject = words::client(&refusal.client);
     let span = words::duration(refusal.rhythm.span_ms);
     let finding = Finding {
@@ -48,11 +48,15 @@ pub(super) fn problem(refusal: &Refusal) -> Problem {
 }
 
 /// Returns the statement about a failed login, and its remedy.
-fn login(Refusal { client, error, .. }: &Refusal, code: ErrorCode) -> (String, String) {
+fn login(refusal: &Refusal, code: ErrorCode) -> (String, String) {
+    let Refusal { client, error, .. } = refusal;
     let remedy = match code {
         ErrorCode::SaslAuthenticationFailed if client.principal.is_empty() => {
             format!("Check its user name and its credentials. {LIST}")
         }
+        ErrorCode::SaslAuthenticationFailed if refusal.is_configured_user => format!(
+            "If you know the client, give it the user's password from the brokers' sasl.jaas.config. {LIST}"
+        ),
         ErrorCode::SaslAuthenticationFailed => format!(
             "Give it the user's current password, or set a new one with `sapwood user passwd {}`.",
             words::argument(words::user(client), "USER")

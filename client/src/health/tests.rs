@@ -50,7 +50,7 @@ fn refusal(code: ErrorCode, rhythm: Rhythm) -> Refusal {
         ErrorCode::SaslAuthenticationFailed => error.reason = "wrong password for PLAIN".into(),
         _ => error.topic = "logs".into(),
     }
-    Refusal { client: client(0), error, group: String::new(), rhythm }
+    Refusal { client: client(0), error, rhythm, ..Refusal::default() }
 }
 
 fn refusing(refusal: Refusal) -> Pipelines {
@@ -99,7 +99,9 @@ fn only_a_refusal_that_lasts_is_a_problem() {
     let lasting = every(1, 40, 0);
     let mut stranger = refusal(SaslAuthenticationFailed, lasting);
     stranger.client.principal.clear();
-    let cases: [Case; 10] = [
+    let admin = Refusal { is_configured_user: true, ..refusal(SaslAuthenticationFailed, lasting) };
+    assert!(!read(vec![refusing(admin.clone())]).concat().contains("user passwd"));
+    let cases: [Case; 11] = [
         ("an old password", login(lasting), &[(Error, RefusedLogin)]),
         (
             "a client that retries once a minute",
@@ -111,6 +113,7 @@ fn only_a_refusal_that_lasts_is_a_problem() {
         ("a burst from a port scanner", login(every(1, 10, 0)), &[]),
         ("a refusal that has ended", login(every(1, 40, 61)), &[]),
         ("a stranger", vec![refusing(stranger)], &[(Warning, RefusedLogin)]),
+        ("a guess at the administrator", vec![refusing(admin)], &[(Warning, RefusedLogin)]),
         ("two brokers", [login(lasting), login(lasting)].concat(), &[(Error, RefusedLogin)]),
         ("a missing ACL", of(TopicAuthorizationFailed, lasting), &[(Error, RefusedAccess)]),
         ("large records", of(MessageTooLarge, lasting), &[(Error, RefusedRecords)]),

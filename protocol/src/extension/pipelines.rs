@@ -56,6 +56,8 @@ messages! {
         error: ClientError,
         /// The group that the client may not use; otherwise empty.
         group: String,
+        /// True if a login has failed for a user of the broker's `sasl.jaas.config`.
+        is_configured_user: bool,
         /// The times of the errors.
         rhythm: Rhythm,
     }

@@ -75,6 +75,8 @@ pub(crate) struct FailedLogin<'a> {
     pub(crate) client_id: &'a str,
     /// The user that the client has claimed to be, only if that user exists.
     pub(crate) user: Option<&'a str>,
+    /// True if that user is in the broker's configuration.
+    pub(crate) is_configured_user: bool,
     pub(crate) code: ErrorCode,
     /// A phrase that completes "cannot log in: ".
     pub(crate) reason: &'a str,
@@ -95,6 +97,7 @@ struct Key {
     topic: String,
     group: String,
     reason: String,
+    is_configured_user: bool,
 }
 
 /// A series of equal refusals.
@@ -133,6 +136,7 @@ impl Refusals {
             api: ApiKey::SaslAuthenticate as i16,
             code: login.code.code(),
             reason: cut(login.reason),
+            is_configured_user: login.is_configured_user,
             ..Key::default()
         };
         self.logins.lock().note(login.address, key, now);
@@ -169,7 +173,7 @@ impl Refusals {
             code: Denial::Unauthorized(operation, resource).code().code(),
             topic: name_of(ResourceType::Topic),
             group: name_of(ResourceType::Group),
-            reason: String::new(),
+            ..Key::default()
         };
         self.requests.lock().note(client.address, key, now);
     }
@@ -261,11 +265,20 @@ impl Table {
         let mut all = Vec::new();
         for (address, known) in &self.by_address {
             for (key, series) in known.iter().filter(|(_, series)| !series.is_repaired()) {
-                let Key { principal, client_id, api, code, topic, group, reason } = key.clone();
+                let Key {
+                    principal,
+                    client_id,
+                    api,
+                    code,
+                    topic,
+                    group,
+                    reason,
+                    is_configured_user,
+                } = key.clone();
                 let rhythm = series.meter.read(now);
                 let client = ClientName { address: address.to_string(), principal, client_id };
                 let error = ClientError { api, code, topic, reason, age_ms: rhythm.idle_ms };
-                all.push(Refusal { client, error, group, rhythm });
+                all.push(Refusal { client, error, group, is_configured_user, rhythm });
             }
         }
         all

@@ -235,8 +235,14 @@ impl ClientConnection {
 
     /// Records that the client was refused before it named a user. `reason` completes "cannot log in: ".
     pub(super) fn note_locked_out(&self, broker: &Broker, id: &str, code: ErrorCode, reason: &str) {
-        let login =
-            FailedLogin { address: self.address.ip(), client_id: id, user: None, code, reason };
+        let login = FailedLogin {
+            address: self.address.ip(),
+            client_id: id,
+            user: None,
+            is_configured_user: false,
+            code,
+            reason,
+        };
         broker.access.refusals.note_failed_login(login, broker.platform.clock.instant());
     }
 

@@ -73,6 +73,21 @@ fn invented_names_neither_fill_the_table_nor_hide_a_real_user() {
     let refusals = facts.content.expect("the facts").refusals;
     assert_eq!(refusals.len(), 10, "eight names, all others, and the real user: {refusals:#?}");
     assert!(refusals.iter().any(|it| it.client.principal == "User:shipper"));
+    assert!(refusals.iter().all(|it| !it.is_configured_user));
+}
+
+#[test]
+fn a_failed_login_says_if_its_user_is_in_the_configuration() {
+    let mut logins = String::new();
+    let pipeline = Pipeline::start_with(|properties| {
+        logins = add_logins(properties);
+        let users = "org.apache.kafka.common.security.plain.PlainLoginModule required user_admin=\"secret\";";
+        properties.set("listener.name.sasl_plaintext.plain.sasl.jaas.config", users);
+    });
+    with(&login(&logins, "PLAIN", "admin", "guess"), &["topic", "list"]);
+    let facts = RawClient::connect(pipeline.0.address()).call(0, &DescribePipelines {});
+    let refusals = facts.content.expect("the facts").refusals;
+    assert!(refusals.iter().any(|it| it.is_configured_user), "{refusals:#?}");
 }
 
 #[test]

@@ -178,8 +178,12 @@ impl Login {
 
     /// Returns whether the listener's configuration or the cluster has a user of this name. Call it before the login has failed.
     pub(crate) fn knows_user(&self, user: &str, users: &Users) -> bool {
+        self.has_configured_user(user) || users.get(user).is_some()
+    }
+
+    /// Returns whether the configuration of the listener has this user. Only a pending login knows that.
+    pub(crate) fn has_configured_user(&self, user: &str) -> bool {
         matches!(self, Self::Pending { auth, .. } if auth.logins.password(user).is_some())
-            || users.get(user).is_some()
     }
 
     /// Handles a token from the client, and returns the server's token. This may hash a password, which takes milliseconds.

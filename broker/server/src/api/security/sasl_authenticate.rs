@@ -73,6 +73,7 @@ pub(in crate::api) fn log_in(
     let claim = peer.login.claim(token);
     let claimed = (peer.address.ip(), claim.as_ref().and_then(|(_, user)| user.as_deref()));
     let known_user = claimed.1.filter(|user| peer.login.knows_user(user, image.users()));
+    let is_configured_user = known_user.is_some_and(|user| peer.login.has_configured_user(user));
     let (answer, delay) = broker.access.logins.attempt(claimed, context.now.instant, || {
         broker.platform.workers.block_in_place_if(true, || peer.login.evaluate(token, context))
     })?;
@@ -91,6 +92,7 @@ pub(in crate::api) fn log_in(
                 address: client.address,
                 client_id: &client.id,
                 user: known_user,
+                is_configured_user,
                 code: *code,
                 reason,
             };
