@@ -21,9 +21,11 @@ pub struct PipelineFacts {
 impl PipelineFacts {
     /// Returns the problems, the most severe first, and causes before their effects. A kind has one problem for each subject.
     pub fn problems(&self) -> Vec<Problem> {
-        let refused = refusals::lasting(&self.reports);
+        let mut refused = refusals::lasting(&self.reports);
         let mut problems = Vec::from_iter(refused.iter().copied().map(refusals::problem));
         problems.extend(groups::problems(&self.reports));
+        // A client that waits for one topic can still write to the others.
+        refused.retain(|it| !refusals::only_waits(it));
         // The missing broker may get all the writes.
         if self.are_complete {
             problems.extend(silence::problems(&self.reports, &refused));

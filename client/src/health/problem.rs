@@ -21,6 +21,8 @@ pub enum ProblemKind {
     RefusedLogin,
     /// A client keeps asking for something that the ACLs do not allow.
     RefusedAccess,
+    /// A client keeps asking for a topic that does not exist.
+    RefusedTopic,
     /// A client keeps sending records that the broker does not accept.
     RefusedRecords,
     /// Records were deleted before a group had committed them.
@@ -39,9 +41,10 @@ pub enum ProblemKind {
 
 impl ProblemKind {
     /// All kinds.
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
         Self::RefusedLogin,
         Self::RefusedAccess,
+        Self::RefusedTopic,
         Self::RefusedRecords,
         Self::DeletedUnread,
         Self::SilentTopic,
@@ -61,6 +64,7 @@ impl ProblemKind {
         match self {
             Self::RefusedLogin => ("refused_login", "clients cannot log in"),
             Self::RefusedAccess => ("refused_access", "clients lack a permission"),
+            Self::RefusedTopic => ("refused_topic", "clients need a topic that does not exist"),
             Self::RefusedRecords => ("refused_records", "clients have their records refused"),
             Self::DeletedUnread => ("deleted_unread", "groups have lost unread records"),
             Self::SilentTopic => ("silent_topic", "topics have gone silent"),

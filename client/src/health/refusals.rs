@@ -33,6 +33,10 @@ pub(super) fn problem(refusal: &Refusal) -> Problem {
         | E::GroupAuthorizationFailed
         | E::TransactionalIdAuthorizationFailed
         | E::ClusterAuthorizationFailed => (ProblemKind::RefusedAccess, access(refusal, code)),
+        E::UnknownTopicOrPartition => (ProblemKind::RefusedTopic, missing_topic(refusal)),
+        E::InvalidTopicException if only_waits(refusal) => {
+            (ProblemKind::RefusedTopic, invalid_topic(refusal))
+        }
         _ => (ProblemKind::RefusedRecords, records(refusal, code)),
     };
     // Anyone who reaches the port can be refused without the name of a user, or with one that every cluster has, such as `admin`.
@@ -40,11 +44,38 @@ pub(super) fn problem(refusal: &Refusal) -> Problem {
     let subject = words::client(&refusal.client);
     let span = words::duration(refusal.rhythm.span_ms);
     let finding = Finding {
-        severity: if is_stranger { Severity::Warning } else { Severity::Error },
+        severity: if is_stranger || only_waits(refusal) {
+            Severity::Warning
+        } else {
+            Severity::Error
+        },
         cause: format!("Client {subject} {statement}."),
         advice: format!("It has been refused for {span}. {remedy}"),
     };
     Problem { kind, subject, finding }
+}
+
+/// Returns whether the client waits for a topic to exist. It may be a consumer, or a producer that has nothing more to send.
+pub(super) fn only_waits(Refusal { error, .. }: &Refusal) -> bool {
+    let codes = [ErrorCode::UnknownTopicOrPartition, ErrorCode::InvalidTopicException];
+    error.api == ApiKey::Metadata as i16 && codes.iter().any(|code| code.code() == error.code)
+}
+
+/// Returns the statement about a topic that does not exist, and its remedy.
+fn missing_topic(Refusal { error, .. }: &Refusal) -> (String, String) {
+    let remedy = format!(
+        "Correct the name in the client, or run `sapwood topic create {}`. \
+        If the topic was deleted, `sapwood topic list --deleted` shows whether it can return.",
+        words::argument(&error.topic, "TOPIC")
+    );
+    (format!("cannot use {}, which does not exist", words::resource("topic", &error.topic)), remedy)
+}
+
+/// Returns the statement about a name that no topic can have, and its remedy.
+fn invalid_topic(Refusal { error, .. }: &Refusal) -> (String, String) {
+    let topic = words::resource("topic", &error.topic);
+    let remedy = "Correct the name in the client. `sapwood topic list` shows the topics.";
+    (format!("cannot use {topic}, whose name is invalid"), remedy.into())
 }
 
 /// Returns the statement about a failed login, and its remedy.

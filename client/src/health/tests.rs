@@ -101,7 +101,12 @@ fn only_a_refusal_that_lasts_is_a_problem() {
     stranger.client.principal.clear();
     let admin = Refusal { is_configured_user: true, ..refusal(SaslAuthenticationFailed, lasting) };
     assert!(!read(vec![refusing(admin.clone())]).concat().contains("user passwd"));
-    let cases: [Case; 11] = [
+    let asking = |code, rhythm| {
+        let mut refusal = refusal(code, rhythm);
+        refusal.error.api = ApiKey::Metadata as i16;
+        vec![refusing(refusal)]
+    };
+    let cases: [Case; 15] = [
         ("an old password", login(lasting), &[(Error, RefusedLogin)]),
         (
             "a client that retries once a minute",
@@ -116,6 +121,10 @@ fn only_a_refusal_that_lasts_is_a_problem() {
         ("a guess at the administrator", vec![refusing(admin)], &[(Warning, RefusedLogin)]),
         ("two brokers", [login(lasting), login(lasting)].concat(), &[(Error, RefusedLogin)]),
         ("a missing ACL", of(TopicAuthorizationFailed, lasting), &[(Error, RefusedAccess)]),
+        ("writes to no topic", of(UnknownTopicOrPartition, lasting), &[(Error, RefusedTopic)]),
+        ("a mistyped topic", asking(UnknownTopicOrPartition, lasting), &[(Warning, RefusedTopic)]),
+        ("an invalid name", asking(InvalidTopicException, lasting), &[(Warning, RefusedTopic)]),
+        ("a topic that is created late", asking(UnknownTopicOrPartition, every(1, 20, 0)), &[]),
         ("large records", of(MessageTooLarge, lasting), &[(Error, RefusedRecords)]),
     ];
     check(cases);

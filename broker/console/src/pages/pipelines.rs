@@ -41,7 +41,11 @@ impl Pipelines {
 fn finding((kind, found): (ProblemKind, health::Finding)) -> Finding {
     use ProblemKind as K;
     let details = match kind {
-        K::RefusedLogin | K::RefusedAccess | K::RefusedRecords | K::SilentClient => "/clients",
+        K::RefusedLogin
+        | K::RefusedAccess
+        | K::RefusedTopic
+        | K::RefusedRecords
+        | K::SilentClient => "/clients",
         K::SilentTopic => "/topics",
         K::DeletedUnread | K::NeverCommitted | K::StuckGroup | K::StoppedGroup => "/groups",
     };

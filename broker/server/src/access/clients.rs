@@ -237,6 +237,12 @@ impl Activity {
         is_first.then_some(*now)
     }
 
+    /// Returns whether the client is a producer, and has used this topic.
+    pub(crate) fn has_written(&self, topic: &str) -> bool {
+        let counts = self.counts.lock();
+        counts.last_write.is_some() && counts.topics.iter().any(|(name, _)| name.as_str() == topic)
+    }
+
     pub(crate) fn note_pause(&self, pause: Duration, now: Instant) {
         if !pause.is_zero() {
             self.counts.lock().pauses.add(pause, now);

@@ -9,6 +9,7 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use engine::machine::Instant;
+use engine::metadata::Image;
 use parking_lot::Mutex;
 use protocol::acl::{Operation, ResourceType};
 use protocol::extension::{ClientActivity, ClientError, ClientName, Refusal};
@@ -18,11 +19,12 @@ use super::audit::{Client, Interface};
 use super::clients::OTHERS;
 use super::permissions::Denial;
 use super::rhythm::RhythmMeter;
+use super::writers::is_broker;
 
 /// The maximum number of addresses in a table.
 const ADDRESSES_MAX: usize = 512;
 /// The number of entries of one address beyond which they lose the names that the client has chosen. Twice as many is the maximum.
-const NAMED_MAX: usize = 8;
+pub(crate) const NAMED_MAX: usize = 8;
 /// The length after which a name is cut off, in bytes. A topic's name always fits.
 const NAME_BYTES_MAX: usize = 249;
 /// The longest pause within a series. Clients wait for up to a minute before they retry.
@@ -66,6 +68,8 @@ const LASTING: [ErrorCode; 12] = [
 pub(crate) struct Refusals {
     logins: Mutex<Table>,
     requests: Mutex<Table>,
+    /// Most of these end within seconds, and must not take the room of other refusals.
+    missing_topics: Mutex<Table>,
 }
 
 /// A login that has failed.
@@ -98,6 +102,19 @@ struct Key {
     group: String,
     reason: String,
     is_configured_user: bool,
+}
+
+impl Key {
+    fn of(client: &ClientName, api: ApiKey, code: ErrorCode, topic: &str) -> Self {
+        Self {
+            principal: client.principal.clone(),
+            client_id: client.client_id.clone(),
+            api: api as i16,
+            code: code.code(),
+            topic: cut(topic),
+            ..Self::default()
+        }
+    }
 }
 
 /// A series of equal refusals.
@@ -189,20 +206,30 @@ impl Refusals {
         let Some(address) = client.address.parse().ok().filter(|_| LASTING.contains(&code)) else {
             return;
         };
-        let key = Key {
-            principal: client.principal.clone(),
-            client_id: client.client_id.clone(),
-            api: ApiKey::Produce as i16,
-            code: code.code(),
-            topic: cut(topic),
-            ..Key::default()
-        };
-        self.requests.lock().note(address, key, now);
+        self.requests.lock().note(address, Key::of(client, ApiKey::Produce, code, topic), now);
     }
 
-    pub(crate) fn list(&self, now: Instant) -> Vec<Refusal> {
+    /// Records that a client needs a topic that does not exist, or whose name is invalid.
+    pub(crate) fn note_missing_topic(
+        &self,
+        client: &ClientName,
+        (api, code): (ApiKey, ErrorCode),
+        topic: &str,
+        now: Instant,
+    ) {
+        let Some(address) = client.address.parse().ok().filter(|_| !is_broker(client)) else {
+            return;
+        };
+        self.missing_topics.lock().note(address, Key::of(client, api, code, topic), now);
+    }
+
+    /// Returns all refusals, except those for the lack of a topic that exists by now.
+    pub(crate) fn list(&self, image: &Image, now: Instant) -> Vec<Refusal> {
         let mut all = self.logins.lock().list(now);
         all.extend(self.requests.lock().list(now));
+        let missing = self.missing_topics.lock().list(now);
+        let is_missing = |topic: &str| !topic.is_empty() && image.topic(topic).is_none();
+        all.extend(missing.into_iter().filter(|it| is_missing(&it.error.topic)));
         all
     }
 

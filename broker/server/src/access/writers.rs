@@ -96,7 +96,7 @@ impl Writers {
 }
 
 /// Returns whether a broker writes for itself. Its audit log, dead letters and ZooKeeper log are not pipelines.
-fn is_broker(ClientName { client_id: id, .. }: &ClientName) -> bool {
+pub(super) fn is_broker(ClientName { client_id: id, .. }: &ClientName) -> bool {
     [audit_writer::CLIENT_ID, protocol::zookeeper::CLIENT_ID].contains(&id.as_str())
         || (id.starts_with("broker-") && id.ends_with("-dead-letters"))
 }

@@ -36,9 +36,10 @@ impl Broker {
     pub(crate) fn describe_pipelines(&self) -> Pipelines {
         let now = self.platform.clock.instant();
         let backlogs = self.coordinators.backlogs.lock().troubled();
+        let image = self.image();
         Pipelines {
-            refusals: self.access.refusals.list(now),
-            topics: self.access.writers.list(&self.image(), now),
+            refusals: self.access.refusals.list(&image, now),
+            topics: self.access.writers.list(&image, now),
             backlogs,
             is_restricted: false,
         }

@@ -6,14 +6,15 @@ use std::net::{SocketAddr, TcpStream};
 use bytes::Bytes;
 use client::consumer::ConsumerOptions;
 use protocol::extension::DescribePipelines;
-use protocol::messages::{SaslAuthenticateRequest, SaslHandshakeRequest};
+use protocol::messages::metadata_request::MetadataRequestTopic;
+use protocol::messages::{MetadataRequest, SaslAuthenticateRequest, SaslHandshakeRequest};
 use sapwood_tests::authority::Authority;
 use sapwood_tests::fixtures::doctor::doctor;
 use sapwood_tests::fixtures::listeners::add_tls;
 use sapwood_tests::fixtures::logins::{add_logins, login, with};
 use sapwood_tests::member::Member;
 use sapwood_tests::process::{Properties, Terminal, sapwood_command, wait};
-use sapwood_tests::raw_client::{RawClient, member};
+use sapwood_tests::raw_client::{RawClient, member, one_record};
 
 use super::{LIMIT, Pipeline, assert_has, name};
 
@@ -88,6 +89,45 @@ fn a_failed_login_says_if_its_user_is_in_the_configuration() {
     let facts = RawClient::connect(pipeline.0.address()).call(0, &DescribePipelines {});
     let refusals = facts.content.expect("the facts").refusals;
     assert!(refusals.iter().any(|it| it.is_configured_user), "{refusals:#?}");
+}
+
+/// Asks for the metadata of a topic.
+fn ask_for(client: &mut RawClient, topic: &'static str, wants_creation: bool) {
+    let name = protocol::messages::TopicName(topic.into());
+    let topics = vec![MetadataRequestTopic::default().with_name(Some(name))];
+    let request = MetadataRequest::default().with_topics(Some(topics));
+    client.call(9, &request.with_allow_auto_topic_creation(wants_creation));
+}
+
+/// Returns the topics of all refusals, sorted.
+fn refused_topics(client: &mut RawClient) -> Vec<String> {
+    let refusals = client.call(0, &DescribePipelines {}).content.expect("the facts").refusals;
+    let mut topics = Vec::from_iter(refusals.into_iter().map(|it| it.error.topic));
+    topics.sort();
+    topics
+}
+
+#[test]
+fn a_missing_topic_is_a_refusal_until_it_exists_unless_a_tool_only_looks_for_it() {
+    let pipeline = Pipeline::start_with(|it| _ = it.set("auto.create.topics.enable", "false"));
+    let client = &mut RawClient::connect(pipeline.0.address());
+    ask_for(client, "lgos", true);
+    ask_for(client, "%{topic}", true);
+    ask_for(client, "sought", false);
+    client.call(9, &one_record("written", 30_000));
+    assert_eq!(refused_topics(client), ["%{topic}", "lgos", "written"]);
+    pipeline.run("topic create lgos written");
+    let is_cleared = || (refused_topics(client) == ["%{topic}"]).then_some(());
+    wait::until("the new topics", LIMIT, is_cleared).expect("their refusals end");
+}
+
+#[test]
+fn a_topic_that_is_created_automatically_is_no_refusal() {
+    let pipeline = Pipeline::start_with(|it| _ = it.set("auto.create.topics.enable", "true"));
+    let client = &mut RawClient::connect(pipeline.0.address());
+    ask_for(client, "logs", true);
+    let is_clear = || refused_topics(client).is_empty().then_some(());
+    wait::until("the new topic", LIMIT, is_clear).expect("there is no refusal");
 }
 
 #[test]

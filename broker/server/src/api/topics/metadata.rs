@@ -18,7 +18,9 @@ use tokio::time::timeout;
 
 use super::unlisted;
 use crate::Broker;
+use crate::access::clients::Activity;
 use crate::access::permissions::Permissions;
+use crate::access::refusals::NAMED_MAX;
 use crate::api::operations::{self, Operations};
 use crate::api::prelude::*;
 use crate::api::shape::{keep_first, push};
@@ -102,39 +104,75 @@ impl Api for MetadataRequest {
     }
 
     fn handle(call: Call<'_>, request: Self) -> Stage<MetadataResponse> {
-        let version = call.version();
-        let (mut requested, image) = (requested(&request, version), call.broker.image());
-        if has_early_ids(&request, version) {
-            return request.refuse(&Rejection::new(version, ErrorCode::InvalidRequest, &""));
-        }
-        // Clients cannot disable auto-creation before version 4.
-        let may_create = (version < 4 || request.allow_auto_topic_creation)
-            && call.broker.config().topics.auto_create_topics_enable;
-        let creatable = requested.iter_mut().flatten().filter(|_| may_create);
-        let missing: Vec<_> =
-            creatable.filter_map(|one| to_create(&image, &call.permissions, one)).collect();
-        let (broker, listener) = (Arc::clone(call.broker), Arc::clone(&call.peer.listener));
-        let allowed = Allowed {
-            cluster: operations::CLUSTER
-                .if_requested(request.include_cluster_authorized_operations),
-            topic: operations::TOPIC.if_requested(request.include_topic_authorized_operations),
-        };
-        if missing.is_empty() {
-            let suspected = broker.peers.recently_failed.now(broker.platform.clock.instant());
-            if suspected.is_empty() {
-                return Stage::Ready(to_response(
-                    &broker, &image, &listener, version, requested, allowed,
-                ));
-            }
-            return Stage::waiting(async move {
-                await_successors(&broker, &suspected).await;
-                to_response(&broker, &broker.image(), &listener, version, requested, allowed)
-            });
-        }
-        Stage::running(async move {
-            broker.auto_create(missing).await;
-            to_response(&broker, &broker.image(), &listener, version, requested, allowed)
+        let is_wanted = wants_creation(&request, call.version());
+        let stage = respond(&call, request);
+        let Some(activity) = call.peer.activity() else { return stage };
+        let broker = Arc::clone(call.broker);
+        stage.map(move |response| {
+            note_missing(&broker, &activity, is_wanted, &response);
+            response
         })
+    }
+}
+
+fn respond(call: &Call<'_>, request: MetadataRequest) -> Stage<MetadataResponse> {
+    let version = call.version();
+    let (mut requested, image) = (requested(&request, version), call.broker.image());
+    if has_early_ids(&request, version) {
+        return request.refuse(&Rejection::new(version, ErrorCode::InvalidRequest, &""));
+    }
+    let may_create =
+        wants_creation(&request, version) && call.broker.config().topics.auto_create_topics_enable;
+    let creatable = requested.iter_mut().flatten().filter(|_| may_create);
+    let missing: Vec<_> =
+        creatable.filter_map(|one| to_create(&image, &call.permissions, one)).collect();
+    let (broker, listener) = (Arc::clone(call.broker), Arc::clone(&call.peer.listener));
+    let allowed = Allowed {
+        cluster: operations::CLUSTER.if_requested(request.include_cluster_authorized_operations),
+        topic: operations::TOPIC.if_requested(request.include_topic_authorized_operations),
+    };
+    if missing.is_empty() {
+        let suspected = broker.peers.recently_failed.now(broker.platform.clock.instant());
+        if suspected.is_empty() {
+            return Stage::Ready(to_response(
+                &broker, &image, &listener, version, requested, allowed,
+            ));
+        }
+        return Stage::waiting(async move {
+            await_successors(&broker, &suspected).await;
+            to_response(&broker, &broker.image(), &listener, version, requested, allowed)
+        });
+    }
+    Stage::running(async move {
+        broker.auto_create(missing).await;
+        to_response(&broker, &broker.image(), &listener, version, requested, allowed)
+    })
+}
+
+/// Returns whether the client asks for the creation of missing topics. It cannot disable that before version 4.
+fn wants_creation(request: &MetadataRequest, version: i16) -> bool {
+    version < 4 || request.allow_auto_topic_creation
+}
+
+/// Records the missing topics for the verdict, because a producer sends no records until it knows a leader. A tool that only looks for a
+/// topic has neither written it nor `wants_creation`.
+fn note_missing(
+    broker: &Broker,
+    activity: &Activity,
+    wants_creation: bool,
+    response: &MetadataResponse,
+) {
+    let codes = [ErrorCode::UnknownTopicOrPartition, ErrorCode::InvalidTopicException];
+    let missing = response.topics.iter().filter_map(|topic| {
+        let code = codes.into_iter().find(|code| code.code() == topic.error_code)?;
+        Some((name(&topic.name), code))
+    });
+    for (topic, code) in missing.take(NAMED_MAX) {
+        if wants_creation || activity.has_written(topic) {
+            let now = broker.platform.clock.instant();
+            let error = (protocol::ApiKey::Metadata, code);
+            broker.access.refusals.note_missing_topic(&activity.name, error, topic, now);
+        }
     }
 }
 

@@ -40,7 +40,11 @@ impl ProduceContext {
                     if let Some(topic) = &hosted {
                         topic.metrics.failed_produce_requests.increment();
                     }
-                    self.note_refusal(refused.code, hosted.as_ref().map(|topic| &topic.name));
+                    self.note_refusal(
+                        refused.code,
+                        name.as_str(),
+                        hosted.as_ref().map(|topic| &topic.name),
+                    );
                     refusal(self.version, index, refused.explain(&self.broker, hosted.as_deref()))
                 }
             }
@@ -135,12 +139,19 @@ impl ProduceContext {
         }
     }
 
-    fn note_refusal(&self, code: ErrorCode, topic: Option<&TopicName>) {
+    /// Records an error. `requested` is the name in the request, and `topic` is that of the topic on this broker.
+    fn note_refusal(&self, code: ErrorCode, requested: &str, topic: Option<&TopicName>) {
         let Some(activity) = &self.activity else { return };
         activity.note_error(ApiKey::Produce, code, topic);
-        let topic = topic.map_or("", TopicName::as_str);
+        let topic = topic.map_or(requested, TopicName::as_str);
         let now = self.broker.platform.clock.instant();
-        self.broker.access.refusals.note_write(&activity.name, code, topic, now);
+        let refusals = &self.broker.access.refusals;
+        match code {
+            ErrorCode::UnknownTopicOrPartition => {
+                refusals.note_missing_topic(&activity.name, (ApiKey::Produce, code), topic, now);
+            }
+            _ => refusals.note_write(&activity.name, code, topic, now),
+        }
     }
 }
 
