@@ -22,9 +22,11 @@ pub fn counted(count: usize, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
+/// The number of names that a shortened list keeps.
+pub(crate) const NAMED_MAX: usize = 3;
+
 /// Keeps the first three names, and replaces the rest with a count.
 pub fn shortened(mut names: Vec<String>) -> Vec<String> {
-    const NAMED_MAX: usize = 3;
     let more = names.len().saturating_sub(NAMED_MAX);
     names.truncate(NAMED_MAX);
     if more > 0 {

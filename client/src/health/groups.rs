@@ -58,7 +58,7 @@ fn problem(backlog: &Backlog, severity: Severity, kind: ProblemKind) -> Problem 
         _ => standstill(backlog),
     };
     let finding = Finding { severity, cause: format!("Group {subject} {statement}."), advice };
-    Problem { kind, subject, finding }
+    Problem { kind, variant: 0, subject, finding }
 }
 
 /// Returns the statement about deleted records, and the advice.

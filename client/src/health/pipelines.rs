@@ -1,6 +1,5 @@
 //! The facts about pipelines from all brokers. docs/decisions/verdict.md explains the rules that judge them.
 
-use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use protocol::extension::Pipelines;
@@ -30,7 +29,7 @@ impl PipelineFacts {
         if self.are_complete {
             problems.extend(silence::problems(&self.reports, &refused));
         }
-        problems.sort_by_key(|it| (Reverse(it.finding.severity), it.kind));
+        problems.sort_by_key(Problem::rank);
         let mut seen = BTreeSet::new();
         problems.retain(|it| seen.insert((it.kind, it.subject.clone())));
         problems

@@ -1,13 +1,18 @@
 //! A problem of a pipeline: a finding about one client, topic or group.
 
+use std::cmp::Reverse;
+
 use super::verdict::{Finding, Severity};
 use super::words;
+use crate::wording::NAMED_MAX;
 
 /// A finding about one client, topic or group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
     /// The rule that has found it.
     pub kind: ProblemKind,
+    /// Tells the causes within a kind apart, such as the error codes of refusals.
+    pub(super) variant: i16,
     /// The name of the client, topic or group, which is safe to print.
     pub subject: String,
     /// The text for an operator.
@@ -77,12 +82,16 @@ impl ProblemKind {
 }
 
 impl Problem {
-    /// Merges neighbours of the same kind and severity, so that any number of problems gives a few findings. A merged finding names the
-    /// first subjects, and has the details of the very first.
+    /// Merges neighbours of the same kind, variant and severity, so that any number of problems gives a few findings. A merged finding
+    /// names the first subjects with their causes, and has the advice for the very first.
     pub fn merged(problems: &[Self]) -> Vec<(ProblemKind, Finding)> {
-        let alike =
-            problems.chunk_by(|a, b| (a.kind, a.finding.severity) == (b.kind, b.finding.severity));
+        let alike = problems.chunk_by(|a, b| a.rank() == b.rank());
         alike.map(|alike| (alike[0].kind, merge(alike))).collect()
+    }
+
+    /// Returns its place in a list of problems. Those with the same rank are alike.
+    pub(super) fn rank(&self) -> (Reverse<Severity>, ProblemKind, i16) {
+        (Reverse(self.finding.severity), self.kind, self.variant)
     }
 
     /// Returns whether an operator has to act.
@@ -97,9 +106,11 @@ fn merge(alike: &[Problem]) -> Finding {
         return first.clone();
     }
     let names = words::listed(&Vec::from_iter(alike.iter().map(|it| it.subject.as_str())));
+    let others = alike[1..].iter().take(NAMED_MAX - 1);
+    let others = Vec::from_iter(others.map(|it| it.finding.cause.as_str())).join(" ");
     Finding {
         severity: first.severity,
         cause: format!("{} {}: {names}.", words::number(alike.len() as i64), kind.words().1),
-        advice: format!("{} {}", first.cause, first.advice),
+        advice: format!("{} {} {others}", first.cause, first.advice),
     }
 }

@@ -52,7 +52,7 @@ pub(super) fn problem(refusal: &Refusal) -> Problem {
         cause: format!("Client {subject} {statement}."),
         advice: format!("It has been refused for {span}. {remedy}"),
     };
-    Problem { kind, subject, finding }
+    Problem { kind, variant: refusal.error.code, subject, finding }
 }
 
 /// Returns whether the client waits for a topic to exist. It may be a consumer, or a producer that has nothing more to send.

@@ -95,7 +95,7 @@ impl<'a> Topic<'a> {
             cause: format!("Topic {topic} has gone silent: its last record arrived {idle} ago."),
             advice: self.advice(&self.rhythm, &check),
         };
-        Problem { kind: ProblemKind::SilentTopic, subject: topic, finding }
+        Problem { kind: ProblemKind::SilentTopic, variant: 0, subject: topic, finding }
     }
 
     fn silent_client(&self, client: &ClientName, writes: &Rhythm) -> Problem {
@@ -107,7 +107,7 @@ impl<'a> Topic<'a> {
             cause: format!("Client {subject} stopped writing to topic {topic} {idle} ago."),
             advice: self.advice(writes, "Check that it runs, and that it has input."),
         };
-        Problem { kind: ProblemKind::SilentClient, subject, finding }
+        Problem { kind: ProblemKind::SilentClient, variant: 0, subject, finding }
     }
 
     fn advice(&self, writes: &Rhythm, check: &str) -> String {

@@ -215,8 +215,23 @@ fn ten_thousand_groups_are_one_finding_with_the_details_of_the_worst() {
         |n: i64| Backlog { group: format!("g{n}"), stalled_ms: 60_000 + n * 100, ..stuck() };
     let expected = "10,000 groups are stuck: g9999, g9998, g9997 and 9997 more. \
         Group g9999 is stuck: it has made no progress in topic logs for 17 min. Its lag is 5,950 records. \
-        `sapwood group describe g9999` shows the members; read their logs.";
+        `sapwood group describe g9999` shows the members; read their logs. \
+        Group g9998 is stuck: it has made no progress in topic logs for 17 min. \
+        Group g9997 is stuck: it has made no progress in topic logs for 17 min.";
     assert_eq!(read(coordinating((0..10_000).map(group))), [expected]);
+}
+
+#[test]
+fn only_refusals_with_the_same_error_are_merged() {
+    use ErrorCode::{InvalidTimestamp, KafkaStorageError};
+    let of = |(host, code): (usize, ErrorCode)| {
+        refusing(Refusal { client: client(host), ..refusal(code, every(1, 40, 0)) })
+    };
+    let codes = [InvalidTimestamp, KafkaStorageError, InvalidTimestamp];
+    let findings = read(codes.into_iter().enumerate().map(of).collect());
+    assert_eq!(findings.len(), 2, "{findings:#?}");
+    assert!(findings[0].starts_with("2 clients") && findings[0].contains("INVALID_TIMESTAMP"));
+    assert!(findings[1].contains("`sapwood quota list --usage`"), "{findings:#?}");
 }
 
 #[test]
