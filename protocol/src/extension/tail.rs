@@ -32,8 +32,6 @@ messages! {
         start: i64,
         /// The high watermark.
         end: i64,
-        /// The time since a client last wrote to the topic through this leader; `None` if none has since the leader started.
-        written_ms: Option<i64>,
         /// The tails that the leader could read, in the order of the request.
         tails: Vec<Tail>,
     }

@@ -6,13 +6,17 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
 
-use protocol::batch::TimestampType;
+use protocol::batch::{BatchHeader, TimestampType};
 use protocol::ids::{Offset, TimestampMs};
 
 use super::Log;
+use super::aborted::AbortedSearch;
 use crate::disk::{AnyDisk, Disk, has_run_out};
 use crate::segment::name::{FileKind, FileName, FileState};
 use crate::segment::{Access, PositionedHeader, Segment, View};
+
+/// The number of offsets within which a search for the first unread record skips aborted ones. This limits its cost.
+const ABORTED_OFFSETS_MAX: i64 = 10_000;
 
 /// The age and the size of a segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,6 +46,7 @@ pub struct Unread {
 #[derive(Debug)]
 pub struct UnreadSearch {
     views: Vec<View>,
+    aborted: AbortedSearch,
     from: Offset,
     up_to: Offset,
     /// The largest timestamp in the active segment.
@@ -86,44 +91,74 @@ impl Log {
         self.active.size()
     }
 
-    /// Finds the first record in `from..up_to` that is not a transaction marker.
+    /// Finds the first record in `from..up_to` that is neither a transaction marker nor aborted. A very long run of aborted records
+    /// counts as unread.
     pub fn first_unread(&self, from: Offset, up_to: Offset) -> UnreadSearch {
         let from = from.max(self.offsets.start);
         let largest = self.active.largest().map(|largest| largest.timestamp);
-        UnreadSearch { views: self.views_from(from).collect(), from, up_to, largest }
+        let aborted = self.aborted_from(from);
+        UnreadSearch { views: self.views_from(from).collect(), aborted, from, up_to, largest }
     }
 }
 
 impl UnreadSearch {
     /// Runs the search. This blocks. Returns `None` if there is no such record.
     pub fn run(&self) -> io::Result<Option<Unread>> {
-        let is_unread =
-            |it: &PositionedHeader| it.header.last_offset() >= self.from && !it.header.is_control();
+        let Some((index, header)) = self.first_unaborted()? else { return Ok(None) };
+        let (view, later) = (&self.views[index], &self.views[index + 1..]);
+        let is_first =
+            header.base_offset >= self.from && header.timestamp_type() == TimestampType::CreateTime;
+        let timestamp = if is_first {
+            header.base_timestamp.min(header.max_timestamp)
+        } else {
+            header.max_timestamp
+        };
+        let youngest = match later {
+            [] => or_write_time(self.largest, &view.segment)?,
+            _ => youngest(view)?,
+        };
+        Ok(Some(Unread {
+            timestamp: if timestamp.get() < 0 { youngest } else { timestamp },
+            youngest,
+            later_bytes: later.iter().map(|view| view.size).sum(),
+        }))
+    }
+
+    /// Like [`Self::first_batch`], but skips aborted batches. It reads the transaction indexes only if it meets a transaction.
+    fn first_unaborted(&self) -> io::Result<Option<(usize, BatchHeader)>> {
+        let limit = match self.first_batch(|_| true)? {
+            Some((_, first)) if first.is_transactional() => {
+                Offset(first.base_offset.get().saturating_add(ABORTED_OFFSETS_MAX)).min(self.up_to)
+            }
+            other => return Ok(other),
+        };
+        let aborted = self.aborted.run(limit)?.into_iter();
+        let starts = BTreeMap::from_iter(
+            aborted.map(|it| ((it.producer_id, it.marker_offset), it.first_offset)),
+        );
+        self.first_batch(|header| {
+            let next = starts.range((header.producer_id, header.base_offset)..).next();
+            let is_aborted = next.is_some_and(|((producer, _), start)| {
+                *producer == header.producer_id && *start <= header.base_offset
+            });
+            !is_aborted || header.base_offset >= limit
+        })
+    }
+
+    /// Returns the first wanted batch of records in the range, after the index of its segment.
+    fn first_batch(
+        &self,
+        is_wanted: impl Fn(&BatchHeader) -> bool,
+    ) -> io::Result<Option<(usize, BatchHeader)>> {
+        let is_unread = |it: &PositionedHeader| {
+            it.header.last_offset() >= self.from && !it.header.is_control() && is_wanted(&it.header)
+        };
         for (index, view) in self.views.iter().enumerate().filter(|_| self.from < self.up_to) {
             let Some(first) = view.locate(self.from, Access::Blocking)? else { continue };
-            let Some(batch) = view.first_from(first.position, Access::Blocking, is_unread)? else {
-                continue;
-            };
-            let (header, later) = (batch.header, &self.views[index + 1..]);
-            if header.base_offset >= self.up_to {
-                break;
+            if let Some(batch) = view.first_from(first.position, Access::Blocking, is_unread)? {
+                let is_in_range = batch.header.base_offset < self.up_to;
+                return Ok(is_in_range.then_some((index, batch.header)));
             }
-            let is_first = header.base_offset >= self.from
-                && header.timestamp_type() == TimestampType::CreateTime;
-            let timestamp = if is_first {
-                header.base_timestamp.min(header.max_timestamp)
-            } else {
-                header.max_timestamp
-            };
-            let youngest = match later {
-                [] => or_write_time(self.largest, &view.segment)?,
-                _ => youngest(view)?,
-            };
-            return Ok(Some(Unread {
-                timestamp: if timestamp.get() < 0 { youngest } else { timestamp },
-                youngest,
-                later_bytes: later.iter().map(|view| view.size).sum(),
-            }));
         }
         Ok(None)
     }

@@ -68,11 +68,6 @@ impl Writers {
         }
     }
 
-    /// Returns the time since the last write to a topic, in milliseconds.
-    pub(crate) fn idle_ms(&self, topic: TopicId, now: Instant) -> Option<i64> {
-        Some(self.0.lock().topics.get(&topic)?.all.read(now).idle_ms)
-    }
-
     /// Notes the changes of leaders, and forgets deleted topics and old writers.
     pub(crate) fn review(&self, image: &Image, now: Instant) {
         let mut table = self.0.lock();

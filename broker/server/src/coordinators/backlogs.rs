@@ -23,8 +23,6 @@ const SAMPLE_MS: i64 = 2_000;
 const MEMORY_MS: i64 = 300_000;
 /// The time for which a group must have been active to be more than an experiment.
 const BRIEF_MS: i64 = 45_000;
-/// The greatest age of a topic's last write at which members without offsets are expected to commit.
-const LIVE_MS: i64 = 600_000;
 
 impl Broker {
     /// Returns the groups that this broker coordinates, with their lag in each partition whose leader responds within `wait`.
@@ -93,8 +91,8 @@ struct TopicMemory {
     deleted_unread: i64,
     /// The last time at which that number rose.
     lost_at: Option<i64>,
-    /// True once the topic has been seen with recent writes.
-    is_live: bool,
+    /// The end of each partition when members without offsets were first seen to own it.
+    first_ends: BTreeMap<PartitionIndex, i64>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -223,10 +221,16 @@ impl TopicMemory {
             .map(|it| Some((it, it.start?, it.lag?, it.tail?)))
             .collect::<Option<Vec<_>>>()?;
         let has_committed = positions.iter().all(|it| it.is_committed);
-        self.is_live |= positions.iter().any(|it| it.written_ms.is_some_and(|ms| ms < LIVE_MS));
-        // A member may have begun at the end of a topic that only has old records.
-        if !has_committed && !self.is_live {
-            return None;
+        if !has_committed {
+            // Members may have begun at the end. They have something to commit only once a record has arrived after them.
+            let mut has_grown = false;
+            for (at, start, lag, _) in &known {
+                let end = start.get() + lag;
+                has_grown |= end > *self.first_ends.entry(at.partition).or_insert(end);
+            }
+            if !has_grown {
+                return None;
+            }
         }
         let mut backlog = Backlog { has_committed, ..Backlog::default() };
         for (at, start, lag, tail) in &known {
@@ -354,6 +358,23 @@ mod tests {
             let backlog = sample(backlogs, second, 1, [start, 100, 200], second);
             assert_eq!((backlog.deleted_unread, backlog.catch_up_ms), (lost, None));
         }
+    }
+
+    #[test]
+    fn members_without_offsets_have_no_backlog_until_a_record_arrives() {
+        let mut memory = TopicMemory::default();
+        let mut has_backlog = |lag: i64| {
+            let topic = TopicName::new("logs").expect("a name");
+            let position = Position {
+                is_committed: false,
+                start: Some(Offset::ZERO),
+                lag: Some(lag),
+                tail: Some(Tail::default()),
+                ..Position::new(topic, PartitionIndex(0), Offset::ZERO)
+            };
+            memory.update(&[position], 0).is_some()
+        };
+        assert_eq!([100, 100, 101, 101].map(&mut has_backlog), [false, false, true, true]);
     }
 
     #[test]

@@ -81,8 +81,6 @@ pub struct Position {
     /// The log start offset, if the leader has reported it.
     pub(super) start: Option<Offset>,
     pub(super) tail: Option<Tail>,
-    /// The time since a client last wrote to the topic, if the leader has reported it.
-    pub(super) written_ms: Option<i64>,
 }
 
 impl Position {
@@ -98,7 +96,6 @@ impl Position {
             lag: None,
             start: None,
             tail: None,
-            written_ms: None,
         }
     }
 }

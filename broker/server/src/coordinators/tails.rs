@@ -31,7 +31,6 @@ pub(super) async fn fill(broker: &Arc<Broker>, groups: &mut [Group], wait: Durat
         let extent = extents.get(&key).map(|it| (Offset(it.start), Offset(it.end)));
         at.start = extent.map(|(start, _)| start);
         at.lag = extent.map(|extent| (unread(at.committed, extent) - at.finished).max(0));
-        at.written_ms = extents.get(&key).and_then(|it| it.written_ms);
         at.tail = tails.get(&key).and_then(|it| {
             let found = it.tails.binary_search_by_key(&at.committed.get(), |tail| tail.committed);
             Some(it.tails[found.ok()?])
@@ -82,7 +81,6 @@ impl Broker {
     /// Describes the requested partitions that this broker leads. May block on a disk.
     pub(crate) fn describe_tails(&self, request: &DescribeTails) -> Vec<PartitionTails> {
         let topics = self.registry().topics();
-        let now = self.platform.clock.instant();
         let describe = |wanted: &CommittedOffsets| {
             let topic = topics.by_name(&wanted.topic)?;
             let hosted = topic.partition(PartitionIndex(wanted.partition))?;
@@ -94,7 +92,6 @@ impl Broker {
                 partition: wanted.partition,
                 start: offsets.start.get(),
                 end: offsets.high_watermark.get(),
-                written_ms: self.access.writers.idle_ms(hosted.topic_id, now),
                 tails: wanted.offsets.iter().filter_map(tail).collect(),
             })
         };

@@ -53,4 +53,10 @@ async fn a_group_sees_the_age_of_its_backlog_its_expiry_and_the_records_that_it_
     commit("indexers", 5).await;
     pipeline.await_row("group lag indexers", |row| row["pace"] == "caught up" && row["lag"] == 1);
     pipeline.run("group lag indexers --max-age 1s");
+
+    // A consumer of committed records gets nothing that it could commit.
+    let producer =
+        client.leave_open("t", Record::new(name("logs"), "z")).await.expect("a transaction");
+    producer.abort_transaction().await.expect("it is aborted");
+    pipeline.await_row("group lag indexers", |row| row["pace"] == "caught up" && row["lag"] == 3);
 }

@@ -160,9 +160,18 @@ async fn members_that_never_commit_have_a_backlog_in_both_protocols() {
             .with_subscribed_topic_regex(None)
             .with_subscribed_topic_names(Some(topics)),
     );
+    // Only a record that arrives after the coordinator has seen the members gives them something to commit.
+    let mut written = 7;
     for group in ["classic", "modern"] {
-        let row = pipeline.await_row(&format!("group lag {group}"), |row| !row["pace"].is_null());
-        assert_eq!((&row["lag"], &row["deleted_unread"]), (&7.into(), &0.into()), "{row}");
+        let lag = format!("group lag {group}");
+        let has_backlog = || {
+            pipeline.produce("logs", b"a line\n");
+            written += 1;
+            pipeline.rows(&lag).iter().any(|row| !row["pace"].is_null()).then_some(())
+        };
+        wait::until_slowly("a backlog", LIMIT, has_backlog).expect(group);
+        let row = pipeline.await_row(&lag, |row| row["lag"] == written);
+        assert_eq!(row["deleted_unread"], 0, "{row}");
         assert!(row["expires_ms"].is_null(), "its members may have read those records: {row}");
     }
 }
