@@ -39,6 +39,7 @@ fn judge(backlog: &Backlog) -> Option<(Severity, ProblemKind)> {
         _ if is_losing(backlog) => (S::Error, K::DeletedUnread),
         Pace::Stuck if backlog.has_committed => (S::Warning, K::StuckGroup),
         Pace::Stuck if backlog.group.starts_with(CONSOLE_CONSUMER) => return None,
+        Pace::Stuck if backlog.blocked_partition.is_some() => (S::Warning, K::StuckGroup),
         Pace::Stuck => (S::Warning, K::NeverCommitted),
         Pace::Stopped if was_experiment => (S::Notice, K::StoppedGroup),
         Pace::Stopped => (S::Warning, K::StoppedGroup),
@@ -58,7 +59,8 @@ fn problem(backlog: &Backlog, severity: Severity, kind: ProblemKind) -> Problem 
         _ => standstill(backlog),
     };
     let finding = Finding { severity, cause: format!("Group {subject} {statement}."), advice };
-    Problem { kind, variant: 0, subject, finding }
+    let is_blocked = kind == ProblemKind::StuckGroup && backlog.blocked_partition.is_some();
+    Problem { kind, variant: i16::from(is_blocked), subject, finding }
 }
 
 /// Returns the statement about deleted records, and the advice.
@@ -96,6 +98,12 @@ fn standstill(backlog: &Backlog) -> (String, String) {
             format!(
                 "Start its consumers. If it is no longer needed, run `sapwood group delete {group}`."
             ),
+        ),
+        Backlog { blocked_partition: Some(index), .. } => (
+            format!("has waited for {stalled} behind an open transaction in partition {index} of topic {topic}"),
+            "`sapwood txn list` shows the open transactions. If the producer does not end its own, \
+            run `sapwood txn terminate ID`, or `sapwood txn find-hanging` if it is not listed."
+                .to_owned(),
         ),
         Backlog { has_committed: false, .. } => (
             format!(

@@ -210,6 +210,23 @@ fn a_group_is_judged_by_its_progress_and_its_losses() {
 }
 
 #[test]
+fn a_group_behind_an_open_transaction_is_told_from_one_that_hangs() {
+    for has_committed in [true, false] {
+        let blocked = Backlog {
+            group: "reader".into(),
+            blocked_partition: Some(2),
+            has_committed,
+            ..stuck()
+        };
+        let findings = read(coordinating([blocked, stuck()]));
+        assert_eq!(findings.len(), 2, "{findings:#?}");
+        let cause = "Group reader has waited for 90 s behind an open transaction in partition 2 of topic logs.";
+        assert!(findings[1].starts_with(cause), "{findings:#?}");
+        assert!(findings[1].contains("`sapwood txn list`"), "{findings:#?}");
+    }
+}
+
+#[test]
 fn ten_thousand_groups_are_one_finding_with_the_details_of_the_worst() {
     let group =
         |n: i64| Backlog { group: format!("g{n}"), stalled_ms: 60_000 + n * 100, ..stuck() };

@@ -50,6 +50,8 @@ messages! {
         lost_ms: Option<i64>,
         /// True if the group has yet to move past records that it has lost.
         is_in_gap: bool,
+        /// The partition that has stalled the longest, if its next record belongs to an open transaction.
+        blocked_partition: Option<i32>,
     }
 }
 

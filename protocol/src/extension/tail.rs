@@ -60,5 +60,7 @@ messages! {
         kept_ms: i64,
         /// The size of the later segments.
         later_bytes: i64,
+        /// True if it begins the oldest open transaction, at which `read_committed` consumers stop.
+        is_undecided: bool,
     }
 }

@@ -34,6 +34,8 @@ pub struct SegmentAge {
 /// The first record that a consumer has yet to read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Unread {
+    /// Its offset.
+    pub offset: Offset,
     /// Its timestamp, or that of its batch.
     pub timestamp: TimestampMs,
     /// The time of the youngest record in its segment.
@@ -118,6 +120,7 @@ impl UnreadSearch {
             _ => youngest(view)?,
         };
         Ok(Some(Unread {
+            offset: header.base_offset.max(self.from),
             timestamp: if timestamp.get() < 0 { youngest } else { timestamp },
             youngest,
             later_bytes: later.iter().map(|view| view.size).sum(),

@@ -248,8 +248,12 @@ impl TopicMemory {
             }
             backlog.lag += lag;
             backlog.is_in_gap |= memory.is_in_gap;
-            backlog.stalled_ms =
-                backlog.stalled_ms.max(memory.waiting_since.map_or(0, |since| now - since));
+            let stalled_ms = memory.waiting_since.map_or(0, |since| now - since);
+            if stalled_ms > backlog.stalled_ms {
+                let is_blocked = tail.first.is_some_and(|first| first.is_undecided);
+                backlog.stalled_ms = stalled_ms;
+                backlog.blocked_partition = is_blocked.then_some(at.partition.get());
+            }
         }
         backlog.lost_ms = self.lost_at.map(|at| (now - at).max(0));
         let firsts = || known.iter().filter_map(|(.., tail)| tail.first);

@@ -100,6 +100,7 @@ impl Broker {
 
     fn tail(&self, hosted: &HostedPartition, config: &TopicConfig, from: Offset) -> Option<Tail> {
         let partition = self.partitions.observe(hosted).filter(|held| held.leader().is_ok())?;
+        let last_stable = partition.offsets().last_stable;
         let search = partition.log().first_unread(from, partition.offsets().high_watermark);
         drop(partition);
         let now = self.date().get();
@@ -122,6 +123,7 @@ impl Broker {
                 budget: policy.budget_bytes,
                 kept_ms: kept.unwrap_or(0),
                 later_bytes,
+                is_undecided: unread.offset == last_stable,
             }
         });
         Some(Tail { committed: from.get(), first, bytes_per_second: rate })

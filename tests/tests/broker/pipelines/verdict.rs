@@ -5,7 +5,10 @@ use std::net::{SocketAddr, TcpStream};
 
 use bytes::Bytes;
 use client::consumer::ConsumerOptions;
-use protocol::extension::DescribePipelines;
+use client::offsets::CommittedOffset;
+use client::producer::Record;
+use protocol::extension::{DescribeBacklogs, DescribePipelines};
+use protocol::ids::Offset;
 use protocol::messages::metadata_request::MetadataRequestTopic;
 use protocol::messages::{MetadataRequest, SaslAuthenticateRequest, SaslHandshakeRequest};
 use sapwood_tests::authority::Authority;
@@ -15,6 +18,7 @@ use sapwood_tests::fixtures::logins::{add_logins, login, with};
 use sapwood_tests::member::Member;
 use sapwood_tests::process::{Properties, Terminal, sapwood_command, wait};
 use sapwood_tests::raw_client::{RawClient, member, one_record};
+use sapwood_tests::test_client::partition;
 
 use super::{LIMIT, Pipeline, assert_has, name};
 
@@ -174,6 +178,29 @@ async fn members_that_never_commit_have_a_backlog_in_both_protocols() {
         assert_eq!(row["deleted_unread"], 0, "{row}");
         assert!(row["expires_ms"].is_null(), "its members may have read those records: {row}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_a_group_that_has_reached_an_open_transaction_is_blocked_by_it() {
+    let pipeline = Pipeline::start();
+    pipeline.run("topic create logs");
+    pipeline.write("logs", 2, 10).await;
+    let client = pipeline.client();
+    let open = client.leave_open("t", Record::new(name("logs"), "x")).await;
+    let _open = open.expect("a transaction");
+    for (group, offset) in [("slow", 1), ("waiting", 2)] {
+        let offsets = [(partition(&name("logs"), 0), CommittedOffset::at(Offset(offset)))].into();
+        client.admin().commit_offsets(group, &offsets).await.expect("a commit");
+    }
+    let mut raw = RawClient::connect(pipeline.0.address());
+    let blocked = wait::until_slowly("two stalled groups", LIMIT, || {
+        let mut backlogs = raw.call(0, &DescribeBacklogs::default()).content?;
+        backlogs.retain(|it| it.stalled_ms > 0);
+        backlogs.sort_by(|a, b| a.group.cmp(&b.group));
+        (backlogs.len() == 2)
+            .then(|| Vec::from_iter(backlogs.iter().map(|it| it.blocked_partition)))
+    });
+    assert_eq!(blocked.expect("their backlogs"), [None, Some(0)]);
 }
 
 #[test]
