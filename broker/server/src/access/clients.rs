@@ -3,7 +3,7 @@
 //! Clients invent their own names, so every table here has a limit. Whatever exceeds it is counted under a shared entry. A connection
 //! keeps its entry, so a request costs no lookup.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
@@ -58,8 +58,8 @@ struct Counts {
     since: Instant,
     last_request: Instant,
     last_write: Option<Instant>,
-    /// The topics that it has written in the second of its last write.
-    just_written: Vec<TopicId>,
+    /// The topics that it has written in the second of its last write. Each sweep empties it, so it needs no limit.
+    just_written: BTreeSet<TopicId>,
     requests: RecentRate,
     /// The bytes written to and read from each topic.
     topics: Vec<(TopicName, [RecentRate; 2])>,
@@ -130,6 +130,11 @@ impl Clients {
         ActivityGuard { activity: Arc::clone(activity), client_id: client_id.into() }
     }
 
+    /// Frees the memory of clients that have left or paused.
+    pub(crate) fn sweep(&self, now: Instant) {
+        self.0.lock().sweep(now);
+    }
+
     /// Lists the clients whose principals `is_visible` accepts. Topics that `may_name` rejects are counted without their names.
     pub(crate) fn list(
         &self,
@@ -173,7 +178,8 @@ impl Table {
         self.by_address.retain(|_, named| {
             let is_crowded = is_crowded || named.len() > CLIENTS_PER_ADDRESS_MAX / 2;
             named.retain(|_, it| {
-                let counts = it.counts.lock();
+                let mut counts = it.counts.lock();
+                counts.just_written.clear();
                 let is_recent = if is_crowded {
                     !counts.requests.is_idle(now)
                 } else {
@@ -230,11 +236,7 @@ impl Activity {
         if last_write.replace(*now).is_some_and(|before| before.0.as_secs() != now.0.as_secs()) {
             just_written.clear();
         }
-        let is_first = !just_written.contains(&topic);
-        if is_first && just_written.len() < TOPICS_MAX {
-            just_written.push(topic);
-        }
-        is_first.then_some(*now)
+        just_written.insert(topic).then_some(*now)
     }
 
     /// Returns whether the client is a producer, and has used this topic.
@@ -302,6 +304,18 @@ impl Activity {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn each_of_many_topics_needs_the_shared_table_once_in_a_second() {
+        let activity = Activity::default();
+        let count_firsts = || {
+            let topics = (0..1_000).map(|number| TopicId(uuid::Uuid::from_u128(number)));
+            topics.filter_map(|topic| activity.note_write(topic)).count()
+        };
+        assert_eq!([count_firsts(), count_firsts()], [1_000, 0]);
+        activity.note_request(Instant(Duration::from_secs(1)));
+        assert_eq!(count_firsts(), 1_000);
+    }
 
     #[test]
     fn invented_names_share_an_entry_and_do_not_hide_other_addresses() {

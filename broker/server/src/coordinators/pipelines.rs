@@ -29,7 +29,9 @@ impl Broker {
 
     /// Dates the changes of leaders for the rule about silent topics, and forgets old writers. Must be called every few seconds.
     pub fn review_writers(&self) {
-        self.access.writers.review(&self.image(), self.platform.clock.instant());
+        let now = self.platform.clock.instant();
+        self.access.writers.review(&self.image(), now);
+        self.access.clients.sweep(now);
     }
 
     /// Returns this broker's facts. The backlogs are those of the last call of [`Self::groups_with_lag`].
