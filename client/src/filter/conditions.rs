@@ -8,6 +8,7 @@ use std::str::FromStr;
 use regex::bytes::{Regex, RegexBuilder};
 
 use super::json::Json;
+use super::number::Number;
 use super::text::Clue;
 use crate::consumer::Record;
 
@@ -17,6 +18,8 @@ const CONDITIONS_MAX: usize = 20;
 const PATTERN_BYTES_MAX: usize = 256 << 10;
 /// The operators, the longer ones first.
 const OPERATORS: [&str; 8] = ["!=", "!~", ">=", "<=", "=", "~", ">", "<"];
+/// The operators of other languages. Each would otherwise be read as a shorter one, whose value begins with the rest.
+const FOREIGN_OPERATORS: [&str; 7] = ["==", "!==", "=>", "=<", "=~", "~=", "<>"];
 /// The characters with which operators begin.
 const OPERATOR_STARTS: [char; 5] = ['!', '=', '~', '>', '<'];
 /// The prefix of a name that means a header.
@@ -41,10 +44,11 @@ struct Condition {
 /// An operator without its negation, prepared for its operand.
 #[derive(Clone, Debug)]
 enum Test {
-    Equals(Box<Clue>),
+    /// Compares text, and the value of a JSON number too. Every match has one of the clues.
+    Equals(Option<Number>, Vec<Clue>),
     Contains(Regex),
     /// Compares numbers if both sides are numbers, and otherwise text.
-    Compares(Option<f64>, fn(Ordering) -> bool),
+    Compares(Option<Number>, fn(Ordering) -> bool),
 }
 
 impl Conditions {
@@ -54,7 +58,7 @@ impl Conditions {
     /// If there are too many conditions.
     pub fn require(&mut self, name: &str, is_equal: bool, value: &str) -> Result<(), String> {
         self.0.retain(|old| {
-            !(matches!(old.test, Test::Equals(_)) && old.name == name && old.operand == value)
+            !(matches!(old.test, Test::Equals(..)) && old.name == name && old.operand == value)
         });
         self.push(name.into(), if is_equal { "=" } else { "!=" }, value.into())
     }
@@ -71,7 +75,9 @@ impl Conditions {
                 Test::Contains(part) => {
                     marks.extend(part.find_iter(text.as_bytes()).map(|found| found.range()));
                 }
-                _ => marks.extend(condition.passes(text.as_bytes()).then_some(0..text.len())),
+                _ => {
+                    marks.extend(condition.passes(text.as_bytes(), false).then_some(0..text.len()))
+                }
             }
         }
         marks.retain(|mark| !mark.is_empty());
@@ -92,9 +98,15 @@ impl Conditions {
         if self.0.len() == CONDITIONS_MAX {
             return Err(format!("a filter has at most {CONDITIONS_MAX} conditions"));
         }
-        let number = operand.parse().ok();
+        let number = Number::parse(operand.as_bytes());
         let test = match operator {
-            "=" | "!=" => Test::Equals(Box::new(Clue::of(&operand))),
+            "=" | "!=" => {
+                let clues = match &number {
+                    Some(number) => Vec::from(number.halves().map(Clue::of)),
+                    None => vec![Clue::of(&operand)],
+                };
+                Test::Equals(number, clues)
+            }
             "~" | "!~" => Test::Contains(in_any_case(&operand)?),
             ">" => Test::Compares(number, Ordering::is_gt),
             ">=" => Test::Compares(number, Ordering::is_ge),
@@ -114,7 +126,7 @@ impl FromStr for Conditions {
         let mut rest = text.trim();
         while !rest.is_empty() {
             let invalid = format!(
-                "{rest:?} is not a filter; write FIELD=VALUE, and put a value with spaces in double quotes"
+                "{rest:?} is not a filter; write FIELD=VALUE, and put a value with spaces or operators in double quotes"
             );
             let (name, operator, operand) = take_condition(&mut rest).ok_or(invalid)?;
             conditions.push(name, operator, operand)?;
@@ -138,9 +150,10 @@ impl Condition {
     /// Returns false if no text of the record can pass the test. This is much faster than finding the field.
     fn may_pass(&self, record: &Record) -> bool {
         match &self.test {
-            Test::Equals(clue) if !self.name.starts_with(HEADER) => {
-                record.value.as_deref().is_some_and(|value| clue.may_be_in(value))
-            }
+            Test::Equals(_, clues) if !self.name.starts_with(HEADER) => record
+                .value
+                .as_deref()
+                .is_some_and(|value| clues.iter().any(|clue| clue.may_be_in(value))),
             _ => true,
         }
     }
@@ -151,17 +164,23 @@ impl Condition {
             return true;
         }
         let mut has_passed = false;
-        visit(&self.name, record, &mut |text| has_passed = has_passed || self.passes(text));
+        visit(&self.name, record, &mut |text, is_string| {
+            has_passed = has_passed || self.passes(text, is_string);
+        });
         has_passed != self.is_negated()
     }
 
-    fn passes(&self, text: &[u8]) -> bool {
+    /// Judges one text. A string equals only the same text, because the version `1.10` is not `1.1`.
+    fn passes(&self, text: &[u8], is_string: bool) -> bool {
         match &self.test {
-            Test::Equals(_) => text == self.operand.as_bytes(),
+            Test::Equals(number, _) => {
+                text == self.operand.as_bytes()
+                    || (!is_string && number.is_some() && Number::parse(text) == *number)
+            }
             Test::Contains(part) => part.is_match(text),
             Test::Compares(number, accepts) => {
-                let own = || str::from_utf8(text).ok()?.parse::<f64>().ok();
-                let order = number.and_then(|number| Some(own()?.total_cmp(&number)));
+                let order =
+                    number.as_ref().and_then(|number| Some(Number::parse(text)?.compare(number)));
                 accepts(order.unwrap_or_else(|| text.cmp(self.operand.as_bytes())))
             }
         }
@@ -171,7 +190,7 @@ impl Condition {
 /// Returns up to `count_max` texts of a header (`header:NAME`), of a JSON field, or of the elements of a field that is an array.
 pub fn texts(name: &str, record: &Record, count_max: usize) -> Vec<String> {
     let mut texts = Vec::new();
-    visit(name, record, &mut |text| {
+    visit(name, record, &mut |text, _| {
         if texts.len() < count_max {
             texts.push(String::from_utf8_lossy(text).into_owned());
         }
@@ -179,12 +198,13 @@ pub fn texts(name: &str, record: &Record, count_max: usize) -> Vec<String> {
     texts
 }
 
-fn visit(name: &str, record: &Record, each: &mut dyn FnMut(&[u8])) {
+/// Calls `each` with every text of a field or header, and with whether it is a string. A header always is.
+fn visit(name: &str, record: &Record, each: &mut dyn FnMut(&[u8], bool)) {
     if let Some(name) = name.strip_prefix(HEADER) {
         let named = record.headers.iter().filter(|header| header.key == name.as_bytes());
-        named.filter_map(|header| header.value.as_deref()).for_each(each);
+        named.filter_map(|header| header.value.as_deref()).for_each(|text| each(text, true));
     } else if let Some(json) = record.value.as_deref().and_then(Json::document) {
-        json.visit(name, &mut |value| each(&value.text()));
+        json.visit(name, &mut |value| each(&value.text(), value.is_string()));
     }
 }
 
@@ -197,6 +217,9 @@ fn in_any_case(text: &str) -> Result<Regex, String> {
 /// Takes a name, an operator and a value from the front of the text.
 fn take_condition(text: &mut &str) -> Option<(String, &'static str, String)> {
     let name = take_word(text, |c| c.is_whitespace() || OPERATOR_STARTS.contains(&c))?;
+    if FOREIGN_OPERATORS.into_iter().any(|operator| text.starts_with(operator)) {
+        return None;
+    }
     let operator = OPERATORS.into_iter().find(|operator| text.starts_with(operator))?;
     *text = text[operator.len()..].trim_start();
     let operand = take_word(text, char::is_whitespace)?;

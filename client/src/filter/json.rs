@@ -68,6 +68,10 @@ impl<'a> Json<'a> {
         })
     }
 
+    pub(super) fn is_string(self) -> bool {
+        self.0.starts_with(b"\"")
+    }
+
     fn is_array(self) -> bool {
         self.0.starts_with(b"[")
     }

@@ -6,6 +6,7 @@
 
 mod conditions;
 mod json;
+mod number;
 mod text;
 
 use std::ops::Range;

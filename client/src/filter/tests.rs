@@ -48,6 +48,28 @@ fn conditions_find_fields_by_their_paths() {
 }
 
 #[test]
+fn numbers_are_compared_exactly_however_they_are_written() {
+    for (value, condition, is_match) in [
+        ("9007199254740993", "n>9007199254740992", true),
+        ("9007199254740993", "n<=9007199254740992", false),
+        ("1.0", "n=1", true),
+        ("1e0", "n!=1", false),
+        ("1.2345e4", "n=12345", true),
+        ("1000", "n=1e3", true),
+        ("-0.0", "n=0", true),
+        ("0.05", "n<0.5", true),
+        ("-10", "n<-9.5", true),
+        ("-1", "n>=0", false),
+        ("\"10\"", "n>9", true),
+        ("\"1.10\"", "n=1.10", true),
+        ("\"1.10\"", "n=1.1", false),
+    ] {
+        let event = record(format!("{{\"n\":{value}}}"));
+        assert_eq!(filter(condition).matches(&event), is_match, "{value} {condition}");
+    }
+}
+
+#[test]
 fn text_is_found_as_it_is_stored_and_as_it_is_displayed() {
     let is_found =
         |text: &str| Filter { value: text.into(), ..Filter::default() }.matches(&record(EVENT));
@@ -59,7 +81,9 @@ fn text_is_found_as_it_is_stored_and_as_it_is_displayed() {
 
 #[test]
 fn malformed_conditions_are_refused() {
-    for text in ["oops", "=1", "a b=1", "a=\"open", "a!1", &"a=1 ".repeat(21)] {
+    for text in
+        ["oops", "=1", "a b=1", "a=\"open", "a!1", "a==1", "a!==1", "a=>1", &"a=1 ".repeat(21)]
+    {
         assert!(text.parse::<Conditions>().is_err(), "{text}");
     }
 }
