@@ -79,19 +79,21 @@ impl Decoder {
     /// Decodes records on a thread where it delays nothing else. Records that it has no time for are shown without decoding.
     pub(crate) async fn decode_all(mut self, records: Vec<Record>) -> Vec<DisplayRecord> {
         let decode = move || {
-            let (started, mut shown) = (Instant::now(), Vec::new());
+            let deadline = Instant::now() + DECODE_TIME;
+            let mut shown = Vec::new();
             for record in &records {
-                if started.elapsed() > DECODE_TIME {
+                if Instant::now() > deadline {
                     self.format = Format::Undecoded;
                 }
-                shown.push(self.decode(record));
+                shown.push(self.decode(record, deadline));
             }
             shown
         };
         PAGE_WORKERS.run(decode).await.unwrap_or_default()
     }
 
-    fn decode(&self, record: &Record) -> DisplayRecord {
+    /// Formats a record. Columns stay empty after the deadline, since each one reads the whole value.
+    fn decode(&self, record: &Record, deadline: Instant) -> DisplayRecord {
         let (value, remark) = record.value.as_deref().map(|value| self.value(value)).unzip();
         let short = |data: &[u8]| cut(&readable(data, self.chars_max / 10), self.chars_max / 10);
         let headers = record.headers.iter().take(HEADERS_MAX);
@@ -103,7 +105,10 @@ impl Decoder {
             None => (key, value, remark),
         };
         let column = |name: &String| {
-            let texts = filter::texts(name, record, ELEMENTS_MAX);
+            let texts = match Instant::now() > deadline {
+                true => Vec::new(),
+                false => filter::texts(name, record, ELEMENTS_MAX),
+            };
             let text = cut(&texts.join(", "), self.chars_max / 4);
             Cell {
                 name: name.clone(),

@@ -31,10 +31,11 @@ impl<'a> Json<'a> {
     /// Returns whether the field exists.
     fn visit_within(self, path: &[u8], depth: usize, each: &mut dyn FnMut(Self)) -> bool {
         let Some(depth) = depth.checked_sub(1) else { return false };
-        let mut items = self.items();
         if self.is_array() {
-            return items.filter(|item| item.visit_within(path, depth, each)).count() > 0;
+            return self.flattened().filter(|item| item.visit_within(path, depth, each)).count()
+                > 0;
         }
+        let mut items = self.items();
         while let Some((name, value)) = items.next().zip(items.next()) {
             match path.strip_prefix(&*name.text()) {
                 Some([]) if value.is_array() => value.items().for_each(&mut *each),
@@ -74,6 +75,24 @@ impl<'a> Json<'a> {
 
     fn is_array(self) -> bool {
         self.0.starts_with(b"[")
+    }
+
+    /// Returns the elements of an array, with those of inner arrays in their place. It reads the text once, however deep they are.
+    fn flattened(self) -> impl Iterator<Item = Self> {
+        let mut rest = self.0;
+        let mut depth = 0_usize;
+        std::iter::from_fn(move || {
+            loop {
+                match *rest.first()? {
+                    b'[' => depth += 1,
+                    b']' if depth == 1 => return None,
+                    b']' => depth -= 1,
+                    byte if is_separator(byte) => {}
+                    _ => return rest.split_off(..value_len(rest)?).map(Self),
+                }
+                rest = &rest[1..];
+            }
+        })
     }
 
     /// Returns the elements of an array, or the names and values of an object in turn.

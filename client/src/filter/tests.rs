@@ -101,6 +101,12 @@ fn deep_nesting_does_not_overflow_the_stack() {
     assert!(!filter("a>0").matches(&deep));
 }
 
+#[test]
+fn nested_arrays_are_read_as_one() {
+    let nested = "[".repeat(120) + r#"1, {"a":1}], [{"a":2}"# + &"]".repeat(120);
+    assert_eq!(texts("a", &record(nested + r#" {"a":3}"#), 9), ["1", "2"]);
+}
+
 proptest! {
     #[test]
     fn a_required_value_selects_its_record_after_printing_and_parsing(name in ".{1,8}", value in ".{0,8}") {

@@ -22,6 +22,8 @@ const COLUMNS_MAX: usize = 12;
 pub(super) const NO_COLUMNS: &str = "-";
 /// The number of records from which the usual columns are chosen.
 pub(super) const SAMPLE: usize = 10;
+/// The size of the largest value among those records. Each usual name reads it again.
+const SAMPLED_BYTES_MAX: usize = 64 << 10;
 
 /// The fields that choose the format.
 pub(super) const FORMAT_FIELDS: &[&str] = &["format", "schema"];
@@ -115,8 +117,11 @@ pub(super) fn usual_columns(records: &[Record]) -> Vec<String> {
         &["log.level", "level", "severity"],
         &["message", "msg", "log"],
     ];
+    let is_small =
+        |it: &&Record| it.value.as_ref().is_some_and(|value| value.len() <= SAMPLED_BYTES_MAX);
+    let sample = Vec::from_iter(records.iter().filter(is_small).take(SAMPLE));
     let is_present = |name: &&&str| {
-        let mut texts = records.iter().take(SAMPLE).flat_map(|it| filter::texts(name, it, 1));
+        let mut texts = sample.iter().flat_map(|it| filter::texts(name, it, 1));
         texts.any(|text| !text.starts_with('{'))
     };
     let found = USUAL.map(|names| names.iter().find(is_present));

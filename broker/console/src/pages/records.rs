@@ -18,7 +18,7 @@ use super::topic::heading;
 use super::{numbers, search_bar};
 use crate::decode::{DisplayRecord, LISTED_CHARS};
 use crate::query::{ClusterQuery, sentence};
-use crate::search::{Found, Search, Stretch};
+use crate::search::{Found, PAGE_WORKERS, Search, Stretch};
 use crate::submissions::Fields;
 
 /// The maximum number of characters of a key or value on the page of a single record.
@@ -111,10 +111,12 @@ impl<'a> Results<'a> {
             // Matches may still arrive after the page, and need their columns.
             let sampled = Vec::from_iter(sampled.filter(|_| records.is_empty()));
             let any = Search { newest_first: true, limit: SAMPLE, ..Search::default() };
-            decoder.columns = record_query::usual_columns(&match sampled.is_empty() {
+            let sample = match sampled.is_empty() {
                 true => records.clone(),
                 false => any.run(inquiry, &context.user, sampled).await.records,
-            });
+            };
+            let choose = move || record_query::usual_columns(&sample);
+            decoder.columns = PAGE_WORKERS.run(choose).await.unwrap_or_default();
         }
         let columns = decoder.columns.clone();
         let records = decoder.decode_all(records).await;

@@ -84,6 +84,15 @@ async fn a_stream_reads_a_partition_of_many_fetches_exactly_once_in_both_directi
 }
 
 #[tokio::test]
+async fn a_huge_value_is_not_searched_for_the_usual_columns() {
+    let (_broker, client, topic, visitor) = start(1).await;
+    let huge = format!(r#"{{"service":"{}","message":"m"}}"#, "x".repeat(100_000));
+    client.write([Record::new(topic.clone(), huge), event(&topic, 1, 1)]).await.expect("records");
+    let page = visitor.complete("/topics/t/records");
+    assert_eq!(between(&page, "data-columns=\"", "\""), ["log.level,message"]);
+}
+
+#[tokio::test]
 async fn quotas_slow_searches_down_and_closing_one_makes_room_for_another() {
     let (broker, client, topic, visitor) = start(1).await;
     let records = (0..80).map(|_| Record::new(topic.clone(), "x".repeat(100_000)));
