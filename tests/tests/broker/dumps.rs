@@ -81,6 +81,26 @@ async fn a_dump_and_a_load_preserve_every_record_of_apache_kafka() {
 }
 
 #[tokio::test]
+async fn a_dump_warns_if_an_open_transaction_makes_it_end_early() {
+    let broker = Sapwood::start().expect("a broker");
+    let client = TestClient::to(broker.address());
+    let topic = client.create(NewTopic::new("t").partitions(1)).await.expect("a topic");
+    let record = || Record::new(topic.clone(), "x");
+    client.write([record(), record()]).await.expect("records");
+    let _open = client.leave_open("open", record()).await.expect("a transaction");
+    client.write([record(), record()]).await.expect("records");
+    let dir = tempfile::tempdir().expect("a directory");
+    let at = broker.address().to_string();
+    for (range, is_early) in [("0:9", true), ("0:1", false)] {
+        let file = dir.path().join(is_early.to_string()).display().to_string();
+        let words = ["topic", "dump", "t", "-o", range, "--file", &file, "-b", &at];
+        let output = CmdOutput::by_sapwood(&words).expect("sapwood runs");
+        assert_eq!(output.code, Some(0), "{output:?}");
+        assert_eq!(output.err.contains("holds back up to 3 later records"), is_early, "{output:?}");
+    }
+}
+
+#[tokio::test]
 async fn nothing_is_loaded_or_printed_in_a_changed_form() {
     let (broker, dir) =
         (Sapwood::start().expect("a broker"), tempfile::tempdir().expect("a directory"));

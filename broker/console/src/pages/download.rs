@@ -36,6 +36,8 @@ pub(super) async fn stream(
         return Err(PageError(StatusCode::SERVICE_UNAVAILABLE, why));
     }
     let place = take_place(&context)?;
+    // The format has no place for a remark, so the name of the file carries it.
+    let remark = if extents.held_back(&inquiry).await > 0 { "-until-open-transaction" } else { "" };
     let mut stretches = extents.narrow(&inquiry, &context.fields, &search).await?;
     // A log is read fastest from its start, and the file can then be written to another topic in the right order.
     let search = Search { newest_first: false, limit: RECORDS, ..search };
@@ -52,7 +54,7 @@ pub(super) async fn stream(
             Box::pin(next_page(context, search, stretches)).await
         }
     });
-    let disposition = format!("attachment; filename=\"{}.jsonl\"", topic.name);
+    let disposition = format!("attachment; filename=\"{}{remark}.jsonl\"", topic.name);
     Ok((
         [
             (header::CONTENT_TYPE, "application/x-ndjson".into()),

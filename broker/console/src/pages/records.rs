@@ -6,6 +6,7 @@ use axum::response::{IntoResponse, Redirect, Response};
 use client::Error;
 use client::cluster::Topic;
 use client::filter::Filter;
+use client::wording;
 use maud::{Markup, html};
 use protocol::acl::{Operation, ResourceType};
 use protocol::ids::{PartitionIndex, TopicPartition};
@@ -34,6 +35,8 @@ struct Results<'a> {
     columns: Vec<String>,
     /// The end offsets when the search began. Later records belong to the tail.
     ends: String,
+    /// The number of offsets behind open transactions.
+    held_back: i64,
 }
 
 pub(super) async fn page(
@@ -103,6 +106,7 @@ impl<'a> Results<'a> {
         let mut decoder = record_query::decoder(fields, LISTED_CHARS)?;
         let extents = Extents::list(inquiry, topic, fields).await?;
         let ends = positions_text(&extents.ends());
+        let held_back = extents.held_back(inquiry).await;
         let sampled = extents.stretches.iter().find(|it| it.count() > 0).cloned();
         let stretches = extents.narrow(inquiry, fields, &search).await?;
         let mut found = search.run(inquiry, &context.user, stretches).await;
@@ -120,7 +124,16 @@ impl<'a> Results<'a> {
         }
         let columns = decoder.columns.clone();
         let records = decoder.decode_all(records).await;
-        Ok(Self { topic: topic.name.as_str(), fields, search, found, records, columns, ends })
+        Ok(Self {
+            topic: topic.name.as_str(),
+            fields,
+            search,
+            found,
+            records,
+            columns,
+            ends,
+            held_back,
+        })
     }
 
     /// Renders the results. With `is_counted`, the script counts all matches and charts them.
@@ -153,6 +166,12 @@ impl<'a> Results<'a> {
                     @if found.is_cut_short {
                         "The search stopped at its limit of time or bytes, before it had seen all records. "
                         a href=(next) { "Continue the search" }
+                    }
+                }
+                @if self.held_back > 0 {
+                    p.quiet {
+                        "Searches and downloads end early: " (wording::held_back(self.held_back)) ". "
+                        code { "sapwood txn list" } " shows the open transactions."
                     }
                 }
                 (self.table())

@@ -47,6 +47,7 @@ struct Stream {
     scan: Scan,
     /// The number of offsets to search.
     offsets: i64,
+    held_back: i64,
     began: Instant,
     /// The records of the rows that were sent last.
     sent: Vec<(PartitionIndex, Offset)>,
@@ -63,6 +64,8 @@ struct Update {
     /// The number of records that were compared.
     scanned: u64,
     matches: u64,
+    /// The number of offsets that were behind open transactions when the search began. They are not searched.
+    held_back: i64,
     summary: String,
     /// The chart as HTML, unless the query continues an earlier page.
     histogram: Option<String>,
@@ -107,6 +110,7 @@ impl Stream {
             return Err(PageError(StatusCode::TOO_MANY_REQUESTS, why.into()));
         };
         let extents = Extents::list(&inquiry, &topic, fields).await?;
+        let held_back = extents.held_back(&inquiry).await;
         let stretches = extents.narrow(&inquiry, fields, &search).await?;
         let goal = if fields.get("at").is_some() { Goal::Page } else { Goal::Count };
         let cluster = sessions::for_searching(&context.broker, &context.user);
@@ -120,6 +124,7 @@ impl Stream {
             search,
             goal,
             offsets: scan.offsets_left(),
+            held_back,
             scan,
             began: Instant::now(),
             sent: Vec::new(),
@@ -143,6 +148,7 @@ impl Stream {
             progress: 1.0 - self.scan.offsets_left() as f64 / self.offsets.max(1) as f64,
             scanned: tally.scanned,
             matches: tally.matches,
+            held_back: self.held_back,
             summary: self.summary(),
             histogram: (self.goal == Goal::Count)
                 .then(|| histogram::chart(&tally.histogram).into_string()),

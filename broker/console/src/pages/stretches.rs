@@ -56,6 +56,21 @@ impl Extents {
         self.stretches.iter().map(|it| (it.partition.partition, it.offsets.end)).collect()
     }
 
+    /// Returns the number of offsets that wait behind open transactions, and that no search can see.
+    pub(super) async fn held_back(&self, inquiry: &ClusterQuery) -> i64 {
+        let all = Vec::from_iter(self.stretches.iter().map(|it| it.partition.clone()));
+        let written = inquiry.offsets(&all, OffsetAt::End, Isolation::ReadUncommitted).await;
+        let is_longer = |it: &&Stretch| {
+            written.get(&it.partition).is_some_and(|end| end.get() > it.offsets.end)
+        };
+        let longer =
+            Vec::from_iter(self.stretches.iter().filter(is_longer).map(|it| it.partition.clone()));
+        // Those records may only be new. They are held back if they are still not stable.
+        let stable = inquiry.offsets(&longer, OffsetAt::End, Isolation::ReadCommitted).await;
+        let counts = stable.iter().filter_map(|(of, end)| Some(written.get(of)?.get() - end.get()));
+        counts.filter(|count| *count > 0).sum()
+    }
+
     /// Returns the offsets to search: those that the previous page has left, or else those of the starting offset and the time range.
     pub(super) async fn narrow(
         self,

@@ -84,6 +84,24 @@ async fn a_stream_reads_a_partition_of_many_fetches_exactly_once_in_both_directi
 }
 
 #[tokio::test]
+async fn a_page_a_stream_and_a_download_say_that_an_open_transaction_holds_back_records() {
+    let (_broker, client, topic, visitor) = start(1).await;
+    let disposition = || {
+        let download = visitor.get("/topics/t/download");
+        download.header("content-disposition").expect("a file").to_owned()
+    };
+    client.write([event(&topic, 0, 0)]).await.expect("a record");
+    assert!(!visitor.complete("/topics/t/records").contains("open transaction"));
+    assert!(disposition().contains("\"t.jsonl\""));
+
+    let _open = client.leave_open("open", event(&topic, 1, 1)).await.expect("a transaction");
+    client.write((2..5).map(|n| event(&topic, n, 2))).await.expect("records");
+    visitor.sees("/topics/t/records", "an open transaction holds back up to 4 later records");
+    assert_eq!(streamed(&visitor, "limit=3").0["held_back"], 4);
+    assert!(disposition().contains("t-until-open-transaction.jsonl"));
+}
+
+#[tokio::test]
 async fn a_huge_value_is_not_searched_for_the_usual_columns() {
     let (_broker, client, topic, visitor) = start(1).await;
     let huge = format!(r#"{{"service":"{}","message":"m"}}"#, "x".repeat(100_000));

@@ -10,6 +10,7 @@ use client::admin::Admin;
 use client::cluster::Topic;
 use client::consumer::{Consumer, ConsumerOptions, Isolation, Record};
 use client::offsets::OffsetAt;
+use client::wording::held_back;
 use protocol::batch::{BatchBuilder, BatchOptions, Compression};
 use protocol::ids::{Offset, TimestampMs};
 use tokio::time::Instant;
@@ -130,10 +131,13 @@ impl Dump {
             .unwrap_or(usize::MAX))
     }
 
-    /// Returns the offsets at which the dump begins and ends.
+    /// Returns the offsets at which the dump begins and ends. Warns if an open transaction makes it end early.
     async fn range(&self, admin: &Admin, topic: &Topic) -> Result<(Ends, Ends), Failure> {
-        let mut starts = offsets(admin, topic, OffsetAt::Start).await?;
-        let mut ends = offsets(admin, topic, OffsetAt::End).await?;
+        let mut starts = offsets(admin, topic, OffsetAt::Start, Isolation::ReadCommitted).await?;
+        // These come first, so that records that arrive in between do not seem to be held back.
+        let written = offsets(admin, topic, OffsetAt::End, Isolation::ReadUncommitted).await?;
+        let stable = offsets(admin, topic, OffsetAt::End, Isolation::ReadCommitted).await?;
+        let mut ends = stable.clone();
         let begin = self.offset.and_then(|range| range.begin);
         let since = begin.and_then(|begin| begin.timestamp()).max(self.filter.from);
         let firsts = match since {
@@ -150,6 +154,12 @@ impl Dump {
             Some(RangeEnd::Time(stop)) => {
                 ends = first_from(admin, stop.timestamp(clock::now()), &ends).await?;
             }
+        }
+        let reached = stable.iter().filter(|(of, end)| ends[*of] == **end);
+        let waiting: i64 = reached.map(|(of, end)| (written[of].get() - end.get()).max(0)).sum();
+        if waiting > 0 {
+            let why = held_back(waiting);
+            note(format!("warning: the dump ends early: {why}; `sapwood txn list` shows it"));
         }
         Ok((starts, ends))
     }
@@ -193,9 +203,14 @@ impl Dump {
 }
 
 /// Returns an offset of every partition. Fails if one is unknown, because a dump must not lack a partition.
-async fn offsets(admin: &Admin, topic: &Topic, at: OffsetAt) -> Result<Ends, Failure> {
+async fn offsets(
+    admin: &Admin,
+    topic: &Topic,
+    at: OffsetAt,
+    isolation: Isolation,
+) -> Result<Ends, Failure> {
     let wanted = topic.topic_partitions().map(|of| (of, at)).collect();
-    let mut listed = admin.list_offsets(&wanted, Isolation::ReadCommitted).await?;
+    let mut listed = admin.list_offsets(&wanted, isolation).await?;
     let known = topic.topic_partitions().map(|of| {
         let offset = listed.remove(&of).transpose()?.and_then(|found| found.offset);
         Ok((of.clone(), offset.ok_or_else(|| Failure::unknown_end(&of))?))
