@@ -27,6 +27,8 @@ const PAGE_TIME: Duration = Duration::from_secs(3);
 const STEP_TIME: Duration = Duration::from_millis(1500);
 /// The time within which a broker must answer in order to be asked anything else.
 const PROBE_TIME: Duration = Duration::from_secs(1);
+/// The end of the note about a broker that does not answer.
+const BROKER_IS_MISSING: &str = "Data that only it has is missing.";
 /// The maximum number of notes on a page.
 const NOTES_MAX: usize = 8;
 /// The maximum number of concurrent requests in a step.
@@ -74,7 +76,7 @@ impl ClusterQuery {
                 Err(_) if !view.brokers.contains_key(id) => "is down".to_owned(),
                 Err(error) => format!("does not answer ({error})"),
             };
-            inquiry.note(format!("Broker {id} {why}. Data that only it has is missing."));
+            inquiry.note(format!("Broker {id} {why}. {BROKER_IS_MISSING}"));
         }
         Ok(inquiry)
     }
@@ -238,6 +240,11 @@ impl ClusterQuery {
         if notes.len() < NOTES_MAX && !notes.contains(&note) {
             notes.push(note);
         }
+    }
+
+    /// Withdraws the notes about brokers that do not answer, because the page needs nothing from them.
+    pub(crate) fn excuse_brokers(&self) {
+        self.notes.lock().retain(|note| !note.ends_with(BROKER_IS_MISSING));
     }
 
     /// Returns the reasons why the page is incomplete.

@@ -37,6 +37,8 @@ struct Results<'a> {
     ends: String,
     /// The number of offsets behind open transactions.
     held_back: i64,
+    /// True if the leaders of all selected partitions have answered.
+    has_all_leaders: bool,
 }
 
 pub(super) async fn page(
@@ -51,6 +53,9 @@ pub(super) async fn page(
         return Ok(Redirect::to(&address).into_response());
     }
     let results = Box::pin(Results::find(&context, &inquiry, &topic, &context.fields)).await;
+    if results.as_ref().is_ok_and(|results| results.has_all_leaders) {
+        inquiry.excuse_brokers();
+    }
     let content = html! {
         div.viewer {
             div.heading { (heading(&name, "Records")) }
@@ -107,6 +112,7 @@ impl<'a> Results<'a> {
         let extents = Extents::list(inquiry, topic, fields).await?;
         let ends = positions_text(&extents.ends());
         let held_back = extents.held_back(inquiry).await;
+        let has_all_leaders = !extents.has_gaps;
         let sampled = extents.stretches.iter().find(|it| it.count() > 0).cloned();
         let stretches = extents.narrow(inquiry, fields, &search).await?;
         let mut found = search.run(inquiry, &context.user, stretches).await;
@@ -133,6 +139,7 @@ impl<'a> Results<'a> {
             columns,
             ends,
             held_back,
+            has_all_leaders,
         })
     }
 
@@ -225,6 +232,7 @@ pub(super) async fn one(
         );
         return Err(PageError(StatusCode::NOT_FOUND, why));
     };
+    inquiry.excuse_brokers();
     let content = html! {
         (heading(&name, "Records"))
         dl.tiles {

@@ -110,6 +110,9 @@ impl Stream {
             return Err(PageError(StatusCode::TOO_MANY_REQUESTS, why.into()));
         };
         let extents = Extents::list(&inquiry, &topic, fields).await?;
+        if !extents.has_gaps {
+            inquiry.excuse_brokers();
+        }
         let held_back = extents.held_back(&inquiry).await;
         let stretches = extents.narrow(&inquiry, fields, &search).await?;
         let goal = if fields.get("at").is_some() { Goal::Page } else { Goal::Count };

@@ -105,7 +105,10 @@ impl Tail {
         let (inquiry, fields) = (self.context.inquire().await?, &self.context.fields);
         let topic = inquiry.topic(&self.topic).await?;
         let decoder = record_query::decoder(fields, LISTED_CHARS)?;
-        let mut stretches = Extents::list(&inquiry, &topic, fields).await?.stretches;
+        let Extents { mut stretches, has_gaps } = Extents::list(&inquiry, &topic, fields).await?;
+        if !has_gaps {
+            inquiry.excuse_brokers();
+        }
         for Stretch { partition, offsets } in &mut stretches {
             let shown = self.positions.insert(partition.partition, offsets.end);
             offsets.start = offsets.start.max(shown.unwrap_or(offsets.end));

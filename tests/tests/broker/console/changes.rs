@@ -52,6 +52,8 @@ async fn any_broker_shows_and_changes_the_whole_cluster() {
     cluster.brokers[2].kill();
     let page = visitor.sees("/topics/orders/records", "10 shown of 10 scanned");
     assert!(page.contains("This page is incomplete. Broker 3 "), "{page}");
+    let page = visitor.complete("/topics/orders/records?partition=0");
+    assert!(page.contains("10 shown of 10 scanned"), "broker 3 has none of these: {page}");
     cluster.brokers[1].kill();
     visitor.sees("/topics/orders", "This page is incomplete. Broker 2 ");
     visitor.sees("/groups", "This page is incomplete. Broker 2 ");
