@@ -6,7 +6,7 @@ use client::error::Kind;
 use protocol::extension::ListRefusedLogins;
 use protocol::messages::ApiKey;
 
-use super::finding::{Finding, PASSED};
+use super::finding::{Finding, PASSED, RIGHTS, Verdict};
 use super::{disks, pipelines, queues, risks, transactions};
 use crate::commands::cluster::cause::Cause;
 use crate::commands::cluster::checks::{self, Check};
@@ -42,7 +42,7 @@ pub(super) async fn all(cluster: &Cluster) -> (Option<Finding>, Vec<Finding>) {
     if let Err(error) = &survey.controller
         && error.kind() == Kind::Denied
     {
-        findings.push(Finding::failed("rights", error));
+        findings.push(Finding { verdict: Verdict::Warning, ..Finding::failed(RIGHTS, error) });
         return (cause, findings);
     }
     findings.extend(checks::of_nodes(&survey).into_iter().map(finding));

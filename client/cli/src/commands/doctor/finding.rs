@@ -5,6 +5,9 @@ use client::warnings::Warning;
 /// The detail of a check whose name says everything.
 pub(super) const PASSED: &str = "yes";
 
+/// The name of the finding that the user may not inspect the cluster.
+pub(super) const RIGHTS: &str = "rights";
+
 /// The verdict of a check, in the order of severity.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Verdict {

@@ -24,7 +24,7 @@ use clap::Args;
 use crate::brokers::BrokerArgs;
 use crate::failure::Failure;
 use crate::output::{Column, Listing, OutputArgs, OutputFormat, counted, terminal_width};
-use finding::{Finding, Verdict};
+use finding::{Finding, RIGHTS, Verdict};
 
 /// The arguments.
 #[derive(Debug, Args)]
@@ -58,6 +58,11 @@ impl Doctor {
             None => self.output.print(out, &listing(&findings))?,
         }
         match findings.iter().filter(|finding| finding.verdict == Verdict::Error).count() {
+            // A script must not take a cluster for healthy that nobody has looked at.
+            0 if findings.iter().any(|finding| finding.check == RIGHTS) => {
+                Err(Failure::failed("some checks were left out")
+                    .because("this user may not describe the cluster"))
+            }
             0 => Ok(()),
             wrong => Err(Failure::unhealthy(format!("{} found", counted(wrong, "problem")))),
         }

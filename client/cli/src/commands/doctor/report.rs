@@ -2,7 +2,7 @@
 
 use client::untrusted::printable;
 
-use super::finding::{Finding, PASSED, Verdict};
+use super::finding::{Finding, PASSED, RIGHTS, Verdict};
 use super::pipelines;
 use crate::output::{Tone, counted, paint, wrap};
 
@@ -30,6 +30,11 @@ fn headline(findings: &[Finding]) -> String {
     let warnings = counted(count(Verdict::Warning), "warning");
     let (tone, verdict, rest) =
         match (count(Verdict::Error), findings.iter().find(|it| is_summary(it))) {
+            (0, summary) if findings.iter().any(|it| it.check == RIGHTS) => {
+                let rest =
+                    summary.map_or_else(|| format!("Found {warnings}."), |it| it.detail.clone());
+                (Tone::Warning, "You may check only a part of the cluster.", rest)
+            }
             (0, Some(summary)) => (Tone::Good, "The cluster is healthy.", summary.detail.clone()),
             (0, None) => {
                 (Tone::Warning, "A pipeline needs attention.", format!("Found {warnings}."))
