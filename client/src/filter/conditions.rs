@@ -45,10 +45,10 @@ struct Condition {
 #[derive(Clone, Debug)]
 enum Test {
     /// Compares text, and the value of a JSON number too. Every match has one of the clues.
-    Equals(Option<Number>, Vec<Clue>),
+    Equals(Vec<Clue>),
     Contains(Regex),
     /// Compares numbers if both sides are numbers, and otherwise text.
-    Compares(Option<Number>, fn(Ordering) -> bool),
+    Compares(fn(Ordering) -> bool),
 }
 
 impl Conditions {
@@ -58,7 +58,7 @@ impl Conditions {
     /// If there are too many conditions.
     pub fn require(&mut self, name: &str, is_equal: bool, value: &str) -> Result<(), String> {
         self.0.retain(|old| {
-            !(matches!(old.test, Test::Equals(..)) && old.name == name && old.operand == value)
+            !(matches!(old.test, Test::Equals(_)) && old.name == name && old.operand == value)
         });
         self.push(name.into(), if is_equal { "=" } else { "!=" }, value.into())
     }
@@ -98,20 +98,16 @@ impl Conditions {
         if self.0.len() == CONDITIONS_MAX {
             return Err(format!("a filter has at most {CONDITIONS_MAX} conditions"));
         }
-        let number = Number::parse(operand.as_bytes());
         let test = match operator {
-            "=" | "!=" => {
-                let clues = match &number {
-                    Some(number) => Vec::from(number.halves().map(Clue::of)),
-                    None => vec![Clue::of(&operand)],
-                };
-                Test::Equals(number, clues)
-            }
+            "=" | "!=" => Test::Equals(match Number::parse(operand.as_bytes()) {
+                Some(number) => Vec::from(number.halves().map(|half| Clue::of(&half))),
+                None => vec![Clue::of(&operand)],
+            }),
             "~" | "!~" => Test::Contains(in_any_case(&operand)?),
-            ">" => Test::Compares(number, Ordering::is_gt),
-            ">=" => Test::Compares(number, Ordering::is_ge),
-            "<" => Test::Compares(number, Ordering::is_lt),
-            _ => Test::Compares(number, Ordering::is_le),
+            ">" => Test::Compares(Ordering::is_gt),
+            ">=" => Test::Compares(Ordering::is_ge),
+            "<" => Test::Compares(Ordering::is_lt),
+            _ => Test::Compares(Ordering::is_le),
         };
         self.0.push(Condition { name, operator, operand, test });
         Ok(())
@@ -150,7 +146,7 @@ impl Condition {
     /// Returns false if no text of the record can pass the test. This is much faster than finding the field.
     fn may_pass(&self, record: &Record) -> bool {
         match &self.test {
-            Test::Equals(_, clues) if !self.name.starts_with(HEADER) => record
+            Test::Equals(clues) if !self.name.starts_with(HEADER) => record
                 .value
                 .as_deref()
                 .is_some_and(|value| clues.iter().any(|clue| clue.may_be_in(value))),
@@ -172,17 +168,17 @@ impl Condition {
 
     /// Judges one text. A string equals only the same text, because the version `1.10` is not `1.1`.
     fn passes(&self, text: &[u8], is_string: bool) -> bool {
+        let operand = self.operand.as_bytes();
+        let as_numbers = || {
+            let operand = Number::parse(operand)?;
+            Some(Number::parse(text)?.compare(operand))
+        };
         match &self.test {
-            Test::Equals(number, _) => {
-                text == self.operand.as_bytes()
-                    || (!is_string && number.is_some() && Number::parse(text) == *number)
+            Test::Equals(_) => {
+                text == operand || (!is_string && as_numbers() == Some(Ordering::Equal))
             }
             Test::Contains(part) => part.is_match(text),
-            Test::Compares(number, accepts) => {
-                let order =
-                    number.as_ref().and_then(|number| Some(Number::parse(text)?.compare(number)));
-                accepts(order.unwrap_or_else(|| text.cmp(self.operand.as_bytes())))
-            }
+            Test::Compares(accepts) => accepts(as_numbers().unwrap_or_else(|| text.cmp(operand))),
         }
     }
 }

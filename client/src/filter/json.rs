@@ -28,7 +28,7 @@ impl<'a> Json<'a> {
         self.visit_within(path.as_bytes(), DEPTH_MAX, each);
     }
 
-    /// Returns whether the field exists.
+    /// Returns whether the field exists. The text may go on after this value.
     fn visit_within(self, path: &[u8], depth: usize, each: &mut dyn FnMut(Self)) -> bool {
         let Some(depth) = depth.checked_sub(1) else { return false };
         if self.is_array() {
@@ -36,12 +36,20 @@ impl<'a> Json<'a> {
                 > 0;
         }
         let mut items = self.items();
-        while let Some((name, value)) = items.next().zip(items.next()) {
-            match path.strip_prefix(&*name.text()) {
-                Some([]) if value.is_array() => value.items().for_each(&mut *each),
-                Some([]) => each(value),
-                Some([b'.', rest @ ..]) if value.visit_within(rest, depth, each) => {}
-                _ => continue,
+        while let Some(name) = items.next() {
+            let name = name.text();
+            let inner = path.strip_prefix(&*name);
+            // Entering a value needs no search for its end.
+            if let Some([b'.', inner @ ..]) = inner
+                && Self(items.rest()).visit_within(inner, depth, each)
+            {
+                return true;
+            }
+            match (items.next(), inner) {
+                (Some(value), Some([])) if value.is_array() => value.items().for_each(&mut *each),
+                (Some(value), Some([])) => each(value),
+                (Some(_), _) => continue,
+                (None, _) => break,
             }
             return true;
         }
@@ -95,16 +103,30 @@ impl<'a> Json<'a> {
         })
     }
 
-    /// Returns the elements of an array, or the names and values of an object in turn.
-    fn items(self) -> impl Iterator<Item = Self> {
-        let mut rest = match self.0 {
-            [b'{' | b'[', content @ ..] => content,
-            _ => &[],
-        };
-        std::iter::from_fn(move || {
-            rest = &rest[rest.iter().position(|byte| !is_separator(*byte))?..];
-            rest.split_off(..value_len(rest)?).map(Self)
-        })
+    fn items(self) -> Items<'a> {
+        match self.0 {
+            [b'{' | b'[', content @ ..] => Items(content),
+            _ => Items(&[]),
+        }
+    }
+}
+
+/// The elements of an array, or the names and values of an object in turn.
+struct Items<'a>(&'a [u8]);
+
+impl<'a> Items<'a> {
+    /// Returns the text from the next item on.
+    fn rest(&self) -> &'a [u8] {
+        &self.0[self.0.iter().take_while(|byte| is_separator(**byte)).count()..]
+    }
+}
+
+impl<'a> Iterator for Items<'a> {
+    type Item = Json<'a>;
+
+    fn next(&mut self) -> Option<Json<'a>> {
+        self.0 = self.rest();
+        self.0.split_off(..value_len(self.0)?).map(Json)
     }
 }
 
@@ -125,12 +147,30 @@ fn value_len(text: &[u8]) -> Option<usize> {
 fn string_len(text: &[u8]) -> Option<usize> {
     let mut at = 1;
     loop {
-        at += memchr2(b'"', b'\\', text.get(at..)?)?;
+        at += quote_or_backslash(text.get(at..)?)?;
         if text[at] == b'"' {
             return Some(at + 1);
         }
         at += 2;
     }
+}
+
+/// Returns the position of the first `"` or `\`. Most strings end before a call of `memchr2` has paid off, so it first tests two words
+/// (Warren, "Hacker's Delight", 6-1).
+#[inline]
+fn quote_or_backslash(text: &[u8]) -> Option<usize> {
+    const ONES: u64 = u64::MAX / 0xff;
+    for (index, word) in text.as_chunks().0.iter().take(2).enumerate() {
+        let equal = |byte: u8| {
+            let difference = u64::from_le_bytes(*word) ^ (ONES * u64::from(byte));
+            difference.wrapping_sub(ONES) & !difference & (ONES << 7)
+        };
+        let found = equal(b'"') | equal(b'\\');
+        if found != 0 {
+            return Some(index * 8 + found.trailing_zeros() as usize / 8);
+        }
+    }
+    memchr2(b'"', b'\\', text)
 }
 
 fn container_len(text: &[u8]) -> Option<usize> {

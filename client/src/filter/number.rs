@@ -2,49 +2,58 @@
 
 use std::cmp::Ordering;
 
-/// The number `sign × 0.DIGITS × 10^exponent`. Equal numbers have equal fields, and the default is zero.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Number {
+/// The number `sign × 0.DIGITS × 10^exponent`. The default is zero.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Number<'a> {
     sign: i8,
     exponent: i64,
-    /// The digits, without zeros at either end.
-    digits: String,
+    /// The text from the first to the last digit that is not zero. It may contain the decimal point.
+    significant: &'a [u8],
 }
 
-impl Number {
+impl<'a> Number<'a> {
     /// Parses a text such as `-12`, `0.5` or `1e3`.
-    pub(super) fn parse(text: &[u8]) -> Option<Self> {
-        let text = str::from_utf8(text).ok()?;
-        let unsigned = text.strip_prefix(['-', '+']).unwrap_or(text);
-        let (mantissa, exponent) = unsigned.split_once(['e', 'E']).unwrap_or((unsigned, "0"));
-        let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
-        let exponent = i64::from(exponent.parse::<i32>().ok()?);
-        let all = [whole, fraction].concat();
-        if all.is_empty() || !all.bytes().all(|byte| byte.is_ascii_digit()) {
-            return None;
-        }
-        let significant = all.trim_start_matches('0');
-        if significant.is_empty() {
+    pub(super) fn parse(text: &'a [u8]) -> Option<Self> {
+        let (sign, unsigned) = match text {
+            [b'-', rest @ ..] => (-1, rest),
+            [b'+', rest @ ..] | rest => (1, rest),
+        };
+        let count_digits = |text: &[u8]| text.iter().take_while(|it| it.is_ascii_digit()).count();
+        let point = count_digits(unsigned);
+        let (mantissa, rest) = unsigned.split_at(match &unsigned[point..] {
+            [b'.', fraction @ ..] => point + 1 + count_digits(fraction),
+            _ => point,
+        });
+        let exponent = match (mantissa, rest) {
+            (b"" | b".", _) => return None,
+            (_, []) => 0,
+            (_, [b'e' | b'E', digits @ ..]) => str::from_utf8(digits).ok()?.parse::<i32>().ok()?,
+            _ => return None,
+        };
+        let is_significant = |byte: &u8| !matches!(byte, b'0' | b'.');
+        let Some(first) = mantissa.iter().position(is_significant) else {
             return Some(Self::default());
-        }
-        Some(Self {
-            sign: if text.starts_with('-') { -1 } else { 1 },
-            exponent: exponent + significant.len() as i64 - fraction.len() as i64,
-            digits: significant.trim_end_matches('0').to_owned(),
-        })
+        };
+        let last = mantissa.iter().rposition(is_significant)?;
+        let exponent = i64::from(exponent) + point as i64 - first as i64 + i64::from(first > point);
+        Some(Self { sign, exponent, significant: &mantissa[first..=last] })
     }
 
-    pub(super) fn compare(&self, other: &Self) -> Ordering {
-        let size = (self.exponent, &self.digits).cmp(&(other.exponent, &other.digits));
+    pub(super) fn compare(self, other: Number<'_>) -> Ordering {
+        let size =
+            self.exponent.cmp(&other.exponent).then_with(|| self.digits().cmp(other.digits()));
         self.sign.cmp(&other.sign).then(if self.sign < 0 { size.reverse() } else { size })
     }
 
     /// Returns the halves of its digits. However it is written, the decimal point leaves one of them whole.
-    pub(super) fn halves(&self) -> [&str; 2] {
+    pub(super) fn halves(self) -> [String; 2] {
+        let mut first = String::from_iter(self.digits().map(char::from));
+        let second = first.split_off(first.len() / 2);
         // A single digit cannot be split, and the empty text would be in every record.
-        if self.digits.len() < 2 {
-            return [self.digits.as_str(); 2];
-        }
-        self.digits.split_at(self.digits.len() / 2).into()
+        [if first.is_empty() { second.clone() } else { first }, second]
+    }
+
+    fn digits(self) -> impl Iterator<Item = u8> {
+        self.significant.iter().copied().filter(u8::is_ascii_digit)
     }
 }

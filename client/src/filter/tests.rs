@@ -3,6 +3,7 @@ use proptest::prelude::*;
 use protocol::batch::{Header, TimestampType};
 use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicName, TopicPartition};
 
+use super::number::Number;
 use super::*;
 
 fn record(value: impl Into<Bytes>) -> Record {
@@ -107,15 +108,30 @@ fn nested_arrays_are_read_as_one() {
     assert_eq!(texts("a", &record(nested + r#" {"a":3}"#), 9), ["1", "2"]);
 }
 
+#[test]
+fn a_truncated_value_keeps_its_first_fields() {
+    assert_eq!(texts("a.b", &record(r#"{"a": {"b": 1, "c": "cut o"#), 9), ["1"]);
+}
+
+/// Has few different digits, so that equal numbers in different forms are likely.
+const NUMBER: &str = r"[-+]?([01]{1,3}\.?|[01]{0,3}\.[01]{1,3})([eE]-?[0-2])?";
+
 proptest! {
     #[test]
-    fn a_required_value_selects_its_record_after_printing_and_parsing(name in ".{1,8}", value in ".{0,8}") {
+    fn a_required_value_selects_its_record_after_printing_and_parsing(name in ".{1,8}", value in ".{0,24}") {
         let event = record(serde_json::json!({ &name: &value }).to_string());
         for is_equal in [true, false] {
             let mut conditions = Conditions::default();
             conditions.require(&name, is_equal, &value).expect("there is room");
             prop_assert_eq!(filter(&conditions.to_string()).matches(&event), is_equal);
         }
+    }
+
+    #[test]
+    fn short_numbers_compare_as_floats_do(pair in [NUMBER, NUMBER]) {
+        let [left, right] = pair.each_ref().map(|text| Number::parse(text.as_bytes()).expect(text));
+        let [a, b] = pair.each_ref().map(|text| text.parse::<f64>().expect(text));
+        prop_assert_eq!(Some(left.compare(right)), a.partial_cmp(&b));
     }
 
     #[test]
