@@ -47,7 +47,7 @@ enum Test {
     /// Compares text, and the value of a JSON number too. Every match has one of the clues.
     Equals(Vec<Clue>),
     Contains(Regex),
-    /// Compares numbers if both sides are numbers, and otherwise text.
+    /// Compares a number with numbers, even those in strings, and any other operand with strings.
     Compares(fn(Ordering) -> bool),
 }
 
@@ -178,7 +178,10 @@ impl Condition {
                 text == operand || (!is_string && as_numbers() == Some(Ordering::Equal))
             }
             Test::Contains(part) => part.is_match(text),
-            Test::Compares(accepts) => accepts(as_numbers().unwrap_or_else(|| text.cmp(operand))),
+            Test::Compares(accepts) => match Number::parse(operand) {
+                Some(_) => as_numbers().is_some_and(accepts),
+                None => is_string && accepts(text.cmp(operand)),
+            },
         }
     }
 }
@@ -218,7 +221,12 @@ fn take_condition(text: &mut &str) -> Option<(String, &'static str, String)> {
     }
     let operator = OPERATORS.into_iter().find(|operator| text.starts_with(operator))?;
     *text = text[operator.len()..].trim_start();
+    let is_bare = !text.starts_with('"');
     let operand = take_word(text, char::is_whitespace)?;
+    // Both `a=1,b=2` and `a='b'` would find nothing.
+    if is_bare && (operand.starts_with('\'') || operand.contains(['=', '<', '>'])) {
+        return None;
+    }
     (!name.is_empty()).then_some((name, operator, operand))
 }
 
@@ -244,7 +252,8 @@ fn take_word(text: &mut &str, is_end: fn(char) -> bool) -> Option<String> {
 
 /// Writes a word so that [`take_word`] reads it back.
 fn quoted(word: &str) -> String {
-    let is_special = |c: char| c.is_whitespace() || c == '"' || OPERATOR_STARTS.contains(&c);
+    let is_special =
+        |c: char| c.is_whitespace() || matches!(c, '"' | '\'') || OPERATOR_STARTS.contains(&c);
     match word.is_empty() || word.contains(is_special) {
         true => format!("\"{}\"", word.replace('\\', "\\\\").replace('"', "\\\"")),
         false => word.to_owned(),

@@ -134,10 +134,10 @@ fn is_separator(byte: u8) -> bool {
     matches!(byte, b',' | b':') || byte.is_ascii_whitespace()
 }
 
-/// Returns the length of the value with which the text begins; `None` if it has no value, or an incomplete one.
+/// Returns the length of the value with which the text begins; `None` if it has no value, or an incomplete one that is not a string.
 fn value_len(text: &[u8]) -> Option<usize> {
     match text.first()? {
-        b'"' => string_len(text),
+        b'"' => string_len(text).or(Some(text.len())),
         b'{' | b'[' => container_len(text),
         b'}' | b']' => None,
         _ => text.iter().position(|byte| is_separator(*byte) || matches!(byte, b'}' | b']')),

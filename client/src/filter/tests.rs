@@ -62,6 +62,11 @@ fn numbers_are_compared_exactly_however_they_are_written() {
         ("-10", "n<-9.5", true),
         ("-1", "n>=0", false),
         ("\"10\"", "n>9", true),
+        ("null", "n>=500", false),
+        ("\"ok\"", "n>=500", false),
+        ("\"-\"", "n<300", false),
+        ("{\"code\":200}", "n>=500", false),
+        ("null", "n>a", false),
         ("\"1.10\"", "n=1.10", true),
         ("\"1.10\"", "n=1.1", false),
     ] {
@@ -82,9 +87,20 @@ fn text_is_found_as_it_is_stored_and_as_it_is_displayed() {
 
 #[test]
 fn malformed_conditions_are_refused() {
-    for text in
-        ["oops", "=1", "a b=1", "a=\"open", "a!1", "a==1", "a!==1", "a=>1", &"a=1 ".repeat(21)]
-    {
+    for text in [
+        "oops",
+        "=1",
+        "a b=1",
+        "a=\"open",
+        "a!1",
+        "a==1",
+        "a!==1",
+        "a=>1",
+        "a=1,b=2",
+        "a=1&&b>2",
+        "a='b'",
+        &"a=1 ".repeat(21),
+    ] {
         assert!(text.parse::<Conditions>().is_err(), "{text}");
     }
 }
@@ -110,7 +126,7 @@ fn nested_arrays_are_read_as_one() {
 
 #[test]
 fn a_truncated_value_keeps_its_first_fields() {
-    assert_eq!(texts("a.b", &record(r#"{"a": {"b": 1, "c": "cut o"#), 9), ["1"]);
+    assert!(filter("a.b=1 a.c~cut").matches(&record(r#"{"a": {"b": 1, "c": "cut o"#)));
 }
 
 /// Has few different digits, so that equal numbers in different forms are likely.
