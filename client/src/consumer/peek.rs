@@ -17,6 +17,9 @@ use crate::cluster::{Cluster, Lane};
 use crate::error::Error;
 use crate::wire::by_topic;
 
+/// The time for which a broker may hold a fetch that has no records.
+const WAIT: Duration = Duration::from_millis(250);
+
 /// The committed records that one fetch returned, decoded as they are read. A batch that cannot be decoded yields one error, and the
 /// iteration continues with the next batch.
 #[derive(Debug)]
@@ -33,7 +36,7 @@ impl Peek {
     /// The maximum number of headers that are returned with a record. Each takes 64 bytes, however short it is.
     pub const HEADERS_MAX: usize = 1 << 16;
 
-    /// Fetches up to `bytes_max` from the partition's leader, without waiting for new records. A larger first batch is returned anyway.
+    /// Fetches up to `bytes_max` from the partition's leader, and waits only briefly for them. A larger first batch is returned anyway.
     #[boxed]
     pub async fn fetch(
         cluster: &Cluster,
@@ -42,13 +45,16 @@ impl Peek {
         bytes_max: i32,
     ) -> Result<Self, Error> {
         let (data, throttle) =
-            fetch(cluster, of, from, bytes_max, Isolation::ReadCommitted).await?;
+            fetch(cluster, of, from, bytes_max, Isolation::ReadCommitted, WAIT).await?;
         let aborted = data.aborted_transactions.iter().flatten().map(|aborted| Aborted {
             producer: ProducerId(aborted.producer_id.0),
             first: Offset(aborted.first_offset),
         });
         let records = data.records.unwrap_or_default();
         let bytes = records.len();
+        // A topic's quota withholds records without throttling the connection.
+        let is_withheld = bytes == 0 && from.get() < data.last_stable_offset;
+        let throttle = if is_withheld { throttle.max(WAIT) } else { throttle };
         let last = batches(records.clone()).map_while(Result::ok).last();
         let end = last.map_or(from, |batch| batch.header().last_offset().next());
         let mut fetched = CompletedFetch::new(of.clone(), from, records, aborted.collect(), true);
@@ -65,7 +71,7 @@ impl Peek {
         of: &TopicPartition,
         at: Offset,
     ) -> Result<Option<BatchHeader>, Error> {
-        match fetch(cluster, of, at, 1, Isolation::ReadUncommitted).await {
+        match fetch(cluster, of, at, 1, Isolation::ReadUncommitted, Duration::ZERO).await {
             Ok((data, _)) => Ok(data.records.and_then(|records| BatchHeader::read(&records).ok())),
             Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => Ok(None),
             Err(error) => Err(error),
@@ -82,7 +88,7 @@ impl Peek {
         self.end
     }
 
-    /// Returns the time for which a quota delays the next fetch.
+    /// Returns the time for which a quota delays the next fetch. Unless it is zero, an empty fetch does not mean the end of the log.
     pub fn throttle(&self) -> Duration {
         self.throttle
     }
@@ -112,6 +118,7 @@ async fn fetch(
     from: Offset,
     bytes_max: i32,
     isolation: Isolation,
+    wait: Duration,
 ) -> Result<(PartitionData, Duration), Error> {
     let partition = FetchPartition::default()
         .with_partition(of.partition.get())
@@ -122,13 +129,15 @@ async fn fetch(
     });
     let request = FetchRequest::default()
         .with_replica_id(BrokerId(-1))
+        .with_min_bytes(1)
+        .with_max_wait_ms(wait.as_millis() as i32)
         .with_max_bytes(bytes_max)
         .with_isolation_level(isolation.code())
         .with_topics(topics);
     let connection = cluster.node(cluster.leader_of(of).await?, Lane::Fetch).await?;
     let version =
         connection.versions().pick_up_to(ApiKey::Fetch, BY_NAME_MAX, connection.address())?;
-    let response = connection.send(&request, version, Duration::ZERO).await?.await?;
+    let response = connection.send(&request, version, wait).await?.await?;
     let doing = || format!("read records of {of}");
     Error::check(response.error_code, None, doing)?;
     let mut partitions = response.responses.into_iter().flat_map(|topic| topic.partitions);

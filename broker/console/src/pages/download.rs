@@ -10,6 +10,8 @@ use axum::body::Body;
 use axum::extract::Path;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use client::Cluster;
+use engine::metadata::ScramCredential;
 use futures::stream;
 
 use super::context::{PageContext, PageError};
@@ -17,10 +19,25 @@ use super::record_query;
 use super::records::require_read;
 use super::stretches::Extents;
 use super::tail::{credential_of, take_place};
-use crate::search::{PAGE_WORKERS, Search, Stretch};
+use crate::query::ClusterQuery;
+use crate::search::{Goal, PAGE_WORKERS, Scan, Search, Stretch, Turn};
+use crate::sessions;
 
 /// The number of records in a page.
 const RECORDS: usize = 2_000;
+
+struct Download {
+    context: PageContext,
+    /// Collects the notes. Its deadline does not apply.
+    inquiry: ClusterQuery,
+    cluster: Cluster,
+    search: Arc<Search>,
+    /// The stretches that remain. The last one is the next.
+    stretches: Vec<Stretch>,
+    /// The credential with which the user has logged in.
+    credential: Option<Arc<ScramCredential>>,
+    _place: Turn,
+}
 
 pub(super) async fn stream(
     Path(name): Path<String>,
@@ -40,19 +57,21 @@ pub(super) async fn stream(
     let remark = if extents.held_back(&inquiry).await > 0 { "-until-open-transaction" } else { "" };
     let mut stretches = extents.narrow(&inquiry, &context.fields, &search).await?;
     // A log is read fastest from its start, and the file can then be written to another topic in the right order.
-    let search = Search { newest_first: false, limit: RECORDS, ..search };
+    let search = Arc::new(Search { newest_first: false, limit: RECORDS, ..search });
     stretches.retain(|stretch| stretch.count() > 0);
     stretches.reverse();
-    let shared = Arc::new((credential_of(&context), context, search, place));
-    let pages = stream::try_unfold(stretches, move |stretches| {
-        let shared = Arc::clone(&shared);
-        async move {
-            let (credential, context, search, _) = &*shared;
-            if credential_of(context) != *credential {
-                return Err(io::Error::other("the user's password has changed"));
-            }
-            Box::pin(next_page(context, search, stretches)).await
-        }
+    let download = Box::new(Download {
+        credential: credential_of(&context),
+        cluster: sessions::for_searching(&context.broker, &context.user),
+        context,
+        inquiry,
+        search,
+        stretches,
+        _place: place,
+    });
+    let pages = stream::try_unfold(download, |mut download| async move {
+        let lines = Box::pin(download.next_page()).await?;
+        io::Result::Ok(lines.map(|lines| (lines, download)))
     });
     let disposition = format!("attachment; filename=\"{}{remark}.jsonl\"", topic.name);
     Ok((
@@ -65,26 +84,29 @@ pub(super) async fn stream(
         .into_response())
 }
 
-/// Returns the next lines of the file, and the stretches that remain. The last stretch in the list is the next one.
-async fn next_page(
-    context: &PageContext,
-    search: &Search,
-    mut stretches: Vec<Stretch>,
-) -> io::Result<Option<(Vec<u8>, Vec<Stretch>)>> {
-    let Some(stretch) = stretches.pop() else { return Ok(None) };
-    let inquiry = context.inquire().await.map_err(|PageError(_, why)| io::Error::other(why))?;
-    let found = search.run(&inquiry, &context.user, vec![stretch.clone()]).await;
-    if found.has_gaps || found.remaining.first() == Some(&stretch) {
-        return Err(io::Error::other(format!("cannot read {}", stretch.partition)));
+impl Download {
+    /// Returns the next lines of the file, which may be none, or `None` at its end.
+    async fn next_page(&mut self) -> io::Result<Option<Vec<u8>>> {
+        let Some(stretch) = self.stretches.pop() else { return Ok(None) };
+        let mut scan =
+            Scan::new(Arc::clone(&self.search), Goal::Page, self.cluster.clone(), vec![stretch]);
+        scan.take_turn(&self.inquiry, &self.context.user).await;
+        tokio::time::sleep(scan.throttle).await;
+        if credential_of(&self.context) != self.credential {
+            return Err(io::Error::other("the user's password has changed"));
+        }
+        let found = scan.found();
+        if found.has_gaps {
+            return Err(io::Error::other(self.inquiry.notes().join(" ")));
+        }
+        self.stretches.extend(found.remaining);
+        let print = move || {
+            let mut lines = Vec::new();
+            for record in &found.records {
+                client::record_json::print(record, &mut lines)?;
+            }
+            Ok(Some(lines))
+        };
+        PAGE_WORKERS.run(print).await.ok_or(io::ErrorKind::Other)?
     }
-    stretches.extend(found.remaining);
-    let print = move || {
-        let mut lines = Vec::new();
-        found
-            .records
-            .iter()
-            .try_for_each(|record| client::record_json::print(record, &mut lines))
-            .map(|()| lines)
-    };
-    Ok(Some((PAGE_WORKERS.run(print).await.ok_or(io::ErrorKind::Other)??, stretches)))
 }

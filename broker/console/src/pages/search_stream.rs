@@ -5,7 +5,6 @@
 
 use std::convert::Infallible;
 use std::sync::Arc;
-use std::time::Duration;
 
 use axum::body::Body;
 use axum::extract::Path;
@@ -29,13 +28,8 @@ use crate::query::ClusterQuery;
 use crate::search::{Goal, Scan, Search, Turn, Turns};
 use crate::sessions;
 
-/// The time after which a search ends its turn, and reports.
-const TURN_TIME: Duration = Duration::from_millis(400);
-
 /// Limits the searches that are open. Each has its own connections, and keeps a page of records.
 static OPEN: Turns = Turns::new(16, 4);
-/// Limits the searches that read at once, and with them the memory for fetches. A user's searches take turns with each other.
-static READING: Turns = Turns::new(4, 1);
 
 struct Stream {
     context: PageContext,
@@ -139,11 +133,10 @@ impl Stream {
     async fn advance(&mut self) -> Option<Update> {
         // A user who is over a quota waits without a turn.
         tokio::time::sleep(self.scan.throttle).await;
-        let _turn = READING.take(&self.context.user).await;
+        self.scan.take_turn(&self.inquiry, &self.context.user).await;
         if credential_of(&self.context) != self.credential {
             return None;
         }
-        self.scan.advance(&self.inquiry, Instant::now() + TURN_TIME).await;
         let found = self.scan.found();
         let rows = self.changed_rows(found.records).await;
         let tally = &self.scan.tally;

@@ -10,12 +10,13 @@ use client::consumer::Peek;
 use client::{Cluster, Error, ErrorCode};
 use futures::stream::{FuturesUnordered, StreamExt};
 use protocol::ids::{TimestampMs, TopicPartition};
+use protocol::impersonation::Impersonation;
 use tokio::time::Instant;
 
 use super::page::Page;
 use super::window::{Reader, Tally, Window};
 use super::workers::{PAGE_WORKERS, STREAM_WORKERS};
-use super::{BUDGET_BYTES, Found, Search, Stretch};
+use super::{BUDGET_BYTES, Found, Search, Stretch, Turns};
 use crate::query::{ClusterQuery, sentence};
 
 /// The size of a fetch. For a quick page it shrinks with the number of partitions, so that one round fits into the budget.
@@ -28,6 +29,11 @@ const WINDOW_TIME: Duration = Duration::from_millis(250);
 const GROWTH_MAX: f64 = 16.0;
 /// The number of windows that a scan reads at once.
 const CONCURRENT_MAX: usize = 4;
+/// The time after which a scan without a budget ends its turn.
+const TURN_TIME: Duration = Duration::from_millis(400);
+
+/// Limits the scans without a budget that read at once, and with them the memory for fetches. Those of one user take turns.
+static READING: Turns = Turns::new(4, 1);
 
 /// The point at which a scan ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -122,10 +128,16 @@ impl Scan {
         }
     }
 
+    /// Waits for the user's turn, and advances until that ends. The caller must wait for [`Self::throttle`] before the next turn.
+    pub(crate) async fn take_turn(&mut self, inquiry: &ClusterQuery, user: &Impersonation) {
+        let _turn = READING.take(user).await;
+        self.advance(inquiry, Instant::now() + TURN_TIME).await;
+    }
+
     /// Reads windows until the goal is reached, but begins none after the deadline. Problems become notes of the inquiry.
     ///
     /// A scan without a budget also stops when a quota throttles it, so that its owner can wait without holding a turn.
-    pub(crate) async fn advance(&mut self, inquiry: &ClusterQuery, deadline: Instant) {
+    pub(super) async fn advance(&mut self, inquiry: &ClusterQuery, deadline: Instant) {
         let mut running = FuturesUnordered::new();
         let mut has_time = true;
         loop {
@@ -207,10 +219,13 @@ impl Scan {
                 cursor.rest.offsets.start = start.min(cursor.rest.offsets.end);
                 Some(format!("The oldest records of {} were deleted during the search.", of.topic))
             }
-            // The log has been truncated since the search began.
+            // Either a quota has withheld the records, or the log has been truncated since the search began.
             Outcome::Read(window, _) if window.reached == window.offsets.start => {
-                cursor.has_failed = true;
-                Some(format!("{of} has no records from offset {} on.", window.reached))
+                self.throttle = window.throttle;
+                cursor.has_failed = window.throttle.is_zero();
+                cursor
+                    .has_failed
+                    .then(|| format!("{of} has no records from offset {} on.", window.reached))
             }
             Outcome::Read(window, took) => self.take_window(index, *window, took),
         }

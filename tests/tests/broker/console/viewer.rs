@@ -130,6 +130,22 @@ async fn quotas_slow_searches_down_and_closing_one_makes_room_for_another() {
 }
 
 #[tokio::test]
+async fn a_search_and_a_download_wait_for_records_that_a_quota_withholds() {
+    let (broker, client, topic, visitor) = start(1).await;
+    let record = |n: i32| Record::new(topic.clone(), format!("n={n};{}", "x".repeat(100_000)));
+    client.write((0..50).map(record)).await.expect("records");
+    run_sapwood(&broker.address().to_string(), "quota set --topic t --fetch 3MB").expect("a quota");
+    // The first readers use up the burst that the quota allows.
+    for _ in 0..2 {
+        assert_eq!(visitor.get("/topics/t/download").body.lines().count(), 50);
+        let lines = visitor.get("/topics/t/search?value=absent").body;
+        let last: Value =
+            serde_json::from_str(lines.lines().last().expect("a line")).expect("JSON");
+        assert_eq!((&last["scanned"], &last["notes"]), (&50.into(), &serde_json::json!([])));
+    }
+}
+
+#[tokio::test]
 async fn rows_have_levels_and_marks_and_a_click_changes_the_filter() {
     let (_broker, client, topic, visitor) = start(1).await;
     let lines = ["12:00:01 WARN done", "[debug] done", "an error is done"];
