@@ -20,6 +20,8 @@ use super::cluster::survey::{CONNECT_TIMEOUT, Survey};
 const SURVEY_TIMEOUT: Duration = Duration::from_secs(10);
 
 const SEE_DOCTOR: &str = "`sapwood doctor` checks everything.";
+/// The advice for a broker whose report is missing.
+pub(super) const SEE_HEALTH: &str = "`sapwood cluster health` checks each broker.";
 
 /// Judges the cluster and its pipelines. A request that fails becomes a finding.
 ///
@@ -82,6 +84,11 @@ impl Collected {
         self
     }
 
+    /// Returns whether the report of a broker is missing, although the cluster supports them.
+    pub(super) fn lacks_report(&self) -> bool {
+        !self.facts.are_complete && !self.is_unsupported
+    }
+
     /// Describes pipelines that have no problem.
     pub(super) fn summary(&self) -> String {
         match self.is_unsupported {
@@ -96,7 +103,7 @@ impl Collected {
     /// Reports a broker that has a connection, but does not respond on it.
     pub(super) fn silent_broker(&self) -> Option<Finding> {
         let cause = format!("broker {} does not respond in time", self.silent?);
-        Some(finding(Severity::Warning, &cause, "`sapwood cluster health` checks each broker."))
+        Some(finding(Severity::Warning, &cause, SEE_HEALTH))
     }
 }
 

@@ -132,7 +132,9 @@ fn dead_brokers_are_named_as_the_cause() {
     await_rows(&expected, failed);
     let advice = "start broker 1 or 2; if it is running, check its log and the network; \
         if the disks are lost for good, see `sapwood server recover-quorum --help`";
-    assert_eq!(doctor(&at)[0], format!("cause | wrong | {cause} | {advice}"));
+    let findings = doctor(&at);
+    assert_eq!(findings[0], format!("cause | wrong | {cause} | {advice}"));
+    assert!(findings.iter().any(|row| row.starts_with("pipelines | warning")), "{findings:#?}");
     for command in
         [&["doctor"][..], &["cluster", "health"], &["cluster", "health", "--can-stop", "3"]]
     {

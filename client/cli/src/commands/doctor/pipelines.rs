@@ -5,12 +5,12 @@ use client::health::{self, Problem, Severity};
 
 use super::finding::{Finding, Verdict};
 use crate::commands::cluster::survey::Survey;
-use crate::commands::verdict::Collected;
+use crate::commands::verdict::{Collected, SEE_HEALTH};
 
 /// The name of the check that passes if the pipelines have no problem.
 pub(super) const CHECK: &str = "pipelines";
 
-/// Returns a finding for each kind of problem, and one that has passed unless something needs attention.
+/// Returns a finding for each kind of problem, and a summary unless something needs attention.
 pub(super) async fn all(admin: &Admin, survey: &Survey) -> Vec<Finding> {
     let brokers = survey.responding().map(|broker| broker.id);
     let collected = Collected::ask(admin, brokers).await.within(survey);
@@ -18,7 +18,11 @@ pub(super) async fn all(admin: &Admin, survey: &Survey) -> Vec<Finding> {
     let mut findings = Vec::from_iter(collected.silent_broker().map(|it| finding(CHECK, it)));
     findings.extend(problems.map(|(kind, it)| finding(&kind.name().replace('_', " "), it)));
     if findings.iter().all(|it| it.verdict == Verdict::Ok) {
-        findings.push(Finding { is_of_pipeline: true, ..Finding::ok(CHECK, collected.summary()) });
+        let summary = match collected.lacks_report() {
+            true => Finding::warning(CHECK, collected.summary(), SEE_HEALTH),
+            false => Finding::ok(CHECK, collected.summary()),
+        };
+        findings.push(Finding { is_of_pipeline: true, ..summary });
     }
     findings
 }
