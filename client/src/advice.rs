@@ -32,6 +32,7 @@ pub(crate) fn meaning(code: ErrorCode) -> &'static str {
         E::ClusterAuthorizationFailed => "not authorized to access the cluster",
         E::TransactionalIdAuthorizationFailed => "not authorized to use the transactional id",
         E::DelegationTokenAuthorizationFailed => "not authorized to access the delegation token",
+        E::InvalidTimestamp => "a record's timestamp is outside the range that the topic allows",
         E::SaslAuthenticationFailed => "wrong user name or password",
         E::UnsupportedSaslMechanism => "the listener does not support this SASL mechanism",
         E::IllegalSaslState => {

@@ -53,7 +53,7 @@ impl Position {
 impl GroupLag {
     /// Returns the lag, summed over the partitions in which it is known.
     pub(crate) fn lag(&self) -> i64 {
-        let uncommitted = self.backlogs.iter().filter(|it| !it.has_committed).map(|it| it.lag);
+        let uncommitted = self.backlogs.iter().map(|it| it.uncommitted_lag);
         self.positions.iter().filter_map(Position::lag).chain(uncommitted).sum()
     }
 
@@ -66,6 +66,13 @@ impl GroupLag {
     pub(crate) fn topics(&self) -> Vec<&TopicName> {
         let topics = self.positions.chunk_by(|a, b| a.partition.topic == b.partition.topic);
         topics.map(|positions| &positions[0].partition.topic).collect()
+    }
+
+    /// Returns the topics in which the group has offsets, or its members own partitions.
+    pub(crate) fn used_topics(&self) -> BTreeSet<&str> {
+        let owned = self.description.members.iter().flat_map(|member| &member.assignment);
+        let committed = self.positions.iter().map(|position| &position.partition);
+        committed.chain(owned).map(|of| of.topic.as_str()).collect()
     }
 }
 
@@ -91,6 +98,9 @@ pub(crate) async fn groups(
     if let Some(topic) = topic {
         groups.retain_mut(|group| {
             group.positions.retain(|position| position.partition.topic == *topic);
+            for member in &mut group.description.members {
+                member.assignment.retain(|of| of.topic == *topic);
+            }
             !group.positions.is_empty()
         });
     }
@@ -163,12 +173,11 @@ async fn add_extents(inquiry: &ClusterQuery, groups: &mut [GroupLag]) {
     )
     .await;
     for group in &mut *groups {
-        let topics: BTreeSet<&str> = group.topics().into_iter().map(TopicName::as_str).collect();
-        let is_shown = |it: &Backlog| topics.is_empty() || topics.contains(&*it.topic);
+        let topics = group.used_topics();
         let own = backlogs
             .iter()
             .map(|(_, it)| it)
-            .filter(|it| it.group == group.description.group && is_shown(it));
+            .filter(|it| it.group == group.description.group && topics.contains(&*it.topic));
         group.backlogs = own.cloned().collect();
     }
     for position in groups.iter_mut().flat_map(|group| &mut group.positions) {

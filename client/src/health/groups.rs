@@ -37,7 +37,8 @@ fn judge(backlog: &Backlog) -> Option<(Severity, ProblemKind)> {
     Some(match backlog.pace() {
         _ if is_losing(backlog) && was_experiment => (S::Warning, K::DeletedUnread),
         _ if is_losing(backlog) => (S::Error, K::DeletedUnread),
-        Pace::Stuck if backlog.has_committed => (S::Warning, K::StuckGroup),
+        Pace::Stuck if backlog.is_unassigned => (S::Warning, K::UnreadTopic),
+        Pace::Stuck if backlog.uncommitted_partition.is_none() => (S::Warning, K::StuckGroup),
         Pace::Stuck if backlog.group.starts_with(CONSOLE_CONSUMER) => return None,
         Pace::Stuck if backlog.blocked_partition.is_some() => (S::Warning, K::StuckGroup),
         Pace::Stuck => (S::Warning, K::NeverCommitted),
@@ -78,6 +79,7 @@ fn loss(backlog: &Backlog) -> (String, String) {
         0 => format!(
             "Start its consumers, or accept the loss with `sapwood group seek {group} --topics {topic_word} --to start --execute`."
         ),
+        _ if backlog.is_unassigned => resume_or_forget(backlog),
         _ => format!("`sapwood group describe {group}` shows the members that are too slow."),
     };
     let advice = format!(
@@ -99,6 +101,10 @@ fn standstill(backlog: &Backlog) -> (String, String) {
                 "Start its consumers. If it is no longer needed, run `sapwood group delete {group}`."
             ),
         ),
+        Backlog { is_unassigned: true, .. } => (
+            format!("no longer reads topic {topic}, in which a record has waited for {stalled}"),
+            resume_or_forget(backlog),
+        ),
         Backlog { blocked_partition: Some(index), .. } => (
             format!("has waited for {stalled} behind an open transaction in partition {index} of topic {topic}"),
             "`sapwood txn list` shows the open transactions. If the producer does not end its own, \
@@ -111,10 +117,25 @@ fn standstill(backlog: &Backlog) -> (String, String) {
             ),
             format!("Its consumers may hang. {find}"),
         ),
+        Backlog { uncommitted_partition: Some(index), .. } => (
+            format!(
+                "has never committed in partition {index} of topic {topic}, where a record has waited for {stalled}"
+            ),
+            find,
+        ),
         _ => (format!("is stuck: it has made no progress in topic {topic} for {stalled}"), find),
     };
     let expiry = backlog.expires_ms.map_or_else(String::new, |ms| {
         format!(", and retention deletes the oldest in {}", words::duration(ms))
     });
     (statement, format!("Its lag is {}{expiry}. {remedy}", words::records(backlog.lag)))
+}
+
+/// Returns the remedy for offsets in a topic that no member reads.
+fn resume_or_forget(backlog: &Backlog) -> String {
+    format!(
+        "No member reads the topic. Start one, or delete the offsets with `sapwood group delete-offsets {} --topics {}`.",
+        words::argument(&backlog.group, "GROUP"),
+        words::argument(&backlog.topic, "TOPIC"),
+    )
 }

@@ -23,7 +23,7 @@ impl PipelineFacts {
         let mut refused = refusals::lasting(&self.reports);
         let mut problems = Vec::from_iter(refused.iter().copied().map(refusals::problem));
         problems.extend(groups::problems(&self.reports));
-        // A client that waits for one topic can still write to the others.
+        // A client that waits for a topic or a group can still write to other topics.
         refused.retain(|it| !refusals::only_waits(it));
         // The missing broker may get all the writes.
         if self.are_complete {

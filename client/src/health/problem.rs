@@ -30,33 +30,39 @@ pub enum ProblemKind {
     RefusedTopic,
     /// A client keeps sending records that the broker does not accept.
     RefusedRecords,
+    /// A client keeps failing to join its group.
+    RefusedJoin,
     /// Records were deleted before a group had committed them.
     DeletedUnread,
     /// A topic had steady writes, and gets none now.
     SilentTopic,
     /// A steady writer has stopped, while others still write to its topic.
     SilentClient,
-    /// A group has members and waiting records, but no committed offset.
+    /// A group has members and waiting records, but no committed offset in their partition.
     NeverCommitted,
     /// A group has members and waiting records, but an offset does not advance.
     StuckGroup,
     /// A group has waiting records, but no members.
     StoppedGroup,
+    /// A group has waiting records in a topic, but its members read only other topics.
+    UnreadTopic,
 }
 
 impl ProblemKind {
     /// All kinds.
-    pub const ALL: [Self; 10] = [
+    pub const ALL: [Self; 12] = [
         Self::RefusedLogin,
         Self::RefusedAccess,
         Self::RefusedTopic,
         Self::RefusedRecords,
+        Self::RefusedJoin,
         Self::DeletedUnread,
         Self::SilentTopic,
         Self::SilentClient,
         Self::NeverCommitted,
         Self::StuckGroup,
         Self::StoppedGroup,
+        Self::UnreadTopic,
     ];
 
     /// Returns the name in metrics, such as `refused_login`.
@@ -71,12 +77,14 @@ impl ProblemKind {
             Self::RefusedAccess => ("refused_access", "clients lack a permission"),
             Self::RefusedTopic => ("refused_topic", "clients need a topic that does not exist"),
             Self::RefusedRecords => ("refused_records", "clients have their records refused"),
+            Self::RefusedJoin => ("refused_join", "clients cannot join their groups"),
             Self::DeletedUnread => ("deleted_unread", "groups have lost unread records"),
             Self::SilentTopic => ("silent_topic", "topics have gone silent"),
             Self::SilentClient => ("silent_client", "clients have stopped writing"),
             Self::NeverCommitted => ("never_committed", "groups have never committed"),
             Self::StuckGroup => ("stuck_group", "groups are stuck"),
             Self::StoppedGroup => ("stopped_group", "groups have stopped"),
+            Self::UnreadTopic => ("unread_topic", "groups no longer read a topic"),
         }
     }
 }

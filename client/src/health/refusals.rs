@@ -1,5 +1,6 @@
 //! The rule for clients that are refused. A program keeps trying, whereas a person or a port scanner soon gives up.
 
+use protocol::batch::validate::MISSING_KEY;
 use protocol::extension::{Pipelines, Refusal};
 use protocol::{ApiKey, ErrorCode};
 
@@ -14,6 +15,14 @@ const SECONDS_MIN: i64 = 5;
 
 const LIST: &str = "`sapwood client list --errors` lists the refused clients.";
 
+/// The requests with which clients join groups.
+const JOINS: [ApiKey; 4] = [
+    ApiKey::JoinGroup,
+    ApiKey::ConsumerGroupHeartbeat,
+    ApiKey::ShareGroupHeartbeat,
+    ApiKey::StreamsGroupHeartbeat,
+];
+
 /// Returns the refusals that have lasted, and still continue.
 pub(super) fn lasting(reports: &[Pipelines]) -> Vec<&Refusal> {
     let is_lasting = |Refusal { rhythm, .. }: &&Refusal| {
@@ -25,19 +34,16 @@ pub(super) fn lasting(reports: &[Pipelines]) -> Vec<&Refusal> {
 }
 
 pub(super) fn problem(refusal: &Refusal) -> Problem {
-    use ErrorCode as E;
-    let code = ErrorCode::from_code(refusal.error.code).unwrap_or(E::UnknownServerError);
-    let (kind, (statement, remedy)) = match code {
-        _ if !refusal.error.reason.is_empty() => (ProblemKind::RefusedLogin, login(refusal, code)),
-        E::TopicAuthorizationFailed
-        | E::GroupAuthorizationFailed
-        | E::TransactionalIdAuthorizationFailed
-        | E::ClusterAuthorizationFailed => (ProblemKind::RefusedAccess, access(refusal, code)),
-        E::UnknownTopicOrPartition => (ProblemKind::RefusedTopic, missing_topic(refusal)),
-        E::InvalidTopicException if only_waits(refusal) => {
-            (ProblemKind::RefusedTopic, invalid_topic(refusal))
-        }
-        _ => (ProblemKind::RefusedRecords, records(refusal, code)),
+    use ProblemKind as K;
+    let code = code(refusal);
+    let kind = kind(refusal);
+    let (statement, remedy) = match kind {
+        K::RefusedLogin => login(refusal, code),
+        K::RefusedAccess => access(refusal, code),
+        K::RefusedJoin => join(refusal, code),
+        K::RefusedTopic if code == ErrorCode::InvalidTopicException => invalid_topic(refusal),
+        K::RefusedTopic => missing_topic(refusal),
+        _ => records(refusal, code),
     };
     // Anyone who reaches the port can be refused without the name of a user, or with one that every cluster has, such as `admin`.
     let is_stranger = refusal.client.principal.is_empty() || refusal.is_configured_user;
@@ -55,10 +61,37 @@ pub(super) fn problem(refusal: &Refusal) -> Problem {
     Problem { kind, variant: refusal.error.code, subject, finding }
 }
 
-/// Returns whether the client waits for a topic to exist. It may be a consumer, or a producer that has nothing more to send.
-pub(super) fn only_waits(Refusal { error, .. }: &Refusal) -> bool {
-    let codes = [ErrorCode::UnknownTopicOrPartition, ErrorCode::InvalidTopicException];
-    error.api == ApiKey::Metadata as i16 && codes.iter().any(|code| code.code() == error.code)
+fn code(refusal: &Refusal) -> ErrorCode {
+    ErrorCode::from_code(refusal.error.code).unwrap_or(ErrorCode::UnknownServerError)
+}
+
+fn kind(refusal: &Refusal) -> ProblemKind {
+    use ErrorCode as E;
+    match (code(refusal), ApiKey::try_from(refusal.error.api)) {
+        (_, Ok(ApiKey::SaslAuthenticate)) => ProblemKind::RefusedLogin,
+        (
+            E::TopicAuthorizationFailed
+            | E::GroupAuthorizationFailed
+            | E::TransactionalIdAuthorizationFailed
+            | E::ClusterAuthorizationFailed,
+            _,
+        ) => ProblemKind::RefusedAccess,
+        (_, Ok(api)) if JOINS.contains(&api) => ProblemKind::RefusedJoin,
+        (E::UnknownTopicOrPartition, _) | (E::InvalidTopicException, Ok(ApiKey::Metadata)) => {
+            ProblemKind::RefusedTopic
+        }
+        _ => ProblemKind::RefusedRecords,
+    }
+}
+
+/// Returns whether the client waits for its group, or for a topic to exist. It may be a consumer, or a producer that has nothing more to
+/// send.
+pub(super) fn only_waits(refusal: &Refusal) -> bool {
+    match kind(refusal) {
+        ProblemKind::RefusedJoin => true,
+        ProblemKind::RefusedTopic => refusal.error.api == ApiKey::Metadata as i16,
+        _ => false,
+    }
 }
 
 /// Returns the statement about a topic that does not exist, and its remedy.
@@ -129,12 +162,49 @@ fn access(Refusal { client, error, group, .. }: &Refusal, code: ErrorCode) -> (S
     (format!("may not {action}"), remedy)
 }
 
+/// Returns the statement about a group that refuses a member, and its remedy.
+fn join(Refusal { group, .. }: &Refusal, code: ErrorCode) -> (String, String) {
+    use ErrorCode as E;
+    let (cause, remedy) = match code {
+        E::InvalidSessionTimeout => (
+            "its session timeout is out of range",
+            "Set its session.timeout.ms between the brokers' group.min.session.timeout.ms and group.max.session.timeout.ms.",
+        ),
+        E::InconsistentGroupProtocol => (
+            "it shares no protocol or assignor with the members",
+            "Give it their partition.assignment.strategy, or another group.id.",
+        ),
+        E::UnsupportedAssignor => (
+            "the brokers lack its assignor",
+            "Set its group.remote.assignor to one of the brokers' group.consumer.assignors.",
+        ),
+        E::GroupMaxSizeReached => {
+            ("the group is full", "Run fewer members, or raise the brokers' limit for groups.")
+        }
+        E::FencedInstanceId | E::UnreleasedInstanceId => {
+            ("another member has its group.instance.id", "Give each member its own.")
+        }
+        E::GroupIdNotFound => ("the group has another type", "Give it another group.id."),
+        E::InvalidGroupId => ("the id is invalid", "Give it another group.id."),
+        _ => (crate::advice::meaning(code), "The client's log has the details."),
+    };
+    let group = words::resource("group", group);
+    (format!("cannot join {group}: {cause} ({})", code.name()), format!("{remedy} {LIST}"))
+}
+
 /// Returns the statement about records that are not accepted, and its remedy.
 fn records(Refusal { error, .. }: &Refusal, code: ErrorCode) -> (String, String) {
+    let topic_word = words::argument(&error.topic, "TOPIC");
     let remedy = match code {
         ErrorCode::MessageTooLarge => format!(
-            "Send smaller batches, or raise the limit with `sapwood topic alter {} -c max.message.bytes=SIZE`.",
-            words::argument(&error.topic, "TOPIC")
+            "Send smaller batches, or raise the limit with `sapwood topic alter {topic_word} -c max.message.bytes=SIZE`."
+        ),
+        ErrorCode::InvalidTimestamp => format!(
+            "Check its clock, and the timestamps that it sets. `sapwood topic config list {topic_word}` shows the range, \
+            in message.timestamp.before.max.ms and message.timestamp.after.max.ms."
+        ),
+        ErrorCode::InvalidRecord if error.reason == MISSING_KEY => format!(
+            "Give each record a key, or use a topic without compaction. `sapwood topic config list {topic_word}` shows the cleanup.policy."
         ),
         ErrorCode::KafkaStorageError => {
             "`sapwood cluster health` finds full and failed disks, and \
@@ -147,6 +217,9 @@ fn records(Refusal { error, .. }: &Refusal, code: ErrorCode) -> (String, String)
         _ => format!("The client's log has the details. {LIST}"),
     };
     let topic = words::resource("topic", &error.topic);
-    let meaning = crate::advice::meaning(code);
-    (format!("cannot write to {topic}: {meaning} ({})", code.name()), remedy)
+    let cause = match error.reason.as_str() {
+        "" => crate::advice::meaning(code).to_owned(),
+        reason => words::phrase(reason),
+    };
+    (format!("cannot write to {topic}: {cause} ({})", code.name()), remedy)
 }

@@ -1,5 +1,6 @@
 //! Each situation of a pipeline, with its verdict.
 
+use protocol::batch::validate::MISSING_KEY;
 use protocol::extension::*;
 use protocol::{ApiKey, ErrorCode};
 
@@ -47,7 +48,10 @@ fn refusal(code: ErrorCode, rhythm: Rhythm) -> Refusal {
     let mut error =
         ClientError { api: ApiKey::Produce as i16, code: code.code(), ..ClientError::default() };
     match code {
-        ErrorCode::SaslAuthenticationFailed => error.reason = "wrong password for PLAIN".into(),
+        ErrorCode::SaslAuthenticationFailed => {
+            error.api = ApiKey::SaslAuthenticate as i16;
+            error.reason = "wrong password for PLAIN".into();
+        }
         _ => error.topic = "logs".into(),
     }
     Refusal { client: client(0), error, rhythm, ..Refusal::default() }
@@ -131,6 +135,53 @@ fn only_a_refusal_that_lasts_is_a_problem() {
 }
 
 #[test]
+fn a_refused_join_is_a_warning_with_its_cause_and_explains_no_silence() {
+    use ErrorCode::*;
+    let joining = |api: ApiKey, code| {
+        let mut refusal = Refusal { group: "indexer".into(), ..refusal(code, every(1, 40, 0)) };
+        refusal.error.api = api as i16;
+        refusing(refusal)
+    };
+    for (api, code, cause) in [
+        (ApiKey::JoinGroup, InvalidSessionTimeout, "its session timeout is out of range"),
+        (ApiKey::JoinGroup, InconsistentGroupProtocol, "it shares no protocol"),
+        (ApiKey::ConsumerGroupHeartbeat, UnsupportedAssignor, "the brokers lack its assignor"),
+        (ApiKey::ShareGroupHeartbeat, GroupMaxSizeReached, "the group is full"),
+    ] {
+        let text = read(vec![joining(api, code)]).concat();
+        assert!(text.contains(&format!("cannot join group indexer: {cause}")), "{text}");
+    }
+    let silent = seeing(writes(&[every(1, HOUR, 70)]));
+    let cases: [Case; 2] = [
+        (
+            "a client that has also stopped writing",
+            vec![joining(ApiKey::JoinGroup, InvalidSessionTimeout), silent],
+            &[(Warning, RefusedJoin), (Warning, SilentTopic)],
+        ),
+        (
+            "a missing ACL",
+            vec![joining(ApiKey::JoinGroup, GroupAuthorizationFailed)],
+            &[(Error, RefusedAccess)],
+        ),
+    ];
+    check(cases);
+}
+
+#[test]
+fn refused_records_have_their_real_cause() {
+    let text = |code, reason: &str| {
+        let mut refusal = refusal(code, every(1, 40, 0));
+        refusal.error.reason = reason.into();
+        read(vec![refusing(refusal)]).concat()
+    };
+    let late = text(ErrorCode::InvalidTimestamp, "");
+    assert!(late.contains("timestamp is outside the range") && late.contains("clock"), "{late}");
+    let keyless = text(ErrorCode::InvalidRecord, MISSING_KEY);
+    assert!(keyless.contains(&format!("cannot write to topic logs: {MISSING_KEY}")), "{keyless}");
+    assert!(keyless.contains("Give each record a key"), "{keyless}");
+}
+
+#[test]
 fn only_a_steady_writer_that_stops_is_silent() {
     let of = |hosts: &[Rhythm]| vec![seeing(writes(hosts))];
     let (stopped, running) = (every(1, HOUR, 70), every(1, HOUR, 0));
@@ -174,11 +225,12 @@ fn nothing_is_silent_or_said_to_work_while_a_report_is_missing() {
 fn a_group_is_judged_by_its_progress_and_its_losses() {
     let of = |backlog| coordinating([backlog]);
     let reading = || Backlog { stalled_ms: 0, ..stuck() };
-    let new = || Backlog { has_committed: false, ..stuck() };
+    let new = || Backlog { has_committed: false, uncommitted_partition: Some(0), ..stuck() };
     let stopped = || Backlog { members: 0, ..stuck() };
     let lost = |seconds: i64, of| Backlog { lost_ms: Some(seconds * 1000), ..of };
     let in_gap = || Backlog { is_in_gap: true, ..lost(2 * HOUR, stopped()) };
-    let cases: [Case; 14] = [
+    let moved = || Backlog { is_unassigned: true, ..stuck() };
+    let cases: [Case; 16] = [
         ("a group that reads", of(reading()), &[]),
         ("a stuck group", of(stuck()), &[(Warning, StuckGroup)]),
         ("a group is named once", coordinating([stuck(), new()]), &[(Warning, NeverCommitted)]),
@@ -188,6 +240,8 @@ fn a_group_is_judged_by_its_progress_and_its_losses() {
             of(Backlog { group: "console-consumer-7".into(), ..new() }),
             &[],
         ),
+        ("a group that has changed its topic", of(moved()), &[(Warning, UnreadTopic)]),
+        ("and hangs in the new one", coordinating([moved(), stuck()]), &[(Warning, StuckGroup)]),
         ("a stopped group", of(stopped()), &[(Warning, StoppedGroup)]),
         ("an experiment", of(Backlog { is_brief: true, ..stopped() }), &[(Notice, StoppedGroup)]),
         ("a loss", of(in_gap()), &[(Error, DeletedUnread)]),
@@ -216,6 +270,7 @@ fn a_group_behind_an_open_transaction_is_told_from_one_that_hangs() {
             group: "reader".into(),
             blocked_partition: Some(2),
             has_committed,
+            uncommitted_partition: (!has_committed).then_some(2),
             ..stuck()
         };
         let findings = read(coordinating([blocked, stuck()]));
@@ -223,6 +278,25 @@ fn a_group_behind_an_open_transaction_is_told_from_one_that_hangs() {
         let cause = "Group reader has waited for 90 s behind an open transaction in partition 2 of topic logs.";
         assert!(findings[1].starts_with(cause), "{findings:#?}");
         assert!(findings[1].contains("`sapwood txn list`"), "{findings:#?}");
+    }
+}
+
+#[test]
+fn a_partition_that_is_never_committed_is_named() {
+    let forgotten = coordinating([Backlog { uncommitted_partition: Some(1), ..stuck() }]);
+    let text = read(forgotten.clone()).concat();
+    assert!(text.contains("has never committed in partition 1 of topic logs"), "{text}");
+    let cases: [Case; 1] = [("one partition", forgotten, &[(Warning, NeverCommitted)])];
+    check(cases);
+}
+
+#[test]
+fn the_advice_for_a_topic_that_no_member_reads_deletes_its_offsets() {
+    for is_in_gap in [false, true] {
+        let moved = Backlog { is_unassigned: true, is_in_gap, ..stuck() };
+        let text = read(coordinating([moved])).concat();
+        assert!(text.contains("No member reads the topic."), "{text}");
+        assert!(text.contains("`sapwood group delete-offsets indexer --topics logs`"), "{text}");
     }
 }
 

@@ -122,6 +122,9 @@ pub struct RecordError {
 /// The maximum number of invalid records that a rejection lists. A batch can contain a hundred thousand records.
 pub const RECORD_ERRORS_MAX: usize = 100;
 
+/// The message for a record without a key on a compacted topic.
+pub const MISSING_KEY: &str = "a compacted topic cannot accept a record without a key";
+
 pub(super) fn rejected(code: ErrorCode, message: impl Into<String>) -> Rejected {
     Rejected { code, message: message.into(), record_errors: Vec::new(), unpacks_to_more: false }
 }
@@ -335,7 +338,7 @@ impl Faults {
 
     #[cold]
     fn no_key(&mut self, step: Step) {
-        self.add(step, || "a compacted topic cannot accept a record without a key".into());
+        self.add(step, || MISSING_KEY.into());
     }
 
     #[cold]

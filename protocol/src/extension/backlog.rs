@@ -32,10 +32,14 @@ messages! {
         idle_ms: i64,
         /// True if the group is known to have been active for only a few seconds.
         is_brief: bool,
-        /// False if the topic is assigned to members, but the group has no offset in it. All its records then count as unread.
+        /// False if the topic is assigned to members, but the group has no offset in it.
         has_committed: bool,
+        /// True if the members of a stable consumer group own only partitions of other topics.
+        is_unassigned: bool,
         /// The number of unread records.
         lag: i64,
+        /// The part of the lag in partitions without an offset. All their records count, once one has arrived after the members.
+        uncommitted_lag: i64,
         /// The age of the oldest unread record, by its timestamp; `None` if everything was read.
         age_ms: Option<i64>,
         /// The longest time for which an offset has not advanced although records were waiting.
@@ -50,8 +54,10 @@ messages! {
         lost_ms: Option<i64>,
         /// True if the group has yet to move past records that it has lost.
         is_in_gap: bool,
-        /// The partition that has stalled the longest, if its next record belongs to an open transaction.
+        /// The partition that has stalled the longest, if one open transaction has held back its next record for all that time.
         blocked_partition: Option<i32>,
+        /// The partition that has stalled the longest, if the group has no offset in it.
+        uncommitted_partition: Option<i32>,
     }
 }
 
@@ -116,6 +122,7 @@ impl Backlog {
             deleted_unread: one.deleted_unread.saturating_add(other.deleted_unread),
             has_committed: one.has_committed && other.has_committed,
             lag: one.lag.saturating_add(other.lag),
+            uncommitted_lag: one.uncommitted_lag.saturating_add(other.uncommitted_lag),
             lost_ms: one.lost_ms.into_iter().chain(other.lost_ms).min(),
             is_in_gap: one.is_in_gap || other.is_in_gap,
             ..one

@@ -56,7 +56,7 @@ messages! {
         code: i16,
         /// The topic, if it is known; otherwise empty.
         topic: String,
-        /// The reason why a login has failed, such as `wrong password for PLAIN`; empty for other errors.
+        /// The reason why a login has failed, such as `wrong password for PLAIN`, or why a record is invalid; otherwise empty.
         reason: String,
         /// The time since then, in milliseconds.
         age_ms: i64,

@@ -54,7 +54,7 @@ messages! {
         client: ClientName,
         /// The error.
         error: ClientError,
-        /// The group that the client may not use; otherwise empty.
+        /// The group that the client may not use, or cannot join; otherwise empty.
         group: String,
         /// True if a login has failed for a user of the broker's `sasl.jaas.config`.
         is_configured_user: bool,

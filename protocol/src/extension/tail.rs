@@ -50,6 +50,8 @@ messages! {
     /// The first record after a committed offset.
     #[derive(Copy, Debug, Default)]
     FirstUnread {
+        /// Its offset.
+        offset: i64,
         /// Its timestamp, since 1970.
         timestamp: i64,
         /// The time until the limits of its partition delete it.
@@ -60,7 +62,7 @@ messages! {
         kept_ms: i64,
         /// The size of the later segments.
         later_bytes: i64,
-        /// True if it begins the oldest open transaction, at which `read_committed` consumers stop.
-        is_undecided: bool,
+        /// The last stable offset of its partition, at which `read_committed` consumers stop.
+        last_stable: i64,
     }
 }

@@ -45,9 +45,12 @@ fn finding((kind, found): (ProblemKind, health::Finding)) -> Finding {
         | K::RefusedAccess
         | K::RefusedTopic
         | K::RefusedRecords
+        | K::RefusedJoin
         | K::SilentClient => "/clients",
         K::SilentTopic => "/topics",
-        K::DeletedUnread | K::NeverCommitted | K::StuckGroup | K::StoppedGroup => "/groups",
+        K::DeletedUnread | K::NeverCommitted | K::StuckGroup | K::StoppedGroup | K::UnreadTopic => {
+            "/groups"
+        }
     };
     let severity = match found.severity {
         health::Severity::Error => Severity::Critical,

@@ -23,8 +23,10 @@ use super::writers::is_broker;
 
 /// The maximum number of addresses in a table.
 const ADDRESSES_MAX: usize = 512;
-/// The number of entries of one address beyond which they lose the names that the client has chosen. Twice as many is the maximum.
+/// The number of entries of one user at one address, beyond which they lose the names that the client has chosen.
 pub(crate) const NAMED_MAX: usize = 8;
+/// The maximum number of entries of one address. The last [`NAMED_MAX`] are reserved for those without names.
+const ENTRIES_MAX: usize = 3 * NAMED_MAX;
 /// The length after which a name is cut off, in bytes. A topic's name always fits.
 const NAME_BYTES_MAX: usize = 249;
 /// The longest pause within a series. Clients wait for up to a minute before they retry.
@@ -61,6 +63,24 @@ const LASTING: [ErrorCode; 12] = [
     ErrorCode::PolicyViolation,
     ErrorCode::KafkaStorageError,
     ErrorCode::NotEnoughReplicas,
+];
+
+/// The errors of a join that neither a rebalance nor a new coordinator cures.
+const LASTING_IN_JOIN: [ErrorCode; 14] = [
+    ErrorCode::InvalidSessionTimeout,
+    ErrorCode::InconsistentGroupProtocol,
+    ErrorCode::UnsupportedAssignor,
+    ErrorCode::GroupMaxSizeReached,
+    ErrorCode::FencedInstanceId,
+    ErrorCode::UnreleasedInstanceId,
+    ErrorCode::InvalidGroupId,
+    ErrorCode::GroupIdNotFound,
+    ErrorCode::InvalidRegularExpression,
+    ErrorCode::InvalidRequest,
+    ErrorCode::UnsupportedVersion,
+    ErrorCode::StreamsInvalidTopology,
+    ErrorCode::StreamsInvalidTopologyEpoch,
+    ErrorCode::StreamsTopologyFenced,
 ];
 
 /// The recent refusals of this broker.
@@ -100,6 +120,7 @@ struct Key {
     code: i16,
     topic: String,
     group: String,
+    /// The reason why a login has failed.
     reason: String,
     is_configured_user: bool,
 }
@@ -121,6 +142,8 @@ impl Key {
 #[derive(Debug)]
 struct Series {
     meter: RhythmMeter,
+    /// The fault of the last invalid record. It may have numbers, so it is no part of the key.
+    fault: Option<String>,
     /// True if a client with this name has logged in since the series began.
     has_logged_in: bool,
     /// True if a refusal has followed such a login. Several programs then share the name, and a login says nothing about the others.
@@ -129,7 +152,7 @@ struct Series {
 
 impl Series {
     fn new(now: Instant) -> Self {
-        Self { meter: RhythmMeter::new(now), has_logged_in: false, is_shared: false }
+        Self { meter: RhythmMeter::new(now), fault: None, has_logged_in: false, is_shared: false }
     }
 
     fn note(&mut self, now: Instant) {
@@ -195,18 +218,37 @@ impl Refusals {
         self.requests.lock().note(client.address, key, now);
     }
 
-    /// Records the error of a write, unless clients get over it by themselves.
+    /// Records the error of a write, unless clients get over it by themselves. `fault` says why a record is invalid.
     pub(crate) fn note_write(
         &self,
         client: &ClientName,
-        code: ErrorCode,
+        (code, fault): (ErrorCode, Option<&str>),
         topic: &str,
         now: Instant,
     ) {
         let Some(address) = client.address.parse().ok().filter(|_| LASTING.contains(&code)) else {
             return;
         };
-        self.requests.lock().note(address, Key::of(client, ApiKey::Produce, code, topic), now);
+        let key = Key::of(client, ApiKey::Produce, code, topic);
+        if let Some(series) = self.requests.lock().note(address, key, now) {
+            series.fault = fault.map(cut);
+        }
+    }
+
+    /// Records the error of a join or of a heartbeat that joins, unless clients get over it by themselves.
+    pub(crate) fn note_join(
+        &self,
+        client: &ClientName,
+        (api, code): (ApiKey, ErrorCode),
+        group: &str,
+        now: Instant,
+    ) {
+        if LASTING_IN_JOIN.contains(&code)
+            && let Ok(address) = client.address.parse()
+        {
+            let key = Key { group: cut(group), ..Key::of(client, api, code, "") };
+            self.requests.lock().note(address, key, now);
+        }
     }
 
     /// Records that a client needs a topic that does not exist, or whose name is invalid.
@@ -230,6 +272,10 @@ impl Refusals {
         let missing = self.missing_topics.lock().list(now);
         let is_missing = |topic: &str| !topic.is_empty() && image.topic(topic).is_none();
         all.extend(missing.into_iter().filter(|it| is_missing(&it.error.topic)));
+        // A finding must not present the shared entry as the name of a client.
+        for refusal in all.iter_mut().filter(|it| it.client.client_id == OTHERS) {
+            refusal.client.client_id.clear();
+        }
         all
     }
 
@@ -256,21 +302,27 @@ fn cut(name: &str) -> String {
 }
 
 impl Table {
-    fn note(&mut self, address: IpAddr, mut key: Key, now: Instant) {
+    /// Counts a refusal. Returns its series, unless there is no room for it.
+    fn note(&mut self, address: IpAddr, mut key: Key, now: Instant) -> Option<&mut Series> {
         self.sweep(now);
         let address = address.to_canonical();
         if self.by_address.len() >= ADDRESSES_MAX && !self.by_address.contains_key(&address) {
-            return;
+            return None;
         }
         let known = self.by_address.entry(address).or_default();
-        if known.len() >= NAMED_MAX && !known.contains_key(&key) {
+        let of_user = known.keys().filter(|it| it.principal == key.principal).count();
+        let is_crowded = of_user >= NAMED_MAX || known.len() >= ENTRIES_MAX - NAMED_MAX;
+        if is_crowded && !known.contains_key(&key) {
             key.client_id = OTHERS.into();
             key.topic.clear();
             key.group.clear();
         }
-        if known.len() < 2 * NAMED_MAX || known.contains_key(&key) {
-            known.entry(key).or_insert_with(|| Series::new(now)).note(now);
+        if known.len() >= ENTRIES_MAX && !known.contains_key(&key) {
+            return None;
         }
+        let series = known.entry(key).or_insert_with(|| Series::new(now));
+        series.note(now);
+        Some(series)
     }
 
     /// Drops old refusals, at most once per second. While room is scarce, they are dropped as soon as their series has ended.
@@ -303,6 +355,7 @@ impl Table {
                     is_configured_user,
                 } = key.clone();
                 let rhythm = series.meter.read(now);
+                let reason = series.fault.clone().unwrap_or(reason);
                 let client = ClientName { address: address.to_string(), principal, client_id };
                 let error = ClientError { api, code, topic, reason, age_ms: rhythm.idle_ms };
                 all.push(Refusal { client, error, group, is_configured_user, rhythm });

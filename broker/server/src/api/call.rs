@@ -49,6 +49,11 @@ pub(super) trait Api:
         0
     }
 
+    /// Returns the group, if clients join it with this API.
+    fn group_to_join(&self) -> Option<&str> {
+        None
+    }
+
     /// Drops repeated items from a query. Requests that change state keep them, and reject them later as ambiguous.
     fn deduplicate(&mut self) {}
 

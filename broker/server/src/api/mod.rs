@@ -16,6 +16,7 @@ mod convert;
 mod extensions;
 mod forward;
 mod groups;
+mod join_attempt;
 mod meter;
 mod node_login;
 mod operations;

@@ -15,6 +15,7 @@ use tracing::warn;
 use super::access::{Amendments, Gate};
 use super::call::{Api, Call, DESCRIPTIONS_MAX, RawResponse, Stage};
 use super::cluster::api_versions;
+use super::join_attempt::JoinAttempt;
 use super::meter::Meter;
 use super::peer::{ClientConnection, EndpointType};
 use super::relay::Relayed;
@@ -198,6 +199,7 @@ fn process<A: Api>(
     let client_id = call.head.client_id.as_deref().unwrap_or_default();
     let activity = if is_named { call.peer.track(call.broker, client_id) } else { None };
     let stopwatch = Stopwatch::start(call.broker, A::NAME, activity);
+    let join = request.group_to_join().and_then(|group| JoinAttempt::of(&call, group));
     let within_limits = fits
         .and_then(|()| check_limit(&call, A::NAME, items + request.tagged_items(), A::ITEMS_MAX))
         .and_then(|()| check_limit(&call, A::NAME, request.descriptions(), DESCRIPTIONS_MAX))
@@ -220,6 +222,9 @@ fn process<A: Api>(
             }
             stopwatch.stop();
             A::each_error(&response, &mut |code| stopwatch.count_error(code));
+            if let Some(join) = &join {
+                A::each_error(&response, &mut |code| join.note_outcome(A::KEY, code));
+            }
             let chunks = encode::<A>(version, correlation_id, &response);
             let Some((memory, address)) = converted else { return chunks };
             chunks.into_iter().map(|chunk| memory.counted(address, chunk)).collect()

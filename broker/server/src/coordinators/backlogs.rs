@@ -30,6 +30,7 @@ impl Broker {
     pub fn groups_with_lag(self: &Arc<Self>, wait: Duration) -> BoxFuture<'_, Vec<Group>> {
         Box::pin(async move {
             let mut groups = positions::snapshot(self).await;
+            self.coordinators.backlogs.lock().add_first_ends(&mut groups);
             tails::fill(self, &mut groups, wait).await;
             let now = self.date().get();
             let report_loss = |backlog: &Backlog, records| self.report_loss(backlog, records);
@@ -91,15 +92,17 @@ struct TopicMemory {
     deleted_unread: i64,
     /// The last time at which that number rose.
     lost_at: Option<i64>,
-    /// The end of each partition when members without offsets were first seen to own it.
-    first_ends: BTreeMap<PartitionIndex, i64>,
+    /// The end of each partition without an offset, when a member was first seen to own it.
+    first_ends: BTreeMap<PartitionIndex, Offset>,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct PartitionMemory {
-    /// The committed offset, and the number of later records that are finished.
+    /// The next offset, and the number of later records that are finished.
     progress: (Offset, i64),
-    /// The time since which records have been waiting at this offset.
+    /// The first offset of the open transaction that holds back the next record.
+    blocker: Option<i64>,
+    /// The time since which records have been waiting at this offset, and behind this transaction.
     waiting_since: Option<i64>,
     /// The offset below which deleted records have been counted, or are only markers.
     counted_to: Offset,
@@ -111,6 +114,17 @@ impl Backlogs {
     /// Returns the troubled backlogs of the last sample.
     pub(super) fn troubled(&self) -> Vec<Backlog> {
         self.troubled.clone()
+    }
+
+    /// Sets the first end of each position without an offset, if an earlier sample has seen it.
+    fn add_first_ends(&self, groups: &mut [Group]) {
+        for group in groups {
+            let Some(memory) = self.groups.get(&*group.id) else { continue };
+            for at in group.positions.iter_mut().filter(|it| !it.is_committed) {
+                let topic = memory.topics.get(&at.topic);
+                at.first_end = topic.and_then(|it| it.first_ends.get(&at.partition)).copied();
+            }
+        }
     }
 
     /// Sets the backlogs of the groups, and removes their uncommitted positions. `report_loss` gets a group, a topic and the number of
@@ -170,6 +184,8 @@ impl GroupMemory {
                 members: group.members as i32,
                 idle_ms: (now - self.active_at).max(0),
                 is_brief: self.began_at.is_some_and(|at| self.active_at - at < BRIEF_MS),
+                is_unassigned: !group.assigned_topics.is_empty()
+                    && !group.assigned_topics.contains(name),
                 // Members that have read all remaining records may not commit until the next one arrives.
                 is_in_gap: backlog.is_in_gap && (group.members == 0 || backlog.age_ms.is_some()),
                 ..backlog
@@ -196,13 +212,16 @@ impl PartitionMemory {
             true => (start.get() - at.committed.max(self.counted_to).get()).max(0),
             false => 0,
         };
-        let progress = (at.committed, at.finished);
+        let progress = (at.next(), at.finished);
         let before = Some(*self).filter(|before| before.progress == progress);
+        // The end of a transaction ends the wait for it, although an aborted one leaves nothing to commit.
+        let blocker = at.blocker();
+        let since = before.filter(|it| it.blocker == blocker).and_then(|it| it.waiting_since);
         let end = Offset(start.max(at.committed).get() + lag);
         *self = Self {
             progress,
-            waiting_since: is_waiting
-                .then(|| before.and_then(|it| it.waiting_since).unwrap_or(now)),
+            blocker,
+            waiting_since: is_waiting.then_some(since.unwrap_or(now)),
             counted_to: match is_waiting {
                 true => before.map_or(start, |it| it.counted_to.max(start)),
                 false => end,
@@ -214,29 +233,32 @@ impl PartitionMemory {
 }
 
 impl TopicMemory {
-    /// Returns the backlog, without the facts of its group. Returns `None` unless the leaders of all partitions have answered.
+    /// Returns the backlog, without the facts of its group. Returns `None` unless the leaders of all partitions have answered, and
+    /// the group has an offset or something to commit.
     fn update(&mut self, positions: &[Position], now: i64) -> Option<Backlog> {
-        let known = positions
+        let mut known = positions
             .iter()
             .map(|it| Some((it, it.start?, it.lag?, it.tail?)))
             .collect::<Option<Vec<_>>>()?;
-        let has_committed = positions.iter().all(|it| it.is_committed);
-        if !has_committed {
-            // Members may have begun at the end. They have something to commit only once a record has arrived after them.
-            let mut has_grown = false;
-            for (at, start, lag, _) in &known {
-                let end = start.get() + lag;
-                has_grown |= end > *self.first_ends.entry(at.partition).or_insert(end);
-            }
-            if !has_grown {
-                return None;
-            }
+        let uncommitted = known.iter().filter(|(at, ..)| !at.is_committed);
+        let first_ends = uncommitted.map(|(at, start, lag, _)| {
+            (at.partition, at.first_end.unwrap_or(Offset(start.get() + lag)))
+        });
+        self.first_ends = first_ends.collect();
+        // Members may have begun at the end. They have something to commit only once a record has arrived after them.
+        known.retain(|(at, .., tail)| {
+            at.is_committed || (at.first_end.is_some() && tail.first.is_some())
+        });
+        if known.is_empty() {
+            return None;
         }
+        let has_committed = positions.iter().any(|it| it.is_committed);
         let mut backlog = Backlog { has_committed, ..Backlog::default() };
         for (at, start, lag, tail) in &known {
             let first = tail.first.map(|first| first.timestamp.max(at.committed_at).min(now));
             let memory = self.partitions.entry(at.partition).or_insert(PartitionMemory {
-                progress: (at.committed, at.finished),
+                progress: (at.next(), at.finished),
+                blocker: at.blocker(),
                 waiting_since: first,
                 counted_to: at.committed,
                 is_in_gap: false,
@@ -247,43 +269,23 @@ impl TopicMemory {
                 self.lost_at = Some(now);
             }
             backlog.lag += lag;
+            backlog.uncommitted_lag += if at.is_committed { 0 } else { *lag };
             backlog.is_in_gap |= memory.is_in_gap;
             let stalled_ms = memory.waiting_since.map_or(0, |since| now - since);
             if stalled_ms > backlog.stalled_ms {
-                let is_blocked = tail.first.is_some_and(|first| first.is_undecided);
+                let index = at.partition.get();
                 backlog.stalled_ms = stalled_ms;
-                backlog.blocked_partition = is_blocked.then_some(at.partition.get());
+                backlog.blocked_partition = memory.blocker.and(Some(index));
+                backlog.uncommitted_partition = (!at.is_committed).then_some(index);
             }
         }
         backlog.lost_ms = self.lost_at.map(|at| (now - at).max(0));
-        let firsts = || known.iter().filter_map(|(.., tail)| tail.first);
-        backlog.age_ms = firsts().map(|first| now.saturating_sub(first.timestamp).max(0)).max();
-        // A topic's budget deletes the record once the newer records of all partitions fill it.
-        let rate: i64 = known.iter().map(|(.., tail)| tail.bytes_per_second).sum();
-        let newer = firsts()
-            .map(|first| first.later_bytes)
-            .sum::<i64>()
-            .max(rate.saturating_mul(backlog.age_ms.unwrap_or(0) / 1000));
-        let by_budget = firsts()
-            .filter_map(|first| {
-                Some(
-                    (first.budget? - newer)
-                        .saturating_mul(1000)
-                        .checked_div(rate)?
-                        .max(first.kept_ms),
-                )
-            })
-            .min();
-        backlog.expires_ms = firsts()
-            .filter_map(|first| first.expires_ms)
-            .chain(by_budget)
-            .min()
-            .map(|ms| ms.max(0))
-            // Members that never commit may well have read the oldest records.
-            .filter(|_| has_committed);
-        backlog.catch_up_ms = self.catch_up_ms(backlog.lag, now).filter(|_| {
-            has_committed && backlog.age_ms.is_some() && backlog.stalled_ms < PACE_WINDOW_MS
-        });
+        let firsts = known.iter().filter_map(|(.., tail)| tail.first);
+        backlog.age_ms = firsts.map(|first| now.saturating_sub(first.timestamp).max(0)).max();
+        backlog.expires_ms = expires_ms(positions, backlog.age_ms.unwrap_or(0));
+        let catch_up_ms = self.catch_up_ms(backlog.lag - backlog.uncommitted_lag, now);
+        backlog.catch_up_ms =
+            catch_up_ms.filter(|_| backlog.age_ms.is_some() && backlog.stalled_ms < PACE_WINDOW_MS);
         Some(Backlog { deleted_unread: self.deleted_unread, ..backlog })
     }
 
@@ -303,97 +305,20 @@ impl TopicMemory {
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use engine::group::GroupId;
-    use protocol::extension::{FirstUnread, Tail};
-
-    use super::*;
-
-    /// Samples a group in one partition, whose record at offset `n` was written at second `n`, and is kept for 1,000 seconds.
-    fn sample(
-        backlogs: &mut Backlogs,
-        second: i64,
-        members: usize,
-        [start, committed, end]: [i64; 3],
-        committed_at: i64,
-    ) -> Backlog {
-        let from = start.max(committed);
-        let first = FirstUnread {
-            timestamp: from * 1000,
-            expires_ms: Some((from + 1000 - second) * 1000),
-            ..FirstUnread::default()
-        };
-        let position = Position {
-            committed_at: committed_at * 1000,
-            start: Some(Offset(start)),
-            lag: Some(end - from),
-            tail: Some(Tail { first: (from < end).then_some(first), ..Tail::default() }),
-            ..Position::new(
-                TopicName::new("logs").expect("a name"),
-                PartitionIndex(0),
-                Offset(committed),
-            )
-        };
-        let mut groups = [Group {
-            id: GroupId::new("g"),
-            kind: "classic",
-            has_all_positions: true,
-            state: "Stable",
-            members,
-            positions: vec![position],
-            backlogs: Vec::new(),
-        }];
-        backlogs.fill(&mut groups, second * 1000, |_, _| {});
-        groups[0].backlogs.remove(0)
-    }
-
-    #[test]
-    fn a_group_that_commits_the_same_offset_is_stuck_and_counts_each_lost_record_once() {
-        let backlogs = &mut Backlogs::default();
-        assert_eq!(sample(backlogs, 100, 1, [0, 100, 100], 100).pace(), Pace::CaughtUp);
-        assert_eq!(sample(backlogs, 110, 1, [0, 100, 110], 110).pace(), Pace::Reading);
-        let stuck = sample(backlogs, 200, 1, [0, 100, 200], 200);
-        assert_eq!(
-            (stuck.pace(), stuck.age_ms, stuck.stalled_ms, stuck.expires_ms),
-            (Pace::Stuck, Some(100_000), 90_000, Some(900_000))
-        );
-        for (second, start, lost) in [(210, 130, 30), (220, 130, 30), (230, 190, 90)] {
-            let backlog = sample(backlogs, second, 1, [start, 100, 200], second);
-            assert_eq!((backlog.deleted_unread, backlog.catch_up_ms), (lost, None));
-        }
-    }
-
-    #[test]
-    fn members_without_offsets_have_no_backlog_until_a_record_arrives() {
-        let mut memory = TopicMemory::default();
-        let mut has_backlog = |lag: i64| {
-            let topic = TopicName::new("logs").expect("a name");
-            let position = Position {
-                is_committed: false,
-                start: Some(Offset::ZERO),
-                lag: Some(lag),
-                tail: Some(Tail::default()),
-                ..Position::new(topic, PartitionIndex(0), Offset::ZERO)
-            };
-            memory.update(&[position], 0).is_some()
-        };
-        assert_eq!([100, 100, 101, 101].map(&mut has_backlog), [false, false, true, true]);
-    }
-
-    #[test]
-    fn a_falling_lag_gives_the_time_to_catch_up() {
-        let backlogs = &mut Backlogs::default();
-        assert_eq!(sample(backlogs, 1000, 1, [0, 0, 1000], 1000).catch_up_ms, None);
-        assert_eq!(sample(backlogs, 1010, 1, [0, 110, 1010], 1010).catch_up_ms, Some(90_000));
-    }
-
-    #[test]
-    fn a_new_coordinator_tells_a_crashed_group_from_an_abandoned_one() {
-        let pace = |second| sample(&mut Backlogs::default(), second, 0, [0, 100, 200], 100).pace();
-        assert_eq!(
-            [130, 1_000, 100_000].map(pace),
-            [Pace::Reading, Pace::Stopped, Pace::Abandoned]
-        );
-    }
+/// Returns the time until retention deletes an unread record of a topic. The oldest one has this age.
+fn expires_ms(positions: &[Position], age_ms: i64) -> Option<i64> {
+    // Members that never commit may well have read the oldest records.
+    let firsts = || positions.iter().filter(|it| it.is_committed).filter_map(|it| it.tail?.first);
+    // A topic's budget deletes the record once the newer records of all partitions fill it.
+    let rate: i64 = positions.iter().filter_map(|it| Some(it.tail?.bytes_per_second)).sum();
+    let later: i64 = firsts().map(|first| first.later_bytes).sum();
+    let newer = later.max(rate.saturating_mul(age_ms / 1000));
+    let by_budget = firsts().filter_map(|first| {
+        let until_full = (first.budget? - newer).saturating_mul(1000).checked_div(rate)?;
+        Some(until_full.max(first.kept_ms))
+    });
+    firsts().filter_map(|first| first.expires_ms).chain(by_budget).min().map(|ms| ms.max(0))
 }
+
+#[cfg(test)]
+mod tests;

@@ -13,7 +13,7 @@ use engine::group::{
 use engine::metadata::Image;
 use futures::future;
 use protocol::consumer::Assignment;
-use protocol::extension::{Backlog, Tail};
+use protocol::extension::{Backlog, FirstUnread, Tail};
 use protocol::ids::{Offset, PartitionIndex, TopicName, TopicPartition};
 use tokio::time::timeout;
 
@@ -39,6 +39,8 @@ pub struct Group {
     pub positions: Vec<Position>,
     /// False if a share coordinator has not responded.
     pub(super) has_all_positions: bool,
+    /// The topics that the members of a stable consumer group own; otherwise empty.
+    pub(super) assigned_topics: BTreeSet<TopicName>,
     /// The backlog in each topic whose leaders have all answered.
     pub backlogs: Vec<Backlog>,
 }
@@ -51,7 +53,7 @@ impl Group {
 
     /// Returns the number of records that the group has yet to read, summed over the partitions whose lag is known.
     pub fn lag(&self) -> i64 {
-        let uncommitted = self.backlogs.iter().filter(|it| !it.has_committed).map(|it| it.lag);
+        let uncommitted = self.backlogs.iter().map(|it| it.uncommitted_lag);
         self.positions.iter().filter_map(|position| position.lag).chain(uncommitted).sum()
     }
 
@@ -70,8 +72,10 @@ pub struct Position {
     pub partition: PartitionIndex,
     /// The offset.
     pub committed: Offset,
-    /// False if a member owns the partition, but the group has no offset in the whole topic. The offset is then 0.
+    /// False if a member owns the partition, but the group has no offset in it. The offset is then 0.
     pub(super) is_committed: bool,
+    /// The end of such a partition when the coordinator first saw its owner, who may have begun there.
+    pub(super) first_end: Option<Offset>,
     /// The number of later records that a share group has finished.
     pub(super) finished: i64,
     /// The number of unfinished records after the committed offset; `None` unless the partition's leader has reported its extent.
@@ -91,12 +95,26 @@ impl Position {
             partition,
             committed,
             is_committed: true,
+            first_end: None,
             finished: 0,
             committed_at: 0,
             lag: None,
             start: None,
             tail: None,
         }
+    }
+
+    /// Returns the offset from which the group has to read the records, and to commit them.
+    pub(super) fn next(&self) -> Offset {
+        self.first_end.unwrap_or(self.committed)
+    }
+
+    /// Returns the first offset of the open transaction that holds back the next record.
+    pub(super) fn blocker(&self) -> Option<i64> {
+        let FirstUnread { offset, last_stable, .. } = self.tail?.first?;
+        // A group that has committed beyond an open transaction does not wait for it.
+        let is_held = if self.is_committed { offset == last_stable } else { offset >= last_stable };
+        is_held.then_some(last_stable)
     }
 }
 
@@ -142,9 +160,13 @@ fn group(
             (_, GroupState::Dead, state) => (state.name(), consumers.members.len()),
             (_, state, _) => (state.name(), classic.members.len()),
         };
-        let image = broker.image();
+        let assigned = assigned(&broker.image(), &classic, &consumers);
+        let is_stable =
+            classic.state == GroupState::Stable || consumers.state == ConsumerGroupState::Stable;
+        let assigned_topics =
+            assigned.iter().filter(|_| is_stable).map(|of| of.topic.clone()).collect();
         let mut positions = positions(fetched);
-        add_uncommitted(&mut positions, assigned(&image, &classic, &consumers));
+        add_uncommitted(&mut positions, assigned);
         Some((
             Group {
                 id,
@@ -153,6 +175,7 @@ fn group(
                 members,
                 positions,
                 has_all_positions: true,
+                assigned_topics,
                 backlogs: Vec::new(),
             },
             roster,
@@ -211,11 +234,11 @@ fn assigned(
     of_classic.filter(exists).chain(of_consumers).collect()
 }
 
-/// Adds the assigned partitions of the topics without any offset, and sorts all positions. In other topics, a partition may lack an
-/// offset only because the group began at its end.
+/// Adds the assigned partitions without an offset, and sorts all positions.
 fn add_uncommitted(positions: &mut Vec<Position>, mut assigned: BTreeSet<TopicPartition>) {
-    let committed = BTreeSet::from_iter(positions.iter().map(|it| &it.topic));
-    assigned.retain(|of| !committed.contains(&of.topic));
+    for at in &*positions {
+        assigned.remove(&TopicPartition { topic: at.topic.clone(), partition: at.partition });
+    }
     positions.extend(assigned.into_iter().map(|of| Position {
         is_committed: false,
         ..Position::new(of.topic, of.partition, Offset::ZERO)

@@ -32,7 +32,7 @@ pub(super) async fn fill(broker: &Arc<Broker>, groups: &mut [Group], wait: Durat
         at.start = extent.map(|(start, _)| start);
         at.lag = extent.map(|extent| (unread(at.committed, extent) - at.finished).max(0));
         at.tail = tails.get(&key).and_then(|it| {
-            let found = it.tails.binary_search_by_key(&at.committed.get(), |tail| tail.committed);
+            let found = it.tails.binary_search_by_key(&at.next().get(), |tail| tail.committed);
             Some(it.tails[found.ok()?])
         });
     }
@@ -44,7 +44,7 @@ fn requests(broker: &Broker, groups: &[Group], with_offsets: bool) -> Requests {
     let mut committed = BTreeMap::<_, BTreeSet<i64>>::new();
     for at in groups.iter().flat_map(|group| &group.positions) {
         let offsets = committed.entry((&at.topic, at.partition)).or_default();
-        offsets.extend(with_offsets.then_some(at.committed.get()));
+        offsets.extend(with_offsets.then_some(at.next().get()));
     }
     let image = broker.image();
     let mut requests = Requests::new();
@@ -118,12 +118,13 @@ impl Broker {
             let by_pressure =
                 kept.filter(|_| self.partitions.dirs[hosted.log_dir()].space.is_squeezed());
             FirstUnread {
+                offset: unread.offset.get(),
                 timestamp: unread.timestamp.get(),
                 expires_ms: [by_time, by_size, by_pressure].into_iter().flatten().min(),
                 budget: policy.budget_bytes,
                 kept_ms: kept.unwrap_or(0),
                 later_bytes,
-                is_undecided: unread.offset == last_stable,
+                last_stable: last_stable.get(),
             }
         });
         Some(Tail { committed: from.get(), first, bytes_per_second: rate })

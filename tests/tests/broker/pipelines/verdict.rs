@@ -7,16 +7,20 @@ use bytes::Bytes;
 use client::consumer::ConsumerOptions;
 use client::offsets::CommittedOffset;
 use client::producer::Record;
-use protocol::extension::{DescribeBacklogs, DescribePipelines};
+use protocol::ErrorCode;
+use protocol::batch::validate::MISSING_KEY;
+use protocol::extension::{DescribeBacklogs, DescribePipelines, Refusal};
 use protocol::ids::Offset;
 use protocol::messages::metadata_request::MetadataRequestTopic;
-use protocol::messages::{MetadataRequest, SaslAuthenticateRequest, SaslHandshakeRequest};
+use protocol::messages::{
+    GroupId, JoinGroupRequest, MetadataRequest, SaslAuthenticateRequest, SaslHandshakeRequest,
+};
 use sapwood_tests::authority::Authority;
 use sapwood_tests::fixtures::doctor::doctor;
 use sapwood_tests::fixtures::listeners::add_tls;
 use sapwood_tests::fixtures::logins::{add_logins, login, with};
 use sapwood_tests::member::Member;
-use sapwood_tests::process::{Properties, Terminal, sapwood_command, wait};
+use sapwood_tests::process::{Properties, Terminal, free_port, http, sapwood_command, wait};
 use sapwood_tests::raw_client::{RawClient, member, one_record};
 use sapwood_tests::test_client::partition;
 
@@ -77,7 +81,12 @@ fn invented_names_neither_fill_the_table_nor_hide_a_real_user() {
     let facts = RawClient::connect(pipeline.0.address()).call(0, &DescribePipelines {});
     let refusals = facts.content.expect("the facts").refusals;
     assert_eq!(refusals.len(), 10, "eight names, all others, and the real user: {refusals:#?}");
-    assert!(refusals.iter().any(|it| it.client.principal == "User:shipper"));
+    let id_of = |principal: &str| {
+        let refusal = refusals.iter().find(|it| it.client.principal == principal);
+        refusal.map(|it| it.client.client_id.as_str())
+    };
+    assert_eq!(id_of("User:shipper"), Some("raw"), "strangers do not take its name");
+    assert!(refusals.iter().all(|it| it.client.client_id != "(others)"), "{refusals:#?}");
     assert!(refusals.iter().all(|it| !it.is_configured_user));
 }
 
@@ -103,10 +112,13 @@ fn ask_for(client: &mut RawClient, topic: &'static str, wants_creation: bool) {
     client.call(9, &request.with_allow_auto_topic_creation(wants_creation));
 }
 
+fn refusals(client: &mut RawClient) -> Vec<Refusal> {
+    client.call(0, &DescribePipelines {}).content.expect("the facts").refusals
+}
+
 /// Returns the topics of all refusals, sorted.
 fn refused_topics(client: &mut RawClient) -> Vec<String> {
-    let refusals = client.call(0, &DescribePipelines {}).content.expect("the facts").refusals;
-    let mut topics = Vec::from_iter(refusals.into_iter().map(|it| it.error.topic));
+    let mut topics = Vec::from_iter(refusals(client).into_iter().map(|it| it.error.topic));
     topics.sort();
     topics
 }
@@ -132,6 +144,31 @@ fn a_topic_that_is_created_automatically_is_no_refusal() {
     ask_for(client, "logs", true);
     let is_clear = || refused_topics(client).is_empty().then_some(());
     wait::until("the new topic", LIMIT, is_clear).expect("there is no refusal");
+}
+
+#[test]
+fn a_join_that_cannot_succeed_is_a_refusal_in_both_protocols() {
+    let pipeline = Pipeline::start();
+    let client = &mut RawClient::connect(pipeline.0.address());
+    client.join(&member("indexer").with_server_assignor(Some("unknown".into())));
+    let hasty = JoinGroupRequest::default().with_group_id(GroupId("indexer".into()));
+    client.call(5, &hasty.with_session_timeout_ms(i32::MAX));
+    client.join(&member("healthy"));
+    let found = Vec::from_iter(refusals(client).into_iter().map(|it| (it.group, it.error.code)));
+    let codes = [ErrorCode::InvalidSessionTimeout, ErrorCode::UnsupportedAssignor];
+    assert_eq!(found, codes.map(|code| ("indexer".to_owned(), code.code())));
+}
+
+#[test]
+fn a_refusal_of_invalid_records_says_why_they_are_invalid() {
+    let pipeline = Pipeline::start();
+    pipeline.run("topic create states -c cleanup.policy=compact");
+    let client = &mut RawClient::connect(pipeline.0.address());
+    let has_reason = || {
+        client.call(9, &one_record("states", 30_000));
+        refusals(client).iter().any(|it| it.error.reason == MISSING_KEY).then_some(())
+    };
+    wait::until("a refusal", LIMIT, has_reason).expect("it names the missing key");
 }
 
 #[test]
@@ -178,6 +215,42 @@ async fn members_that_never_commit_have_a_backlog_in_both_protocols() {
         assert_eq!(row["deleted_unread"], 0, "{row}");
         assert!(row["expires_ms"].is_null(), "its members may have read those records: {row}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_group_has_backlogs_in_its_old_topic_and_in_a_partition_that_it_never_commits() {
+    let pipeline = Pipeline::start();
+    pipeline.run("topic create old");
+    pipeline.run("topic create new -p 2");
+    let client = pipeline.client();
+    let at_start = |topic| (partition(&name(topic), 0), CommittedOffset::at(Offset::ZERO));
+    let offsets = ["old", "new"].map(at_start).into();
+    client.admin().commit_offsets("indexer", &offsets).await.expect("a commit");
+    let options = ConsumerOptions { auto_commit: None, ..Member::options("indexer") };
+    let _indexer = Member::join(&client, &name("new"), options);
+    let mut raw = RawClient::connect(pipeline.0.address());
+    let backlogs = wait::until_slowly("an uncommitted partition", LIMIT, || {
+        pipeline.produce("new -p 1", b"a line\n");
+        let backlogs = raw.call(0, &DescribeBacklogs::default()).content?;
+        let facts =
+            backlogs.iter().map(|it| (&*it.topic, it.is_unassigned, it.uncommitted_lag > 0));
+        facts.eq([("new", false, true), ("old", true, false)]).then_some(())
+    });
+    backlogs.expect("both backlogs");
+}
+
+#[test]
+fn the_console_lists_the_topics_of_a_group_without_offsets() {
+    let address = format!("127.0.0.1:{}", free_port());
+    let pipeline = Pipeline::start_with(|properties| _ = properties.set("http.listener", &address));
+    pipeline.run("topic create firewall");
+    let mut raw = RawClient::connect(pipeline.0.address());
+    let has_topic = || {
+        raw.join(&member("indexer"));
+        let page = http::get(address.parse().expect("an address"), "/groups").ok()?;
+        page.body.contains(">firewall</td>").then_some(())
+    };
+    wait::until_slowly("the topic", LIMIT, has_topic).expect("it is in the group's row");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -35,6 +35,10 @@ impl Api for ConsumerGroupHeartbeatRequest {
         })
     }
 
+    fn group_to_join(&self) -> Option<&str> {
+        Some(self.group_id.as_str())
+    }
+
     fn handle(call: Call<'_>, request: Self) -> Stage<ConsumerGroupHeartbeatResponse> {
         let (broker, permissions) = (Arc::clone(call.broker), call.permissions.clone());
         let settings = broker.resolve_group(&broker.image(), &request.group_id);

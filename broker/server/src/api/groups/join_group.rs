@@ -21,6 +21,10 @@ impl Api for JoinGroupRequest {
     shape!(error_code);
     needs!(Read on Group(group_id));
 
+    fn group_to_join(&self) -> Option<&str> {
+        Some(self.group_id.as_str())
+    }
+
     fn handle(call: Call<'_>, request: Self) -> Stage<JoinGroupResponse> {
         let version = call.version();
         let client = Client {

@@ -38,6 +38,10 @@ impl Api for StreamsGroupHeartbeatRequest {
         })
     }
 
+    fn group_to_join(&self) -> Option<&str> {
+        Some(self.group_id.as_str())
+    }
+
     fn handle(call: Call<'_>, request: Self) -> Stage<StreamsGroupHeartbeatResponse> {
         let (broker, permissions, meter) =
             (Arc::clone(call.broker), call.permissions.clone(), Meter::of(&call));

@@ -37,6 +37,10 @@ impl Api for ShareGroupHeartbeatRequest {
         })
     }
 
+    fn group_to_join(&self) -> Option<&str> {
+        Some(self.group_id.as_str())
+    }
+
     fn handle(call: Call<'_>, request: Self) -> Stage<ShareGroupHeartbeatResponse> {
         let (broker, image) = (Arc::clone(call.broker), call.broker.image());
         if let Some(why) = copy_among_topics(&request, &image) {

@@ -115,10 +115,10 @@ impl Sum {
         (self.unknown == 0).then_some(number)
     }
 
-    /// Returns the cells for the partitions, the lag and the worst lag. Only its coordinator knows the lag of a group without offsets.
+    /// Returns the cells for the partitions, the lag and the worst lag. Only the coordinator knows the lag where offsets are missing.
     fn cells(&self, backlog: Option<&Backlog>) -> [Cell; 3] {
-        let uncommitted = backlog.filter(|it| !it.has_committed).map(|it| it.lag);
-        let lag = self.of_all(self.lag).or(uncommitted);
+        let measured = backlog.filter(|it| it.uncommitted_lag > 0).map(|it| it.lag);
+        let lag = self.of_all(self.lag).or(measured);
         [self.partitions.into(), lag.into(), self.of_all(self.worst).into()]
     }
 

@@ -41,7 +41,7 @@ impl ProduceContext {
                         topic.metrics.failed_produce_requests.increment();
                     }
                     self.note_refusal(
-                        refused.code,
+                        &refused,
                         name.as_str(),
                         hosted.as_ref().map(|topic| &topic.name),
                     );
@@ -140,8 +140,9 @@ impl ProduceContext {
     }
 
     /// Records an error. `requested` is the name in the request, and `topic` is that of the topic on this broker.
-    fn note_refusal(&self, code: ErrorCode, requested: &str, topic: Option<&TopicName>) {
+    fn note_refusal(&self, refused: &Refused, requested: &str, topic: Option<&TopicName>) {
         let Some(activity) = &self.activity else { return };
+        let code = refused.code;
         activity.note_error(ApiKey::Produce, code, topic);
         let topic = topic.map_or(requested, TopicName::as_str);
         let now = self.broker.platform.clock.instant();
@@ -150,7 +151,7 @@ impl ProduceContext {
             ErrorCode::UnknownTopicOrPartition => {
                 refusals.note_missing_topic(&activity.name, (ApiKey::Produce, code), topic, now);
             }
-            _ => refusals.note_write(&activity.name, code, topic, now),
+            _ => refusals.note_write(&activity.name, (code, refused.fault()), topic, now),
         }
     }
 }

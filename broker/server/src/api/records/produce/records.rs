@@ -34,6 +34,12 @@ pub(in crate::api) struct Refused {
 }
 
 impl Refused {
+    /// Returns the cause of INVALID_RECORD. The code has many, and few clients log the message.
+    pub(super) fn fault(&self) -> Option<&str> {
+        let of_record = self.records.first().map(|it| it.message.as_str());
+        of_record.or(self.message.as_deref()).filter(|_| self.code == ErrorCode::InvalidRecord)
+    }
+
     /// Adds the name of the link and the address of its source, if a linked partition has refused the records.
     pub(super) fn explain(self, broker: &Broker, topic: Option<&HostedTopic>) -> Self {
         if self.code != ErrorCode::PolicyViolation {
