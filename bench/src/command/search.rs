@@ -70,30 +70,28 @@ mod tests {
 
     use super::*;
 
+    /// Runs a search on a cluster that sustains `limit`, checks the precision of its result, and returns the number of steps.
+    fn steps_to_find(limit: f64, mut search: Search) -> usize {
+        let mut steps = 0;
+        while let Some(rate) = search.next() {
+            search.record(rate, rate <= limit);
+            steps += 1;
+        }
+        let found = search.found().expect("the lowest rate is sustained");
+        assert!(found <= limit && limit <= found * 1.051, "{found} of {limit}");
+        steps
+    }
+
     proptest! {
         #[test]
         fn the_limit_is_found_to_the_precision_and_in_a_few_steps(limit in 1_000.0f64..2_000_000.0) {
-            let mut search = Search::new(1_000.0, 2_000_000.0, 0.05);
-            let mut steps = 0;
-            while let Some(rate) = search.next() {
-                search.record(rate, rate <= limit);
-                steps += 1;
-            }
-            let found = search.found().expect("the lowest rate is sustained");
-            prop_assert!(found <= limit && limit <= found * 1.051, "{found} of {limit}");
+            let steps = steps_to_find(limit, Search::new(1_000.0, 2_000_000.0, 0.05));
             prop_assert!(steps < 20, "{steps}");
         }
 
         #[test]
         fn a_leaping_search_finds_a_limit_on_either_side_of_its_start(limit in 10.0f64..4e6) {
-            let mut search = Search::new(10.0, 1e9, 0.05).leaping_from(1_000.0, 4.0);
-            let mut steps = 0;
-            while let Some(rate) = search.next() {
-                search.record(rate, rate <= limit);
-                steps += 1;
-            }
-            let found = search.found().expect("the lowest rate is sustained");
-            prop_assert!(found <= limit && limit <= found * 1.051, "{found} of {limit}");
+            let steps = steps_to_find(limit, Search::new(10.0, 1e9, 0.05).leaping_from(1_000.0, 4.0));
             prop_assert!(steps <= 12, "{steps}");
         }
     }

@@ -39,8 +39,8 @@ pub(super) struct Assess {
     /// Highest rate to try, such as 50k, to spare a cluster that is in use
     #[arg(long, value_name = "RATE")]
     max: Option<Rate>,
-    /// Disk space that the test may use at a time, for all replicas together [default: a quarter of what is left before a disk is under
-    /// pressure, up to 16GiB]
+    /// Disk space that the test may use at a time, for all replicas together; at most a quarter of what is left before a disk is under
+    /// pressure [default: 16GiB]
     #[arg(long, value_name = "SIZE", value_parser = client::quantity::bytes)]
     space: Option<u64>,
     /// Replication factor [default: 3, or the number of brokers if there are fewer]

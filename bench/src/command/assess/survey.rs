@@ -58,16 +58,19 @@ impl Survey {
 
     /// Returns the bytes that a trial may store, on all brokers together, since they may share one disk.
     ///
-    /// By default, that is a quarter of the space below `usage_max_percent`, from which a broker deletes the records of other topics. The
-    /// rest is for their growth, and for the space that segments reserve. A laptop's disk is often fuller than that, and still gives a
-    /// thousandth of its size. The user may give another amount, up to half of the free space.
+    /// That is at most a quarter of the space below `usage_max_percent`, from which a broker deletes the records of other topics. The rest
+    /// is for their growth, and for the space that segments reserve. A disk that is already fuller has no room, unless the user gives an
+    /// amount, which may then take up to half of the free space.
     pub(super) fn space(&self, given: Option<u64>, usage_max_percent: u64) -> Result<u64, Failure> {
         let room = |(broker, dir): &(NodeId, LogDir)| {
             let total = u64::try_from(dir.total_bytes?).ok().filter(|total| *total > 0)?;
             let free = u64::try_from(dir.usable_bytes?).ok()?;
             let reserve = total / 100 * 100u64.saturating_sub(usage_max_percent);
-            let usual = (free.saturating_sub(reserve) / 4).max((total / 1024).min(free / 4));
-            let room = if given.is_some() { free / 2 } else { usual };
+            let room = match free.checked_sub(reserve) {
+                Some(below_mark) => below_mark / 4,
+                None if given.is_some() => free / 2,
+                None => 0,
+            };
             Some((room, *broker, free, total))
         };
         match self.dirs.iter().filter_map(room).min() {
@@ -76,11 +79,15 @@ impl Survey {
             Some((_, broker, free, total)) => {
                 let free = size(free);
                 let total = size(total);
+                let advice = match given {
+                    None => "free some space, or accept that risk with --space 256MiB",
+                    Some(_) => "free some space",
+                };
                 Err(Failure::failed(format!("broker {broker} has no room for a load test"))
                     .because(format!(
                         "{free} of {total} is free, and a disk that is over {usage_max_percent}% full may cost other topics their records"
                     ))
-                    .advise("free some space, or accept that risk with --space 1GiB"))
+                    .advise(advice))
             }
         }
     }
@@ -142,16 +149,19 @@ mod tests {
     fn a_trial_stays_far_from_the_pressure_on_the_fullest_disk() {
         let disk = |free: &u64| LogDir {
             total_bytes: Some((100 * GIB).cast_signed()),
-            usable_bytes: Some((free * GIB).cast_signed()),
+            usable_bytes: Some(free.cast_signed()),
             ..LogDir::default()
         };
         for (free, given, space) in [
-            (&[90, 19][..], None, Some(GIB)),
-            (&[99], None, Some(SPACE_MAX)),
-            (&[90, 15], None, Some(100 << 20)),
-            (&[0], None, None),
-            (&[10], Some(GIB), Some(GIB)),
-            (&[10], Some(50 * GIB), Some(5 * GIB)),
+            (&[90 * GIB, 19 * GIB][..], None, Some(GIB)),
+            (&[99 * GIB], None, Some(SPACE_MAX)),
+            (&[99 * GIB], Some(20 * GIB), Some(20 * GIB)),
+            (&[19 * GIB], Some(5 * GIB), Some(GIB)),
+            (&[90 * GIB, 15 * GIB + (40 << 20)], None, Some(10 << 20)),
+            (&[90 * GIB, 15 * GIB], None, None),
+            (&[10 * GIB], None, None),
+            (&[10 * GIB], Some(GIB), Some(GIB)),
+            (&[10 * GIB], Some(50 * GIB), Some(5 * GIB)),
             (&[0], Some(GIB), None),
             (&[], None, Some(SPACE_IF_UNKNOWN)),
         ] {
