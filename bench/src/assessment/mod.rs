@@ -38,6 +38,9 @@ pub struct Assessment {
     pub at_half: Option<AtHalf>,
     /// The fate of the records of all runs.
     pub arrivals: Arrivals,
+    /// The ids of the brokers that went down. Later figures are without them.
+    #[serde(default)]
+    pub lost_brokers: Vec<i32>,
     /// The runs of the search, in their order.
     pub steps: Vec<Step>,
     /// Sentences that a reader needs to judge the figures.

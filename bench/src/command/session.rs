@@ -24,7 +24,7 @@ pub(super) struct Session {
     pub(super) signals: Signals,
     pub(super) local_brokers: LocalBrokers,
     /// The addresses of the brokers that have responded.
-    reachable: Vec<Address>,
+    pub(super) reachable: Vec<Address>,
 }
 
 impl Session {

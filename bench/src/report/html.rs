@@ -45,11 +45,13 @@ fn class(tone: Tone) -> &'static str {
 fn side(page: &Page, is_named: bool) -> String {
     let name = if is_named { format!("<h2>{}</h2>", escaped(&page.title)) } else { String::new() };
     let figures = page.figures.iter().map(|(name, value, unit)| (name, format!("{value} {unit}")));
-    let notes = page.notes.iter().map(|note| format!("<p class=\"quiet\">{}</p>", escaped(note)));
     let assessment = page.assessment.as_ref();
+    // The notes of an assessment are warnings, and those of a single run are explanations.
+    let style = if assessment.is_some() { "banner degraded" } else { "quiet" };
+    let notes = page.notes.iter().map(|note| format!("<p class=\"{style}\">{}</p>", escaped(note)));
     let parts = [
         name + &list("tiles", page.leading.iter().cloned()),
-        assessment.map(findings).unwrap_or_default() + &String::from_iter(notes),
+        String::from_iter(notes) + &assessment.map(findings).unwrap_or_default(),
         assessment.map(|it| steps(&it.steps)).unwrap_or_default(),
         charts(page),
         folded("All figures", &list("facts", figures))

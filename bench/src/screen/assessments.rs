@@ -2,13 +2,13 @@
 
 use std::io::{self, Write};
 
-use cli::output::{Tone, paint, size, terminal_width, text_width, wrap};
+use cli::output::{Tone, paint, size, terminal_height, terminal_width, text_width, wrap};
 
 use crate::assessment::{Assessment, AtHalf, Headline};
 use crate::wording::{grouped, percentage, records_per_second, time};
 
-/// The lines that fit a small terminal, beside the command, the name of a report and the next prompt.
-const LINES_MAX: usize = 22;
+/// The rows of a terminal that are left for the name of a report and the next prompt.
+const ROWS_KEPT: usize = 2;
 /// The widest screen. Longer lines are hard to read.
 const WIDTH_MAX: usize = 120;
 const LABEL_WIDTH: usize = 14;
@@ -21,13 +21,15 @@ const BUCKET_MIN: f64 = 0.005;
 pub(crate) fn print_assessments(out: &mut dyn Write, assessments: &[Assessment]) -> io::Result<()> {
     let width = terminal_width().unwrap_or(80).clamp(40, WIDTH_MAX);
     let column = (width + GAP - LABEL_WIDTH) / assessments.len().max(1) - GAP;
-    let screen = Screen { assessments, width, column };
+    let height = terminal_height().map_or(usize::MAX, |rows| rows.saturating_sub(ROWS_KEPT));
+    let screen = Screen { assessments, width, height, column };
     screen.lines().iter().try_for_each(|line| writeln!(out, "{}", line.trim_end()))
 }
 
 struct Screen<'a> {
     assessments: &'a [Assessment],
     width: usize,
+    height: usize,
     /// The width of a cluster's column.
     column: usize,
 }
@@ -38,7 +40,7 @@ impl Screen<'_> {
         let mut lines = [self.headline(), self.findings(), self.latencies()].concat();
         let notes = self.notes();
         for details in [self.histogram(), self.processors()] {
-            if !details.is_empty() && lines.len() + details.len() + notes.len() < LINES_MAX {
+            if !details.is_empty() && lines.len() + details.len() + notes.len() < self.height {
                 lines.push(String::new());
                 lines.extend(details);
             }
@@ -52,7 +54,11 @@ impl Screen<'_> {
             [one, ..] => Headline::of(one),
             [] => return Vec::new(),
         };
-        let mark = if tone == Tone::Good { '✓' } else { '✗' };
+        let mark = match tone {
+            Tone::Good => '✓',
+            Tone::Warning => '!',
+            _ => '✗',
+        };
         let text = wrap(&format!("{mark} {text}"), self.width, 2);
         let lines = text.lines().map(|line| paint(tone, &paint(Tone::Bold, line)));
         lines.chain([String::new()]).collect()

@@ -13,6 +13,7 @@ use client::address::Address;
 use client::admin::Admin;
 use client::cluster::{Cluster, ClusterOptions, EndpointType};
 use client::settings::Settings;
+use client::untrusted::shell_word;
 
 use crate::args::DurationArg;
 use crate::failure::Failure;
@@ -101,6 +102,19 @@ impl BrokerArgs {
             (None, Some(profile)) => Ok(profile.clone()),
             _ => Ok(self.bootstrap()?.split(',').next().unwrap_or_default().to_owned()),
         }
+    }
+
+    /// Returns the flags with which a suggested command reaches this cluster. They leave out `-X`, which may include a password.
+    pub fn flags(&self) -> Result<String, Failure> {
+        let flags = [
+            ("-b", Some(self.bootstrap()?)),
+            ("--profile", self.profile.clone()),
+            ("--command-config", self.command_config.as_ref().map(|it| it.display().to_string())),
+        ];
+        let given = flags
+            .into_iter()
+            .filter_map(|(flag, value)| Some(format!("{flag} {}", shell_word(&value?))));
+        Ok(Vec::from_iter(given).join(" "))
     }
 
     /// Adds default settings, which the command line overrides.

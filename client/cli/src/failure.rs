@@ -120,7 +120,7 @@ impl Failure {
     }
 
     /// Turns this failure into the cause of another one.
-    pub(super) fn so(self, what: impl Into<String>) -> Self {
+    pub fn so(self, what: impl Into<String>) -> Self {
         let cause = match &self.why {
             Some(why) => format!("{}: {why}", self.what),
             None => self.what,

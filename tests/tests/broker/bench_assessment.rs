@@ -96,13 +96,54 @@ fn two_clusters_are_shown_side_by_side_each_with_its_own_limit() {
     let mut terminal = Terminal::start(command, 80, 24).expect("a terminal");
     assert!(terminal.wait().expect("the test ends").success(), "{terminal:?}");
     let text = terminal.text();
-    assert!(text.starts_with(&format!("✓ {free} sustained ")), "{text}");
+    assert!(text.starts_with(&format!("✓ {free} sustained at least ")), "{text}");
     let row = |label: &str| text.lines().find(|line| line.starts_with(label)).unwrap_or_default();
     assert_has(row("Cluster"), &[&free, "limited"]);
     assert_has(row("Limit"), &["the rate of --max", "a quota"]);
     assert!((0..24).all(|row| !terminal.screen().row_wrapped(row)), "{text}");
     assert_eq!(result(dir.path())["against"]["assessment"]["limit"]["cause"], "quota");
     assert_eq!(everything(&free) + &everything(&limited), "");
+}
+
+#[test]
+fn a_cluster_that_is_compared_with_itself_is_not_ranked_and_gets_a_warning() {
+    let (_broker, bootstrap, _) = stage();
+    let words = format!("bench -d 1s --max 100 {LIGHT} --against {bootstrap}");
+    let screen = run_sapwood(&bootstrap, &words).expect("the test passes");
+    assert_has(&screen, &["Both sustained the limit of --max", "! Both names lead to the same"]);
+}
+
+#[test]
+fn the_result_of_the_first_cluster_remains_if_the_second_goes_down() {
+    let (_first, first, dir) = stage();
+    let (mut broker, second, _) = stage();
+    let words = format!("-d 8s --max 100 --timeout 5s --against {second}");
+    let mut command = bench(&first, dir.path(), &words);
+    let log = dir.path().join("log");
+    let mut test = Child::start("the test", &mut command, &log).expect("the test starts");
+    let has_begun = || test.output().contains(&format!("testing {first}")).then_some(());
+    wait::until("the first turn", LIMIT, has_begun).expect("both clusters are connected");
+    broker.kill();
+    assert_eq!(test.wait(LIMIT).expect("the test ends").code(), Some(5), "{}", test.output());
+    let unfinished = format!("The test of {second} did not finish.");
+    let error = format!("error: {second} went down");
+    assert_has(&test.output(), &["every record arrived", &unfinished, &error]);
+    assert_has(&result(dir.path())["assessment"].to_string(), &[&first, &unfinished]);
+}
+
+#[test]
+fn the_command_that_removes_a_remaining_topic_names_its_cluster() {
+    let (mut broker, bootstrap, dir) = stage();
+    let mut command = bench(&bootstrap, dir.path(), "-d 1h --max 50 --timeout 5s");
+    let log = dir.path().join("log");
+    let mut test = Child::start("the test", &mut command, &log).expect("the test starts");
+    let topic = scratch_topic(&bootstrap);
+    run_sapwood(&bootstrap, &format!("topic consume {topic} -o start -n 1")).expect("a record");
+    broker.kill();
+    signal::interrupt(test.pid());
+    test.wait(LIMIT).expect("the test ends");
+    let advice = format!("try: sapwood topic delete {topic} --purge -b {bootstrap}");
+    assert_has(&test.output(), &[&advice]);
 }
 
 #[test]
@@ -197,7 +238,8 @@ fn the_test_covers_three_brokers_and_survives_the_loss_of_the_one_that_it_was_gi
     scratch_topic(&survivor);
     cluster.brokers[0].kill();
     assert!(test.wait(LIMIT).expect("the test ends").success(), "{}", test.output());
-    let expected = ["every record arrived", "3 brokers, 12 partitions", "Broker 1 went down"];
+    let verdict = "every record arrived. Broker 1 went down";
+    let expected = ["! Sustained ", verdict, "3 brokers, 12 partitions", "Processors"];
     assert_has(&test.output(), &expected);
     let measured = result(dir.path())["env"]["brokerProcess"].to_string();
     assert_eq!(measured.matches("sapwood (").count(), 3, "{measured}");

@@ -42,7 +42,9 @@ const RECORD_OVERHEAD: f64 = 72.0;
 /// The assessment of one cluster, in progress.
 pub(super) struct Examiner<'a> {
     arguments: &'a Assess,
-    name: String,
+    pub(super) name: String,
+    /// The flags with which a command reaches the cluster.
+    flags: String,
     session: Session,
     /// The parts of a plan that all trials share.
     template: Plan,
@@ -81,6 +83,7 @@ impl<'a> Examiner<'a> {
         let examiner = Self {
             arguments,
             name: brokers.cluster_name()?,
+            flags: brokers.flags()?,
             session,
             template,
             environment,
@@ -96,7 +99,12 @@ impl<'a> Examiner<'a> {
         Ok(examiner)
     }
 
-    /// Runs all trials. Returns the assessment, and the result of the last trial, which contains it.
+    /// Returns whether both would test the same brokers, through the same listeners.
+    pub(super) fn has_same_target_as(&self, other: &Self) -> bool {
+        self.session.reachable == other.session.reachable
+    }
+
+    /// Runs all trials. Returns the assessment, and the result of the last trial.
     pub(super) async fn assess(
         mut self,
         signals: &mut Signals,
@@ -124,14 +132,13 @@ impl<'a> Examiner<'a> {
             p99_limit_ms: ms(self.arguments.p99.0),
             at_half,
             arrivals: self.arrivals,
+            lost_brokers: self.lost.iter().map(|id| id.get()).collect(),
             steps: self.steps,
         };
         let mut run_info = self.session.describe("assessment", &last.plan);
         run_info.partitions = assessment.setup.partitions;
         self.environment.client_config = last.plan.settings();
-        let mut result = document(&run_info, &last.outcome, &self.environment);
-        result["assessment"] = serde_json::to_value(&assessment).unwrap_or_default();
-        Ok((assessment, result))
+        Ok((assessment, document(&run_info, &last.outcome, &self.environment)))
     }
 
     /// Searches for the highest sustainable rate. Returns it, and the last trial.
@@ -182,7 +189,7 @@ impl<'a> Examiner<'a> {
     ) -> Result<Trial, Failure> {
         let length = length.min(Duration::from_secs_f64(self.room()? / rate));
         let run = run_id();
-        let topic = ScratchTopic::of_run(&self.session.cluster, run);
+        let topic = ScratchTopic::of_run(&self.session.cluster, &self.flags, run);
         let plan = Plan { run, topics: vec![topic.name.clone()], ..self.plan(rate, length) };
         let created = Box::pin(self.create(&topic, signals)).await;
         let exists = created.is_ok();
@@ -196,7 +203,7 @@ impl<'a> Examiner<'a> {
         };
         let removed = tokio::select! {
             removed = Box::pin(topic.remove()) => removed,
-            _ = signals.next(), if measured.is_err() => Err(topic.left_behind("the test was interrupted")),
+            _ = signals.next(), if measured.is_err() => Err(topic.left_behind(interrupted())),
         };
         // If the creation failed, its reason matters more. It is likely to be that of the removal too.
         if exists {
@@ -296,9 +303,7 @@ impl<'a> Examiner<'a> {
     }
 
     fn notes(&self, at_half: Option<&Grade>) -> Vec<String> {
-        let lost =
-            |id| format!("Broker {id} went down during the test; later figures are without it.");
-        let mut notes = Vec::from_iter(self.lost.iter().map(lost));
+        let mut notes = Vec::new();
         let leaders = self.leaders.len();
         let brokers = self.setup.brokers;
         if leaders < brokers && self.lost.is_empty() {

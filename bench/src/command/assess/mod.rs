@@ -14,7 +14,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use cli::terminal::note;
-use cli::{BrokerArgs, DurationArg, Failure, Signals};
+use cli::{BrokerArgs, DurationArg, Exit, Failure, Signals};
 use serde_json::Value;
 
 use super::args::RecordArgs;
@@ -23,6 +23,9 @@ use crate::assessment::Assessment;
 use crate::quantity::Rate;
 use crate::screen::print_assessments;
 use examiner::Examiner;
+
+/// The note for a comparison of a cluster with itself.
+const SAME_TARGET: &str = "Both names lead to the same brokers, so any difference is noise.";
 
 /// The arguments.
 #[derive(Debug, Args)]
@@ -65,16 +68,24 @@ impl Assess {
             examiners = Box::pin(self.connect()) => examiners?,
             _ = signals.next() => return Err(interrupted()),
         };
-        // The clusters take turns, because they share the tester's processors.
-        let mut assessments = Vec::new();
-        let mut results = Vec::new();
-        for examiner in examiners {
-            let (assessment, result) = Box::pin(examiner.assess(&mut signals)).await?;
-            assessments.push(assessment);
-            results.push(result);
+        let is_same = matches!(&examiners[..], [one, other] if one.has_same_target_as(other));
+        if is_same {
+            note(SAME_TARGET);
+        }
+        let (mut assessments, results, ending) =
+            Box::pin(take_turns(examiners, &mut signals)).await;
+        if assessments.is_empty() {
+            return ending;
+        }
+        if is_same {
+            for assessment in &mut assessments {
+                assessment.notes.push(SAME_TARGET.to_owned());
+            }
         }
         let printed = print_assessments(out, &assessments).and_then(|()| out.flush());
-        self.save(results)?;
+        let saved = self.save(&assessments, results);
+        ending?;
+        saved?;
         printed?;
         verdict(&assessments)
     }
@@ -89,7 +100,10 @@ impl Assess {
     }
 
     /// Writes the files. The result of a second cluster goes inside that of the first.
-    fn save(&self, results: Vec<Value>) -> Result<(), Failure> {
+    fn save(&self, assessments: &[Assessment], mut results: Vec<Value>) -> Result<(), Failure> {
+        for (result, assessment) in results.iter_mut().zip(assessments) {
+            result["assessment"] = serde_json::to_value(assessment).unwrap_or_default();
+        }
         let result = results.into_iter().reduce(|mut first, second| {
             first["against"] = second;
             first
@@ -99,6 +113,40 @@ impl Assess {
             note(format_args!("wrote {}", path.display()));
         }
         Ok(())
+    }
+}
+
+/// Tests one cluster after the other, because they share the tester's processors. Returns the assessments and results of those that have
+/// finished, and the failure of one that has not.
+async fn take_turns(
+    examiners: Vec<Examiner<'_>>,
+    signals: &mut Signals,
+) -> (Vec<Assessment>, Vec<Value>, Result<(), Failure>) {
+    let mut assessments = Vec::new();
+    let mut results = Vec::new();
+    for examiner in examiners {
+        let name = examiner.name.clone();
+        match Box::pin(examiner.assess(signals)).await {
+            Ok((assessment, result)) => {
+                assessments.push(assessment);
+                results.push(result);
+            }
+            Err(failure) => {
+                if let Some(first) = assessments.first_mut() {
+                    first.notes.push(format!("The test of {name} did not finish."));
+                }
+                return (assessments, results, Err(unfinished(&name, failure)));
+            }
+        }
+    }
+    (assessments, results, Ok(()))
+}
+
+/// Names the cluster if it can no longer be reached, since the request that has failed is only a symptom.
+fn unfinished(cluster: &str, failure: Failure) -> Failure {
+    match failure.exit() {
+        Exit::Unreachable => failure.so(format!("{cluster} went down or stopped responding")),
+        _ => failure,
     }
 }
 

@@ -17,15 +17,18 @@ const RETENTION: Duration = Duration::from_secs(600);
 #[derive(Debug)]
 pub(super) struct ScratchTopic {
     admin: Admin,
+    /// The flags with which a command reaches its cluster.
+    flags: String,
     pub(super) name: TopicName,
 }
 
 impl ScratchTopic {
     /// Names the topic of a run, but does not create it yet.
-    pub(super) fn of_run(cluster: &Cluster, run: u64) -> Self {
+    pub(super) fn of_run(cluster: &Cluster, flags: &str, run: u64) -> Self {
         let name = TopicName::new(&format!("sapwood-bench-{run:016x}"));
         Self {
             admin: Admin::new(cluster.clone()),
+            flags: flags.to_owned(),
             name: name.expect("the generated name is valid"),
         }
     }
@@ -47,14 +50,14 @@ impl ScratchTopic {
         // The response to the deletion has the id too, but it may get lost with a broker.
         let known = cluster.view().topics.get(&self.name).map(|topic| topic.id);
         let deleted = cluster.retrying(|| self.delete()).await;
-        let Some(id) = deleted.map_err(|error| self.left_behind(&error.to_string()))?.or(known)
-        else {
+        let Some(id) = deleted.map_err(|error| self.left_behind(error.into()))?.or(known) else {
             return Ok(());
         };
         match cluster.retrying(|| self.admin.purge_topics([id])).await {
             // Kafka has no trash.
             Err(error) if error.code() != Some(ErrorCode::UnsupportedVersion) => {
-                Err(Failure::from(error).advise(format!("sapwood topic purge {}", self.name)))
+                let advice = format!("sapwood topic purge {} {}", self.name, self.flags);
+                Err(Failure::from(error).advise(advice))
             }
             _ => Ok(()),
         }
@@ -71,13 +74,11 @@ impl ScratchTopic {
     }
 
     /// Returns the failure for a topic that could not be removed.
-    pub(super) fn left_behind(&self, why: &str) -> Failure {
-        let name = &self.name;
+    pub(super) fn left_behind(&self, cause: Failure) -> Failure {
+        let Self { name, flags, .. } = self;
         let minutes = RETENTION.as_secs() / 60;
-        Failure::failed(format!(
-            "topic \"{name}\" remains; its records expire in {minutes} minutes"
-        ))
-        .because(why)
-        .advise(format!("sapwood topic delete {name} --purge"))
+        cause
+            .so(format!("topic \"{name}\" remains, and its records expire in {minutes} minutes"))
+            .advise(format!("sapwood topic delete {name} --purge {flags}"))
     }
 }

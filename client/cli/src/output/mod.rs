@@ -38,8 +38,7 @@ use screen::Screen;
 pub use screen::fitted;
 pub use states::paint_state;
 pub use table::Columns;
-pub(crate) use width::terminal_height;
-pub use width::{terminal_width, text_width, wrap};
+pub use width::{terminal_height, terminal_width, text_width, wrap};
 
 /// An output format.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]

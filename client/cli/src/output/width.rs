@@ -20,7 +20,7 @@ pub fn terminal_width() -> Option<usize> {
 }
 
 /// Returns the number of rows of standard output, if it is a terminal that reports it.
-pub(crate) fn terminal_height() -> Option<usize> {
+pub fn terminal_height() -> Option<usize> {
     let size = io::stdout().is_terminal().then(window_size)?.ok()?;
     Some(usize::from(size.rows)).filter(|rows| *rows > 0)
 }
