@@ -1,12 +1,6 @@
 //! Numbers as people read them.
 
-/// Formats a count as `1,234,567`.
-pub(crate) fn grouped(count: u64) -> String {
-    match count {
-        0..1000 => count.to_string(),
-        _ => format!("{},{:03}", grouped(count / 1000), count % 1000),
-    }
-}
+pub(crate) use client::wording::grouped;
 
 /// Formats a rate with three significant digits, such as `182,000 records/s`. Further digits would only be noise.
 pub(crate) fn records_per_second(rate: f64) -> String {
@@ -36,7 +30,6 @@ mod tests {
 
     #[test]
     fn numbers_have_no_more_digits_than_a_person_needs() {
-        assert_eq!([0, 999, 1000, 12_003_045].map(grouped), ["0", "999", "1,000", "12,003,045"]);
         assert_eq!(
             [0.0, 997.488, 181_519.3].map(records_per_second),
             ["0 records/s", "997 records/s", "182,000 records/s"]

@@ -17,6 +17,14 @@ pub fn size(bytes: u64) -> String {
     format!("{amount:.1} {}", unit.unwrap_or(&"EiB"))
 }
 
+/// Formats a count as `1,234,567`.
+pub fn grouped(count: u64) -> String {
+    match count {
+        0..1000 => count.to_string(),
+        _ => format!("{},{:03}", grouped(count / 1000), count % 1000),
+    }
+}
+
 /// Formats a count: `1 partition`, `2 partitions`.
 pub fn counted(count: usize, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
@@ -44,6 +52,11 @@ pub fn shortened(mut names: Vec<String>) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn commas_separate_the_thousands() {
+        assert_eq!([0, 999, 1000, 12_003_045].map(grouped), ["0", "999", "1,000", "12,003,045"]);
+    }
 
     #[test]
     fn sizes_have_a_unit_that_fits() {

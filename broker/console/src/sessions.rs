@@ -13,6 +13,8 @@ use parking_lot::Mutex;
 use protocol::impersonation::Impersonation;
 use server::Broker;
 
+/// The client id of all sessions.
+pub(crate) const CLIENT_ID: &str = "sapwood-console";
 /// The maximum number of sessions that are kept. A session has at most two connections to each broker, and a third one to this broker.
 const SESSIONS_MAX: usize = 16;
 /// The time for which a session is reused.
@@ -75,7 +77,7 @@ fn connect(
     retry_time: Duration,
     response_time: Duration,
 ) -> Cluster {
-    let mut options = broker.client_options("sapwood-console");
+    let mut options = broker.client_options(CLIENT_ID);
     options.operation_timeout = retry_time;
     options.connection.request_timeout = response_time;
     options.connection.impersonation = broker.authorizer().map(|_| user.clone());

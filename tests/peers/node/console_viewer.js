@@ -84,6 +84,18 @@ async function aLongSearchStreamsAndCanBeCancelled(page) {
   assert.equal(await rowsOf(page).locator("mark").innerText(), "needle");
 }
 
+async function liveRowsAreSortedByTime(page) {
+  const row = (second) => `<tr><td>2026-01-31 14:30:${second}</td></tr>`;
+  const update = (seconds) => `data: ${JSON.stringify({ rows: seconds.map(row).join(""), passed_over: 0, notes: [] })}\n\n`;
+  // The last record is far too late to be sorted in.
+  const body = [["10.100", "10.500"], ["10.900", "10.300"], ["01.000"]].map(update).join("");
+  await page.route("**/topics/events/tail?*", (route) => route.fulfill({ contentType: "text/event-stream", body }), { times: 1 });
+  await page.goto(`${address}/topics/events/records`);
+  await page.locator("tr.new").nth(4).waitFor();
+  const seconds = (await page.locator("tr.new").allTextContents()).map((time) => time.slice(-6));
+  assert.deepEqual(seconds, ["01.000", "10.900", "10.500", "10.300", "10.100"]);
+}
+
 async function main() {
   const browser = await chromium.launch({ executablePath: process.env.CHROMIUM, args: ["--no-sandbox", "--disable-gpu"] });
   try {
@@ -92,7 +104,7 @@ async function main() {
     page.setDefaultTimeout(60_000);
     page.on("pageerror", (error) => errors.push(String(error)));
     page.on("console", (message) => message.type() === "error" && errors.push(message.text()));
-    for (const step of [twentyEventsFit, aClickFilters, aBarZooms, aLongSearchStreamsAndCanBeCancelled]) await step(page);
+    for (const step of [twentyEventsFit, aClickFilters, aBarZooms, aLongSearchStreamsAndCanBeCancelled, liveRowsAreSortedByTime]) await step(page);
     assert.deepEqual(errors, []);
   } finally {
     await browser.close();

@@ -12,6 +12,7 @@ use super::layout::scrolling_table;
 use super::record_query::repeat;
 use super::{numbers, paging};
 use crate::query::ClusterQuery;
+use crate::sessions;
 
 /// The maximum number of topics that a row names.
 const TOPICS_MAX: usize = 3;
@@ -51,16 +52,12 @@ pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
     Ok(with_notes(&inquiry, "Clients", "/clients", &content))
 }
 
-/// Returns the clients of a topic, or all clients, the busiest first.
+/// Returns the clients of a topic, or all clients, the busiest first. The console comes last, since a visit to a topic makes it busy.
 pub(super) async fn of_topic(inquiry: &ClusterQuery, topic: Option<&str>) -> Vec<ClientActivity> {
-    merge_clients(
-        inquiry
-            .ask_all(&ListClients {}, "list the clients")
-            .await
-            .into_iter()
-            .map(|(_, client)| client),
-        topic,
-    )
+    let reports = inquiry.ask_all(&ListClients {}, "list the clients").await;
+    let mut clients = merge_clients(reports.into_iter().map(|(_, client)| client), topic);
+    clients.sort_by_key(|it| it.client_id == sessions::CLIENT_ID);
+    clients
 }
 
 pub(super) fn table(clients: &[ClientActivity]) -> Markup {
@@ -80,10 +77,10 @@ pub(super) fn table(clients: &[ClientActivity]) -> Markup {
     let body = html! {
         @for it in clients {
             tr {
-                td.name { (it.client_id) @if it.is_throttled { " " (badge("throttled")) } div.quiet { (it.software) } }
+                td.name { span.unbroken { (it.client_id) } @if it.is_throttled { " " (badge("throttled")) } div.quiet { (it.software) } }
                 td.name.user { (it.principal) div.quiet { (it.address) } }
                 td.name.wide {
-                    (it.topics.iter().take(TOPICS_MAX).map(|topic| topic.name()).collect::<Vec<_>>().join(", "))
+                    @for (at, topic) in it.topics.iter().take(TOPICS_MAX).enumerate() { @if at > 0 { ", " } span.unbroken { (topic.name()) } }
                     @if it.topics.len() > TOPICS_MAX { " and " (it.topics.len() - TOPICS_MAX) " more" }
                 }
                 @for rate in <[i64; 2]>::from(it.bytes()) { td.number { (numbers::bytes_per_second(rate as f32)) } }

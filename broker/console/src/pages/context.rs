@@ -122,6 +122,8 @@ impl IntoResponse for PageError {
         let title = match status {
             StatusCode::NOT_FOUND => "Not found",
             StatusCode::FORBIDDEN => "Not allowed",
+            StatusCode::PAYLOAD_TOO_LARGE => "Too large",
+            StatusCode::TOO_MANY_REQUESTS => "Too many at once",
             StatusCode::SERVICE_UNAVAILABLE => "Not available",
             _ => "Invalid request",
         };

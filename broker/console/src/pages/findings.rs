@@ -59,7 +59,7 @@ pub(super) fn card(finding: &Finding) -> Markup {
         section class={ "finding " (class(finding.severity)) } {
             h2 { (finding.cause) }
             @if !finding.effects.is_empty() { ul { @for effect in &finding.effects { li { (effect) } } } }
-            p.advice {
+            p {
                 (with_code(&finding.advice))
                 @if !finding.details.is_empty() { " " a href=(finding.details) { "Details" } }
             }

@@ -4,7 +4,7 @@ use maud::{Markup, html};
 use protocol::ids::TimestampMs;
 
 use super::numbers;
-use super::words::utc;
+use super::words::{self, utc};
 use crate::search::{Counts, Histogram, Level};
 
 /// The height of the chart in SVG units. Horizontally, one unit is one bar.
@@ -42,7 +42,7 @@ pub(super) fn chart(histogram: &Histogram) -> Markup {
                 @for (level, count) in present(&totals) {
                     span data-level=(level.name()) { b { (numbers::whole(count)) } " " (level.name()) }
                 }
-                span.wide { "at most " (numbers::whole(top)) " in " (width) }
+                span.wide { "each bar covers " (width) "; the tallest has " (words::count(top as usize, "record")) }
             }
             span.time { (label(after(last))) }
         }

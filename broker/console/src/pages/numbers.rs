@@ -2,22 +2,13 @@
 
 use std::time::Duration;
 
+use client::wording::grouped;
+
 /// Formats an integer with thousands separators.
 pub(super) fn whole(number: impl Into<i128>) -> String {
     let number = number.into();
-    let digits = number.unsigned_abs().to_string();
-    let mut text = String::with_capacity(digits.len() * 4 / 3 + 1);
-    if number < 0 {
-        text.push('−');
-    }
-    for (at, digit) in digits.char_indices() {
-        if at > 0 && (digits.len() - at).is_multiple_of(3) {
-            // A narrow no-break space, as recommended by the SI.
-            text.push('\u{202f}');
-        }
-        text.push(digit);
-    }
-    text
+    let sign = if number < 0 { "−" } else { "" };
+    format!("{sign}{}", grouped(u64::try_from(number.unsigned_abs()).unwrap_or(u64::MAX)))
 }
 
 /// Formats a size in binary units.
@@ -93,8 +84,8 @@ mod tests {
     fn thousands_are_separated() {
         assert_eq!(whole(0), "0");
         assert_eq!(whole(999), "999");
-        assert_eq!(whole(1_234_567), "1\u{202f}234\u{202f}567");
-        assert_eq!(whole(-1000), "−1\u{202f}000");
+        assert_eq!(whole(1_234_567), "1,234,567");
+        assert_eq!(whole(-1000), "−1,000");
     }
 
     #[test]

@@ -7,6 +7,7 @@ use maud::{Markup, html};
 use super::diagnosis::{Finding, Severity, diagnose};
 use super::layout::{in_path, layout, scrolling_table, starting};
 use super::pipelines::Pipelines;
+use super::topics::TopicRow;
 use super::viewer::Viewer;
 use super::widgets::{overloaded, tile};
 use super::words::count;
@@ -34,6 +35,8 @@ pub(super) async fn page(State(console): State<Console>, viewer: Viewer) -> Resp
     let pipelines = Pipelines::judge(broker, &facts, &viewer);
     let mut groups = snapshot.work(broker, || lag::combine(&lags));
     groups.retain(|group| viewer.may_name_group(&group.id));
+    let mut listed = snapshot.work(broker, || topics::list(&snapshot, &viewer));
+    listed.retain(|topic| !topic.name.is_internal());
     let history = Track::sum(snapshot.reports().map(|report| &report.history[..]));
     let content = html! {
         div.title {
@@ -42,12 +45,12 @@ pub(super) async fn page(State(console): State<Console>, viewer: Viewer) -> Resp
         }
         (verdict(&snapshot, found, pipelines))
         (snapshot.work(broker, || warnings::section(broker, &snapshot, &viewer)))
-        (tiles(&snapshot))
+        (tiles(&snapshot, &listed))
         (chart::load(&history))
         h2 { "Brokers" }
         (brokers::table(&snapshot))
         h2 { "Busiest topics" }
-        (snapshot.work(broker, || busiest(&snapshot, &viewer)))
+        (snapshot.work(broker, || busiest(&listed)))
         h2 { "Groups with the most lag" }
         (lagging(&groups[..groups.len().min(SHOWN)]))
     };
@@ -74,7 +77,9 @@ fn verdict(snapshot: &ClusterSnapshot, of_cluster: Vec<Finding>, pipelines: Pipe
     }
 }
 
-fn tiles(snapshot: &ClusterSnapshot) -> Markup {
+/// Renders the totals. They count the topics that the page of topics lists, and their partitions.
+fn tiles(snapshot: &ClusterSnapshot, listed: &[TopicRow]) -> Markup {
+    let partitions: usize = listed.iter().map(|topic| topic.partitions).sum();
     let mut rates = Rates::default();
     snapshot.reports().for_each(|report| rates += report.rates);
     let connections: i64 = snapshot.reports().map(|report| report.connections).sum();
@@ -84,8 +89,8 @@ fn tiles(snapshot: &ClusterSnapshot) -> Markup {
     html! {
         dl.tiles {
             (tile("Brokers up", format!("{up} of {}", snapshot.members.len())))
-            (tile("Topics", numbers::whole(snapshot.image.topics().len() as u64)))
-            (tile("Partitions", numbers::whole(snapshot.partitions as u64)))
+            (tile("Topics", numbers::whole(listed.len() as u64)))
+            (tile("Partitions", numbers::whole(partitions as u64)))
             (tile("Stored", numbers::bytes(stored as f64)))
             (tile("In", numbers::bytes_per_second(rates.bytes_in)))
             (tile("Out", numbers::bytes_per_second(rates.bytes_out)))
@@ -95,9 +100,8 @@ fn tiles(snapshot: &ClusterSnapshot) -> Markup {
     }
 }
 
-fn busiest(snapshot: &ClusterSnapshot, viewer: &Viewer) -> Markup {
-    let listed = topics::list(snapshot, viewer);
-    let mut busiest: Vec<_> = listed.iter().filter(|topic| !topic.name.is_internal()).collect();
+fn busiest(listed: &[TopicRow]) -> Markup {
+    let mut busiest = Vec::from_iter(listed);
     let all = count(busiest.len(), "topic");
     busiest
         .sort_by(|a, b| b.rates.bytes_in.total_cmp(&a.rates.bytes_in).then(b.bytes.cmp(&a.bytes)));

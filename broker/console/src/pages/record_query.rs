@@ -51,7 +51,8 @@ pub(super) fn repeat(fields: &Fields, names: &[&str]) -> String {
 
 /// Applies the fields that change a search, and returns its new query; `None` if there are none.
 ///
-/// `since` replaces the time range. `field` adds a condition for the value in `is`, or against the value in `not`.
+/// `since` replaces the time range. `field` adds a condition for the value in `is`, or against the value in `not`. A form also
+/// sends its empty fields, which the new query leaves out.
 pub(super) fn changed(fields: &Fields) -> Result<Option<String>, Error> {
     let mut changed = fields.clone();
     if let Some(since) = fields.given("since") {
@@ -63,7 +64,7 @@ pub(super) fn changed(fields: &Fields) -> Result<Option<String>, Error> {
         let value = unwanted.unwrap_or(fields.text("is"));
         conditions.require(name, unwanted.is_none(), value).map_err(Error::Invalid)?;
         changed.set("where", &conditions.to_string());
-    } else {
+    } else if SEARCH_FIELDS.iter().all(|name| fields.given(name) != Some("")) {
         return Ok(None);
     }
     Ok(Some(repeat(&changed, SEARCH_FIELDS)))

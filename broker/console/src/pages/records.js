@@ -223,6 +223,16 @@ function openChoices(element) {
 
 // ---- The tail
 
+// Producers send their batches at different moments, so a record can arrive this much later than a newer one.
+const LATE_MAX_MS = 2000;
+const timeOf = (row) => Date.parse(`${row.cells[0].textContent.replace(" ", "T")}Z`);
+
+// Adds a row at the top, but below those that are slightly newer. A record with a wrong time thus neither hides nor stays at the top.
+function insertByTime(body, row) {
+  const isSlightlyNewer = (other) => timeOf(other) > timeOf(row) && timeOf(other) <= timeOf(row) + LATE_MAX_MS;
+  body.insertBefore(row, [...body.rows].find((other) => !isSlightlyNewer(other)) ?? null);
+}
+
 // Streams new records into the top of the table, until the button pauses it.
 function follow(button) {
   const ROWS_MAX = 200;
@@ -234,9 +244,11 @@ function follow(button) {
   let isResting = false;
 
   const show = (html) => {
-    const rows = parseRows(html);
-    for (const row of rows) row.classList.add("new");
-    live.prepend(...rows);
+    const oldestFirst = parseRows(html).reverse().sort((one, other) => timeOf(one) - timeOf(other));
+    for (const row of oldestFirst) {
+      row.classList.add("new");
+      insertByTime(live, row);
+    }
     if (live.rows.length > ROWS_MAX) live.classList.add("dropped");
     while (live.rows.length > ROWS_MAX) live.deleteRow(-1);
   };

@@ -49,8 +49,8 @@ pub(super) async fn page(
     let topic = inquiry.topic(&name).await?;
     require_read(&context, &name)?;
     if let Some(query) = record_query::changed(&context.fields)? {
-        let address = format!("/topics/{name}/records?{}", query.trim_end_matches('&'));
-        return Ok(Redirect::to(&address).into_response());
+        let address = format!("/topics/{name}/records?{query}");
+        return Ok(Redirect::to(address.trim_end_matches(['&', '?'])).into_response());
     }
     let results = Box::pin(Results::find(&context, &inquiry, &topic, &context.fields)).await;
     if results.as_ref().is_ok_and(|results| results.has_all_leaders) {

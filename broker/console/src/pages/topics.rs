@@ -23,7 +23,7 @@ pub(super) struct TopicRow {
     pub(super) name: TopicName,
     /// The worst condition among its partitions.
     condition: Option<Condition>,
-    partitions: usize,
+    pub(super) partitions: usize,
     replicas: usize,
     /// The number of readable records; `None` if no broker with a replica has reported.
     records: Option<i64>,

@@ -32,8 +32,11 @@ pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
         h1 { "Transactions" }
         h2 { "Open transactions" }
         @if open.is_empty() { p.quiet { (none("No transaction is open.")) } } @else { (open_table(&context, &open)) }
-        h2 { "Partitions blocking read_committed consumers" }
-        @if blocked.is_empty() { p.quiet { (none("None.")) } } @else { (blocked_table(&context, &blocked, &open)) }
+        h2 { "Partitions with an open transaction" }
+        @if blocked.is_empty() { p.quiet { (none("None.")) } } @else {
+            (blocked_table(&context, &blocked, &open))
+            p.quiet { "A " code { "read_committed" } " consumer waits at the first record of a transaction until the transaction ends." }
+        }
         h2 { "On the command line" }
         pre.command { "sapwood txn list --states ongoing\nsapwood txn find-hanging" }
     };
@@ -71,7 +74,7 @@ async fn blocked(context: &PageContext, inquiry: &ClusterQuery) -> Vec<Blocked> 
     let mut stable =
         Vec::from_iter(inquiry.offsets(&all, OffsetAt::End, Isolation::ReadCommitted).await);
     stable.retain(|(of, stable)| ends.get(of).is_some_and(|end| stable < end));
-    limit(inquiry, &mut stable, "blocked partitions");
+    limit(inquiry, &mut stable, "partitions with an open transaction");
     let mut readable: Vec<_> = stable.iter().map(|(of, _)| of.clone()).collect();
     readable.retain(|of| context.may(Operation::Read, ResourceType::Topic, &of.topic));
     let producers =
@@ -153,5 +156,5 @@ fn blocked_table(context: &PageContext, blocked: &[Blocked], open: &Open) -> Mar
             }
         }
     };
-    scrolling_table("Partitions blocking consumers", &head, &body)
+    scrolling_table("Partitions with an open transaction", &head, &body)
 }

@@ -3,6 +3,7 @@
 //! The key of a field ends with its unit, for programs. A terminal moves the unit into the cell.
 
 use client::untrusted::printable;
+use client::wording::grouped;
 use protocol::ids::TimestampMs;
 use serde_json::Value;
 
@@ -10,7 +11,7 @@ use super::cell::Cell;
 use super::paint::{Tone, paint};
 use super::size;
 use super::states::tone_of;
-use super::units::{duration, grouped};
+use super::units::duration;
 
 /// A cell on a terminal.
 #[derive(Clone, Debug)]

@@ -54,14 +54,6 @@ fn bytes(bytes: u64) -> String {
     }
 }
 
-/// Formats a count with commas between the thousands.
-pub(super) fn grouped(count: u64) -> String {
-    match count {
-        ..1000 => count.to_string(),
-        _ => format!("{},{:03}", grouped(count / 1000), count % 1000),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,7 +1,9 @@
 //! The console, over plain HTTP.
 
 mod changes;
+mod clients;
 mod exposure;
+mod overview;
 mod queues;
 mod records;
 mod rights;

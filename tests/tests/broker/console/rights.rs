@@ -311,6 +311,7 @@ fn one_user_cannot_take_all_live_streams() {
         let is_refused = || ada.open(path).1.contains("429").then_some(());
         wait::until("a refusal", LIMIT, is_refused).expect(path);
     }
+    ada.sees("/topics/logs/download", "Too many at once");
     follow(&root);
     streams.pop();
     follow(&ada);

@@ -58,6 +58,7 @@ async fn a_stream_counts_every_committed_match_in_a_time_range_even_out_of_order
         let (last, _) = streamed(&visitor, &query);
         let chart = last["histogram"].as_str().expect("a chart");
         assert!(text(chart).contains("2 error 19 info"), "{chart}");
+        assert!(text(chart).contains("; the tallest has 2 records"), "{chart}");
         assert!(chart.contains("data-from=\"1970-01-01T00:01:40\""), "{chart}");
         assert!(chart.contains("00:01:40.000: 1 error, 1 info"), "{chart}");
         let mut paged = search(&visitor, &query).0;
@@ -164,6 +165,8 @@ async fn rows_have_levels_and_marks_and_a_click_changes_the_filter() {
     };
     assert_eq!(target("where=a%3D1+b%3D2&field=a&not=1"), "where=b%3D2%20a%21%3D1");
     assert_eq!(target("key=k&from=-1h&to=-1m&since=-15m"), "key=k&from=-15m");
+    assert_eq!(target("value=&where=a%3D1&from=&order="), "where=a%3D1");
+    assert_eq!(target("value=&where="), "/topics/t/records");
     let exact = target(&format!("field=message&is={}", escape("n=10; <b>done</b>")));
     visitor.sees(&format!("/topics/t/records?{exact}"), "1 shown of 4 scanned");
 }
