@@ -47,6 +47,8 @@ fn the_demo_has_history_and_lag_and_a_restart_neither_repeats_events_nor_leaves_
         group["members"] == 1 && group["lag"].as_i64() > Some(0) && group["pace"] == "reading"
     });
     laptop.run("sapwood topic consume demo-counts --read-committed -o start -n 1");
+    let errors = laptop.run("sapwood client list --errors");
+    assert!(!errors.contains("TOPIC_ALREADY_EXISTS"), "{errors}");
     demo.stop();
 
     let _dev = laptop.start("dev");

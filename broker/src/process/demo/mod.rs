@@ -18,6 +18,7 @@ use std::time::Duration;
 
 use client::address::Address;
 use client::admin::{Admin, NewTopic, Resource};
+use client::cluster::TopicSelection;
 use client::error::Error;
 use client::offsets::CommittedOffset;
 use futures::FutureExt;
@@ -97,8 +98,15 @@ async fn run(stage: &Stage) -> Result<(), Error> {
 
 /// Creates the topics, unless they exist from an earlier run. Fails with [`Error::Invalid`] if one of them is the user's own.
 async fn create_topics(stage: &Stage) -> Result<(), Error> {
-    let admin = Admin::new(stage.client("demo"));
+    let cluster = stage.client("demo");
+    // The list of clients would show an error for creating a topic that exists, or for naming one that does not.
+    let view = cluster.retrying(|| cluster.refresh(TopicSelection::All)).await?;
+    let admin = Admin::new(cluster);
     for (name, partitions) in [(LOGS, HOSTS.len() as i32), (COUNTS, 1)] {
+        if view.topics.contains_key(&topic(name)) {
+            check_origin(&admin, name).await?;
+            continue;
+        }
         let topic = NewTopic::new(name).partitions(partitions);
         let topic = LIMITS.iter().fold(topic, |topic, (key, value)| topic.config(*key, *value));
         for (_, created) in admin.create_topics(&[topic], false).await? {
