@@ -37,7 +37,7 @@ fn class(tone: Tone) -> &'static str {
     match tone {
         Tone::Bad => "critical",
         Tone::Warning => "degraded",
-        Tone::Good | Tone::Dim | Tone::Bold => "good",
+        Tone::Good | Tone::Dim | Tone::Bold | Tone::Command => "good",
     }
 }
 

@@ -24,6 +24,8 @@ pub enum Tone {
     Dim,
     /// It matters more than the text around it.
     Bold,
+    /// It is a command to run.
+    Command,
 }
 
 impl Tone {
@@ -36,6 +38,7 @@ impl Tone {
             Self::Bad => ("31", "39"),
             Self::Dim => ("2", "22"),
             Self::Bold => ("1", "22"),
+            Self::Command => ("1;34", "22;39"),
         }
     }
 }

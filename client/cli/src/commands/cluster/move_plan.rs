@@ -10,7 +10,7 @@ use protocol::placement::{DiskMove, Load, Move, Planner, balance_disks};
 
 use crate::commands::placement;
 use crate::failure::{Failure, Outcome};
-use crate::output::{Cell, Column, Listing, OutputArgs, counted, size};
+use crate::output::{Cell, Column, Listing, counted, size, table};
 
 /// The maximum number of moves between log directories in one request. Brokers reject requests that are too large.
 const DISK_MOVES_MAX: usize = 1_000;
@@ -127,7 +127,7 @@ impl<'a> Plan<'a> {
         let loads = loads_listing(&self.before, &self.planner.loads(), has_traffic);
         for listing in [moves_listing(&self.planner.moves()), disks, loads] {
             if !listing.is_empty() {
-                OutputArgs::default().print(out, &listing)?;
+                table(out, &listing)?;
                 writeln!(out)?;
             }
         }

@@ -69,10 +69,10 @@ fn paragraph(finding: &Finding) -> String {
     format!("{label}{text}{}", advice.unwrap_or_default())
 }
 
-/// Keeps each command in backticks in one piece, so that it can be copied.
+/// Colours each command in backticks, and keeps it in one piece so that it can be copied.
 fn with_commands(text: &str) -> String {
     let parts = text.split('`').enumerate().map(|(at, part)| match at % 2 {
-        1 => part.replace(' ', UNBROKEN_SPACE),
+        1 => paint(Tone::Command, &part.replace(' ', UNBROKEN_SPACE)),
         _ => part.to_owned(),
     });
     Vec::from_iter(parts).join("`")

@@ -13,7 +13,7 @@ use super::{Selection, require};
 use crate::brokers::BrokerArgs;
 use crate::confirm::ConfirmArgs;
 use crate::failure::{Failure, Outcome};
-use crate::output::{OutputArgs, counted};
+use crate::output::{counted, table};
 
 /// The arguments.
 #[derive(Debug, Args)]
@@ -53,7 +53,7 @@ impl Elect {
         }
         if self.unclean {
             let candidates = list(&admin, &view, &wanted).await;
-            OutputArgs::default().print(out, &candidates)?;
+            table(out, &candidates)?;
         }
         if self.confirm.dry_run {
             for of in &wanted {
