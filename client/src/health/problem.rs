@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use super::verdict::{Finding, Severity};
 use super::words;
-use crate::wording::NAMED_MAX;
+use crate::wording::{NAMED_MAX, grouped};
 
 /// A finding about one client, topic or group.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -118,7 +118,7 @@ fn merge(alike: &[Problem]) -> Finding {
     let others = Vec::from_iter(others.map(|it| it.finding.cause.as_str())).join(" ");
     Finding {
         severity: first.severity,
-        cause: format!("{} {}: {names}.", words::number(alike.len() as i64), kind.words().1),
+        cause: format!("{} {}: {names}.", grouped(alike.len() as u64), kind.words().1),
         advice: format!("{} {} {others}", first.cause, first.advice),
     }
 }

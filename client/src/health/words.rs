@@ -3,7 +3,7 @@
 use protocol::extension::ClientName;
 
 use crate::untrusted::{is_plain_word, printable};
-use crate::wording::shortened;
+use crate::wording::{grouped, shortened};
 
 /// The length after which a name is cut off, in bytes. A topic's name always fits.
 const NAME_BYTES_MAX: usize = 249;
@@ -52,16 +52,8 @@ pub(super) fn listed(names: &[&str]) -> String {
     format!("{} and {}", names.join(", "), last.strip_prefix("and ").unwrap_or(&last))
 }
 
-/// Returns a count with commas between the thousands.
-pub(super) fn number(count: i64) -> String {
-    match count {
-        ..1000 => count.to_string(),
-        _ => format!("{},{:03}", number(count / 1000), count % 1000),
-    }
-}
-
 pub(super) fn records(count: i64) -> String {
-    format!("{} record{}", number(count), if count == 1 { "" } else { "s" })
+    format!("{} record{}", grouped(count.unsigned_abs()), if count == 1 { "" } else { "s" })
 }
 
 /// Returns a duration in the largest unit of which it has at least two.
