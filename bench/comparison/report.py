@@ -48,7 +48,7 @@ def origin():
 
 
 def shown(value):
-    return f"{value:,.0f}" if value >= 1000 else f"{value:.3g}"
+    return f"{value:,.0f}" if value >= 999.5 else f"{value:.3g}"
 
 
 def summary(values):
