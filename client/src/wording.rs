@@ -30,7 +30,7 @@ pub fn counted(count: usize, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
-/// Words the records behind an open transaction, from the number of offsets after the last stable ones. Some of those may be markers.
+/// Describes the records behind an open transaction. `offsets` counts from the last stable offset, and may include markers.
 pub fn held_back(offsets: i64) -> String {
     let records = counted(usize::try_from(offsets).unwrap_or(0), "later record");
     format!("an open transaction holds back up to {records}")

@@ -22,7 +22,7 @@ const COLUMNS_MAX: usize = 12;
 pub(super) const NO_COLUMNS: &str = "-";
 /// The number of records from which the usual columns are chosen.
 pub(super) const SAMPLE: usize = 10;
-/// The size of the largest value among those records. Each usual name reads it again.
+/// The maximum size of a sampled value. The search for each column reads the value again.
 const SAMPLED_BYTES_MAX: usize = 64 << 10;
 
 /// The fields that choose the format.

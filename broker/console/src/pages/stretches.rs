@@ -65,7 +65,7 @@ impl Extents {
         };
         let longer =
             Vec::from_iter(self.stretches.iter().filter(is_longer).map(|it| it.partition.clone()));
-        // Those records may only be new. They are held back if they are still not stable.
+        // Those records may simply have arrived since. They are held back only if they are still not stable.
         let stable = inquiry.offsets(&longer, OffsetAt::End, Isolation::ReadCommitted).await;
         let counts = stable.iter().filter_map(|(of, end)| Some(written.get(of)?.get() - end.get()));
         counts.filter(|count| *count > 0).sum()

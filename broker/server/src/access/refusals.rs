@@ -65,7 +65,7 @@ const LASTING: [ErrorCode; 12] = [
     ErrorCode::NotEnoughReplicas,
 ];
 
-/// The errors of a join that neither a rebalance nor a new coordinator cures.
+/// The join errors that persist after a rebalance or a change of coordinator.
 const LASTING_IN_JOIN: [ErrorCode; 14] = [
     ErrorCode::InvalidSessionTimeout,
     ErrorCode::InconsistentGroupProtocol,
@@ -88,7 +88,7 @@ const LASTING_IN_JOIN: [ErrorCode; 14] = [
 pub(crate) struct Refusals {
     logins: Mutex<Table>,
     requests: Mutex<Table>,
-    /// Most of these end within seconds, and must not take the room of other refusals.
+    /// Most of these end within seconds, and must not crowd out other refusals.
     missing_topics: Mutex<Table>,
 }
 
@@ -142,7 +142,7 @@ impl Key {
 #[derive(Debug)]
 struct Series {
     meter: RhythmMeter,
-    /// The fault of the last invalid record. It may have numbers, so it is no part of the key.
+    /// The reason why the last record was invalid. The text varies between records, so it is not part of the key.
     fault: Option<String>,
     /// True if a client with this name has logged in since the series began.
     has_logged_in: bool,
@@ -265,7 +265,7 @@ impl Refusals {
         self.missing_topics.lock().note(address, Key::of(client, api, code, topic), now);
     }
 
-    /// Returns all refusals, except those for the lack of a topic that exists by now.
+    /// Returns all refusals, except those for a missing topic that has since been created.
     pub(crate) fn list(&self, image: &Image, now: Instant) -> Vec<Refusal> {
         let mut all = self.logins.lock().list(now);
         all.extend(self.requests.lock().list(now));
@@ -302,7 +302,7 @@ fn cut(name: &str) -> String {
 }
 
 impl Table {
-    /// Counts a refusal. Returns its series, unless there is no room for it.
+    /// Counts a refusal. Returns its series, or `None` if the table is full.
     fn note(&mut self, address: IpAddr, mut key: Key, now: Instant) -> Option<&mut Series> {
         self.sweep(now);
         let address = address.to_canonical();

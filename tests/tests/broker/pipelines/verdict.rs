@@ -143,7 +143,7 @@ fn a_topic_that_is_created_automatically_is_no_refusal() {
     let client = &mut RawClient::connect(pipeline.0.address());
     ask_for(client, "logs", true);
     let is_clear = || refused_topics(client).is_empty().then_some(());
-    wait::until("the new topic", LIMIT, is_clear).expect("there is no refusal");
+    wait::until("the new topic", LIMIT, is_clear).expect("the refusal clears");
 }
 
 #[test]

@@ -58,7 +58,7 @@ impl Doctor {
             None => self.output.print(out, &listing(&findings))?,
         }
         match findings.iter().filter(|finding| finding.verdict == Verdict::Error).count() {
-            // A script must not take a cluster for healthy that nobody has looked at.
+            // The command fails, so that a script does not mistake an unchecked cluster for a healthy one.
             0 if findings.iter().any(|finding| finding.check == RIGHTS) => {
                 Err(Failure::failed("some checks were left out")
                     .because("this user may not describe the cluster"))

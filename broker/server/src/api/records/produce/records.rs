@@ -34,7 +34,7 @@ pub(in crate::api) struct Refused {
 }
 
 impl Refused {
-    /// Returns the cause of INVALID_RECORD. The code has many, and few clients log the message.
+    /// Returns the cause of INVALID_RECORD. That error has many causes, and few clients log its message.
     pub(super) fn fault(&self) -> Option<&str> {
         let of_record = self.records.first().map(|it| it.message.as_str());
         of_record.or(self.message.as_deref()).filter(|_| self.code == ErrorCode::InvalidRecord)
