@@ -44,6 +44,31 @@ pub(crate) fn check(
             "Use SSL for a listener, or remove it",
         ));
     }
+    for listener in listeners {
+        check_general_keys(reader, listener, required);
+    }
+}
+
+/// Reports general keys that do not have the effect on this listener that they seem to have.
+fn check_general_keys(reader: &mut Reader<'_>, listener: &Listener, client_auth: ClientAuth) {
+    let Listener { name, protocol, tls: Some(tls), .. } = listener else { return };
+    let key = name.key("ssl.client.auth");
+    if protocol.uses_sasl() && client_auth != ClientAuth::None && !reader.is_set(&key) {
+        let why = format!("it does not apply to the SASL_SSL listener {name}, as in Kafka");
+        let remedy = format!("Set {key} to required or none");
+        let problem = Problem::error("ssl.client.auth", why, remedy);
+        reader.report(problem.with_severity(Severity::Warning));
+    }
+    // Kafka refuses this too. The text would replace the listener's own truststore.
+    let location = name.key("ssl.truststore.location");
+    let has_file = tls.ssl_truststore_location.as_ref().is_some_and(|path| !path.is_empty());
+    if has_file && reader.is_set(&location) && tls.ssl_truststore_certificates.is_some() {
+        reader.report(Problem::error(
+            location,
+            "ssl.truststore.certificates also applies to this listener",
+            "Set only one of them for each listener",
+        ));
+    }
 }
 
 /// Rejects controller listeners that other machines can use without a certificate. With an authorizer, all their peers
@@ -59,7 +84,7 @@ pub(crate) fn check_controllers(
     for listener in listeners.iter().filter(|one| one.for_controllers) {
         if listener.facts(true).warning().is_some() {
             let Listener { name, bind, .. } = listener;
-            let key = format!("listener.name.{}.ssl.client.auth", name.as_str().to_lowercase());
+            let key = name.key("ssl.client.auth");
             reader.report(Problem::error(
                 format!("listeners={name}://{bind}"),
                 "authorizer.class.name is set, but this controller listener does not authenticate its peers",
@@ -80,7 +105,12 @@ pub(crate) fn tls(
     name: &ListenerName,
     protocol: SecurityProtocol,
 ) -> Option<Tls> {
-    protocol.uses_tls().then(|| reader.for_listener(name, Tls::read))
+    let mut tls = protocol.uses_tls().then(|| reader.for_listener(name, Tls::read))?;
+    // Only a listener's own key asks clients with a login for a certificate too (KIP-684).
+    if protocol.uses_sasl() && !reader.is_set(&name.key("ssl.client.auth")) {
+        tls.ssl_client_auth = ClientAuth::None;
+    }
+    Some(tls)
 }
 
 /// Returns the TLS settings for connections to controllers. They also apply to a node that has no controller listener.

@@ -23,6 +23,11 @@ impl ListenerName {
     pub fn as_str(&self) -> &str {
         &self.0
     }
+
+    /// Returns the key that sets `general` for this listener.
+    pub(crate) fn key(&self, general: &str) -> String {
+        format!("listener.name.{}.{general}", self.0.to_ascii_lowercase())
+    }
 }
 
 impl fmt::Display for ListenerName {

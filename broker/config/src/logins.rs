@@ -195,11 +195,30 @@ fn read(
                 "Example: org.apache.kafka.common.security.plain.PlainLoginModule required username=\"broker\" password=\"a password\";",
             )
         })?;
+        if mechanism == Mechanism::Plain {
+            check_plain(reader, name, &jaas)?;
+        }
         logins.add(mechanism, &jaas);
     }
     #[cfg(feature = "gssapi")]
     logins.kerberos.read_rules(&sasl.sasl_kerberos_principal_to_local_rules)?;
     Ok(logins)
+}
+
+/// Rejects users that Kafka would not take from a JAAS line for PLAIN.
+fn check_plain(reader: &Reader<'_>, name: &ListenerName, jaas: &Jaas) -> Result<(), Problem> {
+    let key = name.key("plain.sasl.jaas.config");
+    if !jaas.options.keys().any(|option| option.starts_with("user_")) {
+        Ok(())
+    } else if !reader.is_set(&key) {
+        let why = "Kafka ignores its users unless the key names a listener and a mechanism";
+        Err(Problem::error("sasl.jaas.config", why, format!("Set {key} instead")))
+    } else if jaas.module.contains('.') && !jaas.module.ends_with(".PlainLoginModule") {
+        let remedy = "Use org.apache.kafka.common.security.plain.PlainLoginModule";
+        Err(Problem::error(key, "its login module is not the one for PLAIN", remedy))
+    } else {
+        Ok(())
+    }
 }
 
 /// Returns the mechanism with this name, if clients can use it.

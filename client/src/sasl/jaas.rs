@@ -66,6 +66,15 @@ impl Jaas {
         }
     }
 
+    /// Returns the line that [`Jaas::parse`] reads as this value. It reveals the passwords.
+    pub fn to_line(&self) -> String {
+        let option = |(name, value): (&String, &String)| {
+            format!(" {name}=\"{}\"", value.replace('\\', "\\\\").replace('"', "\\\""))
+        };
+        let options: Vec<String> = self.options.iter().map(option).collect();
+        format!("{} required{};", self.module, options.concat())
+    }
+
     /// Returns the value of an option.
     pub fn get(&self, name: &str) -> Option<&str> {
         self.options.get(name).map(String::as_str)
@@ -84,18 +93,35 @@ fn word(rest: &mut &str) -> String {
 /// Reads up to the next quotation mark that is not escaped.
 fn quoted_text(rest: &mut &str) -> Option<String> {
     let mut text = String::new();
-    let mut chars = rest.char_indices();
-    while let Some((at, c)) = chars.next() {
-        match c {
-            '"' => {
-                *rest = &rest[at + 1..];
-                return Some(text);
-            }
-            '\\' => text.push(chars.next()?.1),
-            c => text.push(c),
+    loop {
+        let (plain, after) = rest.split_at(rest.find(['"', '\\'])?);
+        text.push_str(plain);
+        *rest = &after[1..];
+        if after.starts_with('"') {
+            return Some(text);
         }
+        text.push(escaped(rest)?);
     }
-    None
+}
+
+/// Reads the part of an escape sequence after the backslash, by the rules of Java's `StreamTokenizer`.
+fn escaped(rest: &mut &str) -> Option<char> {
+    let first = rest.chars().next()?;
+    let longest = if first <= '3' { 3 } else { 2 };
+    let digits = rest.chars().take(longest).take_while(|c| c.is_digit(8)).count();
+    let (sequence, after) = rest.split_at(digits.max(first.len_utf8()));
+    *rest = after;
+    Some(match first {
+        '0'..='7' => char::from(u8::from_str_radix(sequence, 8).ok()?),
+        'a' => '\x07',
+        'b' => '\x08',
+        'f' => '\x0c',
+        'n' => '\n',
+        'r' => '\r',
+        't' => '\t',
+        'v' => '\x0b',
+        other => other,
+    })
 }
 
 #[cfg(test)]
@@ -109,6 +135,14 @@ mod tests {
         assert_eq!(jaas.module, "x.PlainLoginModule");
         let options = [("username", "a d\"a"), ("password", "plain"), ("user_bob", "b;=")];
         options.iter().for_each(|(name, value)| assert_eq!(jaas.get(name), Some(*value)));
+    }
+
+    #[test]
+    fn escape_sequences_mean_the_same_as_in_java() {
+        let jaas = Jaas::parse(r#"x.Module required password="\t\1011\477\\n\"\é";"#);
+        let jaas = jaas.expect("a good line");
+        assert_eq!(jaas.get("password"), Some("\tA1'7\\n\"é"));
+        assert_eq!(Jaas::parse(&jaas.to_line()), Ok(jaas));
     }
 
     #[test]

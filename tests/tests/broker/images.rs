@@ -2,13 +2,15 @@
 
 use std::fs;
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
 use protocol::messages::{
     DescribeClusterRequest, DescribeQuorumRequest, SaslAuthenticateRequest, SaslHandshakeRequest,
 };
+use sapwood_tests::authority::Authority;
+use sapwood_tests::fixtures::listeners::list;
 use sapwood_tests::process::{Child, CmdOutput, free_port, sapwood_command, wait};
 use sapwood_tests::raw_client::{RawClient, frame};
 use tempfile::TempDir;
@@ -225,6 +227,80 @@ fn a_jaas_file_in_kafka_opts_names_the_users() {
     container.assert_refused("its syntax is invalid");
     fs::remove_file(container.path("/jaas.conf")).expect("the file is removed");
     container.assert_refused("Mount the file there");
+}
+
+#[test]
+fn a_placeholder_in_a_jaas_file_is_a_system_property_and_never_the_password() {
+    let port = free_port();
+    let keys = format!(
+        "LISTENERS=SASL_PLAINTEXT://{}
+         INTER_BROKER_LISTENER_NAME=SASL_PLAINTEXT
+         SASL_ENABLED_MECHANISMS=PLAIN",
+        local(port)
+    );
+    let jaas = r#"KafkaServer { org.apache.kafka.common.security.plain.PlainLoginModule required
+        username="ada" password="h${of.ada}s" user_ada="h${of.ada}s"; };"#;
+    let container = Container::new("KAFKA_", &keys).file("/jaas.conf", jaas);
+    let file = container.path("/jaas.conf");
+    let option = format!("JMX_OPTS=-Djava.security.auth.login.config={}", file.display());
+    let container = container.with("KAFKA_", &option);
+    container.assert_refused("the placeholder ${of.ada} has no value");
+    let container = container
+        .with("", "JAVA_TOOL_OPTIONS=-Dof.ada=i\nKAFKA_OPTS=-Dof.ada=a -Dof.ada=er -Dof.adam=i");
+    let _broker = ready(container.spawn());
+    assert!(!creates_topic(port, "PLAIN", "ada", "h${of.ada}s"));
+    assert!(creates_topic(port, "PLAIN", "ada", "hers"));
+}
+
+#[test]
+fn bitnamis_variables_also_apply_beside_kafka_listeners() {
+    let authority = Authority::new("ours").expect("an authority");
+    let own = authority.sign("broker", &["127.0.0.1"]).expect("a certificate");
+    let read = |file: &Path| fs::read_to_string(file).expect("a file");
+    let address = local(free_port()).to_string();
+    let keys = format!("LISTENERS=SSL://{address}\nINTER_BROKER_LISTENER_NAME=SSL\nTLS_TYPE=PEM");
+    let ca = authority.certificate();
+    let container = Container::new("KAFKA_", &keys)
+        .file("/bitnami/kafka/config/certs/kafka.keystore.pem", &read(&own))
+        .file("/bitnami/kafka/config/certs/kafka.truststore.pem", &read(&ca));
+    container.assert_refused("Set KAFKA_TLS_CLIENT_AUTH");
+    let container = container.with("KAFKA_", "TLS_CLIENT_AUTH=required");
+    let _broker = ready(container.spawn());
+    let known = list(&address, &[("ssl.ca.location", &ca), ("ssl.keystore.location", &own)]);
+    assert_eq!(known.code, Some(0), "{known:?}");
+    let nobody = list(&address, &[("ssl.ca.location", &ca)]);
+    assert!(nobody.err.contains("a certificate is required"), "{nobody:?}");
+}
+
+#[test]
+fn a_security_setting_that_would_admit_other_clients_than_in_kafka_is_refused() {
+    const TLS: &str = "LISTENERS=SSL://:9093";
+    const SASL: &str = "LISTENERS=SASL_PLAINTEXT://:9092\nSASL_ENABLED_MECHANISMS=PLAIN";
+    for (listeners, variables, remedy) in [
+        (TLS, "TLS_CLIENT_AUTH=required\nSSL_CLIENT_AUTH=none", "Remove one of them"),
+        (TLS, "TLS_TYPO_CLIENT_AUTH=required", "Use the name of a listener"),
+        (TLS, "TLS_TYPE=P12", "Set it to JKS or PEM"),
+        (TLS, "OPTS=-Djavax.net.ssl.trustStore=ours.jks", "Set ssl.truststore.location instead"),
+        (TLS, "OPTS=-Djdk.tls.server.protocols=TLSv1.3", "Set ssl.enabled.protocols instead"),
+        (
+            TLS,
+            "SSL_TRUSTSTORE_CERTIFICATES=all\nLISTENER_NAME_SSL_SSL_TRUSTSTORE_LOCATION=few.pem",
+            "Set only one of them for each listener",
+        ),
+        (SASL, "INTER_BROKER_PASSWORD=theirs", "Set KAFKA_CLIENT_PASSWORDS"),
+        (
+            SASL,
+            "SASL_JAAS_CONFIG=PlainLoginModule required user_ada=hers;",
+            "Set listener.name.sasl_plaintext.plain.sasl.jaas.config instead",
+        ),
+        (
+            SASL,
+            "LISTENER_NAME_SASL__PLAINTEXT_PLAIN_SASL_JAAS_CONFIG=com.example.Ldap required user_ada=hers;",
+            "its login module is not the one for PLAIN",
+        ),
+    ] {
+        Container::new("KAFKA_", listeners).with("KAFKA_", variables).assert_refused(remedy);
+    }
 }
 
 #[test]

@@ -22,10 +22,6 @@ const PASSWORDS: [(&str, &str); 3] = [
     ("KAFKA_SSL_TRUSTSTORE_CREDENTIALS", "ssl.truststore.password"),
 ];
 
-pub(super) fn reads(variable: &str) -> bool {
-    STORES.iter().chain(&PASSWORDS).any(|(name, _)| *name == variable)
-}
-
 /// Sets the locations and passwords of the stores. A node without TLS may share these variables, but not the files.
 pub(super) fn keystores(image: &mut Translation<'_>) {
     if !image.listeners().values().any(|protocol| protocol.uses_tls()) {
@@ -37,7 +33,9 @@ pub(super) fn keystores(image: &mut Translation<'_>) {
             image.set(key, secrets.join(file).to_string_lossy(), variable);
         }
     }
-    let checks_clients = matches!(image.get("ssl.client.auth"), Some("required" | "requested"));
+    let checks_clients = image.listeners().keys().any(|name| {
+        matches!(image.get_for(name, "ssl.client.auth"), Some("required" | "requested"))
+    });
     for (variable, key) in PASSWORDS {
         // The images only need the trust store's password if clients are asked for certificates.
         let is_needed = checks_clients || key != "ssl.truststore.password";

@@ -1,32 +1,26 @@
 //! The conventions of `bitnami/kafka`, besides its prefix `KAFKA_CFG_`: variables for users and certificates, and some defaults.
 
-use std::fmt::Write;
+use std::collections::BTreeMap;
 
-use super::{Translation, listener_key};
-use crate::environment::{self, BITNAMI_PREFIX};
+use client::sasl::Jaas;
+
+use super::Translation;
+use super::security_variables::{self, Image};
+use crate::environment::{self, BITNAMI_PREFIX, SAPWOOD_PREFIX};
 use crate::layers::Origin;
 use crate::listeners::{ListenerName, SecurityProtocol};
 use crate::problem::Problem;
 
-/// The variables that this module reads. Each can also be given in a file, which `<variable>_FILE` names.
-const VARIABLES: [&str; 16] = [
-    "KAFKA_BROKER_PASSWORD",
-    "KAFKA_BROKER_USER",
-    "KAFKA_CERTIFICATE_PASSWORD",
+/// The variables that are neither keys nor about security. Each can also be given in a file, which `<variable>_FILE` names.
+const VARIABLES: [&str; 4] = [
     "KAFKA_CLIENT_LISTENER_NAME",
-    "KAFKA_CLIENT_PASSWORDS",
-    "KAFKA_CLIENT_USERS",
-    "KAFKA_CONTROLLER_PASSWORD",
-    "KAFKA_CONTROLLER_USER",
     "KAFKA_ENABLE_KRAFT",
     "KAFKA_INITIAL_CONTROLLERS",
-    "KAFKA_INTER_BROKER_PASSWORD",
-    "KAFKA_INTER_BROKER_USER",
     "KAFKA_KRAFT_CLUSTER_ID",
-    "KAFKA_TLS_CLIENT_AUTH",
-    "KAFKA_TLS_TRUSTSTORE",
-    "KAFKA_TLS_TYPE",
 ];
+
+/// The directories in which the image looks for stores.
+const CERTIFICATES: [&str; 2] = ["/bitnami/kafka/config/certs", "/opt/bitnami/kafka/config/certs"];
 
 /// The variables that are other names of keys.
 const ALIASES: [(&str, &str); 3] = [
@@ -52,7 +46,6 @@ type User = (String, String);
 
 pub(super) fn reads(variable: &str) -> bool {
     VARIABLES.contains(&variable.strip_suffix("_FILE").unwrap_or(variable))
-        || (variable.starts_with("KAFKA_TLS_") && variable.ends_with("_CLIENT_AUTH"))
 }
 
 /// Returns whether the variables were written for Bitnami's image. A stray `KAFKA_CFG_` variable must not enable its default users.
@@ -63,6 +56,31 @@ fn is_in_use(image: &Translation<'_>) -> bool {
         || ["KAFKA_CLIENT_USERS", "KAFKA_CLIENT_USERS_FILE"]
             .iter()
             .any(|name| image.variable(name).is_some())
+}
+
+/// Returns whether a security variable or the certificates of Bitnami's image are present. That image also accepts `KAFKA_LISTENERS`,
+/// so they may be meant for it, or be left over from it.
+fn has_security_conventions(image: &Translation<'_>) -> bool {
+    let is_bitnamis = |(name, value): &(String, String)| {
+        !value.is_empty() && security_variables::image_of(name) == Some(Image::Bitnami)
+    };
+    // With a mounted `server.properties`, the image does not configure the certificates.
+    let uses_certificates = image.root().is_some() && image.variable_of("listeners").is_some();
+    let has_files =
+        |dir: &str| image.path(dir).read_dir().is_ok_and(|mut files| files.next().is_some());
+    image.environment.iter().any(is_bitnamis)
+        || uses_certificates && CERTIFICATES.into_iter().any(has_files)
+}
+
+/// Returns a default that the other images do not have. Refuses to guess if the variables may have been written for one of them.
+fn own_default(image: &mut Translation<'_>, variable: &str, value: &str) -> Option<String> {
+    if is_in_use(image) {
+        return Some(value.into());
+    }
+    let why =
+        "it is not set, and the settings mix conventions of images whose defaults for it differ";
+    image.problems.push(Problem::error(variable, why, format!("Set {variable}")));
+    None
 }
 
 /// Returns the value of a variable, or the content of the file that `<variable>_FILE` names.
@@ -114,23 +132,14 @@ pub(super) fn defaults(image: &mut Translation<'_>) {
 
 /// Sets the certificates and the users. A mounted JAAS file replaces the users for PLAIN.
 pub(super) fn security(image: &mut Translation<'_>, has_jaas_file: bool) {
-    if !is_in_use(image) {
+    if !is_in_use(image) && !has_security_conventions(image) {
         return;
     }
     let listeners = image.listeners();
     if listeners.values().any(|protocol| protocol.uses_tls()) {
         certificates(image);
-    }
-    for (name, protocol) in &listeners {
-        let own = secret(image, &format!("KAFKA_TLS_{name}_CLIENT_AUTH"));
-        // In Kafka, the general `ssl.client.auth` does not apply to SASL_SSL (KIP-684).
-        let is_general =
-            *protocol == SecurityProtocol::Ssl && image.get("ssl.client.auth").is_none();
-        let general =
-            is_general.then(|| secret(image, "KAFKA_TLS_CLIENT_AUTH").unwrap_or("required".into()));
-        if let Some(value) = own.or(general) {
-            image.set_default(&listener_key(name, "ssl.client.auth"), value, Origin::Image);
-        }
+        check_listener_variables(image);
+        client_auth(image, &listeners);
     }
     if listeners.values().any(|protocol| protocol.uses_sasl()) {
         let names =
@@ -139,11 +148,69 @@ pub(super) fn security(image: &mut Translation<'_>, has_jaas_file: bool) {
     }
 }
 
+/// Sets `ssl.client.auth` of the listeners.
+fn client_auth(image: &mut Translation<'_>, listeners: &BTreeMap<ListenerName, SecurityProtocol>) {
+    const KEY: &str = "ssl.client.auth";
+    const VARIABLE: &str = "KAFKA_TLS_CLIENT_AUTH";
+    // The general key does not apply to SASL_SSL (KIP-684).
+    let has_ssl = listeners.values().any(|protocol| *protocol == SecurityProtocol::Ssl);
+    if let Some(value) = secret(image, VARIABLE).filter(|_| has_ssl) {
+        set_unless_contradicted(image, KEY, &value, VARIABLE);
+    }
+    for (name, protocol) in listeners {
+        let key = name.key(KEY);
+        let variable = format!("KAFKA_TLS_{name}_CLIENT_AUTH");
+        if let Some(value) = secret(image, &variable) {
+            set_unless_contradicted(image, &key, &value, &variable);
+        }
+        let is_open = *protocol == SecurityProtocol::Ssl && image.get_for(name, KEY).is_none();
+        if is_open && let Some(value) = own_default(image, VARIABLE, "required") {
+            image.set_default(&key, value, Origin::Image);
+        }
+    }
+}
+
+/// Sets a key, unless it is set. Refuses another value from a variable that only the other images obey.
+fn set_unless_contradicted(image: &mut Translation<'_>, key: &str, value: &str, variable: &str) {
+    let is_foreign =
+        |name: &&str| !name.starts_with(BITNAMI_PREFIX) && !name.starts_with(SAPWOOD_PREFIX);
+    let other = image.variable_of(key).filter(is_foreign);
+    if let Some(other) = other.filter(|_| image.get(key) != Some(value.trim())) {
+        let why = format!("{other} and {variable} give it different values");
+        image.problems.push(Problem::error(key, why, "Remove one of them"));
+    }
+    image.set_default(key, value, Origin::Environment(variable.into()));
+}
+
+/// Refuses `KAFKA_TLS_<listener>_CLIENT_AUTH` for an unknown listener, because the one that was meant would stay open.
+fn check_listener_variables(image: &mut Translation<'_>) {
+    let listeners = image.listeners();
+    // Nodes with different roles often share their variables, so a listener in the map may belong to another node.
+    let map = image.get("listener.security.protocol.map").unwrap_or_default();
+    let mapped = map.split(',').filter_map(|pair| pair.split_once(':'));
+    let known: Vec<ListenerName> =
+        mapped.map(|(name, _)| ListenerName::new(name)).chain(listeners.into_keys()).collect();
+    for (variable, _) in image.environment.iter().filter(|(_, value)| !value.is_empty()) {
+        let rest = variable.trim_end_matches("_FILE").strip_prefix("KAFKA_TLS_");
+        let Some(name) = rest.and_then(|rest| rest.strip_suffix("_CLIENT_AUTH")) else { continue };
+        if !known.iter().any(|one| one.as_str() == name) {
+            let why = format!("there is no listener {name}");
+            let remedy = "Use the name of a listener, in upper case";
+            image.problems.push(Problem::error(variable, why, remedy));
+        }
+    }
+}
+
 fn certificates(image: &mut Translation<'_>) {
-    let is_pem =
-        secret(image, "KAFKA_TLS_TYPE").is_some_and(|kind| kind.eq_ignore_ascii_case("PEM"));
+    let format = secret(image, "KAFKA_TLS_TYPE").unwrap_or("JKS".into());
+    let is_pem = format.eq_ignore_ascii_case("PEM");
+    if !is_pem && !format.eq_ignore_ascii_case("JKS") {
+        let why = "Bitnami's image has no such format";
+        let what = format!("KAFKA_TLS_TYPE={format}");
+        image.problems.push(Problem::error(what, why, "Set it to JKS or PEM"));
+    }
     let kind = if is_pem { "pem" } else { "jks" };
-    if let Some(path) = image.variable("KAFKA_TLS_TRUSTSTORE_FILE") {
+    if let Some(path) = secret(image, "KAFKA_TLS_TRUSTSTORE_FILE") {
         image.set_default("ssl.truststore.location", path, Origin::Image);
     }
     for (key, file) in [
@@ -151,8 +218,8 @@ fn certificates(image: &mut Translation<'_>) {
         ("ssl.truststore.location", format!("kafka.truststore.{kind}")),
         ("ssl.key.location", "kafka.keystore.key".into()),
     ] {
-        let dirs = ["/bitnami/kafka/config/certs", "/opt/bitnami/kafka/config/certs"];
-        let found = dirs.iter().map(|dir| image.path(dir).join(&file)).find(|path| path.exists());
+        let found =
+            CERTIFICATES.iter().map(|dir| image.path(dir).join(&file)).find(|path| path.exists());
         if let Some(path) = found.filter(|_| is_pem || key != "ssl.key.location") {
             image.set_default(key, path.to_string_lossy(), Origin::Image);
         }
@@ -189,11 +256,7 @@ fn users<'a>(
         let (own, mut accepted) = if image.controller_listeners().any(|one| one == *name) {
             let mechanism =
                 image.get("sasl.mechanism.controller.protocol").unwrap_or("PLAIN").to_owned();
-            image.set_default(
-                &listener_key(name, "sasl.enabled.mechanisms"),
-                mechanism,
-                Origin::Image,
-            );
+            image.set_default(&name.key("sasl.enabled.mechanisms"), mechanism, Origin::Image);
             (node_user(image, "CONTROLLER", "controller_user", has_own), Vec::new())
         } else if *name
             == ListenerName::new(image.get("inter.broker.listener.name").unwrap_or("INTERNAL"))
@@ -211,7 +274,7 @@ fn users<'a>(
         for mechanism in
             ["plain", "scram-sha-256", "scram-sha-512"].into_iter().filter(|_| !has_jaas_file)
         {
-            let key = listener_key(name, &format!("{mechanism}.sasl.jaas.config"));
+            let key = name.key(&format!("{mechanism}.sasl.jaas.config"));
             image.set_default(&key, jaas_line(own.as_ref(), &accepted), Origin::Image);
         }
     }
@@ -258,9 +321,10 @@ fn default_password(image: &mut Translation<'_>, variable: &str, has_own: bool) 
     if has_own {
         return None;
     }
+    let password = own_default(image, variable, DEFAULT_PASSWORD)?;
     let why = "it is not set, so the published default of Bitnami's image applies";
     image.warn(Problem::error(variable, why, "Set it before anyone else can reach this broker"));
-    Some(DEFAULT_PASSWORD.into())
+    Some(password)
 }
 
 fn jaas_line(own: Option<&User>, accepted: &[User]) -> String {
@@ -268,9 +332,6 @@ fn jaas_line(own: Option<&User>, accepted: &[User]) -> String {
         .into_iter()
         .flat_map(|(name, password)| [("username".into(), name), ("password".into(), password)]);
     let accepted = accepted.iter().map(|(name, password)| (format!("user_{name}"), password));
-    let mut line = "LoginModule required".to_owned();
-    for (option, value) in own.chain(accepted) {
-        let _ = write!(line, " {option}=\"{}\"", value.replace('\\', "\\\\").replace('"', "\\\""));
-    }
-    line + ";"
+    let options = own.chain(accepted).map(|(option, value)| (option, value.clone())).collect();
+    Jaas { module: "PlainLoginModule".into(), options }.to_line()
 }

@@ -7,20 +7,11 @@ use std::path::PathBuf;
 
 use client::sasl::Jaas;
 
-use super::{Translation, listener_key};
+use super::{Translation, java_options};
 use crate::layers::Origin;
 use crate::problem::Problem;
 
-const PROPERTY: &str = "-Djava.security.auth.login.config=";
-
-/// The variables with options for the JVM.
-pub(super) const OPTIONS: [&str; 5] = [
-    "KAFKA_OPTS",
-    "EXTRA_ARGS",
-    "KAFKA_JVM_PERFORMANCE_OPTS",
-    "KAFKA_HEAP_OPTS",
-    "JAVA_TOOL_OPTIONS",
-];
+const PROPERTY: &str = "java.security.auth.login.config";
 
 /// The files that Bitnami's image uses without that property.
 const BITNAMI_FILES: [&str; 2] =
@@ -53,30 +44,46 @@ pub(super) fn read(image: &mut Translation<'_>) -> bool {
     for name in listeners.keys() {
         image.reject_stored_users(name);
         let own = sections.get(&format!("{}.KafkaServer", name.as_str().to_ascii_lowercase()));
-        for (module, line) in own.or_else(|| sections.get("KafkaServer")).into_iter().flatten() {
+        for entry in own.or_else(|| sections.get("KafkaServer")).into_iter().flatten() {
+            let module = &entry.module;
             let Some((_, mechanisms)) = MODULES.iter().find(|(class, _)| module.ends_with(class))
             else {
                 let why = format!("Sapwood cannot load the Java class {module}");
                 image.problems.push(refuse(why, "Use one of Kafka's own login modules"));
                 continue;
             };
+            let line = match expanded(image, entry) {
+                Ok(entry) => entry.to_line(),
+                Err(property) => {
+                    let why = format!("the placeholder ${{{property}}} has no value");
+                    let remedy = "Add -DNAME=VALUE to KAFKA_OPTS, without quotation marks, or write the value in the file";
+                    image.problems.push(refuse(why, remedy));
+                    continue;
+                }
+            };
             for mechanism in *mechanisms {
-                let key = listener_key(name, &format!("{mechanism}.sasl.jaas.config"));
-                image.set_default(&key, line, Origin::Environment(variable.into()));
+                let key = name.key(&format!("{mechanism}.sasl.jaas.config"));
+                image.set_default(&key, &line, Origin::Environment(variable.into()));
             }
         }
     }
     true
 }
 
+/// Replaces the placeholders in the values of an entry. The error is a system property that has no value.
+fn expanded<'e>(image: &Translation<'_>, entry: &'e Jaas) -> Result<Jaas, &'e str> {
+    let mut options = BTreeMap::new();
+    for (name, value) in &entry.options {
+        options.insert(name.clone(), java_options::expand(image, value)?);
+    }
+    Ok(Jaas { module: entry.module.clone(), options })
+}
+
 /// Returns the file, and the variable that names it.
 fn find(image: &Translation<'_>) -> Option<(PathBuf, &'static str)> {
     let mounted = BITNAMI_FILES.iter().map(|path| image.path(path)).find(|path| path.exists());
-    let named = OPTIONS.into_iter().find_map(|variable| {
-        let words =
-            image.variable(variable)?.split_whitespace().map(|word| word.trim_matches(['"', '\'']));
-        let path = words.rev().find_map(|word| word.strip_prefix(PROPERTY))?;
-        Some((path.trim_start_matches(['=', '"', '\'']).trim_start_matches("file:"), variable))
+    let named = java_options::property(image, PROPERTY).map(|(path, variable)| {
+        (path.trim_matches(['=', '"', '\'']).trim_start_matches("file:"), variable)
     });
     // Older releases of Bitnami's image created their file from variables, and Compose files still name it.
     let named = named.filter(|(path, _)| !BITNAMI_FILES.contains(path));
@@ -84,8 +91,8 @@ fn find(image: &Translation<'_>) -> Option<(PathBuf, &'static str)> {
     named.or_else(|| Some((mounted.filter(|_| image.root().is_some())?, "KAFKA_OPTS")))
 }
 
-/// Returns the entries of each section, as the class of the login module and the whole entry. `None` if the syntax is invalid.
-fn parse(text: &str) -> Option<BTreeMap<String, Vec<(String, String)>>> {
+/// Returns the entries of each section. `None` if the syntax is invalid.
+fn parse(text: &str) -> Option<BTreeMap<String, Vec<Jaas>>> {
     let mut sections = BTreeMap::new();
     let (mut rest, mut pending) = (text, String::new());
     let mut open: Option<(String, Vec<_>)> = None;
@@ -99,7 +106,7 @@ fn parse(text: &str) -> Option<BTreeMap<String, Vec<(String, String)>>> {
             }
             (';', Some((_, entries))) => {
                 let line = std::mem::take(&mut pending).trim().to_owned() + ";";
-                entries.push((Jaas::parse(&line).ok()?.module, line));
+                entries.push(Jaas::parse(&line).ok()?);
             }
             ('}', Some(_)) if pending.trim().is_empty() => sections.extend(open.take()),
             (';', None) if pending.trim().is_empty() => {}

@@ -9,7 +9,9 @@ mod apache;
 mod bitnami;
 mod data_dir;
 mod jaas_file;
+mod java_options;
 pub(crate) mod refusals;
+mod security_variables;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -37,7 +39,7 @@ const MOUNTED_FILES: [&str; 7] = [
 
 /// Returns whether this module reads the variable, which is then not a key.
 pub(crate) fn reads(variable: &str) -> bool {
-    variable == ROOT || apache::reads(variable) || bitnami::reads(variable)
+    variable == ROOT || security_variables::image_of(variable).is_some() || bitnami::reads(variable)
 }
 
 /// Returns the root directory of the image that the process runs in, if it runs in one.
@@ -83,10 +85,10 @@ impl<'a> Translation<'a> {
             apache::cluster_id(self);
             refusals::check_mounted_files(self);
         }
-        refusals::check_java_options(self);
         bitnami::defaults(self);
         let has_jaas_file = jaas_file::read(self);
         bitnami::security(self, has_jaas_file);
+        refusals::check_java_options(self);
         data_dir::choose(self, data_directory);
     }
 
@@ -107,6 +109,11 @@ impl<'a> Translation<'a> {
 
     fn get(&self, key: &str) -> Option<&str> {
         self.settings.get(key).map(|setting| setting.text.trim())
+    }
+
+    /// Returns the value of a key for a listener: its own, or else the general one.
+    fn get_for(&self, listener: &ListenerName, key: &str) -> Option<&str> {
+        self.get(&listener.key(key)).or_else(|| self.get(key))
     }
 
     /// Returns the variable that has set a key.
@@ -136,7 +143,7 @@ impl<'a> Translation<'a> {
     fn reject_stored_users(&mut self, listener: &ListenerName) {
         const KEY: &str = "sasl.plain.stored.users.enable";
         if self.get(KEY).is_none() {
-            self.set_default(&listener_key(listener, KEY), "false", Origin::Image);
+            self.set_default(&listener.key(KEY), "false", Origin::Image);
         }
     }
 
@@ -203,9 +210,4 @@ impl<'a> Translation<'a> {
             }
         }
     }
-}
-
-/// Returns the key that sets `key` for one listener.
-fn listener_key(name: &ListenerName, key: &str) -> String {
-    format!("listener.name.{}.{key}", name.as_str().to_ascii_lowercase())
 }

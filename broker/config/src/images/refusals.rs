@@ -1,6 +1,6 @@
 //! Inputs that the broker refuses, because it could not give them the effect that they have in Kafka.
 
-use super::{Translation, jaas_file, mounted_files};
+use super::{Translation, java_options, mounted_files};
 use crate::environment::KAFKA_PREFIX;
 use crate::layers::{Origin, StaticValue};
 use crate::problem::Problem;
@@ -14,6 +14,13 @@ const CLUSTER_KEYS: [&str; 6] =
 
 /// Options that make the JVM reject revoked certificates.
 const REVOCATION_OPTIONS: [&str; 2] = ["checkRevocation=true", "enableCRLDP=true"];
+
+/// System properties that restrict TLS, with the keys that replace them.
+const TLS_PROPERTIES: [(&str, &str); 3] = [
+    ("javax.net.ssl.trustStore", "ssl.truststore.location"),
+    ("jdk.tls.server.cipherSuites", "ssl.cipher.suites"),
+    ("jdk.tls.server.protocols", "ssl.enabled.protocols"),
+];
 
 /// Refuses a variable that replaces an important setting, if Kafka might ignore that variable.
 /// Bitnami's image and `kafka-server-start.sh` (`is_kafkas_script`) prefer the file.
@@ -57,7 +64,7 @@ pub(super) fn check_mounted_files(image: &mut Translation<'_>) {
 
 /// Refuses options for the JVM without which the broker would admit more clients.
 pub(super) fn check_java_options(image: &mut Translation<'_>) {
-    for variable in jaas_file::OPTIONS {
+    for variable in java_options::VARIABLES {
         let options = image.variable(variable).unwrap_or_default();
         for option in REVOCATION_OPTIONS.iter().filter(|option| options.contains(**option)) {
             image.problems.push(Problem::error(
@@ -65,6 +72,20 @@ pub(super) fn check_java_options(image: &mut Translation<'_>) {
                 "Sapwood does not check whether a certificate is revoked",
                 "Remove the option, and deny revoked principals with ACLs",
             ));
+        }
+    }
+    check_tls_properties(image);
+}
+
+fn check_tls_properties(image: &mut Translation<'_>) {
+    let mut listeners = image.listeners();
+    listeners.retain(|_, protocol| protocol.uses_tls());
+    for (property, key) in TLS_PROPERTIES {
+        let Some((_, variable)) = java_options::property(image, property) else { continue };
+        if listeners.keys().any(|name| image.get_for(name, key).is_none()) {
+            let why = "Sapwood has no JVM, so its TLS listeners would ignore this option";
+            let remedy = format!("Set {key} instead");
+            image.problems.push(Problem::error(format!("-D{property} in {variable}"), why, remedy));
         }
     }
 }

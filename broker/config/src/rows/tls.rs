@@ -53,6 +53,7 @@ section! {
     ssl_truststore_certificates: Option<Secret> = "ssl.truststore.certificates", null, Check::Any, READ_ONLY;
     /// The client authentication mode. `required`: clients must present a certificate signed by a trusted CA. `requested`: they can
     /// present one. `none`: they are not asked for one.
+    /// On a `SASL_SSL` listener, only `listener.name.<name>.ssl.client.auth` applies, as in Kafka.
     ssl_client_auth: ClientAuth = "ssl.client.auth", "none", Check::OneOf(&["required", "requested", "none"]), READ_ONLY;
     /// The rules that map the distinguished name of a client certificate to a user name, such as `RULE:^CN=(.*?),.*$/$1/L,DEFAULT`, as in
     /// Kafka (KIP-371).
