@@ -1,5 +1,6 @@
 //! Code shared by the tests of the whole product. The tests themselves are in `tests/`.
 
+pub mod admission;
 pub mod authority;
 pub mod examples;
 pub mod fixtures;

@@ -130,6 +130,15 @@ fn explained(error: &Error) -> String {
         {
             Unreadable::OldCertificate.to_string()
         }
+        Error::InvalidCertificate(Bad::Other(cause))
+            if cause.to_string().contains("CaUsedAsEndEntity") =>
+        {
+            "its certificate is an authority's (CA:TRUE), but is not itself in the truststore"
+                .into()
+        }
+        Error::InvalidCertificate(Bad::InvalidPurpose | Bad::InvalidPurposeContext { .. }) => {
+            "the key usage of its certificate, or of an issuer, does not allow this role".into()
+        }
         Error::InvalidCertificate(Bad::NotValidForName | Bad::NotValidForNameContext { .. }) => {
             "its certificate is for another host".into()
         }

@@ -2,6 +2,7 @@
 //!
 //! - A peer that presents exactly one of these certificates is admitted, whatever its issuer, purpose and dates are.
 //! - Any other peer needs a chain to one of them that is an authority. rustls alone would let every trusted certificate sign others.
+//! - The key usage of each certificate in that chain must allow its role. rustls alone checks only the extended key usage.
 
 use std::sync::Arc;
 
@@ -19,7 +20,11 @@ use rustls::{
 };
 use x509_cert::der::Decode;
 use x509_cert::ext::pkix::{BasicConstraints, KeyUsage};
+use x509_cert::spki::ObjectIdentifier;
 use x509_cert::{Certificate, Version};
+
+/// The extension `nsCertType`, which many guides for OpenSSL still add.
+const NETSCAPE_TYPE: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.16.840.1.113730.1.1");
 
 /// The trusted certificates.
 #[derive(Debug)]
@@ -86,6 +91,25 @@ fn may_sign(certificate: &CertificateDer<'_>) -> bool {
         || is_authority && usage.is_none_or(|(_, it)| it.key_cert_sign())
 }
 
+/// Returns the certificates from a peer that may be links of its chain.
+fn signers<'a>(intermediates: &[CertificateDer<'a>]) -> Vec<CertificateDer<'a>> {
+    intermediates.iter().filter(|it| may_sign(it)).cloned().collect()
+}
+
+/// Checks that neither the key usage nor the Netscape type of a certificate excludes its use by a client.
+fn check_client_usage(certificate: &CertificateDer<'_>) -> Result<(), CertificateError> {
+    let certificate =
+        Certificate::from_der(certificate).map_err(|_| CertificateError::BadEncoding)?;
+    let fields = certificate.tbs_certificate();
+    let usage = fields.get_extension::<KeyUsage>().map_err(|_| CertificateError::BadEncoding)?;
+    let netscape = fields.extensions().into_iter().flatten().find(|it| it.extn_id == NETSCAPE_TYPE);
+    // The first bit stands for clients. It follows the tag, the length and the number of unused bits.
+    let is_for_clients = netscape
+        .is_none_or(|it| it.extn_value.as_bytes().get(3).is_some_and(|bits| bits & 0x80 != 0));
+    let may_log_in = is_for_clients && usage.is_none_or(|(_, it)| it.digital_signature());
+    if may_log_in { Ok(()) } else { Err(CertificateError::InvalidPurpose) }
+}
+
 /// Implements the methods that both verifiers have. They check that the peer has the key of its certificate.
 macro_rules! verify_signatures {
     () => {
@@ -138,7 +162,11 @@ impl ClientCertVerifier for Clients {
     ) -> Result<ClientCertVerified, Error> {
         match &self.chains {
             _ if self.trust.contains(own) => Ok(ClientCertVerified::assertion()),
-            Some(chains) => chains.verify_client_cert(own, intermediates, now),
+            Some(chains) => {
+                let verified = chains.verify_client_cert(own, &signers(intermediates), now)?;
+                check_client_usage(own)?;
+                Ok(verified)
+            }
             None => Err(CertificateError::UnknownIssuer.into()),
         }
     }
@@ -167,7 +195,7 @@ impl ServerCertVerifier for Servers {
             verify_server_cert_signed_by_trust_anchor(
                 &parsed,
                 authorities,
-                intermediates,
+                &signers(intermediates),
                 now,
                 algorithms.all,
             )?;

@@ -1,5 +1,6 @@
 //! TLS and authentication, with common clients and among brokers.
 
+mod admission;
 mod certificates;
 mod doctor;
 mod quotas;

@@ -1,0 +1,143 @@
+//! The certificates of the matrix, and Kafka's verdicts on them.
+
+use std::collections::BTreeMap;
+
+use rcgen::ExtendedKeyUsagePurpose::{Any, ClientAuth, ServerAuth};
+use rcgen::KeyUsagePurpose::{DigitalSignature, KeyEncipherment};
+use rcgen::{BasicConstraints, CertificateParams, CustomExtension, IsCa, date_time_ymd};
+
+use super::Peer;
+
+/// A property of a certificate.
+type Trait = fn(&mut CertificateParams);
+
+/// Each certificate with its issuer and its properties. An issuer comes before those that it signs.
+const CERTIFICATES: &[(&str, Option<&str>, &[Trait])] = &[
+    ("root", None, &[authority]),
+    ("stranger", None, &[authority]),
+    ("old-root", None, &[authority, expired]),
+    ("short-root", None, &[|it| it.is_ca = IsCa::Ca(BasicConstraints::Constrained(0))]),
+    ("signless-root", None, &[authority, only_for_handshakes]),
+    ("middle", Some("root"), &[authority]),
+    ("old-middle", Some("root"), &[authority, expired]),
+    ("signless-middle", Some("root"), &[authority, only_for_handshakes]),
+    ("server-middle", Some("root"), &[authority, only_for_servers]),
+    ("long-middle", Some("short-root"), &[authority]),
+    ("leaf", Some("root"), &[]),
+    ("self-signed", None, &[]),
+    ("expired", Some("root"), &[expired]),
+    ("future", Some("root"), &[|it| it.not_before = date_time_ymd(4000, 1, 1)]),
+    ("for-clients", Some("root"), &[only_for_clients, only_for_handshakes]),
+    ("for-servers", Some("root"), &[only_for_servers]),
+    ("for-anything", Some("root"), &[|it| it.extended_key_usages = vec![Any]]),
+    ("signless", Some("root"), &[|it| it.key_usages = vec![KeyEncipherment]]),
+    ("netscape-client", Some("root"), &[|it| netscape_type(it, [7, 0x80])]),
+    ("netscape-server", Some("root"), &[|it| netscape_type(it, [6, 0x40])]),
+    ("critical", Some("root"), &[unknown_critical_extension]),
+    ("of-stranger", Some("stranger"), &[]),
+    ("of-old-root", Some("old-root"), &[]),
+    ("of-signless-root", Some("signless-root"), &[]),
+    ("of-middle", Some("middle"), &[]),
+    ("of-old-middle", Some("old-middle"), &[]),
+    ("of-signless-middle", Some("signless-middle"), &[]),
+    ("of-server-middle", Some("server-middle"), &[]),
+    ("of-long-middle", Some("long-middle"), &[]),
+    ("of-leaf", Some("leaf"), &[]),
+    (UNCHAINED, Some("middle"), &[]),
+];
+
+/// The client that does not send the certificates of its issuers.
+const UNCHAINED: &str = "unchained";
+
+/// A shape of trust. Each list has names of certificates, separated by spaces.
+#[derive(Debug)]
+pub(super) struct Shape {
+    /// The key entries of the truststore.
+    pub(super) keys: &'static str,
+    /// The certificate entries of the truststore.
+    pub(super) trusted: &'static str,
+    /// The clients that Kafka admits.
+    pub(super) admitted: &'static str,
+    /// Those of them that Sapwood rejects, as docs/operating/security.md says.
+    pub(super) stricter: &'static str,
+}
+
+impl Shape {
+    const fn trusting(trusted: &'static str, admitted: &'static str) -> Self {
+        Self { keys: "", trusted, admitted, stricter: "" }
+    }
+}
+
+/// The shapes. The first is that of the general truststore.
+pub(super) static SHAPES: [Shape; 6] = [
+    Shape {
+        keys: "",
+        trusted: "root",
+        admitted: "root middle leaf for-clients for-anything netscape-client of-middle of-server-middle",
+        stricter: "middle for-anything of-server-middle",
+    },
+    Shape::trusting("middle", "middle of-middle unchained"),
+    Shape::trusting(
+        "leaf self-signed expired for-servers signless",
+        "leaf self-signed expired for-servers signless",
+    ),
+    Shape::trusting("old-root short-root signless-root", "of-old-root of-long-middle"),
+    Shape::trusting("old-middle signless-middle server-middle", "of-old-middle of-server-middle"),
+    Shape { keys: "leaf", trusted: "", admitted: "leaf", stricter: "" },
+];
+
+/// Creates the keys and certificates, by name.
+pub(super) fn create() -> BTreeMap<&'static str, Peer> {
+    let mut peers: BTreeMap<&'static str, Peer> = BTreeMap::new();
+    for &(name, issuer, traits) in CERTIFICATES {
+        let mut peer = Peer::new(name, issuer.map(|issuer| &peers[issuer]), |params| {
+            for add in traits {
+                add(params);
+            }
+        });
+        if name == UNCHAINED {
+            peer.chain.truncate(1);
+        }
+        peers.insert(name, peer);
+    }
+    peers
+}
+
+/// Returns the certificates that clients present: all but the variants of authorities.
+pub(super) fn of_clients() -> impl Iterator<Item = &'static str> {
+    let is_variant = |name: &str| name.ends_with("-root") || name.ends_with("-middle");
+    let names = CERTIFICATES.iter().map(|(name, ..)| *name);
+    names.filter(move |name| name.starts_with("of-") || !is_variant(name))
+}
+
+fn authority(params: &mut CertificateParams) {
+    params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+}
+
+fn expired(params: &mut CertificateParams) {
+    params.not_after = date_time_ymd(2020, 1, 1);
+}
+
+fn only_for_handshakes(params: &mut CertificateParams) {
+    params.key_usages = vec![DigitalSignature];
+}
+
+fn only_for_clients(params: &mut CertificateParams) {
+    params.extended_key_usages = vec![ClientAuth];
+}
+
+fn only_for_servers(params: &mut CertificateParams) {
+    params.extended_key_usages = vec![ServerAuth];
+}
+
+/// Adds `nsCertType`, whose bit string consists of the number of unused bits and the bits.
+fn netscape_type(params: &mut CertificateParams, [unused, bits]: [u8; 2]) {
+    let id = [2, 16, 840, 1, 113_730, 1, 1];
+    params.custom_extensions.push(CustomExtension::from_oid_content(&id, vec![3, 2, unused, bits]));
+}
+
+fn unknown_critical_extension(params: &mut CertificateParams) {
+    let mut extension = CustomExtension::from_oid_content(&[1, 2, 3, 4], vec![5, 0]);
+    extension.set_criticality(true);
+    params.custom_extensions.push(extension);
+}

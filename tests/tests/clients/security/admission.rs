@@ -1,0 +1,12 @@
+//! The expectations of the matrix of admission are the verdicts of a live Kafka.
+
+use sapwood_tests::admission::Matrix;
+use sapwood_tests::peers::Kind;
+use sapwood_tests::peers::apache::ApacheKafka;
+
+#[test]
+fn kafka_admits_the_clients_that_the_matrix_expects() {
+    let matrix = Matrix::generate();
+    let _kafka = ApacheKafka::start_with(|properties| matrix.configure(properties)).expect("Kafka");
+    matrix.check(Kind::ApacheKafka);
+}
