@@ -158,6 +158,7 @@ fn configured(resource: &ConfigResource, old: &Image, new: &Image) -> Change {
     let [was, is] = [old, new].map(|image| image.configs().of(resource).map_or(&nothing, |of| of));
     let keys: BTreeSet<_> = was.keys().chain(is.keys()).collect();
     let changed = keys.into_iter().filter(|key| was.get(*key) != is.get(*key));
+    let changed = changed.filter(|key| !config::Grant::is_key(key));
     let value = |key: &Arc<str>| is.get(key).map(|value| shown(resource.kind, key, value));
     Change::Configured(resource.clone(), changed.map(|key| (Arc::clone(key), value(key))).collect())
 }

@@ -88,6 +88,8 @@ pub enum Interface {
     ZooKeeper,
     /// The source of a link.
     Link,
+    /// No request: the broker writes dead letters for the user.
+    DeadLetters,
 }
 
 impl fmt::Display for Interface {
@@ -99,6 +101,7 @@ impl fmt::Display for Interface {
             Self::Http => f.write_str("HTTP"),
             Self::ZooKeeper => f.write_str("ZooKeeper"),
             Self::Link => f.write_str("Link"),
+            Self::DeadLetters => f.write_str("DeadLetters"),
         }
     }
 }

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
+use config::Grant;
 use engine::metadata::Image;
 use protocol::ErrorCode;
 use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
@@ -54,6 +55,12 @@ impl Permissions {
     /// Returns the client's principal, if its permissions are checked.
     pub fn principal(&self) -> Option<&str> {
         self.0.as_ref().map(|checker| &*checker.client.principal)
+    }
+
+    /// Returns the client's identity, to be stored with work that the broker does for it later. `None` without an authorizer.
+    pub(crate) fn grant(&self) -> Option<Grant> {
+        let (_, _, Requester { principal, host }) = self.authorizer()?;
+        Some(Grant { principal: principal.into(), address: host })
     }
 
     /// Checks an operation that the client has asked for, and records the result.

@@ -15,6 +15,8 @@ use protocol::{ErrorCode, StrBytes};
 
 use super::transactions::by_topic;
 use crate::Broker;
+use crate::peers::Lane;
+use crate::scheduling::Tenant;
 
 /// The first version that brokers send to each other, and that supports `verify_only` (KIP-890).
 const BROKER_VERSION: i16 = 4;
@@ -24,6 +26,7 @@ impl Broker {
     /// transaction ends. `adds` is true if the producer relies on the brokers to add the partitions (`transaction.version` 2).
     pub(crate) async fn add_or_verify_transaction(
         &self,
+        tenant: &Tenant,
         asked: VerifyPartitions,
         adds: bool,
     ) -> Result<(), ErrorCode> {
@@ -41,7 +44,12 @@ impl Broker {
             true => self.coordinators.transactions.call(asked).await,
             false => {
                 let request = to_request(&asked, adds);
-                let response = self.peers.call(coordinator, &request, BROKER_VERSION).await;
+                // The response waits for the markers of the previous transaction, which its tenant can hold up.
+                let lane = Lane::Tenant(tenant.clone());
+                let response = self
+                    .peers
+                    .call_in_lane("transactions", lane, coordinator, &request, BROKER_VERSION)
+                    .await;
                 // The coordinator is down, and will soon be replaced.
                 let response = response.map_err(|_| ErrorCode::NotEnoughReplicas)?;
                 if response.error_code != 0 {

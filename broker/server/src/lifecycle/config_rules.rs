@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
+use config::Grant;
 use config::Settings;
 use config::Target;
 use config::alter::{self, AlterError};
@@ -33,6 +34,10 @@ impl ConfigRules for Rows {
     ) -> Result<Option<Arc<str>>, ApiError> {
         let (settings, target) = (self.0.load(), target(resource));
         let ConfigChange { key, operation, value } = change;
+        if target == Target::Group && Grant::is_key(key) {
+            // A broker has added it: the handlers refuse it from clients.
+            return Ok(value.clone());
+        }
         alter::apply(settings.layers(), target, key, *operation, current, value.as_deref())
             .map(|value| value.map(Arc::from))
             .map_err(|error| refusal(&error))

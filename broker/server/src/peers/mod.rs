@@ -3,6 +3,7 @@
 mod client_options;
 mod clock;
 pub mod clock_check;
+mod connections;
 pub(crate) mod isolation;
 pub(crate) mod recently_failed;
 pub mod reports;
@@ -28,6 +29,8 @@ use raft::RaftHost;
 use tokio::time::timeout;
 
 use self::clock_check::ClockCheck;
+use self::connections::Connections;
+pub(crate) use self::connections::Lane;
 use self::isolation::IsolationDetector;
 use self::recently_failed::RecentlyFailed;
 use self::reports::Reporter;
@@ -42,9 +45,6 @@ const REFUSAL_WAIT_MAX: Duration = Duration::from_millis(500);
 /// The extra time that a replica or a controller gets after its next message is due, before it counts as silent.
 const SILENCE_MIN: Duration = Duration::from_secs(1);
 
-/// The broker, the API key and the task of a shared connection.
-type ConnectionKey = (NodeId, i16, &'static str);
-
 /// The part of a broker that connects to other nodes and detects their failures.
 #[derive(Debug)]
 pub struct Peers {
@@ -58,7 +58,7 @@ pub struct Peers {
     pub(crate) reporter: OnceLock<Arc<dyn Reporter>>,
     /// One connection for each broker and API that was used recently. Responses are sent in order, and the response to adding partitions
     /// to a transaction may wait until markers are written. Sending those markers on the same connection would deadlock.
-    connections: Mutex<BTreeMap<ConnectionKey, Arc<Connection>>>,
+    connections: Connections,
     /// The brokers that this node reached on its latest connection attempt, each with its broker epoch.
     reached: Mutex<BTreeMap<NodeId, i64>>,
     /// The brokers that have refused the last login of this one.
@@ -85,7 +85,7 @@ impl Peers {
             isolation: IsolationDetector::default(),
             clock_check: Arc::default(),
             reporter: OnceLock::new(),
-            connections: Mutex::default(),
+            connections: Connections::default(),
             reached: Mutex::default(),
             refusing: Mutex::default(),
             node_id: settings.load().broker().cluster.node_id,
@@ -187,7 +187,7 @@ impl Peers {
             if let Ok(Ok(_)) = timeout(CONNECT_WAIT_MAX, ping).await {
                 return None;
             }
-            self.connections.lock().remove(&(to, ApiKey::ApiVersions as i16, "probe"));
+            self.connections.remove(&(to, ApiKey::ApiVersions as i16, "probe", Lane::Shared));
         }
         match self.connect(to, "probe").await {
             Err(PeerError::Client(error)) => Some(error),
@@ -213,15 +213,26 @@ impl Peers {
         request: &R,
         version: i16,
     ) -> Result<R::Response, ErrorCode> {
-        let key = (peer, R::KEY as i16, task);
-        let known = self.connections.lock().get(&key).filter(|known| !known.is_spent()).cloned();
-        let connection = match known {
+        self.call_in_lane(task, Lane::Shared, peer, request, version).await
+    }
+
+    /// Like [`Self::call_for_task`], for a request on behalf of a client that can delay the response.
+    pub(crate) async fn call_in_lane<R: client::connection::Call>(
+        &self,
+        task: &'static str,
+        lane: Lane,
+        peer: NodeId,
+        request: &R,
+        version: i16,
+    ) -> Result<R::Response, ErrorCode> {
+        let key = (peer, R::KEY as i16, task, lane);
+        let connection = match self.connections.get(&key) {
             Some(known) => known,
             None => {
                 let opened = self.connect(peer, task).await;
                 let connection = opened.map_err(|_| ErrorCode::BrokerNotAvailable)?;
                 let connection = Arc::new(connection);
-                self.connections.lock().insert(key, Arc::clone(&connection));
+                self.connections.insert(key.clone(), Arc::clone(&connection));
                 connection
             }
         };
@@ -234,7 +245,7 @@ impl Peers {
         };
         response.map_err(|error| {
             tracing::debug!(broker = %peer, error, "no response from another broker");
-            self.connections.lock().remove(&key);
+            self.connections.remove(&key);
             ErrorCode::BrokerNotAvailable
         })
     }

@@ -2,6 +2,8 @@
 //!
 //! A record is stored as *archiving* before it is written, and as archived once the topic has acknowledged it. After a crash, the topic
 //! may therefore have it twice. Until then it counts as held, so a topic that stays unavailable stops the partition.
+//!
+//! Each write is authorized for the [`Grantors`]. A denial is a failure like any other: the records wait.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,10 +19,12 @@ use protocol::{ErrorCode, Isolation};
 use tokio::time::timeout;
 use tracing::warn;
 
+use super::grantors::Grantors;
 use super::partition::{SharePartition, State};
 use crate::Broker;
 use crate::coordinators::share_calls;
 use crate::logs::reads;
+use crate::peers::Lane;
 use crate::scheduling::Tenant;
 
 /// The first delay after a failure. It doubles up to [`BACKOFF_MAX`]. New metadata ends it at once.
@@ -50,7 +54,7 @@ pub(super) async fn run(broker: &Arc<Broker>, share: &Arc<SharePartition>) {
             continue;
         };
         drop(images.borrow_and_update());
-        let done = match Box::pin(write(broker, share, &settings, &letters)).await {
+        let done = match Box::pin(write(broker, share, &letters)).await {
             Ok(done) => done,
             Err(why) => {
                 share.metrics.dead_letter_failures.increment();
@@ -100,10 +104,16 @@ fn pending(state: &mut State) -> Option<(Vec<Letter>, Arc<GroupSettings>)> {
 async fn write(
     broker: &Arc<Broker>,
     share: &Arc<SharePartition>,
-    settings: &GroupSettings,
     mut letters: &[Letter],
 ) -> Result<usize, String> {
-    let Some(name) = settings.dead_letters(&broker.config())? else { return Ok(letters.len()) };
+    let image = broker.image();
+    let settings = broker.resolve_group(&image, &share.key.group);
+    let Some(name) = settings.dead_letters(&broker.config())? else {
+        let first = letters[0].0;
+        let records = letters.len();
+        warn!(group = %share.key.group, partition = %share.hosted.id, first, records, "dropping dead letters, because their group no longer names a topic");
+        return Ok(records);
+    };
     // A dead letter that fails again would circle forever.
     if name == share.hosted.id.topic {
         let first = letters[0].0;
@@ -111,7 +121,12 @@ async fn write(
         warn!(group = %share.key.group, partition = %share.hosted.id, first, records, "a share group gives up on its own dead letters");
         return Ok(records);
     }
-    let bytes_max = prepare_topic(broker, &name).await?;
+    let grantors = Grantors::of(broker, &image, &share.key.group)?;
+    grantors.may_write(&name)?;
+    if settings.copies_dead_letters {
+        grantors.may_copy(&share.hosted.id.topic)?;
+    }
+    let bytes_max = prepare_topic(broker, &grantors, &name).await?;
     let tenant = Tenant::of(None, std::net::Ipv4Addr::UNSPECIFIED.into());
     let mut batches = Vec::new();
     let first = Offset(letters[0].0);
@@ -161,10 +176,15 @@ async fn write(
 }
 
 /// Checks that the topic takes dead letters, and returns the maximum size of its batches. Creates it if that is allowed.
-async fn prepare_topic(broker: &Broker, name: &TopicName) -> Result<usize, String> {
+async fn prepare_topic(
+    broker: &Broker,
+    grantors: &Grantors,
+    name: &TopicName,
+) -> Result<usize, String> {
     if broker.image().topic(name).is_none()
         && broker.config().queues.dead_letter_auto_create_topics_enable
     {
+        grantors.may_create(name)?;
         broker.check_new_topic(name).map_err(|refusal| refusal.message)?;
         let mut topic = broker.plain_topic(name);
         let configs = [
@@ -270,8 +290,9 @@ async fn produce(
         .with_acks(-1)
         .with_timeout_ms(PRODUCE_TIMEOUT_MS)
         .with_topic_data(vec![topic]);
+    let lane = Lane::Topic(name.clone());
     let response =
-        broker.peers.call_for_task("dead-letters", leader, &request, PRODUCE_VERSION).await;
+        broker.peers.call_in_lane("dead-letters", lane, leader, &request, PRODUCE_VERSION).await;
     let response = response.map_err(|_| format!("broker {leader} does not respond"))?;
     let mut results = response.responses.into_iter().flat_map(|it| it.partition_responses);
     let result = results.next().ok_or_else(|| failed(ErrorCode::UnknownServerError))?;

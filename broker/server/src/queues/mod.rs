@@ -8,6 +8,7 @@
 
 pub(crate) mod dead_letters;
 mod driver;
+mod grantors;
 mod loading;
 pub(crate) mod partition;
 pub(crate) mod sessions;

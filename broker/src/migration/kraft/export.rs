@@ -9,7 +9,7 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use config::catalogue;
+use config::{Grant, catalogue};
 use engine::metadata::{
     AclRecord, ConfigRecord, DelegationToken, Endpoint, EntityName, Image, METADATA_VERSION,
     PartitionRecord, Quota, QuotaEntity, QuotaKey, Record, ResourceKind, ScramCredentialRecord,
@@ -197,6 +197,10 @@ impl Export {
 
     fn config(&mut self, record: &ConfigRecord) -> Option<MetadataRecord> {
         let ConfigRecord { resource, key, value } = record;
+        if Grant::is_key(key) {
+            // Kafka writes dead letters with its own permissions.
+            return None;
+        }
         let newer = NEWER_KEYS.into_iter().find(|(newer, _)| *newer == &**key);
         let since = match resource.kind {
             ResourceKind::Topic => newer.map_or(OLDEST_LEVEL, |(_, level)| level),

@@ -87,6 +87,100 @@ async fn dead_letters_need_the_permissions_that_they_would_bypass() {
     assert_eq!(set("copy.record.enable", "true"), ErrorCode::None);
 }
 
+/// Sets a key of the group with the permissions of this member.
+fn set_as(user: &mut Worker, key: &str, value: &str) -> ErrorCode {
+    let config = AlterableConfig::default().with_name(text(key)).with_value(Some(text(value)));
+    let group = AlterConfigsResource::default()
+        .with_resource_type(32)
+        .with_resource_name(text(GROUP))
+        .with_configs(vec![config]);
+    let request = IncrementalAlterConfigsRequest::default().with_resources(vec![group]);
+    code(user.client.call(1, &request).responses[0].error_code)
+}
+
+/// Rejects the only record of the queue.
+fn reject_one(queue: &Queue) -> Worker {
+    let mut worker = queue.join("worker");
+    worker.take(1);
+    worker.decide(0..1, Verdict::Reject);
+    worker
+}
+
+/// Waits until the leader gives this reason for keeping the letter of the first record.
+async fn await_refusal(queue: &Queue, reason: &str) {
+    let is_explained =
+        async || queue.describe().await.obstacles.iter().any(|why| why.contains(reason));
+    wait::until_async(reason, LIMIT, is_explained).await.expect("the leader gives it");
+    assert_eq!(queue.progress().await, (Some(0), Some(1)), "the record waits");
+}
+
+/// Regression test: the settings were only authorized when they were made, so two concurrent requests both passed. Here they pass
+/// because the group has no topics yet.
+#[tokio::test]
+async fn a_record_is_copied_only_if_the_author_of_the_settings_may_read_it() {
+    let (queue, mut ada) = guarded(|_| {}).await;
+    queue.create_dead_letter_topic().await;
+    queue.run("acl create --allow ada --operation alter-configs --group workers");
+    queue.run("acl create --allow ada --operation write --topic dlq.jobs");
+    for (key, value) in [("copy.record.enable", "true"), ("topic.name", LETTERS)] {
+        let key = format!("errors.deadletterqueue.{key}");
+        assert_eq!(set_as(&mut ada, &key, value), ErrorCode::None);
+    }
+    let forged = set_as(&mut ada, "sapwood.grant.dead.letter.topic", "::1 User:ANONYMOUS");
+    assert_eq!(forged, ErrorCode::InvalidConfig);
+    queue.write(1);
+    let _worker = reject_one(&queue);
+    await_refusal(&queue, "topic.name lacks the permission").await;
+    // The copy is still her wish after an operator has chosen the topic.
+    queue.set(&[("errors.deadletterqueue.topic.name", LETTERS)]).await.expect("it is allowed");
+    await_refusal(&queue, "copy.record.enable lacks the permission").await;
+    queue.run("acl create --allow ada --operation read --topic jobs");
+    assert_eq!(queue.dead_letters(1).await[0].value.as_deref(), Some(&b"job"[..]));
+}
+
+#[tokio::test]
+async fn dead_letters_wait_while_their_permission_is_revoked_even_across_a_crash() {
+    let (mut queue, mut ada) = guarded(|_| {}).await;
+    queue.create_dead_letter_topic().await;
+    queue.run("acl create --allow ada --operation alter-configs --group workers");
+    queue.run("acl create --allow ada --operation write --topic dlq.jobs");
+    assert_eq!(set_as(&mut ada, "errors.deadletterqueue.topic.name", LETTERS), ErrorCode::None);
+    queue.run("acl create --deny ada --operation write --topic dlq.jobs");
+    queue.write(1);
+    queue.broker.kill();
+    queue.broker.restart().expect("it starts");
+    let _worker = reject_one(&queue);
+    await_refusal(&queue, "on topic dlq.jobs").await;
+    queue.set(&[("errors.deadletterqueue.topic.name", LETTERS)]).await.expect("it is allowed");
+    assert_eq!(queue.dead_letters(1).await.len(), 1);
+}
+
+/// Regression test: all dead letters shared one connection, which the quota of the first topic paused for five minutes.
+#[tokio::test]
+async fn the_quota_of_one_dead_letter_topic_does_not_delay_another() {
+    let copy = ("errors.deadletterqueue.copy.record.enable", "true");
+    let queue = Queue::start(&[copy]).await;
+    queue.create_dead_letter_topic().await;
+    queue.run("topic create dlq.slow -c errors.deadletterqueue.group.enable=true");
+    queue.run("quota set --topic dlq.slow --produce 1KB");
+    queue.set(&[("errors.deadletterqueue.topic.name", "dlq.slow")]).await.expect("it is allowed");
+    queue.write_batch([Record::new(name(TOPIC), vec![b'x'; 500_000])]);
+    queue.write(1);
+    let mut ada = queue.join("ada");
+    assert_eq!(ada.take_offsets(1), [0]);
+    ada.decide(0..1, Verdict::Reject);
+    queue.await_count("dead_letters", "", 1.0);
+    queue.set(&[("errors.deadletterqueue.topic.name", LETTERS)]).await.expect("it is allowed");
+    assert_eq!(ada.take_offsets(1), [1]);
+    ada.decide(1..2, Verdict::Reject);
+    queue.await_count("dead_letters", "", 2.0);
+    assert_eq!(queue.dead_letters(1).await.len(), 1);
+    let failures =
+        format!("sapwood_share_dead_letter_failures_total{{group=\"{GROUP}\",topic=\"{TOPIC}\"}}");
+    let failures = Samples::of(queue.http).expect("the page").get(&failures);
+    assert_eq!(failures.unwrap_or(0.0), 0.0, "no write has timed out on a paused connection");
+}
+
 #[tokio::test]
 async fn one_user_cannot_take_all_sessions() {
     let (queue, mut ada) = guarded(|it| _ = it.set("group.share.max.share.sessions", "4")).await;

@@ -65,7 +65,10 @@ async fn values(
     let values = requested.configs.iter().map(|it| (it.name.as_str(), it.value.as_deref()));
     let set = values.clone().filter_map(|(key, value)| Some((key, value?))).collect();
     Box::pin(dead_letters::authorize(broker, permissions, &resource, set)).await?;
-    Ok((resource, values.map(|(key, value)| (key.into(), value.map(Arc::from))).collect()))
+    let changed = values.clone().map(|(key, _)| (key, true));
+    let grants = dead_letters::grants(permissions, &resource, changed)?;
+    let values = values.map(|(key, value)| (Arc::<str>::from(key), value.map(Arc::<str>::from)));
+    Ok((resource, values.chain(grants.into_iter().map(|it| (it.key, it.value))).collect()))
 }
 
 /// Warns, once per request, about obsolete topic keys: they are accepted but not stored.

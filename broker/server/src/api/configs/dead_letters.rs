@@ -1,10 +1,14 @@
 //! Authorizes the dead letter settings of a share group.
 //!
-//! The broker writes dead letters with its own permissions. Without these checks, AlterConfigs on a group would let a user write to any
-//! dead letter topic, and read the group's topics through one.
+//! The checks here only tell the user early. Concurrent requests, new topics and revoked ACLs escape them, so the user is stored with
+//! each setting, and [each write is authorized](crate::queues::dead_letters).
 
-use engine::controller::ApiError;
+use std::sync::Arc;
+
+use config::{DelegatingKey, Grant};
+use engine::controller::{ApiError, ConfigChange};
 use engine::metadata::{ConfigResource, ResourceKind};
+use protocol::ConfigOperation;
 use protocol::messages::share::{DescribeShareGroupOffsetsRequest, WantedGroup};
 
 use crate::Broker;
@@ -13,8 +17,35 @@ use crate::api::prelude::*;
 use crate::coordinators::share_calls;
 use crate::queues::dead_letters::unfitness;
 
-const TOPIC: &str = "errors.deadletterqueue.topic.name";
-const COPY: &str = "errors.deadletterqueue.copy.record.enable";
+const TOPIC: &str = DelegatingKey::TOPIC.name;
+const COPY: &str = DelegatingKey::COPY.name;
+
+/// Returns the changes that store the user with the keys that a request sets, and forget it for those that it deletes. `changed` has
+/// each key of the request, and whether it gets a value. Fails if the request names a grant itself.
+pub(super) fn grants<'a>(
+    permissions: &Permissions,
+    resource: &ConfigResource,
+    changed: impl Iterator<Item = (&'a str, bool)>,
+) -> Result<Vec<ConfigChange>, ApiError> {
+    let mut changes = Vec::new();
+    for (key, is_set) in changed.filter(|_| resource.kind == ResourceKind::Group) {
+        if Grant::is_key(key) {
+            let message = format!("Configuration {key} is maintained by the broker.");
+            return Err(ApiError::new(ErrorCode::InvalidConfig, message));
+        }
+        let delegating = DelegatingKey::ALL.into_iter().find(|it| it.name == key);
+        if let Some(delegating) = delegating
+            && let Some(grant) = permissions.grant()
+        {
+            changes.push(ConfigChange {
+                key: delegating.grant.into(),
+                operation: if is_set { ConfigOperation::Set } else { ConfigOperation::Delete },
+                value: is_set.then(|| Arc::from(grant.to_string())),
+            });
+        }
+    }
+    Ok(changes)
+}
 
 /// Checks the keys that a request sets for a resource.
 pub(super) async fn authorize(

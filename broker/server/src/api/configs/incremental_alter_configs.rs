@@ -78,7 +78,11 @@ async fn changes(
     let set = set.filter_map(|it| Some((it.name.as_str(), it.value.as_deref()?))).collect();
     Box::pin(dead_letters::authorize(broker, permissions, &resource, set)).await?;
     let changes: Result<Vec<_>, ApiError> = requested.configs.iter().map(change).collect();
-    Ok((resource, changes?))
+    let mut changes = changes?;
+    let changed = changes.iter().map(|it| (&*it.key, it.operation != ConfigOperation::Delete));
+    let grants = dead_letters::grants(permissions, &resource, changed)?;
+    changes.extend(grants);
+    Ok((resource, changes))
 }
 
 fn change(requested: &AlterableConfig) -> Result<ConfigChange, ApiError> {

@@ -14,6 +14,7 @@ use protocol::versions::oldest_current;
 use tokio::time::{Instant, sleep};
 
 use crate::api::prelude::*;
+use crate::peers::Lane;
 
 /// The maximum time to wait for a coordinator that is being created, elected or loaded. These clients do not retry.
 const COORDINATOR_WAIT: Duration = Duration::from_secs(20);
@@ -37,6 +38,7 @@ pub(super) fn to_coordinator<A: Api + client::connection::Call>(
         return request.refuse(&Rejection::new(head.version, ErrorCode::InvalidRequest, &why));
     }
     let permissions = call.permissions.clone();
+    let lane = Lane::Tenant(call.peer.tenant());
     Stage::Running(Box::pin(async move {
         if broker.image().topic(TopicName::CONSUMER_OFFSETS).is_none() {
             broker.auto_create(vec![CoordinatorKind::Group.topic()]).await;
@@ -51,8 +53,10 @@ pub(super) fn to_coordinator<A: Api + client::connection::Call>(
             let place = broker.image().coordinator(TopicName::CONSUMER_OFFSETS, &group);
             let other = place.and_then(|(_, leader)| leader).filter(|id| *id != broker.node_id);
             if let Some(other) = other
-                && let Ok(response) =
-                    broker.peers.call_for_task("offsets", other, &request, head.version).await
+                && let Ok(response) = broker
+                    .peers
+                    .call_in_lane("offsets", lane.clone(), other, &request, head.version)
+                    .await
                 && !lacks_coordinator::<A>(&response)
             {
                 return Stage::Ready(response);

@@ -20,6 +20,7 @@ use protocol::messages::{
 use super::producer;
 use crate::Broker;
 use crate::api::prelude::*;
+use crate::scheduling::Tenant;
 
 impl Api for TxnOffsetCommitRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=5;
@@ -30,8 +31,9 @@ impl Api for TxnOffsetCommitRequest {
     fn handle(call: Call<'_>, request: Self) -> Stage<TxnOffsetCommitResponse> {
         let (version, broker) = (call.version(), Arc::clone(call.broker));
         let mut staged = staged(&request, &broker.image());
+        let tenant = call.peer.tenant();
         Stage::running(async move {
-            match verify_partition(&broker, &request, version >= TXN_V2_SINCE).await {
+            match verify_partition(&broker, &tenant, &request, version >= TXN_V2_SINCE).await {
                 Ok(verified_at) => staged.verified_at = verified_at,
                 // TRANSACTION_ABORTABLE lets the client abort and continue, whereas INVALID_TXN_STATE is fatal.
                 Err(ErrorCode::InvalidTxnState) if version >= ABORTABLE_SINCE => {
@@ -55,6 +57,7 @@ const TXN_V2_SINCE: i16 = 5;
 /// [`MarkerCursor`], which is used later to check whether the transaction may have ended in the meantime.
 async fn verify_partition(
     broker: &Broker,
+    tenant: &Tenant,
     request: &TxnOffsetCommitRequest,
     adds: bool,
 ) -> Result<Option<MarkerCursor>, ErrorCode> {
@@ -68,10 +71,12 @@ async fn verify_partition(
         partitions: BTreeSet::from([place]),
     };
     // Clients expect a different retriable error for offset commits than for produce requests.
-    broker.add_or_verify_transaction(requested, adds).await.map_err(|error| match error {
-        ErrorCode::NotEnoughReplicas => ErrorCode::CoordinatorLoadInProgress,
-        other => other,
-    })?;
+    broker.add_or_verify_transaction(tenant, requested, adds).await.map_err(
+        |error| match error {
+            ErrorCode::NotEnoughReplicas => ErrorCode::CoordinatorLoadInProgress,
+            other => other,
+        },
+    )?;
     Ok(cursor)
 }
 

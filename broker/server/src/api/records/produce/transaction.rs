@@ -41,7 +41,8 @@ impl ProduceContext {
     /// Asks the coordinator about the partitions that [`Self::unverified`] has returned, and refuses their records if that fails.
     pub(super) async fn verify(&self, requested: VerifyPartitions, topics: &mut [AcceptedTopic]) {
         let adds = self.version >= TXN_V2_SINCE;
-        let code = match self.broker.add_or_verify_transaction(requested, adds).await {
+        let tenant = &self.account.tenant;
+        let code = match self.broker.add_or_verify_transaction(tenant, requested, adds).await {
             Ok(()) => return,
             // TRANSACTION_ABORTABLE lets the client abort and continue. Older clients get INVALID_TXN_STATE, which is fatal.
             Err(ErrorCode::InvalidTxnState) if self.version >= ABORTABLE_SINCE => {
