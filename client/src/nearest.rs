@@ -20,8 +20,11 @@ pub fn nearest_with<'a>(
     let typed = typed.to_ascii_lowercase();
     let score = |name: &str| {
         let (short, long) = (typed.len().min(name.len()), typed.len().max(name.len()));
-        // Names of very different lengths cannot be similar enough, so skip the slow computation of their edit distance.
-        let edits = (short as f64 >= min * long as f64)
+        // The edit distance is slow, and the controller may look up thousands of names for one request. Skip it for names whose lengths
+        // or letters are too different. The slack of one edit leaves the close cases to the exact comparison.
+        let may_be_similar = short as f64 >= min * long as f64
+            && edits_at_least(&typed, name) as f64 <= (1.0 - min) * long as f64 + 1.0;
+        let edits = may_be_similar
             .then(|| strsim::normalized_damerau_levenshtein(&typed, &name.to_ascii_lowercase()));
         let is_part = min <= SUBSTRING_SCORE && {
             let name = name.to_ascii_lowercase();
@@ -35,6 +38,19 @@ pub fn nearest_with<'a>(
     ranked.into_iter().take(SUGGESTIONS_MAX).map(|(_, name)| name).collect()
 }
 
+/// Returns a lower bound on the edit distance, ignoring case: an edit adds at most one letter, and removes at most one.
+fn edits_at_least(one: &str, other: &str) -> usize {
+    let mut surplus = [0_isize; 128];
+    for (text, step) in [(one, 1), (other, -1)] {
+        for letter in text.chars() {
+            surplus[letter.to_ascii_lowercase() as usize % 128] += step;
+        }
+    }
+    let missing =
+        |sign: isize| surplus.iter().map(|it| (sign * it).max(0).unsigned_abs()).sum::<usize>();
+    missing(1).max(missing(-1))
+}
+
 /// Formats the names as a question: `did you mean "a" or "b"?`
 pub fn question(names: &[&str]) -> Option<String> {
     let quoted: Vec<String> = names.iter().map(|name| format!("\"{name}\"")).collect();
@@ -44,6 +60,18 @@ pub fn question(names: &[&str]) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_shortcut_never_overestimates_the_edit_distance() {
+        let names =
+            ["", "retention.ms", "retnetion.ms", "retention.bytes", "segment.ms", "ünï", "zzz"];
+        for one in names {
+            for other in names {
+                assert!(edits_at_least(one, other) <= strsim::damerau_levenshtein(one, other));
+            }
+        }
+        assert_eq!(edits_at_least("retention.ms", "zzzzzzzzzzzz"), 12);
+    }
 
     #[test]
     fn typos_are_matched_and_other_words_are_not() {

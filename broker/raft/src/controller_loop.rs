@@ -311,7 +311,10 @@ impl ControllerLoop {
         };
         let headroom = self.parts.headroom;
         let space = LogSpace { room: self.parts.writer.room_known(), headroom };
-        if let Some(proposal) = controller.propose(self.deps.platform.clock.now(), space) {
+        let began = self.deps.platform.clock.now();
+        let proposal = controller.propose(began, space);
+        controller.was_busy(began.instant, self.deps.platform.clock.instant());
+        if let Some(proposal) = proposal {
             let (raft, writer) = (self.parts.raft.clone(), self.parts.writer.clone());
             self.committing = Some(Box::pin(commit(raft, writer, headroom, proposal)));
         }

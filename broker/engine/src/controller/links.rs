@@ -1,5 +1,6 @@
 //! Links: their definitions and their states. [`crate::link`] has the legal transitions.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use protocol::ErrorCode;
@@ -137,7 +138,8 @@ pub(super) fn put(request: PutLink, draft: &mut Draft) -> Result<(), ApiError> {
 
 /// Rejects an update that would move groups to the other cluster without a handover.
 fn check_update(old: &LinkSpec, new: &LinkSpec, state: LinkState) -> Result<(), ApiError> {
-    let keeps_exclusions = old.exclude_groups.iter().all(|one| new.exclude_groups.contains(one));
+    let excluded = BTreeSet::from_iter(&new.exclude_groups);
+    let keeps_exclusions = old.exclude_groups.iter().all(|one| excluded.contains(one));
     let only_excludes = old.groups == new.groups && keeps_exclusions;
     let refusal = match state {
         LinkState::Switching | LinkState::SwitchingBack => "try again in a few seconds",

@@ -1,6 +1,6 @@
 //! Sessions: the deadline for each broker's next heartbeat. Soft state, lost when the active controller changes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use protocol::ids::NodeId;
@@ -15,6 +15,8 @@ pub struct Sessions {
     /// The broker in the controller's own process. Its session starts only with its first heartbeat, as a standalone broker sends none.
     local: Option<NodeId>,
     expiry: BTreeMap<NodeId, Instant>,
+    /// The brokers whose session was extended by [`Self::excuse`] since their last heartbeat.
+    excused: BTreeSet<NodeId>,
     begun: bool,
     /// The node of the previous active controller, and when it was last heard from.
     before: Option<(NodeId, Instant)>,
@@ -23,7 +25,14 @@ pub struct Sessions {
 impl Sessions {
     /// Creates an empty set of sessions.
     pub fn new(timeout: Duration, local: Option<NodeId>) -> Self {
-        Self { timeout, local, expiry: BTreeMap::new(), begun: false, before: None }
+        Self {
+            timeout,
+            local,
+            expiry: BTreeMap::new(),
+            excused: BTreeSet::new(),
+            begun: false,
+            before: None,
+        }
     }
 
     /// Notes that the previous active controller was on node `id`, which was last heard from at `heard`.
@@ -58,11 +67,27 @@ impl Sessions {
     /// Extends the session after a heartbeat.
     pub fn heard_of(&mut self, now: Instant, id: NodeId) {
         self.expiry.insert(id, now.after(self.timeout));
+        self.excused.remove(&id);
+    }
+
+    /// Notes that the controller was busy, and could not hear heartbeats, from `since` until `now`. After a long time, each broker gets
+    /// half a session to send one. It gets that only once, so that a stream of costly requests cannot keep a dead broker alive.
+    pub fn excuse(&mut self, since: Instant, now: Instant) {
+        if now.since(since) < self.timeout / 4 {
+            return;
+        }
+        let until = now.after(self.timeout / 2);
+        for (id, expiry) in &mut self.expiry {
+            if *expiry < until && self.excused.insert(*id) {
+                *expiry = until;
+            }
+        }
     }
 
     /// Ends the session of a broker that is fenced or gone.
     pub fn forget(&mut self, id: NodeId) {
         self.expiry.remove(&id);
+        self.excused.remove(&id);
     }
 
     /// Returns whether the broker has a session that has not expired.
@@ -81,5 +106,23 @@ impl Sessions {
     /// Returns when the next session expires.
     pub fn first_expiry(&self) -> Option<Instant> {
         self.expiry.values().min().copied()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_busy_controller_fences_only_the_broker_that_stays_silent_afterwards() {
+        let at = |seconds| Instant::default().after(Duration::from_secs(seconds));
+        let mut sessions = Sessions::new(Duration::from_secs(8), None);
+        sessions.heard_of(at(0), NodeId(1));
+        sessions.heard_of(at(0), NodeId(2));
+        sessions.excuse(at(1), at(20));
+        assert!(sessions.expire(at(21)).is_empty());
+        sessions.heard_of(at(21), NodeId(1));
+        sessions.excuse(at(22), at(40));
+        assert_eq!(sessions.expire(at(41)), [NodeId(2)]);
     }
 }

@@ -157,6 +157,11 @@ impl<T> ActiveController<T> {
         Some(Proposal { entries, may_use_headroom })
     }
 
+    /// Notes that [`Self::propose`] has run from `since` until `now`. Clients choose that work, so it must not make a broker look dead.
+    pub fn was_busy(&mut self, since: Instant, now: Instant) {
+        self.controller.sessions.excuse(since, now);
+    }
+
     /// Releases the replies, now that the proposal is committed or this node is confirmed as the leader.
     ///
     /// # Panics

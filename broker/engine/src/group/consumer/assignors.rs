@@ -15,6 +15,10 @@ use protocol::ids::{PartitionIndex, TopicId};
 use super::{PartitionSet, TopicIdPartition};
 use crate::group::ids::{InstanceId, MemberId};
 
+/// The number of members among which one in the rack of a replica is sought. Members choose their racks, so an unlimited search could
+/// visit each member for each partition.
+const NEAR_SEARCH_MAX: usize = 256;
+
 /// A member that takes part in the assignment.
 pub(super) struct Subscriber<'a> {
     pub(super) id: &'a MemberId,
@@ -226,7 +230,7 @@ impl<'a> Balancer<'a> {
     fn next(&self, least: usize, racks: &BTreeSet<Arc<str>>) -> usize {
         let is_near = |at: usize| self.subscribers[at].rack.is_none_or(|rack| racks.contains(rack));
         let mut least_loaded = self.candidates.range((least, 0, 0)..(least + 1, 0, 0));
-        let near = least_loaded.clone().find(|(.., at)| is_near(*at));
+        let near = least_loaded.clone().take(NEAR_SEARCH_MAX).find(|(.., at)| is_near(*at));
         near.or_else(|| least_loaded.next()).expect("the topic has a subscriber").2
     }
 }
@@ -280,6 +284,22 @@ mod tests {
         let racks = |partition: u8| BTreeSet::from([["a", "b"][usize::from(partition % 2)].into()]);
         let topics = topics.iter().zip(0..);
         topics.map(|(count, number)| (topic(number), (0..*count).map(racks).collect())).collect()
+    }
+
+    /// Regression: each partition visited each member, which takes minutes at this size.
+    #[test]
+    fn a_huge_group_in_a_rack_without_replicas_gets_even_shares() {
+        let ids = Vec::from_iter((0..40_000).map(|number| MemberId::new(&number.to_string())));
+        let topics = BTreeSet::from([topic(0)]);
+        let subscribers = Vec::from_iter(ids.iter().map(|id| Subscriber {
+            id,
+            instance_id: None,
+            rack: Some("nowhere"),
+            topics: &topics,
+            before: None,
+        }));
+        let racks = TopicRacks::from([(topic(0), vec![BTreeSet::new(); 80_000])]);
+        assert!(uniform(&subscribers, &racks).iter().all(|share| share.len() == 2));
     }
 
     /// Runs the assignor for members that subscribe to the topics whose bits are set.

@@ -11,7 +11,7 @@ use protocol::ErrorCode;
 use protocol::consumer as embedded;
 
 use super::conversion::{encode_assignment, resolve_partitions};
-use super::{ConsumerGroup, JOIN_EPOCH, TopicIdPartition};
+use super::{ConsumerGroup, JOIN_EPOCH};
 use crate::group::ids::{Generation, GroupId, InstanceId, MemberId};
 use crate::group::input::{Output, Reply};
 use crate::group::machine::Coordinator;
@@ -43,13 +43,15 @@ impl ConsumerGroup {
 
     /// Returns whether a member must rejoin to learn of a change.
     fn needs_rejoin(&self, id: &MemberId, current: &Current) -> bool {
-        let is_free = |partition: &TopicIdPartition| !self.is_taken(partition, id);
         let target = self.targets.get(id).into_iter().flatten();
         let mut missing = target.filter(|partition| !current.assigned.contains_key(*partition));
         match current.state {
             _ if current.epoch < self.epoch.epoch => true,
             MemberState::Revoking => true,
-            MemberState::Waiting => missing.any(is_free),
+            MemberState::Waiting => {
+                let taken = self.taken_from(id);
+                missing.any(|partition| !taken.contains(partition))
+            }
             MemberState::Stable => false,
         }
     }

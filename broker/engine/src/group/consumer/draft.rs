@@ -2,15 +2,16 @@
 //! permanent when they are written as records.
 
 use std::borrow::Cow;
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use protocol::ids::TopicId;
 
-use super::PartitionSet;
 use super::assignors::{ASSIGNORS, Assignor, Subscriber, TopicRacks};
 use super::group::{ConsumerGroup, SubscriptionKey, member_tombstones};
 use super::reconcile::{self, Goal};
+use super::{PartitionSet, TopicIdPartition};
 use crate::group::ids::{GroupId, MemberId};
 use crate::group::records::{Fact, GroupEpoch, Record};
 use crate::metadata::Image;
@@ -91,12 +92,16 @@ impl<'a> Draft<'a> {
         let nothing = PartitionSet::new();
         let target = self.group.targets.get(id).unwrap_or(&nothing);
         let goal = Goal { epoch: self.group.assignment_epoch, target };
-        let is_taken = |partition: &_| self.group.is_taken(partition, id);
+        // Most heartbeats change nothing, and need no look at the other members.
+        let taken = OnceCell::<PartitionSet>::new();
+        let is_taken = |partition: &TopicIdPartition| {
+            taken.get_or_init(|| self.group.taken_from(id)).contains(partition)
+        };
         let current = self.group.current(id);
         if let Some(next) = reconcile::next(&current, goal, owned, is_taken) {
             debug_assert!(
                 next.assigned.keys().all(|partition| {
-                    current.assigned.contains_key(partition) || !self.group.is_taken(partition, id)
+                    current.assigned.contains_key(partition) || !is_taken(partition)
                 }),
                 "member {id} gets a partition that another member owns"
             );

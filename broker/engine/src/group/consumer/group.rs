@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use protocol::ids::{TopicId, TopicName};
 
-use super::{ConsumerGroupState, PartitionSet, STATIC_LEAVE_EPOCH, TopicIdPartition};
+use super::{ConsumerGroupState, PartitionSet, STATIC_LEAVE_EPOCH};
 use crate::group::ids::{InstanceId, MemberId};
 use crate::group::records::{Current, Fact, GroupEpoch, Subscription};
 use crate::metadata::{Image, Topic};
@@ -72,12 +72,12 @@ impl ConsumerGroup {
         self.members.iter().find(|(_, member)| is_it(member)).map(|(id, _)| id)
     }
 
-    /// Returns whether another member owns the partition, or has not revoked it yet.
-    pub(super) fn is_taken(&self, partition: &TopicIdPartition, by_others_than: &MemberId) -> bool {
-        let holds = |one: &Current| {
-            one.assigned.contains_key(partition) || one.revoking.contains(partition)
-        };
-        self.current.iter().any(|(id, current)| id != by_others_than && holds(current))
+    /// Returns the partitions of a member's target that other members own, or have not revoked yet. It takes one pass over the group.
+    pub(super) fn taken_from(&self, member: &MemberId) -> PartitionSet {
+        let Some(target) = self.targets.get(member) else { return PartitionSet::new() };
+        let others = self.current.iter().filter(|(id, _)| *id != member);
+        let held = others.flat_map(|(_, one)| one.assigned.keys().chain(&one.revoking));
+        held.filter(|partition| target.contains(*partition)).copied().collect()
     }
 
     /// Returns the topics that any member subscribes to.

@@ -45,6 +45,10 @@ impl TokenIndex {
 
 /// Returns whether `principal` may renew and expire the token.
 pub(crate) fn is_owner_or_renewer(token: &DelegationToken, principal: &str) -> bool {
-    let mut principals = token.renewers.iter().chain([&token.owner, &token.requester]);
-    principals.any(|one| **one == *principal)
+    holders(token).any(|one| one == principal)
+}
+
+/// Returns the renewers, the owner and the requester of a token.
+pub(crate) fn holders(token: &DelegationToken) -> impl Iterator<Item = &str> {
+    token.renewers.iter().chain([&token.owner, &token.requester]).map(|one| &**one)
 }

@@ -20,6 +20,7 @@ use crate::Broker;
 use crate::access::permissions::Permissions;
 use crate::api::pattern;
 use crate::api::prelude::*;
+use crate::scheduling::blocking::step_aside;
 
 impl Api for ConsumerGroupHeartbeatRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=1;
@@ -154,7 +155,8 @@ fn resolve_pattern(
             && permissions.may_see(Operation::Describe, ResourceType::Topic, &topic.name)
             && regex.is_match(&topic.name)
     });
-    Ok((wanted.clone(), topics.map(|topic| topic.name.clone()).collect()))
+    // The client chooses the pattern and the names, so this must not hold up a network thread.
+    Ok((wanted.clone(), step_aside(|| topics.map(|topic| topic.name.clone()).collect())))
 }
 
 fn refusal(refused: &ApiError) -> ConsumerGroupHeartbeatResponse {

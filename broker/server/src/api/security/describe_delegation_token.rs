@@ -1,5 +1,7 @@
 //! DescribeDelegationToken (key 41): lists the delegation tokens that a client owns or may describe (KIP-48).
 
+use std::collections::BTreeSet;
+
 use bytes::Bytes;
 use config::Secret;
 use engine::metadata::DelegationToken;
@@ -36,7 +38,7 @@ impl Api for DescribeDelegationTokenRequest {
         }
         // Kafka's own script sends no owners when it lists the current user's tokens.
         let requested = request.owners.unwrap_or_default();
-        let requested: Vec<String> = requested
+        let requested: BTreeSet<String> = requested
             .iter()
             .map(|one| format!("{}:{}", one.principal_type, one.principal_name))
             .collect();
@@ -49,7 +51,7 @@ impl Api for DescribeDelegationTokenRequest {
         };
         let tokens = image.tokens().iter().filter(|(id, token)| {
             let matches_filter = requested.is_empty()
-                || requested.iter().any(|one| delegation::is_owner_or_renewer(token, one));
+                || delegation::holders(token).any(|one| requested.contains(one));
             matches_filter && may_see(id, token)
         });
         let version = call.version();

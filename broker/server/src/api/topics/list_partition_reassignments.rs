@@ -1,5 +1,6 @@
 //! ListPartitionReassignments (key 46): lists the partitions that are being reassigned (KIP-455).
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use engine::metadata::{Partition, Topic};
@@ -35,7 +36,8 @@ impl Api for ListPartitionReassignmentsRequest {
             Some(requested) => {
                 let known = |one: &ListPartitionReassignmentsTopics| {
                     let topic = image.topic(&one.name)?;
-                    Some(ongoing(topic, |index| one.partition_indexes.contains(&index.get())))
+                    let asked: BTreeSet<i32> = one.partition_indexes.iter().copied().collect();
+                    Some(ongoing(topic, |index| asked.contains(&index.get())))
                 };
                 requested.iter().filter_map(known).collect()
             }

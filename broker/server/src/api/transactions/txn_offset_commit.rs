@@ -1,6 +1,6 @@
 //! TxnOffsetCommit (key 28): commits a group's offsets as part of a transaction.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use engine::group::{
@@ -153,10 +153,16 @@ fn to_response(
     request: &TxnOffsetCommitRequest,
     reply: &OffsetCommitReply,
 ) -> TxnOffsetCommitResponse {
+    let mut errors: BTreeMap<&str, BTreeMap<PartitionIndex, ErrorCode>> = BTreeMap::new();
+    for topic in &reply.topics {
+        // The first result of a repeated partition counts.
+        errors
+            .entry(topic.name.as_str())
+            .or_default()
+            .extend(topic.partitions.iter().rev().copied());
+    }
     respond(version, request, |name, index| {
-        let topic = reply.topics.iter().find(|topic| *topic.name == *name);
-        let partitions = topic.into_iter().flat_map(|topic| &topic.partitions);
-        let found = partitions.filter(|(known, _)| *known == index).map(|(_, error)| *error).next();
-        found.unwrap_or(ErrorCode::UnknownTopicOrPartition)
+        let found = errors.get(name).and_then(|partitions| partitions.get(&index));
+        found.copied().unwrap_or(ErrorCode::UnknownTopicOrPartition)
     })
 }

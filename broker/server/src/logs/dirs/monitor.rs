@@ -61,7 +61,8 @@ impl DiskMonitor {
         Self { operations: Mutex::default(), timeout, inline_max }
     }
 
-    pub(crate) fn begin(&self) -> Operation<'_> {
+    /// Starts timing system calls. Code outside `logs` can only time an append, with [`Self::write`].
+    pub(in crate::logs) fn begin(&self) -> Operation<'_> {
         let all = &self.operations;
         let began = Instant::now();
         let mut times = all.lock();
