@@ -26,6 +26,7 @@ use crate::peers::clock_check::ClockCheck;
 use crate::peers::reports::Reporter;
 use crate::queues::Shares;
 use crate::replication::Replication;
+use crate::scheduling::Accounts;
 use crate::telemetry::Metrics;
 
 /// A running broker, as shared by all its tasks.
@@ -39,6 +40,7 @@ pub struct Broker {
     pub(crate) metrics: Arc<Metrics>,
     pub(crate) platform: Platform,
 
+    pub(crate) accounts: Arc<Accounts>,
     pub(crate) peers: Arc<Peers>,
     pub(crate) partitions: Arc<Partitions>,
     pub(crate) access: Arc<Access>,
@@ -125,6 +127,11 @@ impl Broker {
     /// Returns this node's part in the metadata quorum.
     pub fn controller(&self) -> &Arc<RaftHost> {
         &self.controller
+    }
+
+    /// Returns the memory budget, and the accounts of the tenants.
+    pub fn accounts(&self) -> &Arc<Accounts> {
+        &self.accounts
     }
 
     /// Returns the counters and histograms.

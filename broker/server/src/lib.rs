@@ -14,7 +14,7 @@ pub mod net;
 pub mod peers;
 mod queues;
 mod replication;
-mod scheduling;
+pub mod scheduling;
 pub mod telemetry;
 
 pub use self::broker::Broker;

@@ -20,12 +20,12 @@ use crate::scheduling::work_queue::WorkQueue;
 
 /// The client that pays for work which a request causes after its handler has returned.
 #[derive(Clone, Debug)]
-pub(super) struct Account {
+pub(super) struct Payer {
     pub(super) tenant: Tenant,
     meter: Option<Meter>,
 }
 
-impl Account {
+impl Payer {
     pub(super) fn new(call: &Call<'_>, meter: Option<Meter>) -> Self {
         Self { tenant: call.peer.tenant(), meter }
     }

@@ -15,7 +15,7 @@ use crate::access::auth::{ListenerAuth, Login, PrincipalCell};
 use crate::access::clients::{Activity, ActivityGuard};
 use crate::access::refusals::FailedLogin;
 use crate::queues::sessions::SessionGuard;
-use crate::scheduling::Tenant;
+use crate::scheduling::{Account, Tenant};
 use crate::telemetry::SoftwareGuard;
 
 /// The address and the identity of a client.
@@ -220,6 +220,11 @@ impl ClientConnection {
     pub(super) fn tenant(&self) -> Tenant {
         let principal = self.impersonated.as_ref().or(self.user.get()).or(self.tls_principal.get());
         Tenant::of(principal, self.address.ip())
+    }
+
+    /// Returns the account that pays for what the client keeps alive.
+    pub(crate) fn account(&self, broker: &Broker) -> Account {
+        broker.accounts.of(&self.tenant())
     }
 
     /// Audits the login of a client that its certificate identifies. Only the first call has an effect.

@@ -21,6 +21,7 @@ use crate::logs::{self, Partitions};
 use crate::peers::Peers;
 use crate::queues::Shares;
 use crate::replication::Replication;
+use crate::scheduling::Accounts;
 use crate::telemetry::Metrics;
 
 pub(super) struct Parts {
@@ -75,6 +76,7 @@ impl Parts {
             cluster_id,
             settings,
             controller,
+            accounts: Accounts::new(config.network.queued_max_request_bytes, Arc::clone(&metrics)),
             peers,
             partitions,
             access: Arc::new(Access::new(config, platform.clock)),

@@ -1,10 +1,11 @@
-//! Scheduling: shares threads and bandwidth, so that no tenant, slow job or hung disk holds up the others.
+//! Scheduling: shares threads, bandwidth and memory, so that no tenant, slow job or hung disk holds up the others.
 
+mod accounts;
 pub(crate) mod blocking;
 mod tenant;
 pub(crate) mod throttle;
 pub(crate) mod turns;
 pub(crate) mod work_queue;
 
-pub use self::tenant::ANONYMOUS;
-pub(crate) use self::tenant::Tenant;
+pub use self::accounts::{Account, Accounts, Charge};
+pub use self::tenant::{ANONYMOUS, Tenant};

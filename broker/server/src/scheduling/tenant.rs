@@ -8,13 +8,16 @@ pub const ANONYMOUS: &str = "User:ANONYMOUS";
 
 /// A client's principal, or its address if it has not authenticated.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) enum Tenant {
+pub enum Tenant {
+    /// An authenticated principal, such as `User:ada`.
     Principal(Arc<str>),
+    /// The address of an anonymous client.
     Address(IpAddr),
 }
 
 impl Tenant {
-    pub(crate) fn of(principal: Option<&Arc<str>>, address: IpAddr) -> Self {
+    /// Returns the tenant of a client.
+    pub fn of(principal: Option<&Arc<str>>, address: IpAddr) -> Self {
         let principal = principal.filter(|principal| ***principal != *ANONYMOUS);
         principal.cloned().map_or(Self::Address(address), Self::Principal)
     }

@@ -62,6 +62,33 @@ choices! {
 }
 
 choices! {
+    /// The purpose for which a tenant holds memory.
+    Holding "holding" {
+        /// Requests that are arriving or in progress, and their decoded forms.
+        Requests = "requests",
+        /// Responses that have not been sent.
+        Responses = "responses",
+        /// Deleted files that an unsent response still maps.
+        DeletedFiles = "deleted_files",
+        /// The console's pages, searches and downloads.
+        Console = "console",
+        /// Fetch sessions, share sessions, and other state of connections.
+        Sessions = "sessions",
+        /// The delivery windows of share groups.
+        Windows = "windows",
+        /// The entries of the client list and of the verdict.
+        Activity = "activity",
+    }
+}
+
+impl Holding {
+    /// Returns whether the memory outlives the request that has caused it.
+    pub(crate) fn is_lasting(self) -> bool {
+        matches!(self, Self::Sessions | Self::Windows | Self::Activity)
+    }
+}
+
+choices! {
     /// The type of an acknowledgement, in the order of Kafka's numbers.
     Acknowledgement "type" {
         /// The offset has no record.

@@ -3,7 +3,7 @@
 //! Names follow Prometheus' conventions: `sapwood_`, the thing that is measured, its base unit, and `_total` for counters.
 //! Aliases are the names that dashboards made for Kafka use.
 
-use super::choices::{CloseReason, LinkTask, RefuseReason};
+use super::choices::{CloseReason, Holding, LinkTask, RefuseReason};
 use super::counter::{Counter, Gauge, Sharded};
 use super::family::{ByApi, ByChoice, ByError, Metric};
 use super::foreign::FOREIGN;
@@ -103,6 +103,8 @@ counted! {
     request_seconds: ByApi<Histogram> = "sapwood_request_seconds";
     /// Errors in responses, by code. A response counts once for each partition with an error.
     errors: ByError<Counter> = "sapwood_response_errors_total", jmx("kafka_network_requestmetrics_errors_total");
+    /// The memory that the accounts of all tenants hold, by purpose.
+    held_bytes: ByChoice<Holding, Gauge> = "sapwood_account_bytes";
     /// The total size of the requests in memory, which is limited by `queued.max.request.bytes`.
     queued_request_bytes: Gauge = "sapwood_queued_request_bytes";
     /// The total size of the fetch responses for clients before Kafka 0.11 that have not been sent yet.

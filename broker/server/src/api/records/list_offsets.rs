@@ -21,7 +21,7 @@ use protocol::messages::{ListOffsetsRequest, ListOffsetsResponse};
 
 use super::isolation;
 use crate::Broker;
-use crate::api::meter::{Account, Meter};
+use crate::api::meter::{Meter, Payer};
 use crate::api::prelude::*;
 
 impl Api for ListOffsetsRequest {
@@ -40,7 +40,7 @@ impl Api for ListOffsetsRequest {
         if !searches {
             return Stage::Ready(list(&broker, version, request));
         }
-        let account = Account::new(&call, Meter::of(&call));
+        let account = Payer::new(&call, Meter::of(&call));
         Stage::waiting(async move {
             let shared = Arc::clone(&broker);
             account.run(&broker.records.searches, move || list(&shared, version, request)).await

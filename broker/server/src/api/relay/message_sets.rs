@@ -9,7 +9,7 @@ use protocol::messages::produce_response::TopicProduceResponse;
 
 use super::topic_data::{failed, find};
 use crate::Broker;
-use crate::api::meter::Account;
+use crate::api::meter::Payer;
 use crate::api::records::produce::records::{Records, Refused};
 use crate::logs::topic::produce_rules;
 
@@ -19,7 +19,7 @@ type Part = (TopicProduceData, Result<Records, Refused>);
 /// Returns the partitions with batches in place of their message sets, and the results of those whose records are invalid.
 pub(super) async fn convert(
     broker: &Arc<Broker>,
-    account: Account,
+    account: Payer,
     topics: Vec<TopicProduceData>,
     version: i16,
     image: Arc<Image>,

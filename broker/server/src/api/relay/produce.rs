@@ -23,7 +23,7 @@ use super::topic_data::{add, failed, find, lookup, merged};
 use super::upstream::Failure;
 use super::{Relay, Relayed, message_sets, versions, while_running};
 use crate::Broker;
-use crate::api::meter::{Account, Meter};
+use crate::api::meter::{Meter, Payer};
 use crate::api::prelude::*;
 use crate::link::sources::LinkSource;
 
@@ -81,7 +81,7 @@ impl Relay {
         let (topics, mut results) = match self.head.version {
             PRODUCE_BATCHES_SINCE.. => (topics, Vec::new()),
             old => {
-                let account = self.with_call(|call| Account::new(&call, Meter::of(&call)));
+                let account = self.with_call(|call| Payer::new(&call, Meter::of(&call)));
                 message_sets::convert(&self.broker, account, topics, old, Arc::clone(&image)).await
             }
         };

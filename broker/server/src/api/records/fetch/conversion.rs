@@ -19,7 +19,7 @@ use protocol::messages::FetchResponse;
 
 use super::{Attempt, FetchContext};
 use crate::Broker;
-use crate::api::meter::Account;
+use crate::api::meter::Payer;
 use crate::logs::hosted::{HostedPartition, Partition, Topics};
 
 /// The first version whose consumers rotate their partitions, so that each one gets to be first in a response (KIP-74).
@@ -36,7 +36,7 @@ const SKIPS_PER_CONVERSION: usize = SKIPS_MAX / 8;
 
 impl FetchContext {
     /// Runs the fetch, and converts its records at the consumer's expense.
-    pub(super) async fn converted(mut self, format: Format, account: Account) -> FetchResponse {
+    pub(super) async fn converted(mut self, format: Format, account: Payer) -> FetchResponse {
         let metrics = Arc::clone(&self.broker.metrics);
         let _waiting = metrics.totals.waiting_fetches.hold();
         // The response stays in memory until the consumer has read it.
@@ -72,7 +72,7 @@ impl FetchContext {
     }
 
     /// Reads and converts until there is something to report, or the time is up.
-    async fn read_messages(&mut self, format: Format, account: &Account) -> Attempt {
+    async fn read_messages(&mut self, format: Format, account: &Payer) -> Attempt {
         let deadline = tokio::time::Instant::now() + self.wait;
         let mut skips_left = SKIPS_MAX;
         loop {

@@ -41,7 +41,7 @@ use self::results::{PartitionResult, Records};
 use super::leader_hints;
 use crate::Broker;
 use crate::access::clients::Activity;
-use crate::api::meter::{Account, Meter};
+use crate::api::meter::{Meter, Payer};
 use crate::api::prelude::*;
 use crate::logs::hosted::{HostedPartition, Partition, Topics};
 use crate::logs::signal::Signal;
@@ -131,7 +131,7 @@ impl Api for FetchRequest {
         let stage = match Format::of_fetch(version) {
             None => fetch.first_attempt(),
             Some(format) => {
-                Stage::waiting(fetch.converted(format, Account::new(&call, meter.clone())))
+                Stage::waiting(fetch.converted(format, Payer::new(&call, meter.clone())))
             }
         };
         let Some(meter) = meter else { return stage };

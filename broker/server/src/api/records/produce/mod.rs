@@ -36,7 +36,7 @@ use super::writer::Writer;
 use crate::Broker;
 use crate::access::clients::Activity;
 use crate::access::permissions::Permissions;
-use crate::api::meter::{Account, Meter};
+use crate::api::meter::{Meter, Payer};
 use crate::api::prelude::*;
 use crate::logs::hosted::{HostedPartition, HostedTopic};
 use crate::logs::topic::produce_rules;
@@ -102,7 +102,7 @@ fn produce(
         listener: Arc::clone(&call.peer.listener),
         version: call.version(),
         writer: Writer::of(call),
-        account: Account::new(call, meter.cloned()),
+        account: Payer::new(call, meter.cloned()),
         activity: call.peer.activity(),
         acks,
         silence: (acks == Some(Acks::All)).then(|| call.broker.peers.silence()),
@@ -154,7 +154,7 @@ struct ProduceContext {
     listener: Arc<str>,
     version: i16,
     writer: Writer,
-    account: Account,
+    account: Payer,
     activity: Option<Arc<Activity>>,
     /// `None` if the number in the request is invalid.
     acks: Option<Acks>,

@@ -18,7 +18,7 @@ use super::seat::{Delivery, Seat};
 use crate::Broker;
 use crate::api::call::Call;
 use crate::api::convert::duration;
-use crate::api::meter::{Account, Meter};
+use crate::api::meter::{Meter, Payer};
 use crate::api::records::response_memory::SCARCE_BYTES_MAX;
 use crate::api::share::exchange::Exchange;
 use crate::logs::reads;
@@ -55,7 +55,7 @@ impl Turn {
 pub(super) struct Acquisition {
     broker: Arc<Broker>,
     session: Arc<Session>,
-    account: Account,
+    account: Payer,
     meter: Option<Meter>,
     address: IpAddr,
     bell: Arc<Bell>,
@@ -92,7 +92,7 @@ impl Acquisition {
             broker.config().network.fetch_max_bytes
         };
         let mut this = Self {
-            account: Account::new(call, meter.clone()),
+            account: Payer::new(call, meter.clone()),
             meter,
             address,
             bell: Arc::default(),

@@ -12,7 +12,7 @@ use protocol::ErrorCode;
 use protocol::batch::{BatchBuilder, BatchOptions, Preview, Record, RecordBatch};
 
 use crate::Broker;
-use crate::api::meter::Account;
+use crate::api::meter::Payer;
 use crate::logs::reads::{Chunk, OPENED_BYTES_MAX, joined};
 use crate::queues::partition::SharePartition;
 
@@ -23,7 +23,7 @@ fn offsets(batch: &RecordBatch) -> Range<i64> {
 /// Describes the batches of a chunk. With `opened`, those that end after its offset get their records.
 pub(super) async fn describe(
     broker: &Broker,
-    account: &Account,
+    account: &Payer,
     share: &Arc<SharePartition>,
     chunk: &Chunk,
     opened: Option<(i64, Arc<GroupSettings>)>,
@@ -82,7 +82,7 @@ fn facts(share: &SharePartition, settings: &GroupSettings, record: Preview<'_>) 
 /// records. Otherwise, a batch with a thousand records of one key would be sent a thousand times.
 pub(super) async fn select(
     broker: &Broker,
-    account: &Account,
+    account: &Payer,
     chunk: Chunk,
     acquired: &[Acquired],
     may_rebuild: bool,

@@ -1,0 +1,296 @@
+//! Accounts: the memory that each tenant keeps alive, within one budget for the broker (docs/decisions/accounts.md).
+//!
+//! Whatever a client keeps alive holds a [`Charge`], which is released when it is dropped. One rule decides who gets more: a tenant may
+//! hold as much as is still free (Choudhury and Hahne, "Dynamic queue length thresholds for shared-memory packet switches", 1998). One
+//! tenant therefore gets half of the budget, `n` greedy ones get `1 / (n + 1)` each, and the same amount stays free for the others. When
+//! the budget is short, the largest holder is the first that must wait, or give something up.
+
+use std::collections::BTreeMap;
+use std::future::poll_fn;
+use std::sync::atomic::Ordering::{Relaxed, SeqCst};
+use std::sync::atomic::{AtomicBool, AtomicUsize};
+use std::sync::{Arc, Weak};
+use std::task::{Context, Poll, Waker};
+
+use bytes::Bytes;
+use parking_lot::Mutex;
+
+use super::Tenant;
+use crate::telemetry::choices::Holding;
+use crate::telemetry::{Choice, Metrics};
+
+/// The budget, and the accounts that share it.
+#[derive(Debug)]
+pub struct Accounts {
+    budget: usize,
+    /// The sum of all accounts. One counts for at most half of the budget, so that its excess takes no room from the others.
+    used: AtomicUsize,
+    open: Mutex<BTreeMap<Tenant, Weak<Balance>>>,
+    queue: Mutex<Queue>,
+    /// False if the queue is empty, which spares its lock.
+    has_waiters: AtomicBool,
+    metrics: Arc<Metrics>,
+}
+
+/// The account of one tenant. Clones share it, and it is closed when the last clone and the last charge are gone.
+#[derive(Clone, Debug)]
+pub struct Account(Arc<Balance>);
+
+#[derive(Debug)]
+struct Balance {
+    accounts: Arc<Accounts>,
+    tenant: Tenant,
+    total: AtomicUsize,
+    by_holding: [AtomicUsize; Holding::ALL.len()],
+}
+
+/// Bytes that an account holds until this is dropped.
+#[derive(Debug)]
+pub struct Charge {
+    account: Account,
+    holding: Holding,
+    bytes: usize,
+    /// Its number in the queue, while it waits or overdraws.
+    ticket: Option<u64>,
+}
+
+/// The charges that wait for room.
+#[derive(Debug, Default)]
+struct Queue {
+    last_ticket: u64,
+    waiters: BTreeMap<u64, Waiter>,
+    /// The ticket of the one charge that may exceed the limit of its account.
+    overdraft: Option<u64>,
+}
+
+#[derive(Debug)]
+struct Waiter {
+    account: Account,
+    more: usize,
+    waker: Waker,
+}
+
+impl Accounts {
+    /// Creates a budget of this many bytes.
+    pub fn new(budget: usize, metrics: Arc<Metrics>) -> Arc<Self> {
+        Arc::new(Self {
+            budget,
+            used: AtomicUsize::new(0),
+            open: Mutex::default(),
+            queue: Mutex::default(),
+            has_waiters: AtomicBool::new(false),
+            metrics,
+        })
+    }
+
+    /// Returns the account of a tenant. This takes a lock of the whole broker, so a connection keeps the result.
+    pub fn of(self: &Arc<Self>, tenant: &Tenant) -> Account {
+        let mut open = self.open.lock();
+        if let Some(balance) = open.get(tenant).and_then(Weak::upgrade) {
+            return Account(balance);
+        }
+        let balance = Arc::new(Balance {
+            accounts: Arc::clone(self),
+            tenant: tenant.clone(),
+            total: AtomicUsize::new(0),
+            by_holding: Default::default(),
+        });
+        open.insert(tenant.clone(), Arc::downgrade(&balance));
+        Account(balance)
+    }
+
+    /// Returns the open accounts.
+    pub fn list(&self) -> Vec<Account> {
+        self.open.lock().values().filter_map(Weak::upgrade).map(Account).collect()
+    }
+
+    fn free(&self) -> usize {
+        self.budget.saturating_sub(self.used.load(SeqCst))
+    }
+
+    /// Wakes the waiters that have room now. The others keep their tickets, and so their order.
+    fn wake(&self) {
+        if self.has_waiters.load(SeqCst) {
+            let queue = self.queue.lock();
+            let mut may_overdraw = queue.overdraft.is_none();
+            for waiter in queue.waiters.values() {
+                if waiter.account.has_room(waiter.more) || std::mem::take(&mut may_overdraw) {
+                    waiter.waker.wake_by_ref();
+                }
+            }
+        }
+    }
+}
+
+impl Account {
+    /// Returns its owner.
+    pub fn tenant(&self) -> &Tenant {
+        &self.0.tenant
+    }
+
+    /// Returns the bytes that it holds for one purpose.
+    pub fn held(&self, holding: Holding) -> usize {
+        self.0.by_holding[holding.index()].load(Relaxed)
+    }
+
+    /// Charges memory that exists already, even without room. The tenant then waits longer before it gets more.
+    pub fn charge(&self, holding: Holding, bytes: usize) -> Charge {
+        let mut charge = Charge { account: self.clone(), holding, bytes: 0, ticket: None };
+        charge.resize(bytes);
+        charge
+    }
+
+    /// Charges state that outlives its request, such as a session. Returns `None` if the tenant [cannot keep](Self::can_keep) it.
+    pub fn try_keep(&self, holding: Holding, bytes: usize) -> Option<Charge> {
+        self.can_keep(bytes).then(|| self.charge(holding, bytes))
+    }
+
+    /// Waits until the tenant has room, and charges it. The caller must release it without waiting for another charge.
+    pub async fn reserve(&self, holding: Holding, bytes: usize) -> Charge {
+        let mut charge = self.charge(holding, 0);
+        poll_fn(|cx| charge.poll_resize(bytes, cx)).await;
+        charge
+    }
+
+    /// Returns whether the tenant may hold this many more bytes.
+    pub fn has_room(&self, more: usize) -> bool {
+        self.0.total.load(SeqCst).saturating_add(more)
+            <= self.0.accounts.free().saturating_sub(more)
+    }
+
+    /// Returns whether the tenant may keep this many more bytes beyond a request. Such state gets half of its room, so that its requests
+    /// can still pass. A burst of requests does not count, and so costs it no session.
+    pub fn can_keep(&self, more: usize) -> bool {
+        let lasting = Holding::ALL.iter().filter(|holding| holding.is_lasting());
+        let kept = lasting.map(|holding| self.held(*holding)).fold(more, usize::saturating_add);
+        kept <= self.0.accounts.free().saturating_sub(more) / 2
+    }
+
+    fn change(&self, holding: Holding, from: usize, to: usize) {
+        let Balance { accounts, total, by_holding, .. } = &*self.0;
+        let by = to.wrapping_sub(from);
+        by_holding[holding.index()].fetch_add(by, Relaxed);
+        accounts.metrics.totals.held_bytes.of(holding).add(by as i64);
+        let before = total.fetch_add(by, SeqCst);
+        let counted = |total: usize| total.min(accounts.budget / 2);
+        accounts
+            .used
+            .fetch_add(counted(before.wrapping_add(by)).wrapping_sub(counted(before)), SeqCst);
+    }
+}
+
+impl Drop for Balance {
+    fn drop(&mut self) {
+        let mut open = self.accounts.open.lock();
+        // The tenant may have a new account already.
+        if open.get(&self.tenant).is_some_and(|balance| balance.strong_count() == 0) {
+            open.remove(&self.tenant);
+        }
+    }
+}
+
+impl Charge {
+    /// Returns the account that pays.
+    pub fn account(&self) -> &Account {
+        &self.account
+    }
+
+    /// Returns its size.
+    pub fn bytes(&self) -> usize {
+        self.bytes
+    }
+
+    /// Changes its size, even without room.
+    pub fn resize(&mut self, bytes: usize) {
+        let before = std::mem::replace(&mut self.bytes, bytes);
+        if bytes != before {
+            self.account.change(self.holding, before, bytes);
+        }
+        if bytes < before {
+            self.leave_queue();
+            self.account.0.accounts.wake();
+        }
+    }
+
+    /// Changes the size of state that outlives its request. Returns false, and changes nothing, if the tenant cannot keep that much.
+    pub fn try_resize(&mut self, bytes: usize) -> bool {
+        let fits = bytes <= self.bytes || self.account.can_keep(bytes - self.bytes);
+        if fits {
+            self.resize(bytes);
+        }
+        fits
+    }
+
+    /// Changes its size as soon as the tenant has room.
+    ///
+    /// A request may be larger than that room, and many half-received ones may fill it together. So one charge of the broker at a time
+    /// may overdraw its account, until it shrinks.
+    pub fn poll_resize(&mut self, bytes: usize, cx: &mut Context<'_>) -> Poll<()> {
+        let more = bytes.saturating_sub(self.bytes);
+        if more > 0
+            && (self.ticket.is_some() || !self.account.has_room(more))
+            && self.must_wait(more, cx)
+        {
+            return Poll::Pending;
+        }
+        self.resize(bytes);
+        Poll::Ready(())
+    }
+
+    /// Returns the same bytes, which keep this charge alive.
+    pub fn attach(self, bytes: Bytes) -> Bytes {
+        Bytes::from_owner(ChargedBytes { bytes, _charge: self })
+    }
+
+    fn must_wait(&mut self, more: usize, cx: &Context<'_>) -> bool {
+        let accounts = &self.account.0.accounts;
+        let mut queue = accounts.queue.lock();
+        let ticket = *self.ticket.get_or_insert_with(|| {
+            queue.last_ticket += 1;
+            queue.last_ticket
+        });
+        // This comes before the test for room, so that a release in between is not missed.
+        accounts.has_waiters.store(true, SeqCst);
+        let has_room = self.account.has_room(more);
+        let must_wait = !has_room && *queue.overdraft.get_or_insert(ticket) != ticket;
+        if must_wait {
+            let waiter = Waiter { account: self.account.clone(), more, waker: cx.waker().clone() };
+            queue.waiters.insert(ticket, waiter);
+        } else {
+            queue.waiters.remove(&ticket);
+            self.ticket = queue.overdraft.filter(|overdraft| *overdraft == ticket);
+        }
+        accounts.has_waiters.store(!queue.waiters.is_empty(), SeqCst);
+        must_wait
+    }
+
+    fn leave_queue(&mut self) {
+        let Some(ticket) = self.ticket.take() else { return };
+        let accounts = &self.account.0.accounts;
+        let mut queue = accounts.queue.lock();
+        queue.waiters.remove(&ticket);
+        queue.overdraft.take_if(|overdraft| *overdraft == ticket);
+        accounts.has_waiters.store(!queue.waiters.is_empty(), SeqCst);
+    }
+}
+
+impl Drop for Charge {
+    fn drop(&mut self) {
+        if self.bytes > 0 || self.ticket.is_some() {
+            self.account.change(self.holding, self.bytes, 0);
+            self.leave_queue();
+            self.account.0.accounts.wake();
+        }
+    }
+}
+
+struct ChargedBytes {
+    bytes: Bytes,
+    _charge: Charge,
+}
+
+impl AsRef<[u8]> for ChargedBytes {
+    fn as_ref(&self) -> &[u8] {
+        &self.bytes
+    }
+}
