@@ -443,7 +443,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} delays clients because too many requests are in progress"
-          description: They take up all of queued.max.request.bytes.
+          description: A tenant has used up its share of client.memory.max.bytes.
           runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodmemoryforrequeststaken{{ end }}'
 
       - alert: SapwoodFewFileDescriptorsLeft

@@ -60,12 +60,19 @@ pub struct Reader {
     bytes: Bytes,
     version: i16,
     is_flexible: bool,
+    /// The memory that lists and tagged fields may still take, in bytes.
+    memory_left: usize,
 }
 
 impl Reader {
     /// Creates a reader for a version of a format.
     pub fn new(bytes: Bytes, version: i16, is_flexible: bool) -> Self {
-        Self { bytes, version, is_flexible }
+        Self { bytes, version, is_flexible, memory_left: usize::MAX }
+    }
+
+    /// Limits the memory of the decoded lists and tagged fields, for input that the guard has not checked.
+    pub(crate) fn with_memory_max(self, bytes: usize) -> Self {
+        Self { memory_left: bytes, ..self }
     }
 
     /// Creates a reader for bytes that begin with their version. `flexible` is the first flexible version, if there is one.
@@ -109,6 +116,7 @@ impl Reader {
         let mut tags = Tags::new();
         for _ in 0..if self.is_flexible { self.varint()? } else { 0 } {
             let (tag, length) = (self.varint()?, self.varint()?);
+            self.pay(2 * size_of::<(i32, Bytes)>())?;
             tags.insert(tag.cast_signed(), self.take(length as usize)?);
         }
         Ok(tags)
@@ -128,6 +136,11 @@ impl Reader {
         };
         let length = usize::try_from(length).ok();
         if length > Some(self.bytes.len()) { Err(FieldError::Truncated) } else { Ok(length) }
+    }
+
+    fn pay(&mut self, bytes: usize) -> Result<(), FieldError> {
+        self.memory_left = self.memory_left.checked_sub(bytes).ok_or(FieldError::TooExpensive)?;
+        Ok(())
     }
 
     fn varint(&mut self) -> Result<u32, FieldError> {
@@ -322,6 +335,10 @@ impl<T: Field> Field for Vec<T> {
 
     fn read_nullable(input: &mut Reader) -> Result<Option<Self>, FieldError> {
         let count = input.length(Width::Long)?;
+        if let Some(count @ 1..) = count {
+            // A vector starts with four elements, and doubles.
+            input.pay(count.next_power_of_two().max(4).saturating_mul(size_of::<T>()))?;
+        }
         count.map(|count| (0..count).map(|_| input.read()).collect()).transpose()
     }
 
@@ -396,6 +413,9 @@ pub enum FieldError {
     /// A string is not valid UTF-8.
     #[error("a string is not valid UTF-8")]
     Text,
+    /// The lists are too long.
+    #[error("decoding it would need too much memory")]
+    TooExpensive,
     /// A state is unknown.
     #[error("unknown state {0}")]
     State(i8),

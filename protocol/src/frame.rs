@@ -108,6 +108,11 @@ impl FrameDecoder {
         Ok(Some(self.buffer.split_to(len).freeze()))
     }
 
+    /// Gives up the memory that holds no received data.
+    pub fn shrink(&mut self) {
+        self.buffer = BytesMut::from(&*self.buffer);
+    }
+
     /// Returns the number of bytes that have arrived but have not been taken.
     pub fn buffered(&self) -> usize {
         self.buffer.len()

@@ -80,8 +80,7 @@ impl BrokerConfig {
     pub(crate) fn read(layers: &Layers) -> (Self, Vec<Problem>) {
         let mut reader = Reader::new(layers);
         let node = Node::read(&mut reader);
-        let network =
-            Network::read(&mut reader).with_usable_queue(reader.is_set("queued.max.request.bytes"));
+        let network = Network::read(&mut reader).with_usable_queue();
         let log = Log::read(&mut reader);
         let topics = Topics::read(&mut reader);
         let replication = Replication::read(&mut reader);

@@ -7,6 +7,7 @@
 
 mod cached;
 mod clock;
+mod memory;
 mod random;
 mod tasks;
 pub mod watch;
@@ -36,6 +37,8 @@ pub struct Platform {
     pub disk: AnyDisk,
     /// Connects to other nodes.
     pub connector: Arc<dyn Connector>,
+    /// The memory of the machine or container, in bytes.
+    pub memory_bytes: usize,
 }
 
 impl Platform {
@@ -47,6 +50,7 @@ impl Platform {
             workers: Workers::threads(),
             disk: AnyDisk::OS,
             connector: Arc::new(Tcp),
+            memory_bytes: memory::of_process(),
         }
     }
 }

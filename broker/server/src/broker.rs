@@ -41,6 +41,8 @@ pub struct Broker {
     pub(crate) platform: Platform,
 
     pub(crate) accounts: Arc<Accounts>,
+    /// The memory for the requests of other nodes, which clients cannot use up.
+    pub(crate) reserve: Arc<Accounts>,
     pub(crate) peers: Arc<Peers>,
     pub(crate) partitions: Arc<Partitions>,
     pub(crate) access: Arc<Access>,

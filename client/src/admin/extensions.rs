@@ -179,6 +179,12 @@ pub fn merge_topics(all: impl IntoIterator<Item = TopicActivity>) -> Vec<TopicAc
 
 fn add(mut one: ClientActivity, other: ClientActivity) -> ClientActivity {
     one.topics.extend(other.topics);
+    for (purpose, bytes) in other.holdings {
+        match one.holdings.iter_mut().find(|(known, _)| *known == purpose) {
+            Some((_, sum)) => *sum = sum.saturating_add(bytes),
+            None => one.holdings.push((purpose, bytes)),
+        }
+    }
     ClientActivity {
         connections: one.connections.saturating_add(other.connections),
         requests: one.requests.saturating_add(other.requests),

@@ -186,7 +186,7 @@ pub fn decode_request<R: RequestBody>(version: i16, body: &mut Bytes) -> Result<
 pub struct Checked<'a, B> {
     body: &'a mut Bytes,
     version: i16,
-    elements: usize,
+    measure: guard::Measure,
     kind: PhantomData<fn() -> B>,
 }
 
@@ -196,23 +196,31 @@ pub fn check<B: ApiBody>(version: i16, body: &mut Bytes) -> Result<Checked<'_, B
     if !versions::is_supported(key, version) {
         return Err(DecodeError::Version { key, version });
     }
-    let elements = match B::IS_REQUEST {
-        true => match guard::check(key, version, body) {
+    let measure = match B::IS_REQUEST {
+        true => match guard::measure(key, version, body) {
             Err(GuardError { problem: GuardProblem::Text, .. }) => {
                 *body = Bytes::from(guard::replace_text(key, version, body)?);
-                guard::check(key, version, body)?
+                guard::measure(key, version, body)?
             }
             checked => checked?,
         },
-        false => guard::check_response(key, version, body)?,
+        false => guard::Measure {
+            elements: guard::check_response(key, version, body)?,
+            decoded_bytes: 0,
+        },
     };
-    Ok(Checked { body, version, elements, kind: PhantomData })
+    Ok(Checked { body, version, measure, kind: PhantomData })
 }
 
 impl<B: ApiBody> Checked<'_, B> {
     /// Returns the total number of elements in all lists.
     pub fn elements(&self) -> usize {
-        self.elements
+        self.measure.elements
+    }
+
+    /// Returns the memory in bytes that decoding a request allocates. Responses are not measured.
+    pub fn decoded_bytes(&self) -> usize {
+        self.measure.decoded_bytes
     }
 
     /// Returns the size of the body in bytes, with anything that follows it in the frame.

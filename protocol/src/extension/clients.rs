@@ -34,6 +34,8 @@ messages! {
         topics: Vec<TopicActivity>,
         /// The last error in a response to it.
         last_error: Option<ClientError>,
+        /// The memory that its tenant holds, in bytes for each purpose, such as `responses`. All clients of a tenant show the same.
+        holdings: Vec<(String, i64)>,
     }
 
     /// The traffic between a client and a topic.
@@ -103,6 +105,11 @@ impl ClientActivity {
     /// Returns whether it has written or read records, was throttled, or was sent an error.
     pub fn is_notable(&self) -> bool {
         !self.topics.is_empty() || self.throttled_ms > 0 || self.last_error.is_some()
+    }
+
+    /// Returns the memory that its tenant holds, in bytes.
+    pub fn held_bytes(&self) -> i64 {
+        self.holdings.iter().fold(0, |sum: i64, (_, bytes)| sum.saturating_add(*bytes))
     }
 
     /// Returns the rates of bytes that it writes and reads, in all topics.

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 
-use super::Extension;
+use super::{Extension, decoded_bytes_max};
 use crate::codec::{ApiBody, ChunkWriter, RequestBody, Wire};
 use crate::fields::{Field, FieldError, Reader, Tags, Writer, text};
 use crate::ids::{Offset, PartitionIndex, ProducerId, TimestampMs, TopicId, TopicName};
@@ -45,7 +45,9 @@ impl<E: Extension> ApiBody for Reply<E> {
 impl<E: Extension> Wire for E {
     fn read(body: &mut Bytes, version: i16) -> Result<Self, String> {
         let fields = DescribeClusterRequest::read(body, version)?.unknown_tagged_fields;
-        decode(E::API, fields)?.ok_or_else(|| format!("the field of {:?} is missing", E::API))
+        let size = fields.get(&(E::API as i32)).map_or(0, Bytes::len);
+        decode(E::API, fields, decoded_bytes_max(size))?
+            .ok_or_else(|| format!("the field of {:?} is missing", E::API))
     }
 
     fn write(&self, out: &mut ChunkWriter, version: i16) -> Result<(), String> {
@@ -58,7 +60,11 @@ impl<E: Extension> Wire for Reply<E> {
     fn read(body: &mut Bytes, version: i16) -> Result<Self, String> {
         let DescribeClusterResponse { error_code, error_message, unknown_tagged_fields, .. } =
             DescribeClusterResponse::read(body, version)?;
-        Ok(Self { error_code, error_message, content: decode(E::API, unknown_tagged_fields)? })
+        Ok(Self {
+            error_code,
+            error_message,
+            content: decode(E::API, unknown_tagged_fields, usize::MAX)?,
+        })
     }
 
     fn write(&self, out: &mut ChunkWriter, version: i16) -> Result<(), String> {
@@ -76,8 +82,10 @@ fn encode(api: ApiKey, message: &impl Field) -> Tags {
     Tags::from([(api as i32, Writer::encode(0, true, |out| out.write(message)))])
 }
 
-fn decode<T: Field>(api: ApiKey, mut fields: Tags) -> Result<Option<T>, String> {
-    let message = fields.remove(&(api as i32)).map(|field| Reader::new(field, 0, true).read());
+fn decode<T: Field>(api: ApiKey, mut fields: Tags, memory_max: usize) -> Result<Option<T>, String> {
+    let message = fields
+        .remove(&(api as i32))
+        .map(|field| Reader::new(field, 0, true).with_memory_max(memory_max).read());
     message.transpose().map_err(|error| format!("{api:?}: {error}"))
 }
 
@@ -149,7 +157,7 @@ mod tests {
     fn a_request_round_trips_and_every_prefix_of_it_is_rejected() {
         let api = ApiKey::DefineLink;
         let field = encode(api, &request()).remove(&(api as i32)).expect("the field is set");
-        let read = |field| decode::<DefineLink>(api, Tags::from([(api as i32, field)]));
+        let read = |field| decode::<DefineLink>(api, Tags::from([(api as i32, field)]), usize::MAX);
         assert_eq!(read(field.clone()), Ok(Some(request())));
         for length in 0..field.len() {
             assert!(read(field.slice(..length)).is_err(), "{length} bytes");

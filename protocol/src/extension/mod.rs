@@ -74,6 +74,11 @@ pub trait Extension: Field + Default + Send + Sync + 'static {
     type Response: Field + Send + Sync + 'static;
 }
 
+/// Returns the most memory that the lists of a request of this many bytes may take. Decoding fails before they take more.
+pub fn decoded_bytes_max(size: usize) -> usize {
+    size.saturating_add(256).saturating_mul(64).min(32 << 20)
+}
+
 macro_rules! extensions {
     ($($request:ident = $tag:literal => $response:ty;)+) => {$(
         impl Extension for $request {

@@ -40,6 +40,8 @@ const COST_PER_BYTE: usize = 36;
 /// The memory that decoding may allocate regardless of the body's size. At least 12 bytes of a frame precede the body, so this stays
 /// within the limit of 40 times the frame's size.
 const COST_BASE: usize = 448;
+/// The memory that decoding a request may allocate, whatever its size. The longest lists that a broker accepts need less than half.
+const REQUEST_COST_MAX: usize = 64 << 20;
 /// The maximum length of a string, as in Kafka. Flexible versions could encode more, but older versions and stored records cannot.
 const STRING_BYTES_MAX: usize = i16::MAX as usize;
 
@@ -89,8 +91,36 @@ pub enum GuardProblem {
 
 /// Checks the body of a request. Returns the total number of elements in all its lists.
 pub fn check(key: ApiKey, version: i16, body: &[u8]) -> Result<usize, GuardError> {
+    measure(key, version, body).map(|measure| measure.elements)
+}
+
+/// The size of a request, once it is decoded.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Measure {
+    /// The total number of elements in all lists.
+    pub elements: usize,
+    /// The memory that decoding allocates, in bytes.
+    pub decoded_bytes: usize,
+}
+
+/// Checks the body of a request, and measures it.
+pub fn measure(key: ApiKey, version: i16, body: &[u8]) -> Result<Measure, GuardError> {
     let schema = schemas::of(key).map(|(request, _)| request);
-    walk(schema, key, version, body, None).map(|walked| walked.elements)
+    let walked = walk(schema, key, version, body, None)?;
+    let decoded_bytes = budget(body.len()) - walked.budget;
+    if decoded_bytes > REQUEST_COST_MAX {
+        return Err(GuardError { field: "body", problem: GuardProblem::TooExpensive });
+    }
+    Ok(Measure { elements: walked.elements, decoded_bytes })
+}
+
+/// Returns the most memory that decoding allocates for a request of this many bytes.
+pub fn decoded_bytes_max(len: usize) -> usize {
+    budget(len).min(REQUEST_COST_MAX)
+}
+
+fn budget(len: usize) -> usize {
+    COST_BASE.saturating_add(len.saturating_mul(COST_PER_BYTE))
 }
 
 /// Checks the body of a response. Returns the total number of elements in all its lists.
@@ -120,7 +150,7 @@ fn walk<'a>(
         rest: body,
         version,
         flexible: version >= schema.flexible_from,
-        budget: COST_BASE.saturating_add(body.len().saturating_mul(COST_PER_BYTE)),
+        budget: budget(body.len()),
         elements: 0,
         field: "body",
     };

@@ -163,6 +163,7 @@ impl Process {
             }),
             disk: disk.any(),
             connector: Arc::new(self.world.network.ways_of(&self.host)),
+            memory_bytes: 1 << 30,
         }
     }
 

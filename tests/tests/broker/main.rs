@@ -1,6 +1,8 @@
 //! The default tier: real brokers with our own client. Only the ignored tests, which belong to the
 //! soak tier, may need root, the network or another toolchain (docs/internals/testing.md).
 
+#[cfg(target_os = "linux")]
+mod accounts;
 mod answers;
 mod bench;
 mod bench_assessment;

@@ -29,7 +29,10 @@ fn fetch_everything() -> Vec<u8> {
 /// Previously, responses had no budget, and these took more than a gigabyte.
 #[tokio::test]
 async fn unread_responses_take_limited_memory_and_do_not_stop_other_consumers() {
-    let mut broker = Sapwood::start().expect("a broker");
+    let broker = Sapwood::start_with(|properties| {
+        properties.set("client.memory.max.bytes", "268435456");
+    });
+    let mut broker = broker.expect("a broker");
     let client = TestClient::to(broker.address());
     let topic = client.create(NewTopic::new("cold").partitions(1)).await.expect("a topic");
     let records = (0..RECORDS).map(|_| Record::new(topic.clone(), vec![b'x'; RECORD_BYTES]));

@@ -44,17 +44,21 @@ section! {
     connection_first_request_timeout: Ms<i64> = "connection.first.request.timeout.ms", "30000", at_least(1), READ_ONLY;
     /// The maximum time for the rest of a request to arrive after its first byte, in milliseconds. The broker allows one more second for
     /// every 16 KB of the request. The timeout applies only while connection slots are scarce (see `connection.first.request.timeout.ms`)
-    /// or less than an eighth of `queued.max.request.bytes` is left, because incomplete requests occupy memory. Otherwise,
+    /// or its tenant has no room within `client.memory.max.bytes`; then it also
+    /// closes a connection that holds memory without progress. Otherwise,
     /// `connections.max.idle.ms` applies. Sapwood-specific.
     connection_stall_timeout: Ms<i64> = "connection.stall.timeout.ms", "60000", at_least(1), READ_ONLY;
     /// The maximum size of a request, in bytes. A connection that sends a larger one is closed before any memory is allocated.
     socket_request_max_bytes: Count<i32> = "socket.request.max.bytes", "104857600", at_least(1), READ_ONLY;
     /// The maximum size of a request from a client that has yet to authenticate, in bytes.
     sasl_server_max_receive_size: Count<i32> = "sasl.server.max.receive.size", "524288", Check::Any, READ_ONLY;
-    /// The maximum total size of all requests in memory, in bytes. When it is reached, the broker stops reading requests, so that slow
-    /// disks and fast clients cause back pressure instead of filling the memory. 0 or −1 means no limit, which is Kafka's default.
-    /// If this key is not set, the limit is at least `socket.request.max.bytes`.
-    queued_max_request_bytes: Count<i64> = "queued.max.request.bytes", "134217728", Check::Any, READ_ONLY;
+    /// The memory that all clients together may keep alive, in bytes: requests, unsent responses, sessions and the like. One tenant gets at
+    /// most half of it. A tenant without room waits, or loses its sessions. −1 means a quarter of the memory of the machine or container.
+    /// Other nodes have a separate reserve. Sapwood-specific.
+    client_memory_max_bytes: Count<i64> = "client.memory.max.bytes", "-1", at_least(-1), READ_ONLY;
+    /// The maximum total size of the requests of one tenant, in bytes, unless `client.memory.max.bytes` is set: it lowers the default of that
+    /// key to twice this value. 0 or −1 means no such limit.
+    queued_max_request_bytes: Count<i64> = "queued.max.request.bytes", "-1", Check::Any, READ_ONLY;
     /// The size of a connection's send buffer in the kernel, in bytes; −1 lets the system adjust it. Kafka's default is 102400, which slows
     /// down fast connections.
     socket_send_buffer_bytes: i32 = "socket.send.buffer.bytes", "-1", at_least(-1), READ_ONLY;
@@ -89,13 +93,19 @@ section! {
 }
 
 impl Network {
-    /// Gives `queued.max.request.bytes` the meaning that it has in Kafka, where neither 0 nor the default rejects any request.
-    pub(crate) fn with_usable_queue(mut self, is_set: bool) -> Self {
-        self.queued_max_request_bytes = match self.queued_max_request_bytes {
-            0 => usize::MAX,
-            bytes if is_set => bytes,
-            bytes => bytes.max(self.socket_request_max_bytes),
-        };
+    /// Returns the budget for clients, in bytes, on a machine or in a container with this much memory.
+    pub fn client_memory(&self, memory_bytes: usize) -> usize {
+        match self.client_memory_max_bytes {
+            usize::MAX => (memory_bytes / 4).min(self.queued_max_request_bytes.saturating_mul(2)),
+            bytes => bytes,
+        }
+    }
+
+    /// Gives `queued.max.request.bytes` the meaning that it has in Kafka, where 0 means no limit.
+    pub(crate) fn with_usable_queue(mut self) -> Self {
+        if self.queued_max_request_bytes == 0 {
+            self.queued_max_request_bytes = usize::MAX;
+        }
         self
     }
 }

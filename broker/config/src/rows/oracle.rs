@@ -22,7 +22,6 @@ const OTHER_DEFAULTS: &[(&str, &str)] = &[
     ("listener.security.protocol.map", "the same pairs in another order"),
     ("log.dir", "Kafka's is a temporary directory"),
     ("metric.reporters", "there is no JMX"),
-    ("queued.max.request.bytes", "Kafka's has no limit"),
     ("socket.listen.backlog.size", "Kafka's is too low if many clients reconnect after a restart"),
     ("socket.receive.buffer.bytes", "Kafka's slows down fast connections"),
     ("socket.send.buffer.bytes", "Kafka's slows down fast connections"),

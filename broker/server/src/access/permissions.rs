@@ -118,6 +118,11 @@ impl Permissions {
             && self.record(operation, resource, name, true).is_ok()
     }
 
+    /// Returns whether the client has the permission of a node. Nothing is recorded, because this only decides who pays for a request.
+    pub(crate) fn may_act_as_node(&self) -> bool {
+        self.decide(Operation::ClusterAction, ResourceType::Cluster, CLUSTER_NAME)
+    }
+
     /// Like [`Self::may_see`], for describing a topic that is given by name, by id, or both.
     pub(crate) fn may_see_topic(&self, name: &str, id: Uuid) -> bool {
         let check = |name: &str| match self.may_see(Operation::Describe, ResourceType::Topic, name)

@@ -32,6 +32,8 @@ pub(super) trait Api:
     const BYTES_MAX: usize = usize::MAX;
     /// True if controller listeners serve the API too, for administrators (KIP-919).
     const ON_CONTROLLERS: bool = false;
+    /// True if only nodes may send it. The request of any other client is refused without being decoded.
+    const FOR_NODES: bool = false;
     /// True if the API is served before the client has authenticated.
     const BEFORE_AUTHENTICATION: bool = false;
     /// The required permissions, as `docs/reference/protocol.md` lists them.
@@ -67,11 +69,6 @@ pub(super) trait Api:
     /// Adds an error result to the response for each item in the request.
     fn refuse_items(self, _rejection: &Rejection, _response: &mut Self::Response) {
         unreachable!("{:?} has no result for each item", Self::KEY)
-    }
-
-    /// Returns whether responses of this version have converted records, whose memory is limited.
-    fn has_converted_records(_version: i16) -> bool {
-        false
     }
 
     /// Passes every error code of a response to `count`, including those that mean success.

@@ -13,6 +13,7 @@ mod call;
 mod cluster;
 mod configs;
 mod convert;
+pub(crate) mod cost;
 mod extensions;
 mod forward;
 mod groups;

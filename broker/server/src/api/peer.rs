@@ -1,18 +1,19 @@
 //! The peer of a connection, and the listener that it is connected to.
 
 use std::net::{IpAddr, SocketAddr};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use protocol::ErrorCode;
 use protocol::impersonation::Impersonation;
+use protocol::{ApiKey, ErrorCode};
 
 use super::relay::Upstream;
 use crate::Broker;
 use crate::access::audit::{ANONYMOUS, Client, Interface};
 use crate::access::auth::{ListenerAuth, Login, PrincipalCell};
 use crate::access::clients::{Activity, ActivityGuard};
+use crate::access::permissions::Permissions;
 use crate::access::refusals::FailedLogin;
 use crate::queues::sessions::SessionGuard;
 use crate::scheduling::{Account, Tenant};
@@ -88,6 +89,12 @@ pub(crate) struct ClientConnection {
     pub(crate) pause: Pause,
     /// True if it is a follower, which has no quotas.
     pub(crate) is_follower: bool,
+    /// The memory in bytes that its last request holds until the response is complete. A handler that parks more adds to it.
+    pub(crate) request_cost: usize,
+    /// True if its client id or its fetch says that it is another node.
+    claims_node: bool,
+    /// Its account, once it has logged in.
+    account: OnceLock<Account>,
     /// The principal of its certificate, if it has presented one.
     tls_principal: PrincipalCell,
     /// True once the audit log has had the chance to record its certificate.
@@ -145,6 +152,9 @@ impl ClientConnection {
             login,
             pause: Pause::default(),
             is_follower: false,
+            request_cost: 0,
+            claims_node: false,
+            account: OnceLock::new(),
             tls_principal,
             is_audited: false,
             user: PrincipalCell::default(),
@@ -181,6 +191,8 @@ impl ClientConnection {
     pub(super) fn impersonate(&mut self, user: &Impersonation) {
         self.impersonated = Some(user.principal.as_str().into());
         self.address.set_ip(user.address);
+        self.claims_node = false;
+        self.account.take();
         self.activity = None;
     }
 
@@ -217,14 +229,33 @@ impl ClientConnection {
     }
 
     /// Returns the tenant whose share of the broker the client uses.
-    pub(super) fn tenant(&self) -> Tenant {
+    pub(crate) fn tenant(&self) -> Tenant {
         let principal = self.impersonated.as_ref().or(self.user.get()).or(self.tls_principal.get());
         Tenant::of(principal, self.address.ip())
     }
 
     /// Returns the account that pays for what the client keeps alive.
     pub(crate) fn account(&self, broker: &Broker) -> Account {
-        broker.accounts.of(&self.tenant())
+        if !self.login.is_accepted() {
+            return broker.accounts.of(&self.tenant());
+        }
+        let open = || {
+            let accounts = if self.is_node(broker) { &broker.reserve } else { &broker.accounts };
+            accounts.of(&self.tenant())
+        };
+        self.account.get_or_init(open).clone()
+    }
+
+    /// Notes that the peer says that it is another node. It then pays from the reserve, if it has the permission of a node.
+    pub(super) fn claim_node(&mut self) {
+        if !std::mem::replace(&mut self.claims_node, true) {
+            self.account.take();
+        }
+    }
+
+    fn is_node(&self, broker: &Broker) -> bool {
+        let client = || self.client("", Interface::Api(ApiKey::Fetch));
+        self.claims_node && Permissions::new(broker, client).may_act_as_node()
     }
 
     /// Audits the login of a client that its certificate identifies. Only the first call has an effect.

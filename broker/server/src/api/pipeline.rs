@@ -21,17 +21,22 @@ use super::peer::{ClientConnection, EndpointType};
 use super::relay::Relayed;
 use super::security::sasl_authenticate;
 use super::shape::Rejection;
-use super::{extensions, served};
+use super::{cost, extensions, served};
 use crate::Broker;
 use crate::access::LoginThrottle;
 use crate::access::audit::Interface;
 use crate::access::auth::Login;
 use crate::access::clients::Activity;
 use crate::access::permissions::{Denial, Permissions};
+use crate::peers::CLIENT_ID_PREFIX;
+use crate::scheduling::Account;
 use crate::telemetry::Metrics;
 
 /// The maximum number of items to handle on a thread shared with other connections. Larger requests take a millisecond or more.
 const INLINE_ITEMS_MAX: usize = 1_000;
+
+/// The same limit for the size of an extension, whose items the guard cannot count.
+const INLINE_EXTENSION_BYTES_MAX: usize = 16 << 10;
 
 /// An entry in the list of APIs.
 pub(super) struct Row {
@@ -135,6 +140,9 @@ impl Dispatcher {
             _ => row,
         };
         let client_id = head.client_id.as_deref().unwrap_or_default();
+        if row.key == ApiKey::ApiVersions && client_id.starts_with(CLIENT_ID_PREFIX) {
+            peer.claim_node();
+        }
         let permissions =
             Permissions::new(&self.broker, || peer.client(client_id, Interface::Api(row.key)));
         let call = Call { broker: &self.broker, peer, head: &head, permissions };
@@ -149,6 +157,11 @@ impl Dispatcher {
             meter.charge_time();
         }
         answer
+    }
+
+    /// Returns the account that pays for a connection.
+    pub(crate) fn account(&self, peer: &ClientConnection) -> Account {
+        peer.account(&self.broker)
     }
 
     /// Records a connection whose TLS handshake has failed, in the audit log and among the refusals.
@@ -175,7 +188,9 @@ fn serve<A: Api>(
     handle: fn(Call<'_>, A) -> Stage<A::Response>,
 ) -> Result<RawResponse, DecodeError> {
     let checked = codec::check::<A>(call.version(), body)?;
-    let is_large = checked.elements() > INLINE_ITEMS_MAX;
+    call.peer.request_cost = cost::of_body(A::KEY, checked.size(), checked.decoded_bytes());
+    let is_large = checked.elements() > INLINE_ITEMS_MAX
+        || (A::KEY == ApiKey::DescribeCluster && checked.size() > INLINE_EXTENSION_BYTES_MAX);
     let workers = call.broker.platform.workers.clone();
     workers
         .clone()
@@ -192,7 +207,8 @@ fn process<A: Api>(
     let (version, correlation_id) = (call.version(), call.head.correlation_id);
     let items = checked.elements();
     let fits = check_size::<A>(version, checked.size());
-    let mut request = if fits.is_ok() { checked.decode()? } else { A::default() };
+    let is_decoded = fits.is_ok() && (!A::FOR_NODES || call.permissions.may_act_as_node());
+    let mut request = if is_decoded { checked.decode()? } else { A::default() };
     // The first ApiVersions request precedes the name of the client's software.
     let is_named =
         A::KEY != ApiKey::ApiVersions && call.peer.endpoint_type == EndpointType::Brokers;
@@ -209,8 +225,6 @@ fn process<A: Api>(
         let authorized = authorize(&mut request, version, &call.permissions);
         authorized.map_err(|denial| Rejection::new(version, denial.code(), &denial))
     });
-    let converted = A::has_converted_records(version)
-        .then(|| (Arc::clone(&call.broker.records.converted), call.peer.address.ip()));
     let (stage, amendments) = match admitted {
         Ok(amendments) => (handle(call, request), Some(amendments)),
         Err(rejection) => (request.refuse(&rejection), None),
@@ -225,9 +239,7 @@ fn process<A: Api>(
             if let Some(join) = &join {
                 A::each_error(&response, &mut |code| join.note_outcome(A::KEY, code));
             }
-            let chunks = encode::<A>(version, correlation_id, &response);
-            let Some((memory, address)) = converted else { return chunks };
-            chunks.into_iter().map(|chunk| memory.counted(address, chunk)).collect()
+            encode::<A>(version, correlation_id, &response)
         })
     }))
 }

@@ -26,12 +26,18 @@ use crate::logs::descriptors::connections_max;
 use crate::net::connection::Limits;
 use crate::net::controllers::{ControllerHandler, NodeAdmission};
 use crate::net::listener::{self, AcceptDelay, Connections, HandlerFactory, Shared, SocketOptions};
-use crate::net::memory::MemoryBudget;
 use crate::net::permit::{ConnectionCounts, ConnectionLimits};
 use crate::net::provider;
 use crate::net::scheduler::FairScheduler;
 use crate::net::tls::ServerTls;
+use crate::scheduling::Accounts;
 use crate::telemetry::Metrics;
+
+/// The budget of the clients that have not logged in, in bytes. Most logins are too small to be charged.
+const LOGINS_BYTES: usize = 4 << 20;
+
+/// The budget of the controller listeners, in bytes.
+const CONTROLLERS_BYTES: usize = 128 << 20;
 
 /// A listener with its socket.
 #[derive(Debug)]
@@ -167,8 +173,9 @@ fn for_clients(broker: &Arc<Broker>) -> HandlerFactory {
 
 fn for_controllers(node: &OpenedNode) -> HandlerFactory {
     let (controller, broker_handle) = (Arc::clone(&node.controller), node.broker_handle.clone());
+    let reserve = Accounts::new(CONTROLLERS_BYTES, Arc::clone(&node.metrics));
     let admission =
-        Arc::new(NodeAdmission::new(node.settings.load().broker(), node.platform.clone()));
+        Arc::new(NodeAdmission::new(node.settings.load().broker(), node.platform.clone(), reserve));
     Arc::new(move |peer| {
         let (host, admission) = (Arc::clone(&controller), Arc::clone(&admission));
         Box::new(ControllerHandler::new(host, admission, broker_handle.clone(), peer))
@@ -243,7 +250,7 @@ impl fmt::Debug for StreamListener {
 struct SharedResources {
     metrics: Arc<Metrics>,
     limits: Limits,
-    budget: Arc<MemoryBudget>,
+    logins: Arc<Accounts>,
     scheduler: Arc<FairScheduler>,
     counts: Arc<ConnectionCounts>,
     /// The rate limit for new client connections.
@@ -286,12 +293,12 @@ impl SharedResources {
             first_request: network.connection_first_request_timeout,
             request: network.connection_stall_timeout,
         };
-        let budget = MemoryBudget::new(network.queued_max_request_bytes, Arc::clone(metrics));
+        let logins = Accounts::new(LOGINS_BYTES, Arc::clone(metrics));
         // Serve as many connections at a time as there are threads. With a lower limit, a few connections stalled on page
         // faults in a memory map would block all the others.
         let scheduler = FairScheduler::new(Handle::current().metrics().num_workers());
         let accept_delay = at_once();
-        Self { metrics: Arc::clone(metrics), limits, budget, scheduler, counts, accept_delay }
+        Self { metrics: Arc::clone(metrics), limits, logins, scheduler, counts, accept_delay }
     }
 
     fn for_listener(
@@ -304,7 +311,7 @@ impl SharedResources {
             listener: name.into(),
             handlers: Arc::clone(handlers),
             limits: self.limits,
-            budget: Arc::clone(&self.budget),
+            logins: Arc::clone(&self.logins),
             scheduler: Arc::clone(&self.scheduler),
             counts: Arc::clone(&self.counts),
             accept_delay: Arc::clone(&self.accept_delay),

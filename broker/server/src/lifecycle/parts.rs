@@ -24,6 +24,9 @@ use crate::replication::Replication;
 use crate::scheduling::Accounts;
 use crate::telemetry::Metrics;
 
+/// The least memory for other nodes, in bytes. They get half as much as the clients otherwise.
+const RESERVE_BYTES_MIN: usize = 64 << 20;
+
 pub(super) struct Parts {
     pub(super) platform: Platform,
     pub(super) settings: Arc<ArcSwap<Settings>>,
@@ -71,12 +74,14 @@ impl Parts {
             controller: Arc::clone(&controller),
             metrics: Arc::clone(&metrics),
         };
+        let budget = config.network.client_memory(platform.memory_bytes);
         Broker {
             node_id,
             cluster_id,
             settings,
             controller,
-            accounts: Accounts::new(config.network.queued_max_request_bytes, Arc::clone(&metrics)),
+            accounts: Accounts::new(budget, Arc::clone(&metrics)),
+            reserve: Accounts::new(RESERVE_BYTES_MIN.max(budget / 2), Arc::clone(&metrics)),
             peers,
             partitions,
             access: Arc::new(Access::new(config, platform.clock)),
@@ -84,7 +89,7 @@ impl Parts {
             replication: Replication::default(),
             shares: Shares::default(),
             links: Links { sources, switching: Switching::default() },
-            records: RecordResources::new(&platform, config, &metrics),
+            records: RecordResources::new(&platform, config),
             metrics,
             platform,
         }

@@ -37,8 +37,8 @@ pub(crate) enum Closed {
     /// The listener requires authentication, and the client did not complete it in time.
     #[error("the client did not authenticate in time")]
     AuthenticationTimeout,
-    /// A request was left half sent, and other clients needed the connection slot or the memory.
-    #[error("a request did not arrive in time, and connection slots or memory are running out")]
+    /// A request was left half sent or a response unread, and other clients needed the connection slot or the memory.
+    #[error("the connection has stalled, and connection slots or memory are running out")]
     Stalled,
     /// The broker is shutting down.
     #[error("the broker is shutting down")]

@@ -8,34 +8,37 @@
 //! # Limits
 //!
 //! - A request larger than `socket.request.max.bytes` closes the connection before memory is reserved for it.
-//! - Receive buffers are charged to the broker's [`MemoryBudget`] as bytes arrive. When it is used up, reading pauses.
-//! - Reading also pauses at [`IN_FLIGHT_MAX`] unanswered requests or [`OUTBOX_MAX`] unsent bytes,
-//!   so a client that never reads its responses can use only a bounded amount of memory.
+//! - The tenant pays for the receive buffer as bytes arrive, for a request before it is decoded, and for a response until it is sent
+//!   ([`Holdings`]). Without room, the connection pauses.
+//! - Reading also pauses at [`IN_FLIGHT_MAX`] unanswered requests or [`OUTBOX_MAX`] unsent bytes.
+//! - A response that is unsent after [`REVIEW_INTERVAL`] is copied to the heap, so that a client cannot keep deleted files on the disk.
 //! - An idle connection is closed after `connections.max.idle.ms`, as in Kafka. A connection without a first request, or
-//!   with a half-sent one, has a shorter deadline only while connection slots or memory for requests are scarce.
+//!   with a half-sent one, has a shorter deadline only while connection slots are scarce. So has one that holds memory beyond its
+//!   tenant's room.
 
-use std::collections::VecDeque;
 use std::future::poll_fn;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use bytes::BufMut;
+use bytes::{BufMut, Bytes};
 use protocol::frame::FrameDecoder;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
 use tokio::time::{Instant, Sleep};
 
 pub(crate) use super::closed::Closed;
+use super::holdings::{ALLOWANCE, Holdings};
+use super::in_flight::InFlight;
 pub(crate) use super::limits::Limits;
-use super::memory::Reservation;
 use super::outbox::Outbox;
 use super::permit::ConnectionPermit;
 pub(crate) use super::requests::RequestHandler;
 use platform::watch;
 
 use super::scheduler::SchedulerHandle;
-use crate::api::RawResponse;
+use crate::api::{RawResponse, cost};
+use crate::scheduling::Account;
 use crate::telemetry::ListenerMetrics;
 
 /// The maximum number of requests of one connection that may wait for their responses.
@@ -47,8 +50,17 @@ const OUTBOX_MAX: usize = 1 << 20;
 /// The minimum transfer rate of a request. Its deadline is extended at this rate as bytes arrive, so large requests get more time.
 const BYTES_PER_SECOND_MIN: f64 = 16.0 * 1024.0;
 
-/// The size of a receive buffer that is not charged to the budget.
-const FREE_ALLOWANCE: usize = 16 << 10;
+/// The usual size of a receive buffer, which is not charged.
+const SMALL_BUFFER: usize = 16 << 10;
+
+/// The size up to which a request is measured only while it is decoded, which spares a second pass.
+const SMALL_REQUEST: usize = 4 << 10;
+
+/// A request is copied out of a large buffer that is this many times its size, because it would keep all of it alive.
+const BUFFER_SHARE_MIN: usize = 16;
+
+/// The interval at which a connection that holds responses or a charge is checked.
+const REVIEW_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The time for which a larger buffer is kept for the next request. A client's requests tend to have similar
 /// sizes, and newly allocated memory costs a page fault for each page.
@@ -65,11 +77,17 @@ pub(crate) struct Connection<S> {
     limits: Limits,
     frames: FrameDecoder,
     permit: ConnectionPermit,
-    memory: Reservation,
+    memory: Holdings,
+    /// The size of the receive buffer that the tenant has been granted.
+    buffer_bytes: usize,
+    /// A complete request that waits for room, and its cost.
+    delayed: Option<(Bytes, usize)>,
+    /// The time of the next review, while the connection holds responses or a charge.
+    review_at: Option<Instant>,
     /// The time at which this connection must yield to others.
     turn_ends: Instant,
     /// The responses to earlier requests, in their order.
-    in_flight: VecDeque<RawResponse>,
+    in_flight: InFlight,
     outbox: Outbox,
     /// True if a whole request has arrived.
     has_sent_request: bool,
@@ -92,7 +110,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         requests: Box<dyn RequestHandler + Send>,
         limits: Limits,
         permit: ConnectionPermit,
-        memory: Reservation,
+        logins: Account,
         metrics: Arc<ListenerMetrics>,
     ) -> Self {
         let now = Instant::now();
@@ -104,9 +122,12 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             limits,
             frames,
             permit,
-            memory,
+            memory: Holdings::new(logins),
+            buffer_bytes: 0,
+            delayed: None,
+            review_at: None,
             turn_ends: now,
-            in_flight: VecDeque::new(),
+            in_flight: InFlight::default(),
             outbox: Outbox::default(),
             has_sent_request: false,
             active_at: now,
@@ -161,13 +182,14 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
                 // A client that reads, however slowly, is not idle.
                 self.active_at = Instant::now();
             }
+            self.settle();
             match flushed {
                 Poll::Ready(Err(error)) => return Poll::Ready(error.into()),
                 // The outbox has room again. Collect the remaining responses now: those that are already complete will not wake this task.
                 Poll::Ready(Ok(())) if is_full => continue,
                 Poll::Ready(Ok(())) | Poll::Pending => {}
             }
-            if self.refusal.is_some() && self.in_flight.is_empty() && self.outbox.is_empty() {
+            if self.refusal.is_some() && !self.is_busy() {
                 return Poll::Ready(self.refusal.take().expect("just seen"));
             }
             if !self.may_read() {
@@ -175,7 +197,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             }
             match self.poll_receive(cx) {
                 Poll::Ready(Ok(())) => {}
-                Poll::Ready(Err(closed)) if self.in_flight.is_empty() && self.outbox.is_empty() => {
+                Poll::Ready(Err(closed)) if !self.is_busy() => {
                     return Poll::Ready(closed);
                 }
                 // Earlier requests still need their responses.
@@ -190,9 +212,64 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
 
     fn may_read(&self) -> bool {
         self.refusal.is_none()
-            && !matches!(self.in_flight.back(), Some(RawResponse::Running(_)))
+            && !self.in_flight.is_blocked()
             && self.in_flight.len() < IN_FLIGHT_MAX
             && self.outbox.len() < OUTBOX_MAX
+    }
+
+    /// Returns whether an earlier request or its response is still in progress.
+    fn is_busy(&self) -> bool {
+        !self.in_flight.is_empty() || !self.outbox.is_empty()
+    }
+
+    fn response_bytes(&self) -> usize {
+        self.in_flight.response_bytes() + self.outbox.held_bytes()
+    }
+
+    /// Brings the charges up to date.
+    fn settle(&mut self) {
+        let requests = self.buffer_bytes + self.in_flight.request_bytes();
+        self.memory.settle(requests, self.response_bytes(), &*self.requests);
+    }
+
+    /// Charges this many bytes besides the requests in flight. If it returns `false`, either room or the end of those requests wakes `cx`.
+    fn poll_room(&mut self, bytes: usize, cx: &mut Context<'_>) -> bool {
+        let bytes = bytes + self.in_flight.request_bytes();
+        let has_room = match self.is_busy() {
+            true => {
+                !self.memory.has_excess_responses() && self.memory.try_grow(bytes, &*self.requests)
+            }
+            false => self.memory.poll_grow(bytes, &*self.requests, cx),
+        };
+        if !has_room {
+            self.memory.note_pause();
+        }
+        has_room
+    }
+
+    /// Makes space for the next read. The tenant pays for bytes that have arrived, never for the size that a frame declares.
+    fn poll_buffer(&mut self, cx: &mut Context<'_>) -> bool {
+        let _ = self.frames.space();
+        let bytes = self.large_buffer_bytes();
+        if bytes > self.buffer_bytes {
+            if self.frames.buffered() > 0 {
+                if !self.poll_room(bytes, cx) {
+                    return false;
+                }
+            } else if !self.memory.try_grow(bytes + self.in_flight.request_bytes(), &*self.requests)
+            {
+                // An empty buffer is not worth waiting for.
+                self.release_buffer();
+                return true;
+            }
+        }
+        self.buffer_bytes = bytes;
+        true
+    }
+
+    fn large_buffer_bytes(&self) -> usize {
+        let bytes = self.frames.reserved();
+        if bytes > SMALL_BUFFER { bytes } else { 0 }
     }
 
     /// Moves finished responses from the front of the queue to the outbox. Returns `true` if a full outbox stopped it early.
@@ -233,21 +310,15 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
 
     /// Reads once, and dispatches every request that is now complete. `Ready(Ok)` means that it made progress, and more may be possible.
     fn poll_receive(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), Closed>> {
-        if self.dispatch_received()? {
+        if self.dispatch_received(cx)? {
             return Poll::Ready(Ok(()));
         }
-        if self.requests.is_authenticated() {
-            self.memory.authenticate();
-        }
-        // Memory is charged before the buffer grows: for bytes that have arrived, never for the size that a frame declares.
-        let _ = self.frames.space();
-        let reserved = self.frames.reserved();
-        if reserved > FREE_ALLOWANCE && !self.memory.poll_resize(reserved, cx) {
+        if self.delayed.is_some() || !self.poll_buffer(cx) {
             return Poll::Pending;
         }
         // Bytes beyond the end of this request may have to be moved within the buffer.
-        let end = self.frames.announced().map_or(usize::MAX, |len| len + FREE_ALLOWANCE);
-        let len_max = end.saturating_sub(self.frames.buffered()).max(FREE_ALLOWANCE);
+        let end = self.frames.announced().map_or(usize::MAX, |len| len + SMALL_BUFFER);
+        let len_max = end.saturating_sub(self.frames.buffered()).max(SMALL_BUFFER);
         let read = pin!(self.stream.read_buf(&mut self.frames.space().limit(len_max))).poll(cx);
         match read {
             Poll::Ready(Ok(0)) if self.frames.buffered() == 0 => Poll::Ready(Err(Closed::ByPeer)),
@@ -258,7 +329,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
                 if let Some(due) = self.request_due.as_mut().filter(|_| self.has_sent_request) {
                     *due += Duration::from_secs_f64(bytes as f64 / BYTES_PER_SECOND_MIN);
                 }
-                self.dispatch_received()?;
+                self.dispatch_received(cx)?;
                 Poll::Ready(Ok(()))
             }
             Poll::Ready(Err(error)) => Poll::Ready(Err(error.into())),
@@ -274,7 +345,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         if self.frames.buffered() > 0 {
             return;
         }
-        let is_kept = self.memory.is_held() && !self.memory.is_contended();
+        let is_kept = self.buffer_bytes > 0 && !self.memory.is_contended();
         let until = *self.kept_until.get_or_insert(self.active_at + BUFFER_KEPT);
         if !is_kept || until <= self.active_at {
             self.release_buffer();
@@ -285,34 +356,47 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
 
     fn release_buffer(&mut self) {
         self.frames = FrameDecoder::new(self.limits.frames(self.requests.is_authenticated()));
-        self.memory.shrink(0);
+        self.buffer_bytes = 0;
         self.kept_until = None;
+        self.settle();
     }
 
     /// Passes every complete request to its handler. Returns whether there was one.
-    fn dispatch_received(&mut self) -> Result<bool, Closed> {
+    fn dispatch_received(&mut self, cx: &mut Context<'_>) -> Result<bool, Closed> {
         let mut any = false;
         while self.may_read() {
-            let Some(request) = self.frames.take()? else {
+            let Some((request, cost)) = self.next_request()? else {
                 let waits = self.frames.buffered() > 0;
                 if waits && self.request_due.is_none() {
                     self.begin_request();
                 }
                 return Ok(any);
             };
+            let buffer_bytes = self.large_buffer_bytes();
+            if !self.poll_room(buffer_bytes + cost, cx) {
+                self.delayed = Some((request, cost));
+                break;
+            }
+            self.buffer_bytes = buffer_bytes;
             any = true;
             self.has_sent_request = true;
+            let is_login = !self.requests.is_authenticated();
             let response = self.requests.dispatch(request);
+            let cost = cost.max(self.requests.take_cost());
             self.active_at = Instant::now();
             if self.requests.is_authenticated() {
                 self.request_due = None;
                 self.frames.set_limits(self.limits.frames(true));
+                if is_login {
+                    self.memory.change_payer();
+                }
             }
             match response {
                 RawResponse::Nothing => {}
                 RawResponse::Close(why) => return Err(Closed::Refused(why)),
-                response => self.in_flight.push_back(response),
+                response => self.in_flight.push(response, cost),
             }
+            self.settle();
             self.pause();
             if self.active_at > self.turn_ends {
                 break;
@@ -321,13 +405,33 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         Ok(any)
     }
 
+    /// Returns the next complete request, and the memory that it needs.
+    fn next_request(&mut self) -> Result<Option<(Bytes, usize)>, Closed> {
+        if self.delayed.is_some() {
+            return Ok(self.delayed.take());
+        }
+        let Some(mut request) = self.frames.take()? else { return Ok(None) };
+        if self.buffer_bytes > ALLOWANCE.max(request.len() * BUFFER_SHARE_MIN) {
+            request = Bytes::copy_from_slice(&request);
+        }
+        // Without its spare buffer, a connection repays an overdraft when this request ends.
+        let is_spare = self.frames.reserved() > ALLOWANCE && self.frames.buffered() <= ALLOWANCE;
+        if is_spare && self.memory.is_contended() {
+            self.frames.shrink();
+        }
+        let is_small = request.len() <= SMALL_REQUEST;
+        let cost = if is_small { request.len() } else { cost::of_frame(&request) };
+        Ok(Some((request, cost)))
+    }
+
     /// Stops reading for a while if the client has exceeded a quota. Its responses are still sent meanwhile.
     fn pause(&mut self) {
         if let Some(pause) = self.requests.take_pause() {
-            self.in_flight.push_back(RawResponse::Running(Box::pin(async move {
+            let paused = RawResponse::Running(Box::pin(async move {
                 tokio::time::sleep(pause).await;
                 RawResponse::Nothing
-            })));
+            }));
+            self.in_flight.push(paused, 0);
         }
     }
 
@@ -342,21 +446,44 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
 
     /// Checks whether a deadline has passed. If not, sleeps until the next check.
     fn poll_timer(&mut self, cx: &mut Context<'_>) -> Poll<Closed> {
+        self.plan_review();
         while self.timer.as_mut().poll(cx).is_ready() {
             let now = Instant::now();
-            if self.kept_until.is_some_and(|until| until <= now) && self.frames.buffered() == 0 {
+            let is_unused = self.frames.buffered() == 0 && self.delayed.is_none();
+            if self.kept_until.is_some_and(|until| until <= now) && is_unused {
                 self.release_buffer();
+            }
+            if self.review_at.take_if(|at| *at <= now).is_some() {
+                if self.memory.is_contended() && self.active_at + self.limits.request <= now {
+                    return Poll::Ready(Closed::Stalled);
+                }
+                self.in_flight.detach();
+                self.outbox.detach();
+                self.plan_review();
             }
             match self.overdue(now) {
                 Ok(next_check) => {
                     let kept_until = self.kept_until.filter(|until| *until > now);
-                    let next = kept_until.map_or(next_check, |until| until.min(next_check));
-                    self.timer.as_mut().reset(next);
+                    let others = kept_until.into_iter().chain(self.review_at);
+                    self.timer.as_mut().reset(others.fold(next_check, Instant::min));
                 }
                 Err(closed) => return Poll::Ready(closed),
             }
         }
         Poll::Pending
+    }
+
+    /// Schedules a review if the connection holds something, and cancels it otherwise.
+    fn plan_review(&mut self) {
+        if !self.memory.is_held() && self.response_bytes() == 0 {
+            self.review_at = None;
+        } else if self.review_at.is_none() {
+            let at = Instant::now() + REVIEW_INTERVAL;
+            self.review_at = Some(at);
+            if self.timer.deadline() > at {
+                self.timer.as_mut().reset(at);
+            }
+        }
     }
 
     /// Returns the time of the next check, or the reason why the connection must end now.

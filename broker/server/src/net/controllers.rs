@@ -19,6 +19,7 @@ use super::connection::RequestHandler;
 use crate::access::LoginThrottle;
 use crate::access::auth::{Authorizer, Requester, Session};
 use crate::api::{BrokerHandle, ClientConnection, Dispatcher, RawResponse, log_in_node};
+use crate::scheduling::{Account, Accounts};
 
 /// Handles the requests of one connection.
 pub(crate) struct ControllerHandler {
@@ -40,11 +41,13 @@ pub(crate) struct NodeAdmission {
     open: Vec<ListenerName>,
     /// Throttles logins until the node has joined a cluster.
     logins: LoginThrottle,
+    /// The memory of the controller listeners, which clients cannot use up.
+    reserve: Arc<Accounts>,
     platform: Platform,
 }
 
 impl NodeAdmission {
-    pub(crate) fn new(config: &BrokerConfig, platform: Platform) -> Self {
+    pub(crate) fn new(config: &BrokerConfig, platform: Platform, reserve: Arc<Accounts>) -> Self {
         let is_trusted = config.authorization.trusts_anonymous_nodes();
         let open = config.cluster.listeners.iter().filter(|listener| {
             let facts = listener.facts(true);
@@ -57,6 +60,7 @@ impl NodeAdmission {
             rules,
             open,
             logins: LoginThrottle::new(config),
+            reserve,
             platform,
         }
     }
@@ -105,6 +109,14 @@ impl RequestHandler for ControllerHandler {
         if let Some(broker) = self.broker_handle.get() {
             Dispatcher::new(broker).audit_failed_handshake(&self.peer, why);
         }
+    }
+
+    fn account(&self) -> Option<Account> {
+        self.peer.login.is_accepted().then(|| self.admission.reserve.of(&self.peer.tenant()))
+    }
+
+    fn take_cost(&mut self) -> usize {
+        std::mem::take(&mut self.peer.request_cost)
     }
 
     fn dispatch(&mut self, request: Bytes) -> RawResponse {
@@ -176,7 +188,9 @@ mod tests {
             RaftHost::start(AnyDisk::OS, options, deps).await.expect("the metadata log opens");
         let peer =
             ClientConnection::new(([127, 0, 0, 1], 1).into(), "CONTROLLER".into(), Arc::default());
-        let admission = Arc::new(NodeAdmission::new(&BrokerConfig::default(), Platform::system()));
+        let reserve = Accounts::new(1 << 20, Arc::default());
+        let admission =
+            Arc::new(NodeAdmission::new(&BrokerConfig::default(), Platform::system(), reserve));
         let served = serve_with(
             ControllerHandler::new(host, admission, BrokerHandle::default(), peer),
             LENIENT,

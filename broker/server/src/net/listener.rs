@@ -12,12 +12,12 @@ use tokio::net::TcpListener;
 use tracing::{debug, info, warn};
 
 use super::connection::{Closed, Connection, Limits, RequestHandler};
-use super::memory::{MemoryBudget, Reservation};
 use super::permit::ConnectionCounts;
 use super::scheduler::{FairScheduler, SchedulerHandle};
 use super::tls::ServerTls;
 use crate::access::auth::{ListenerAuth, PrincipalCell};
 use crate::api::ClientConnection;
+use crate::scheduling::{Accounts, Tenant};
 use crate::telemetry::choices::RefuseReason;
 use crate::telemetry::{Choice, ListenerMetrics};
 
@@ -41,7 +41,8 @@ pub(crate) struct Shared {
     pub(crate) listener: Arc<str>,
     pub(crate) handlers: HandlerFactory,
     pub(crate) limits: Limits,
-    pub(crate) budget: Arc<MemoryBudget>,
+    /// The budget of the clients that have not logged in.
+    pub(crate) logins: Arc<Accounts>,
     pub(crate) scheduler: Arc<FairScheduler>,
     pub(crate) counts: Arc<ConnectionCounts>,
     pub(crate) accept_delay: AcceptDelay,
@@ -159,7 +160,7 @@ pub(crate) fn spawn_connection<S>(
     let queue = SchedulerHandle::new(&shared.scheduler, peer.origin());
     let requests = (shared.handlers)(peer);
     let metrics = Arc::clone(&shared.metrics);
-    let memory = Reservation::new(&shared.budget);
+    let logins = shared.logins.of(&Tenant::Address(address.ip()));
     metrics.connections_accepted.increment();
     let (limits, mut shutdown) = (shared.limits, shared.shutdown.clone());
     let token = connections.token();
@@ -169,7 +170,7 @@ pub(crate) fn spawn_connection<S>(
             drop(tokio::time::timeout(delay, shutdown.wait_for(|stop| *stop)).await);
         }
         let connection =
-            Connection::new(stream, requests, limits, permit, memory, Arc::clone(&metrics));
+            Connection::new(stream, requests, limits, permit, logins, Arc::clone(&metrics));
         let closed = connection.serve(queue, shutdown).await;
         drop(open);
         metrics.connections_closed.of(closed.reason()).increment();

@@ -2,15 +2,16 @@
 //!
 //! `listener` accepts connections, `permit` counts them, `connection` reads requests and writes responses,
 //! `controllers` responds to other controllers, `provider` reads the keys of token issuers, `outbox` holds
-//! unsent responses, `memory` limits the memory for partly received requests, `scheduler` shares the threads fairly among clients.
+//! unsent responses, `holdings` charges a connection's memory to its tenant, `scheduler` shares the threads fairly among clients.
 
 mod closed;
 pub(crate) mod connection;
 pub(crate) mod controllers;
 mod expiry;
+mod holdings;
+mod in_flight;
 mod limits;
 pub(crate) mod listener;
-pub(crate) mod memory;
 mod outbox;
 pub(crate) mod permit;
 pub mod port;

@@ -11,12 +11,16 @@ use tokio::io::AsyncWrite;
 /// The maximum number of slices in one vectored write. More would not be faster: the kernel copies them one by one.
 const SLICES_PER_WRITE: usize = 32;
 
-/// Chunks in the order in which they are sent. Large ones are slices of the log itself, and are never copied here.
+/// Chunks in the order in which they are sent. Large ones are slices of the log itself, unless the client is slow.
 #[derive(Debug, Default)]
 pub(super) struct Outbox {
     chunks: VecDeque<Bytes>,
     /// The sum of the chunks' lengths.
     bytes: usize,
+    /// The bytes of the first chunk that have been sent. They are freed only with the rest of it.
+    sent_of_first: usize,
+    /// The number of chunks at the front that have been copied to the heap.
+    detached: usize,
     /// True if the stream may still buffer some of the written bytes, as TLS does.
     is_held: bool,
 }
@@ -32,6 +36,22 @@ impl Outbox {
     /// Returns the number of bytes that have not been sent yet.
     pub(super) fn len(&self) -> usize {
         self.bytes
+    }
+
+    /// Returns the memory that the chunks keep alive.
+    pub(super) fn held_bytes(&self) -> usize {
+        self.bytes + self.sent_of_first
+    }
+
+    /// Copies the chunks to the heap, so that they keep no file of a log alive.
+    pub(super) fn detach(&mut self) {
+        if self.detached == 0 {
+            self.sent_of_first = 0;
+        }
+        for chunk in self.chunks.iter_mut().skip(self.detached) {
+            *chunk = Bytes::copy_from_slice(chunk);
+        }
+        self.detached = self.chunks.len();
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -69,10 +89,13 @@ impl Outbox {
         while let Some(front) = self.chunks.front_mut() {
             if written < front.len() {
                 front.advance(written);
+                self.sent_of_first += written;
                 return;
             }
             written -= front.len();
             self.chunks.pop_front();
+            self.sent_of_first = 0;
+            self.detached = self.detached.saturating_sub(1);
         }
         assert_eq!(written, 0, "the socket wrote more than it was given");
     }

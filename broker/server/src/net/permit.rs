@@ -87,7 +87,7 @@ impl Drop for ConnectionPermit {
 }
 
 /// Returns whether less than an eighth of `limit` is left.
-pub(super) fn is_scarce(used: usize, limit: usize) -> bool {
+fn is_scarce(used: usize, limit: usize) -> bool {
     used > limit - limit / 8 || used >= limit
 }
 

@@ -5,6 +5,7 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use crate::api::{ClientConnection, Dispatcher, RawResponse};
+use crate::scheduling::Account;
 
 /// Handles the requests of one connection.
 pub(crate) trait RequestHandler {
@@ -14,6 +15,16 @@ pub(crate) trait RequestHandler {
     /// Returns whether the client has authenticated, or does not need to. Until then, it has tight memory and time limits.
     fn is_authenticated(&self) -> bool {
         true
+    }
+
+    /// Returns the account that pays for the connection, or `None` until the client has logged in.
+    fn account(&self) -> Option<Account> {
+        None
+    }
+
+    /// Returns the memory in bytes that the last request holds until its response is complete.
+    fn take_cost(&mut self) -> usize {
+        0
     }
 
     /// Returns how long to pause reading because the client has exceeded a quota.
@@ -33,6 +44,14 @@ impl RequestHandler for (Dispatcher, ClientConnection) {
 
     fn is_authenticated(&self) -> bool {
         self.1.login.is_accepted()
+    }
+
+    fn account(&self) -> Option<Account> {
+        self.is_authenticated().then(|| self.0.account(&self.1))
+    }
+
+    fn take_cost(&mut self) -> usize {
+        std::mem::take(&mut self.1.request_cost)
     }
 
     fn take_pause(&mut self) -> Option<Duration> {

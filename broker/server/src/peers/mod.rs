@@ -35,6 +35,9 @@ use self::isolation::IsolationDetector;
 use self::recently_failed::RecentlyFailed;
 use self::reports::Reporter;
 
+/// The beginning of the client ids with which a broker connects to others.
+pub(crate) const CLIENT_ID_PREFIX: &str = "broker-";
+
 /// The maximum time for connecting to another broker. After a second or two the kernel retries at
 /// ever longer intervals, and would be slow to notice that the network is up again.
 const CONNECT_WAIT_MAX: Duration = Duration::from_secs(2);
@@ -161,7 +164,7 @@ impl Peers {
         let endpoint = endpoint.ok_or(PeerError::UnknownAddress)?;
         let address = Address::new(&*endpoint.host, endpoint.port);
         let options = ConnectionOptions {
-            client_id: StrBytes::from_string(format!("broker-{}-{task}", self.node_id)),
+            client_id: StrBytes::from_string(format!("{CLIENT_ID_PREFIX}{}-{task}", self.node_id)),
             connect_timeout: CONNECT_WAIT_MAX,
             request_timeout: config.replication.replica_socket_timeout,
             login: config.cluster.own_login().cloned(),

@@ -52,6 +52,8 @@ pub struct Charge {
     bytes: usize,
     /// Its number in the queue, while it waits or overdraws.
     ticket: Option<u64>,
+    /// Its size before it overdrew the account.
+    overdrawn_from: Option<usize>,
 }
 
 /// The charges that wait for room.
@@ -74,7 +76,7 @@ impl Accounts {
     /// Creates a budget of this many bytes.
     pub fn new(budget: usize, metrics: Arc<Metrics>) -> Arc<Self> {
         Arc::new(Self {
-            budget,
+            budget: budget.min(usize::MAX / 4),
             used: AtomicUsize::new(0),
             open: Mutex::default(),
             queue: Mutex::default(),
@@ -104,20 +106,35 @@ impl Accounts {
         self.open.lock().values().filter_map(Weak::upgrade).map(Account).collect()
     }
 
-    fn free(&self) -> usize {
-        self.budget.saturating_sub(self.used.load(SeqCst))
+    /// Returns the part of the budget that no tenant holds.
+    pub(crate) fn free(&self) -> usize {
+        // Concurrent changes can reach the sum out of order, so it may be negative for a moment.
+        self.budget.saturating_sub(self.used.load(SeqCst).cast_signed().max(0).cast_unsigned())
     }
 
-    /// Wakes the waiters that have room now. The others keep their tickets, and so their order.
+    /// Wakes the waiters that may continue now.
     fn wake(&self) {
         if self.has_waiters.load(SeqCst) {
-            let queue = self.queue.lock();
-            let mut may_overdraw = queue.overdraft.is_none();
+            let mut queue = self.queue.lock();
+            queue.grant_overdraft();
             for waiter in queue.waiters.values() {
-                if waiter.account.has_room(waiter.more) || std::mem::take(&mut may_overdraw) {
+                if waiter.account.has_room(waiter.more) {
                     waiter.waker.wake_by_ref();
                 }
             }
+        }
+    }
+}
+
+impl Queue {
+    /// Gives a free overdraft to the oldest waiter of the smallest holder. Deciding here keeps a newcomer from taking it first.
+    fn grant_overdraft(&mut self) {
+        if self.overdraft.is_none()
+            && let Some((ticket, waiter)) =
+                self.waiters.iter().min_by_key(|(_, waiter)| waiter.account.total())
+        {
+            self.overdraft = Some(*ticket);
+            waiter.waker.wake_by_ref();
         }
     }
 }
@@ -135,7 +152,8 @@ impl Account {
 
     /// Charges memory that exists already, even without room. The tenant then waits longer before it gets more.
     pub fn charge(&self, holding: Holding, bytes: usize) -> Charge {
-        let mut charge = Charge { account: self.clone(), holding, bytes: 0, ticket: None };
+        let account = self.clone();
+        let mut charge = Charge { account, holding, bytes: 0, ticket: None, overdrawn_from: None };
         charge.resize(bytes);
         charge
     }
@@ -154,8 +172,12 @@ impl Account {
 
     /// Returns whether the tenant may hold this many more bytes.
     pub fn has_room(&self, more: usize) -> bool {
-        self.0.total.load(SeqCst).saturating_add(more)
-            <= self.0.accounts.free().saturating_sub(more)
+        self.total().saturating_add(more) <= self.0.accounts.free().saturating_sub(more)
+    }
+
+    /// Returns how many more bytes the tenant may hold.
+    pub fn room(&self) -> usize {
+        self.0.accounts.free().saturating_sub(self.total()) / 2
     }
 
     /// Returns whether the tenant may keep this many more bytes beyond a request. Such state gets half of its room, so that its requests
@@ -164,6 +186,14 @@ impl Account {
         let lasting = Holding::ALL.iter().filter(|holding| holding.is_lasting());
         let kept = lasting.map(|holding| self.held(*holding)).fold(more, usize::saturating_add);
         kept <= self.0.accounts.free().saturating_sub(more) / 2
+    }
+
+    pub(crate) fn metrics(&self) -> &Metrics {
+        &self.0.accounts.metrics
+    }
+
+    fn total(&self) -> usize {
+        self.0.total.load(SeqCst)
     }
 
     fn change(&self, holding: Holding, from: usize, to: usize) {
@@ -200,6 +230,11 @@ impl Charge {
         self.bytes
     }
 
+    /// Returns whether it is the one charge that may exceed the room of its account.
+    pub fn is_overdrawn(&self) -> bool {
+        self.overdrawn_from.is_some()
+    }
+
     /// Changes its size, even without room.
     pub fn resize(&mut self, bytes: usize) {
         let before = std::mem::replace(&mut self.bytes, bytes);
@@ -207,7 +242,10 @@ impl Charge {
             self.account.change(self.holding, before, bytes);
         }
         if bytes < before {
-            self.leave_queue();
+            // A partial repayment must not free the overdraft, or the remainders would add up without a limit.
+            if self.overdrawn_from.is_some_and(|from| bytes <= from || self.account.has_room(0)) {
+                self.leave_queue();
+            }
             self.account.0.accounts.wake();
         }
     }
@@ -224,14 +262,17 @@ impl Charge {
     /// Changes its size as soon as the tenant has room.
     ///
     /// A request may be larger than that room, and many half-received ones may fill it together. So one charge of the broker at a time
-    /// may overdraw its account, until it shrinks.
+    /// may overdraw its account, until it has repaid that.
     pub fn poll_resize(&mut self, bytes: usize, cx: &mut Context<'_>) -> Poll<()> {
         let more = bytes.saturating_sub(self.bytes);
-        if more > 0
-            && (self.ticket.is_some() || !self.account.has_room(more))
-            && self.must_wait(more, cx)
-        {
-            return Poll::Pending;
+        if !self.is_overdrawn() {
+            if more == 0 || self.account.has_room(more) {
+                if self.leave_queue() {
+                    self.account.0.accounts.wake();
+                }
+            } else if self.must_wait(more, cx) {
+                return Poll::Pending;
+            }
         }
         self.resize(bytes);
         Poll::Ready(())
@@ -242,6 +283,7 @@ impl Charge {
         Bytes::from_owner(ChargedBytes { bytes, _charge: self })
     }
 
+    /// Queues the charge, unless it gets the overdraft.
     fn must_wait(&mut self, more: usize, cx: &Context<'_>) -> bool {
         let accounts = &self.account.0.accounts;
         let mut queue = accounts.queue.lock();
@@ -249,28 +291,32 @@ impl Charge {
             queue.last_ticket += 1;
             queue.last_ticket
         });
-        // This comes before the test for room, so that a release in between is not missed.
-        accounts.has_waiters.store(true, SeqCst);
-        let has_room = self.account.has_room(more);
-        let must_wait = !has_room && *queue.overdraft.get_or_insert(ticket) != ticket;
-        if must_wait {
-            let waiter = Waiter { account: self.account.clone(), more, waker: cx.waker().clone() };
-            queue.waiters.insert(ticket, waiter);
-        } else {
+        let waiter = Waiter { account: self.account.clone(), more, waker: cx.waker().clone() };
+        queue.waiters.insert(ticket, waiter);
+        queue.grant_overdraft();
+        let is_granted = queue.overdraft == Some(ticket);
+        if is_granted {
             queue.waiters.remove(&ticket);
-            self.ticket = queue.overdraft.filter(|overdraft| *overdraft == ticket);
+            self.overdrawn_from = Some(self.bytes);
         }
         accounts.has_waiters.store(!queue.waiters.is_empty(), SeqCst);
-        must_wait
+        // A release since the caller's test for room has not seen this waiter.
+        if !is_granted && self.account.has_room(more) {
+            cx.waker().wake_by_ref();
+        }
+        !is_granted
     }
 
-    fn leave_queue(&mut self) {
-        let Some(ticket) = self.ticket.take() else { return };
+    /// Gives up its place in the queue, or its overdraft. Returns `false` if it had neither.
+    fn leave_queue(&mut self) -> bool {
+        let Some(ticket) = self.ticket.take() else { return false };
+        self.overdrawn_from = None;
         let accounts = &self.account.0.accounts;
         let mut queue = accounts.queue.lock();
         queue.waiters.remove(&ticket);
         queue.overdraft.take_if(|overdraft| *overdraft == ticket);
         accounts.has_waiters.store(!queue.waiters.is_empty(), SeqCst);
+        true
     }
 }
 
@@ -294,3 +340,6 @@ impl AsRef<[u8]> for ChargedBytes {
         &self.bytes
     }
 }
+
+#[cfg(test)]
+mod tests;

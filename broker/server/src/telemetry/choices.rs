@@ -32,7 +32,7 @@ choices! {
         Idle = "idle",
         /// It sent no complete request within `connection.first.request.timeout.ms` while the broker was close to its connection limit.
         NoRequest = "unspoken",
-        /// A request did not arrive within `connection.stall.timeout.ms` while the broker was close to its connection or memory limit.
+        /// It made no progress for `connection.stall.timeout.ms`, while connection slots were scarce or its tenant had no room.
         Stalled = "stalled",
         /// The data was not valid in Kafka's protocol, or larger than `socket.request.max.bytes`.
         Malformed = "malformed",
@@ -68,8 +68,6 @@ choices! {
         Requests = "requests",
         /// Responses that have not been sent.
         Responses = "responses",
-        /// Deleted files that an unsent response still maps.
-        DeletedFiles = "deleted_files",
         /// The console's pages, searches and downloads.
         Console = "console",
         /// Fetch sessions, share sessions, and other state of connections.

@@ -105,13 +105,7 @@ counted! {
     errors: ByError<Counter> = "sapwood_response_errors_total", jmx("kafka_network_requestmetrics_errors_total");
     /// The memory that the accounts of all tenants hold, by purpose.
     held_bytes: ByChoice<Holding, Gauge> = "sapwood_account_bytes";
-    /// The total size of the requests in memory, which is limited by `queued.max.request.bytes`.
-    queued_request_bytes: Gauge = "sapwood_queued_request_bytes";
-    /// The total size of the fetch responses for clients before Kafka 0.11 that have not been sent yet.
-    converted_bytes: Gauge = "sapwood_converted_response_bytes";
-    /// The total size of the records that were read for consumers and have not been sent yet.
-    fetched_bytes: Gauge = "sapwood_queued_response_bytes";
-    /// The number of times that reading from a connection was paused because `queued.max.request.bytes` was reached.
+    /// The number of times that a connection was paused because its tenant had no room within `client.memory.max.bytes`.
     reads_paused: Counter = "sapwood_network_reads_paused_total";
     /// Produce requests that are waiting for replicas or for the disk.
     waiting_produces: Gauge = "sapwood_waiting_produce_requests", jmx("kafka_server_delayedoperationpurgatory_produce_purgatorysize");

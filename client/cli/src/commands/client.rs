@@ -57,6 +57,8 @@ const COLUMNS: &[Column] = &[
     Column::text("topics"),
     Column::prose("last_error"),
     Column::number("last_write_ms").wide(),
+    Column::number("held_bytes").wide(),
+    Column::text("holdings").wide(),
 ];
 
 impl Client {
@@ -129,7 +131,17 @@ pub(super) fn listing(clients: &[ClientActivity]) -> Listing {
             Cell::shown(topics, shown),
             error.into(),
             Cell::span(it.last_write_ms),
+            Cell::bytes(Some(it.held_bytes())),
+            holdings(it),
         ]);
     }
     listing
+}
+
+/// Returns the bytes that the client's tenant holds for each purpose.
+fn holdings(client: &ClientActivity) -> Cell {
+    let all: Vec<String> =
+        client.holdings.iter().map(|(purpose, bytes)| format!("{purpose}={bytes}")).collect();
+    let shown = if all.is_empty() { "-".into() } else { all.join(",") };
+    Cell::shown(all, shown)
 }

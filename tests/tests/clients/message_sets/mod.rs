@@ -60,7 +60,9 @@ impl Fixture {
     fn with_topic(arguments: &str) -> Self {
         let http = SocketAddr::from((Ipv4Addr::LOCALHOST, free_port()));
         let broker = Sapwood::start_with(|properties| {
-            properties.set("http.listener", &http.to_string());
+            properties
+                .set("http.listener", &http.to_string())
+                .set("client.memory.max.bytes", "268435456");
         });
         let broker = broker.expect("a broker");
         let fixture = Self { client: RawClient::connect(broker.address()), broker, http };

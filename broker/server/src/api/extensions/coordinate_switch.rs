@@ -6,6 +6,7 @@ use super::prelude::*;
 
 impl Handler for CoordinateSwitch {
     const BYTES_MAX: usize = 8 << 20;
+    const FOR_NODES: bool = true;
 
     needs!(ClusterAction on Cluster);
 

@@ -3,9 +3,10 @@
 use super::prelude::*;
 
 impl Handler for DescribeTails {
-    /// A request may list the committed offsets of all groups.
+    /// A request may list the committed offsets of all groups, so only its decoded size limits them.
     const ITEMS_MAX: usize = usize::MAX;
-    const BYTES_MAX: usize = usize::MAX;
+    const BYTES_MAX: usize = 32 << 20;
+    const FOR_NODES: bool = true;
     const IS_ORDERED: bool = false;
 
     needs!(ClusterAction on Cluster);

@@ -60,6 +60,7 @@ trait Handler: Extension {
     const ITEMS_MAX: usize = call::ITEMS_MAX;
     const BYTES_MAX: usize = 4 << 20;
     const ON_CONTROLLERS: bool = true;
+    const FOR_NODES: bool = false;
     const NEEDS: &str;
     /// True if the connection's later requests wait for this one.
     const IS_ORDERED: bool = true;
@@ -77,6 +78,7 @@ impl<E: Handler> Api for E {
     const ITEMS_MAX: usize = <E as Handler>::ITEMS_MAX;
     const BYTES_MAX: usize = <E as Handler>::BYTES_MAX;
     const ON_CONTROLLERS: bool = <E as Handler>::ON_CONTROLLERS;
+    const FOR_NODES: bool = <E as Handler>::FOR_NODES;
     const NEEDS: &str = <E as Handler>::NEEDS;
 
     shape!(error_code, error_message);

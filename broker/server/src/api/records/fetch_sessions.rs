@@ -1,13 +1,13 @@
 //! Fetch sessions: a client names its partitions once, and then only what changes (KIP-227).
 //!
 //! A full fetch with epoch 0 creates a session. Incremental fetches continue it, each with the next epoch.
-//! It ends on a fetch with epoch −1, on eviction, or when the broker stops. The cache has a fixed number of
-//! slots (`max.incremental.fetch.session.cache.slots`). When it is full, a new session evicts the one that
-//! was idle longest if it has been idle for [`EVICTABLE_AFTER`]. Otherwise the new client gets no session.
+//! It ends on a fetch with epoch −1, on eviction, or when the broker stops. Its tenant pays for its size.
+//! When all slots (`max.incremental.fetch.session.cache.slots`) are taken, a new session evicts one that has been idle for
+//! [`EVICTABLE_AFTER`], or else one of the tenant that has the most. A client that gets no session sends full fetches.
 //!
 //! Session ids are random, and a session belongs to the principal that created it. For everyone else it does not exist.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 use std::task::Waker;
 use std::time::Duration;
@@ -19,7 +19,10 @@ use indexmap::IndexMap;
 use parking_lot::Mutex;
 use platform::Random;
 use protocol::ErrorCode;
-use protocol::ids::PartitionIndex;
+use protocol::ids::{PartitionIndex, TopicName};
+
+use crate::scheduling::{Account, Charge, Tenant};
+use crate::telemetry::choices::Holding;
 
 /// The idle time after which a session may be evicted. Kafka's value.
 const EVICTABLE_AFTER: Duration = Duration::from_secs(120);
@@ -108,6 +111,14 @@ impl Session {
         }
     }
 
+    /// Returns its memory, assuming the longest names.
+    fn bytes(&self) -> usize {
+        let entry = size_of::<(Key, PartitionRequest, Option<SentState>, [usize; 3])>();
+        let is_by_name = matches!(self.partitions.first(), Some(((TopicKey::Name(_), _), _)));
+        let name = if is_by_name { TopicName::LENGTH_MAX } else { 0 };
+        size_of::<Self>() + self.partitions.capacity() * (entry + name)
+    }
+
     fn replace(
         &mut self,
         wanted: impl IntoIterator<Item = (Key, PartitionRequest)>,
@@ -151,6 +162,18 @@ pub(crate) enum Opened {
     Continued(i32, Arc<Mutex<Session>>),
 }
 
+impl Opened {
+    /// Returns the number of partitions that the fetch reads.
+    pub(crate) fn partitions(&self) -> usize {
+        match self {
+            Self::Sessionless(wanted) => wanted.len(),
+            Self::Created(_, session) | Self::Continued(_, session) => {
+                session.lock().partitions.len()
+            }
+        }
+    }
+}
+
 /// The part of a fetch request that concerns its session.
 #[derive(Debug)]
 pub(crate) struct SessionRequest {
@@ -163,7 +186,7 @@ pub(crate) struct SessionRequest {
     pub(crate) uses_topic_ids: bool,
     /// False if the requested partitions must not be cached in a session. The client then gets no session, or loses its current one.
     pub(crate) may_keep: bool,
-    /// True for a follower, which always gets a session.
+    /// True for a follower, which needs no free slot.
     pub(crate) is_replica: bool,
 }
 
@@ -180,6 +203,21 @@ struct Slot {
     principal: Arc<str>,
     is_replica: bool,
     session: Arc<Mutex<Session>>,
+    charge: Charge,
+}
+
+impl Slot {
+    fn tenant(&self) -> &Tenant {
+        self.charge.account().tenant()
+    }
+
+    fn used_at(&self) -> Instant {
+        self.session.lock().used_at
+    }
+
+    fn is_idle(&self, now: Instant) -> bool {
+        now.since(self.used_at()) >= EVICTABLE_AFTER
+    }
 }
 
 impl Sessions {
@@ -189,7 +227,12 @@ impl Sessions {
     }
 
     /// Finds, creates or ends the session that a fetch names.
-    pub(crate) fn open(&self, now: Instant, opening: SessionRequest) -> Result<Opened, ErrorCode> {
+    pub(crate) fn open(
+        &self,
+        now: Instant,
+        account: &Account,
+        opening: SessionRequest,
+    ) -> Result<Opened, ErrorCode> {
         let SessionRequest {
             id, epoch, wanted, forgotten, principal, may_keep, is_replica, ..
         } = opening;
@@ -203,13 +246,23 @@ impl Sessions {
                 slots.swap_remove(&id);
             }
             let wants_session = epoch == EPOCH_INITIAL && may_keep && !wanted.is_empty();
-            if !wants_session || !(is_replica || self.make_room(&mut slots, now)) {
+            if !wants_session {
                 return Ok(Opened::Sessionless(wanted));
             }
+            let session = Session::new(now, wanted.clone());
+            let bytes = session.bytes();
+            slots.retain(|_, slot| {
+                let holder = slot.charge.account();
+                holder.can_keep(bytes) || (holder.can_keep(0) && !slot.is_idle(now))
+            });
+            let charge = account.try_keep(Holding::Sessions, bytes);
+            let charge =
+                charge.filter(|_| is_replica || self.make_room(&mut slots, now, account.tenant()));
+            let Some(charge) = charge else { return Ok(Opened::Sessionless(wanted)) };
             let mut ids = std::iter::repeat_with(|| (self.ids.seed() >> 33) as i32);
             let id = ids.find(|id| *id != 0 && !slots.contains_key(id)).expect("the ids never end");
-            let session = Arc::new(Mutex::new(Session::new(now, wanted)));
-            slots.insert(id, Slot { principal, is_replica, session: Arc::clone(&session) });
+            let session = Arc::new(Mutex::new(session));
+            slots.insert(id, Slot { principal, is_replica, session: Arc::clone(&session), charge });
             return Ok(Opened::Created(id, session));
         }
         drop(slots);
@@ -225,10 +278,14 @@ impl Sessions {
         }
         known.next_epoch = next_epoch(epoch);
         known.used_at = now;
+        let before = known.bytes();
         known.replace(wanted, &forgotten);
+        let bytes = known.bytes();
         let is_too_large = known.partitions.len() > PARTITIONS_MAX;
         drop(known);
-        if is_too_large || !may_keep {
+        let is_paid = bytes == before
+            || self.slots.lock().get_mut(&id).is_some_and(|slot| slot.charge.try_resize(bytes));
+        if is_too_large || !may_keep || !is_paid {
             self.slots.lock().swap_remove(&id);
             return Err(ErrorCode::FetchSessionIdNotFound);
         }
@@ -236,16 +293,23 @@ impl Sessions {
     }
 
     /// Frees a slot if necessary. Returns `false` if every slot is in use.
-    fn make_room(&self, slots: &mut IndexMap<i32, Slot>, now: Instant) -> bool {
+    fn make_room(&self, slots: &mut IndexMap<i32, Slot>, now: Instant, tenant: &Tenant) -> bool {
         if slots.len() < self.capacity {
             return true;
         }
-        let oldest = slots
-            .iter()
-            .map(|(id, slot)| (*id, slot.session.lock().used_at))
-            .min_by_key(|(_, at)| *at);
-        let idle = oldest.filter(|(_, used_at)| now.since(*used_at) >= EVICTABLE_AFTER);
-        idle.is_some_and(|(id, _)| slots.swap_remove(&id).is_some())
+        let mut counts = BTreeMap::<&Tenant, usize>::new();
+        for slot in slots.values().filter(|slot| !slot.is_replica) {
+            *counts.entry(slot.tenant()).or_default() += 1;
+        }
+        let own = counts.get(tenant).copied().unwrap_or(0);
+        let largest = counts.into_iter().max_by_key(|(_, count)| *count);
+        // With a difference of one, two tenants would take the same slot from each other forever.
+        let largest = largest.filter(|(_, count)| *count > own + 1).map(|(tenant, _)| tenant);
+        let evictable = slots.iter().filter(|(_, slot)| {
+            slot.is_idle(now) || (!slot.is_replica && largest == Some(slot.tenant()))
+        });
+        let oldest = evictable.min_by_key(|(_, slot)| slot.used_at()).map(|(id, _)| *id);
+        oldest.is_some_and(|id| slots.swap_remove(&id).is_some())
     }
 
     #[cfg(test)]
@@ -273,6 +337,15 @@ mod tests {
 
     use super::*;
     use crate::logs::signal::Signal;
+    use crate::scheduling::Accounts;
+
+    fn account(budget: usize) -> Account {
+        Accounts::new(budget, Arc::default()).of(&Tenant::Principal("User:ada".into()))
+    }
+
+    fn ada() -> Account {
+        account(1 << 30)
+    }
 
     fn wanted(partition: i32, offset: i64) -> (Key, PartitionRequest) {
         let wanted = PartitionRequest {
@@ -306,9 +379,11 @@ mod tests {
     }
 
     fn create(sessions: &Sessions, now: Instant) -> (i32, Arc<Mutex<Session>>) {
-        match sessions
-            .open(now, opening(0, EPOCH_INITIAL, vec![wanted(0, 5), wanted(1, 7)], vec![]))
-        {
+        match sessions.open(
+            now,
+            &ada(),
+            opening(0, EPOCH_INITIAL, vec![wanted(0, 5), wanted(1, 7)], vec![]),
+        ) {
             Ok(Opened::Created(id, session)) => (id, session),
             other => panic!("expected a new session, got {other:?}"),
         }
@@ -319,7 +394,8 @@ mod tests {
         let sessions = Sessions::new(10, Random::seeded(1));
         let (id, _) = create(&sessions, Instant::default());
         let changes = opening(id, 1, vec![wanted(0, 6), wanted(2, 0)], vec![wanted(1, 0).0]);
-        let Ok(Opened::Continued(_, session)) = sessions.open(Instant::default(), changes) else {
+        let Ok(Opened::Continued(_, session)) = sessions.open(Instant::default(), &ada(), changes)
+        else {
             panic!("the session is known");
         };
         assert_eq!(session.lock().wanted(), [wanted(0, 6), wanted(2, 0)]);
@@ -331,7 +407,8 @@ mod tests {
         let sessions = Sessions::new(10, Random::seeded(1));
         let (id, session) = create(&sessions, Instant::default());
         let seen = session.lock().additions();
-        let added = sessions.open(Instant::default(), opening(id, 1, vec![wanted(2, 0)], vec![]));
+        let added =
+            sessions.open(Instant::default(), &ada(), opening(id, 1, vec![wanted(2, 0)], vec![]));
         added.expect("the session is known");
         let signal = Signal::after(1);
         session.lock().park(seen, signal.waker());
@@ -340,7 +417,8 @@ mod tests {
         let seen = session.lock().additions();
         let signal = Signal::after(1);
         session.lock().park(seen, signal.waker());
-        let moved = sessions.open(Instant::default(), opening(id, 2, vec![wanted(2, 9)], vec![]));
+        let moved =
+            sessions.open(Instant::default(), &ada(), opening(id, 2, vec![wanted(2, 9)], vec![]));
         moved.expect("the session is known");
         assert!(signal.fired().now_or_never().is_none(), "no partition was added");
     }
@@ -350,7 +428,9 @@ mod tests {
         let sessions = Sessions::new(10, Random::seeded(1));
         let (id, _) = create(&sessions, Instant::default());
         let open = |id, epoch| {
-            sessions.open(Instant::default(), opening(id, epoch, vec![], vec![])).map(|_| ())
+            sessions
+                .open(Instant::default(), &ada(), opening(id, epoch, vec![], vec![]))
+                .map(|_| ())
         };
         assert_eq!(open(id + 1, 1), Err(ErrorCode::FetchSessionIdNotFound));
         assert_eq!(open(id, 2), Err(ErrorCode::InvalidFetchSessionEpoch));
@@ -364,15 +444,29 @@ mod tests {
         let sessions = Sessions::new(1, Random::seeded(1));
         let (id, _) = create(&sessions, Instant::default());
         let more = (0..=PARTITIONS_MAX as i32).map(|partition| wanted(partition, 0)).collect();
-        let grown = sessions.open(Instant::default(), opening(id, 1, more, vec![]));
+        let grown = sessions.open(Instant::default(), &ada(), opening(id, 1, more, vec![]));
         assert_eq!((grown.err(), sessions.len()), (Some(ErrorCode::FetchSessionIdNotFound), 0));
+    }
+
+    #[test]
+    fn a_session_ends_when_its_tenant_cannot_keep_it() {
+        let (sessions, poor) = (Sessions::new(1, Random::seeded(1)), account(100_000));
+        let open = |id, epoch, count: i32| {
+            let all = (0..count).map(|partition| wanted(partition, 0)).collect();
+            sessions.open(Instant::default(), &poor, opening(id, epoch, all, vec![]))
+        };
+        assert!(matches!(open(0, EPOCH_INITIAL, 1000), Ok(Opened::Sessionless(_))));
+        let Ok(Opened::Created(id, _)) = open(0, EPOCH_INITIAL, 1) else { panic!("it has room") };
+        assert_eq!(open(id, 1, 1000).err(), Some(ErrorCode::FetchSessionIdNotFound));
+        assert_eq!(poor.held(Holding::Sessions), 0);
     }
 
     #[test]
     fn a_full_cache_evicts_only_idle_sessions() {
         let sessions = Sessions::new(1, Random::seeded(1));
         let (first, _) = create(&sessions, Instant::default());
-        let again = |now| sessions.open(now, opening(0, EPOCH_INITIAL, vec![wanted(0, 0)], vec![]));
+        let again =
+            |now| sessions.open(now, &ada(), opening(0, EPOCH_INITIAL, vec![wanted(0, 0)], vec![]));
         assert!(matches!(again(Instant(Duration::from_secs(119))), Ok(Opened::Sessionless(_))));
         let Ok(Opened::Created(second, _)) = again(Instant(EVICTABLE_AFTER)) else {
             panic!("the slot is free")

@@ -9,7 +9,6 @@ mod list_offsets;
 mod offset_for_leader_epoch;
 pub(super) mod produce;
 pub(super) mod resources;
-pub(super) mod response_memory;
 mod writer;
 
 use protocol::{Isolation, messages};

@@ -88,13 +88,8 @@ impl Copier {
     /// Returns the limit on the size of the next response. The source exceeds it if the first batch is larger.
     fn bytes_max(&self) -> i32 {
         let (spec, broker) = (&self.source.spec, &self.broker);
-        let budget =
-            i64::try_from(broker.config().network.queued_max_request_bytes).unwrap_or(i64::MAX);
-        let share = memory_share(
-            budget,
-            broker.metrics.totals.queued_request_bytes.get(),
-            broker.links.sources.copiers.get(),
-        );
+        let free = i64::try_from(broker.accounts.free()).unwrap_or(i64::MAX);
+        let share = memory_share(free, broker.links.sources.copiers.get());
         let limit = share.min(spec.bytes_per_second_max.unwrap_or(i64::MAX));
         spec.fetch_bytes_max
             .unwrap_or(FETCH_BYTES_DEFAULT)
@@ -239,9 +234,9 @@ impl Copier {
     }
 }
 
-/// Returns the memory for one fetch. Clients have priority: the copiers of all links share half of the budget that requests leave unused.
-fn memory_share(budget: i64, used: i64, copiers: i64) -> i64 {
-    (budget.saturating_sub(used) / 2 / copiers.max(1)).max(SHARE_BYTES_MIN)
+/// Returns the memory for one fetch. Clients have priority: the copiers of all links share half of the budget that clients leave unused.
+fn memory_share(free: i64, copiers: i64) -> i64 {
+    (free / 2 / copiers.max(1)).max(SHARE_BYTES_MIN)
 }
 
 #[cfg(test)]
@@ -250,7 +245,7 @@ mod tests {
 
     #[test]
     fn fetches_shrink_while_clients_use_the_memory_budget() {
-        let share = |used: i64| memory_share(128 << 20, used << 20, 4);
-        assert_eq!([0, 120, 200].map(share), [16 << 20, 1 << 20, SHARE_BYTES_MIN]);
+        let share = |free: i64| memory_share(free << 20, 4);
+        assert_eq!([128, 8, 0].map(share), [16 << 20, 1 << 20, SHARE_BYTES_MIN]);
     }
 }

@@ -10,9 +10,9 @@ use tokio::sync::oneshot;
 use super::*;
 use crate::access::auth::PrincipalCell;
 use crate::api::Origin;
-use crate::net::memory::MemoryBudget;
 use crate::net::permit::{ConnectionCounts, ConnectionLimits};
 use crate::net::scheduler::FairScheduler;
+use crate::scheduling::{Accounts, Tenant};
 
 /// Echoes each request. The first byte of the request selects how the response is delivered.
 struct Echo {
@@ -64,7 +64,8 @@ pub(crate) fn serve_with(
         descriptors: slots,
     });
     let permit = counts.enter(IpAddr::V4(Ipv4Addr::LOCALHOST)).expect("a slot is free");
-    let memory = Reservation::new(&MemoryBudget::new(1 << 20, Arc::default()));
+    let tenant = Tenant::Address(Ipv4Addr::LOCALHOST.into());
+    let logins = Accounts::new(1 << 20, Arc::default()).of(&tenant);
     let origin = Origin {
         address: Ipv4Addr::LOCALHOST.into(),
         user: PrincipalCell::default(),
@@ -73,7 +74,7 @@ pub(crate) fn serve_with(
     let queue = SchedulerHandle::new(&FairScheduler::new(1), origin);
     let (shutdown, stopping) = watch::channel(false);
     let connection =
-        Connection::new(server, Box::new(requests), limits, permit, memory, Arc::default());
+        Connection::new(server, Box::new(requests), limits, permit, logins, Arc::default());
     let closed = tokio::spawn(connection.serve(queue, stopping));
     Served { client, closed, _shutdown: shutdown }
 }

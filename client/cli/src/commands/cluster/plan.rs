@@ -23,7 +23,7 @@ const SEGMENT_SECONDS: f64 = 7.0 * 86_400.0;
 const DISK_HEADROOM: f64 = 1.25;
 /// Lets a broker that has been down catch up as fast as producers write.
 const NETWORK_HEADROOM: f64 = 2.0;
-/// The memory of the process: twice the default of `queued.max.request.bytes`.
+/// The memory of the process: enough for the requests and responses of clients that keep up.
 const PROCESS_BYTES: f64 = 256.0 * MIB;
 /// The memory of an idle replica: workload C4 of bench/RESULTS.md, rounded up.
 const REPLICA_BYTES: f64 = 6.0 * 1024.0;

@@ -6,7 +6,6 @@
 //! A message set cannot represent a transaction marker or a batch that compaction has emptied, so the consumer cannot advance past them.
 //! If a read yields nothing else, the broker therefore reads further. Otherwise, the consumer would repeat the same fetch forever.
 
-use std::net::IpAddr;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -18,9 +17,10 @@ use protocol::ids::Offset;
 use protocol::messages::FetchResponse;
 
 use super::{Attempt, FetchContext};
-use crate::Broker;
 use crate::api::meter::Payer;
 use crate::logs::hosted::{HostedPartition, Partition, Topics};
+use crate::scheduling::Account;
+use crate::telemetry::choices::Holding;
 
 /// The first version whose consumers rotate their partitions, so that each one gets to be first in a response (KIP-74).
 const ROTATES_SINCE: i16 = 3;
@@ -82,11 +82,10 @@ impl FetchContext {
                 return attempt;
             }
             let wanted = self.responder.wanted_mut().iter().map(|(_, wanted)| *wanted).collect();
-            let (left, address, stored) =
-                (self.limits.bytes_max, self.address, attempt.records_len());
-            let (broker, skips) = (Arc::clone(&self.broker), Vec::new());
+            let (left, memory, stored) =
+                (self.limits.bytes_max, self.account.clone(), attempt.records_len());
             let round =
-                Round { broker, format, address, attempt, wanted, left, skips, large: None };
+                Round { format, memory, attempt, wanted, left, skips: Vec::new(), large: None };
             let records = &self.broker.records;
             let mut round = account.run(&records.conversions, move || round.convert_small()).await;
             if round.large.is_some() {
@@ -126,10 +125,9 @@ impl Attempt {
 
 /// The conversion of one attempt.
 struct Round {
-    broker: Arc<Broker>,
     format: Format,
-    /// The address of the consumer.
-    address: IpAddr,
+    /// The account of the consumer.
+    memory: Account,
     attempt: Attempt,
     /// The requests, in the order of the attempt's results.
     wanted: Vec<PartitionRequest>,
@@ -153,7 +151,7 @@ struct Skip {
 impl Round {
     /// Replaces the batches of each partition with a message set.
     fn convert_small(mut self) -> Self {
-        let is_scarce = self.broker.records.converted.is_scarce(self.address);
+        let is_scarce = !self.memory.has_room(SCARCE_LEN_MAX);
         let len_max = if is_scarce { SCARCE_LEN_MAX } else { SMALL_LEN_MAX };
         let mut budget = Budget::for_batches_up_to(len_max);
         for place in 0..self.wanted.len() {
@@ -168,7 +166,7 @@ impl Round {
 
     fn convert_large(mut self) -> Self {
         if let Some((place, stored)) = self.large.take()
-            && !self.broker.records.converted.is_scarce(self.address)
+            && self.memory.has_room(SCARCE_LEN_MAX)
             && !self.convert(place, stored, &mut Budget::for_batches_up_to(UNPACKED_LEN_MAX))
         {
             self.attempt.results[place].outcome = Err(ErrorCode::UnsupportedForMessageFormat);
@@ -189,8 +187,8 @@ impl Round {
             Ok(set) => {
                 self.left = self.left.saturating_sub(set.messages.len());
                 records.hosted.metrics.fetch_conversions.add(set.count);
-                records.bytes =
-                    self.broker.records.converted.counted(self.address, set.messages.into());
+                records.memory = Some(self.memory.charge(Holding::Responses, set.messages.len()));
+                records.bytes = set.messages.into();
             }
             Err(BatchError::Compression(CompressionError::TooLarge { .. })) => return false,
             Err(_) => *outcome = Err(ErrorCode::CorruptMessage),

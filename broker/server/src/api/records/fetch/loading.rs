@@ -1,29 +1,22 @@
-//! Loads the records of a fetch: within the memory budget for responses, and checked for damage.
+//! Loads the records of a fetch: within the tenant's room, and checked for damage.
 
 use bytes::Bytes;
-use engine::partition::{FetchLimits, Reader};
+use engine::partition::FetchLimits;
 use protocol::ErrorCode;
 use storage::log::ReadPlan;
 
 use super::results::Records;
 use super::{Attempt, FetchContext};
-use crate::Broker;
-use crate::api::records::response_memory::SCARCE_BYTES_MAX;
+use crate::api::records::resources::affordable_bytes;
 use crate::logs::reads;
 use crate::logs::reads::joined;
+use crate::telemetry::choices::Holding;
 
 impl FetchContext {
-    /// Followers are few, and stalled consumers must not slow them down.
-    fn is_budgeted(&self) -> bool {
-        matches!(self.limits.reader, Reader::Consumer(_))
-    }
-
     pub(super) fn affordable_limits(&self) -> FetchLimits {
         let mut limits = self.limits;
-        if self.is_budgeted() && self.broker.records.fetched.is_scarce(self.address) {
-            limits.bytes_max = limits.bytes_max.min(SCARCE_BYTES_MAX);
-            limits.bytes_min = limits.bytes_min.min(limits.bytes_max);
-        }
+        limits.bytes_max = limits.bytes_max.min(affordable_bytes(&self.account));
+        limits.bytes_min = limits.bytes_min.min(limits.bytes_max);
         limits
     }
 
@@ -33,9 +26,8 @@ impl FetchContext {
         records: &mut Records,
         plan: ReadPlan,
     ) -> Result<(), ErrorCode> {
-        let Broker { records: resources, metrics, .. } = &*self.broker;
-        let reserve = || resources.fetched.reserve(self.address, plan.bytes_len());
-        records.memory = self.is_budgeted().then(reserve);
+        let metrics = &self.broker.metrics;
+        records.memory = Some(self.account.charge(Holding::Responses, plan.bytes_len()));
         let Some(pieces) = plan.try_resident() else {
             metrics.totals.cold_reads.increment();
             records.cold = Some(Box::new(plan));
@@ -54,7 +46,9 @@ impl FetchContext {
             let Some(plan) = records.cold.take() else { continue };
             let place = (&records.hosted, records.from);
             let accepted =
-                match reads::load_cold(&self.broker.partitions, &self.tenant, place, plan).await {
+                match reads::load_cold(&self.broker.partitions, self.account.tenant(), place, plan)
+                    .await
+                {
                     Ok(bytes) => self.accept(records, bytes),
                     Err(error) => {
                         failed.push((records.hosted.id.clone(), error));
@@ -89,10 +83,23 @@ impl FetchContext {
             return Ok(());
         }
         reads::check(&self.broker.partitions, (&records.hosted, records.from), &bytes)?;
-        records.bytes = match records.memory.take() {
-            Some(memory) => memory.attach(bytes),
-            None => bytes,
-        };
+        records.bytes = bytes;
         Ok(())
+    }
+}
+
+impl Attempt {
+    /// Drops the records, which would keep deleted files on the disk while the fetch waits. Returns whether there were any.
+    pub(super) fn release_records(&mut self) -> bool {
+        let mut had_records = false;
+        for records in self.results.iter_mut().filter_map(|it| it.outcome.as_deref_mut().ok()) {
+            if records.memory.take().is_some_and(|memory| memory.bytes() > 0) {
+                had_records = true;
+                records.bytes = Bytes::new();
+                records.cold = None;
+                records.aborted_search = None;
+            }
+        }
+        had_records
     }
 }

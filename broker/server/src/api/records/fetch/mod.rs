@@ -18,7 +18,6 @@ mod response;
 mod results;
 
 use std::collections::BTreeMap;
-use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -45,10 +44,13 @@ use crate::api::meter::{Meter, Payer};
 use crate::api::prelude::*;
 use crate::logs::hosted::{HostedPartition, Partition, Topics};
 use crate::logs::signal::Signal;
-use crate::scheduling::Tenant;
+use crate::scheduling::Account;
 
 /// Fetches with at most this many partitions are not deduplicated: reading a partition twice is cheaper than the check.
 const DEDUPLICATE_ABOVE: usize = 1_000;
+
+/// The memory of a waiting fetch for each of its partitions, in bytes.
+const WAITING_PARTITION_BYTES: usize = size_of::<PartitionResult>() + size_of::<Records>();
 
 impl Api for FetchRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=18;
@@ -63,10 +65,6 @@ impl Api for FetchRequest {
         if topics.iter().map(|topic| topic.partitions.len()).sum::<usize>() > DEDUPLICATE_ABOVE {
             unique_partitions!(topics, (topic, topic_id).partitions(partition));
         }
-    }
-
-    fn has_converted_records(version: i16) -> bool {
-        Format::of_fetch(version).is_some()
     }
 
     /// Authorizes followers only. A consumer's incremental fetch lists just the changes to its session, so [`Readable`] authorizes a
@@ -92,6 +90,11 @@ impl Api for FetchRequest {
         let rack_peers = rack_peers(&request, reader, version, call.broker);
         let wait = duration(request.max_wait_ms);
         let mut readable = Readable::new(&call.permissions, reader);
+        let is_consumer = matches!(reader, Reader::Consumer(_));
+        if !is_consumer {
+            call.peer.claim_node();
+        }
+        let account = call.peer.account(call.broker);
         let mut session = session_request(request, version, reader, call.peer.principal());
         // A session uses memory and a cache slot, so it is kept only if all topics are valid and the client may read them.
         session.may_keep = session
@@ -99,11 +102,13 @@ impl Api for FetchRequest {
             .iter()
             .all(|((topic, _), _)| is_valid(topic) && readable.check(topic).is_ok());
         let Broker { records, platform, .. } = &**call.broker;
-        let opened = match records.fetch_sessions.open(platform.clock.instant(), session) {
+        let opened = match records.fetch_sessions.open(platform.clock.instant(), &account, session)
+        {
             Ok(opened) => opened,
             Err(code) => return Stage::Ready(response::failed(code)),
         };
-        let is_consumer = matches!(reader, Reader::Consumer(_));
+        // An incremental request is small, however many partitions it waits for.
+        call.peer.request_cost += opened.partitions() * WAITING_PARTITION_BYTES;
         if !is_consumer {
             call.peer.is_follower = true;
             call.peer.activity().inspect(|activity| activity.mark_follower());
@@ -117,7 +122,6 @@ impl Api for FetchRequest {
             broker,
             readable,
             listener,
-            address: call.peer.address.ip(),
             version,
             limits,
             rack_peers,
@@ -125,7 +129,7 @@ impl Api for FetchRequest {
             wait,
             responder,
             meter: meter.clone(),
-            tenant: call.peer.tenant(),
+            account,
             activity: call.peer.activity(),
         };
         let stage = match Format::of_fetch(version) {
@@ -148,7 +152,6 @@ struct FetchContext {
     readable: Readable,
     /// The listener that the client is connected to.
     listener: Arc<str>,
-    address: IpAddr,
     version: i16,
     limits: FetchLimits,
     /// The other brokers in the client's rack.
@@ -159,7 +162,7 @@ struct FetchContext {
     wait: Duration,
     responder: Responder,
     meter: Option<Meter>,
-    tenant: Tenant,
+    account: Account,
     activity: Option<Arc<Activity>>,
 }
 
@@ -176,14 +179,20 @@ struct Attempt {
 
 impl FetchContext {
     fn first_attempt(mut self) -> Stage<FetchResponse> {
-        let attempt = self.attempt();
+        let mut attempt = self.attempt();
         if attempt.is_enough && attempt.results.iter().all(PartitionResult::is_resident) {
             return Stage::Ready(self.respond(attempt));
         }
+        // The rest runs only after the connection's earlier requests, which a consumer can delay at will.
+        let is_released =
+            matches!(self.limits.reader, Reader::Consumer(_)) && attempt.release_records();
         let metrics = Arc::clone(&self.broker.metrics);
         Stage::waiting(async move {
             let _waiting = metrics.totals.waiting_fetches.hold();
             let deadline = tokio::time::Instant::now() + self.wait;
+            if is_released {
+                attempt = self.attempt();
+            }
             let attempt = self.complete(attempt, deadline).await;
             self.respond(attempt)
         })
@@ -191,8 +200,13 @@ impl FetchContext {
 
     /// Repeats an attempt until it has enough data or the time is up, and loads the records that are not in memory.
     async fn complete(&mut self, mut attempt: Attempt, deadline: tokio::time::Instant) -> Attempt {
-        while !attempt.is_enough && self.wait_for_more(&attempt, deadline).await {
-            attempt = self.attempt();
+        let mut has_time = true;
+        while !attempt.is_enough && has_time {
+            let is_released = attempt.release_records();
+            has_time = self.wait_for_more(&attempt, deadline).await;
+            if has_time || is_released {
+                attempt = self.attempt();
+            }
         }
         self.load_cold(&mut attempt).await;
         attempt

@@ -12,8 +12,8 @@ use storage::log::{AbortedSearch, ReadPlan};
 use storage::segment::txn_index::AbortedTransaction;
 
 use crate::api::records::fetch_sessions::Key;
-use crate::api::records::response_memory::Reservation;
 use crate::logs::hosted::HostedPartition;
+use crate::scheduling::Charge;
 
 /// The result for one partition.
 pub(super) struct PartitionResult {
@@ -37,8 +37,8 @@ pub(super) struct Records {
     pub(super) aborted_search: Option<AbortedSearch>,
     pub(super) aborted: Vec<AbortedTransaction>,
     pub(super) cold: Option<Box<ReadPlan>>,
-    /// The memory for records that are still to be read.
-    pub(super) memory: Option<Reservation>,
+    /// Pays for the records until the response is built. The connection pays from then on.
+    pub(super) memory: Option<Charge>,
 }
 
 impl PartitionResult {

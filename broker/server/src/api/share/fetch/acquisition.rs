@@ -1,7 +1,6 @@
 //! Acquires records from the partitions of a session, and waits if there are none.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -19,12 +18,14 @@ use crate::Broker;
 use crate::api::call::Call;
 use crate::api::convert::duration;
 use crate::api::meter::{Meter, Payer};
-use crate::api::records::response_memory::SCARCE_BYTES_MAX;
+use crate::api::records::resources::affordable_bytes;
 use crate::api::share::exchange::Exchange;
 use crate::logs::reads;
 use crate::logs::reads::Chunk;
 use crate::queues::partition::{Attachment, Bell, SharePartition};
 use crate::queues::sessions::{Place, Session};
+use crate::scheduling::Charge;
+use crate::telemetry::choices::Holding;
 
 /// The maximum time that a fetch waits for a window to be loaded, whatever its own limit is. A group that starts at the end of the log
 /// has then stored its start offset before the member sees its first empty response.
@@ -57,7 +58,8 @@ pub(super) struct Acquisition {
     session: Arc<Session>,
     account: Payer,
     meter: Option<Meter>,
-    address: IpAddr,
+    /// Pays for the records until the response is built.
+    memory: Charge,
     bell: Arc<Bell>,
     /// The partitions, in the order in which they are read.
     seats: Vec<(Place, Result<Seat, ErrorCode>)>,
@@ -85,16 +87,12 @@ impl Acquisition {
         places.rotate_left(first);
         state.fetches += 1;
         drop(state);
-        let address = call.peer.address.ip();
-        let limit = if broker.records.fetched.is_scarce(address) {
-            SCARCE_BYTES_MAX
-        } else {
-            broker.config().network.fetch_max_bytes
-        };
+        let memory = call.peer.account(&broker).charge(Holding::Responses, 0);
+        let limit = affordable_bytes(memory.account()).min(broker.config().network.fetch_max_bytes);
         let mut this = Self {
             account: Payer::new(call, meter.clone()),
             meter,
-            address,
+            memory,
             bell: Arc::default(),
             seats: Vec::new(),
             demand: Demand {
@@ -241,7 +239,10 @@ impl Acquisition {
             }
             self.bytes_left = self.bytes_left.saturating_sub(bytes.len());
             let (attachment, round) = (Arc::clone(&seat.attachment), seat.round);
-            let bytes = self.broker.records.fetched.counted(self.address, bytes);
+            self.memory.resize(self.memory.bytes() + bytes.len());
+            // A fetch that may wait for more must not keep deleted files on the disk.
+            let may_wait = self.memory.bytes() < self.bytes_min;
+            let bytes = if may_wait { bytes::Bytes::copy_from_slice(&bytes) } else { bytes };
             self.deliveries.insert(place, Ok(Delivery { attachment, round, acquired, bytes }));
         }
         Ok(())

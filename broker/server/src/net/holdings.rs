@@ -1,0 +1,121 @@
+//! The memory that one connection holds, and its charges to the tenant's account (docs/decisions/accounts.md).
+//!
+//! A connection with earlier requests in progress grows only while its tenant has room, and otherwise waits for these requests. They
+//! never depend on later ones, so pipelining cannot deadlock. Only a connection with nothing in progress queues for room, and may overdraw.
+
+use std::task::Context;
+
+use super::requests::RequestHandler;
+use crate::scheduling::{Account, Charge};
+use crate::telemetry::choices::Holding;
+
+/// The bytes of requests, and of responses, that a connection may hold without a charge.
+pub(super) const ALLOWANCE: usize = 64 << 10;
+
+/// Charges are multiples of this, so that small requests rarely change the counters that all connections share.
+const STEP: usize = 32 << 10;
+
+/// The charges of a connection.
+#[derive(Debug)]
+pub(super) struct Holdings {
+    /// Pays until the client has logged in.
+    logins: Account,
+    requests: Option<Charge>,
+    responses: Option<Charge>,
+    /// True while `requests` waits for room.
+    is_queued: bool,
+}
+
+impl Holdings {
+    pub(super) fn new(logins: Account) -> Self {
+        Self { logins, requests: None, responses: None, is_queued: false }
+    }
+
+    /// Charges this total for requests, if the tenant has room for it now.
+    pub(super) fn try_grow(&mut self, bytes: usize, payer: &dyn RequestHandler) -> bool {
+        let bytes = charged(bytes);
+        if bytes == 0 {
+            return true;
+        }
+        let charge = open(&mut self.requests, Holding::Requests, payer, &self.logins);
+        let more = bytes.saturating_sub(charge.bytes());
+        let fits = more == 0 || charge.account().has_room(more);
+        if fits {
+            charge.resize(bytes);
+        }
+        fits
+    }
+
+    /// Charges this total for requests. Returns `false` if the connection must wait; then `cx` is woken when it may continue.
+    pub(super) fn poll_grow(
+        &mut self,
+        bytes: usize,
+        payer: &dyn RequestHandler,
+        cx: &mut Context<'_>,
+    ) -> bool {
+        let bytes = charged(bytes);
+        if bytes == 0 && !self.is_queued {
+            return true;
+        }
+        let charge = open(&mut self.requests, Holding::Requests, payer, &self.logins);
+        self.is_queued = charge.poll_resize(bytes, cx).is_pending();
+        !self.is_queued
+    }
+
+    /// Makes the charges equal to the memory that exists, even without room.
+    pub(super) fn settle(&mut self, requests: usize, responses: usize, payer: &dyn RequestHandler) {
+        let set = |charge: &mut Option<Charge>, holding, bytes| match charged(bytes) {
+            0 => *charge = None,
+            bytes => open(charge, holding, payer, &self.logins).resize(bytes),
+        };
+        // An overdraft lasts until its response is sent. Otherwise, each waiting request would add a response in turn.
+        let is_owing =
+            responses > ALLOWANCE && self.requests.as_ref().is_some_and(Charge::is_overdrawn);
+        if !self.is_queued && !is_owing {
+            set(&mut self.requests, Holding::Requests, requests);
+        }
+        set(&mut self.responses, Holding::Responses, responses);
+    }
+
+    /// Drops the charges, so that the next ones go to the account of a client that has just logged in.
+    pub(super) fn change_payer(&mut self) {
+        *self = Self::new(self.logins.clone());
+    }
+
+    /// Counts a pause for lack of room.
+    pub(super) fn note_pause(&self) {
+        self.logins.metrics().totals.reads_paused.increment();
+    }
+
+    /// Returns whether any memory is charged.
+    pub(super) fn is_held(&self) -> bool {
+        self.requests.is_some() || self.responses.is_some()
+    }
+
+    /// Returns whether the connection holds memory beyond its tenant's room.
+    pub(super) fn is_contended(&self) -> bool {
+        self.requests.as_ref().is_some_and(is_excessive) || self.has_excess_responses()
+    }
+
+    /// Returns whether the connection holds responses beyond its tenant's room.
+    pub(super) fn has_excess_responses(&self) -> bool {
+        self.responses.as_ref().is_some_and(is_excessive)
+    }
+}
+
+fn charged(bytes: usize) -> usize {
+    if bytes <= ALLOWANCE { 0 } else { bytes.next_multiple_of(STEP) }
+}
+
+fn is_excessive(charge: &Charge) -> bool {
+    charge.is_overdrawn() || !charge.account().has_room(0)
+}
+
+fn open<'a>(
+    charge: &'a mut Option<Charge>,
+    holding: Holding,
+    payer: &dyn RequestHandler,
+    logins: &Account,
+) -> &'a mut Charge {
+    charge.get_or_insert_with(|| payer.account().as_ref().unwrap_or(logins).charge(holding, 0))
+}

@@ -1,0 +1,93 @@
+//! Tests of the rule for room, and of the queue.
+
+use std::task::Wake;
+
+use super::*;
+
+fn accounts() -> (Arc<Accounts>, [Account; 2]) {
+    let accounts = Accounts::new(1200, Arc::default());
+    let users = ["ada", "bob"].map(|name| accounts.of(&Tenant::Principal(name.into())));
+    (accounts, users)
+}
+
+#[derive(Default)]
+struct Flag(AtomicBool);
+
+impl Wake for Flag {
+    fn wake(self: Arc<Self>) {
+        self.0.store(true, SeqCst);
+    }
+}
+
+/// A charge, and the task that polls it.
+struct Task(Charge, Arc<Flag>);
+
+impl Task {
+    fn of(account: &Account) -> Self {
+        Self(account.charge(Holding::Requests, 0), Arc::default())
+    }
+
+    fn grows_to(&mut self, bytes: usize) -> bool {
+        let waker = Waker::from(Arc::clone(&self.1));
+        self.0.poll_resize(bytes, &mut Context::from_waker(&waker)).is_ready()
+    }
+
+    fn is_woken(&self) -> bool {
+        self.1.0.load(SeqCst)
+    }
+}
+
+#[test]
+fn the_excess_of_one_tenant_takes_no_room_from_another() {
+    let (_, [ada, bob]) = accounts();
+    assert!(ada.has_room(600) && !ada.has_room(601));
+    let _excess = ada.charge(Holding::Responses, 5000);
+    assert_eq!([ada.room(), bob.room()], [0, 300]);
+    assert!(bob.can_keep(200) && !bob.can_keep(201));
+}
+
+#[test]
+fn an_account_is_closed_with_its_last_charge() {
+    let (accounts, [ada, bob]) = accounts();
+    let bytes = ada.charge(Holding::Responses, 100).attach(Bytes::from_static(b"x"));
+    drop((ada, bob));
+    assert_eq!((accounts.list().len(), accounts.free()), (1, 1100));
+    drop(bytes);
+    assert_eq!((accounts.list().len(), accounts.free()), (0, 1200));
+}
+
+#[test]
+fn one_charge_overdraws_until_it_has_repaid_everything() {
+    let (_, [ada, _]) = accounts();
+    let [mut first, mut second] = [&ada, &ada].map(Task::of);
+    assert!(first.grows_to(2000) && first.grows_to(3000));
+    assert!(!second.grows_to(2000));
+    first.0.resize(1000);
+    assert!(!second.is_woken() && !second.grows_to(2000));
+    first.0.resize(0);
+    assert!(second.is_woken());
+    assert!(!first.grows_to(2000), "it must not overtake the waiter");
+    assert!(second.grows_to(2000));
+}
+
+#[test]
+fn the_smallest_holder_overdraws_next_and_a_cancelled_waiter_passes_its_turn_on() {
+    let (_, [ada, bob]) = accounts();
+    let _held = ada.charge(Holding::Responses, 100);
+    let [mut first, mut large, mut small] = [&ada, &ada, &bob].map(Task::of);
+    assert!(first.grows_to(2000) && !large.grows_to(2000) && !small.grows_to(2000));
+    drop(first);
+    assert!(small.is_woken() && !large.is_woken());
+    drop(small);
+    assert!(large.is_woken() && large.grows_to(2000));
+}
+
+#[test]
+fn a_waiter_continues_when_its_tenant_has_room_again() {
+    let (_, [ada, bob]) = accounts();
+    let [mut overdrawn, mut waiter] = [&ada, &bob].map(Task::of);
+    let held = bob.charge(Holding::Responses, 300);
+    assert!(overdrawn.grows_to(2000) && !waiter.grows_to(200));
+    drop(held);
+    assert!(waiter.is_woken() && waiter.grows_to(200) && !waiter.0.is_overdrawn());
+}

@@ -1,0 +1,172 @@
+//! Tenants pay for the requests, responses and sessions that they keep alive.
+
+use std::io::Write;
+use std::net::{Ipv4Addr, SocketAddr, TcpStream};
+use std::time::Duration;
+
+use client::admin::NewTopic;
+use client::producer::Record;
+use protocol::StrBytes;
+use protocol::extension::{DescribeBacklogs, ListClients};
+use protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
+use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
+use protocol::messages::metadata_request::MetadataRequestTopic;
+use protocol::messages::{DeleteRecordsRequest, FetchRequest, MetadataRequest, TopicName};
+use sapwood_tests::fixtures::listeners::{MODULE, add};
+use sapwood_tests::metrics::Samples;
+use sapwood_tests::process::{Sapwood, free_port, wait};
+use sapwood_tests::raw_client::{RawClient, frame};
+use sapwood_tests::test_client::TestClient;
+
+const LIMIT: Duration = Duration::from_secs(30);
+const BUDGET: usize = 16 << 20;
+const LOGS: &str = "logs";
+
+struct Fixture {
+    broker: Sapwood,
+    http: SocketAddr,
+    /// The listener on which Ada logs in.
+    sasl: SocketAddr,
+}
+
+impl Fixture {
+    /// Starts a broker whose topic has this many records of 500 KB.
+    async fn start(records: usize, settings: &[(&str, &str)]) -> Self {
+        let (http, mut sasl) =
+            (SocketAddr::from((Ipv4Addr::LOCALHOST, free_port())), String::new());
+        let broker = Sapwood::start_with(|properties| {
+            sasl = add(properties, "SASL_PLAINTEXT");
+            let users = format!("{MODULE} user_ada=\"secret\";");
+            properties
+                .set("sasl.enabled.mechanisms", "PLAIN")
+                .set("listener.name.sasl_plaintext.plain.sasl.jaas.config", &users)
+                .set("http.listener", &http.to_string())
+                .set("client.memory.max.bytes", &BUDGET.to_string());
+            for (key, value) in settings {
+                properties.set(key, value);
+            }
+        });
+        let broker = broker.expect("a broker");
+        let client = TestClient::to(broker.address());
+        let topic = client.create(NewTopic::new(LOGS).partitions(1)).await.expect("a topic");
+        let records = (0..records).map(|_| Record::new(topic.clone(), vec![b'x'; 500_000]));
+        client.write(records).await.expect("the records are acknowledged");
+        Self { broker, http, sasl: sasl.parse().expect("an address") }
+    }
+
+    fn metric(&self, sample: &str) -> f64 {
+        Samples::of(self.http).expect("the metrics").get(sample).unwrap_or(0.0)
+    }
+
+    fn ada(&self) -> RawClient {
+        RawClient::log_in(self.sasl, "ada", "secret")
+    }
+
+    /// Opens a connection whose later responses stay behind a fetch that waits for an hour.
+    fn blocked_connection(&self, end: i64) -> TcpStream {
+        let mut stream = TcpStream::connect(self.broker.address()).expect("a connection");
+        let waiting = fetch(end).with_min_bytes(1).with_max_wait_ms(3_600_000);
+        stream.write_all(&frame(11, &waiting)).expect("the request is sent");
+        stream
+    }
+}
+
+fn logs() -> TopicName {
+    TopicName(StrBytes::from_static_str(LOGS))
+}
+
+fn fetch(offset: i64) -> FetchRequest {
+    let partition =
+        FetchPartition::default().with_fetch_offset(offset).with_partition_max_bytes(600_000);
+    let topic = FetchTopic::default().with_topic(logs()).with_partitions(vec![partition]);
+    FetchRequest::default().with_max_bytes(600_000).with_topics(vec![topic])
+}
+
+/// Returns a request of about a megabyte, whose response is as large.
+fn large_metadata() -> MetadataRequest {
+    let name = |number: usize| TopicName(StrBytes::from_string(format!("{number:0>200}")));
+    let topics = (0..5_000).map(|it| MetadataRequestTopic::default().with_name(Some(name(it))));
+    MetadataRequest::default()
+        .with_topics(Some(topics.collect()))
+        .with_allow_auto_topic_creation(false)
+}
+
+/// Sends requests until the broker stops reading for a while.
+fn flood(stream: &mut TcpStream) {
+    let request = frame(9, &large_metadata());
+    stream.set_write_timeout(Some(Duration::from_secs(1))).expect("a write timeout");
+    let _ = (0..255).try_for_each(|_| stream.write_all(&request));
+}
+
+/// These responses took 271 MB for one connection.
+#[tokio::test]
+async fn responses_behind_a_waiting_fetch_stop_at_the_room_of_their_tenant() {
+    let it = Fixture::start(1, &[]).await;
+    let mut stream = it.blocked_connection(1);
+    flood(&mut stream);
+    let held = || it.metric("sapwood_account_bytes{holding=\"responses\"}");
+    wait::until("queued responses", LIMIT, || (held() > 1e6).then_some(())).expect("a charge");
+    assert!(held() < BUDGET as f64, "the responses hold {} bytes", held());
+
+    let mut ada = it.ada();
+    assert_eq!(ada.call(9, &large_metadata()).topics.len(), 5_000);
+    let clients = ada.call(0, &ListClients {}).content.expect("the clients");
+    assert!(
+        clients
+            .iter()
+            .any(|client| client.address == "127.0.0.1" && client.held_bytes() > 1_000_000)
+    );
+}
+
+#[tokio::test]
+async fn stalled_connections_of_a_tenant_without_room_are_closed() {
+    let it = Fixture::start(1, &[("connection.stall.timeout.ms", "2000")]).await;
+    let mut stream = TcpStream::connect(it.broker.address()).expect("a connection");
+    let size = i32::try_from(2 * BUDGET).expect("a small budget");
+    stream.write_all(&size.to_be_bytes()).expect("the length is sent");
+    // A slow machine may stall the connection earlier.
+    let _ = stream.write_all(&vec![0; BUDGET]);
+    stream.set_read_timeout(Some(LIMIT)).expect("a read timeout");
+    let ended = stream.peek(&mut [0]).map_err(|error| error.kind());
+    assert!(matches!(ended, Ok(0) | Err(std::io::ErrorKind::ConnectionReset)), "{ended:?}");
+}
+
+/// Each connection decoded its two million ids before any limit or permission was checked.
+#[tokio::test]
+async fn an_extension_with_huge_lists_is_not_decoded() {
+    let it = Fixture::start(1, &[]).await;
+    let request = |count| frame(0, &DescribeBacklogs { groups: vec![String::new(); count] });
+    assert!(it.ada().try_send(&request(100_000)).is_some());
+    assert_eq!(it.ada().try_send(&request(2_000_000)), None);
+}
+
+#[tokio::test]
+async fn one_tenant_cannot_keep_all_fetch_sessions() {
+    let it = Fixture::start(1, &[("max.incremental.fetch.session.cache.slots", "4")]).await;
+    let has_session =
+        |client: &mut RawClient| client.call(11, &fetch(1).with_session_epoch(0)).session_id != 0;
+    let (mut greedy, mut ada) = (RawClient::connect(it.broker.address()), it.ada());
+    assert_eq!([(); 5].map(|()| has_session(&mut greedy)), [true, true, true, true, false]);
+    assert_eq!([(); 3].map(|()| has_session(&mut ada)), [true, true, false]);
+}
+
+/// Each unsent response kept its deleted segment mapped, so a tenant could fill the disk beyond its quota.
+#[tokio::test]
+async fn an_unsent_response_does_not_keep_a_deleted_segment() {
+    let settings = [("log.segment.bytes", "1048576"), ("log.segment.delete.delay.ms", "0")];
+    let it = Fixture::start(6, &settings).await;
+    let mut stream = it.blocked_connection(6);
+    stream.write_all(&frame(11, &fetch(0))).expect("the request is sent");
+    let is_queued = || it.metric("sapwood_account_bytes{holding=\"responses\"}") > 0.0;
+    wait::until("the read", LIMIT, || is_queued().then_some(())).expect("a queued response");
+
+    let partitions = vec![DeleteRecordsPartition::default().with_offset(5)];
+    let topic = DeleteRecordsTopic::default().with_name(logs()).with_partitions(partitions);
+    let request = DeleteRecordsRequest::default().with_timeout_ms(30_000).with_topics(vec![topic]);
+    assert_eq!(it.ada().call(1, &request).topics[0].partitions[0].error_code, 0);
+    let is_unmapped = || {
+        let maps = std::fs::read_to_string(format!("/proc/{}/maps", it.broker.pid())).ok()?;
+        (!maps.contains("logs-0/00000000000000000000.log")).then_some(())
+    };
+    wait::until("the segment to be unmapped", LIMIT, is_unmapped).expect("nothing keeps it");
+}
