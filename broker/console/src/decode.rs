@@ -10,6 +10,7 @@ use protocol::ids::TimestampMs;
 use serde::de::IgnoredAny;
 use tokio::time::Instant;
 
+use super::allowance::Allowance;
 use super::avro::{self, Schema};
 use super::search::{self, Level, PAGE_WORKERS};
 
@@ -77,7 +78,11 @@ pub(crate) struct Cell {
 
 impl Decoder {
     /// Decodes records on a thread where it delays nothing else. Records that it has no time for are shown without decoding.
-    pub(crate) async fn decode_all(mut self, records: Vec<Record>) -> Vec<DisplayRecord> {
+    pub(crate) async fn decode_all(
+        mut self,
+        user: &Allowance,
+        records: Vec<Record>,
+    ) -> Vec<DisplayRecord> {
         let decode = move || {
             let deadline = Instant::now() + DECODE_TIME;
             let mut shown = Vec::new();
@@ -89,7 +94,7 @@ impl Decoder {
             }
             shown
         };
-        PAGE_WORKERS.run(decode).await.unwrap_or_default()
+        PAGE_WORKERS.run(user, decode).await.unwrap_or_default()
     }
 
     /// Formats a record. Columns stay empty after the deadline, since each one reads the whole value.

@@ -23,6 +23,7 @@ use server::access::LoginThrottle;
 use server::access::audit::{ANONYMOUS, Client, Interface};
 use server::access::auth::{Requester, is_password};
 use server::access::permissions::Permissions;
+use server::scheduling::Tenant;
 
 use super::exposure::BYPASS;
 use super::state::Console;
@@ -38,6 +39,13 @@ pub(crate) struct Visitor {
 impl Visitor {
     pub(crate) fn new(address: SocketAddr) -> Arc<Self> {
         Arc::new(Self { address, user: Mutex::default() })
+    }
+
+    /// Returns the tenant of its last request.
+    pub(crate) fn tenant(&self) -> Tenant {
+        let principal =
+            self.user.lock().as_ref().map(|user| Arc::<str>::from(format!("User:{user}")));
+        Tenant::of(principal.as_ref(), self.address.ip())
     }
 }
 

@@ -4,6 +4,7 @@
 //! it: the console holds locks briefly, serves a limited number of connections, and makes changes only as a Kafka client (`sessions`).
 //! It listens on the loopback address by default, because it requires no login unless access control lists are enabled (`guard`).
 
+mod allowance;
 mod avro;
 mod changes;
 mod condition;

@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
-use axum::extract::State;
+use axum::extract::{Extension, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use client::health::{PipelineFacts, ProblemKind};
+use protocol::impersonation::Impersonation;
 use server::Broker;
 use server::coordinators::positions::Group;
 use server::link;
@@ -13,16 +14,30 @@ use server::telemetry::rows::*;
 use server::telemetry::{Compat, Page};
 use tokio::task::JoinError;
 
+use super::allowance::Allowance;
 use super::derived::Threads;
 use super::observer::ANSWER_WAIT;
+use super::search::Turns;
 use super::state::Console;
 use super::{observe, transactions};
 
 /// The maximum number of subjects of one kind of problem that get a series of their own.
 const SUBJECTS_MAX: usize = 10;
 
+/// Limits the pages that are rendered at once, because a page can only be charged when its size is known.
+static RENDERING: Turns = Turns::new(4, 2);
+
 /// Handles `/metrics`.
-pub(crate) async fn page(State(console): State<Console>) -> Response {
+pub(crate) async fn page(
+    State(console): State<Console>,
+    user: Option<Extension<Impersonation>>,
+) -> Response {
+    let _turn = match console.broker().zip(user) {
+        Some((broker, Extension(user))) => {
+            Some(RENDERING.take(&Allowance::of(broker, &user)).await)
+        }
+        None => None,
+    };
     let compat = console.compat.clone();
     match text(&console, &compat).await {
         Ok(text) => ([(header::CONTENT_TYPE, Page::CONTENT_TYPE)], text).into_response(),

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,6 +15,7 @@ use platform::{restart_after_panics, watch};
 use server::access::auth::PrincipalCell;
 use server::net::port::Port;
 use server::net::tls::ServerTls;
+use server::scheduling::Tenant;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::task::JoinHandle;
 use tracing::{debug, warn};
@@ -22,8 +23,11 @@ use tracing::{debug, warn};
 use super::guard::Visitor;
 use super::state::Console;
 
-/// The maximum number of connections. At the limit, a new connection replaces an old one, so that health checks never wait in the backlog.
+/// Limits the file descriptors of the port. At the limit, a new connection replaces an old one, so that no newcomer waits in the backlog.
 const CONNECTIONS_MAX: usize = 128;
+
+/// The maximum size of the head of a request, and of the chunks of a stream that are prepared ahead of its client.
+const BUFFER_BYTES: usize = 192 << 10;
 
 /// The time within which a client must send the head of its request.
 const HEAD_WAIT: Duration = Duration::from_secs(10);
@@ -95,7 +99,9 @@ async fn accept(port: &Port, tls: Option<&Arc<ServerTls>>, console: Console) {
         // If this fails, a client that does not read keeps its connection.
         #[cfg(target_os = "linux")]
         let _ = socket2::SockRef::from(&stream).set_tcp_user_timeout(Some(UNREAD_WAIT));
-        let service = TowerToHyperService::new(router.clone().layer(Extension(Visitor::new(from))));
+        let visitor = Visitor::new(from);
+        let service =
+            TowerToHyperService::new(router.clone().layer(Extension(Arc::clone(&visitor))));
         make_room(&mut open);
         let task = match tls {
             None => spawn_until_stopped(stopped.clone(), serve(stream, service)),
@@ -104,22 +110,23 @@ async fn accept(port: &Port, tls: Option<&Arc<ServerTls>>, console: Console) {
                 spawn_until_stopped(stopped.clone(), serve(stream, service))
             }
         };
-        open.push((from.ip(), task));
+        open.push((visitor, task));
         // Yield, because an aborted task closes its socket only when the runtime next schedules it.
         tokio::task::yield_now().await;
     }
 }
 
-/// At the limit, closes the oldest connection of the address with the most connections. `open` is ordered by age.
-fn make_room(open: &mut Vec<(IpAddr, JoinHandle<()>)>) {
+/// At the limit, closes the oldest connection of the tenant with the most connections. `open` is ordered by age.
+fn make_room(open: &mut Vec<(Arc<Visitor>, JoinHandle<()>)>) {
     open.retain(|(_, task)| !task.is_finished());
     if open.len() < CONNECTIONS_MAX {
         return;
     }
-    let mut counts = BTreeMap::<IpAddr, usize>::new();
-    open.iter().for_each(|(address, _)| *counts.entry(*address).or_default() += 1);
+    let tenants = Vec::from_iter(open.iter().map(|(visitor, _)| visitor.tenant()));
+    let mut counts = BTreeMap::<&Tenant, usize>::new();
+    tenants.iter().for_each(|tenant| *counts.entry(tenant).or_default() += 1);
     let most = counts.values().max();
-    if let Some(oldest) = open.iter().position(|(address, _)| counts.get(address) == most) {
+    if let Some(oldest) = tenants.iter().position(|tenant| counts.get(tenant) == most) {
         open.remove(oldest).1.abort();
     }
 }
@@ -131,6 +138,9 @@ async fn serve(
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())
         .header_read_timeout(HEAD_WAIT)
+        .max_buf_size(BUFFER_BYTES)
+        // Otherwise hyper may copy a response, and so release its charge before it is sent.
+        .writev(true)
         .serve_connection(TokioIo::new(stream), service);
     if let Err(error) = connection.await {
         debug!(%error, "an HTTP connection failed");

@@ -11,6 +11,7 @@ impl Console {
         Router::new()
             .route("/metrics", get(metrics::page))
             .merge(pages::router(&self))
+            .layer(middleware::from_fn_with_state(self.clone(), pages::admit))
             .layer(middleware::from_fn(pages::confine))
             .layer(middleware::from_fn_with_state(self.clone(), guard::require_login))
             .route("/healthz", get(health::live))

@@ -1,6 +1,8 @@
 //! The state behind forms: the tokens that protect them against cross-site request forgery, and the results of submitted forms.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
 
 use aws_lc_rs::hmac;
 use aws_lc_rs::rand::SystemRandom;
@@ -9,17 +11,36 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use client::moment::Moment;
 use parking_lot::Mutex;
 use protocol::ids::TimestampMs;
+use server::scheduling::Charge;
+use tokio::sync::oneshot;
+use tokio::time::timeout;
 
-/// The maximum number of results that wait for their browser to follow the redirect.
-const RESULTS_MAX: usize = 32;
+use super::allowance::Allowance;
+
+/// The time for which a result waits for its browser to follow the redirect.
+const RESULT_LIFETIME: Duration = Duration::from_secs(60);
+/// The charge for a result, besides its texts.
+const RESULT_BYTES: usize = 4 << 10;
+/// The length to which a message is cut if its tenant has no room.
+const BRIEF_CHARS: usize = 500;
 
 /// Issues the tokens that protect forms, and keeps the results of submitted forms.
 #[derive(Debug, Default)]
 pub(crate) struct Submissions {
     /// The key of the tokens. It is created on first use, and a restart makes the forms of open pages invalid.
     key: std::sync::OnceLock<hmac::Key>,
-    /// The results, oldest first, each with its id and the principal that may see it.
-    results: Mutex<VecDeque<(String, String, Outcome)>>,
+    /// The results, by their ids.
+    results: Mutex<BTreeMap<String, StoredResult>>,
+}
+
+#[derive(Debug)]
+struct StoredResult {
+    /// The principal that may see it.
+    principal: String,
+    outcome: Outcome,
+    _charge: Charge,
+    /// Dropping this ends the task that would remove the result.
+    _expiry: oneshot::Sender<()>,
 }
 
 /// The result of a submitted form. The URL of the next page has only its id, so that a link cannot make the console show a message.
@@ -42,19 +63,39 @@ impl Submissions {
         hmac::verify(self.key(), principal.as_bytes(), &tag).is_ok()
     }
 
-    pub(crate) fn keep(&self, id: &str, principal: &str, outcome: Outcome) {
-        let mut results = self.results.lock();
-        if results.len() == RESULTS_MAX {
-            results.pop_front();
-        }
-        results.push_back((id.to_owned(), principal.to_owned(), outcome));
+    /// Keeps a result until it is shown or expires.
+    pub(crate) fn keep(
+        self: &Arc<Self>,
+        id: &str,
+        principal: &str,
+        user: &Allowance,
+        outcome: Outcome,
+    ) {
+        let outcome = if user.has_room(outcome.bytes()) { outcome } else { outcome.into_brief() };
+        let (expiry, taken) = oneshot::channel();
+        let charge = user.charge(outcome.bytes());
+        let result = StoredResult {
+            principal: principal.to_owned(),
+            outcome,
+            _charge: charge,
+            _expiry: expiry,
+        };
+        self.results.lock().insert(id.to_owned(), result);
+        let (submissions, id) = (Arc::clone(self), id.to_owned());
+        tokio::spawn(async move {
+            if timeout(RESULT_LIFETIME, taken).await.is_err() {
+                submissions.results.lock().remove(&id);
+            }
+        });
     }
 
     /// Removes a result, so that it is shown only once.
     pub(crate) fn take(&self, id: &str, principal: &str) -> Option<Outcome> {
         let mut results = self.results.lock();
-        let at = results.iter().position(|result| result.0 == id && result.1 == principal)?;
-        results.remove(at).map(|(.., outcome)| outcome)
+        if results.get(id)?.principal != principal {
+            return None;
+        }
+        results.remove(id).map(|result| result.outcome)
     }
 
     fn key(&self) -> &hmac::Key {
@@ -62,6 +103,27 @@ impl Submissions {
             let key = hmac::Key::generate(hmac::HMAC_SHA256, &SystemRandom::new());
             key.expect("the system has a source of randomness")
         })
+    }
+}
+
+impl Outcome {
+    fn bytes(&self) -> usize {
+        match self {
+            Self::Done(message) => RESULT_BYTES + message.len(),
+            Self::Failed(why, fields) => {
+                let texts = fields.0.iter().map(|(name, value)| name.len() + value.len());
+                RESULT_BYTES + why.len() + texts.sum::<usize>()
+            }
+        }
+    }
+
+    /// Drops the fields, and the end of a long message.
+    fn into_brief(self) -> Self {
+        let cut = |text: &str| text.chars().take(BRIEF_CHARS).collect::<String>();
+        match self {
+            Self::Done(message) => Self::Done(cut(&message)),
+            Self::Failed(why, _) => Self::Failed(cut(&why), Fields::default()),
+        }
     }
 }
 

@@ -14,6 +14,7 @@ use server::Broker;
 use server::access::auth::Requester;
 
 use super::layout::layout;
+use crate::allowance::Allowance;
 use crate::guard::{Mode, Reader};
 use crate::query::{ClusterQuery, sentence};
 use crate::state::Console;
@@ -25,6 +26,7 @@ pub(super) struct PageContext {
     pub(super) console: Console,
     pub(super) broker: Arc<Broker>,
     pub(super) user: Impersonation,
+    pub(super) allowance: Allowance,
     pub(super) mode: Mode,
     /// The fields of the URL's query, and those of a form that has just failed.
     pub(super) fields: Fields,
@@ -49,6 +51,7 @@ impl FromRequestParts<Console> for PageContext {
             let why = "The broker is starting. The overview shows what it is waiting for.";
             return Err(PageError(StatusCode::SERVICE_UNAVAILABLE, why.into()));
         };
+        let allowance = Allowance::of(broker, &user);
         let mode = Mode::of(console, broker);
         let mut fields = Fields::parse(parts.uri.query().unwrap_or_default().as_bytes());
         let sent = parts.extensions.remove::<Fields>();
@@ -56,7 +59,7 @@ impl FromRequestParts<Console> for PageContext {
         fields.extend(sent.unwrap_or_default());
         let (console, broker) = (console.clone(), Arc::clone(broker));
         let is_reader = parts.extensions.get::<Reader>().is_some();
-        Ok(Self { console, broker, user, mode, fields, has_failed, is_reader })
+        Ok(Self { console, broker, user, allowance, mode, fields, has_failed, is_reader })
     }
 }
 

@@ -18,9 +18,9 @@ use super::context::{PageContext, PageError};
 use super::record_query;
 use super::records::require_read;
 use super::stretches::Extents;
-use super::tail::{credential_of, take_place};
+use super::tail::credential_of;
 use crate::query::ClusterQuery;
-use crate::search::{Goal, PAGE_WORKERS, Scan, Search, Stretch, Turn};
+use crate::search::{Goal, PAGE_WORKERS, Scan, Search, Stretch};
 use crate::sessions;
 
 /// The number of records in a page.
@@ -36,7 +36,6 @@ struct Download {
     stretches: Vec<Stretch>,
     /// The credential with which the user has logged in.
     credential: Option<Arc<ScramCredential>>,
-    _place: Turn,
 }
 
 pub(super) async fn stream(
@@ -52,7 +51,6 @@ pub(super) async fn stream(
         let why = format!("Some partitions cannot be read. {}", inquiry.notes().join(" "));
         return Err(PageError(StatusCode::SERVICE_UNAVAILABLE, why));
     }
-    let place = take_place(&context)?;
     // The format has no place for a remark, so the name of the file carries it.
     let remark = if extents.held_back(&inquiry).await > 0 { "-until-open-transaction" } else { "" };
     let mut stretches = extents.narrow(&inquiry, &context.fields, &search).await?;
@@ -67,7 +65,6 @@ pub(super) async fn stream(
         inquiry,
         search,
         stretches,
-        _place: place,
     });
     let pages = stream::try_unfold(download, |mut download| async move {
         let lines = Box::pin(download.next_page()).await?;
@@ -88,9 +85,15 @@ impl Download {
     /// Returns the next lines of the file, which may be none, or `None` at its end.
     async fn next_page(&mut self) -> io::Result<Option<Vec<u8>>> {
         let Some(stretch) = self.stretches.pop() else { return Ok(None) };
-        let mut scan =
-            Scan::new(Arc::clone(&self.search), Goal::Page, self.cluster.clone(), vec![stretch]);
-        scan.take_turn(&self.inquiry, &self.context.user).await;
+        let user = &self.context.allowance;
+        let mut scan = Scan::new(
+            Arc::clone(&self.search),
+            Goal::Page,
+            self.cluster.clone(),
+            user,
+            vec![stretch],
+        );
+        scan.take_turn(&self.inquiry).await;
         tokio::time::sleep(scan.throttle).await;
         if credential_of(&self.context) != self.credential {
             return Err(io::Error::other("the user's password has changed"));
@@ -107,6 +110,6 @@ impl Download {
             }
             Ok(Some(lines))
         };
-        PAGE_WORKERS.run(print).await.ok_or(io::ErrorKind::Other)?
+        PAGE_WORKERS.run(user, print).await.ok_or(io::ErrorKind::Other)?
     }
 }

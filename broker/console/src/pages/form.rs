@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use axum::body::HttpBody;
 use axum::extract::{FromRequest, FromRequestParts, Request, State};
 use axum::http::StatusCode;
 use axum::middleware::Next;
@@ -12,8 +13,10 @@ use client::error::Kind;
 use maud::html;
 use protocol::impersonation::Impersonation;
 use server::access::audit::{Client, Interface};
+use server::scheduling::Charge;
 use tokio::time::timeout;
 
+use super::admission::refusal;
 use super::context::{PageContext, PageError};
 use super::layout::RESULT;
 use crate::guard::{Mode, is_cross_site};
@@ -34,6 +37,7 @@ pub(super) struct Form {
     /// Sends requests as the user.
     pub(super) admin: Admin,
     context: PageContext,
+    _charge: Charge,
 }
 
 /// A change that was made.
@@ -50,6 +54,10 @@ impl FromRequest<Console> for Form {
     async fn from_request(request: Request, console: &Console) -> Result<Self, PageError> {
         let (mut parts, body) = request.into_parts();
         let context = PageContext::from_request_parts(&mut parts, console).await?;
+        let announced = body.size_hint().exact().and_then(|bytes| usize::try_from(bytes).ok());
+        let bytes = announced.unwrap_or(BODY_BYTES_MAX).min(BODY_BYTES_MAX);
+        // The body is copied into its fields.
+        let charge = context.allowance.try_charge(2 * bytes).ok_or_else(refusal)?;
         let body = timeout(BODY_WAIT, axum::body::to_bytes(body, BODY_BYTES_MAX)).await;
         let Ok(Ok(body)) = body else {
             let why = format!("The form is incomplete, or larger than {BODY_BYTES_MAX} bytes.");
@@ -70,7 +78,7 @@ impl FromRequest<Console> for Form {
             return Err(PageError(StatusCode::FORBIDDEN, why.into()));
         }
         let admin = Admin::new(sessions::for_changing(&context.broker, user));
-        Ok(Self { fields, admin, context })
+        Ok(Self { fields, admin, context, _charge: charge })
     }
 }
 
@@ -86,9 +94,9 @@ impl Form {
             Ok(Done { message, next }) => (next, Outcome::Done(message)),
             Err(error) => (back.to_owned(), Outcome::Failed(explain(&error), self.fields.clone())),
         };
-        let PageContext { console, broker, user, .. } = &self.context;
+        let PageContext { console, broker, user, allowance, .. } = &self.context;
         let id = broker.platform().random.uuid().simple().to_string();
-        console.submissions.keep(&id, &user.principal, outcome);
+        console.submissions.keep(&id, &user.principal, allowance, outcome);
         let separator = if next.contains('?') { '&' } else { '?' };
         Redirect::to(&format!("{next}{separator}result={id}"))
     }

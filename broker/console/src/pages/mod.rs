@@ -4,6 +4,7 @@
 //! one optional script, which streams searches and new records. Pages with forms start from a [`context::PageContext`].
 
 mod access;
+mod admission;
 mod broker;
 mod brokers;
 mod chart;
@@ -56,6 +57,7 @@ use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodRouter, get, post};
 
+pub(crate) use admission::admit;
 pub(crate) use reader::confine;
 
 use super::guard::why_closed;

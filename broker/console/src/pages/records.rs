@@ -115,7 +115,7 @@ impl<'a> Results<'a> {
         let has_all_leaders = !extents.has_gaps;
         let sampled = extents.stretches.iter().find(|it| it.count() > 0).cloned();
         let stretches = extents.narrow(inquiry, fields, &search).await?;
-        let mut found = search.run(inquiry, &context.user, stretches).await;
+        let mut found = search.run(inquiry, &context.allowance, stretches).await;
         let records = std::mem::take(&mut found.records);
         if ["columns", "format", "schema"].iter().all(|name| fields.get(name).is_none()) {
             // Matches may still arrive after the page, and need their columns.
@@ -123,13 +123,14 @@ impl<'a> Results<'a> {
             let any = Search { newest_first: true, limit: SAMPLE, ..Search::default() };
             let sample = match sampled.is_empty() {
                 true => records.clone(),
-                false => any.run(inquiry, &context.user, sampled).await.records,
+                false => any.run(inquiry, &context.allowance, sampled).await.records,
             };
             let choose = move || record_query::usual_columns(&sample);
-            decoder.columns = PAGE_WORKERS.run(choose).await.unwrap_or_default();
+            decoder.columns =
+                PAGE_WORKERS.run(&context.allowance, choose).await.unwrap_or_default();
         }
         let columns = decoder.columns.clone();
-        let records = decoder.decode_all(records).await;
+        let records = decoder.decode_all(&context.allowance, records).await;
         Ok(Self {
             topic: topic.name.as_str(),
             fields,
@@ -224,8 +225,8 @@ pub(super) async fn one(
     let offset = i64::try_from(offset).unwrap_or(i64::MAX);
     let search = Search { limit: 1, ..Search::default() };
     let stretch = Stretch { partition, offsets: offset..offset.saturating_add(1) };
-    let found = search.run(&inquiry, &context.user, vec![stretch]).await;
-    let Some(record) = decoder.decode_all(found.records).await.pop() else {
+    let found = search.run(&inquiry, &context.allowance, vec![stretch]).await;
+    let Some(record) = decoder.decode_all(&context.allowance, found.records).await.pop() else {
         let why = format!(
             "Found no committed record at offset {offset} of {name}-{index}. {}",
             inquiry.notes().join(" ")

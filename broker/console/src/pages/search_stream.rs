@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use axum::body::Body;
 use axum::extract::Path;
-use axum::http::{StatusCode, header};
+use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use client::consumer::Record;
 use engine::metadata::ScramCredential;
@@ -25,11 +25,8 @@ use super::tail::credential_of;
 use super::{histogram, numbers, record_query, words};
 use crate::decode::LISTED_CHARS;
 use crate::query::ClusterQuery;
-use crate::search::{Goal, Scan, Search, Turn, Turns};
+use crate::search::{Goal, Scan, Search};
 use crate::sessions;
-
-/// Limits the searches that are open. Each has its own connections, and keeps a page of records.
-static OPEN: Turns = Turns::new(16, 4);
 
 struct Stream {
     context: PageContext,
@@ -47,7 +44,6 @@ struct Stream {
     sent: Vec<(PartitionIndex, Offset)>,
     /// The credential with which the user has logged in.
     credential: Option<Arc<ScramCredential>>,
-    _place: Turn,
 }
 
 /// A line of the response.
@@ -99,10 +95,6 @@ impl Stream {
         let now = context.broker.date();
         let search = Arc::new(record_query::search(fields, now)?);
         record_query::decoder(fields, LISTED_CHARS)?;
-        let Some(place) = OPEN.try_take(&context.user) else {
-            let why = "Too many searches are running. Cancel one, or try again later.";
-            return Err(PageError(StatusCode::TOO_MANY_REQUESTS, why.into()));
-        };
         let extents = Extents::list(&inquiry, &topic, fields).await?;
         if !extents.has_gaps {
             inquiry.excuse_brokers();
@@ -111,7 +103,7 @@ impl Stream {
         let stretches = extents.narrow(&inquiry, fields, &search).await?;
         let goal = if fields.get("at").is_some() { Goal::Page } else { Goal::Count };
         let cluster = sessions::for_searching(&context.broker, &context.user);
-        let mut scan = Scan::new(Arc::clone(&search), goal, cluster, stretches);
+        let mut scan = Scan::new(Arc::clone(&search), goal, cluster, &context.allowance, stretches);
         scan.chart_range(now);
         Ok(Self {
             credential: credential_of(&context),
@@ -125,7 +117,6 @@ impl Stream {
             scan,
             began: Instant::now(),
             sent: Vec::new(),
-            _place: place,
         })
     }
 
@@ -133,7 +124,7 @@ impl Stream {
     async fn advance(&mut self) -> Option<Update> {
         // A user who is over a quota waits without a turn.
         tokio::time::sleep(self.scan.throttle).await;
-        self.scan.take_turn(&self.inquiry, &self.context.user).await;
+        self.scan.take_turn(&self.inquiry).await;
         if credential_of(&self.context) != self.credential {
             return None;
         }
@@ -162,7 +153,10 @@ impl Stream {
         }
         self.sent = ids;
         let fields = &self.context.fields;
-        let records = record_query::decoder(fields, LISTED_CHARS).ok()?.decode_all(records).await;
+        let records = record_query::decoder(fields, LISTED_CHARS)
+            .ok()?
+            .decode_all(&self.context.allowance, records)
+            .await;
         Some(rows(&records, &self.topic, fields, &self.search.filter).into_string())
     }
 

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::Path;
-use axum::http::{HeaderMap, StatusCode};
+use axum::http::HeaderMap;
 use axum::response::sse::{Event, KeepAlive, Sse};
 use axum::response::{IntoResponse, Response};
 use engine::metadata::ScramCredential;
@@ -22,7 +22,7 @@ use super::record_row::rows;
 use super::records::require_read;
 use super::stretches::{Extents, Positions, parse_positions, positions_text};
 use crate::decode::LISTED_CHARS;
-use crate::search::{Search, Stretch, Turn, Turns};
+use crate::search::{Search, Stretch};
 
 /// The pause between reads.
 const PAUSE: Duration = Duration::from_millis(500);
@@ -30,10 +30,6 @@ const PAUSE: Duration = Duration::from_millis(500);
 const RECORDS: usize = 50;
 /// The time after which a stream ends. The browser then reconnects, and its password is checked again.
 const LIFETIME: Duration = Duration::from_secs(300);
-
-/// Limits the browsers that tail or download topics at once. Each keeps a connection open, and the remaining connections must stay free
-/// for health checks and metrics scrapers.
-static OPEN: Turns = Turns::new(64, 16);
 
 struct Tail {
     context: PageContext,
@@ -43,7 +39,6 @@ struct Tail {
     positions: Positions,
     /// The credential with which the user has logged in.
     credential: Option<Arc<ScramCredential>>,
-    _place: Turn,
 }
 
 #[derive(Serialize)]
@@ -64,12 +59,11 @@ pub(super) async fn stream(
     require_read(&context, &topic)?;
     let search = record_query::search(&context.fields, context.broker.date())?;
     let search = Search { newest_first: true, limit: RECORDS, ..search };
-    let place = take_place(&context)?;
     // A browser that reconnects sends the id of the last event.
     let last = headers.get("last-event-id").and_then(|id| id.to_str().ok());
     let positions = parse_positions(last.unwrap_or(context.fields.text("shown")));
     let credential = credential_of(&context);
-    let tail = Box::new(Tail { context, topic, search, positions, credential, _place: place });
+    let tail = Box::new(Tail { context, topic, search, positions, credential });
     let events = stream::unfold(tail, |mut tail| async move {
         tokio::time::sleep(PAUSE).await;
         if credential_of(&tail.context) != tail.credential {
@@ -86,12 +80,6 @@ pub(super) async fn stream(
     });
     let events = events.take_until(tokio::time::sleep(LIFETIME));
     Ok(Sse::new(events).keep_alive(KeepAlive::default()).into_response())
-}
-
-/// Takes a place for a stream of live records or a download. Fails if the user or the broker has none left.
-pub(super) fn take_place(context: &PageContext) -> Result<Turn, PageError> {
-    let why = "Too many live views and downloads are open. Close one, or try again later.";
-    OPEN.try_take(&context.user).ok_or_else(|| PageError(StatusCode::TOO_MANY_REQUESTS, why.into()))
 }
 
 pub(super) fn credential_of(context: &PageContext) -> Option<Arc<ScramCredential>> {
@@ -113,9 +101,9 @@ impl Tail {
             let shown = self.positions.insert(partition.partition, offsets.end);
             offsets.start = offsets.start.max(shown.unwrap_or(offsets.end));
         }
-        let found = self.search.run(&inquiry, &self.context.user, stretches).await;
+        let found = self.search.run(&inquiry, &self.context.allowance, stretches).await;
         let passed_over = found.remaining.iter().map(Stretch::count).sum();
-        let records = decoder.decode_all(found.records).await;
+        let records = decoder.decode_all(&self.context.allowance, found.records).await;
         let rows = rows(&records, &topic.name, fields, &self.search.filter).into_string();
         Ok(Update { rows, passed_over, notes: inquiry.notes() })
     }

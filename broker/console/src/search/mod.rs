@@ -24,15 +24,15 @@ use bytes::Bytes;
 use client::consumer::Record;
 use client::filter::Filter;
 use protocol::ids::TopicPartition;
-use protocol::impersonation::Impersonation;
 use tokio::time::timeout_at;
 
 pub(crate) use histogram::{Counts, Histogram};
 pub(crate) use level::Level;
 pub(crate) use scan::{Goal, Scan};
-pub(crate) use turns::{Turn, Turns};
+pub(crate) use turns::Turns;
 pub(crate) use workers::PAGE_WORKERS;
 
+use crate::allowance::Allowance;
 use crate::query::ClusterQuery;
 
 /// The number of bytes after which the search of a page stops.
@@ -78,11 +78,11 @@ impl Search {
     pub(crate) async fn run(
         &self,
         inquiry: &ClusterQuery,
-        user: &Impersonation,
+        user: &Allowance,
         stretches: Vec<Stretch>,
     ) -> Found {
         let cluster = inquiry.cluster().clone();
-        let mut scan = Scan::new(Arc::new(self.clone()), Goal::QuickPage, cluster, stretches);
+        let mut scan = Scan::new(Arc::new(self.clone()), Goal::QuickPage, cluster, user, stretches);
         let deadline = inquiry.step_deadline();
         let advance = async {
             let _turn = RUNNING.take(user).await;

@@ -6,11 +6,15 @@
 use std::collections::BTreeMap;
 
 use client::consumer::Record;
+use server::scheduling::Charge;
 
 use super::{Search, weight};
+use crate::allowance::Allowance;
 
 /// The size at which a page is full, even if it has fewer records than its limit.
 const PAGE_BYTES_MAX: usize = 8 << 20;
+/// The same for a tenant that is short of memory.
+const PAGE_BYTES_MIN: usize = 256 << 10;
 
 /// The matches so far.
 #[derive(Debug)]
@@ -19,6 +23,9 @@ pub(super) struct Page {
     newest_first: bool,
     records: BTreeMap<Place, Record>,
     bytes: usize,
+    /// The size at which it is full. That much is charged from the start.
+    pub(super) bytes_max: usize,
+    charge: Charge,
     /// The share of each stretch.
     shares: Vec<Share>,
 }
@@ -42,12 +49,19 @@ struct Share {
 }
 
 impl Page {
-    pub(super) fn new(search: &Search, stretches: usize) -> Self {
+    pub(super) fn new(search: &Search, stretches: usize, user: &Allowance) -> Self {
+        let mut bytes_max = PAGE_BYTES_MAX;
+        // Its records are also decoded and rendered, and the tenant's other pages need room too.
+        while bytes_max > PAGE_BYTES_MIN && !user.has_room(4 * bytes_max) {
+            bytes_max /= 2;
+        }
         Self {
             limit: search.limit,
             newest_first: search.newest_first,
             records: BTreeMap::new(),
             bytes: 0,
+            bytes_max,
+            charge: user.charge(bytes_max),
             shares: vec![Share { rank: i64::MIN, count: 0, left_out: None }; stretches],
         }
     }
@@ -77,12 +91,13 @@ impl Page {
             self.bytes += weight(&record);
             self.records.insert(Place { rank: share.rank, stretch, number: share.count }, record);
         }
-        while is_overfull(self.records.len(), self.limit, self.bytes)
+        while is_overfull(self.records.len(), self.limit, self.bytes, self.bytes_max)
             && let Some((place, record)) = self.records.pop_last()
         {
             self.bytes -= weight(&record);
             self.shares[place.stretch].left_out = Some(record.offset.get());
         }
+        self.charge.resize(self.bytes.max(self.bytes_max));
     }
 
     pub(super) fn records(&self) -> Vec<Record> {
@@ -91,6 +106,6 @@ impl Page {
 }
 
 /// Returns whether this many records of this total size are too many for a page. A single record always fits.
-pub(super) fn is_overfull(count: usize, limit: usize, bytes: usize) -> bool {
-    count > limit || (count > 1 && bytes > PAGE_BYTES_MAX)
+pub(super) fn is_overfull(count: usize, limit: usize, bytes: usize, bytes_max: usize) -> bool {
+    count > limit || (count > 1 && bytes > bytes_max)
 }

@@ -10,13 +10,13 @@ use client::consumer::Peek;
 use client::{Cluster, Error, ErrorCode};
 use futures::stream::{FuturesUnordered, StreamExt};
 use protocol::ids::{TimestampMs, TopicPartition};
-use protocol::impersonation::Impersonation;
 use tokio::time::Instant;
 
 use super::page::Page;
 use super::window::{Reader, Tally, Window};
 use super::workers::{PAGE_WORKERS, STREAM_WORKERS};
 use super::{BUDGET_BYTES, Found, Search, Stretch, Turns};
+use crate::allowance::Allowance;
 use crate::query::{ClusterQuery, sentence};
 
 /// The size of a fetch. For a quick page it shrinks with the number of partitions, so that one round fits into the budget.
@@ -88,15 +88,28 @@ impl Scan {
         search: Arc<Search>,
         goal: Goal,
         cluster: Cluster,
+        user: &Allowance,
         stretches: Vec<Stretch>,
     ) -> Self {
         let reader = if goal == Goal::QuickPage {
             let share = BUDGET_BYTES / 4 / stretches.len().max(1);
             let fetch_bytes = share.clamp(FETCH_BYTES.start, FETCH_BYTES.end);
-            Reader { cluster, workers: &PAGE_WORKERS, fetch_bytes, window_bytes: 2 * fetch_bytes }
+            Reader {
+                cluster,
+                user: user.clone(),
+                workers: &PAGE_WORKERS,
+                fetch_bytes,
+                window_bytes: 2 * fetch_bytes,
+            }
         } else {
             let fetch_bytes = FETCH_BYTES.end;
-            Reader { cluster, workers: &STREAM_WORKERS, fetch_bytes, window_bytes: WINDOW_BYTES }
+            Reader {
+                cluster,
+                user: user.clone(),
+                workers: &STREAM_WORKERS,
+                fetch_bytes,
+                window_bytes: WINDOW_BYTES,
+            }
         };
         let mut cursors = Vec::<Cursor>::new();
         let mut queues = <[VecDeque<usize>; 2]>::default();
@@ -106,7 +119,7 @@ impl Scan {
             cursors.push(Cursor { rest, is_second, span: search.limit as i64, has_failed: false });
         }
         Self {
-            page: Page::new(&search, cursors.len()),
+            page: Page::new(&search, cursors.len(), user),
             search,
             goal,
             reader: Arc::new(reader),
@@ -129,8 +142,8 @@ impl Scan {
     }
 
     /// Waits for the user's turn, and advances until that ends. The caller must wait for [`Self::throttle`] before the next turn.
-    pub(crate) async fn take_turn(&mut self, inquiry: &ClusterQuery, user: &Impersonation) {
-        let _turn = READING.take(user).await;
+    pub(crate) async fn take_turn(&mut self, inquiry: &ClusterQuery) {
+        let _turn = READING.take(&self.reader.user).await;
         self.advance(inquiry, Instant::now() + TURN_TIME).await;
     }
 
@@ -203,7 +216,12 @@ impl Scan {
             true => start.max(end - span)..end,
             false => start..end.min(start.saturating_add(*span)),
         };
-        Window::new(Arc::clone(&self.search), offsets, self.page.room_for(index))
+        Window::new(
+            Arc::clone(&self.search),
+            offsets,
+            self.page.room_for(index),
+            self.page.bytes_max,
+        )
     }
 
     /// Advances a cursor. Returns the reason why records are missing, if any are.

@@ -7,17 +7,18 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
-use protocol::impersonation::Impersonation;
-use server::access::audit::ANONYMOUS;
+use server::scheduling::Tenant;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit};
+
+use crate::allowance::Allowance;
 
 /// The places.
 #[derive(Debug)]
 pub(crate) struct Turns {
     all: Semaphore,
     per_user: usize,
-    /// The places of the users that hold or wait for one, by principal. An anonymous user goes by its address.
-    users: Mutex<BTreeMap<String, Weak<Semaphore>>>,
+    /// The places of the users that hold or wait for one.
+    users: Mutex<BTreeMap<Tenant, Weak<Semaphore>>>,
 }
 
 /// A place, which is free again when this is dropped.
@@ -33,27 +34,17 @@ impl Turns {
     }
 
     /// Waits for a place.
-    pub(crate) async fn take(&'static self, user: &Impersonation) -> Turn {
-        let own = self.places_of(user).acquire_owned().await.expect("it is never closed");
+    pub(crate) async fn take(&'static self, user: &Allowance) -> Turn {
+        let own = self.places_of(user.tenant()).acquire_owned().await.expect("it is never closed");
         Turn { _common: self.all.acquire().await.expect("it is never closed"), _own: own }
     }
 
-    /// Takes a place if one is free.
-    pub(crate) fn try_take(&'static self, user: &Impersonation) -> Option<Turn> {
-        let own = self.places_of(user).try_acquire_owned().ok()?;
-        Some(Turn { _common: self.all.try_acquire().ok()?, _own: own })
-    }
-
-    fn places_of(&self, user: &Impersonation) -> Arc<Semaphore> {
-        let name = match user.principal.as_str() {
-            ANONYMOUS => user.address.to_string(),
-            principal => principal.to_owned(),
-        };
+    fn places_of(&self, user: &Tenant) -> Arc<Semaphore> {
         let mut users = self.users.lock();
         users.retain(|_, places| places.strong_count() > 0);
-        let known = users.get(&name).and_then(Weak::upgrade);
+        let known = users.get(user).and_then(Weak::upgrade);
         let places = known.unwrap_or_else(|| Arc::new(Semaphore::new(self.per_user)));
-        users.insert(name, Arc::downgrade(&places));
+        users.insert(user.clone(), Arc::downgrade(&places));
         places
     }
 }

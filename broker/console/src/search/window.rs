@@ -18,6 +18,7 @@ use protocol::ids::{Offset, TimestampMs, TopicPartition};
 use super::page::is_overfull;
 use super::workers::Workers;
 use super::{Histogram, Level, Search, weight};
+use crate::allowance::Allowance;
 
 /// The size of the records that a worker matches before other searches get their turn.
 const JOB_BYTES: usize = 4 << 20;
@@ -26,6 +27,7 @@ const JOB_BYTES: usize = 4 << 20;
 #[derive(Debug)]
 pub(super) struct Reader {
     pub(super) cluster: Cluster,
+    pub(super) user: Allowance,
     pub(super) workers: &'static Workers,
     pub(super) fetch_bytes: usize,
     /// The size that a window should have. One that turns out twice as large is not read to its end.
@@ -41,6 +43,8 @@ pub(super) struct Window {
     pub(super) reached: i64,
     /// The maximum number of matches to keep.
     room: usize,
+    /// The maximum size of those matches.
+    room_bytes: usize,
     /// The matches that come first in the order of the search, sorted by offset.
     pub(super) matches: VecDeque<Record>,
     match_bytes: usize,
@@ -98,12 +102,14 @@ impl Reader {
 
     /// Matches the records of a fetch, in as many jobs as their size after decompression requires.
     async fn sift(&self, mut window: Window, mut peek: Peek) -> Result<Window, Error> {
+        // This is released without another fetch, so a fetch that waits for room never waits for itself.
+        let _fetched = self.user.charge(peek.fetched_bytes());
         loop {
             let job = move || {
                 let has_more = window.sift(&mut peek);
                 (window, has_more.then_some(peek))
             };
-            match self.workers.run(job).await.ok_or(Error::Closed)? {
+            match self.workers.run(&self.user, job).await.ok_or(Error::Closed)? {
                 (sifted, Some(rest)) if sifted.tally.bytes < 2 * self.window_bytes => {
                     window = sifted;
                     peek = rest;
@@ -115,12 +121,18 @@ impl Reader {
 }
 
 impl Window {
-    pub(super) fn new(search: Arc<Search>, offsets: Range<i64>, room: usize) -> Self {
+    pub(super) fn new(
+        search: Arc<Search>,
+        offsets: Range<i64>,
+        room: usize,
+        room_bytes: usize,
+    ) -> Self {
         Self {
             search,
             reached: offsets.start,
             offsets,
             room,
+            room_bytes,
             matches: VecDeque::new(),
             match_bytes: 0,
             left_out: None,
@@ -193,7 +205,7 @@ impl Window {
         }
         self.match_bytes += weight(&record);
         self.matches.push_back(record);
-        while is_overfull(self.matches.len(), self.room, self.match_bytes) {
+        while is_overfull(self.matches.len(), self.room, self.match_bytes, self.room_bytes) {
             let last =
                 if newest_first { self.matches.pop_front() } else { self.matches.pop_back() };
             let last = last.expect("an empty window is not overfull");

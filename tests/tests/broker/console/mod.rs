@@ -3,6 +3,7 @@
 mod changes;
 mod clients;
 mod exposure;
+mod memory;
 mod overview;
 mod queues;
 mod records;

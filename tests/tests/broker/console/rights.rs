@@ -50,10 +50,15 @@ struct Secured {
 
 impl Secured {
     fn start() -> Self {
+        Self::start_with(|_| ())
+    }
+
+    fn start_with(configure: impl Fn(&mut Properties)) -> Self {
         let (console, dir) = (Visitor::of_free_port(), tempfile::tempdir().expect("a directory"));
         let mut sasl = None;
         let broker = Sapwood::start_with(|properties| {
             sasl = Some(add_logins(properties));
+            configure(properties);
             properties
                 .set(
                     "authorizer.class.name",
@@ -297,8 +302,10 @@ fn without_a_login_an_open_port_makes_no_changes_and_bypasses_no_listener() {
 }
 
 #[test]
-fn one_user_cannot_take_all_live_streams() {
-    let secured = Secured::start();
+fn only_the_user_whose_streams_fill_its_account_is_refused() {
+    let secured = Secured::start_with(|properties| {
+        properties.set("client.memory.max.bytes", "16777216");
+    });
     secured.run("topic create logs -p 1");
     secured.run("acl create --allow ada --operation read --topic logs");
     let [root, ada] = ["broker:theirs", "ada:hers"].map(|it| secured.console.logged_in(it));
@@ -306,13 +313,17 @@ fn one_user_cannot_take_all_live_streams() {
         let open = || Some(user.open("/topics/logs/tail")).filter(|(_, it)| it.contains("200"));
         wait::until("a stream to begin", LIMIT, open).expect("a stream").0
     };
-    let mut streams = Vec::from_iter((0..16).map(|_| follow(&ada)));
-    for path in ["/topics/logs/tail", "/topics/logs/download"] {
-        let is_refused = || ada.open(path).1.contains("429").then_some(());
-        wait::until("a refusal", LIMIT, is_refused).expect(path);
-    }
-    ada.sees("/topics/logs/download", "Too many at once");
+    let mut streams = Vec::new();
+    let is_refused = || {
+        streams.push(ada.open("/topics/logs/tail").0);
+        let page = ada.get("/topics/logs/download");
+        (page.status == 429).then_some(page.body)
+    };
+    let page = wait::until("a refusal", LIMIT, is_refused).expect("the account is limited");
+    assert!(page.contains("client.memory.max.bytes"), "{page}");
     follow(&root);
-    streams.pop();
+    assert_eq!(root.get("/metrics").status, 200);
+    assert_eq!(ada.get("/healthz").status, 200);
+    streams.clear();
     follow(&ada);
 }

@@ -112,7 +112,7 @@ async fn a_huge_value_is_not_searched_for_the_usual_columns() {
 }
 
 #[tokio::test]
-async fn quotas_slow_searches_down_and_closing_one_makes_room_for_another() {
+async fn searches_that_a_quota_slows_down_leave_room_for_more() {
     let (broker, client, topic, visitor) = start(1).await;
     let records = (0..80).map(|_| Record::new(topic.clone(), "x".repeat(100_000)));
     client.write(records).await.expect("records");
@@ -123,11 +123,9 @@ async fn quotas_slow_searches_down_and_closing_one_makes_room_for_another() {
             || Some(visitor.open("/topics/t/search")).filter(|(_, status)| status.contains("200"));
         wait::until("a search to begin", LIMIT, open).expect("a search").0
     };
-    let mut running = Vec::from_iter((0..4).map(|_| admitted()));
-    let is_refused = || visitor.open("/topics/t/search").1.contains("429").then_some(());
-    wait::until("a refusal", LIMIT, is_refused).expect("a user has four searches at most");
-    running.pop();
-    admitted();
+    // A user once had four searches at most, and all users 16.
+    let _running = Vec::from_iter((0..17).map(|_| admitted()));
+    assert_eq!(visitor.get("/healthz").status, 200);
 }
 
 #[tokio::test]

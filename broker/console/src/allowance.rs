@@ -1,0 +1,57 @@
+//! An allowance: the part of a tenant's account that the console may use (docs/decisions/http-port.md).
+//!
+//! The console sends its own requests to the brokers as that tenant. It therefore never waits for room, which only those requests could
+//! free, and it takes no more than lasting state may, so that they can still pass.
+
+use std::sync::Arc;
+
+use protocol::impersonation::Impersonation;
+use server::Broker;
+use server::scheduling::{Account, Charge, Tenant};
+use server::telemetry::choices::Holding;
+
+/// A tenant that holds no more than this is served however short the budget is. The number of connections bounds the sum.
+const ASSURED_BYTES: usize = 1 << 20;
+
+/// The console's access to the account of a visitor.
+#[derive(Clone, Debug)]
+pub(crate) struct Allowance(Account);
+
+impl Allowance {
+    pub(crate) fn of(broker: &Broker, user: &Impersonation) -> Self {
+        let principal = Arc::<str>::from(user.principal.as_str());
+        Self(broker.accounts().of(&Tenant::of(Some(&principal), user.address)))
+    }
+
+    pub(crate) fn account(&self) -> &Account {
+        &self.0
+    }
+
+    pub(crate) fn tenant(&self) -> &Tenant {
+        self.0.tenant()
+    }
+
+    /// Charges memory that cannot be refused any more.
+    pub(crate) fn charge(&self, bytes: usize) -> Charge {
+        self.0.charge(Holding::Console, bytes)
+    }
+
+    /// Charges memory, unless the tenant holds too much already.
+    pub(crate) fn try_charge(&self, bytes: usize) -> Option<Charge> {
+        (self.held() <= ASSURED_BYTES || self.has_room(bytes)).then(|| self.charge(bytes))
+    }
+
+    /// Returns whether this many more bytes are within the tenant's share of the budget.
+    pub(crate) fn has_room(&self, more: usize) -> bool {
+        self.0.can_keep(self.held().saturating_add(more))
+    }
+
+    /// Returns whether the tenant must give up a stream, because its share has shrunk far below its holdings.
+    pub(crate) fn is_exceeded(&self) -> bool {
+        self.held() > 2 * ASSURED_BYTES && !self.0.can_keep(self.held() / 2)
+    }
+
+    fn held(&self) -> usize {
+        self.0.held(Holding::Console)
+    }
+}

@@ -1,0 +1,76 @@
+//! Admission: every request but a health check is charged to its tenant, from its login until its response has been sent.
+
+use axum::body::{Body, Bytes, HttpBody, to_bytes};
+use axum::extract::{Request, State};
+use axum::http::StatusCode;
+use axum::middleware::Next;
+use axum::response::{IntoResponse, Response};
+use futures::StreamExt;
+use protocol::impersonation::Impersonation;
+use server::scheduling::Charge;
+
+use super::add_security_headers;
+use super::context::PageError;
+use crate::allowance::Allowance;
+use crate::state::Console;
+
+/// The charge for a request or a stream, besides its records: its head, its queries, and its connections to the brokers.
+const REQUEST_BYTES: usize = 256 << 10;
+
+/// Refuses the request of a tenant that holds too much, and charges any other.
+pub(crate) async fn admit(
+    State(console): State<Console>,
+    request: Request,
+    next: Next,
+) -> Response {
+    let visitor = console.broker().zip(request.extensions().get::<Impersonation>());
+    // A broker that is starting has no accounts, and only small pages.
+    let Some(allowance) = visitor.map(|(broker, user)| Allowance::of(broker, user)) else {
+        return next.run(request).await;
+    };
+    let charged = match allowance.try_charge(REQUEST_BYTES) {
+        Some(charge) => charge_response(next.run(request).await, allowance, charge).await,
+        None => None,
+    };
+    match charged {
+        Some(response) => response,
+        None => add_security_headers(refusal().into_response()).await,
+    }
+}
+
+/// Returns the page for a tenant that holds too much.
+pub(super) fn refusal() -> PageError {
+    let why = "Your pages, searches, live views and downloads take your share of client.memory.max.bytes. \
+               Close one, or try again later.";
+    PageError(StatusCode::TOO_MANY_REQUESTS, why.into())
+}
+
+/// Makes a response hold a charge until it is sent. Returns `None` if the tenant has no room for it.
+async fn charge_response(
+    response: Response,
+    allowance: Allowance,
+    request: Charge,
+) -> Option<Response> {
+    if response.body().size_hint().exact().is_none() {
+        return Some(response.map(|body| charge_stream(body, allowance, request)));
+    }
+    let (head, body) = response.into_parts();
+    let page = to_bytes(body, usize::MAX).await.expect("the page is in memory");
+    drop(request);
+    let charge = match page.len() <= REQUEST_BYTES {
+        true => allowance.charge(page.len()),
+        false => allowance.try_charge(page.len())?,
+    };
+    Some(Response::from_parts(head, Body::from(charge.attach(page))))
+}
+
+/// Charges each chunk of a stream until it is sent, and the request until the stream ends.
+fn charge_stream(body: Body, allowance: Allowance, request: Charge) -> Body {
+    Body::from_stream(body.into_data_stream().map(move |chunk| -> Result<Bytes, axum::Error> {
+        let _held = &request;
+        if allowance.is_exceeded() {
+            return Err(axum::Error::new("the tenant exceeds its share of the memory"));
+        }
+        chunk.map(|chunk| allowance.charge(chunk.len()).attach(chunk))
+    }))
+}
