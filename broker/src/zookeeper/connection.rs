@@ -6,6 +6,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use protocol::frame::{FrameDecoder, FrameError, FrameLimits, SIZE_LEN};
 use protocol::zookeeper::{Handshake, Malformed, Request};
+use server::scheduling::{Charge, Tenant};
+use server::telemetry::choices::Holding;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout, timeout_at};
@@ -21,6 +23,8 @@ const HANDSHAKE_TIME: Duration = Duration::from_secs(5);
 const HANDSHAKE_LIMITS: FrameLimits = FrameLimits { frame_len_max: 128 };
 /// The maximum size of a request.
 const REQUEST_LIMITS: FrameLimits = FrameLimits { frame_len_max: 512 << 10 };
+/// A connection that holds no more than this is served however short the budget is, so health checks always are.
+const ASSURED_BYTES: usize = 64 << 10;
 
 /// The reason why a connection ends; `None` if it is not worth a log message.
 struct Closed(Option<String>);
@@ -28,13 +32,19 @@ struct Closed(Option<String>);
 struct Socket {
     stream: TcpStream,
     frames: FrameDecoder,
+    watch_bytes: usize,
+    /// Covers the received bytes, the unsent ones and the watches.
+    charge: Charge,
 }
 
 /// Serves a connection until it ends. Its session lives on until it is closed or expires.
 pub(super) async fn serve(stream: TcpStream, service: Arc<Service>, peer: Arc<Peer>) {
     // If this fails, responses are merely delayed.
     let _ = stream.set_nodelay(true);
-    let mut socket = Socket { stream, frames: FrameDecoder::new(HANDSHAKE_LIMITS) };
+    let account = service.broker.accounts().of(&Tenant::Address(peer.address));
+    let charge = account.charge(Holding::Sessions, 0);
+    let mut socket =
+        Socket { stream, frames: FrameDecoder::new(HANDSHAKE_LIMITS), watch_bytes: 0, charge };
     if let Err(Closed(Some(why))) = Box::pin(converse(&mut socket, &service, &peer)).await {
         service.report(peer.address, &why);
     }
@@ -71,6 +81,7 @@ async fn serve_session(
     let (limit, wake) = (handler.timeout, Arc::clone(&handler.wake));
     let mut deadline = Instant::now() + limit;
     loop {
+        socket.watch_bytes = handler.watch_bytes();
         socket.write(&std::mem::take(&mut handler.output), limit).await?;
         let frame = tokio::select! {
             frame = socket.read(deadline) => frame?,
@@ -104,13 +115,26 @@ impl Socket {
 
     /// Reads at least one byte.
     async fn receive(&mut self, deadline: Instant) -> Result<(), Closed> {
+        // This makes room for the read, which is charged first.
+        self.frames.space();
+        self.hold(0)?;
         let read = timeout_at(deadline, self.stream.read_buf(self.frames.space())).await;
         if matches!(read, Ok(Ok(1..))) { Ok(()) } else { Err(Closed(None)) }
     }
 
     async fn write(&mut self, bytes: &[u8], limit: Duration) -> Result<(), Closed> {
+        self.hold(bytes.len())?;
         let written = timeout(limit, self.stream.write_all(bytes)).await;
         if matches!(written, Ok(Ok(()))) { Ok(()) } else { Err(Closed(None)) }
+    }
+
+    /// Updates the charge. A large connection ends if its address holds too much; its client then reconnects and resumes its session.
+    fn hold(&mut self, unsent_bytes: usize) -> Result<(), Closed> {
+        self.charge.resize(self.frames.reserved() + self.watch_bytes + unsent_bytes);
+        if self.charge.bytes() <= ASSURED_BYTES || self.charge.account().can_keep(0) {
+            return Ok(());
+        }
+        Err(Closed(Some("the address exceeds its share of client.memory.max.bytes".into())))
     }
 }
 

@@ -9,6 +9,7 @@
 //! The rules are in [`crate::zookeeper::tree`]. docs/decisions/zookeeper-service.md explains the design.
 
 mod admin;
+mod charges;
 mod connection;
 mod handler;
 mod log;

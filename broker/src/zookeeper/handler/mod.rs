@@ -124,6 +124,11 @@ impl<'a> Handler<'a> {
         Ok(state.store.zxid())
     }
 
+    /// Returns the size of its watches.
+    pub(super) fn watch_bytes(&self) -> usize {
+        self.service.state().watches.bytes_of(self.connection)
+    }
+
     fn collect_from(&mut self, state: &mut State) -> Result<(), Failure> {
         let is_attached = state.store.is_attached(self.session, self.connection);
         if !is_attached || state.generation != self.generation {

@@ -209,6 +209,11 @@ impl Tree {
         transaction.notify(EventKind::ChildrenChanged, parent);
     }
 
+    /// Returns the bytes that are charged to each address.
+    pub(super) fn charges(&self) -> &BTreeMap<String, usize> {
+        &self.charges
+    }
+
     /// Checks that an address may be charged `own_growth` more bytes, and that the tree may grow by `growth`.
     fn check_room(&self, address: &str, own_growth: usize, growth: usize) -> Result<(), Failure> {
         let charged = self.charges.get(address).copied().unwrap_or(0).saturating_add(own_growth);

@@ -20,6 +20,8 @@ use super::view::View;
 const SESSIONS_MAX: usize = 8192;
 /// The maximum number of sessions that were opened from one address.
 const ADDRESS_SESSIONS_MAX: usize = 512;
+/// The size that a session is charged besides its nodes.
+const SESSION_BYTES: usize = 256;
 
 /// The value of a record in the log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -77,6 +79,15 @@ pub(crate) enum Outcome {
 }
 
 impl Store {
+    /// Returns the size of the nodes and sessions of each address.
+    pub(crate) fn bytes_by_address(&self) -> BTreeMap<String, usize> {
+        let mut bytes = self.tree.charges().clone();
+        for session in self.sessions.values() {
+            *bytes.entry(session.address.clone()).or_default() += SESSION_BYTES;
+        }
+        bytes
+    }
+
     /// Returns the last transaction that was applied. It equals the offset of the next record.
     pub(crate) fn zxid(&self) -> i64 {
         self.zxid

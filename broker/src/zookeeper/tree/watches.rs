@@ -7,7 +7,7 @@ use protocol::zookeeper::{Event, EventKind};
 use super::command::ConnectionId;
 use super::failure::Failure;
 
-/// The maximum size of the watches of one connection.
+/// The maximum size of the watches of one connection. It bounds the work of comparing all watches with new metadata.
 const CONNECTION_BYTES_MAX: usize = 512 << 10;
 /// The size that a watch is charged besides its paths.
 const WATCH_BYTES: usize = 128;
@@ -70,6 +70,11 @@ impl Watches {
     /// Returns the watches that at least one connection has.
     pub(crate) fn iter(&self) -> impl Iterator<Item = &Watch> {
         self.watched.keys()
+    }
+
+    /// Returns the size of a connection's watches.
+    pub(crate) fn bytes_of(&self, connection: ConnectionId) -> usize {
+        self.watchers.get(&connection).map_or(0, |watcher| watcher.bytes)
     }
 
     /// Fires the watches that an event concerns. Returns the connections that have an event to send.

@@ -49,6 +49,25 @@ fn hostile_input_only_costs_its_sender() {
     assert_eq!(ZkClient::to(&broker).create("/served", "", 0), Ok("/served".into()));
 }
 
+#[test]
+fn the_watches_of_an_address_stay_within_its_account() {
+    let limited = Sapwood::start_with(|it| enable(it.set("client.memory.max.bytes", "16777216")));
+    let broker = limited.expect("a broker");
+    let exists = |index: i32| {
+        Writer::default().int(1).int(3).string(&format!("/{index:01000}")).flag(true).into_frame()
+    };
+    // The watches of each connection take 470 KB, and the address may keep a third of the budget.
+    let mut clients = Vec::new();
+    let is_closed = (0..20).any(|_| {
+        let mut client = ZkClient::to(&broker);
+        let is_closed = (0..150).any(|index| client.exchange(&exists(index)).is_err());
+        clients.push(client);
+        is_closed
+    });
+    assert!(is_closed && clients.len() > 1, "{} connections", clients.len());
+    assert_eq!(ZkClient::to(&broker).create("/served", "", 0), Ok("/served".into()));
+}
+
 #[tokio::test]
 async fn an_address_that_has_used_its_connections_leaves_room_for_others() {
     let limited = Sapwood::start_with(|it| enable(it.set("zookeeper.max.connections.per.ip", "1")));
