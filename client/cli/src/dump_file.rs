@@ -3,7 +3,7 @@
 use std::io::{self, Read, Write};
 
 use bytes::Bytes;
-use protocol::batch::{BatchError, Record, RecordBatch};
+use protocol::batch::{Record, RecordBatch};
 use protocol::ids::PartitionIndex;
 
 /// The first bytes of a file. The last one is the version of the format.
@@ -13,6 +13,10 @@ const HEAD_LEN: usize = 12;
 /// The tags of the frames that hold no records.
 const START: i32 = -1;
 const END: i32 = -2;
+/// The maximum size of a frame, before and after decompression. It exceeds the default limit of a broker's requests.
+const FRAME_BYTES_MAX: usize = 128 << 20;
+/// The maximum number of records and headers in a frame. Each takes about 100 bytes once it is decoded, however short it is.
+const ITEMS_MAX: usize = 1 << 20;
 
 /// Writes a dump.
 pub(crate) struct DumpWriter<W> {
@@ -126,9 +130,7 @@ impl<R: Read> DumpReader<R> {
         if !(0..self.partitions).contains(&tag) {
             return Err(self.damage(format!("the topic had no partition {tag}")));
         }
-        let records: Result<Vec<Record>, BatchError> =
-            RecordBatch::parse(payload).and_then(|batch| batch.records()?.collect());
-        let records = records.map_err(|error| self.damage(error.to_string()))?;
+        let records = decode(payload).map_err(|why| self.damage(why))?;
         self.position += bytes as u64;
         self.records += records.len() as u64;
         Ok(Some(Chunk { partition: PartitionIndex(tag), records, bytes }))
@@ -141,6 +143,9 @@ impl<R: Read> DumpReader<R> {
             return Err(self.damage(TRUNCATED));
         };
         let length = u32::from_be_bytes(length) as usize;
+        if length > FRAME_BYTES_MAX {
+            return Err(self.damage(format!("this frame is longer than {FRAME_BYTES_MAX} bytes")));
+        }
         let payload = self.take(length)?;
         if payload.len() < length {
             return Err(self.damage(TRUNCATED));
@@ -161,6 +166,22 @@ impl<R: Read> DumpReader<R> {
     fn damage(&self, why: impl Into<String>) -> Damage {
         Damage { position: self.position, records: self.records, why: why.into() }
     }
+}
+
+/// Decodes the records of a frame within a bounded amount of memory.
+fn decode(payload: Bytes) -> Result<Vec<Record>, String> {
+    let unpacked =
+        RecordBatch::parse(payload).and_then(|batch| batch.records_within(FRAME_BYTES_MAX));
+    let (mut records, mut items) = (Vec::new(), 0);
+    for record in unpacked.map_err(|error| error.to_string())?.with_headers_max(ITEMS_MAX) {
+        let record = record.map_err(|error| error.to_string())?;
+        items += 1 + record.headers.len();
+        if items > ITEMS_MAX {
+            return Err(format!("this frame has more than {ITEMS_MAX} records and headers"));
+        }
+        records.push(record);
+    }
+    Ok(records)
 }
 
 #[cfg(test)]

@@ -2,12 +2,14 @@
 
 use std::fs;
 use std::net::SocketAddr;
+use std::os::unix::fs::PermissionsExt;
 
 use bytes::Bytes;
 use client::admin::NewTopic;
 use client::offsets::Isolation;
 use client::producer::{Header, Record};
-use protocol::ids::{PartitionIndex, TimestampMs, TopicName};
+use protocol::batch::{BatchBuilder, BatchOptions, Compression};
+use protocol::ids::{Offset, PartitionIndex, TimestampMs, TopicName};
 use sapwood_tests::peers::apache::ApacheKafka;
 use sapwood_tests::process::{CmdOutput, Sapwood, run_sapwood, wait};
 use sapwood_tests::test_client::TestClient;
@@ -62,6 +64,8 @@ async fn assert_round_trips(address: SocketAddr) {
     for codec in ["none", "gzip", "snappy", "lz4", "zstd"] {
         let file = dir.path().join(codec).display().to_string();
         run_sapwood(&at, &format!("topic dump original --file {file} -z {codec}")).expect("a dump");
+        let mode = fs::metadata(&file).expect("the dump").permissions().mode();
+        assert_eq!(mode & 0o077, 0, "only its owner may read a dump");
         run_sapwood(&at, &format!("topic load {codec} --file {file}")).expect("a load");
         assert!(content(address, codec).await == original, "{codec}");
     }
@@ -176,5 +180,37 @@ async fn consume_and_dump_select_the_same_records_even_if_timestamps_are_out_of_
         run(format!("topic create copy-{number} -p 1 -c retention.ms=-1"));
         run(format!("topic load copy-{number} --file {file}"));
         assert_eq!(run(format!("topic consume copy-{number} -e -f %k")), keys, "a dump: {flags}");
+    }
+}
+
+/// Returns a frame of a dump.
+fn frame(tag: i32, payload: &[u8]) -> Vec<u8> {
+    let head = [tag.to_be_bytes(), (payload.len() as u32).to_be_bytes()].concat();
+    let shift = |crc: u32, _| (crc >> 1) ^ ((crc & 1) * 0xEDB8_8320);
+    let add = |crc: u32, byte: &u8| (0..8).fold(crc ^ u32::from(*byte), shift);
+    let crc = !head.iter().chain(payload).fold(u32::MAX, add);
+    [&head[..], &crc.to_be_bytes()[..], payload].concat()
+}
+
+#[test]
+fn a_load_refuses_a_small_frame_that_would_take_much_memory() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let file = dir.path().join("dump").display().to_string();
+    let verify = |value_bytes: usize, headers: usize| {
+        let options = BatchOptions { compression: Compression::Zstd, ..BatchOptions::default() };
+        let (mut batch, value) = (BatchBuilder::new(options), vec![0_u8; value_bytes]);
+        let headers = vec![Header { key: Bytes::new(), value: None }; headers];
+        batch.append(TimestampMs(7), None, Some(value.as_slice()), &headers);
+        let batch = batch.build(Offset::ZERO).expect("a batch");
+        let start = frame(-1, &1_i32.to_be_bytes());
+        let end = frame(-2, &1_u64.to_be_bytes());
+        let dump = [b"SAPDUMP1".to_vec(), start, frame(0, batch.bytes()), end].concat();
+        fs::write(&file, dump).expect("a dump");
+        CmdOutput::by_sapwood(&["topic", "load", "t", "--dry-run", "--file", &file])
+            .expect("sapwood runs")
+    };
+    assert_eq!(verify(1 << 20, 1000).code, Some(0));
+    for output in [verify(129 << 20, 0), verify(0, 1 << 20)] {
+        assert!(output.err.contains("at byte 24, after 0 records"), "{output:?}");
     }
 }

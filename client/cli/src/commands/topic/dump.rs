@@ -2,6 +2,7 @@
 
 use std::fs::File;
 use std::io::{self, BufWriter, IsTerminal, Write};
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -66,7 +67,13 @@ impl Dump {
             None => self.copy(&admin, topic, out).await?,
             Some(path) => {
                 let failed = |error| self.unwritable(&error);
-                let file = File::create_new(path).map_err(failed)?;
+                // Other users of this machine may have no permission to read the topic.
+                let file = File::options()
+                    .write(true)
+                    .create_new(true)
+                    .mode(0o600)
+                    .open(path)
+                    .map_err(failed)?;
                 let count = self.copy(&admin, topic, &mut BufWriter::new(&file)).await?;
                 // The topic may be deleted next.
                 file.sync_all().map(|()| count).map_err(failed)?

@@ -24,7 +24,7 @@ use crate::progress::Progress;
 use crate::terminal::note;
 
 /// The number of frames that are read ahead.
-const FRAMES_AHEAD: usize = 8;
+const FRAMES_AHEAD: usize = 2;
 const BATCH_BYTES: usize = 256 << 10;
 
 type Reader = DumpReader<Box<dyn Read + Send>>;
