@@ -8,7 +8,10 @@ use crate::acl::{CLUSTER_NAME, ResourceType};
 messages! {
     /// Asks a broker for its facts about pipelines. The broker responds from its memory, without a disk or another broker.
     #[derive(Debug, Default)]
-    DescribePipelines {}
+    DescribePipelines {
+        /// Limits the response to the writes to these topics. If it is empty, the response has all facts.
+        topics: Vec<String>,
+    }
 
     /// The facts that one broker has about pipelines.
     #[derive(Debug, Default)]

@@ -77,6 +77,13 @@ impl Writers {
         table.writer_count = table.topics.values().map(|it| it.writers.len()).sum();
     }
 
+    /// Describes the writes to one topic, if it has any.
+    pub(crate) fn of(&self, topic: &Topic, now: Instant) -> Option<TopicWrites> {
+        let mut written = self.0.lock().topics.get(&topic.id)?.clone();
+        written.review(topic, now);
+        Some(written.describe(topic, now))
+    }
+
     /// Describes the writes to each topic.
     pub(crate) fn list(&self, image: &Image, now: Instant) -> Vec<TopicWrites> {
         // Producers wait for the lock, so the names are copied without it.

@@ -1,5 +1,6 @@
 //! The facts for the verdict about pipelines. `client::health` has the rules that judge them.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -18,7 +19,11 @@ impl Broker {
             if id == self.node_id {
                 return self.blocking(|broker| broker.describe_pipelines()).await.ok();
             }
-            self.peers.call_for_task("pipelines", id, &DescribePipelines {}, 0).await.ok()?.content
+            self.peers
+                .call_for_task("pipelines", id, &DescribePipelines::default(), 0)
+                .await
+                .ok()?
+                .content
         };
         let live = Vec::from_iter(self.image().brokers().active().map(|it| it.id));
         let responses = join_all(live.into_iter().map(|id| timeout(wait, ask(id)))).await;
@@ -32,6 +37,16 @@ impl Broker {
         let now = self.platform.clock.instant();
         self.access.writers.review(&self.image(), now);
         self.access.clients.sweep(now);
+    }
+
+    /// Returns only the writes to these topics.
+    pub(crate) fn describe_writes(&self, names: &[String]) -> Pipelines {
+        let now = self.platform.clock.instant();
+        let image = self.image();
+        let names = BTreeSet::from_iter(names);
+        let known = names.into_iter().filter_map(|name| image.topic(name.as_str()));
+        let topics = known.filter_map(|topic| self.access.writers.of(topic, now)).collect();
+        Pipelines { topics, ..Pipelines::default() }
     }
 
     /// Returns this broker's facts. The backlogs are those of the last call of [`Self::groups_with_lag`].

@@ -60,8 +60,17 @@ pub(super) struct Collected {
 impl Collected {
     /// Asks these brokers, and waits a few seconds at most.
     pub(super) async fn ask(admin: &Admin, brokers: impl Iterator<Item = NodeId>) -> Self {
+        Self::ask_with(admin, brokers, &DescribePipelines::default()).await
+    }
+
+    /// Like [`Self::ask`], but may ask only for the writes to some topics.
+    pub(super) async fn ask_with(
+        admin: &Admin,
+        brokers: impl Iterator<Item = NodeId>,
+        request: &DescribePipelines,
+    ) -> Self {
         let ask = |id| async move {
-            let response = admin.ask(id, &DescribePipelines {}, "describe the pipelines");
+            let response = admin.ask(id, request, "describe the pipelines");
             (id, timeout(CONNECT_TIMEOUT, response).await)
         };
         let mut all = Self { facts: PipelineFacts::default(), is_unsupported: false, silent: None };

@@ -78,7 +78,7 @@ fn invented_names_neither_fill_the_table_nor_hide_a_real_user() {
     let token = Bytes::from_static(b"\0shipper\0old");
     shipper.call(2, &SaslAuthenticateRequest::default().with_auth_bytes(token));
 
-    let facts = RawClient::connect(pipeline.0.address()).call(0, &DescribePipelines {});
+    let facts = RawClient::connect(pipeline.0.address()).call(0, &DescribePipelines::default());
     let refusals = facts.content.expect("the facts").refusals;
     assert_eq!(refusals.len(), 10, "eight names, all others, and the real user: {refusals:#?}");
     let id_of = |principal: &str| {
@@ -99,7 +99,7 @@ fn a_failed_login_says_if_its_user_is_in_the_configuration() {
         properties.set("listener.name.sasl_plaintext.plain.sasl.jaas.config", users);
     });
     with(&login(&logins, "PLAIN", "admin", "guess"), &["topic", "list"]);
-    let facts = RawClient::connect(pipeline.0.address()).call(0, &DescribePipelines {});
+    let facts = RawClient::connect(pipeline.0.address()).call(0, &DescribePipelines::default());
     let refusals = facts.content.expect("the facts").refusals;
     assert!(refusals.iter().any(|it| it.is_configured_user), "{refusals:#?}");
 }
@@ -113,7 +113,7 @@ fn ask_for(client: &mut RawClient, topic: &'static str, wants_creation: bool) {
 }
 
 fn refusals(client: &mut RawClient) -> Vec<Refusal> {
-    client.call(0, &DescribePipelines {}).content.expect("the facts").refusals
+    client.call(0, &DescribePipelines::default()).content.expect("the facts").refusals
 }
 
 /// Returns the topics of all refusals, sorted.

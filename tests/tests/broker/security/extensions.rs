@@ -58,6 +58,19 @@ impl Secured {
         Self { root: RawClient::connect(broker.address()), eve, http, broker }
     }
 
+    /// Waits for two lines about this API and the topic `logs` in the audit log, and returns their principals, operations and results.
+    fn two_attempts(&self, api: &str) -> Vec<Value> {
+        let file = self.broker.properties().dir().join("audit.log");
+        let attempts = wait::until("the audit log", LIMIT, || {
+            let log = fs::read_to_string(&file).unwrap_or_default();
+            let lines = log.lines().flat_map(serde_json::from_str::<Value>);
+            let found = lines.filter(|it| it["api"] == api && it["name"] == "logs");
+            let found = found.map(|it| json!([it["principal"], it["operation"], it["allowed"]]));
+            Some(found.collect::<Vec<_>>()).filter(|found| found.len() >= 2)
+        });
+        attempts.expect("both attempts are logged")
+    }
+
     /// Checks that the super user gets a list with items, and the other user an empty one.
     fn assert_hides<T, E: Extension<Response = Vec<T>>>(&mut self, request: &E) {
         let count = |client: &mut RawClient| client.call(0, request).content.map(|all| all.len());
@@ -114,7 +127,7 @@ fn the_extensions_that_list_resources_leave_out_those_without_permission() {
     let clients = secured.eve.call(0, &ListClients {}).content.expect("the clients");
     assert!(clients.iter().all(|it| it.principal == "User:eve"), "{clients:?}");
     let topics = |client: &mut RawClient| {
-        let facts = client.call(0, &DescribePipelines {}).content.expect("the facts");
+        let facts = client.call(0, &DescribePipelines::default()).content.expect("the facts");
         (facts.topics.len(), facts.is_restricted)
     };
     assert_eq!([topics(&mut secured.root), topics(&mut secured.eve)], [(1, false), (0, true)]);
@@ -128,17 +141,37 @@ fn a_purge_is_audited_as_a_purge() {
     assert_eq!(secured.eve.call(0, &purge).error_code, ErrorCode::TopicAuthorizationFailed.code());
     assert_eq!(secured.root.call(0, &purge).content, Some(purge.ids));
 
-    let file = secured.broker.properties().dir().join("audit.log");
-    let purges = wait::until("the audit log", LIMIT, || {
-        let log = fs::read_to_string(&file).unwrap_or_default();
-        let lines = log.lines().flat_map(serde_json::from_str::<Value>);
-        let purges = lines.filter(|it| it["api"] == "PurgeDeletedTopics" && it["name"] == "logs");
-        let purges = purges.map(|it| json!([it["principal"], it["operation"], it["allowed"]]));
-        Some(purges.collect::<Vec<_>>()).filter(|purges| purges.len() >= 2)
-    });
     let expected =
         [json!(["User:eve", "DELETE", false]), json!(["User:ANONYMOUS", "DELETE", true])];
-    assert_eq!(purges.expect("both attempts are logged"), expected);
+    assert_eq!(secured.two_attempts("PurgeDeletedTopics"), expected);
+}
+
+#[test]
+fn an_undelete_is_audited_with_its_topic() {
+    let mut secured = Secured::start();
+    let deleted = secured.root.call(0, &ListDeletedTopics {}).content.expect("the trash");
+    let undelete = UndeleteTopic { id: deleted[0].id, name: "logs".into() };
+    assert_eq!(
+        secured.eve.call(0, &undelete).error_code,
+        ErrorCode::ClusterAuthorizationFailed.code()
+    );
+    assert_eq!(secured.root.call(0, &undelete).error_code, 0);
+    let expected = [json!(["User:eve", "ALTER", false]), json!(["User:ANONYMOUS", "ALTER", true])];
+    assert_eq!(secured.two_attempts("UndeleteTopic"), expected);
+}
+
+#[test]
+fn a_request_for_the_writes_to_some_topics_gets_no_others() {
+    let broker = Sapwood::start().expect("a broker");
+    let address = broker.address().to_string();
+    for topic in ["orders", "logs"] {
+        run_sapwood(&address, &format!("topic create {topic}")).expect("a topic");
+        write_numbers(&address, topic, 0..3).expect("records");
+    }
+    let request =
+        DescribePipelines { topics: ["logs", "missing", "logs"].map(String::from).into() };
+    let facts = RawClient::connect(broker.address()).call(0, &request).content.expect("the facts");
+    assert_eq!(Vec::from_iter(facts.topics.iter().map(|it| it.topic.as_str())), ["logs"]);
 }
 
 #[test]

@@ -6,8 +6,11 @@ impl Handler for DescribePipelines {
     const NEEDS: &str = "Describe on Cluster, to list the clients of other users; Describe on each Group and each Topic, to list it";
 
     async fn handle(self, from: Sender) -> Result<Pipelines, ApiError> {
-        from.blocking(|from| {
-            let mut pipelines = from.broker.describe_pipelines();
+        from.blocking(move |from| {
+            let mut pipelines = match self.topics.is_empty() {
+                true => from.broker.describe_pipelines(),
+                false => from.broker.describe_writes(&self.topics),
+            };
             // Another broker gets all facts, as it does with QueryConsole. Its console restricts them for each visitor.
             let cluster = ResourceType::Cluster;
             if !from.permissions.may_see(Operation::ClusterAction, cluster, CLUSTER_NAME) {

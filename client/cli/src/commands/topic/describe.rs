@@ -7,6 +7,7 @@ use clap::Args;
 use client::admin::{Admin, ConfigEntry, ConfigSource, Extent, Isolation, OffsetAt, Resource};
 use client::cluster::Topic;
 use client::health::Replicas;
+use protocol::extension::DescribePipelines;
 use protocol::ids::TopicPartition;
 
 use super::{Selection, facts, with_nearest};
@@ -56,6 +57,8 @@ const WITH_RATES: &[Column] = &[
 
 /// The write rate below which no partition counts as hot, in bytes per second.
 const HOT_RATE_MIN: u64 = 16 << 10;
+/// The number of topics beyond which the brokers are asked for the writes to all topics, so that the request stays small.
+const NAMED_TOPICS_MAX: usize = 10_000;
 
 impl Describe {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
@@ -63,7 +66,12 @@ impl Describe {
         let mut outcome = Outcome::default();
         let mut pages = Vec::new();
         let mut pipelines = None;
-        for name in self.topics.names(admin.cluster()).await? {
+        let names = self.topics.names(admin.cluster()).await?;
+        let mut request = DescribePipelines::default();
+        if names.len() <= NAMED_TOPICS_MAX {
+            request.topics.extend(names.iter().map(ToString::to_string));
+        }
+        for name in names {
             let view = match admin.cluster().require(std::slice::from_ref(&name)).await {
                 Ok(view) => view,
                 Err(error) => {
@@ -74,7 +82,9 @@ impl Describe {
             let Some(topic) = view.topics.get(&name) else { continue };
             let page = self.page(&admin, topic, &mut outcome).await?;
             if pipelines.is_none() && self.shows_last_write() {
-                pipelines = Some(Collected::ask(&admin, view.brokers.keys().copied()).await.facts);
+                pipelines = Some(
+                    Collected::ask_with(&admin, view.brokers.keys().copied(), &request).await.facts,
+                );
             }
             pages.push(with_last_write(
                 page,
