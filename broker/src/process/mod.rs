@@ -14,3 +14,4 @@ pub mod start;
 mod supervisor;
 
 pub use dev::DevOptions;
+pub use running::Running;

@@ -18,7 +18,7 @@
 //! of schemas, which a test compares with the codec, is small and has other uses too.
 
 mod sanitized;
-mod schema;
+pub mod schema;
 mod schemas;
 mod translate;
 
@@ -89,6 +89,11 @@ pub enum GuardProblem {
     Tag(usize),
 }
 
+/// Returns the schema of a request, or `None` if the codec lacks the API.
+pub fn request_schema(key: ApiKey) -> Option<&'static Schema> {
+    schemas::of(key).map(|(request, _)| request)
+}
+
 /// Checks the body of a request. Returns the total number of elements in all its lists.
 pub fn check(key: ApiKey, version: i16, body: &[u8]) -> Result<usize, GuardError> {
     measure(key, version, body).map(|measure| measure.elements)
@@ -105,8 +110,7 @@ pub struct Measure {
 
 /// Checks the body of a request, and measures it.
 pub fn measure(key: ApiKey, version: i16, body: &[u8]) -> Result<Measure, GuardError> {
-    let schema = schemas::of(key).map(|(request, _)| request);
-    let walked = walk(schema, key, version, body, None)?;
+    let walked = walk(request_schema(key), key, version, body, None)?;
     let decoded_bytes = budget(body.len()) - walked.budget;
     if decoded_bytes > REQUEST_COST_MAX {
         return Err(GuardError { field: "body", problem: GuardProblem::TooExpensive });
@@ -131,8 +135,7 @@ pub fn check_response(key: ApiKey, version: i16, body: &[u8]) -> Result<usize, G
 
 /// Copies the body of a request, and replaces text that is not UTF-8 with U+FFFD, as Kafka does.
 pub fn replace_text(key: ApiKey, version: i16, body: &[u8]) -> Result<Vec<u8>, GuardError> {
-    let schema = schemas::of(key).map(|(request, _)| request);
-    let walked = walk(schema, key, version, body, Some(Sanitized::new(body)))?;
+    let walked = walk(request_schema(key), key, version, body, Some(Sanitized::new(body)))?;
     Ok(walked.sanitized.map(Sanitized::finish).unwrap_or_default())
 }
 

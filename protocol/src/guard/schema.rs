@@ -7,19 +7,20 @@ use bytes::Bytes;
 
 /// The layout of a message in all its versions.
 #[derive(Debug)]
-pub(super) struct Schema {
+pub struct Schema {
     /// The first version with compact lengths and tagged fields.
-    pub(super) flexible_from: i16,
+    pub flexible_from: i16,
     /// The fields in wire order.
-    pub(super) fields: &'static [Field],
+    pub fields: &'static [Field],
 }
 
 /// A field.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Field {
+pub struct Field {
     /// The name in the struct, for errors.
-    pub(super) name: &'static str,
-    pub(super) kind: Kind,
+    pub name: &'static str,
+    /// The type of its value.
+    pub kind: Kind,
     since: i16,
     until: i16,
     nullable_since: i16,
@@ -30,7 +31,7 @@ pub(super) struct Field {
 
 /// The type of a field.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Kind {
+pub enum Kind {
     /// A fixed-size value of this many bytes.
     Fixed(usize),
     /// Text, with a two-byte or compact length.
@@ -45,13 +46,18 @@ pub(super) enum Kind {
 
 /// The type of an array's elements.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Element {
+pub enum Element {
     /// A fixed-size value of this many bytes, both on the wire and in memory.
     Fixed(usize),
     /// Text.
     String,
-    /// A struct. `size` is its size in memory, without the data that it points to.
-    Struct { fields: &'static [Field], size: usize },
+    /// A struct.
+    Struct {
+        /// Its fields in wire order.
+        fields: &'static [Field],
+        /// Its size in memory, without the data that it points to.
+        size: usize,
+    },
 }
 
 pub(super) const BOOL: Kind = Kind::Fixed(1);
@@ -75,7 +81,7 @@ pub(super) const fn flexible_from(version: i16, fields: &'static [Field]) -> Sch
 }
 
 /// Creates a field that exists in every version, and is neither nullable nor tagged.
-pub(super) const fn field(name: &'static str, kind: Kind) -> Field {
+pub const fn field(name: &'static str, kind: Kind) -> Field {
     Field {
         name,
         kind,
@@ -88,12 +94,12 @@ pub(super) const fn field(name: &'static str, kind: Kind) -> Field {
 }
 
 /// Creates the type of an embedded struct.
-pub(super) const fn inline(fields: &'static [Field]) -> Kind {
+pub const fn inline(fields: &'static [Field]) -> Kind {
     Kind::Inline(fields)
 }
 
 /// Creates the type of an array of numbers or text.
-pub(super) const fn array(element: Kind) -> Kind {
+pub const fn array(element: Kind) -> Kind {
     match element {
         Kind::Fixed(size) => Kind::Array(Element::Fixed(size)),
         Kind::String => Kind::Array(Element::String),
@@ -102,7 +108,7 @@ pub(super) const fn array(element: Kind) -> Kind {
 }
 
 /// Creates the type of an array of structs that are decoded to `T`.
-pub(super) const fn array_of<T>(fields: &'static [Field]) -> Kind {
+pub const fn array_of<T>(fields: &'static [Field]) -> Kind {
     Kind::Array(Element::Struct { fields, size: size_of::<T>() })
 }
 
@@ -138,12 +144,12 @@ impl Field {
     }
 
     /// Returns whether the field exists in this version.
-    pub(super) const fn exists_in(&self, version: i16) -> bool {
+    pub const fn exists_in(&self, version: i16) -> bool {
         self.since <= version && version <= self.until
     }
 
     /// Returns whether the field is nullable in this version.
-    pub(super) const fn is_nullable_in(&self, version: i16) -> bool {
+    pub const fn is_nullable_in(&self, version: i16) -> bool {
         self.nullable_since <= version
     }
 
@@ -153,7 +159,7 @@ impl Field {
     }
 
     /// Returns the tag of the field, if it is tagged in this version.
-    pub(super) const fn tag_in(&self, version: i16) -> Option<u32> {
+    pub const fn tag_in(&self, version: i16) -> Option<u32> {
         match self.tag {
             Some((tag, since)) if since <= version => Some(tag),
             _ => None,

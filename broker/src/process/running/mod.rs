@@ -16,7 +16,7 @@ use crate::zookeeper;
 
 /// A broker that serves clients.
 #[derive(Debug)]
-pub(super) struct Running {
+pub struct Running {
     node: Node,
     addresses: Vec<(String, SocketAddr)>,
     http_address: Option<SocketAddr>,
@@ -29,7 +29,7 @@ pub(super) struct Running {
 
 impl Running {
     /// Starts a broker. When this returns, it serves clients.
-    pub(super) async fn start(settings: Settings) -> Result<Self, StartError> {
+    pub async fn start(settings: Settings) -> Result<Self, StartError> {
         let platform = Platform::system();
         let (clock, config) = (platform.clock, settings.broker().clone());
         // Bind first, so that a second broker with the same port fails before it touches the log dirs.
@@ -83,7 +83,7 @@ impl Running {
     }
 
     /// Stops the broker cleanly: finishes the requests in progress, then stops the node.
-    pub(super) async fn stop(self) {
+    pub async fn stop(self) {
         self.node.hand_over().await;
         self.shutdown.send_replace(true);
         // Responses in progress may still be sent.
