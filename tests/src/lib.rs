@@ -4,6 +4,7 @@ pub mod admission;
 pub mod authority;
 pub mod examples;
 pub mod fixtures;
+pub mod hostile;
 pub mod member;
 pub mod metrics;
 pub mod packages;

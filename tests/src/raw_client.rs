@@ -106,6 +106,11 @@ impl RawClient {
         self.0.write_all(frame).and_then(|()| self.read()).ok()
     }
 
+    /// Returns the socket, for a client that stops reading.
+    pub fn into_stream(self) -> TcpStream {
+        self.0
+    }
+
     fn read(&mut self) -> std::io::Result<Vec<u8>> {
         let mut size = [0; 4];
         self.0.read_exact(&mut size)?;

@@ -2,14 +2,13 @@
 //! can use their usual ports.
 
 use super::CleanRoot;
-use crate::process::{Child, ran, wait};
+use crate::process::{Cgroup, Child, ran, wait};
 use anyhow::{Context, Result};
 use std::env::consts::ARCH;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
-use tempfile::TempDir;
 
 const LIMIT: Duration = Duration::from_secs(600);
 
@@ -51,8 +50,7 @@ impl Machine {
         // Docker then starts when it is first used.
         root.sh("systemctl disable docker.service containerd.service")?;
         let cgroup = Cgroup::create()?;
-        let mut command = Command::new("sh");
-        command.args(["-ec", r#"echo $$ > "$0/cgroup.procs"; exec "$@""#]).arg(cgroup.0.path());
+        let mut command = cgroup.command();
         command.args([
             "unshare",
             "--mount",
@@ -125,28 +123,5 @@ impl Machine {
     fn journal(&self) -> String {
         self.try_sh("journalctl --lines 40 --output cat")
             .unwrap_or_else(|_| self.unshare.output_tail())
-    }
-}
-
-/// A cgroup that is removed with its descendants when it is dropped.
-#[derive(Debug)]
-struct Cgroup(TempDir);
-
-impl Cgroup {
-    fn create() -> Result<Self> {
-        let mounts = ["/sys/fs/cgroup/unified", "/sys/fs/cgroup"].map(PathBuf::from);
-        let mount = mounts.iter().find(|mount| mount.join("cgroup.procs").exists());
-        let dir =
-            TempDir::with_prefix_in("sapwood-test-", mount.context("cgroup2 is not mounted")?);
-        dir.map(Self).context("create a cgroup")
-    }
-}
-
-impl Drop for Cgroup {
-    fn drop(&mut self) {
-        // A cgroup cannot be removed until its processes have exited.
-        let mut find = Command::new("find");
-        find.arg(self.0.path()).args(["-type", "d", "-delete"]);
-        drop(wait::until("an empty cgroup", LIMIT / 10, || ran("find", &mut find, LIMIT).ok()));
     }
 }

@@ -5,6 +5,7 @@
 //! dropped. Tests always wait for a condition ([`wait::until`]), never just for time to pass.
 
 mod access_log;
+mod cgroup;
 mod child;
 mod cluster;
 pub mod http;
@@ -23,6 +24,7 @@ mod terminal;
 pub mod wait;
 
 pub use access_log::{AccessLog, Line};
+pub use cgroup::Cgroup;
 pub use child::{Child, ran, run};
 pub use cluster::Cluster;
 pub use numbers::{committed_numbers, has_each_number_once, write_numbers};

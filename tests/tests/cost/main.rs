@@ -4,15 +4,20 @@
 //!
 //! [`recipes`] has one recipe for each API: a function that builds the request. The test fails if the broker announces an API without a
 //! recipe, so new APIs cannot be forgotten. [`unauthorized`] uses the same recipes to check what a user without permissions can learn.
+//!
+//! [`tenant`] measures the hostile tenant, whose requests are generated from their schemas, with the allocator in [`heap`].
 
 mod bystander;
 mod fixture;
+mod heap;
 mod items;
 mod prober;
 mod recipes;
 mod siege;
+mod tenant;
 mod unauthorized;
 
+use parking_lot::RwLock;
 use protocol::messages::offset_fetch_request::OffsetFetchRequestGroup;
 use protocol::messages::{GroupId, OffsetFetchRequest};
 use protocol::{ErrorCode, StrBytes};
@@ -20,8 +25,12 @@ use sapwood_tests::process::Sapwood;
 use sapwood_tests::raw_client::RawClient;
 use siege::{Attacker, Siege, Versions};
 
+/// This process. A test that measures its heap and its processor time locks it for writing, and all others for reading.
+static PROCESS: RwLock<()> = RwLock::new(());
+
 /// The attackers run one after the other, so that they do not disturb each other's measurements.
 fn attack(versions: Versions) {
+    let _shared = PROCESS.read();
     for attacker in [Attacker::SuperUser, Attacker::Unauthorized, Attacker::Unauthenticated] {
         let mut siege = Siege::begin(attacker, versions);
         recipes::all(&mut siege);
@@ -43,6 +52,7 @@ fn no_older_request_delays_others_or_costs_many_times_its_size() {
 /// Regression: a request for 110,000 groups took ten times the processor time of any other request of its size.
 #[test]
 fn offset_fetch_has_the_same_limit_on_groups_as_describe_groups() {
+    let _shared = PROCESS.read();
     let broker = Sapwood::start().expect("a broker");
     let mut client = RawClient::connect(broker.address());
     let mut errors = |count: usize| -> Vec<i16> {

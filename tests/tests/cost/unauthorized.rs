@@ -11,6 +11,7 @@ use super::prober::{address, probe};
 /// If no response changes when topics, groups and transactional ids are created, then no response reveals their names, number or settings.
 #[test]
 fn a_user_without_permissions_cannot_tell_what_exists() {
+    let _shared = super::PROCESS.read();
     let guarded = address();
     let broker = Sapwood::start_with(|properties| guard(properties, guarded)).expect("a broker");
     let before = probe(&broker, guarded, &BTreeMap::new());

@@ -1,0 +1,244 @@
+//! A crowd: a request in which one list or a pair of lists is full. It is generated from the request's schema.
+
+use std::fmt;
+
+use protocol::guard::schema::{Element, Field, Kind};
+use protocol::{ApiKey, varint, versions};
+use uuid::Uuid;
+
+use super::values::{self, Place};
+
+/// The lists that get one element even if they are not full, because a handler does little without them.
+const NEVER_EMPTY: &[&str] = &[
+    "topics",
+    "partitions",
+    "partition_data",
+    "partition_indexes",
+    "protocols",
+    "subscribed_topic_names",
+    "subtopologies",
+    "source_topics",
+];
+
+/// A request with none, one or two of its lists full.
+#[derive(Clone, Debug)]
+pub struct Crowd {
+    pub(super) api: ApiKey,
+    pub(super) version: i16,
+    /// The paths of the full lists, such as `.topics.partitions`.
+    full: Vec<String>,
+    body: Node,
+}
+
+/// A value in the request.
+#[derive(Clone, Debug)]
+enum Node {
+    Fixed { name: &'static str, len: usize },
+    Text { name: &'static str, is_nullable: bool },
+    Bytes,
+    Struct { is_nullable: bool, fields: Vec<Self> },
+    List { length: Length, element: Box<Self> },
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Length {
+    Empty,
+    One,
+    Full,
+    /// Full, with other names and numbers than the list beside it, so that searching one for an element of the other takes longest.
+    Disjoint,
+}
+
+impl Crowd {
+    /// Returns a crowd for each list of a request, and for each pair of them. A request without lists has one crowd.
+    pub(super) fn all(api: ApiKey, version: i16, fields: &'static [Field]) -> Vec<Self> {
+        let plan = |full: Vec<String>| {
+            let mut planner = Planner { version, full: &full, lists: Vec::new() };
+            let body = planner.structure("", fields, false);
+            let lists = planner.lists;
+            (Self { api, version, full, body }, lists)
+        };
+        let (plain, lists) = plan(Vec::new());
+        let mut crowds = Vec::new();
+        for (at, list) in lists.iter().enumerate() {
+            crowds.push(plan(vec![list.clone()]).0);
+            let pairs = lists[at + 1..].iter().map(|other| vec![list.clone(), other.clone()]);
+            crowds.extend(pairs.map(|pair| plan(pair).0));
+        }
+        if crowds.is_empty() { vec![plain] } else { crowds }
+    }
+
+    /// Encodes the body, with as many elements as `limit` allows for all lists together. `serial` names its group or transaction.
+    pub(super) fn body(&self, limit: usize, serial: usize, topics: &[Uuid]) -> Vec<u8> {
+        let is_flexible = self.is_extension() || versions::is_flexible(self.api, self.version);
+        let mut writer = Writer { out: Vec::new(), is_flexible, count: self.count(limit) };
+        writer.write(&self.body, Place { api: self.api, serial, topics, index: 0 });
+        if !self.is_extension() {
+            return writer.out;
+        }
+        // DescribeCluster has one flag, and then one tagged field.
+        let mut carrier = vec![0, 1];
+        varint::write_u32(&mut carrier, self.api as u32);
+        varint::write_u32(&mut carrier, writer.out.len() as u32);
+        [carrier, writer.out].concat()
+    }
+
+    /// Encodes the whole frame. The arguments are those of [`Self::body`].
+    pub(super) fn frame(&self, limit: usize, serial: usize, topics: &[Uuid]) -> Vec<u8> {
+        let key = if self.is_extension() { ApiKey::DescribeCluster } else { self.api };
+        let mut header = [(key as i16).to_be_bytes(), self.version.to_be_bytes()].concat();
+        header.extend_from_slice(b"\0\0\0\x07\0\x07hostile");
+        if versions::is_flexible(key, self.version) {
+            header.push(0);
+        }
+        let body = self.body(limit, serial, topics);
+        let size = (header.len() + body.len()) as u32;
+        [size.to_be_bytes().to_vec(), header, body].concat()
+    }
+
+    pub(super) fn is_extension(&self) -> bool {
+        versions::supported(self.api).is_none()
+    }
+
+    /// Returns the greatest length of the full lists that stays within the limit.
+    fn count(&self, limit: usize) -> usize {
+        let bits = (0..=limit.ilog2()).rev().map(|bit| 1_usize << bit);
+        bits.fold(0_usize, |count, bit| match self.body.elements(count + bit) <= limit {
+            true => count + bit,
+            false => count,
+        })
+    }
+}
+
+impl fmt::Display for Crowd {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:?} {}", self.api, self.full.join(" and "))
+    }
+}
+
+impl Node {
+    /// Returns the number of elements in all its lists, if a full one has `count`.
+    fn elements(&self, count: usize) -> usize {
+        match self {
+            Self::Fixed { .. } | Self::Text { .. } | Self::Bytes => 0,
+            Self::Struct { fields, .. } => fields.iter().map(|field| field.elements(count)).sum(),
+            Self::List { length, element } => {
+                length.indexes(count).len() * (1 + element.elements(count))
+            }
+        }
+    }
+}
+
+impl Length {
+    fn indexes(self, count: usize) -> std::ops::Range<usize> {
+        match self {
+            Self::Empty => 0..0,
+            Self::One => 0..1,
+            Self::Full => 0..count,
+            Self::Disjoint => count..2 * count,
+        }
+    }
+}
+
+/// Turns a schema into nodes, and notes the path of each list.
+struct Planner<'a> {
+    version: i16,
+    full: &'a [String],
+    lists: Vec<String>,
+}
+
+impl Planner<'_> {
+    fn structure(&mut self, path: &str, fields: &'static [Field], is_nullable: bool) -> Node {
+        let version = self.version;
+        let existing = fields.iter().filter(|field| field.exists_in(version));
+        let fields = existing.filter_map(|field| self.field(path, field)).collect();
+        Node::Struct { is_nullable, fields }
+    }
+
+    /// Returns `None` for a tagged field, which is omitted.
+    fn field(&mut self, parent: &str, field: &Field) -> Option<Node> {
+        let name = field.name;
+        let path = format!("{parent}.{name}");
+        let is_nullable = field.is_nullable_in(self.version);
+        let lists_before = self.lists.len();
+        let node = match field.kind {
+            Kind::Fixed(len) => Node::Fixed { name, len },
+            Kind::String => Node::Text { name, is_nullable },
+            Kind::Bytes => Node::Bytes,
+            Kind::Inline(fields) => self.structure(&path, fields, is_nullable),
+            Kind::Array(element) => self.list(&path, name, element),
+        };
+        if field.tag_in(self.version).is_none() {
+            return Some(node);
+        }
+        assert_eq!(self.lists.len(), lists_before, "a crowd cannot fill the tagged field {path}");
+        None
+    }
+
+    fn list(&mut self, path: &str, name: &str, element: Element) -> Node {
+        self.lists.push(path.to_owned());
+        let is_inside = |inner: &str, outer: &str| inner.starts_with(&format!("{outer}."));
+        let length = match self.full.iter().position(|full| full == path) {
+            Some(1) if !is_inside(path, &self.full[0]) => Length::Disjoint,
+            Some(_) => Length::Full,
+            None if self.full.iter().any(|full| is_inside(full, path)) => Length::One,
+            None if NEVER_EMPTY.contains(&name) => Length::One,
+            None => Length::Empty,
+        };
+        let element = match element {
+            Element::Fixed(len) => Node::Fixed { name: "index", len },
+            Element::String => Node::Text { name: "name", is_nullable: false },
+            Element::Struct { fields, .. } => self.structure(path, fields, false),
+        };
+        Node::List { length, element: Box::new(element) }
+    }
+}
+
+struct Writer {
+    out: Vec<u8>,
+    is_flexible: bool,
+    /// The length of a full list.
+    count: usize,
+}
+
+impl Writer {
+    fn write(&mut self, node: &Node, place: Place<'_>) {
+        match node {
+            Node::Fixed { name, len } => {
+                let bytes = values::number(name, *len, place).to_be_bytes();
+                self.out.extend_from_slice(&bytes[bytes.len().saturating_sub(*len)..]);
+                self.out.resize(self.out.len() + len.saturating_sub(bytes.len()), 0);
+            }
+            Node::Text { name, is_nullable } => {
+                let text = values::text(name, *is_nullable, place);
+                self.length(text.as_ref().map(String::len), size_of::<i16>());
+                self.out.extend_from_slice(text.unwrap_or_default().as_bytes());
+            }
+            Node::Bytes => self.length(Some(0), size_of::<i32>()),
+            Node::Struct { is_nullable, fields } => {
+                self.out.extend(is_nullable.then_some(1_u8));
+                for field in fields {
+                    self.write(field, place);
+                }
+                self.out.extend(self.is_flexible.then_some(0_u8));
+            }
+            Node::List { length, element } => {
+                let indexes = length.indexes(self.count);
+                self.length(Some(indexes.len()), size_of::<i32>());
+                for index in indexes {
+                    self.write(element, Place { index, ..place });
+                }
+            }
+        }
+    }
+
+    /// Writes a length, or null. It has `width` bytes unless the version is flexible.
+    fn length(&mut self, length: Option<usize>, width: usize) {
+        let length = length.map_or(-1, |length| length as i32);
+        if self.is_flexible {
+            varint::write_u32(&mut self.out, (length + 1).cast_unsigned());
+        } else {
+            self.out.extend_from_slice(&length.to_be_bytes()[size_of::<i32>() - width..]);
+        }
+    }
+}

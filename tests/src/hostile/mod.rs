@@ -1,0 +1,209 @@
+//! The hostile tenant: a user with ordinary permissions who tries to exhaust a broker (docs/internals/testing.md).
+//!
+//! Its attacks are derived from the APIs that the broker advertises, the table of extensions and the console's routes. So it attacks a
+//! new one without being told.
+
+mod crowd;
+mod extensions;
+mod pusher;
+mod routes;
+mod setup;
+mod values;
+
+use std::collections::VecDeque;
+use std::fmt;
+use std::io::{Read, Write};
+use std::net::TcpStream;
+use std::time::Duration;
+
+use protocol::fields::text;
+use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
+use protocol::messages::{ApiVersionsRequest, FetchRequest, TopicName};
+use protocol::{ApiKey, guard};
+use uuid::Uuid;
+
+pub use self::crowd::Crowd;
+pub use self::pusher::Pusher;
+pub use self::routes::{Route, authorization};
+pub use self::setup::Ports;
+use crate::process::wait;
+use crate::raw_client::{RawClient, frame};
+
+/// The name of the tenant.
+pub const USER: &str = "eve";
+/// Its password.
+pub const PASSWORD: &str = "secret";
+/// The limits that APIs have on their items. A request above its limit is refused early, so the tenant tries each.
+pub const LIMITS: [usize; 4] = [100, 1000, 20_000, 120_000];
+
+/// A request that the tenant can send in any size.
+#[derive(Clone, Debug)]
+pub enum Attack {
+    /// One of Kafka's requests, or an extension.
+    Crowd(Crowd),
+    /// A request to the HTTP port.
+    Route(Route),
+}
+
+/// The hostile tenant of one broker.
+#[derive(Debug)]
+pub struct Tenant {
+    ports: Ports,
+    topics: Vec<Uuid>,
+    /// The number of requests that it has encoded.
+    serial: usize,
+    /// The connection on which it reads responses.
+    client: Option<RawClient>,
+}
+
+impl Tenant {
+    /// Creates the topics and ACLs of the tenant. Its [`USER`] must exist.
+    pub fn move_in(ports: Ports) -> Self {
+        Self { ports, topics: ports.furnish(), serial: 0, client: None }
+    }
+
+    /// Returns the attacks, grouped by API or route. Each API has its newest version.
+    pub fn attacks(&self) -> Vec<Vec<Attack>> {
+        let versions = RawClient::connect(self.ports.open).call(0, &ApiVersionsRequest::default());
+        let apis = versions.api_keys.iter().map(|api| {
+            let key = ApiKey::try_from(api.api_key).expect("a known API");
+            crowds(key, api.max_version)
+        });
+        let crowds = apis.chain(extensions::crowds());
+        let crowds = crowds.map(|crowds| crowds.into_iter().map(Attack::Crowd).collect::<Vec<_>>());
+        crowds.chain(Route::all().into_iter().map(|route| vec![Attack::Route(route)])).collect()
+    }
+
+    /// Encodes a request with up to `limit` items. It names a new group, member and transactional id.
+    pub fn encode(&mut self, attack: &Attack, limit: usize) -> Vec<u8> {
+        self.serial += 1;
+        match attack {
+            Attack::Crowd(crowd) => crowd.frame(limit, self.serial, &self.topics),
+            Attack::Route(route) => route.request(limit),
+        }
+    }
+
+    /// Sends an encoded request, and waits for the response or the end of the connection.
+    pub fn call(&mut self, attack: &Attack, request: &[u8]) {
+        if let Attack::Crowd(_) = attack {
+            let mut client = self.client.take().unwrap_or_else(|| self.log_in());
+            self.client = client.try_send(request).map(|_| client);
+            return;
+        }
+        // Some pages never end, so this waits only for the first byte.
+        let mut stream = RawClient::connect(self.ports.http).into_stream();
+        let _may_be_closed = stream.write_all(request).and_then(|()| stream.read_exact(&mut [0]));
+    }
+
+    /// Opens a connection that never reads. If `wait` is not zero, it begins with a fetch that holds back all responses for that long.
+    pub fn pusher(&self, attack: &Attack, requests: Vec<u8>, wait: Duration) -> Pusher {
+        if let Attack::Route(_) = attack {
+            return Pusher::new(TcpStream::connect(self.ports.http).expect("it accepts"), requests);
+        }
+        let mut stream = self.log_in().into_stream();
+        if !wait.is_zero() {
+            stream.write_all(&waiting_fetch(wait)).expect("the fetch is sent");
+        }
+        Pusher::new(stream, requests)
+    }
+
+    /// Attacks on this many connections, which never read, until the time is over and each API and route has had its turn.
+    pub fn flood(&mut self, connections: usize, time: Duration) {
+        let attacks = self.attacks();
+        let began = wait::now();
+        let mut pushers = VecDeque::new();
+        for round in 0.. {
+            for (number, attacks) in attacks.iter().enumerate() {
+                if round > 0 && began.elapsed() > time {
+                    return;
+                }
+                if pushers.len() == connections {
+                    pushers.pop_front();
+                }
+                pushers
+                    .push_back(self.next_pusher(&attacks[round % attacks.len()], round + number));
+                pushers.iter_mut().for_each(Pusher::push);
+                wait::pause(Duration::from_millis(20));
+            }
+        }
+    }
+
+    /// Cycles through the limits, with and without a waiting fetch. Small requests come in numbers, and each abandons some state.
+    fn next_pusher(&mut self, attack: &Attack, turn: usize) -> Pusher {
+        let limit = LIMITS[turn % LIMITS.len()];
+        let requests: Vec<_> =
+            (0..(20_000 / limit).max(1)).map(|_| self.encode(attack, limit)).collect();
+        let wait = if turn.is_multiple_of(3) { Duration::from_secs(20) } else { Duration::ZERO };
+        self.pusher(attack, requests.concat(), wait)
+    }
+
+    fn log_in(&self) -> RawClient {
+        RawClient::log_in(self.ports.logins, USER, PASSWORD)
+    }
+}
+
+impl fmt::Display for Attack {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Crowd(crowd) => write!(f, "{crowd}"),
+            Self::Route(route) => write!(f, "{route}"),
+        }
+    }
+}
+
+/// Returns a fetch of the first partition of a topic, which does not wait.
+pub fn fetch(topic: &str, offset: i64) -> FetchRequest {
+    let partition =
+        FetchPartition::default().with_fetch_offset(offset).with_partition_max_bytes(1 << 20);
+    let topic =
+        FetchTopic::default().with_topic(TopicName(text(topic))).with_partitions(vec![partition]);
+    FetchRequest::default().with_max_bytes(1 << 20).with_topics(vec![topic])
+}
+
+/// Encodes a fetch of an empty partition.
+fn waiting_fetch(wait: Duration) -> Vec<u8> {
+    frame(12, &fetch("t1", 0).with_min_bytes(1).with_max_wait_ms(wait.as_millis() as i32))
+}
+
+fn crowds(key: ApiKey, version: i16) -> Vec<Crowd> {
+    Crowd::all(key, version, guard::request_schema(key).expect("each API has a schema").fields)
+}
+
+#[cfg(test)]
+mod tests {
+    use protocol::guard::GuardProblem;
+    use protocol::versions::SUPPORTED;
+
+    use super::*;
+
+    #[test]
+    fn every_crowd_is_a_valid_request_within_its_limit() {
+        let mut problems = Vec::new();
+        for crowd in SUPPORTED.iter().flat_map(|(key, versions)| crowds(*key, *versions.end())) {
+            match guard::check(crowd.api, crowd.version, &crowd.body(100, 1, &[])) {
+                Ok(0..=100) => {}
+                // The broker refuses this attack before it decodes it.
+                Err(error) if error.problem == GuardProblem::TooExpensive => {}
+                other => problems.push(format!("{crowd}: {other:?}")),
+            }
+        }
+        assert!(problems.is_empty(), "{}", problems.join("\n"));
+    }
+
+    #[test]
+    fn a_pair_of_lists_shares_the_limit() {
+        let crowds = crowds(ApiKey::StreamsGroupHeartbeat, 0);
+        let is_pair = |crowd: &&Crowd| {
+            let name = crowd.to_string();
+            name.contains("subtopologies.source_topics and") && name.ends_with("changelog_topics")
+        };
+        let pair = crowds.iter().find(is_pair).expect("sources and changelogs are a pair");
+        assert_eq!(guard::check(pair.api, 0, &pair.body(1001, 1, &[])), Ok(1001));
+    }
+
+    #[test]
+    fn every_extension_and_every_route_has_an_attack() {
+        assert!(extensions::crowds().iter().all(|crowds| !crowds.is_empty()));
+        assert!(Route::all().iter().any(|route| route.to_string() == "POST /new-topic"));
+    }
+}

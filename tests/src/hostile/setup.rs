@@ -1,0 +1,133 @@
+//! The settings, topics and ACLs of a broker with a hostile tenant.
+
+use std::net::{Ipv4Addr, SocketAddr};
+use std::time::Duration;
+
+use protocol::batch::{BatchBuilder, BatchOptions};
+use protocol::fields::text;
+use protocol::ids::{Offset, TimestampMs};
+use protocol::messages::create_acls_request::AclCreation;
+use protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
+use protocol::messages::{
+    CreateAclsRequest, CreateTopicsRequest, FindCoordinatorRequest, TopicName,
+};
+use uuid::Uuid;
+
+use super::USER;
+use crate::fixtures::acls;
+use crate::process::{Properties, free_port, wait};
+use crate::raw_client::{RawClient, one_record};
+
+/// Kafka's codes for resources, patterns, operations and permissions.
+const TOPIC: i8 = 2;
+const GROUP: i8 = 3;
+const CLUSTER: i8 = 4;
+const TRANSACTIONAL_ID: i8 = 5;
+const LITERAL: i8 = 3;
+const PREFIXED: i8 = 4;
+const ALL: i8 = 2;
+const DESCRIBE: i8 = 8;
+const ALLOW: i8 = 3;
+
+/// The time limit for a new topic to open on a busy machine.
+const LIMIT: Duration = Duration::from_secs(120);
+
+/// The addresses of a broker that enforces ACLs.
+#[derive(Clone, Copy, Debug)]
+pub struct Ports {
+    /// The listener without authentication, whose clients may do everything.
+    pub open: SocketAddr,
+    /// The listener for users, with SASL/PLAIN.
+    pub logins: SocketAddr,
+    /// The HTTP port.
+    pub http: SocketAddr,
+}
+
+impl Ports {
+    /// Enables ACLs, and adds the listener for users and the HTTP port.
+    pub fn configure(properties: &mut Properties) -> Self {
+        let logins = acls::guard(properties).parse().expect("an address");
+        let http = SocketAddr::from((Ipv4Addr::LOCALHOST, free_port()));
+        properties.set("http.listener", &http.to_string());
+        Self { open: properties.address(), logins, http }
+    }
+
+    /// Creates a user.
+    pub fn add_user(&self, user: &str, password: &str) {
+        acls::operator(&self.open.to_string(), &["user", "create", user, "--password", password]);
+    }
+
+    /// Creates a topic with ten partitions, on which this user may do everything. Returns its id.
+    pub fn add_topic(&self, name: &str, user: &str) -> Uuid {
+        let forever = CreatableTopicConfig::default()
+            .with_name(text("retention.ms"))
+            .with_value(Some(text("-1")));
+        let topic = CreatableTopic::default()
+            .with_name(TopicName(text(name)))
+            .with_num_partitions(10)
+            .with_replication_factor(1)
+            .with_configs(vec![forever]);
+        let create = CreateTopicsRequest::default().with_topics(vec![topic]);
+        let created = RawClient::connect(self.open).call(7, &create.with_timeout_ms(60_000));
+        assert_eq!(created.topics[0].error_code, 0, "{created:?}");
+        self.allow(user, ALL, TOPIC, LITERAL, name);
+        created.topics[0].topic_id
+    }
+
+    /// Gives the hostile tenant its permissions, and the topics `t0` to `t9`. Returns their ids.
+    pub(super) fn furnish(&self) -> Vec<Uuid> {
+        for resource in [TOPIC, GROUP, TRANSACTIONAL_ID] {
+            self.allow(USER, ALL, resource, PREFIXED, "t");
+        }
+        self.allow(USER, DESCRIBE, CLUSTER, LITERAL, "kafka-cluster");
+        let topics = (0..10).map(|number| self.add_topic(&format!("t{number}"), USER)).collect();
+        self.fill_first_topic();
+        self.await_coordinators();
+        topics
+    }
+
+    fn allow(&self, user: &str, operation: i8, resource: i8, pattern: i8, name: &str) {
+        let entry = AclCreation::default()
+            .with_resource_type(resource)
+            .with_resource_name(text(name))
+            .with_resource_pattern_type(pattern)
+            .with_principal(text(&format!("User:{user}")))
+            .with_host(text("*"))
+            .with_operation(operation)
+            .with_permission_type(ALLOW);
+        let create = CreateAclsRequest::default().with_creations(vec![entry]);
+        let created = RawClient::connect(self.open).call(2, &create);
+        assert_eq!(created.results[0].error_code, 0, "{created:?}");
+    }
+
+    /// Writes 4 MB to `t0`, so that fetches and the console's pages have large responses.
+    fn fill_first_topic(&self) {
+        let mut batch = BatchBuilder::new(BatchOptions::default());
+        let value = vec![b'x'; 5000];
+        for _ in 0..100 {
+            batch.append(TimestampMs(wait::wall_ms()), None, Some(value.as_slice()), &[]);
+        }
+        let batch = batch.build(Offset::ZERO).expect("a batch").into_bytes();
+        let mut request = one_record("t0", 30_000);
+        request.topic_data[0].partition_data[0].records = Some(batch);
+        let mut client = RawClient::connect(self.open);
+        for _ in 0..8 {
+            let write = || {
+                let response = client.call(9, &request);
+                (response.responses[0].partition_responses[0].error_code == 0).then_some(())
+            };
+            wait::until("a write", LIMIT, write).expect("the topic takes records");
+        }
+    }
+
+    /// Makes the broker create the topics of the group and transaction coordinators.
+    fn await_coordinators(&self) {
+        let mut client = RawClient::connect(self.open);
+        for key_type in [0, 1] {
+            let find = FindCoordinatorRequest::default().with_key(text("t0"));
+            let find = find.with_key_type(key_type);
+            let found = || (client.call(1, &find).error_code == 0).then_some(());
+            wait::until("a coordinator", LIMIT, found).expect("the coordinator exists");
+        }
+    }
+}

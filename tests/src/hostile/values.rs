@@ -1,0 +1,62 @@
+//! The values in a crowd. They are chosen by the names of the fields, so that a request passes validation and reaches the real work.
+
+use protocol::ApiKey;
+use uuid::Uuid;
+
+/// The place of a value.
+#[derive(Clone, Copy)]
+pub(super) struct Place<'a> {
+    pub(super) api: ApiKey,
+    /// The number of the request. Each request has its own group, member and transactional id, and never returns to them.
+    pub(super) serial: usize,
+    /// The ids of the topics `t0`, `t1` and so on.
+    pub(super) topics: &'a [Uuid],
+    /// The position in the innermost list.
+    pub(super) index: usize,
+}
+
+/// Returns a number, a flag or an id of `len` bytes.
+pub(super) fn number(name: &str, len: usize, place: Place<'_>) -> i128 {
+    if len == size_of::<Uuid>() {
+        return id(place).cast_signed();
+    }
+    match name {
+        "index" | "partition" | "partition_index" => place.index as i128,
+        "acks" | "validate_only" | "num_partitions" | "replication_factor" | "action" => 1,
+        // This is the code of a topic.
+        "resource_type" => 2,
+        "timeout_ms" | "max_records" | "batch_size" | "response_partition_limit" => 1000,
+        "session_timeout_ms" | "rebalance_timeout_ms" | "transaction_timeout_ms" => 10_000,
+        "max_bytes" | "partition_max_bytes" => 1 << 20,
+        "replica_id" | "producer_id" | "producer_epoch" | "null" => -1,
+        "current_leader_epoch" | "last_fetched_epoch" => -1,
+        "generation_id" | "generation_id_or_member_epoch" => -1,
+        _ => 0,
+    }
+}
+
+/// Returns a string, or null. The tenant's ACLs cover the names that begin with `t`.
+pub(super) fn text(name: &str, is_nullable: bool, place: Place<'_>) -> Option<String> {
+    let Place { api, serial, index, .. } = place;
+    match (api, name) {
+        // A static member joins with its first request.
+        (ApiKey::JoinGroup, "member_id") => Some(String::new()),
+        (ApiKey::JoinGroup, "group_instance_id") => Some("static".to_owned()),
+        (ApiKey::Produce, "transactional_id") => None,
+        // Later requests need the topics.
+        (ApiKey::DeleteTopics, _) => Some(format!("t-absent-{index}")),
+        // A share group expects a UUID in base64.
+        (_, "member_id") => Some(format!("{:A>21}w", serial + index)),
+        (_, "group_id" | "transactional_id") => Some(format!("t{serial}-{index}")),
+        _ if is_nullable && !matches!(name, "name" | "process_id") => None,
+        _ => Some(format!("t{index}")),
+    }
+}
+
+fn id(place: Place<'_>) -> u128 {
+    match place.api {
+        // These have the name of the topic too.
+        ApiKey::Metadata | ApiKey::DeleteTopics => 0,
+        _ => place.topics.get(place.index).map_or(u128::MAX - place.index as u128, Uuid::as_u128),
+    }
+}

@@ -1,0 +1,68 @@
+//! An allocator that counts the memory and the allocations of all threads, except those that opt out.
+
+use std::alloc::{GlobalAlloc, Layout, System};
+use std::cell::Cell;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicIsize, AtomicUsize};
+
+static HELD: AtomicIsize = AtomicIsize::new(0);
+static PEAK: AtomicIsize = AtomicIsize::new(0);
+static ALLOCATIONS: AtomicUsize = AtomicUsize::new(0);
+
+thread_local! {
+    static IS_COUNTED: Cell<bool> = const { Cell::new(true) };
+}
+
+/// Stops counting this thread, so that a test's own requests do not count as the broker's memory.
+pub(crate) fn ignore_this_thread() {
+    IS_COUNTED.set(false);
+}
+
+/// Returns the bytes that are allocated now. Only differences are meaningful.
+pub(crate) fn held() -> isize {
+    HELD.load(Relaxed)
+}
+
+/// Returns the most bytes that were allocated since the last call.
+pub(crate) fn take_peak() -> isize {
+    PEAK.swap(held(), Relaxed)
+}
+
+/// Returns the number of allocations so far.
+pub(crate) fn allocations() -> usize {
+    ALLOCATIONS.load(Relaxed)
+}
+
+struct Counting;
+
+#[global_allocator]
+static ALLOCATOR: Counting = Counting;
+
+fn count(bytes: isize) {
+    if IS_COUNTED.get() {
+        PEAK.fetch_max(HELD.fetch_add(bytes, Relaxed) + bytes, Relaxed);
+        ALLOCATIONS.fetch_add(usize::from(bytes > 0), Relaxed);
+    }
+}
+
+#[expect(unsafe_code, reason = "an allocator's trait is unsafe to implement")]
+// SAFETY: forwards every call to the system's allocator with the same arguments, and otherwise only updates counters.
+unsafe impl GlobalAlloc for Counting {
+    unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
+        count(layout.size().cast_signed());
+        // SAFETY: forwarded; the caller upholds the contract.
+        unsafe { System.alloc(layout) }
+    }
+
+    unsafe fn dealloc(&self, memory: *mut u8, layout: Layout) {
+        count(-layout.size().cast_signed());
+        // SAFETY: forwarded; the caller upholds the contract.
+        unsafe { System.dealloc(memory, layout) }
+    }
+
+    unsafe fn realloc(&self, memory: *mut u8, layout: Layout, size: usize) -> *mut u8 {
+        count(size.cast_signed() - layout.size().cast_signed());
+        // SAFETY: forwarded; the caller upholds the contract.
+        unsafe { System.realloc(memory, layout, size) }
+    }
+}

@@ -1,0 +1,231 @@
+//! The cost of the hostile tenant, for a broker that runs in this process so that its heap can be counted.
+//!
+//! A step is an allocation. If a request with twice the items takes more than three times the steps, its work is not linear. A loop that
+//! allocates nothing takes no steps, so the processor time has a limit too.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+use std::{fs, process};
+
+use broker::process::Running;
+use config::{Sources, load};
+use sapwood_tests::hostile::{Attack, LIMITS, PASSWORD, Ports, Tenant, USER, authorization};
+use sapwood_tests::metrics::Samples;
+use sapwood_tests::process::{Properties, binary, cpu_seconds, http, wait};
+use tempfile::TempDir;
+use tokio::runtime::Runtime;
+
+use super::{PROCESS, heap};
+
+/// The value of `client.memory.max.bytes`.
+const BUDGET: isize = 64 << 20;
+/// The memory that the broker may use beyond the budget: one request may overdraw its account, and the allocator also counts buffers of
+/// connections and the offsets that groups have committed.
+const ALLOWANCE: isize = 64 << 20;
+/// The items of the request whose steps are compared with those of one twice as large.
+const HALF: usize = 10_000;
+/// The steps that the broker's periodic work may add to a measurement.
+const STEPS_NOISE: usize = 50_000;
+/// The limit for a request's processor time, in seconds. Comparing two full lists pairwise takes many times as long.
+const PROCESSOR_MAX: f64 = 2.0;
+/// The time for which a connection pushes requests, and for which its fetch waits.
+const PUSH: Duration = Duration::from_millis(1500);
+/// The time limit for the accounts to empty. Abandoned members and sessions expire after at most two minutes.
+const RELEASE_LIMIT: Duration = Duration::from_secs(180);
+/// The requests whose unread responses the system tier tries. The soak tier tries all.
+const SAMPLES: [&str; 5] =
+    ["Metadata ", "Fetch ", "ShareFetch ", "DescribeBacklogs ", "GET /topics/{topic}/download"];
+
+#[test]
+fn no_list_or_pair_of_lists_exceeds_the_budget_or_takes_quadratic_work() {
+    sweep(|sweep, attacks| {
+        for attack in attacks {
+            sweep.double(attack);
+        }
+    });
+}
+
+#[test]
+fn unread_responses_and_abandoned_state_stay_within_the_budget() {
+    sweep(|sweep, attacks| {
+        let attack = &attacks[0];
+        sweep.abandon(attack);
+        if SAMPLES.iter().any(|sample| attack.to_string().starts_with(sample)) {
+            sweep.never_read(attack, 120_000);
+        }
+    });
+}
+
+#[test]
+#[ignore = "slow: sends every list and every pair of lists at every limit"]
+fn no_request_at_its_limit_exceeds_the_budget() {
+    sweep(|sweep, attacks| {
+        for limit in LIMITS {
+            for attack in attacks {
+                sweep.call(attack, limit);
+            }
+            sweep.never_read(&attacks[0], limit);
+        }
+    });
+}
+
+/// Passes the attacks of each API and route to `act`, and then fails with a table of all offences.
+fn sweep(act: impl Fn(&mut Sweep, &[Attack])) {
+    let _alone = PROCESS.write();
+    heap::ignore_this_thread();
+    // This also raises the limit on open files.
+    binary().expect("the command line");
+    let dir = TempDir::new().expect("a directory");
+    let mut properties = Properties::alone(dir.path());
+    let ports = Ports::configure(&mut properties);
+    properties.set("client.memory.max.bytes", &BUDGET.to_string());
+    let runtime = Runtime::new().expect("a runtime");
+    let running = runtime.block_on(Box::pin(Running::start(settings(&properties))));
+    let running = running.expect("the broker starts");
+    ports.add_user(USER, PASSWORD);
+
+    let tenant = Tenant::move_in(ports);
+    let all = tenant.attacks();
+    let quiet = holdings(ports);
+    let mut sweep = Sweep { tenant, idle: heap::held(), offences: Vec::new() };
+    for attacks in &all {
+        act(&mut sweep, attacks);
+    }
+    let Sweep { tenant, mut offences, .. } = sweep;
+    drop(tenant);
+    offences.extend(unreleased(ports, &quiet));
+    runtime.block_on(Box::pin(running.stop()));
+    assert!(offences.is_empty(), "\n| attack | manner | offence |\n{}", offences.join("\n"));
+}
+
+struct Sweep {
+    tenant: Tenant,
+    /// The broker's memory before the first attack.
+    idle: isize,
+    /// The rows of the table.
+    offences: Vec<String>,
+}
+
+impl Sweep {
+    /// Checks that twice the items take about twice the steps. It tries again before it complains, since the first request may load state.
+    fn double(&mut self, attack: &Attack) {
+        let mut steps = [0; 2];
+        for _ in 0..3 {
+            steps = [HALF, 2 * HALF].map(|limit| self.call(attack, limit));
+            if steps[1] <= 3 * steps[0] + STEPS_NOISE {
+                return;
+            }
+        }
+        self.note(attack, "twice the items", &format!("{} steps after {}", steps[1], steps[0]));
+    }
+
+    /// Sends a request and reads its response. Returns the steps that the broker took.
+    fn call(&mut self, attack: &Attack, limit: usize) -> usize {
+        let request = self.tenant.encode(attack, limit);
+        let manner = format!("{limit} items");
+        let steps = heap::allocations();
+        let worked = cpu_seconds(process::id());
+        self.watch(attack, &manner, |tenant| tenant.call(attack, &request));
+        let seconds = cpu_seconds(process::id()) - worked;
+        if seconds > PROCESSOR_MAX {
+            self.note(attack, &manner, &format!("{seconds:.1} s of processor time"));
+        }
+        heap::allocations() - steps
+    }
+
+    /// Sends many requests, each for a group, member, session or transaction that the tenant never uses again.
+    fn abandon(&mut self, attack: &Attack) {
+        self.watch(attack, "abandoned", |tenant| {
+            for _ in 0..30 {
+                let request = tenant.encode(attack, 1000);
+                tenant.call(attack, &request);
+            }
+        });
+    }
+
+    /// Pushes requests on eight connections that never read, first directly and then behind a fetch that waits.
+    fn never_read(&mut self, attack: &Attack, limit: usize) {
+        let request = self.tenant.encode(attack, limit);
+        for (manner, fetch) in [("unread", Duration::ZERO), ("behind a fetch", 2 * PUSH)] {
+            self.watch(attack, &format!("{limit} items, {manner}"), |tenant| {
+                let mut pushers: Vec<_> =
+                    (0..8).map(|_| tenant.pusher(attack, request.clone(), fetch)).collect();
+                let began = wait::now();
+                while began.elapsed() < PUSH {
+                    pushers.iter_mut().for_each(|pusher| pusher.push());
+                    wait::pause(Duration::from_millis(5));
+                }
+            });
+        }
+        await_calm();
+    }
+
+    /// Checks the broker's memory during `act`. After an offence, its remains do not count against the later attacks.
+    fn watch(&mut self, attack: &Attack, manner: &str, act: impl FnOnce(&mut Tenant)) {
+        heap::take_peak();
+        let before = heap::held() - self.idle;
+        act(&mut self.tenant);
+        let peak = heap::take_peak() - self.idle;
+        if peak > BUDGET + ALLOWANCE {
+            let offence = format!("{} MiB, from {} MiB before it", peak >> 20, before >> 20);
+            self.note(attack, manner, &offence);
+            await_calm();
+            self.idle = self.idle.max(heap::held() - BUDGET);
+        }
+    }
+
+    fn note(&mut self, attack: &Attack, manner: &str, offence: &str) {
+        let row = format!("| {attack} | {manner} | {offence} |");
+        // A later panic must not hide it.
+        println!("{row}");
+        self.offences.push(row);
+    }
+}
+
+/// Waits until the broker has worked off the requests of closed connections, so that they do not count against the next attack.
+fn await_calm() {
+    let _busy_is_no_offence = wait::until("a calm broker", Duration::from_secs(30), || {
+        let before = heap::allocations();
+        wait::pause(Duration::from_millis(300));
+        (heap::allocations() - before < STEPS_NOISE / 10).then_some(())
+    });
+}
+
+/// Waits until the accounts hold no more than they do on a quiet broker. Returns a row for each holding that stays higher.
+fn unreleased(ports: Ports, quiet: &BTreeMap<String, f64>) -> Vec<String> {
+    let mut rows = Vec::new();
+    let _rows_tell = wait::until_slowly("empty accounts", RELEASE_LIMIT, || {
+        let mut held = holdings(ports);
+        // The client list remembers a client that has gone.
+        held.retain(|name, bytes| {
+            !name.contains("activity") && *bytes > quiet.get(name).copied().unwrap_or(0.0)
+        });
+        rows =
+            held.iter().map(|(name, bytes)| format!("| all | gone | {name} {bytes} |")).collect();
+        rows.is_empty().then_some(())
+    });
+    rows
+}
+
+/// Returns the bytes of each holding. On a quiet broker, they are zero except for this request itself.
+fn holdings(ports: Ports) -> BTreeMap<String, f64> {
+    let page =
+        http::request_with(ports.http, "GET", "/metrics", &format!("{}\r\n", authorization()));
+    let samples = Samples::parse(&page.expect("the metrics").body).expect("samples");
+    let held = samples.of_metric("sapwood_account_bytes");
+    let held: BTreeMap<_, _> = held.map(|(name, bytes)| (name.to_owned(), bytes)).collect();
+    assert!(!held.is_empty(), "the page has no accounts");
+    held
+}
+
+fn settings(properties: &Properties) -> config::Settings {
+    let file = fs::read_to_string(properties.write().expect("a file")).expect("the properties");
+    let sources = Sources {
+        file: None,
+        environment: Vec::new(),
+        overrides: file.lines().map(str::to_owned).collect(),
+        lenient: false,
+        data_directory: properties.log_dir(),
+    };
+    load(&sources).into_settings().expect("the settings are valid").0
+}
