@@ -34,6 +34,7 @@ suites!(
     disk,
     flames,
     groups,
+    hostile,
     pipelines,
     queues,
     search,
