@@ -33,6 +33,7 @@ mod survey;
 pub(crate) mod switching;
 mod topics;
 mod upkeep;
+pub(crate) mod upstreams;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

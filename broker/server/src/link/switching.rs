@@ -12,16 +12,15 @@ use parking_lot::Mutex;
 use protocol::batch::batches;
 use protocol::ids::TopicName;
 use protocol::link::LinkState;
-use tokio::sync::{RwLock, Semaphore};
+use tokio::sync::RwLock;
 
+use super::upstreams::Upstreams;
 use crate::logs::hosted::Key;
 
 /// The prefix of the client id under which a client's requests reach the source. It marks these clients as forwarded.
 pub(crate) const RELAY_PREFIX: &str = "sapwood-relay:";
 /// The client id of a broker that reads or writes this cluster's own group offsets for a switch. Its requests are never forwarded.
 pub(crate) const SWITCH_CLIENT_ID: &str = "sapwood-switch";
-/// The maximum number of connections to a source that a broker opens on behalf of clients.
-const UPSTREAM_CONNECTIONS_MAX: usize = 4_096;
 
 /// The link whose state determines where groups and transactions are coordinated.
 #[derive(Clone, Debug)]
@@ -31,7 +30,7 @@ pub(crate) struct Coordination {
 }
 
 /// The forwarding state of a broker. All of it is soft state.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Switching {
     /// A request that a switch must not overlook takes a read lock, and only then looks at the metadata. A broker that has seen the hold
     /// and then obtained the write lock therefore has no such request in progress.
@@ -44,24 +43,10 @@ pub(crate) struct Switching {
     pub(crate) arrivals: Mutex<Arrivals>,
     /// The API versions of the source, from the most recent connection to it.
     pub(crate) source_versions: Mutex<Option<Versions>>,
-    /// One permit for each connection to the source.
-    pub(crate) upstream_permits: Arc<Semaphore>,
+    /// The connections to the source on behalf of clients.
+    pub(crate) upstreams: Upstreams,
     /// The coordination in the most recently used image. Computing it visits every linked topic.
     coordination: Mutex<(Weak<Image>, Option<Coordination>)>,
-}
-
-impl Default for Switching {
-    fn default() -> Self {
-        Self {
-            gate: Arc::default(),
-            ledgers: Mutex::default(),
-            stale_fences: Mutex::default(),
-            arrivals: Mutex::default(),
-            source_versions: Mutex::default(),
-            upstream_permits: Arc::new(Semaphore::new(UPSTREAM_CONNECTIONS_MAX)),
-            coordination: Mutex::default(),
-        }
-    }
 }
 
 impl Switching {

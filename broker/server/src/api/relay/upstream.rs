@@ -12,11 +12,11 @@ use parking_lot::Mutex;
 use protocol::StrBytes;
 use protocol::ids::NodeId;
 use protocol::versions::oldest_current;
-use tokio::sync::OwnedSemaphorePermit;
 
 use super::Relay;
 use crate::link::sources::LinkSource;
 use crate::link::switching::RELAY_PREFIX;
+use crate::link::upstreams::Lease;
 use crate::telemetry::choices::LinkTask;
 
 /// The maximum length of a client id that is passed to the source.
@@ -24,13 +24,7 @@ const CLIENT_ID_LENGTH_MAX: usize = 200;
 
 /// The open connections, by link and broker. They close with the client's connection.
 #[derive(Clone, Debug, Default)]
-pub(in crate::api) struct Upstream(Arc<Mutex<BTreeMap<(String, NodeId), Open>>>);
-
-#[derive(Debug)]
-struct Open {
-    connection: Connection,
-    _permit: OwnedSemaphorePermit,
-}
+pub(in crate::api) struct Upstream(Arc<Mutex<BTreeMap<(String, NodeId), Lease>>>);
 
 /// The reason why a forwarded request has no response.
 #[derive(Debug)]
@@ -78,14 +72,13 @@ impl Relay {
         wait: Duration,
     ) -> Result<R::Response, Failure> {
         let key = (source.spec.name.clone(), node);
-        let known = self.upstream.0.lock().get(&key).map(|open| open.connection.clone());
-        let connection = match known.filter(|connection| !connection.is_spent()) {
+        let known = self.upstream.0.lock().get(&key).and_then(Lease::connection);
+        let connection = match known {
             Some(connection) => connection,
             None => {
-                self.upstream.0.lock().retain(|_, open| !open.connection.is_spent());
-                let open = Box::pin(self.connect(source, node)).await?;
-                let connection = open.connection.clone();
-                self.upstream.0.lock().insert(key, open);
+                self.upstream.0.lock().retain(|_, lease| lease.connection().is_some());
+                let (lease, connection) = Box::pin(self.connect(source, node)).await?;
+                self.upstream.0.lock().insert(key, lease);
                 connection
             }
         };
@@ -109,14 +102,19 @@ impl Relay {
         }
     }
 
-    async fn connect(&self, source: &LinkSource, node: NodeId) -> Result<Open, Failure> {
+    async fn connect(
+        &self,
+        source: &LinkSource,
+        node: NodeId,
+    ) -> Result<(Lease, Arc<Connection>), Failure> {
         let unavailable = |why: &str| Failure::Unavailable(why.to_owned());
         let (switching, view) = (&self.broker.links.switching, source.cluster.view());
         self.broker.check_source(source, &view).map_err(Failure::Unavailable)?;
         let target = view.brokers.get(&node).ok_or_else(|| unavailable("its broker is down"))?;
-        let permit = Arc::clone(&switching.upstream_permits).try_acquire_owned();
-        let permit =
-            permit.map_err(|_| unavailable("this broker has too many connections to it"))?;
+        let account = self.with_call(|call| call.peer.account(call.broker));
+        let lease = switching.upstreams.lease(&account);
+        let lease =
+            lease.ok_or_else(|| unavailable("this client has too many connections to it"))?;
         let client_id = self.head.client_id.as_deref().unwrap_or_default();
         let client_id: String = client_id.chars().take(CLIENT_ID_LENGTH_MAX).collect();
         let client_id = StrBytes::from_string(format!("{RELAY_PREFIX}{client_id}"));
@@ -125,6 +123,8 @@ impl Relay {
         let connection =
             Connection::connect(&*cluster.platform.connector, &target.address, &options).await?;
         *switching.source_versions.lock() = Some(connection.versions().clone());
-        Ok(Open { connection, _permit: permit })
+        let connection = Arc::new(connection);
+        lease.fill(&connection);
+        Ok((lease, connection))
     }
 }

@@ -1,10 +1,13 @@
-//! Forwarded records, while the source or the controllers are unavailable.
+//! Forwarded records, while the source or the controllers are unavailable, or the connections to the source run out.
+
+use std::net::SocketAddr;
 
 use protocol::ErrorCode;
 use protocol::batch::{BatchBuilder, BatchOptions};
 use protocol::ids::{Offset, ProducerEpoch, ProducerId, Sequence, TimestampMs};
 use protocol::messages::ProduceRequest;
-use sapwood_tests::process::{Cluster, Sapwood, signal, wait};
+use sapwood_tests::metrics::Samples;
+use sapwood_tests::process::{Cluster, Sapwood, free_port, signal, wait};
 use sapwood_tests::raw_client::{RawClient, one_record};
 use sapwood_tests::raw_producer::write;
 
@@ -63,4 +66,41 @@ async fn a_broker_that_may_be_fenced_forwards_nothing() {
     cluster.controllers.iter().for_each(|controller| signal::thaw(controller.pid()));
     link.here.write([link.record(1)]).await.expect("forwarding works again");
     assert_eq!(link.values(&link.source).await, [-1, 0, 1]);
+}
+
+/// Opens connections that each forward one record and then stay idle. The oldest one must still work afterwards.
+async fn write_on_idle_connections(link: &Joined, count: usize) -> Vec<RawClient> {
+    link.here.write([link.record(-1)]).await.expect("forwarding works");
+    let record = one_record("orders", 30_000).with_acks(1);
+    let connect = |_| {
+        let mut client = RawClient::connect(link.brokers[1].address());
+        assert_eq!(write(&mut client, VERSION, &record), ErrorCode::None);
+        client
+    };
+    let mut clients: Vec<_> = (0..count).map(connect).collect();
+    assert_eq!(write(&mut clients[0], VERSION, &record), ErrorCode::None);
+    clients
+}
+
+#[tokio::test]
+async fn a_tenant_pays_for_its_connections_to_the_source_and_its_idle_ones_yield() {
+    const BUDGET: usize = 16 << 20;
+    let http = SocketAddr::from(([127, 0, 0, 1], free_port()));
+    let here = Sapwood::start_with(|properties| {
+        properties
+            .set("http.listener", &http.to_string())
+            .set("client.memory.max.bytes", &BUDGET.to_string());
+    });
+    let link = Joined::of(Sapwood::start().expect("a source"), here.expect("a broker"), 1).await;
+    let _clients = write_on_idle_connections(&link, 200).await;
+    let samples = Samples::of(http).expect("the page");
+    let held = samples.get("sapwood_account_bytes{holding=\"sessions\"}").expect("the metric");
+    assert!((BUDGET / 16..BUDGET / 2).contains(&(held as usize)), "{held}");
+}
+
+/// Regression: idle connections kept all 4,096 connections to the source, and later writes timed out.
+#[tokio::test]
+#[ignore = "slow: opens 4,200 connections"]
+async fn idle_connections_do_not_stop_forwarded_writes() {
+    write_on_idle_connections(&Joined::start().await, 4_200).await;
 }
