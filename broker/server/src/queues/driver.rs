@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use engine::share::{Cause, GivenUp, Reply, Request, Tally, Window};
 use protocol::messages::share_state::StateChange;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, sleep, timeout_at};
 use tracing::warn;
 
 use super::partition::{SharePartition, State};
@@ -18,13 +18,13 @@ use crate::telemetry::choices::{AbandonReason, Acknowledgement};
 const REVIEW_INTERVAL: Duration = Duration::from_secs(30);
 /// The interval at which a window looks again at a wall clock that it cannot trust, or at a memory budget that is used up.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// The interval at which a share-partition that is not loaded yet checks that a fetch still waits for it.
+const LOAD_PATIENCE: Duration = Duration::from_secs(15);
 
 /// Closes its share-partition when it is dropped.
 struct Driver {
     broker: Arc<Broker>,
     share: Arc<SharePartition>,
-    /// The size of the window, as the broker's budget knows it.
-    size: usize,
 }
 
 impl Drop for Driver {
@@ -34,17 +34,29 @@ impl Drop for Driver {
             .into_iter()
             .for_each(|tally| self.report(&tally));
         self.broker.shares.close(&self.share);
-        self.broker.shares.resize(self.size, 0);
     }
 }
 
 pub(super) async fn run(broker: Arc<Broker>, share: Arc<SharePartition>) {
-    let mut driver = Driver { broker: Arc::clone(&broker), share: Arc::clone(&share), size: 0 };
+    let driver = Driver { broker: Arc::clone(&broker), share: Arc::clone(&share) };
     tokio::select! {
         biased;
         () = store(&broker, &share) => {}
         () = dead_letters::run(&broker, &share) => {}
         () = driver.keep_time() => {}
+        () = await_abandonment(&share) => {}
+    }
+}
+
+/// Returns once no fetch waits for a window that cannot be loaded, such as that of a group that does not exist. The next fetch tries again.
+async fn await_abandonment(share: &SharePartition) {
+    loop {
+        sleep(LOAD_PATIENCE).await;
+        match share.with(|state| state.window.is_none().then(|| state.is_awaited())) {
+            Some(true) => {}
+            Some(false) => return,
+            None => return std::future::pending().await,
+        }
     }
 }
 
@@ -91,7 +103,7 @@ async fn store(broker: &Arc<Broker>, share: &SharePartition) {
 
 impl Driver {
     /// Follows the clock and the metadata, until the share-partition is no longer needed here.
-    async fn keep_time(&mut self) {
+    async fn keep_time(&self) {
         let broker = Arc::clone(&self.broker);
         let share = Arc::clone(&self.share);
         let mut images = broker.controller.subscribe();
@@ -128,17 +140,16 @@ impl Driver {
     }
 
     /// Ends the locks and delays that are over, and returns the time of the next one.
-    fn pass_time(&mut self) -> Option<Instant> {
+    fn pass_time(&self) -> Option<Instant> {
         let clock = self.broker.platform.clock;
         let date = self.broker.peers.trusted_date();
         let now = clock.instant();
-        let (tally, size, wake_at) = self.share.with_window(|window| {
+        let (tally, wake_at) = self.share.with_window(|window| {
             window.pass_time(now, date);
-            (window.take_tally(), window.size(), window.wake_at(now, self.broker.date()))
+            (window.take_tally(), window.wake_at(now, self.broker.date()))
         })?;
         self.report(&tally);
-        let is_crowded = self.broker.shares.resize(std::mem::replace(&mut self.size, size), size);
-        self.share.with_window(|window| window.set_crowded(is_crowded));
+        let is_crowded = self.share.charge_window();
         let wake_at =
             if is_crowded || date.is_none() { Some(now.after(POLL_INTERVAL)) } else { wake_at };
         wake_at.map(|at| clock.deadline(at))

@@ -22,7 +22,7 @@ use crate::coordinators::share_calls;
 const BACKOFF_MIN: Duration = Duration::from_millis(100);
 const BACKOFF_MAX: Duration = Duration::from_secs(10);
 
-/// Loads the window, however long that takes, and returns the state epoch.
+/// Loads the window, for as long as the driver runs, and returns the state epoch.
 pub(super) async fn load(broker: &Arc<Broker>, share: &SharePartition) -> i32 {
     let mut changed = share.changed.subscribe();
     let mut backoff = BACKOFF_MIN;

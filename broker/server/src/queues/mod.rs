@@ -16,7 +16,6 @@ mod tasks;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 
 use engine::metadata::{Image, TopicRef};
 use engine::share::Key;
@@ -27,12 +26,9 @@ use protocol::ids::LeaderEpoch;
 use tokio::sync::Notify;
 
 use self::partition::{Attachment, SharePartition};
-use self::sessions::Sessions;
+use self::sessions::{Session, Sessions};
 pub(crate) use self::tasks::start;
 use crate::Broker;
-
-/// The number of ranges and waiting records that all windows together may track, which take about 300 MB.
-const SIZE_MAX: usize = 2_000_000;
 
 /// The part of a broker that delivers records to share groups.
 #[derive(Debug, Default)]
@@ -42,8 +38,6 @@ pub(crate) struct Shares {
     /// The share-partitions that have no task yet.
     new: Mutex<Vec<Arc<SharePartition>>>,
     created: Notify,
-    /// The sum of the sizes of all windows.
-    size: AtomicUsize,
 }
 
 impl Shares {
@@ -66,18 +60,14 @@ impl Shares {
     pub(crate) fn groups(&self) -> Vec<Arc<str>> {
         self.partitions.lock().keys().map(|key| Arc::clone(&key.group)).collect()
     }
-
-    /// Notes the new size of a window. Returns whether it must stop growing: the budget is used up, and it has more than its share.
-    pub(crate) fn resize(&self, old: usize, new: usize) -> bool {
-        self.size.fetch_add(new, Ordering::Relaxed);
-        self.size.fetch_sub(old, Ordering::Relaxed) - old > SIZE_MAX
-            && new > SIZE_MAX / self.partitions.lock().len().max(1)
-    }
 }
 
 impl Broker {
-    /// Attaches a session to a share-partition whose partition this broker leads.
-    pub(crate) fn attach(&self, key: Key, holder: &Arc<str>) -> Result<Attachment, ErrorCode> {
+    /// Attaches a session to a share-partition whose partition this broker leads. The session's tenant pays for a new one. If it
+    /// cannot, the error is one that clients retry.
+    pub(crate) fn attach(&self, key: Key, session: &Session) -> Result<Attachment, ErrorCode> {
+        let holder = &session.holder;
+        let account = session.account();
         let topics = self.partitions.registry.topics();
         let hosted = self.partitions.find(&topics, TopicRef::Id(key.topic), key.partition)?;
         let epoch = hosted.lock_briefly()?.leader()?.epoch();
@@ -88,7 +78,8 @@ impl Broker {
         if let Some(attachment) = all.get(&key).and_then(|known| known.attach(holder)) {
             return Ok(attachment);
         }
-        let share = SharePartition::new(self, key.clone(), hosted, epoch);
+        let share = SharePartition::new(self, key.clone(), hosted, epoch, &account)
+            .ok_or(ErrorCode::ReplicaNotAvailable)?;
         let attachment = share.attach(holder).expect("it is new");
         all.insert(key, Arc::clone(&share));
         self.shares.new.lock().push(share);

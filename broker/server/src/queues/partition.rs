@@ -7,7 +7,7 @@
 //! **Turns.** Fetches queue up, and only the first one reads. So no member starves, and a new record wakes one fetch instead of all.
 
 use std::collections::VecDeque;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use std::task::Wake;
 
 use config::GroupSettings;
@@ -23,7 +23,20 @@ use tokio::sync::Notify;
 
 use crate::Broker;
 use crate::logs::hosted::HostedPartition;
+use crate::scheduling::{Account, Charge};
 use crate::telemetry::QueueMetrics;
+use crate::telemetry::choices::Holding;
+
+/// The memory of a share-partition without its task and its window. It lasts until the last session has let go of it.
+const OWN_BYTES: usize = 2 << 10;
+/// The memory of its task and of an empty window.
+const TASK_BYTES: usize = 8 << 10;
+/// The memory of a range or a waiting record in a window.
+const TRACKED_BYTES: usize = 150;
+/// The number of those that a window may always track, so that its group advances however short its tenant is.
+const TRACKED_MIN: usize = 64;
+
+type LazyMetrics = LazyLock<Arc<QueueMetrics>, Box<dyn FnOnce() -> Arc<QueueMetrics> + Send>>;
 
 /// Wakes a fetch.
 #[derive(Debug, Default)]
@@ -41,7 +54,8 @@ pub(crate) struct SharePartition {
     pub(crate) key: Key,
     pub(crate) hosted: Arc<HostedPartition>,
     pub(crate) epoch: LeaderEpoch,
-    pub(crate) metrics: Arc<QueueMetrics>,
+    /// Registered when the window is loaded, so that a group that does not exist leaves no metrics behind.
+    pub(crate) metrics: LazyMetrics,
     /// Seeds the hashes of keys, so that a producer cannot make two keys wait for each other.
     pub(crate) seed: u128,
     state: Mutex<State>,
@@ -71,6 +85,8 @@ pub(crate) struct State {
     queue: VecDeque<Arc<Bell>>,
     /// The offset at which the next fetch should read, as the first one in the queue was last told.
     wanted: Option<i64>,
+    /// The tenant whose session has created the share-partition pays for it.
+    charge: Charge,
 }
 
 impl State {
@@ -135,6 +151,11 @@ impl State {
         }
     }
 
+    /// Returns whether a fetch is in the queue.
+    pub(super) fn is_awaited(&self) -> bool {
+        !self.queue.is_empty()
+    }
+
     fn wanted_offset(&self) -> Option<i64> {
         self.window.as_ref().filter(|_| self.state_failure.is_none())?.wanted()
     }
@@ -160,13 +181,20 @@ fn rules(settings: &GroupSettings, image: &Image) -> QueueSettings {
     }
 }
 
+fn own_bytes(key: &Key) -> usize {
+    OWN_BYTES + 2 * key.group.len()
+}
+
 impl SharePartition {
+    /// Returns `None` if the tenant cannot keep another one.
     pub(super) fn new(
         broker: &Broker,
         key: Key,
         hosted: &Arc<HostedPartition>,
         epoch: LeaderEpoch,
-    ) -> Arc<Self> {
+        account: &Account,
+    ) -> Option<Arc<Self>> {
+        let charge = account.try_keep(Holding::Windows, own_bytes(&key) + TASK_BYTES)?;
         let image = broker.image();
         let settings = broker.resolve_group(&image, &key.group);
         let state = State {
@@ -182,9 +210,13 @@ impl SharePartition {
             is_closed: false,
             queue: VecDeque::new(),
             wanted: None,
+            charge,
         };
-        Arc::new(Self {
-            metrics: broker.metrics.of_queue(&key.group, &hosted.id.topic),
+        let metrics = Arc::clone(&broker.metrics);
+        let group = Arc::clone(&key.group);
+        let topic = hosted.id.topic.clone();
+        Some(Arc::new(Self {
+            metrics: LazyMetrics::new(Box::new(move || metrics.of_queue(&group, &topic))),
             key,
             hosted: Arc::clone(hosted),
             epoch,
@@ -192,6 +224,18 @@ impl SharePartition {
             state: Mutex::new(state),
             changed: watch::Sender::new(()),
             progress: watch::Sender::new((0, false)),
+        }))
+    }
+
+    /// Charges the window at its current size, and stops its growth while its tenant cannot keep more. Returns whether it is stopped.
+    pub(super) fn charge_window(&self) -> bool {
+        self.with(|state| {
+            let Some(window) = &mut state.window else { return false };
+            let size = window.size();
+            state.charge.resize(own_bytes(&self.key) + TASK_BYTES + size * TRACKED_BYTES);
+            let is_crowded = size > TRACKED_MIN && !state.charge.account().can_keep(0);
+            window.set_crowded(is_crowded);
+            is_crowded
         })
     }
 
@@ -264,6 +308,7 @@ impl SharePartition {
     pub(super) fn close(&self) {
         let mut state = self.state.lock();
         (state.is_closed, state.window) = (true, None);
+        state.charge.resize(own_bytes(&self.key));
         self.progress.send_modify(|(_, is_closed)| *is_closed = true);
         self.changed.send_replace(());
         state.queue.drain(..).for_each(Wake::wake);
@@ -271,6 +316,7 @@ impl SharePartition {
 
     /// Stores a window that was loaded, unless the share-partition has been closed.
     pub(crate) fn open(&self, load: impl FnOnce(QueueSettings) -> Window) {
+        LazyLock::force(&self.metrics);
         self.with(|state| state.window = (!state.is_closed).then(|| load(state.rules.clone())));
     }
 

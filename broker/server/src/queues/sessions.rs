@@ -10,6 +10,13 @@ use protocol::ErrorCode;
 use protocol::ids::{PartitionIndex, TopicId};
 
 use super::partition::Attachment;
+use crate::scheduling::{Account, Charge};
+use crate::telemetry::choices::Holding;
+
+/// The memory of a session without its group id and its partitions.
+const SESSION_BYTES: usize = 1 << 10;
+/// The memory of a partition in a session, with its attachment.
+const SUBSCRIPTION_BYTES: usize = 192;
 
 /// The principal, the group and the member. So no user can disturb the session of another.
 pub(crate) type SessionKey = [Arc<str>; 3];
@@ -35,13 +42,14 @@ pub(crate) struct Session {
 }
 
 /// The part of a session that changes.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct SessionState {
     /// The epoch of the last request.
     epoch: i32,
     /// The number of fetches so far, which decides the partition that the next one reads first.
     pub(crate) fetches: usize,
     pub(crate) partitions: BTreeMap<Place, Subscription>,
+    charge: Charge,
 }
 
 /// A partition of a session.
@@ -66,6 +74,22 @@ impl Session {
     pub(crate) fn group(&self) -> &Arc<str> {
         &self.key[1]
     }
+
+    /// Returns the account that pays for it, and for the share-partitions that it creates.
+    pub(crate) fn account(&self) -> Account {
+        self.state.lock().charge.account().clone()
+    }
+
+    /// Charges its partitions. Returns `false` if its tenant cannot keep them, and the session must end.
+    pub(crate) fn charge_partitions(&self) -> bool {
+        let mut state = self.state.lock();
+        let bytes = own_bytes(&self.key) + state.partitions.len() * SUBSCRIPTION_BYTES;
+        state.charge.try_resize(bytes)
+    }
+}
+
+fn own_bytes(key: &SessionKey) -> usize {
+    SESSION_BYTES + key[1].len()
 }
 
 impl Sessions {
@@ -74,14 +98,18 @@ impl Sessions {
     }
 
     /// Opens a session, which replaces the member's earlier one. At the limit, a principal that has more than half of all sessions gives
-    /// one up to another principal.
+    /// one up to another principal. Fails if there is no room, or if the tenant cannot keep the session.
     pub(crate) fn open(
         self: &Arc<Self>,
         key: SessionKey,
         limit: usize,
+        account: &Account,
     ) -> Result<SessionGuard, ErrorCode> {
         let mut all = self.all.lock();
         let mut replaced = all.remove(&key);
+        if replaced.is_none() && !account.can_keep(own_bytes(&key)) {
+            return Err(ErrorCode::ShareSessionLimitReached);
+        }
         if replaced.is_none() && all.len() >= limit {
             // The sessions are ordered by principal, so a majority includes the middle one.
             let middle = all.keys().nth(all.len() / 2).filter(|middle| middle[0] != key[0]);
@@ -92,11 +120,17 @@ impl Sessions {
                 middle.filter(is_majority).cloned().ok_or(ErrorCode::ShareSessionLimitReached)?;
             replaced = all.remove(&evicted);
         }
+        let charge = account.charge(Holding::Sessions, own_bytes(&key));
         let holder = format!("{}#{}", key[2], self.opened.fetch_add(1, Ordering::Relaxed)).into();
         let session = Arc::new(Session {
             key: key.clone(),
             holder,
-            state: Mutex::default(),
+            state: Mutex::new(SessionState {
+                epoch: 0,
+                fetches: 0,
+                partitions: BTreeMap::new(),
+                charge,
+            }),
             has_ended: watch::Sender::new(false),
         });
         all.insert(key, Arc::clone(&session));
@@ -125,6 +159,8 @@ impl Sessions {
         }
         drop(all);
         session.has_ended.send_replace(true);
-        session.state.lock().partitions.clear();
+        let mut state = session.state.lock();
+        state.partitions.clear();
+        state.charge.resize(own_bytes(&session.key));
     }
 }

@@ -5,6 +5,7 @@ mod admin;
 mod delivery;
 mod faults;
 mod features;
+mod memory;
 mod requests;
 
 use std::net::SocketAddr;

@@ -147,7 +147,7 @@ pub struct Window {
     next_expiry: Option<Instant>,
     /// The times and keys of records, if the settings need them.
     waiting: Option<Waiting>,
-    /// True while the windows of this broker use too much memory, and this one is among the largest.
+    /// True while the tenant that pays for this window has no memory left for it.
     is_crowded: bool,
     tally: Tally,
 }

@@ -64,10 +64,13 @@ impl Exchange {
             let full = |code| {
                 ApiError::new(
                     code,
-                    format!("The broker has reached group.share.max.share.sessions={limit}."),
+                    format!(
+                        "The broker has reached group.share.max.share.sessions={limit}, or the client its part of client.memory.max.bytes."
+                    ),
                 )
             };
-            let guard = broker.shares.sessions.open(key, limit).map_err(full)?;
+            let account = call.peer.account(&broker);
+            let guard = broker.shares.sessions.open(key, limit, &account).map_err(full)?;
             let session = Arc::clone(&guard.1);
             call.peer.share_sessions.retain(|earlier| !*earlier.1.has_ended.borrow());
             call.peer.share_sessions.push(guard);

@@ -129,7 +129,7 @@ impl Acquisition {
                     topic: place.0,
                     partition: place.1,
                 };
-                let attachment = Arc::new(self.broker.attach(key, &self.session.holder)?);
+                let attachment = Arc::new(self.broker.attach(key, &self.session)?);
                 self.session
                     .state
                     .lock()

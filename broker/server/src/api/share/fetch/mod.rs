@@ -12,6 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use engine::machine::ApiError;
 use engine::metadata::QuotaKey;
 use futures::FutureExt;
 use protocol::ids::{PartitionIndex, TopicId};
@@ -49,33 +50,19 @@ impl Api for ShareFetchRequest {
         if let Some(why) = contradiction(&request) {
             return request.refuse(&Rejection::new(version, ErrorCode::InvalidRequest, &why));
         }
-        let mut exchange =
-            match Exchange::begin(&mut call, [&request.group_id, &request.member_id], epoch) {
-                Ok(exchange) => exchange,
-                Err(error) => {
-                    // Clients retry at once.
-                    let wait = duration(if error.code == ErrorCode::ShareSessionLimitReached {
-                        request.max_wait_ms
-                    } else {
-                        0
-                    });
-                    return request
-                        .refuse(&Rejection::new(version, error.code, &error.message))
-                        .delayed(wait);
-                }
-            };
+        let ids = [&request.group_id, &request.member_id];
+        let mut exchange = match Exchange::begin(&mut call, ids, epoch) {
+            Ok(exchange) => exchange,
+            Err(error) => return refusal(request, version, &error),
+        };
         exchange.acknowledge(&request.topics, request.is_renew_ack);
         let (stored_by, lock) = (exchange.deadline(), exchange.lock_duration());
-        let is_too_large = epoch != CLOSE && !subscribe(&exchange, &request);
-        if epoch == CLOSE || is_too_large {
+        let subscribed = if epoch == CLOSE { Ok(()) } else { subscribe(&exchange, &request) };
+        if epoch == CLOSE || subscribed.is_err() {
             call.broker.shares.sessions.end(&exchange.session);
         }
-        if is_too_large {
-            return request.refuse(&Rejection::new(
-                version,
-                ErrorCode::InvalidRequest,
-                &"Too many partitions do not exist.",
-            ));
+        if let Err(error) = subscribed {
+            return refusal(request, version, &error);
         }
         let (meter, activity) = (Meter::of(&call), call.peer.activity());
         let acquisition = Acquisition::new(&call, &request, &mut exchange, meter.clone());
@@ -96,6 +83,17 @@ impl Api for ShareFetchRequest {
     }
 }
 
+/// Refuses a request. One that finds no room is delayed, because clients retry at once.
+fn refusal(
+    request: ShareFetchRequest,
+    version: i16,
+    error: &ApiError,
+) -> Stage<ShareFetchResponse> {
+    let lacks_room = error.code == ErrorCode::ShareSessionLimitReached;
+    let wait = duration(if lacks_room { request.max_wait_ms } else { 0 });
+    request.refuse(&Rejection::new(version, error.code, &error.message)).delayed(wait)
+}
+
 /// Returns the reason why a request makes no sense.
 fn contradiction(request: &ShareFetchRequest) -> Option<&'static str> {
     let mut partitions = request.topics.iter().flat_map(|topic| &topic.partitions);
@@ -114,8 +112,20 @@ fn contradiction(request: &ShareFetchRequest) -> Option<&'static str> {
     })
 }
 
+/// Changes the partitions of the session, and charges them. After an error, the session must end.
+fn subscribe(exchange: &Exchange, request: &ShareFetchRequest) -> Result<(), ApiError> {
+    if !change_partitions(exchange, request) {
+        return Err(ApiError::new(ErrorCode::InvalidRequest, "Too many partitions do not exist."));
+    }
+    if !exchange.session.charge_partitions() {
+        let why = "The client has used up its part of client.memory.max.bytes.";
+        return Err(ApiError::new(ErrorCode::ShareSessionLimitReached, why));
+    }
+    Ok(())
+}
+
 /// Adds the named partitions to the session, and stops fetching the forgotten ones. Returns `false` if too many do not exist.
-fn subscribe(exchange: &Exchange, request: &ShareFetchRequest) -> bool {
+fn change_partitions(exchange: &Exchange, request: &ShareFetchRequest) -> bool {
     let partitions = &mut exchange.session.state.lock().partitions;
     for topic in &request.topics {
         for index in topic.partitions.iter().map(|it| PartitionIndex(it.partition_index)) {
