@@ -1,7 +1,7 @@
 //! The activity of clients: who writes and reads how much, who is throttled, and who gets errors.
 //!
-//! Clients invent their own names, so every table here has a limit. Whatever exceeds it is counted under a shared entry. A connection
-//! keeps its entry, so a request costs no lookup.
+//! Clients invent their own names, so each entry is charged to its tenant. The clients that a tenant has no room for share one entry,
+//! and hide no other tenant's. A connection keeps its entry, so a request costs no lookup.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};
@@ -15,13 +15,14 @@ use protocol::extension::{ClientActivity, ClientError, ClientName, TopicActivity
 use protocol::ids::{TopicId, TopicName};
 use protocol::{ApiKey, ErrorCode};
 
+use super::allowance;
 use super::usage::{Pauses, RecentRate};
+use crate::scheduling::{Account, Charge, Tenant};
+use crate::telemetry::choices::Holding;
 
-/// The maximum number of entries.
-const CLIENTS_MAX: usize = 4_096;
-/// The maximum number of entries for one address, so that one client cannot hide all others.
-const CLIENTS_PER_ADDRESS_MAX: usize = 256;
-/// The maximum number of topics in an entry.
+/// The memory of an entry with a dozen topics.
+const ENTRY_BYTES: usize = 2 << 10;
+/// The maximum number of topics in an entry. Each write searches them.
 const TOPICS_MAX: usize = 64;
 /// The length after which a name is cut off, in bytes.
 const NAME_BYTES_MAX: usize = 128;
@@ -37,7 +38,6 @@ pub(crate) struct Clients(Mutex<Table>);
 #[derive(Debug, Default)]
 struct Table {
     by_address: BTreeMap<IpAddr, BTreeMap<Name, Arc<Activity>>>,
-    len: usize,
     swept_at: Option<Instant>,
 }
 
@@ -45,12 +45,13 @@ struct Table {
 type Name = [Box<str>; 3];
 
 /// The activity of all connections with the same address and name.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Activity {
     pub(crate) name: Arc<ClientName>,
     connections: AtomicI32,
     is_follower: AtomicBool,
     counts: Mutex<Counts>,
+    charge: Charge,
 }
 
 #[derive(Debug, Default)]
@@ -93,6 +94,7 @@ impl Clients {
     /// Returns the entry for a connection.
     pub(crate) fn track(
         &self,
+        account: &Account,
         address: IpAddr,
         [principal, client_id, software]: [&str; 3],
         now: Instant,
@@ -104,28 +106,19 @@ impl Clients {
         let mut key = (address.to_canonical(), name([principal, client_id, software]));
         table.sweep(now);
         let known = table.by_address.get(&key.0);
-        if known.is_none_or(|known| !known.contains_key(&key.1)) {
-            if table.len >= CLIENTS_MAX {
-                key = (Ipv4Addr::UNSPECIFIED.into(), name([OTHERS; 3]));
-            } else if known.is_some_and(|known| known.len() >= CLIENTS_PER_ADDRESS_MAX) {
-                key.1 = name([principal, OTHERS, OTHERS]);
+        let is_new = known.is_none_or(|known| !known.contains_key(&key.1));
+        if is_new && !allowance::covers(account, ENTRY_BYTES) {
+            key.1 = name([principal, OTHERS, OTHERS]);
+            if matches!(account.tenant(), Tenant::Principal(_)) {
+                key.0 = Ipv4Addr::UNSPECIFIED.into();
             }
         }
-        let Table { by_address, len, .. } = &mut *table;
-        let activity =
-            by_address.entry(key.0).or_default().entry(key.1).or_insert_with_key(|name| {
-                *len += 1;
-                let [principal, client_id, _] = name.clone().map(String::from);
-                Arc::new(Activity {
-                    name: Arc::new(ClientName { address: key.0.to_string(), principal, client_id }),
-                    counts: Mutex::new(Counts {
-                        since: now,
-                        last_request: now,
-                        ..Counts::default()
-                    }),
-                    ..Activity::default()
-                })
-            });
+        let named = table.by_address.entry(key.0).or_default();
+        let activity = named.entry(key.1).or_insert_with_key(|name| {
+            let [principal, client_id, _] = name.clone().map(String::from);
+            let name = ClientName { address: key.0.to_string(), principal, client_id };
+            Arc::new(Activity::new(name, account, now))
+        });
         activity.connections.fetch_add(1, Ordering::Relaxed);
         ActivityGuard { activity: Arc::clone(activity), client_id: client_id.into() }
     }
@@ -169,18 +162,17 @@ impl Clients {
 }
 
 impl Table {
-    /// Drops the clients that have left, at most once per second. While room is scarce, they are dropped as soon as they have no rate.
+    /// Drops the clients that have left, at most once per second. While their tenant is short of room, they are dropped as soon
+    /// as they have no rate.
     fn sweep(&mut self, now: Instant) {
         if self.swept_at.is_some_and(|at| now.since(at) < Duration::from_secs(1)) {
             return;
         }
-        let is_crowded = self.len > CLIENTS_MAX / 2;
         self.by_address.retain(|_, named| {
-            let is_crowded = is_crowded || named.len() > CLIENTS_PER_ADDRESS_MAX / 2;
             named.retain(|_, it| {
                 let mut counts = it.counts.lock();
                 counts.just_written.clear();
-                let is_recent = if is_crowded {
+                let is_recent = if allowance::is_scarce(it.account()) {
                     !counts.requests.is_idle(now)
                 } else {
                     now.since(counts.last_request) < KEPT_FOR
@@ -189,7 +181,7 @@ impl Table {
             });
             !named.is_empty()
         });
-        (self.len, self.swept_at) = (self.by_address.values().map(BTreeMap::len).sum(), Some(now));
+        self.swept_at = Some(now);
     }
 }
 
@@ -201,6 +193,21 @@ impl Counts {
 }
 
 impl Activity {
+    fn new(name: ClientName, account: &Account, now: Instant) -> Self {
+        Self {
+            name: Arc::new(name),
+            connections: AtomicI32::new(0),
+            is_follower: AtomicBool::new(false),
+            counts: Mutex::new(Counts { since: now, last_request: now, ..Counts::default() }),
+            charge: account.charge(Holding::Activity, ENTRY_BYTES),
+        }
+    }
+
+    /// Returns the account that pays for the entry.
+    pub(super) fn account(&self) -> &Account {
+        self.charge.account()
+    }
+
     pub(crate) fn note_request(&self, now: Instant) {
         let mut counts = self.counts.lock();
         counts.last_request = now;
@@ -304,10 +311,16 @@ impl Activity {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::scheduling::Accounts;
+
+    fn account(accounts: &Arc<Accounts>, principal: &str) -> Account {
+        accounts.of(&Tenant::Principal(principal.into()))
+    }
 
     #[test]
     fn each_of_many_topics_needs_the_shared_table_once_in_a_second() {
-        let activity = Activity::default();
+        let ada = account(&Accounts::new(16 << 20, Arc::default()), "User:ada");
+        let activity = Activity::new(ClientName::default(), &ada, Instant::default());
         let count_firsts = || {
             let topics = (0..1_000).map(|number| TopicId(uuid::Uuid::from_u128(number)));
             topics.filter_map(|topic| activity.note_write(topic)).count()
@@ -318,20 +331,21 @@ mod tests {
     }
 
     #[test]
-    fn invented_names_share_an_entry_and_do_not_hide_other_addresses() {
+    fn invented_names_share_an_entry_and_do_not_hide_other_tenants() {
+        let accounts = Accounts::new(16 << 20, Arc::default());
         let clients = Clients::default();
         let now = Instant::default();
-        let track = |address: u32, id: &str| {
-            clients.track(Ipv4Addr::from(address).into(), ["User:ada", id, ""], now)
+        let track = |user: &str, address: u32, id: &str| {
+            let account = account(&accounts, user);
+            clients.track(&account, Ipv4Addr::from(address).into(), [user, id, ""], now)
         };
-        let mut guards: Vec<_> =
-            (0..10_000).map(|number| track(1, &format!("{number}{}", "x".repeat(200)))).collect();
-        guards.push(track(2, "honest"));
-        let list = || clients.list(now, |_| true, |_| true);
-        assert_eq!(list().len(), CLIENTS_PER_ADDRESS_MAX + 2);
-        assert!(list().iter().any(|it| it.client_id == "honest"));
-        guards.extend((3..10_000).map(|address| track(address, "x")));
-        assert_eq!(list().len(), CLIENTS_MAX + 1);
-        assert_eq!(list().iter().map(|it| it.connections as usize).sum::<usize>(), guards.len());
+        let invent = |number: u32| track("User:eve", number % 100 + 1, &format!("{number:x<200}"));
+        let mut guards: Vec<_> = (0..10_000).map(invent).collect();
+        guards.push(track("User:ada", 1, "honest"));
+        let list = clients.list(now, |_| true, |_| true);
+        assert!((100..1_000).contains(&list.len()), "{}", list.len());
+        assert!(list.iter().any(|it| it.client_id == "honest"));
+        assert_eq!(list.iter().filter(|it| it.client_id == OTHERS).count(), 1);
+        assert_eq!(list.iter().map(|it| it.connections as usize).sum::<usize>(), guards.len());
     }
 }

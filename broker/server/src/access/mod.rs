@@ -3,6 +3,7 @@
 //! Denials and failed logins go to the audit log, if there is one, and always to the broker's log. Clients retry them many times a
 //! second, so the broker's log reports each distinct failure once a minute. Both logs have a limit per client (`LogLimit`).
 
+mod allowance;
 pub mod audit;
 pub(crate) mod audit_writer;
 pub mod auth;

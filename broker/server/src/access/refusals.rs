@@ -3,9 +3,12 @@
 //! Anyone who reaches a listener can fail to log in, under any name. Failed logins therefore have a table of their own, each address has
 //! a small share of a table, and a newcomer never displaces a refusal that continues. A user name is kept only if that user exists,
 //! because people type passwords into the wrong field.
+//!
+//! In the other tables each user has limits of its own, and so cannot hide the refusals of another. No account pays for these tables: a
+//! stranger with many addresses would take the budget from the clients that work.
 
 use std::collections::BTreeMap;
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv4Addr};
 use std::time::Duration;
 
 use engine::machine::Instant;
@@ -21,7 +24,7 @@ use super::permissions::Denial;
 use super::rhythm::RhythmMeter;
 use super::writers::is_broker;
 
-/// The maximum number of addresses in a table.
+/// The maximum number of addresses of one owner in a table.
 const ADDRESSES_MAX: usize = 512;
 /// The number of entries of one user at one address, beyond which they lose the names that the client has chosen.
 pub(crate) const NAMED_MAX: usize = 8;
@@ -108,7 +111,8 @@ pub(crate) struct FailedLogin<'a> {
 
 #[derive(Debug, Default)]
 struct Table {
-    by_address: BTreeMap<IpAddr, BTreeMap<Key, Series>>,
+    /// By owner and address. The owner is the principal, or empty if the client has not logged in.
+    by_address: BTreeMap<(String, IpAddr), BTreeMap<Key, Series>>,
     swept_at: Instant,
 }
 
@@ -184,7 +188,8 @@ impl Refusals {
 
     /// Hides the failed logins of a client that has now logged in, unless they continue.
     pub(crate) fn note_login(&self, client: &Client) {
-        if let Some(known) = self.logins.lock().by_address.get_mut(&client.address.to_canonical()) {
+        let place = (String::new(), client.address.to_canonical());
+        if let Some(known) = self.logins.lock().by_address.get_mut(&place) {
             for (key, series) in known {
                 series.has_logged_in |=
                     key.client_id == client.id && *key.principal == *client.principal;
@@ -305,11 +310,13 @@ impl Table {
     /// Counts a refusal. Returns its series, or `None` if the table is full.
     fn note(&mut self, address: IpAddr, mut key: Key, now: Instant) -> Option<&mut Series> {
         self.sweep(now);
-        let address = address.to_canonical();
-        if self.by_address.len() >= ADDRESSES_MAX && !self.by_address.contains_key(&address) {
+        let is_login = key.api == ApiKey::SaslAuthenticate as i16;
+        let owner = if is_login { String::new() } else { key.principal.clone() };
+        let place = (owner, address.to_canonical());
+        if !self.by_address.contains_key(&place) && self.addresses_of(&place.0) >= ADDRESSES_MAX {
             return None;
         }
-        let known = self.by_address.entry(address).or_default();
+        let known = self.by_address.entry(place).or_default();
         let of_user = known.keys().filter(|it| it.principal == key.principal).count();
         let is_crowded = of_user >= NAMED_MAX || known.len() >= ENTRIES_MAX - NAMED_MAX;
         if is_crowded && !known.contains_key(&key) {
@@ -323,6 +330,11 @@ impl Table {
         let series = known.entry(key).or_insert_with(|| Series::new(now));
         series.note(now);
         Some(series)
+    }
+
+    fn addresses_of(&self, owner: &str) -> usize {
+        let first = (owner.to_owned(), IpAddr::V4(Ipv4Addr::UNSPECIFIED));
+        self.by_address.range(first..).take_while(|((its, _), _)| its == owner).count()
     }
 
     /// Drops old refusals, at most once per second. While room is scarce, they are dropped as soon as their series has ended.
@@ -342,7 +354,7 @@ impl Table {
     fn list(&mut self, now: Instant) -> Vec<Refusal> {
         self.sweep(now);
         let mut all = Vec::new();
-        for (address, known) in &self.by_address {
+        for ((_, address), known) in &self.by_address {
             for (key, series) in known.iter().filter(|(_, series)| !series.is_repaired()) {
                 let Key {
                     principal,
@@ -362,5 +374,22 @@ impl Table {
             }
         }
         all
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_user_with_many_addresses_does_not_hide_the_refusals_of_another() {
+        let mut table = Table::default();
+        let mut is_noted = |principal: &str, address: u32| {
+            let key = Key { principal: principal.into(), ..Key::default() };
+            table.note(Ipv4Addr::from(address).into(), key, Instant::default()).is_some()
+        };
+        let noted = (0..1_000).filter(|address| is_noted("User:eve", *address)).count();
+        assert_eq!(noted, ADDRESSES_MAX);
+        assert!(is_noted("User:ada", 1_000));
     }
 }

@@ -1,7 +1,7 @@
 //! The writers of each topic, with the rhythm of their writes, so that the verdict notices when they stop.
 //!
-//! The list of clients soon forgets those that have left, which are the ones that matter here. Clients invent their own names, so their
-//! number has limits. The rhythm of a topic as a whole does not depend on those.
+//! The list of clients soon forgets those that have left, which are the ones that matter here. Clients invent their own names, so each
+//! writer is charged to its tenant. The rhythm of a topic as a whole does not depend on that.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,32 +14,26 @@ use parking_lot::Mutex;
 use protocol::extension::{ClientName, TopicWrites, Writer};
 use protocol::ids::TopicId;
 
-use super::audit_writer;
-use super::clients::OTHERS;
+use super::clients::{Activity, OTHERS};
 use super::rhythm::{PERIOD, RhythmMeter};
+use super::{allowance, audit_writer};
+use crate::scheduling::Charge;
+use crate::telemetry::choices::Holding;
 
-/// The maximum number of writers of all topics together.
-const WRITERS_MAX: usize = 10_000;
-/// The maximum number of writers of one topic, so that one topic cannot take the room of all others.
-const WRITERS_PER_TOPIC_MAX: usize = 4_096;
+/// The memory of a writer, with the name that it may keep alive.
+const WRITER_BYTES: usize = 512;
 /// The time for which a writer that is not steady is remembered.
 const KEPT_FOR: Duration = Duration::from_secs(600);
 
 /// The writers of the topics that this broker leads, or has led.
 #[derive(Debug, Default)]
-pub(crate) struct Writers(Mutex<Table>);
-
-#[derive(Debug, Default)]
-struct Table {
-    topics: BTreeMap<TopicId, Written>,
-    writer_count: usize,
-}
+pub(crate) struct Writers(Mutex<BTreeMap<TopicId, Written>>);
 
 /// The writes to one topic.
 #[derive(Clone, Debug)]
 struct Written {
     all: RhythmMeter,
-    writers: BTreeMap<Arc<ClientName>, RhythmMeter>,
+    writers: BTreeMap<Arc<ClientName>, (RhythmMeter, Arc<Charge>)>,
     /// The last time at which a writer found no room.
     crowded_at: Option<Instant>,
     /// The sum of its leader epochs at the last review.
@@ -50,19 +44,20 @@ struct Written {
 
 impl Writers {
     /// Records a write. One call in each second is enough.
-    pub(crate) fn note(&self, topic: TopicId, client: &Arc<ClientName>, now: Instant) {
+    pub(crate) fn note(&self, topic: TopicId, activity: &Activity, now: Instant) {
+        let client = &activity.name;
         if is_broker(client) {
             return;
         }
-        let Table { topics, writer_count } = &mut *self.0.lock();
+        let account = activity.account();
+        let mut topics = self.0.lock();
         let written = topics.entry(topic).or_insert_with(|| Written::new(now));
         written.all.note(now, PERIOD);
-        let has_room = *writer_count < WRITERS_MAX && written.writers.len() < WRITERS_PER_TOPIC_MAX;
-        if let Some(writer) = written.writers.get_mut(client) {
+        if let Some((writer, _)) = written.writers.get_mut(client) {
             writer.note(now, PERIOD);
-        } else if has_room && client.client_id != OTHERS {
-            written.writers.insert(Arc::clone(client), RhythmMeter::new(now));
-            *writer_count += 1;
+        } else if client.client_id != OTHERS && allowance::covers(account, WRITER_BYTES) {
+            let charge = Arc::new(account.charge(Holding::Activity, WRITER_BYTES));
+            written.writers.insert(Arc::clone(client), (RhythmMeter::new(now), charge));
         } else {
             written.crowded_at = Some(now);
         }
@@ -70,11 +65,9 @@ impl Writers {
 
     /// Notes the changes of leaders, and forgets deleted topics and old writers.
     pub(crate) fn review(&self, image: &Image, now: Instant) {
-        let mut table = self.0.lock();
-        table.topics.retain(|id, written| {
+        self.0.lock().retain(|id, written| {
             image.topics().by_id(*id).inspect(|topic| written.review(topic, now)).is_some()
         });
-        table.writer_count = table.topics.values().map(|it| it.writers.len()).sum();
     }
 
     /// Describes the writes to one topic, if it has any.
@@ -87,7 +80,7 @@ impl Writers {
     /// Describes the writes to each topic.
     pub(crate) fn list(&self, image: &Image, now: Instant) -> Vec<TopicWrites> {
         // Producers wait for the lock, so the names are copied without it.
-        let topics = self.0.lock().topics.clone();
+        let topics = self.0.lock().clone();
         let describe = |(id, mut written): (TopicId, Written)| {
             let topic = image.topics().by_id(id)?;
             written.review(topic, now);
@@ -120,7 +113,7 @@ impl Written {
         if has_changed || topic.partitions.iter().any(|it| it.leader.is_none()) {
             self.unsettled_at = now;
         }
-        self.writers.retain(|_, writer| {
+        self.writers.retain(|_, (writer, _)| {
             let rhythm = writer.read(now);
             let kept_ms = match is_steady(&rhythm) {
                 true => SILENCE_REPORTED_MS_MAX,
@@ -131,7 +124,7 @@ impl Written {
     }
 
     fn describe(&self, topic: &Topic, now: Instant) -> TopicWrites {
-        let writers = self.writers.iter().map(|(client, writer)| Writer {
+        let writers = self.writers.iter().map(|(client, (writer, _))| Writer {
             client: ClientName::clone(client),
             rhythm: writer.read(now),
         });

@@ -204,6 +204,7 @@ impl ClientConnection {
             let software = self.software.as_ref().map(SoftwareGuard::name).unwrap_or_default();
             let now = broker.platform.clock.instant();
             self.activity = Some(broker.access.clients.track(
+                &self.account(broker),
                 self.address.ip(),
                 [&self.principal(), client_id, &software],
                 now,

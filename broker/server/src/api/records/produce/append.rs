@@ -135,7 +135,7 @@ impl ProduceContext {
         let Some(activity) = &self.activity else { return };
         activity.note_bytes(&hosted.id.topic, Direction::In, bytes);
         if let Some(now) = activity.note_write(hosted.topic_id) {
-            self.broker.access.writers.note(hosted.topic_id, &activity.name, now);
+            self.broker.access.writers.note(hosted.topic_id, activity, now);
         }
     }
 
