@@ -3,6 +3,7 @@
 
 #[cfg(target_os = "linux")]
 mod accounts;
+mod abandoned_state;
 mod answers;
 mod bench;
 mod bench_assessment;

@@ -69,6 +69,7 @@ mod config;
 pub mod consumer;
 mod context;
 mod expiry;
+mod footprint;
 mod ids;
 mod input;
 mod inspect;

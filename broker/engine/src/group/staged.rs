@@ -102,6 +102,15 @@ impl Staged {
         self.groups.get(group)?.get(&(topic.clone(), partition))
     }
 
+    /// Returns the offsets that are staged for the group.
+    pub(super) fn of_group<'a>(
+        &'a self,
+        group: &GroupId,
+    ) -> impl Iterator<Item = &'a CommittedOffset> + use<'a> {
+        let waiting = self.groups.get(group).into_iter().flat_map(BTreeMap::values);
+        waiting.flat_map(BTreeMap::values).map(|value| &value.offset)
+    }
+
     /// Returns whether any offset is staged for the group.
     pub(super) fn has_group(&self, group: &GroupId) -> bool {
         self.groups.contains_key(group)

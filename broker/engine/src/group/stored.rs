@@ -126,6 +126,14 @@ impl Stored {
         self.staged.positions()
     }
 
+    /// Returns the offsets that transactions may commit for the group.
+    pub(super) fn staged_in<'a>(
+        &'a self,
+        group: &GroupId,
+    ) -> impl Iterator<Item = &'a CommittedOffset> + use<'a> {
+        self.staged.of_group(group)
+    }
+
     /// Returns the epoch of the producer's open transaction, if the transaction has staged offsets.
     pub fn staged_under(&self, producer: ProducerId) -> Option<ProducerEpoch> {
         self.staged.epoch(producer)

@@ -42,6 +42,7 @@
 
 mod config;
 mod ending;
+mod footprint;
 mod ids;
 mod import;
 mod input;

@@ -163,16 +163,23 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
         coordinator: Option<Arc<RunningCoordinator<M>>>,
         input: impl FnOnce(Ticket) -> M::Input,
     ) -> oneshot::Receiver<M::Output> {
+        let Some(coordinator) = coordinator else {
+            return Self::refuse(input, ErrorCode::NotCoordinator);
+        };
         let ticket = Ticket(self.next_ticket.fetch_add(1, Ordering::Relaxed));
         let (sender, receiver) = oneshot::channel();
-        let input = input(ticket);
-        match coordinator {
-            Some(coordinator) => coordinator.handle(self.clock, input, (ticket, sender)),
-            None => {
-                let refusal = M::refusal(input, ErrorCode::NotCoordinator);
-                let _ = sender.send(refusal.expect("every request has a response"));
-            }
-        }
+        coordinator.handle(self.clock, input(ticket), (ticket, sender));
+        receiver
+    }
+
+    /// Returns the error reply to a request that reaches no coordinator.
+    pub(super) fn refuse(
+        input: impl FnOnce(Ticket) -> M::Input,
+        error: ErrorCode,
+    ) -> oneshot::Receiver<M::Output> {
+        let (sender, receiver) = oneshot::channel();
+        let refusal = M::refusal(input(Ticket(0)), error);
+        let _ = sender.send(refusal.expect("every request has a response"));
         receiver
     }
 

@@ -9,7 +9,10 @@ use protocol::ErrorCode;
 use protocol::ids::PartitionIndex;
 use tokio::sync::oneshot;
 
+use super::charges::NO_ROOM;
 use super::coordinator_map::CoordinatorMap;
+use crate::Broker;
+use crate::scheduling::Tenant;
 
 /// All group coordinators of this broker.
 pub(crate) type Groups = CoordinatorMap<group::Coordinator>;
@@ -50,6 +53,29 @@ impl Groups {
         answer::<EndStaged>(
             self.call_at(self.at(partition), |ticket| Input::Request(ticket, request)),
         )
+    }
+}
+
+impl Broker {
+    /// Like [`Groups::call`], for a client. Its tenant pays for the growth of the group, and gets an error that clients retry if it cannot.
+    pub(crate) fn call_group<A: TypedRequest>(
+        &self,
+        tenant: &Tenant,
+        request: A,
+    ) -> impl Future<Output = A::Reply> + Send + use<A> {
+        let request: Request = request.into();
+        let group = request.group().expect("the request is about one group");
+        let all = &self.coordinators;
+        let coordinator = all.groups.of(group);
+        let is_admitted = coordinator.as_deref().is_none_or(|coordinator| {
+            let growth = |machine: &group::Coordinator| machine.growth(&request);
+            all.group_charges.admit((coordinator, group.as_str()), (&self.accounts, tenant), growth)
+        });
+        let input = |ticket| Input::Request(ticket, request);
+        answer::<A>(match is_admitted {
+            true => all.groups.call_at(coordinator, input),
+            false => Groups::refuse(input, NO_ROOM),
+        })
     }
 }
 

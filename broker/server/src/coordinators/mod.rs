@@ -1,6 +1,7 @@
 //! The group, transaction and share coordinators of this broker.
 
 mod backlogs;
+mod charges;
 pub(crate) mod coordinator_map;
 pub mod groups;
 mod loading;
@@ -28,6 +29,7 @@ use protocol::extension::Backlog;
 use protocol::ids::{PartitionIndex, TopicName};
 
 use self::backlogs::Backlogs;
+use self::charges::Charges;
 use self::coordinator_map::{Outbox, Services};
 use self::groups::Groups;
 use self::producer_ids::ProducerIds;
@@ -41,6 +43,8 @@ pub(crate) struct Coordinators {
     pub(crate) groups: Arc<Groups>,
     pub(crate) transactions: Arc<Transactions>,
     pub(crate) share_states: Arc<ShareStates>,
+    group_charges: Charges,
+    transaction_charges: Charges,
     /// Receives the transaction markers that the coordinators send to partitions. The task that delivers them takes this receiver.
     markers: Mutex<Option<Outbox<txn::Output>>>,
     pub(crate) producer_ids: ProducerIds,
@@ -62,6 +66,8 @@ impl Coordinators {
             groups: Arc::new(groups),
             transactions: Arc::new(transactions),
             share_states: Arc::new(share_states),
+            group_charges: Charges::default(),
+            transaction_charges: Charges::default(),
             markers: Mutex::new(Some(markers)),
             producer_ids: ProducerIds::new(controller, config.cluster.node_id),
             backlogs: Mutex::default(),
@@ -83,10 +89,11 @@ impl Coordinators {
     }
 }
 
-/// Starts the delivery of transaction markers. Each coordinator starts its own task when it is loaded.
+/// Starts the delivery of transaction markers, and the settling of charges. Each coordinator starts its own task when it is loaded.
 pub(crate) fn start(broker: &Arc<Broker>, tasks: &Tasks) {
     let outbox = broker.coordinators.markers.lock().take().expect("a broker starts once");
     tasks.vital("the delivery of transaction markers", markers::run(Arc::clone(broker), outbox));
+    tasks.restarted("the settling of coordinators' charges", broker, charges::run);
 }
 
 impl Broker {

@@ -9,7 +9,10 @@ use engine::txn::{
 use protocol::ids::{PartitionIndex, TopicName, TopicPartition};
 use tokio::sync::oneshot;
 
+use super::charges::NO_ROOM;
 use super::coordinator_map::CoordinatorMap;
+use crate::Broker;
+use crate::scheduling::Tenant;
 
 /// All transaction coordinators of this broker.
 pub(crate) type Transactions = CoordinatorMap<txn::Coordinator>;
@@ -52,6 +55,33 @@ impl Transactions {
             let written = Input::Written(markers.id, markers.decision);
             coordinator.notify_of([written]);
         }
+    }
+}
+
+impl Broker {
+    /// Like [`Transactions::call`], for a client. Its tenant pays for a new id, and gets an error that clients retry if it cannot.
+    pub(crate) fn call_transaction<A: TypedRequest>(
+        &self,
+        tenant: &Tenant,
+        request: A,
+    ) -> impl Future<Output = A::Reply> + Send + use<A> {
+        let request: Request = request.into();
+        let id = request.id().expect("the request is about one id");
+        let all = &self.coordinators;
+        let coordinator = all.transactions.of(id);
+        let is_admitted = coordinator.as_deref().is_none_or(|coordinator| {
+            let growth = |machine: &txn::Coordinator| machine.growth(&request);
+            all.transaction_charges.admit(
+                (coordinator, id.as_str()),
+                (&self.accounts, tenant),
+                growth,
+            )
+        });
+        let input = |ticket| Input::Request(ticket, request);
+        answer::<A>(match is_admitted {
+            true => all.transactions.call_at(coordinator, input),
+            false => Transactions::refuse(input, NO_ROOM),
+        })
     }
 }
 

@@ -21,6 +21,7 @@ use crate::access::permissions::Permissions;
 use crate::api::pattern;
 use crate::api::prelude::*;
 use crate::scheduling::blocking::step_aside;
+use crate::scheduling::Tenant;
 
 impl Api for ConsumerGroupHeartbeatRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=1;
@@ -49,14 +50,22 @@ impl Api for ConsumerGroupHeartbeatRequest {
             Ok(heartbeat) => heartbeat,
             Err(refused) => return Stage::Ready(refusal(&refused)),
         };
-        let pending = broker.coordinators.groups.call(heartbeat.clone());
+        let tenant = call.peer.tenant();
+        let pending = broker.call_group(&tenant, heartbeat.clone());
         Stage::waiting(async move {
             let mut reply = pending.await;
             if let Ok(first_reply) = &reply
                 && let Some(pattern) = &first_reply.stale_pattern
             {
-                reply = retry_with_pattern(&broker, &permissions, heartbeat, first_reply, pattern)
-                    .await;
+                reply = retry_with_pattern(
+                    &broker,
+                    &tenant,
+                    &permissions,
+                    heartbeat,
+                    first_reply,
+                    pattern,
+                )
+                .await;
             }
             match reply {
                 Ok(reply) => response(reply, interval),
@@ -69,6 +78,7 @@ impl Api for ConsumerGroupHeartbeatRequest {
 /// Repeats the heartbeat, with the pattern resolved against the current topics.
 async fn retry_with_pattern(
     broker: &Broker,
+    tenant: &Tenant,
     permissions: &Permissions,
     heartbeat: ConsumerHeartbeat,
     first_reply: &ConsumerHeartbeatReply,
@@ -77,7 +87,7 @@ async fn retry_with_pattern(
     let matched = resolve_pattern(pattern, &heartbeat.image, permissions)?;
     let heartbeat =
         ConsumerHeartbeat { epoch: first_reply.epoch, matched: Some(matched), ..heartbeat };
-    let reply = broker.coordinators.groups.call(heartbeat).await?;
+    let reply = broker.call_group(tenant, heartbeat).await?;
     let assigned = reply.assigned.or_else(|| first_reply.assigned.clone());
     Ok(ConsumerHeartbeatReply { assigned, ..reply })
 }

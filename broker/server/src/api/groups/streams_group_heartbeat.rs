@@ -60,11 +60,8 @@ impl Api for StreamsGroupHeartbeatRequest {
             initial_delay: group.streams_initial_delay,
             patience: PATIENCE_HEARTBEATS * group.streams_heartbeat_interval,
         };
-        let reply = broker.coordinators.groups.call(StreamsHeartbeat {
-            caller,
-            request: request.into(),
-            settings,
-        });
+        let heartbeat = StreamsHeartbeat { caller, request: request.into(), settings };
+        let reply = broker.call_group(&call.peer.tenant(), heartbeat);
         Stage::waiting(async move {
             let StreamsHeartbeatReply { mut response, missing, should_hurry, is_warming_up } =
                 match reply.await {

@@ -40,6 +40,7 @@ impl Api for InitProducerIdRequest {
             return Stage::Ready(failed(ErrorCode::InvalidRequest));
         }
         let (version, broker) = (call.version(), Arc::clone(call.broker));
+        let tenant = call.peer.tenant();
         Stage::running(async move {
             let fresh = match broker.coordinators.producer_ids.next(broker.epoch()).await {
                 Ok(fresh) => fresh,
@@ -53,7 +54,7 @@ impl Api for InitProducerIdRequest {
                 expected: (known.id != ProducerId::NONE).then_some(known),
                 fresh,
             };
-            match broker.coordinators.transactions.call(requested).await {
+            match broker.call_transaction(&tenant, requested).await {
                 Ok(producer) => succeeded(producer),
                 Err(error) => failed(compatible_error(error, version >= 4)),
             }

@@ -41,7 +41,7 @@ impl Api for TxnOffsetCommitRequest {
                 }
                 Err(error) => return respond(version, &request, |_, _| error),
             }
-            to_response(version, &request, &broker.coordinators.groups.call(staged).await)
+            to_response(version, &request, &broker.call_group(&tenant, staged).await)
         })
     }
 }

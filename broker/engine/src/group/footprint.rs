@@ -1,0 +1,244 @@
+//! The footprint of a group: an estimate of its memory, which the host charges to a tenant. It decides nothing in the machine.
+//!
+//! Measuring a group visits all of it. So the host does that rarely, and meanwhile adds the growth that each request may cause.
+
+use std::collections::BTreeSet;
+
+use protocol::coordinator::RecordValue;
+use protocol::ids::TopicName;
+
+use super::consumer::ConsumerGroup;
+use super::ids::{GroupId, MemberId};
+use super::input::Request;
+use super::kinds::Caller;
+use super::machine::Coordinator;
+use super::member::Member;
+use super::messages::{ConsumerHeartbeat, JoinGroup, OffsetCommit, Protocol, SyncGroup};
+use super::records::CommittedOffset;
+use super::roster::{Kind, Roster};
+use super::share::ShareHeartbeat;
+use super::stored::StoredGroup;
+use super::streams::StreamsHeartbeat;
+use crate::metadata::Image;
+
+/// The memory of a group, of a member and of an offset, without their texts and lists.
+const GROUP_BYTES: usize = 1 << 10;
+const MEMBER_BYTES: usize = 512;
+const OFFSET_BYTES: usize = 128;
+/// The memory of an item in a list, without its text.
+const ITEM_BYTES: usize = 48;
+/// The memory of a decoded record, as a multiple of its size in the log.
+const DECODED_FACTOR: usize = 4;
+
+impl Coordinator {
+    /// Returns the bytes that a group takes, or 0 if nothing is known about it.
+    pub fn footprint(&self, id: &GroupId) -> usize {
+        let live = self.live.get(id).map(|group| {
+            let pending = group.pending.keys().map(|member| MEMBER_BYTES + member.len());
+            let texts = text_bytes(group.protocol_type.as_deref());
+            texts + group.members.iter().map(classic_bytes).chain(pending).sum::<usize>()
+        });
+        let staged = self.stored.staged_in(id).map(offset_bytes).reduce(|sum, more| sum + more);
+        let reported = self.streams.get(id).map(|memory| {
+            memory
+                .offsets
+                .values()
+                .flatten()
+                .map(|offsets| offsets.len() * ITEM_BYTES)
+                .sum::<usize>()
+        });
+        let parts = [self.stored.group(id).map(stored_bytes), live, staged, reported];
+        let parts = parts.into_iter().flatten().reduce(|sum, more| sum + more);
+        parts.map_or(0, |bytes| GROUP_BYTES + id.len() + bytes)
+    }
+
+    /// Returns the bytes that a request may add to its group. That is 0 if it only replaces state with state of the same size.
+    pub fn growth(&self, request: &Request) -> usize {
+        let Some(id) = request.group() else { return 0 };
+        let stored = self.stored.group(id);
+        let bytes = match request {
+            Request::JoinGroup(join) => self.growth_by_join(join),
+            Request::SyncGroup(sync) => growth_by_sync(stored, sync),
+            Request::OffsetCommit(commit) => growth_by_commit(stored, commit),
+            Request::StageOffsets(staged) => growth_by_commit(stored, &staged.commit),
+            Request::ConsumerHeartbeat(it) if it.epoch >= 0 => growth_by_consumer(stored, it),
+            Request::ShareHeartbeat(it) if it.epoch >= 0 => growth_by_share(stored, it),
+            Request::StreamsHeartbeat(it) if it.request.member_epoch >= 0 => {
+                growth_by_streams(stored, it)
+            }
+            _ => 0,
+        };
+        let is_new = bytes > 0 && stored.is_none() && !self.live.contains_key(id);
+        if is_new { GROUP_BYTES + id.len() + bytes } else { bytes }
+    }
+
+    fn growth_by_join(&self, join: &JoinGroup) -> usize {
+        let classic = self.live.get(&join.group).and_then(|group| {
+            let named = join.instance_id.as_ref().and_then(|id| group.members.by_instance(id));
+            Some(&group.members.get(named.unwrap_or(&join.member_id))?.protocols)
+        });
+        let converted = || {
+            let member = self.stored.consumer_group(&join.group)?.members.get(&join.member_id)?;
+            Some(&member.classic.as_ref()?.protocols)
+        };
+        let bytes = protocol_bytes(&join.protocols);
+        match classic.or_else(converted) {
+            Some(known) => bytes.saturating_sub(protocol_bytes(known)),
+            None => {
+                let texts = text_bytes(join.instance_id.as_deref()) + join.protocol_type.len();
+                MEMBER_BYTES + 2 * join.client_id.len() + texts + bytes
+            }
+        }
+    }
+}
+
+fn growth_by_sync(stored: Option<&StoredGroup>, sync: &SyncGroup) -> usize {
+    let bytes: usize = sync.assignments.iter().map(|(_, assignment)| assignment.len()).sum();
+    let known = stored.and_then(|group| group.metadata.as_ref()).filter(|_| bytes > 0);
+    let known = known.iter().flat_map(|metadata| &metadata.members);
+    bytes.saturating_sub(known.map(|member| member.assignment.len()).sum())
+}
+
+fn growth_by_commit(stored: Option<&StoredGroup>, commit: &OffsetCommit) -> usize {
+    let mut bytes = 0;
+    for topic in &commit.topics {
+        for offset in &topic.partitions {
+            let known = stored.and_then(|group| group.offset(&topic.name, offset.partition));
+            bytes += (OFFSET_BYTES + offset.metadata.len())
+                .saturating_sub(known.map_or(0, offset_bytes));
+        }
+    }
+    bytes
+}
+
+fn growth_by_consumer(stored: Option<&StoredGroup>, heartbeat: &ConsumerHeartbeat) -> usize {
+    let group = stored.and_then(|group| group.consumer.as_ref());
+    let known = group.and_then(|group| group.members.get(&heartbeat.member_id));
+    let texts = [
+        (heartbeat.rack.as_deref(), known.and_then(|it| it.rack.as_deref())),
+        (heartbeat.instance_id.as_deref(), known.and_then(|it| it.instance_id.as_deref())),
+        (Some(&*heartbeat.client_id), known.map(|it| &*it.client_id)),
+        (
+            heartbeat.pattern.as_ref().and_then(Option::as_deref),
+            known.and_then(|it| it.pattern.as_deref()),
+        ),
+    ];
+    let texts = texts.map(|(new, old)| text_bytes(new).saturating_sub(text_bytes(old)));
+    let mut bytes: usize = texts.iter().sum();
+    if known.is_none() {
+        bytes += MEMBER_BYTES + heartbeat.member_id.len();
+    }
+    if let Some(topics) = &heartbeat.topics {
+        bytes += name_bytes(topics).saturating_sub(known.map_or(0, |it| name_bytes(&it.topics)));
+        // The members of a group usually have the same topics, whose partitions are assigned only once.
+        let peer = known.or_else(|| group?.members.values().next());
+        bytes += partition_bytes(&heartbeat.image, topics, peer.map(|it| &it.topics));
+    }
+    if let Some((pattern, topics)) = &heartbeat.matched {
+        let matched = group.and_then(|group| group.patterns.get(pattern));
+        bytes += name_bytes(topics).saturating_sub(matched.map_or(0, name_bytes));
+        bytes += partition_bytes(&heartbeat.image, topics, matched);
+    }
+    bytes
+}
+
+fn growth_by_share(stored: Option<&StoredGroup>, heartbeat: &ShareHeartbeat) -> usize {
+    let names = heartbeat.topics.iter().flatten().chain(&heartbeat.rack);
+    let bytes = names.map(|name| DECODED_FACTOR * (name.len() + 1)).sum();
+    growth_by_member(stored.and_then(StoredGroup::share), &heartbeat.caller, bytes)
+}
+
+fn growth_by_streams(stored: Option<&StoredGroup>, heartbeat: &StreamsHeartbeat) -> usize {
+    let request = &heartbeat.request;
+    let group = stored.and_then(StoredGroup::streams);
+    let topology = request.topology.as_ref().map_or(0, |topology| {
+        let known = group.and_then(|group| group.work.as_ref());
+        record_bytes(topology).saturating_sub(known.map_or(0, record_bytes))
+    });
+    let tags = request.client_tags.iter().flatten().flat_map(|tag| [&tag.key, &tag.value]);
+    let texts = tags.chain(&request.instance_id).chain(&request.rack_id).chain(&request.process_id);
+    let bytes = texts.map(|text| DECODED_FACTOR * (text.len() + 1)).sum();
+    topology + growth_by_member(group, &heartbeat.caller, bytes)
+}
+
+/// Returns the growth of a roster if a member describes itself in this many bytes.
+fn growth_by_member<K: Kind>(roster: Option<&Roster<K>>, caller: &Caller, bytes: usize) -> usize {
+    match roster.and_then(|roster| roster.members.get(&caller.member)) {
+        Some(_) if bytes == 0 => 0,
+        Some(known) => bytes.saturating_sub(record_bytes(known)),
+        None => {
+            MEMBER_BYTES + caller.member.len() + DECODED_FACTOR * caller.client_id.len() + bytes
+        }
+    }
+}
+
+/// Returns the memory for assigning the partitions of the topics that are not among `known`.
+fn partition_bytes(
+    image: &Image,
+    topics: &BTreeSet<TopicName>,
+    known: Option<&BTreeSet<TopicName>>,
+) -> usize {
+    let new = topics.iter().filter(|name| known.is_none_or(|known| !known.contains(*name)));
+    let new = new.filter_map(|name| image.topic(name));
+    new.map(|topic| 2 * ITEM_BYTES * topic.partitions.len()).sum()
+}
+
+/// Leaves out the members of a classic group, which share their bytes with the live ones.
+fn stored_bytes(group: &StoredGroup) -> usize {
+    let offsets = group.offsets.values().flat_map(|partitions| partitions.values());
+    offsets.map(offset_bytes).sum::<usize>()
+        + text_bytes(group.metadata.as_ref().and_then(|it| it.protocol_type.as_deref()))
+        + group.consumer.as_ref().map_or(0, consumer_bytes)
+        + group.share().map_or(0, roster_bytes)
+        + group.streams().map_or(0, roster_bytes)
+}
+
+fn classic_bytes(member: &Member) -> usize {
+    let texts =
+        member.id.len() + member.client_id.len() + text_bytes(member.instance_id.as_deref());
+    MEMBER_BYTES + texts + protocol_bytes(&member.protocols) + member.assignment.len()
+}
+
+fn consumer_bytes(group: &ConsumerGroup) -> usize {
+    let members = group.members.iter().map(|(id, it)| {
+        let texts = [it.rack.as_deref(), it.instance_id.as_deref(), it.pattern.as_deref()];
+        let texts: usize = texts.into_iter().map(text_bytes).sum();
+        let protocols = it.classic.as_ref().map_or(0, |classic| protocol_bytes(&classic.protocols));
+        member_bytes(id) + it.client_id.len() + texts + name_bytes(&it.topics) + protocols
+    });
+    let targets = group.targets.values().map(BTreeSet::len);
+    let current = group.current.values().map(|it| it.assigned.len() + it.revoking.len());
+    let partitions = targets.chain(current).map(|count| count * ITEM_BYTES);
+    members.chain(partitions).chain(group.patterns.values().map(name_bytes)).sum()
+}
+
+fn roster_bytes<K: Kind>(roster: &Roster<K>) -> usize {
+    let members = roster.members.iter().map(|(id, it)| member_bytes(id) + record_bytes(it));
+    let targets = roster.targets.values().map(record_bytes);
+    let current = roster.current.values().map(record_bytes);
+    members.chain(targets).chain(current).chain(roster.work.as_ref().map(record_bytes)).sum()
+}
+
+fn member_bytes(id: &MemberId) -> usize {
+    MEMBER_BYTES + id.len()
+}
+
+fn record_bytes<V: RecordValue>(value: &V) -> usize {
+    DECODED_FACTOR * RecordValue::encode(value, 0).len()
+}
+
+fn offset_bytes(offset: &CommittedOffset) -> usize {
+    OFFSET_BYTES + offset.metadata.len()
+}
+
+fn protocol_bytes(protocols: &[Protocol]) -> usize {
+    protocols.iter().map(|it| 2 * ITEM_BYTES + it.name.len() + it.metadata.len()).sum()
+}
+
+fn name_bytes(topics: &BTreeSet<TopicName>) -> usize {
+    topics.iter().map(|name| ITEM_BYTES + name.len()).sum()
+}
+
+fn text_bytes(text: Option<&str>) -> usize {
+    text.map_or(0, str::len)
+}
