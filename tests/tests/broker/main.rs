@@ -1,9 +1,9 @@
 //! The default tier: real brokers with our own client. Only the ignored tests, which belong to the
 //! soak tier, may need root, the network or another toolchain (docs/internals/testing.md).
 
+mod abandoned_state;
 #[cfg(target_os = "linux")]
 mod accounts;
-mod abandoned_state;
 mod answers;
 mod bench;
 mod bench_assessment;

@@ -196,9 +196,10 @@ fn unreleased(ports: Ports, quiet: &BTreeMap<String, f64>) -> Vec<String> {
     let mut rows = Vec::new();
     let _rows_tell = wait::until_slowly("empty accounts", RELEASE_LIMIT, || {
         let mut held = holdings(ports);
-        // The client list remembers a client that has gone.
+        // The client list remembers a client that has gone, and its groups and transactional ids are stored.
         held.retain(|name, bytes| {
-            !name.contains("activity") && *bytes > quiet.get(name).copied().unwrap_or(0.0)
+            let is_stored = name.contains("activity") || name.contains("coordinators");
+            !is_stored && *bytes > quiet.get(name).copied().unwrap_or(0.0)
         });
         rows =
             held.iter().map(|(name, bytes)| format!("| all | gone | {name} {bytes} |")).collect();

@@ -22,7 +22,7 @@ use crate::telemetry::choices::Holding;
 
 /// The error for a request that finds no room. All clients retry it, with a backoff.
 pub(super) const NO_ROOM: ErrorCode = ErrorCode::CoordinatorLoadInProgress;
-const HOLDING: Holding = Holding::Sessions;
+const HOLDING: Holding = Holding::Coordinators;
 /// The interval at which the charges follow the state that has expired or was deleted.
 const SETTLE_INTERVAL: Duration = Duration::from_secs(10);
 /// The number of ids that are measured before other tasks get a turn.

@@ -74,6 +74,8 @@ choices! {
         Sessions = "sessions",
         /// The delivery windows of share groups.
         Windows = "windows",
+        /// Groups, their offsets, and transactional ids.
+        Coordinators = "coordinators",
         /// The entries of the client list and of the verdict.
         Activity = "activity",
     }
@@ -82,7 +84,7 @@ choices! {
 impl Holding {
     /// Returns whether the memory outlives the request that has caused it.
     pub(crate) fn is_lasting(self) -> bool {
-        matches!(self, Self::Sessions | Self::Windows | Self::Activity)
+        matches!(self, Self::Sessions | Self::Windows | Self::Coordinators | Self::Activity)
     }
 }
 

@@ -20,8 +20,8 @@ use crate::Broker;
 use crate::access::permissions::Permissions;
 use crate::api::pattern;
 use crate::api::prelude::*;
-use crate::scheduling::blocking::step_aside;
 use crate::scheduling::Tenant;
+use crate::scheduling::blocking::step_aside;
 
 impl Api for ConsumerGroupHeartbeatRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=1;
