@@ -50,6 +50,8 @@ fn the_binary_is_static_and_contains_no_paths_of_the_build_machine() {
 fn the_container_image_accepts_kafkas_environment_variables() {
     let packages = shipped("0.0.1");
     let image = packages.image().expect("the image's root");
+    let roots = std::fs::read_to_string(image.join("etc/ssl/certs/ca-certificates.crt"));
+    assert!(roots.expect("root certificates").matches("BEGIN CERTIFICATE").count() > 50);
     let address: SocketAddr = (Ipv4Addr::LOCALHOST, free_port()).into();
     let inside = |arguments: &[&str]| -> Command {
         let mut command = Command::new("chroot");
