@@ -10,6 +10,7 @@ use client::sasl::Login;
 use protocol::ids::NodeId;
 
 use super::listener::Listener;
+use super::listener_limits::ListenerLimits;
 use super::listener_tls;
 use super::listeners::{Endpoint, HostPort, ListenerName, SecurityProtocol};
 use super::logins;
@@ -151,10 +152,11 @@ fn listeners(reader: &mut Reader<'_>, network: &Network, controller: &Controller
             for_controllers: is_for_controllers,
             tls,
             logins,
+            limits: ListenerLimits::read(reader, &endpoint.name),
         });
     }
     check_ports(reader, network);
-    check_advertised(reader, network);
+    check_advertised(reader, network, &for_controllers);
     listener_tls::check(reader, &for_controllers, &listeners, network);
     listeners
 }
@@ -201,16 +203,18 @@ pub(crate) fn is_wildcard(host: &str) -> bool {
     matches!(host, "0.0.0.0" | "::" | "0:0:0:0:0:0:0:0")
 }
 
-fn check_advertised(reader: &mut Reader<'_>, network: &Network) {
+/// Checks the advertised addresses. As in Kafka, a broker may advertise a controller listener that it does not have, without effect.
+fn check_advertised(reader: &mut Reader<'_>, network: &Network, for_controllers: &[ListenerName]) {
     for endpoint in network.advertised_listeners.iter().flat_map(|endpoints| &endpoints.0) {
         let what = format!("advertised.listeners={endpoint}");
-        if network.listeners.of(&endpoint.name).is_none() {
+        let exists = network.listeners.of(&endpoint.name).is_some();
+        if !exists && !for_controllers.contains(&endpoint.name) {
             reader.report(Problem::error(
                 what,
                 format!("there is no listener {} in listeners", endpoint.name),
                 "Add it to listeners, or remove it here",
             ));
-        } else if is_wildcard(&endpoint.address.host) {
+        } else if exists && is_wildcard(&endpoint.address.host) {
             reader.report(Problem::error(
                 what,
                 format!("no client can connect to {}", endpoint.address.host),

@@ -80,9 +80,18 @@ pub fn client_metrics(overrides: &impl Overrides) -> Vec<Described> {
     CLIENT_METRICS_ROWS.iter().map(describe).collect()
 }
 
-/// Returns all keys of this broker.
+/// The keys that Kafka describes only while they are set. Cruise Control takes a described throttle for one that an operator has set.
+const THROTTLES: [&str; 3] = [
+    "leader.replication.throttled.rate",
+    "follower.replication.throttled.rate",
+    "replica.alter.log.dirs.io.max.bytes.per.second",
+];
+
+/// Returns all keys of this broker, except for the throttles that are not set.
 pub fn broker(layers: &Layers) -> Vec<Described> {
-    SECTIONS.iter().flat_map(|section| section.rows).map(|row| broker_key(layers, row)).collect()
+    let is_shown = |row: &&Row| !THROTTLES.contains(&row.key) || layers.get(row.key).is_some();
+    let rows = SECTIONS.iter().flat_map(|section| section.rows).filter(is_shown);
+    rows.map(|row| broker_key(layers, row)).collect()
 }
 
 /// Returns the cluster-wide defaults. Unlike for other resources, only keys that are set are included, as in Kafka.
@@ -289,7 +298,16 @@ mod tests {
             "\"8\" Static\n  num.partitions=8 Static\n  num.partitions=1 Default"
         );
         assert!(partitions.is_read_only);
-        assert_eq!(broker(&layers).len(), broker_rows().len());
+        assert_eq!(broker(&layers).len(), broker_rows().len() - THROTTLES.len());
+    }
+
+    #[test]
+    fn a_throttle_is_described_only_while_it_is_set() {
+        for key in THROTTLES {
+            assert!(broker(&Layers::default()).iter().all(|one| one.name != key), "{key}");
+            let described = find(broker(&layers(&[], &[], &[(key, "5")])), key);
+            assert_eq!(described.value.as_deref(), Some("5"));
+        }
     }
 
     #[test]

@@ -24,6 +24,7 @@ mod images;
 mod inherited;
 mod layers;
 mod listener;
+mod listener_limits;
 mod listener_tls;
 mod listeners;
 mod load;
@@ -39,6 +40,7 @@ mod provided;
 mod quorum;
 mod reader;
 mod removed;
+mod reporters;
 mod resources;
 mod roles;
 mod row;
@@ -61,6 +63,7 @@ pub use grant::{DelegatingKey, Grant};
 pub use group::GroupSettings;
 pub use layers::{Layers, Origin, Overrides, StaticValue};
 pub use listener::Listener;
+pub use listener_limits::ListenerLimits;
 pub use listeners::{
     Endpoint, Endpoints, GraphiteAddress, HostPort, HttpListener, ListenerName, OptionalListener,
     ProtocolMap, SecurityProtocol,

@@ -2,6 +2,7 @@
 
 use client::warnings;
 
+use super::listener_limits::ListenerLimits;
 use super::listeners::{HostPort, ListenerName, SecurityProtocol};
 use super::logins::Logins;
 use super::rows::{ClientAuth, Tls};
@@ -24,6 +25,8 @@ pub struct Listener {
     pub tls: Option<Tls>,
     /// The SASL settings, if the listener requires authentication.
     pub logins: Option<Logins>,
+    /// Its own limits on connections.
+    pub limits: ListenerLimits,
 }
 
 impl Listener {

@@ -14,8 +14,10 @@ use super::classify::{KeyKind, broker_keys, classify};
 use super::environment;
 use super::images::{self, Translation};
 use super::layers::{Layers, Origin, StaticValue};
+use super::listener_limits::ListenerLimits;
 use super::problem::{ConfigError, Problem, Severity};
 use super::provided;
+use super::reporters;
 use super::row::{Class, Row};
 use super::rows::{Oauth, SECTIONS, Sasl, Tls};
 use super::settings::Settings;
@@ -240,6 +242,7 @@ fn is_applied(
             }
             return check_support(row, setting, problems);
         }
+        KeyKind::Listener(row) if row.is_default(&setting.text) => {}
         KeyKind::Listener(row) => problems.push(listener_key_problem(row, place)),
         KeyKind::Plugin => problems.push(
             Problem::error(place, "remote storage plug-ins are not supported", "Remove it")
@@ -262,10 +265,9 @@ fn is_applied(
 
 /// Returns whether listeners may have their own value of this key.
 fn is_for_listeners(row: &Row) -> bool {
-    [Tls::SECTION, Sasl::SECTION, Oauth::SECTION]
-        .iter()
-        .flat_map(|section| section.rows)
-        .any(|one| one.key == row.key)
+    let sections = [Tls::SECTION, Sasl::SECTION, Oauth::SECTION];
+    ListenerLimits::KEYS.contains(&row.key)
+        || sections.iter().flat_map(|section| section.rows).any(|one| one.key == row.key)
 }
 
 fn check_support(row: &'static Row, setting: &StaticValue, problems: &mut Vec<Problem>) -> bool {
@@ -279,7 +281,9 @@ fn check_support(row: &'static Row, setting: &StaticValue, problems: &mut Vec<Pr
                 problems.push(Problem::error(place, why, "Correct or remove it"));
                 return false;
             }
-            if !is_default {
+            if let Some(problem) = reporters::problem(row.key, &setting.text, &place) {
+                problems.push(problem);
+            } else if !is_default {
                 let problem =
                     Problem::error(place, format!("no effect: {why}"), "No action is needed");
                 problems.push(problem.with_severity(Severity::Info));
@@ -307,9 +311,10 @@ fn listener_key_problem(row: &Row, place: String) -> Problem {
         }
         Class::Supported => Problem::error(
             place,
-            "it cannot be set for a single listener yet",
+            "it has no effect for a single listener",
             format!("Set {} for all listeners", row.key),
-        ),
+        )
+        .with_severity(Severity::Warning),
     }
 }
 

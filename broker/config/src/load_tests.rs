@@ -313,3 +313,54 @@ fn only_an_ipv4_and_an_ipv6_listener_can_share_a_port() {
         assert_eq!(messages(&load(&file(&good)), Severity::Error), Vec::<String>::new(), "{good}");
     }
 }
+
+#[test]
+fn a_broker_may_advertise_the_listener_of_its_controllers() {
+    let text = "process.roles=broker\nnode.id=2\ncontroller.quorum.voters=1@localhost:9093\n\
+                controller.listener.names=CONTROLLER\nlisteners=PLAINTEXT://:9092\n\
+                advertised.listeners=PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093";
+    assert_eq!(settings(&file(text)).broker().cluster.listeners.len(), 1);
+}
+
+#[test]
+fn a_listener_has_its_own_limits_and_other_prefixed_keys_are_named_in_a_warning() {
+    let sources = file(
+        "listener.name.plaintext.max.connections=7\n\
+         listener.name.plaintext.max.connection.creation.rate=9\n\
+         listener.name.plaintext.connections.max.idle.ms=5",
+    );
+    let limits = settings(&sources).broker().cluster.listeners[0].limits;
+    assert_eq!((limits.connections, limits.connection_rate), (Some(7), Some(9)));
+    let warnings = messages(&load(&sources), Severity::Warning).concat();
+    assert!(warnings.contains("connections.max.idle.ms"), "{warnings}");
+}
+
+#[test]
+fn the_address_of_the_jmx_exporter_is_served() {
+    for (arguments, address) in
+        [("7071", ":7071"), ("10.0.0.1:7071", "10.0.0.1:7071"), ("[::1]:7071", "[::1]:7071")]
+    {
+        let options = format!("-Xmx1g -javaagent:/jmx_prometheus_javaagent.jar={arguments}:/a.yml");
+        let settings = settings(&environment(file(""), &[("EXTRA_ARGS", options.as_str())]));
+        let served = settings.broker().telemetry.metrics_listener.0.as_ref();
+        assert_eq!(served.map(ToString::to_string).as_deref(), Some(address));
+    }
+}
+
+#[test]
+fn monitoring_that_is_not_served_is_named_in_a_warning() {
+    let cruise_control = "com.linkedin.kafka.cruisecontrol.CruiseControlMetricsReporter";
+    for (variable, value, words) in [
+        ("JMX_PORT", "9999", "JMX_PORT=9999"),
+        ("KAFKA_JMX_PORT", "9999", "KAFKA_JMX_PORT=9999"),
+        ("KAFKA_JMX_OPTS", "-Dcom.sun.management.jmxremote.port=1099", "1099"),
+        ("KAFKA_OPTS", "-javaagent:/jolokia.jar=port=8778,password=hunter2", "jolokia.jar"),
+        ("KAFKA_METRIC_REPORTERS", cruise_control, "sapwood cluster balance"),
+        ("KAFKA_METRIC_REPORTERS", "com.example.Reporter", "sends nothing"),
+    ] {
+        let loaded = load(&environment(file(""), &[(variable, value)]));
+        let warnings = messages(&loaded, Severity::Warning).concat();
+        assert!(loaded.report.is_startable(), "{variable}");
+        assert!(warnings.contains(words) && !warnings.contains("hunter2"), "{warnings}");
+    }
+}

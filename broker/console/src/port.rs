@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Extension;
-use config::HttpListener;
+use config::{HostPort, HttpListener};
 use hyper::server::conn::http1;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
@@ -41,6 +41,7 @@ const UNREAD_WAIT: Duration = Duration::from_secs(30);
 pub struct Bound {
     port: Port,
     tls: Option<Arc<ServerTls>>,
+    routes: fn(Console) -> axum::Router,
 }
 
 /// Binds the address in `http.listener`; returns `None` if there is none. If the default address cannot be bound, this only
@@ -48,7 +49,7 @@ pub struct Bound {
 pub async fn bind(wanted: &HttpListener, tls: Option<Arc<ServerTls>>) -> io::Result<Option<Bound>> {
     let Some(address) = &wanted.address else { return Ok(None) };
     match Port::bind("http.listener", address).await {
-        Ok(port) => Ok(Some(Bound { port, tls })),
+        Ok(port) => Ok(Some(Bound { port, tls, routes: Console::router })),
         Err(error) if wanted.is_default() => {
             warn!(
                 %address, %error,
@@ -61,6 +62,12 @@ pub async fn bind(wanted: &HttpListener, tls: Option<Arc<ServerTls>>) -> io::Res
 }
 
 impl Bound {
+    /// Binds the address in `metrics.listener`, which serves only the metrics.
+    pub async fn for_metrics(address: &HostPort) -> io::Result<Self> {
+        let port = Port::bind("metrics.listener", address).await?;
+        Ok(Self { port, tls: None, routes: Console::metrics_router })
+    }
+
     /// Returns the address of the port.
     pub fn address(&self) -> SocketAddr {
         self.port.address
@@ -69,7 +76,7 @@ impl Bound {
     /// Serves until the broker has stopped. Open connections are then closed.
     pub fn serve(self, console: Console) {
         spawn_until_stopped(console.stopping.clone(), async move {
-            let accept = || accept(&self.port, self.tls.as_ref(), console.clone());
+            let accept = || accept(&self, console.clone());
             restart_after_panics("the HTTP port", accept).await;
         });
     }
@@ -90,10 +97,10 @@ pub(crate) fn spawn_until_stopped(
     })
 }
 
-async fn accept(port: &Port, tls: Option<&Arc<ServerTls>>, console: Console) {
+async fn accept(Bound { port, tls, routes }: &Bound, console: Console) {
     let mut open = Vec::new();
     let stopped = console.stopping.clone();
-    let router = console.router();
+    let router = routes(console);
     loop {
         let (stream, from) = port.accept().await;
         // If this fails, a client that does not read keeps its connection.

@@ -20,4 +20,13 @@ impl Console {
             .layer(middleware::from_fn_with_state(self.clone(), guard::require_known_host))
             .with_state(self)
     }
+
+    /// Returns the routes of `metrics.listener`: those of Prometheus' JMX exporter.
+    pub(crate) fn metrics_router(self) -> Router {
+        Router::new()
+            .route("/", get(metrics::page))
+            .route("/metrics", get(metrics::page))
+            .route("/-/healthy", get(health::live))
+            .with_state(self)
+    }
 }

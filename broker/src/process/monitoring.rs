@@ -35,6 +35,13 @@ pub(super) async fn serve_console(
     if let Some(bound) = bound {
         bound.serve(console.clone());
     }
+    if let Some(address) = &telemetry.metrics_listener.0 {
+        let bound = console::Bound::for_metrics(address).await.map_err(|error| {
+            let listener = "metrics.listener".to_owned();
+            StartError::Bind { listener, address: address.to_string(), error }
+        })?;
+        bound.serve(console.clone());
+    }
     if let Some(graphite) = graphite(config) {
         graphite.start(console.clone());
     }

@@ -462,3 +462,31 @@ fn a_backslash_continues_a_line_of_a_variable() {
     container.variables.push(("KAFKA_NUM_PARTITIONS".into(), "1\\\n  7\n".into()));
     container.assert_has("num.partitions", "17");
 }
+
+/// Returns a container whose JVM would run Prometheus' JMX exporter on `port`, with this file.
+fn with_exporter(port: u16, file: &str) -> Container {
+    let lines = format!(
+        "LISTENERS=PLAINTEXT://127.0.0.1:{}
+         OPTS=-javaagent:/jmx_prometheus_javaagent-1.0.1.jar=127.0.0.1:{port}:/exporter.yml",
+        free_port()
+    );
+    Container::new("KAFKA_", &lines).file("/exporter.yml", file)
+}
+
+#[test]
+fn the_port_of_the_jmx_exporter_serves_the_metrics_and_no_pages() {
+    let port = free_port();
+    let container = with_exporter(port, "rules: []");
+    let _broker = ready(container.spawn());
+    let get = |path| sapwood_tests::process::http::get(local(port), path).expect("a response");
+    assert!(get("/metrics").body.contains("# TYPE sapwood_"));
+    assert!(get("/").body.contains("# TYPE sapwood_"));
+    assert_eq!(get("/topics").status, 404);
+}
+
+#[test]
+fn the_port_of_a_jmx_exporter_with_a_login_stays_closed() {
+    let file = "httpServer:\n  authentication:\n    basic: {username: a, password: b}";
+    let (starts, report) = with_exporter(free_port(), file).check();
+    assert!(starts && report.contains("is not served"), "{report}");
+}

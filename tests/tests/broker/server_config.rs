@@ -389,3 +389,17 @@ fn the_files_of_a_secured_cluster_cause_no_warnings() {
         assert_eq!((output.code, output.err.as_str()), (Some(0), ""), "{hosts:?}");
     }
 }
+
+#[test]
+fn a_listener_closes_connections_beyond_its_own_limit() {
+    use sapwood_tests::raw_client::{RawClient, frame};
+
+    const MOST: usize = 8;
+    let broker = Sapwood::start_with(|properties| {
+        properties.set("listener.name.plaintext.max.connections", &MOST.to_string());
+    })
+    .expect("a broker");
+    let request = frame(0, &protocol::messages::ApiVersionsRequest::default());
+    let mut clients: Vec<_> = (0..=MOST).map(|_| RawClient::connect(broker.address())).collect();
+    assert!(clients.iter_mut().any(|client| client.try_send(&request).is_none()));
+}

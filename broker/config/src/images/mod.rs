@@ -10,6 +10,7 @@ mod bitnami;
 mod data_dir;
 mod jaas_file;
 mod java_options;
+mod monitoring;
 pub(crate) mod refusals;
 mod security_variables;
 
@@ -89,6 +90,7 @@ impl<'a> Translation<'a> {
         let has_jaas_file = jaas_file::read(self);
         bitnami::security(self, has_jaas_file);
         refusals::check_java_options(self);
+        monitoring::translate(self);
         data_dir::choose(self, data_directory);
     }
 

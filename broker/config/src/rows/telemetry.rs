@@ -2,7 +2,7 @@
 
 use super::reasons::{NO_PUSH, PLAIN_COUNTERS};
 use crate::check::{Check, at_least};
-use crate::listeners::{GraphiteAddress, HttpListener};
+use crate::listeners::{GraphiteAddress, HttpListener, OptionalListener};
 use crate::row::{CLUSTER_WIDE, READ_ONLY, section};
 use crate::value::Ms;
 
@@ -22,6 +22,9 @@ section! {
     /// Further host names under which browsers may open the console, such as that of a proxy. Unless users must log in, the console
     /// [answers only to these names](../guides/console.md#who-can-see-it), to IP addresses, and to the broker's own names. Sapwood-specific.
     http_allowed_hosts: Vec<String> = "http.allowed.hosts", "", Check::Any, READ_ONLY;
+    /// The address of a second HTTP port, as `host:port`; empty for none. It serves only the metrics, without TLS or a login. The default is
+    /// the address of Prometheus' JMX exporter, if `KAFKA_OPTS` has that agent. Sapwood-specific.
+    metrics_listener: OptionalListener = "metrics.listener", "", Check::Any, READ_ONLY;
     /// The sets of additional metric names that existing dashboards use: `jmx` for the JMX exporter with Strimzi's rules, `exporter` for
     /// kafka_exporter. Sapwood-specific.
     metrics_compat: Vec<String> = "metrics.compat", "jmx,exporter", Check::Among(&["jmx", "exporter"]), READ_ONLY;

@@ -31,7 +31,7 @@ const PAUSE_FOR_TIME_MAX: Duration = Duration::from_secs(1);
 const MUTATIONS_AHEAD: Duration = Duration::from_secs(10);
 
 /// The maximum time that a new connection is delayed.
-const CONNECTION_DELAY_MAX: Duration = Duration::from_secs(10);
+pub(crate) const CONNECTION_DELAY_MAX: Duration = Duration::from_secs(10);
 
 /// The number of tracked clients above which idle ones are evicted.
 const SWEEP_FROM: usize = 10_000;

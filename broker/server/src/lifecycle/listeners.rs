@@ -10,7 +10,7 @@ use arc_swap::ArcSwap;
 use client::boxed;
 use config::{BrokerConfig, Listener, Settings};
 use engine::metadata::Endpoint;
-use platform::{Tasks, watch};
+use platform::{Clock, Tasks, watch};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpListener;
 use tokio::runtime::Handle;
@@ -21,6 +21,7 @@ use super::node::{Node, OpenedNode};
 use super::registration::host_name;
 use crate::Broker;
 use crate::access::auth::{ListenerAuth, PrincipalCell};
+use crate::access::client_quotas::CONNECTION_DELAY_MAX;
 use crate::api::Dispatcher;
 use crate::logs::descriptors::connections_max;
 use crate::net::connection::Limits;
@@ -31,6 +32,7 @@ use crate::net::provider;
 use crate::net::scheduler::FairScheduler;
 use crate::net::tls::ServerTls;
 use crate::scheduling::Accounts;
+use crate::scheduling::throttle::Throttle;
 use crate::telemetry::Metrics;
 
 /// The budget of the clients that have not logged in, in bytes. Most logins are too small to be charged.
@@ -119,14 +121,15 @@ pub fn serve_clients(
     let resources = SharedResources::of_clients(broker);
     let handlers = for_clients(broker);
     let config = broker.config();
+    let clock = broker.platform.clock;
     let (own, others): (Vec<_>, Vec<_>) =
         bound.into_iter().partition(|bound| bound.listener.name == config.cluster.inter_broker);
     // If clients have no listener of their own, brokers share the connection rate limit with clients.
     let accept_delay =
         if others.is_empty() { Arc::clone(&resources.accept_delay) } else { at_once() };
-    let mut listeners = serve(&resources, &handlers, others, shutdown, tasks);
+    let mut listeners = serve(&resources, &handlers, others, shutdown, tasks, clock);
     let resources = SharedResources { accept_delay, ..resources };
-    listeners.extend(serve(&resources, &handlers, own, shutdown, tasks));
+    listeners.extend(serve(&resources, &handlers, own, shutdown, tasks, clock));
     listeners
 }
 
@@ -143,6 +146,7 @@ pub fn serve_controllers(
         bound,
         shutdown,
         &node.tasks,
+        node.platform.clock,
     )
 }
 
@@ -152,13 +156,28 @@ fn serve(
     bound: Vec<Bound>,
     shutdown: &watch::Sender<bool>,
     tasks: &Tasks,
+    clock: Clock,
 ) -> Vec<JoinHandle<()>> {
     let serve = |Bound { listener, socket, tls, auth, .. }: Bound| {
         let shared = resources.for_listener(listener.name.as_str(), handlers, shutdown);
-        let shared = Shared { tls, auth, ..shared };
+        let mut shared =
+            Shared { tls, auth, connections_max: listener.limits.connections, ..shared };
+        if let Some(rate) = listener.limits.connection_rate {
+            shared.accept_delay = within_rate(Arc::clone(&shared.accept_delay), rate, clock);
+        }
         tokio::spawn(tasks.guard("a listener", listener::accept(socket, shared)))
     };
     bound.into_iter().map(serve).collect()
+}
+
+/// Adds a listener's own rate, in connections per second, to the limit that it shares with others.
+fn within_rate(shared: AcceptDelay, rate: u32, clock: Clock) -> AcceptDelay {
+    let throttle = Throttle::default();
+    let rate = f64::from(rate.max(1));
+    Arc::new(move |from| {
+        let own = throttle.admit(1, rate, CONNECTION_DELAY_MAX, clock.instant()).ok()?;
+        Some(own.max(shared(from)?))
+    })
 }
 
 /// Returns a connection rate limit that never delays.
@@ -315,6 +334,7 @@ impl SharedResources {
             scheduler: Arc::clone(&self.scheduler),
             counts: Arc::clone(&self.counts),
             accept_delay: Arc::clone(&self.accept_delay),
+            connections_max: None,
             metrics: self.metrics.listeners.of(name),
             shutdown: shutdown.subscribe(),
             tls: None,

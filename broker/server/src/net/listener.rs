@@ -46,6 +46,8 @@ pub(crate) struct Shared {
     pub(crate) scheduler: Arc<FairScheduler>,
     pub(crate) counts: Arc<ConnectionCounts>,
     pub(crate) accept_delay: AcceptDelay,
+    /// The listener's own `max.connections`.
+    pub(crate) connections_max: Option<usize>,
     pub(crate) metrics: Arc<ListenerMetrics>,
     pub(crate) shutdown: watch::Receiver<bool>,
     /// The certificates, if the listener uses TLS.
@@ -142,7 +144,10 @@ pub(crate) fn spawn_connection<S>(
 ) where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
 {
-    let delay = (shared.accept_delay)(address.ip()).ok_or(RefuseReason::Rate);
+    let delay = match shared.connections_max {
+        Some(most) if connections.count() >= most => Err(RefuseReason::Total),
+        _ => (shared.accept_delay)(address.ip()).ok_or(RefuseReason::Rate),
+    };
     let entered = delay.and_then(|delay| Ok((delay, shared.counts.enter(address.ip())?)));
     let (delay, permit) = match entered {
         Ok(entered) => entered,
@@ -196,6 +201,10 @@ pub(crate) struct Connections {
 impl Connections {
     pub(crate) fn none() -> Self {
         Self { live: watch::Sender::new(()) }
+    }
+
+    fn count(&self) -> usize {
+        self.live.receivers()
     }
 
     fn token(&self) -> watch::Receiver<()> {

@@ -20,8 +20,6 @@ const PLUG_INS: [(&str, &str); 5] = [
         "principal.builder.class",
         "Remove the key, and map names with ssl.principal.mapping.rules or sasl.kerberos.principal.to.local.rules",
     ),
-    ("metric.reporters", "Collect the metrics from /metrics on http.listener"),
-    ("kafka.metrics.reporters", "Collect the metrics from /metrics on http.listener"),
 ];
 
 /// Returns the problems that `check-config` finds in the node's configuration. A plug-in is at least a warning.

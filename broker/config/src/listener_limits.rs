@@ -1,0 +1,28 @@
+//! The limits on the connections of one listener (KIP-402, KIP-612). They apply in addition to those of the broker.
+
+use super::listeners::ListenerName;
+use super::reader::Reader;
+
+/// The limits that are set with a listener's prefix.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ListenerLimits {
+    /// The maximum number of open connections, if there is one.
+    pub connections: Option<usize>,
+    /// The maximum number of new connections per second, if there is one.
+    pub connection_rate: Option<u32>,
+}
+
+impl ListenerLimits {
+    pub(crate) const KEYS: [&str; 2] = ["max.connections", "max.connection.creation.rate"];
+
+    /// Reads the limits of a listener. Loading has validated the values.
+    pub(crate) fn read(reader: &Reader<'_>, name: &ListenerName) -> Self {
+        let name = name.as_str().to_ascii_lowercase();
+        let own = |key| reader.written(&format!("listener.name.{name}.{key}"));
+        let [connections, rate] = Self::KEYS.map(own);
+        Self {
+            connections: connections.and_then(|text| text.trim().parse().ok()),
+            connection_rate: rate.and_then(|text| text.trim().parse().ok()),
+        }
+    }
+}
