@@ -36,6 +36,7 @@ mod retention;
 mod security;
 mod server_config;
 mod signals;
+mod sloppy;
 #[cfg(target_os = "linux")]
 mod stalled_consumers;
 mod streams_groups;

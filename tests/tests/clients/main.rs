@@ -33,6 +33,7 @@ mod responses;
 mod rust;
 mod security;
 mod share_groups;
+mod sloppy;
 mod streams;
 mod transactions;
 mod unauthorized;

@@ -71,7 +71,9 @@ impl Controller {
         for key in before.keys().filter(|key| !wanted.contains(*key)) {
             set(resource, key, None, draft);
         }
+        let duplicates = Duplicates::among(values.iter().map(|(key, _)| key));
         for (key, value) in values {
+            duplicates.check(&key, || format!("configuration key {key}"))?;
             let value = value.ok_or_else(|| no_value(&key))?;
             self.change_config(resource, &ConfigChange::set(key, value), draft)?;
         }

@@ -5,7 +5,7 @@ use protocol::ids::TopicName;
 
 use super::credentials::check_level;
 use super::draft::Draft;
-use super::{ApiError, Controller};
+use super::{ApiError, Controller, Duplicates};
 use crate::metadata::codec::structs;
 use crate::metadata::{Image, Quota, QuotaEntity, QuotaKey, QuotaRecord, STORAGE_VERSION};
 
@@ -39,7 +39,15 @@ impl Controller {
         draft: &mut Draft,
     ) -> Vec<Result<(), ApiError>> {
         let AlterQuotas { entities, validate_only } = request;
-        let change = |change| draft.attempt(validate_only, |draft| alter_one(change, draft));
+        let duplicates = Duplicates::among(entities.iter().map(|change| &change.entity));
+        let change = |change: QuotaChange| {
+            duplicates.check(&change.entity, || "the entity".to_owned())?;
+            let keys = Duplicates::among(change.quotas.iter().map(|(key, _)| key));
+            for (key, _) in &change.quotas {
+                keys.check(key, || key.name().to_owned())?;
+            }
+            draft.attempt(validate_only, |draft| alter_one(change, draft))
+        };
         entities.into_iter().map(change).collect()
     }
 }

@@ -159,6 +159,9 @@ fn validate(request: &ConsumerHeartbeat) -> Result<(), ApiError> {
         () if request.group.is_empty() => invalid("The group id must not be empty."),
         () if request.text_bytes_max() > TEXT_BYTES_MAX => invalid("A string is too long."),
         () if request.member_id.is_empty() => invalid("The member id must not be empty."),
+        () if request.instance_id.as_ref().is_some_and(|id| id.is_empty()) => {
+            invalid("The instance id must not be empty.")
+        }
         () if request.epoch < STATIC_LEAVE_EPOCH => invalid("The member epoch is invalid."),
         () if request.epoch != JOIN_EPOCH => Ok(()),
         () if request.rebalance_timeout.is_none() => {

@@ -14,6 +14,9 @@ use crate::api::prelude::*;
 /// The `upgrade_type` of a client that only raises levels. The other types also allow downgrades.
 const UPGRADE: i8 = 1;
 
+/// The last `upgrade_type`, which allows a downgrade that loses metadata.
+const UNSAFE_DOWNGRADE: i8 = 3;
+
 impl Api for UpdateFeaturesRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=2;
     const ON_CONTROLLERS: bool = true;
@@ -24,6 +27,15 @@ impl Api for UpdateFeaturesRequest {
 
     fn handle(call: Call<'_>, request: Self) -> Stage<UpdateFeaturesResponse> {
         let (broker, version) = (Arc::clone(call.broker), call.version());
+        let mut types = request.feature_updates.iter().map(|update| update.upgrade_type);
+        if let Some(unknown) = types.find(|kind| !(UPGRADE..=UNSAFE_DOWNGRADE).contains(kind)) {
+            let message = format!("Unknown upgrade type {unknown}.");
+            return request.refuse(&Rejection::new(
+                version,
+                ErrorCode::InvalidUpdateVersion,
+                &message,
+            ));
+        }
         Stage::running(async move {
             let names: Vec<StrBytes> =
                 request.feature_updates.iter().map(|update| update.feature.clone()).collect();

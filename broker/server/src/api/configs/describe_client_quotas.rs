@@ -39,6 +39,15 @@ fn fault(component: &ComponentData) -> Option<(ErrorCode, &'static str)> {
     if !(EXACT..=ANY).contains(&component.match_type) {
         return Some((ErrorCode::InvalidRequest, "The filter has an unknown match type."));
     }
+    if component.match_type == EXACT && component._match.is_none() {
+        return Some((
+            ErrorCode::InvalidRequest,
+            "The filter asks for an exact name, but has none.",
+        ));
+    }
+    if component.entity_type.is_empty() {
+        return Some((ErrorCode::InvalidRequest, "The filter has an empty entity type."));
+    }
     let is_known = QuotaEntity::TYPES.contains(&&*component.entity_type);
     (!is_known).then_some((ErrorCode::UnsupportedVersion, "The filter has an unknown entity type."))
 }

@@ -66,7 +66,8 @@ fn result(
     };
     let mut result = DescribeConfigsResult::default().with_resource_type(requested.resource_type);
     let outcome = described.map(|entries| result.configs = entries);
-    if let Some(keys) = &requested.configuration_keys {
+    // An empty list asks for all keys, as null does.
+    if let Some(keys) = requested.configuration_keys.as_ref().filter(|keys| !keys.is_empty()) {
         result.configs.retain(|entry| keys.contains(&entry.name));
     }
     with_outcome!(result.with_resource_name(requested.resource_name), outcome)

@@ -252,9 +252,9 @@ fn response(
 ) -> OffsetFetchResponse {
     let mut replies = replies.map(|(mut reply, mut results)| {
         let known = std::mem::take(&mut reply.topics).into_iter();
-        results.extend(known.map(|topic| topic_result(topic, image)));
+        let known = known.map(|topic| topic_result(topic, image));
         // Since version 10 topics are identified by id, and a deleted topic has no id, so it is left out.
-        results.retain(|topic| version < 10 || topic.id != TopicId::ZERO);
+        results.extend(known.filter(|topic| version < 10 || topic.id != TopicId::ZERO));
         (reply, results)
     });
     if version >= 8 {

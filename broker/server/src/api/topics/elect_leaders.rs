@@ -14,6 +14,9 @@ use crate::api::prelude::*;
 use crate::api::shape::push;
 use crate::replication::leaderless::{candidates, leaderless};
 
+/// The type of an election of the preferred leaders.
+const PREFERRED: i8 = 0;
+
 /// The type of an unclean election, which may lose records. Version 0 does not have it.
 const UNCLEAN: i8 = 1;
 
@@ -48,6 +51,10 @@ impl Api for ElectLeadersRequest {
 
     fn handle(call: Call<'_>, request: Self) -> Stage<ElectLeadersResponse> {
         let (broker, version) = (Arc::clone(call.broker), call.version());
+        if !matches!(request.election_type, PREFERRED | UNCLEAN) {
+            let message = format!("Unknown election type {}.", request.election_type);
+            return request.refuse(&Rejection::new(version, ErrorCode::InvalidRequest, &message));
+        }
         let asks_for_all = request.topic_partitions.is_none();
         let whole = request.clone();
         let partitions = request.topic_partitions.map(|topics| {

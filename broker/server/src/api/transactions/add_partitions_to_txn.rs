@@ -132,7 +132,7 @@ fn partitions(
         image.topic(&one.topic).is_some_and(|topic| topic.partition(one.partition).is_some())
     });
     let count: usize = topics.iter().map(|one| one.partitions.len()).sum();
-    if missing.is_empty() && existing.len() == count { Ok(existing) } else { Err(missing) }
+    if missing.is_empty() && named(topics).count() == count { Ok(existing) } else { Err(missing) }
 }
 
 /// Returns the error code for one partition of a request that was refused because some of its partitions do not exist.

@@ -30,6 +30,9 @@ impl Api for TxnOffsetCommitRequest {
 
     fn handle(call: Call<'_>, request: Self) -> Stage<TxnOffsetCommitResponse> {
         let (version, broker) = (call.version(), Arc::clone(call.broker));
+        if request.group_id.is_empty() {
+            return Stage::Ready(respond(version, &request, |_, _| ErrorCode::InvalidGroupId));
+        }
         let mut staged = staged(&request, &broker.image());
         let tenant = call.peer.tenant();
         Stage::running(async move {
