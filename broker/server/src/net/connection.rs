@@ -454,7 +454,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
                 self.release_buffer();
             }
             if self.review_at.take_if(|at| *at <= now).is_some() {
-                if self.memory.is_contended() && self.active_at + self.limits.request <= now {
+                if self.stalled_since().is_some_and(|since| since + self.limits.request <= now) {
                     return Poll::Ready(Closed::Stalled);
                 }
                 self.in_flight.detach();
@@ -471,6 +471,20 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             }
         }
         Poll::Pending
+    }
+
+    /// Returns the time since which the connection keeps memory from others. Progress does not excuse an overdraft, or a trickle could
+    /// keep it for ever.
+    fn stalled_since(&self) -> Option<Instant> {
+        self.memory.blocks_others_since().or(self.withholds_memory().then_some(self.active_at))
+    }
+
+    /// Returns whether it holds memory beyond its tenant's room, other than requests that wait for the broker, such as a JoinGroup.
+    fn withholds_memory(&self) -> bool {
+        match !self.in_flight.is_empty() && self.outbox.is_empty() {
+            true => self.memory.has_excess_responses(),
+            false => self.memory.is_contended(),
+        }
     }
 
     /// Schedules a review if the connection holds something, and cancels it otherwise.
@@ -499,7 +513,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             None => Ok(idle_at),
             Some(due) if due > now => Ok(idle_at.min(due)),
             Some(_) if !self.requests.is_authenticated() => Err(Closed::AuthenticationTimeout),
-            Some(_) if self.permit.is_contended() || self.memory.is_contended() => {
+            Some(_) if self.permit.is_contended() || self.withholds_memory() => {
                 Err(if self.has_sent_request {
                     Closed::Stalled
                 } else {

@@ -5,6 +5,8 @@
 
 use std::task::Context;
 
+use tokio::time::Instant;
+
 use super::requests::RequestHandler;
 use crate::scheduling::{Account, Charge};
 use crate::telemetry::choices::Holding;
@@ -24,11 +26,13 @@ pub(super) struct Holdings {
     responses: Option<Charge>,
     /// True while `requests` waits for room.
     is_queued: bool,
+    /// The time at which `requests` has last got the overdraft.
+    overdrawn_at: Option<Instant>,
 }
 
 impl Holdings {
     pub(super) fn new(logins: Account) -> Self {
-        Self { logins, requests: None, responses: None, is_queued: false }
+        Self { logins, requests: None, responses: None, is_queued: false, overdrawn_at: None }
     }
 
     /// Charges this total for requests, if the tenant has room for it now.
@@ -58,7 +62,11 @@ impl Holdings {
             return true;
         }
         let charge = open(&mut self.requests, Holding::Requests, payer, &self.logins);
+        let was_overdrawn = charge.is_overdrawn();
         self.is_queued = charge.poll_resize(bytes, cx).is_pending();
+        if charge.is_overdrawn() && !was_overdrawn {
+            self.overdrawn_at = Some(Instant::now());
+        }
         !self.is_queued
     }
 
@@ -95,6 +103,11 @@ impl Holdings {
     /// Returns whether the connection holds memory beyond its tenant's room.
     pub(super) fn is_contended(&self) -> bool {
         self.requests.as_ref().is_some_and(is_excessive) || self.has_excess_responses()
+    }
+
+    /// Returns the time since which the connection has the overdraft, if another one waits for that.
+    pub(super) fn blocks_others_since(&self) -> Option<Instant> {
+        self.overdrawn_at.filter(|_| self.requests.as_ref().is_some_and(Charge::blocks_others))
     }
 
     /// Returns whether the connection holds responses beyond its tenant's room.

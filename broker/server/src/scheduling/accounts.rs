@@ -235,17 +235,24 @@ impl Charge {
         self.overdrawn_from.is_some()
     }
 
+    /// Returns whether it is overdrawn while other charges wait.
+    pub(crate) fn blocks_others(&self) -> bool {
+        self.is_overdrawn() && self.account.0.accounts.has_waiters.load(SeqCst)
+    }
+
     /// Changes its size, even without room.
     pub fn resize(&mut self, bytes: usize) {
         let before = std::mem::replace(&mut self.bytes, bytes);
         if bytes != before {
             self.account.change(self.holding, before, bytes);
         }
-        if bytes < before {
-            // A partial repayment must not free the overdraft, or the remainders would add up without a limit.
-            if self.overdrawn_from.is_some_and(|from| bytes <= from || self.account.has_room(0)) {
-                self.leave_queue();
-            }
+        // A partial repayment must not free the overdraft, or the remainders would add up without a limit.
+        let is_repaid =
+            self.overdrawn_from.is_some_and(|from| bytes <= from || self.account.has_room(0));
+        if is_repaid {
+            self.leave_queue();
+        }
+        if is_repaid || bytes < before {
             self.account.0.accounts.wake();
         }
     }

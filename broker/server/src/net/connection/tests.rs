@@ -57,6 +57,20 @@ pub(crate) fn serve_with(
     limits: Limits,
     slots: usize,
 ) -> Served {
+    serve_at_cost_of(account(), requests, limits, slots)
+}
+
+/// Returns an account with room for 512 KiB.
+fn account() -> Account {
+    Accounts::new(1 << 20, Arc::default()).of(&Tenant::Address(Ipv4Addr::LOCALHOST.into()))
+}
+
+fn serve_at_cost_of(
+    logins: Account,
+    requests: impl RequestHandler + Send + 'static,
+    limits: Limits,
+    slots: usize,
+) -> Served {
     let (client, server) = tokio::io::duplex(1 << 16);
     let counts = ConnectionCounts::new(move |_| ConnectionLimits {
         total: slots,
@@ -64,8 +78,6 @@ pub(crate) fn serve_with(
         descriptors: slots,
     });
     let permit = counts.enter(IpAddr::V4(Ipv4Addr::LOCALHOST)).expect("a slot is free");
-    let tenant = Tenant::Address(Ipv4Addr::LOCALHOST.into());
-    let logins = Accounts::new(1 << 20, Arc::default()).of(&tenant);
     let origin = Origin {
         address: Ipv4Addr::LOCALHOST.into(),
         user: PrincipalCell::default(),
@@ -155,4 +167,40 @@ async fn idle_connections_are_closed_with_or_without_earlier_requests() {
     spoke.receives("a").await;
     assert!(matches!(spoke.closed.await, Ok(Closed::Idle)));
     assert!(matches!(serve(limits, 100, Vec::new()).closed.await, Ok(Closed::Idle)));
+}
+
+const STALL: Duration = Duration::from_secs(60);
+const ROOMY: Limits = Limits { request_bytes_max: 1 << 20, request: STALL, ..LENIENT };
+
+/// Returns a request that exceeds the room of [`account`].
+fn oversized(kind: &str) -> String {
+    kind.repeat(600_000)
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_request_may_wait_for_the_broker_while_its_tenant_has_no_room() {
+    let (tell, awaited) = oneshot::channel();
+    let mut served = serve(ROOMY, 100, vec![awaited]);
+    served.send(&[&oversized("w")]).await;
+    tokio::time::sleep(STALL * 5).await;
+    tell.send(()).expect("the request is waiting");
+    served.receives(&oversized("w")).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_trickle_does_not_keep_the_overdraft_from_others() {
+    let account = account();
+    let (_tell, awaited) = oneshot::channel();
+    let mut first = serve_at_cost_of(account.clone(), Echo { awaited: vec![awaited] }, ROOMY, 100);
+    first.send(&[&oversized("w")]).await;
+    tokio::time::sleep(STALL / 2).await;
+    first.send(&["n"]).await;
+    tokio::time::sleep(STALL / 4).await;
+
+    let started = Instant::now();
+    let mut second = serve_at_cost_of(account, Echo { awaited: Vec::new() }, ROOMY, 100);
+    second.send(&[&oversized("a")]).await;
+    second.receives(&oversized("a")).await;
+    assert!(started.elapsed() < STALL / 2, "the small request has extended the overdraft");
+    assert!(matches!(first.closed.await, Ok(Closed::Stalled)));
 }

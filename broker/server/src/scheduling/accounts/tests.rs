@@ -91,3 +91,14 @@ fn a_waiter_continues_when_its_tenant_has_room_again() {
     drop(held);
     assert!(waiter.is_woken() && waiter.grows_to(200) && !waiter.0.is_overdrawn());
 }
+
+#[test]
+fn an_overdraft_ends_when_its_tenant_has_room_again() {
+    let (_, [ada, _]) = accounts();
+    let mut task = Task::of(&ada);
+    let burst = ada.charge(Holding::Responses, 600);
+    assert!(task.grows_to(100) && task.0.is_overdrawn());
+    drop(burst);
+    task.0.resize(100);
+    assert!(!task.0.is_overdrawn());
+}
