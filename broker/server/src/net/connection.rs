@@ -236,9 +236,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
     fn poll_room(&mut self, bytes: usize, cx: &mut Context<'_>) -> bool {
         let bytes = bytes + self.in_flight.request_bytes();
         let has_room = match self.is_busy() {
-            true => {
-                !self.memory.has_excess_responses() && self.memory.try_grow(bytes, &*self.requests)
-            }
+            // Even a small request must wait, because its handler may add a large cost afterwards.
+            true => !self.memory.is_contended() && self.memory.try_grow(bytes, &*self.requests),
             false => self.memory.poll_grow(bytes, &*self.requests, cx),
         };
         if !has_room {

@@ -13,6 +13,7 @@ use crate::api::Origin;
 use crate::net::permit::{ConnectionCounts, ConnectionLimits};
 use crate::net::scheduler::FairScheduler;
 use crate::scheduling::{Accounts, Tenant};
+use crate::telemetry::choices::Holding;
 
 /// Echoes each request. The first byte of the request selects how the response is delivered.
 struct Echo {
@@ -203,4 +204,27 @@ async fn a_trickle_does_not_keep_the_overdraft_from_others() {
     second.receives(&oversized("a")).await;
     assert!(started.elapsed() < STALL / 2, "the small request has extended the overdraft");
     assert!(matches!(first.closed.await, Ok(Closed::Stalled)));
+}
+
+/// Like an incremental fetch, each request is small, and parks much memory while it waits.
+struct Parking;
+
+impl RequestHandler for Parking {
+    fn dispatch(&mut self, _request: Bytes) -> RawResponse {
+        RawResponse::waiting(std::future::pending::<Vec<Bytes>>())
+    }
+
+    fn take_cost(&mut self) -> usize {
+        300_000
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn small_requests_that_park_much_memory_stop_at_the_room_of_their_tenant() {
+    let account = account();
+    let mut served = serve_at_cost_of(account.clone(), Parking, ROOMY, 100);
+    served.send(&["p"; 100]).await;
+    tokio::time::sleep(STALL).await;
+    let held = account.held(Holding::Requests);
+    assert!((600_000..700_000).contains(&held), "{held}");
 }
