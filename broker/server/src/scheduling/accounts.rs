@@ -175,9 +175,10 @@ impl Account {
         self.total().saturating_add(more) <= self.0.accounts.free().saturating_sub(more)
     }
 
-    /// Returns how many more bytes the tenant may hold.
-    pub fn room(&self) -> usize {
-        self.0.accounts.free().saturating_sub(self.total()) / 2
+    /// Returns how many bytes of records the tenant may fetch. They stop at two thirds of the free memory, so that slow consumers leave
+    /// room for the requests of its producers.
+    pub fn room_for_records(&self) -> usize {
+        (2 * self.0.accounts.free()).saturating_sub(self.total().saturating_mul(3)) / 5
     }
 
     /// Returns whether the tenant may keep this many more bytes beyond a request. Such state gets half of its room, so that its requests

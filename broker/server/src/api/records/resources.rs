@@ -39,5 +39,5 @@ impl RecordResources {
 
 /// Returns how many bytes of records the next response to a tenant may have.
 pub(crate) fn affordable_bytes(account: &Account) -> usize {
-    account.room().max(SCARCE_BYTES_MAX)
+    account.room_for_records().max(SCARCE_BYTES_MAX)
 }

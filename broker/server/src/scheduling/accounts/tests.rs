@@ -42,8 +42,16 @@ fn the_excess_of_one_tenant_takes_no_room_from_another() {
     let (_, [ada, bob]) = accounts();
     assert!(ada.has_room(600) && !ada.has_room(601));
     let _excess = ada.charge(Holding::Responses, 5000);
-    assert_eq!([ada.room(), bob.room()], [0, 300]);
+    assert!(!ada.has_room(0) && bob.has_room(300) && !bob.has_room(301));
     assert!(bob.can_keep(200) && !bob.can_keep(201));
+}
+
+#[test]
+fn unsent_records_leave_room_for_requests() {
+    let (_, [ada, _]) = accounts();
+    let _unsent = [(); 10].map(|()| ada.charge(Holding::Responses, ada.room_for_records()));
+    assert_eq!(ada.held(Holding::Responses), 480);
+    assert!(ada.has_room(120));
 }
 
 #[test]
