@@ -64,7 +64,7 @@ impl Charges {
             None => more,
         };
         // New ids leave some room, so that the tenant's other groups can still rebalance, and its clients can open sessions.
-        let fits = account.can_keep(bytes + account.held(HOLDING) / 4);
+        let fits = account.can_spare(HOLDING, bytes);
         if fits {
             by_id.insert(id.into(), account.charge(HOLDING, bytes));
         }

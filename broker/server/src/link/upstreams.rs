@@ -47,7 +47,9 @@ impl Upstreams {
     /// Makes room for a connection. Returns `None` if the tenant would have to give one up, and all of its own are in use.
     pub(crate) fn lease(&self, account: &Account) -> Option<Lease> {
         let mut table = self.0.lock();
-        if table.entries.len() >= CONNECTIONS_MAX || !account.can_keep(CONNECTION_BYTES) {
+        if table.entries.len() >= CONNECTIONS_MAX
+            || !account.can_spare(Holding::Sessions, CONNECTION_BYTES)
+        {
             table.make_room(account)?;
         }
         table.clock += 1;
@@ -70,7 +72,7 @@ impl Table {
         if own == 0 && self.entries.len() < CONNECTIONS_MAX {
             return Some(());
         }
-        let may_grow = own == 0 || account.can_keep(CONNECTION_BYTES);
+        let may_grow = own == 0 || account.can_spare(Holding::Sessions, CONNECTION_BYTES);
         let largest = counts.into_iter().max_by_key(|(_, count)| *count);
         let other = largest.filter(|(_, count)| may_grow && *count > own).map(|(tenant, _)| tenant);
         let may_drop = |entry: &Entry| match other {

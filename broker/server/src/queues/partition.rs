@@ -233,7 +233,8 @@ impl SharePartition {
             let Some(window) = &mut state.window else { return false };
             let size = window.size();
             state.charge.resize(own_bytes(&self.key) + TASK_BYTES + size * TRACKED_BYTES);
-            let is_crowded = size > TRACKED_MIN && !state.charge.account().can_keep(0);
+            let is_crowded =
+                size > TRACKED_MIN && !state.charge.account().can_spare(Holding::Windows, 0);
             window.set_crowded(is_crowded);
             is_crowded
         })

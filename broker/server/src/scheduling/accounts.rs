@@ -158,9 +158,9 @@ impl Account {
         charge
     }
 
-    /// Charges state that outlives its request, such as a session. Returns `None` if the tenant [cannot keep](Self::can_keep) it.
+    /// Charges state that outlives its request, such as a session. Returns `None` if it would take the last of the tenant's room.
     pub fn try_keep(&self, holding: Holding, bytes: usize) -> Option<Charge> {
-        self.can_keep(bytes).then(|| self.charge(holding, bytes))
+        self.can_spare(holding, bytes).then(|| self.charge(holding, bytes))
     }
 
     /// Waits until the tenant has room, and charges it. The caller must release it without waiting for another charge.
@@ -187,6 +187,12 @@ impl Account {
         let lasting = Holding::ALL.iter().filter(|holding| holding.is_lasting());
         let kept = lasting.map(|holding| self.held(*holding)).fold(more, usize::saturating_add);
         kept <= self.0.accounts.free().saturating_sub(more) / 2
+    }
+
+    /// Like [`Self::can_keep`], but a quarter of the holding's size must remain. State that can wait, or is only a cache, then cannot
+    /// keep the tenant's consumers from joining their groups, committing offsets and opening sessions.
+    pub(crate) fn can_spare(&self, holding: Holding, more: usize) -> bool {
+        self.can_keep(more.saturating_add(self.held(holding) / 4))
     }
 
     pub(crate) fn metrics(&self) -> &Metrics {

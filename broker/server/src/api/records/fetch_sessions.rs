@@ -253,7 +253,8 @@ impl Sessions {
             let bytes = session.bytes();
             slots.retain(|_, slot| {
                 let holder = slot.charge.account();
-                holder.can_keep(bytes) || (holder.can_keep(0) && !slot.is_idle(now))
+                holder.can_spare(Holding::Sessions, bytes)
+                    || (holder.can_keep(0) && !slot.is_idle(now))
             });
             let charge = account.try_keep(Holding::Sessions, bytes);
             let charge =

@@ -55,6 +55,14 @@ fn unsent_records_leave_room_for_requests() {
 }
 
 #[test]
+fn windows_leave_room_for_the_groups_of_their_tenant() {
+    let (_, [ada, _]) = accounts();
+    let _windows = Vec::from_iter(std::iter::from_fn(|| ada.try_keep(Holding::Windows, 10)));
+    assert_eq!(ada.held(Holding::Windows), 320);
+    assert!(ada.can_spare(Holding::Coordinators, 80));
+}
+
+#[test]
 fn an_account_is_closed_with_its_last_charge() {
     let (accounts, [ada, bob]) = accounts();
     let bytes = ada.charge(Holding::Responses, 100).attach(Bytes::from_static(b"x"));
