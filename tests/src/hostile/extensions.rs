@@ -79,7 +79,7 @@ const SCHEMAS: &[(ApiKey, &[Field])] = &[
     (ApiKey::FreeSpace, &[field("replica", INT32), field("partitions", array_of::<()>(NEW_START))]),
     (ApiKey::QueryConsole, &[field("question", Kind::Bytes)]),
     (ApiKey::DescribeTails, &[field("partitions", array_of::<()>(OFFSETS))]),
-    (ApiKey::DescribePipelines, &[]),
+    (ApiKey::DescribePipelines, &[field("topics", array(STRING))]),
 ];
 
 /// Returns the crowds of each extension. Panics if one has no schema, or if its schema no longer fits it.

@@ -19,7 +19,8 @@ const LAYERS: &[(&str, &[&str])] = &[
     (
         "broker/server/src/",
         &[
-            "scheduling telemetry",
+            "telemetry",
+            "scheduling",
             "peers",
             "logs",
             "access",

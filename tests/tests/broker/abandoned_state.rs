@@ -175,7 +175,7 @@ fn a_tenant_that_invents_names_hides_no_other_client_or_writer() {
     let client_id = Some("honest");
     ada.send(&codec::encode_request(9, 0, client_id, &record).expect("a frame").into_bytes());
 
-    let facts = eve.call(0, &DescribePipelines {}).content.expect("the facts");
+    let facts = eve.call(0, &DescribePipelines::default()).content.expect("the facts");
     let writes = facts.topics.iter().find(|it| it.topic == "logs").expect("it has writes");
     assert!(writes.writers.iter().any(|it| it.client.client_id == "honest"));
     assert!(writes.is_crowded, "Eve has no room for all her names");

@@ -11,9 +11,6 @@ const AGENT_OPTIONS: [&str; 3] = ["-javaagent:", "-agentlib:", "-agentpath:"];
 const JMX_OPTION: &str = "-Dcom.sun.management.jmxremote.port=";
 const JMX_VARIABLES: [&str; 2] = ["JMX_PORT", "KAFKA_JMX_PORT"];
 
-/// The variables with options for the JVM, besides [`java_options::VARIABLES`].
-const MORE_OPTIONS: [&str; 3] = ["KAFKA_JMX_OPTS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"];
-
 /// Serves the port of Prometheus' JMX exporter, and warns of all other agents and ports.
 pub(super) fn translate(image: &mut Translation<'_>) {
     for variable in JMX_VARIABLES {
@@ -21,7 +18,7 @@ pub(super) fn translate(image: &mut Translation<'_>) {
             image.warn(no_jmx(format!("{variable}={port}")));
         }
     }
-    for variable in java_options::VARIABLES.into_iter().chain(MORE_OPTIONS) {
+    for variable in java_options::VARIABLES {
         for word in image.variable(variable).unwrap_or_default().split_whitespace() {
             let option = word.trim_matches(['"', '\'']);
             if option.starts_with(JMX_OPTION) {

@@ -72,7 +72,7 @@ impl Writers {
 
     /// Describes the writes to one topic, if it has any.
     pub(crate) fn of(&self, topic: &Topic, now: Instant) -> Option<TopicWrites> {
-        let mut written = self.0.lock().topics.get(&topic.id)?.clone();
+        let mut written = self.0.lock().get(&topic.id)?.clone();
         written.review(topic, now);
         Some(written.describe(topic, now))
     }

@@ -6,7 +6,6 @@
 //! the budget is short, the largest holder is the first that must wait, or give something up.
 
 use std::collections::BTreeMap;
-use std::future::poll_fn;
 use std::sync::atomic::Ordering::{Relaxed, SeqCst};
 use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::sync::{Arc, Weak};
@@ -25,6 +24,8 @@ pub struct Accounts {
     budget: usize,
     /// The sum of all accounts. One counts for at most half of the budget, so that its excess takes no room from the others.
     used: AtomicUsize,
+    /// The same sum without requests and responses.
+    kept: AtomicUsize,
     open: Mutex<BTreeMap<Tenant, Weak<Balance>>>,
     queue: Mutex<Queue>,
     /// False if the queue is empty, which spares its lock.
@@ -41,6 +42,8 @@ struct Balance {
     accounts: Arc<Accounts>,
     tenant: Tenant,
     total: AtomicUsize,
+    /// The total without requests and responses.
+    kept: AtomicUsize,
     by_holding: [AtomicUsize; Holding::ALL.len()],
 }
 
@@ -78,6 +81,7 @@ impl Accounts {
         Arc::new(Self {
             budget: budget.min(usize::MAX / 4),
             used: AtomicUsize::new(0),
+            kept: AtomicUsize::new(0),
             open: Mutex::default(),
             queue: Mutex::default(),
             has_waiters: AtomicBool::new(false),
@@ -95,6 +99,7 @@ impl Accounts {
             accounts: Arc::clone(self),
             tenant: tenant.clone(),
             total: AtomicUsize::new(0),
+            kept: AtomicUsize::new(0),
             by_holding: Default::default(),
         });
         open.insert(tenant.clone(), Arc::downgrade(&balance));
@@ -108,8 +113,12 @@ impl Accounts {
 
     /// Returns the part of the budget that no tenant holds.
     pub(crate) fn free(&self) -> usize {
+        self.left_by(&self.used)
+    }
+
+    fn left_by(&self, sum: &AtomicUsize) -> usize {
         // Concurrent changes can reach the sum out of order, so it may be negative for a moment.
-        self.budget.saturating_sub(self.used.load(SeqCst).cast_signed().max(0).cast_unsigned())
+        self.budget.saturating_sub(sum.load(SeqCst).cast_signed().max(0).cast_unsigned())
     }
 
     /// Wakes the waiters that may continue now.
@@ -163,13 +172,6 @@ impl Account {
         self.can_spare(holding, bytes).then(|| self.charge(holding, bytes))
     }
 
-    /// Waits until the tenant has room, and charges it. The caller must release it without waiting for another charge.
-    pub async fn reserve(&self, holding: Holding, bytes: usize) -> Charge {
-        let mut charge = self.charge(holding, 0);
-        poll_fn(|cx| charge.poll_resize(bytes, cx)).await;
-        charge
-    }
-
     /// Returns whether the tenant may hold this many more bytes.
     pub fn has_room(&self, more: usize) -> bool {
         self.total().saturating_add(more) <= self.0.accounts.free().saturating_sub(more)
@@ -182,11 +184,12 @@ impl Account {
     }
 
     /// Returns whether the tenant may keep this many more bytes beyond a request. Such state gets half of its room, so that its requests
-    /// can still pass. A burst of requests does not count, and so costs it no session.
+    /// can still pass. No tenant's requests and responses count, so a burst costs nobody a session or a group.
     pub fn can_keep(&self, more: usize) -> bool {
         let lasting = Holding::ALL.iter().filter(|holding| holding.is_lasting());
         let kept = lasting.map(|holding| self.held(*holding)).fold(more, usize::saturating_add);
-        kept <= self.0.accounts.free().saturating_sub(more) / 2
+        let accounts = &self.0.accounts;
+        kept <= accounts.left_by(&accounts.kept).saturating_sub(more) / 2
     }
 
     /// Like [`Self::can_keep`], but a quarter of the holding's size must remain. State that can wait, or is only a cache, then cannot
@@ -204,15 +207,19 @@ impl Account {
     }
 
     fn change(&self, holding: Holding, from: usize, to: usize) {
-        let Balance { accounts, total, by_holding, .. } = &*self.0;
+        let Balance { accounts, total, kept, by_holding, .. } = &*self.0;
         let by = to.wrapping_sub(from);
         by_holding[holding.index()].fetch_add(by, Relaxed);
         accounts.metrics.totals.held_bytes.of(holding).add(by as i64);
-        let before = total.fetch_add(by, SeqCst);
         let counted = |total: usize| total.min(accounts.budget / 2);
-        accounts
-            .used
-            .fetch_add(counted(before.wrapping_add(by)).wrapping_sub(counted(before)), SeqCst);
+        let add = |own: &AtomicUsize, sum: &AtomicUsize| {
+            let before = own.fetch_add(by, SeqCst);
+            sum.fetch_add(counted(before.wrapping_add(by)).wrapping_sub(counted(before)), SeqCst);
+        };
+        add(total, &accounts.used);
+        if !matches!(holding, Holding::Requests | Holding::Responses) {
+            add(kept, &accounts.kept);
+        }
     }
 }
 

@@ -10,7 +10,7 @@ use server::lifecycle::config_rules::target;
 const REMOTE_STORAGE: &str = "remote.storage.enable";
 
 /// The keys of Java plug-ins, each with its replacement.
-const PLUG_INS: [(&str, &str); 5] = [
+const PLUG_INS: [(&str, &str); 3] = [
     (
         "authorizer.class.name",
         "Express its rules as ACLs, and set the key to org.apache.kafka.metadata.authorizer.StandardAuthorizer",

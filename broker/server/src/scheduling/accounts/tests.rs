@@ -43,7 +43,16 @@ fn the_excess_of_one_tenant_takes_no_room_from_another() {
     assert!(ada.has_room(600) && !ada.has_room(601));
     let _excess = ada.charge(Holding::Responses, 5000);
     assert!(!ada.has_room(0) && bob.has_room(300) && !bob.has_room(301));
+    let _kept = ada.charge(Holding::Sessions, 5000);
     assert!(bob.can_keep(200) && !bob.can_keep(201));
+}
+
+#[test]
+fn unsent_responses_that_fill_the_budget_cost_nobody_a_session() {
+    let (accounts, users) = accounts();
+    let _unsent = users.map(|user| user.charge(Holding::Responses, 600));
+    assert_eq!(accounts.free(), 0);
+    assert!(accounts.of(&Tenant::Principal("cy".into())).can_keep(400));
 }
 
 #[test]
