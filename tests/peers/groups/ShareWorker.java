@@ -12,6 +12,12 @@ public final class ShareWorker {
     private static final Map<Character, AcknowledgeType> TYPES =
             Map.of('a', AcknowledgeType.ACCEPT, 'l', AcknowledgeType.RELEASE, 'x', AcknowledgeType.REJECT);
 
+    /**
+     * The first poll lasts until records arrive. A poll that begins just as a response arrives returns its records, and also makes the
+     * client fetch once more. A member that hangs on its first record would then hold a second one, which it never prints.
+     */
+    private static final Duration FIRST_POLL = Duration.ofHours(1);
+
     public static void main(String[] arguments) {
         System.setProperty("org.slf4j.simpleLogger.defaultLogLevel", "warn");
         Map<String, Object> settings = new HashMap<>(Map.of(
@@ -31,9 +37,9 @@ public final class ShareWorker {
             var consumer = new KafkaShareConsumer<>(settings, new StringDeserializer(), new StringDeserializer());
             consumer.subscribe(List.of(arguments[1]));
             new Thread(() -> {
-                while (true) {
+                for (Duration wait = FIRST_POLL; ; wait = Duration.ofSeconds(1)) {
                     try {
-                        process(consumer, Long.parseLong(arguments[3]));
+                        process(consumer, wait, Long.parseLong(arguments[3]));
                     } catch (KafkaException | InterruptedException error) {
                         System.out.println("error poll " + error);
                     }
@@ -42,8 +48,9 @@ public final class ShareWorker {
         }
     }
 
-    private static void process(KafkaShareConsumer<String, String> consumer, long workMs) throws InterruptedException {
-        var records = consumer.poll(Duration.ofSeconds(1));
+    private static void process(KafkaShareConsumer<String, String> consumer, Duration wait, long workMs)
+            throws InterruptedException {
+        var records = consumer.poll(wait);
         long now = System.currentTimeMillis();
         for (var record : records) {
             String plan = record.value().split(" ")[0];

@@ -166,7 +166,13 @@ impl Stage {
             all.sort_by_key(|got| got.at_ms);
             is_met(&all).then_some(all)
         });
-        all.unwrap_or_else(|late| panic!("{queue}: {late}"))
+        all.unwrap_or_else(|late| panic!("{queue}: {late}\n{}", self.describe(queue)))
+    }
+
+    /// Returns the brokers' view of a queue, which says why it is stuck.
+    fn describe(&self, queue: &str) -> String {
+        run_sapwood(&self.cluster.bootstrap(), &format!("group describe {queue}"))
+            .unwrap_or_else(|error| error.to_string())
     }
 
     /// Fails if a worker has printed a line that begins with this text.
