@@ -118,6 +118,19 @@ impl Permissions {
             && self.record(operation, resource, name, true).is_ok()
     }
 
+    /// Returns whether a request that was allowed to read something, and has waited since, may still read it according to `image`: the
+    /// ACLs allow it, and the credentials of its user are unchanged. Nothing is recorded, because the client's next request is refused.
+    pub(crate) fn may_still_read(&self, image: &Image, resource: ResourceType, name: &str) -> bool {
+        let Some(checker) = self.0.as_ref().filter(|it| !std::ptr::eq(&*it.image, image)) else {
+            return true;
+        };
+        let user = checker.client.principal.strip_prefix("User:").unwrap_or_default();
+        checker.image.users().get(user) == image.users().get(user)
+            && self.authorizer().is_none_or(|(authorizer, _, requester)| {
+                authorizer.allows(image.acls(), requester, Operation::Read, (resource, name))
+            })
+    }
+
     /// Returns whether the client has the permission of a node. Nothing is recorded, because this only decides who pays for a request.
     pub(crate) fn may_act_as_node(&self) -> bool {
         self.decide(Operation::ClusterAction, ResourceType::Cluster, CLUSTER_NAME)

@@ -1,10 +1,15 @@
 //! Permissions and quotas.
 
-use protocol::messages::IncrementalAlterConfigsRequest;
+use std::io::{Read, Write};
+
+use protocol::codec::RequestBody;
+use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use protocol::messages::incremental_alter_configs_request::{
     AlterConfigsResource, AlterableConfig,
 };
+use protocol::messages::{FetchRequest, IncrementalAlterConfigsRequest};
 use sapwood_tests::fixtures::acls::guard;
+use sapwood_tests::raw_client::frame;
 
 use super::*;
 
@@ -44,6 +49,70 @@ async fn each_fetch_needs_the_group_and_the_topics_of_its_session() {
     let response = ada.client.call(2, &unnamed);
     let results = results(&response).map(|it| (code(it.error_code), it.acquired_records.len()));
     assert_eq!(Vec::from_iter(results), [(ErrorCode::TopicAuthorizationFailed, 0)]);
+}
+
+/// Sends a request, and returns a function that waits for its response.
+fn send_ahead<R: RequestBody>(
+    client: RawClient,
+    version: i16,
+    request: &R,
+) -> impl FnOnce() -> R::Response + use<R> {
+    let mut stream = client.into_stream();
+    stream.write_all(&frame(version, request)).expect("the request is sent");
+    move || {
+        let mut size = [0; 4];
+        stream.read_exact(&mut size).expect("a response");
+        let mut response = vec![0; usize::try_from(u32::from_be_bytes(size)).expect("a length")];
+        stream.read_exact(&mut response).expect("the whole response");
+        RawClient::decode::<R>(version, response)
+    }
+}
+
+/// Regression test: a fetch was only authorized when it arrived, and its client chooses how long it waits.
+#[tokio::test]
+async fn a_waiting_fetch_gets_no_record_that_is_written_after_a_revocation() {
+    for revocation in ["acl create --deny ada --operation read --topic jobs", "user delete ada -y"]
+    {
+        let metrics = SocketAddr::from(([127, 0, 0, 1], free_port()));
+        let (queue, ada) = guarded(|it| _ = it.set("metrics.listener", &metrics.to_string())).await;
+        queue.run("acl create --allow ada --operation read --topic jobs");
+        let first = FetchPartition::default().with_partition_max_bytes(1 << 20);
+        let topic =
+            FetchTopic::default().with_topic(text(TOPIC).into()).with_partitions(vec![first]);
+        let request = FetchRequest::default()
+            .with_max_wait_ms(100_000)
+            .with_min_bytes(1)
+            .with_topics(vec![topic]);
+        let receive = send_ahead(ada.client, 12, &request);
+        let waiting =
+            || Samples::of(metrics).expect("the page").get("sapwood_waiting_fetch_requests");
+        wait::until("the fetch", LIMIT, || waiting().filter(|count| *count > 0.0))
+            .expect("it waits");
+        queue.run(revocation);
+        queue.write(1);
+        let result = receive().responses.remove(0).partitions.remove(0);
+        assert_eq!(result.records.unwrap_or_default().len(), 0, "{revocation}");
+    }
+}
+
+#[tokio::test]
+async fn a_waiting_member_gets_no_record_that_is_written_after_a_revocation() {
+    for resource in ["--topic jobs", "--group workers"] {
+        let (queue, mut ada) = guarded(|_| {}).await;
+        queue.run("acl create --allow ada --consumer --group workers --topic jobs");
+        ada.join();
+        let request = ada.request(1, 100_000);
+        let receive = send_ahead(ada.client, 2, &request);
+        let has_arrived = async || {
+            let queues = queue.client().admin().describe_queues(GROUP).await;
+            queues.is_ok_and(|all| all.items.iter().any(|(_, it)| it.sessions == 1))
+        };
+        wait::until_async("the fetch", LIMIT, has_arrived).await.expect("it waits");
+        queue.run(&format!("acl create --deny ada --operation read {resource}"));
+        queue.write(1);
+        assert_eq!(acquired(&receive()), [], "{resource}");
+        assert_eq!(queue.join("bob").take(1), [(0, 1)]);
+    }
 }
 
 #[tokio::test]

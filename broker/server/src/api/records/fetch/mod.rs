@@ -218,14 +218,19 @@ impl FetchContext {
         let mut pass = FetchPass::new(self.affordable_limits());
         let (wanted, additions) = self.responder.wanted();
         let mut pauses = BTreeMap::new();
+        // The fetch then ends without records of that topic, and the next one gets the error.
+        let mut has_revoked = false;
         let results = wanted.into_iter().map(|(key, wanted)| {
             let hosted = self
                 .readable
                 .check(&key.0)
                 .and_then(|()| self.broker.partitions.find(&topics, key.0.as_ref(), key.1))
                 .and_then(|hosted| self.check_current(&image, hosted, &wanted).map(|()| hosted));
-            let is_withheld =
-                self.meter.as_ref().zip(hosted.ok()).is_some_and(|(meter, hosted)| {
+            let is_revoked =
+                hosted.is_ok_and(|hosted| self.readable.is_revoked(&image, &hosted.id.topic));
+            has_revoked |= is_revoked;
+            let is_withheld = is_revoked
+                || self.meter.as_ref().zip(hosted.ok()).is_some_and(|(meter, hosted)| {
                     !pauses
                         .entry(hosted.topic_id)
                         .or_insert_with(|| meter.withholds(&hosted.id.topic))
@@ -240,7 +245,7 @@ impl FetchContext {
         Attempt {
             results,
             additions,
-            is_enough: self.wait.is_zero() || pass.is_enough(),
+            is_enough: self.wait.is_zero() || has_revoked || pass.is_enough(),
             resumes_in,
         }
     }

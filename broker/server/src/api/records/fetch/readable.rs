@@ -2,9 +2,10 @@
 
 use std::collections::HashMap;
 
+use engine::metadata::Image;
 use engine::partition::Reader;
 use protocol::ErrorCode;
-use protocol::acl::Operation;
+use protocol::acl::{Operation, ResourceType};
 use uuid::Uuid;
 
 use crate::access::permissions::{Denial, Permissions};
@@ -32,5 +33,11 @@ impl Readable {
             TopicKey::Id(id) => permissions.require_topic(Operation::Read, "", id.0),
         });
         checked.map_err(Denial::code)
+    }
+
+    /// Returns whether the client has lost the permission for a topic since its request arrived.
+    pub(super) fn is_revoked(&self, image: &Image, topic: &str) -> bool {
+        let may_read = |it: &Permissions| it.may_still_read(image, ResourceType::Topic, topic);
+        !self.permissions.as_ref().is_none_or(may_read)
     }
 }

@@ -7,6 +7,7 @@ use std::time::Duration;
 use config::GroupSettings;
 use engine::partition::Offsets;
 use engine::share::{Acquired, Demand, Key};
+use protocol::acl::ResourceType;
 use protocol::ids::Offset;
 use protocol::messages::ShareFetchRequest;
 use protocol::{ErrorCode, Isolation};
@@ -15,6 +16,7 @@ use tokio::time::{Instant, timeout_at};
 use super::opening;
 use super::seat::{Delivery, Seat};
 use crate::Broker;
+use crate::access::permissions::Permissions;
 use crate::api::call::Call;
 use crate::api::convert::duration;
 use crate::api::meter::{Meter, Payer};
@@ -56,6 +58,7 @@ impl Turn {
 pub(super) struct Acquisition {
     broker: Arc<Broker>,
     session: Arc<Session>,
+    permissions: Permissions,
     account: Payer,
     meter: Option<Meter>,
     /// Pays for the records until the response is built.
@@ -90,6 +93,7 @@ impl Acquisition {
         let memory = call.peer.account(&broker).charge(Holding::Responses, 0);
         let limit = affordable_bytes(memory.account()).min(broker.config().network.fetch_max_bytes);
         let mut this = Self {
+            permissions: call.permissions.clone(),
             account: Payer::new(call, meter.clone()),
             meter,
             memory,
@@ -156,7 +160,7 @@ impl Acquisition {
             }
         }
         let mut reseated = BTreeSet::new();
-        while !*has_ended.borrow_and_update() {
+        while !*has_ended.borrow_and_update() && self.may_still_read(&seats) {
             let (is_last, mut wake_at) = (Instant::now() >= self.deadline, self.deadline);
             for (place, seat) in &mut seats {
                 if seat.as_ref().is_ok_and(|seat| seat.attachment.share.is_closed()) {
@@ -193,6 +197,17 @@ impl Acquisition {
         self.deliveries
             .extend(seats.into_iter().filter_map(|(place, seat)| Some((place, Err(seat.err()?)))));
         self.deliveries
+    }
+
+    /// Returns whether the member still has the permissions with which its fetch began. If not, its next fetch gets the error.
+    fn may_still_read(&self, seats: &[(Place, Result<Seat, ErrorCode>)]) -> bool {
+        let image = self.broker.image();
+        let may_read =
+            |resource, name: &str| self.permissions.may_still_read(&image, resource, name);
+        let mut open = seats.iter().flat_map(|(_, seat)| seat);
+        may_read(ResourceType::Group, self.session.group())
+            && open
+                .all(|seat| may_read(ResourceType::Topic, &seat.attachment.share.hosted.id.topic))
     }
 
     /// Acquires records from one partition if it is this fetch's turn. The last attempt of a fetch does not wait for its turn.
