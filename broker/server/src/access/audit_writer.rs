@@ -14,7 +14,7 @@ use tracing::{error, warn};
 use crate::Broker;
 
 /// The client id with which a broker writes its audit log to a topic.
-pub(super) const CLIENT_ID: &str = "audit";
+pub(crate) const CLIENT_ID: &str = "audit";
 
 /// The maximum number of lines that are written at once.
 const LINES_MAX: usize = 1_000;

@@ -13,8 +13,10 @@ use uuid::Uuid;
 use super::call::Call;
 use super::peer::Pause;
 use crate::Broker;
+use crate::access::audit_writer;
 use crate::access::client_quotas::AppliedQuota;
 use crate::access::clients::Activity;
+use crate::peers::is_client_id_of_peer;
 use crate::scheduling::Tenant;
 use crate::scheduling::work_queue::WorkQueue;
 
@@ -66,6 +68,8 @@ pub(super) struct Meter {
     image: Arc<Image>,
     principal: Arc<str>,
     client: String,
+    /// True if the client is a broker. It works for all tenants, so only the quotas of topics apply to it.
+    is_broker: bool,
     pause: Pause,
     activity: Option<Arc<Activity>>,
     arrived_at: Instant,
@@ -80,6 +84,7 @@ impl Meter {
             image,
             principal: call.peer.principal(),
             client: call.client_id().to_owned(),
+            is_broker: is_broker(call),
             pause: call.peer.pause.clone(),
             activity: call.peer.activity(),
             arrived_at: call.broker.platform.clock.instant(),
@@ -180,6 +185,9 @@ impl Meter {
 
     /// Returns the quota that applies to the client, and the entity that identifies the clients sharing that quota.
     fn client_quota(&self, key: QuotaKey) -> Option<AppliedQuota> {
+        if self.is_broker {
+            return None;
+        }
         let user = self.principal.strip_prefix("User:").unwrap_or(&self.principal);
         self.image.quotas().find(key, user, &self.client)
     }
@@ -193,4 +201,12 @@ impl Meter {
     pub(super) fn throttle_time(&self) -> i32 {
         i32::try_from(self.pause.millis()).unwrap_or(i32::MAX)
     }
+}
+
+/// Returns whether a request says that it comes from a broker, and has the permission of one. Without an authorizer every client has that
+/// permission, so the id of the audit log, which an application may have by chance, does not count then.
+fn is_broker(call: &Call<'_>) -> bool {
+    let id = call.client_id();
+    let is_audit_log = id == audit_writer::CLIENT_ID && call.broker.authorizer().is_some();
+    (is_client_id_of_peer(id) || is_audit_log) && call.permissions.may_act_as_node()
 }

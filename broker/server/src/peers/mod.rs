@@ -301,6 +301,12 @@ impl Peers {
     }
 }
 
+/// Returns whether a client id has the form that [`Peers::connect`] gives it. Any client can choose such an id.
+pub(crate) fn is_client_id_of_peer(id: &str) -> bool {
+    let parts = id.strip_prefix(CLIENT_ID_PREFIX).and_then(|rest| rest.split_once('-'));
+    parts.is_some_and(|(node, _)| node.parse::<i32>().is_ok())
+}
+
 /// The reason why an exchange with another broker has failed. A fetcher then starts another session.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum PeerError {

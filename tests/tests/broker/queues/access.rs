@@ -2,7 +2,7 @@
 
 use std::io::{Read, Write};
 
-use protocol::codec::RequestBody;
+use protocol::codec::{RequestBody, encode_request};
 use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use protocol::messages::incremental_alter_configs_request::{
     AlterConfigsResource, AlterableConfig,
@@ -248,6 +248,40 @@ async fn the_quota_of_one_dead_letter_topic_does_not_delay_another() {
         format!("sapwood_share_dead_letter_failures_total{{group=\"{GROUP}\",topic=\"{TOPIC}\"}}");
     let failures = Samples::of(queue.http).expect("the page").get(&failures);
     assert_eq!(failures.unwrap_or(0.0), 0.0, "no write has timed out on a paused connection");
+}
+
+/// Regression test: the letters of one group used up the quota of the brokers' user, which paused the letters of all groups.
+#[tokio::test]
+async fn a_default_quota_for_users_does_not_pause_dead_letters() {
+    let queue = Queue::start(&[("errors.deadletterqueue.copy.record.enable", "true")]).await;
+    queue.create_dead_letter_topic().await;
+    queue.set(&[("errors.deadletterqueue.topic.name", LETTERS)]).await.expect("it is allowed");
+    queue.write_batch([Record::new(name(TOPIC), vec![b'x'; 500_000])]);
+    queue.write(1);
+    queue.run("quota set --user * --produce 1KB");
+    let mut ada = queue.join("ada");
+    for (offset, letters) in [(0, 1.0), (1, 2.0)] {
+        assert_eq!(ada.take_offsets(1), [offset]);
+        ada.decide(offset..offset + 1, Verdict::Reject);
+        queue.await_count("dead_letters", "", letters);
+    }
+    let failures =
+        format!("sapwood_share_dead_letter_failures_total{{group=\"{GROUP}\",topic=\"{TOPIC}\"}}");
+    let failures = Samples::of(queue.http).expect("the page").get(&failures);
+    assert_eq!(failures.unwrap_or(0.0), 0.0, "no write has timed out on a paused connection");
+}
+
+#[tokio::test]
+async fn a_user_does_not_escape_its_quota_with_the_client_id_of_a_broker() {
+    let (queue, mut ada) = guarded(|_| {}).await;
+    queue.run("acl create --allow ada --consumer --group workers --topic jobs");
+    queue.run("quota set --user ada --fetch 1KB");
+    queue.write_batch([Record::new(name(TOPIC), vec![b'x'; 500_000])]);
+    ada.join();
+    let request = ada.request(1, 30_000);
+    let disguised = encode_request(2, 7, Some("broker-1-colleague"), &request).expect("a frame");
+    let response = ada.client.send(&disguised.into_bytes());
+    assert!(RawClient::decode::<ShareFetchRequest>(2, response).throttle_time_ms > 0);
 }
 
 #[tokio::test]

@@ -3,7 +3,11 @@
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use sapwood_tests::process::{CmdOutput, Sapwood, sapwood_command, wait};
+use protocol::fields::text;
+use protocol::messages::MetadataRequest;
+use protocol::messages::metadata_request::MetadataRequestTopic;
+use sapwood_tests::process::{CmdOutput, Sapwood, run_sapwood, sapwood_command, wait};
+use sapwood_tests::raw_client::RawClient;
 
 /// Runs a command that writes or reads a few megabytes, and returns how long it took.
 fn takes(command: &mut Command) -> Duration {
@@ -100,4 +104,21 @@ fn topics_connections_and_mutations_can_have_quotas_too() {
     assert!(refused.err.contains("controller_mutation_rate"), "{refused:?}");
     done(&["quota", "unset", "--user", "*"]);
     done(&["topic", "create", "one-more"]);
+}
+
+/// Regression test: the broker created these topics as if for itself, however many they were.
+#[test]
+fn topics_that_are_created_on_first_use_count_as_mutations() {
+    let broker = Sapwood::start().expect("a broker");
+    let words = "quota set --user * --mutations 0.5";
+    run_sapwood(&broker.address().to_string(), words).expect("the quota is set");
+    let topic = |number: u32| {
+        MetadataRequestTopic::default().with_name(Some(text(&format!("new-{number}")).into()))
+    };
+    let request = MetadataRequest::default()
+        .with_allow_auto_topic_creation(true)
+        .with_topics(Some((0..100).map(topic).collect()));
+    let response = RawClient::connect(broker.address()).call(12, &request);
+    let created = response.topics.iter().filter(|topic| !topic.partitions.is_empty()).count();
+    assert!((1..50).contains(&created), "{created} topics");
 }

@@ -21,6 +21,7 @@ use crate::Broker;
 use crate::access::clients::Activity;
 use crate::access::permissions::Permissions;
 use crate::access::refusals::NAMED_MAX;
+use crate::api::meter::Meter;
 use crate::api::operations::{self, Operations};
 use crate::api::prelude::*;
 use crate::api::shape::{keep_first, push};
@@ -124,8 +125,10 @@ fn respond(call: &Call<'_>, request: MetadataRequest) -> Stage<MetadataResponse>
     let may_create =
         wants_creation(&request, version) && call.broker.config().topics.auto_create_topics_enable;
     let creatable = requested.iter_mut().flatten().filter(|_| may_create);
-    let missing: Vec<_> =
-        creatable.filter_map(|one| to_create(&image, &call.permissions, one)).collect();
+    let missing: Vec<_> = creatable
+        .filter_map(|one| to_create(&image, &call.permissions, one))
+        .filter(|_| is_within_quota(call))
+        .collect();
     let (broker, listener) = (Arc::clone(call.broker), Arc::clone(&call.peer.listener));
     let allowed = Allowed {
         cluster: operations::CLUSTER.if_requested(request.include_cluster_authorized_operations),
@@ -147,6 +150,12 @@ fn respond(call: &Call<'_>, request: MetadataRequest) -> Stage<MetadataResponse>
         broker.auto_create(missing).await;
         to_response(&broker, &broker.image(), &listener, version, requested, allowed)
     })
+}
+
+/// Charges a new topic to the client's quota. Beyond the quota the topic stays missing, and the client asks again.
+fn is_within_quota(call: &Call<'_>) -> bool {
+    let partitions = call.broker.config().topics.num_partitions.unsigned_abs() as usize;
+    Meter::admit_mutations(Meter::of(call).as_ref(), partitions, true).is_ok()
 }
 
 /// Returns whether the client asks for the creation of missing topics. It cannot disable that before version 4.
