@@ -14,6 +14,7 @@ use protocol::messages::share_state::*;
 use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::Broker;
+use crate::peers::Lane;
 
 /// The first delay before a request is repeated. It doubles up to [`BACKOFF_MAX`]. New metadata ends it at once.
 const BACKOFF_MIN: Duration = Duration::from_millis(10);
@@ -169,6 +170,7 @@ async fn call_remote(
 /// Sends a request to the coordinator of a group's members.
 pub(crate) async fn call_group_coordinator<R: Call>(
     broker: &Broker,
+    lane: Lane,
     group: &str,
     request: &R,
     version: i16,
@@ -178,8 +180,8 @@ pub(crate) async fn call_group_coordinator<R: Call>(
         .coordinator(TopicName::CONSUMER_OFFSETS, group)
         .ok_or(ErrorCode::GroupIdNotFound)?
         .1;
-    Box::pin(broker.peers.call(leader.ok_or(ErrorCode::CoordinatorNotAvailable)?, request, version))
-        .await
+    let leader = leader.ok_or(ErrorCode::CoordinatorNotAvailable)?;
+    Box::pin(broker.peers.call_in_lane("colleague", lane, leader, request, version)).await
 }
 
 /// Converts the error code of a response.

@@ -17,6 +17,7 @@ use tracing::warn;
 use super::partition::SharePartition;
 use crate::Broker;
 use crate::coordinators::share_calls;
+use crate::peers::Lane;
 
 /// The first delay after a failure. It doubles up to [`BACKOFF_MAX`]. A new session ends it at once.
 const BACKOFF_MIN: Duration = Duration::from_millis(100);
@@ -124,7 +125,7 @@ async fn restore_lost_state(broker: &Broker, share: &SharePartition) -> Option<(
     let key = &share.key;
     let request =
         ShareGroupDescribeRequest { group_ids: vec![text(&key.group)], ..Default::default() };
-    let group = share_calls::call_group_coordinator(broker, &key.group, &request, 1)
+    let group = share_calls::call_group_coordinator(broker, Lane::Shared, &key.group, &request, 1)
         .await
         .ok()?
         .groups

@@ -1,6 +1,7 @@
 //! Permissions and quotas.
 
 use std::io::{Read, Write};
+use std::sync::Barrier;
 
 use protocol::codec::{RequestBody, encode_request};
 use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
@@ -205,6 +206,37 @@ async fn a_record_is_copied_only_if_the_author_of_the_settings_may_read_it() {
     await_refusal(&queue, "copy.record.enable lacks the permission").await;
     queue.run("acl create --allow ada --operation read --topic jobs");
     assert_eq!(queue.dead_letters(1).await[0].value.as_deref(), Some(&b"job"[..]));
+}
+
+/// Each request is checked against the settings without the other one. The test repeats them until both have passed.
+#[tokio::test]
+async fn two_requests_at_once_do_not_reveal_the_records_of_a_group() {
+    const NAME: &str = "errors.deadletterqueue.topic.name";
+    const COPY: &str = "errors.deadletterqueue.copy.record.enable";
+    let (queue, ada) = guarded(|_| {}).await;
+    queue.create_dead_letter_topic().await;
+    queue.join("other");
+    queue.run("acl create --allow ada --operation alter-configs --group workers");
+    queue.run("acl create --allow ada --operation write --topic dlq.jobs");
+    let address = ada.client.into_stream().peer_addr().expect("the address for users");
+    let set = |start: &Barrier, key: &str, value: &str| {
+        let client = RawClient::log_in(address, "ada", "hers");
+        let mut ada = Worker { client, member: "ada", topic: Uuid::nil(), epoch: 0 };
+        start.wait();
+        set_as(&mut ada, key, value)
+    };
+    let both_pass = async || {
+        queue.set(&[(NAME, ""), (COPY, "false")]).await.expect("it is allowed");
+        let start = Barrier::new(2);
+        std::thread::scope(|scope| {
+            let naming = scope.spawn(|| set(&start, NAME, LETTERS));
+            [set(&start, COPY, "true"), naming.join().expect("a response")] == [ErrorCode::None; 2]
+        })
+    };
+    wait::until_async("both requests", LIMIT, both_pass).await.expect("they overlap");
+    queue.write(1);
+    let _worker = reject_one(&queue);
+    await_refusal(&queue, "lacks the permission").await;
 }
 
 #[tokio::test]

@@ -1,10 +1,13 @@
 //! Transactions in a cluster that has lost a broker: they end soon, and those that cannot end do not block others.
 
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use protocol::ErrorCode;
+use sapwood_tests::fixtures::logins::add_logins;
 use sapwood_tests::process::{Cluster, Properties, run_sapwood, signal, wait};
-use sapwood_tests::raw_producer::{IdAndEpoch, RawProducer};
+use sapwood_tests::raw_client::RawClient;
+use sapwood_tests::raw_producer::{self, IdAndEpoch, RawProducer};
 
 const LIMIT: Duration = Duration::from_secs(30);
 /// The longest time that a coordinator lets a request wait for markers.
@@ -91,4 +94,49 @@ fn markers_do_not_wait_for_those_of_other_transactions() {
     let answers = stuck.add_partition_at_once(4, teller, "one");
     assert_eq!(answers, [ErrorCode::ConcurrentTransactions; 4]);
     assert!(began.elapsed() < 3 * TIMEOUT, "they must wait in parallel: {:?}", began.elapsed());
+}
+
+/// Previously, a leader had one connection to a coordinator for the partitions that all tenants added to their transactions.
+#[test]
+fn a_write_does_not_wait_for_the_transaction_of_another_tenant() {
+    let logins = OnceLock::new();
+    let cluster = Cluster::start_with(3, |id, properties| {
+        let address = add_logins(properties);
+        if id == 1 {
+            logins.set(address).expect("each broker is configured once");
+        }
+    });
+    let mut cluster = cluster.expect("three brokers");
+    for words in [
+        "user create ada --password hers",
+        "topic create lost --replica-assignment 3",
+        "topic create one --replica-assignment 1",
+    ] {
+        run_sapwood(&cluster.bootstrap(), words).expect(words);
+    }
+    let (leader, coordinator) = (cluster.brokers[0].address(), cluster.brokers[1].address());
+    let ids = ["a", "b", "c", "d", "e", "f", "g", "h", "i", "j", "k", "l"].into_iter();
+    let mut producers = ids
+        .map(|id| (id, RawProducer::connect(leader, id, "one")))
+        .filter(|(_, one)| one.coordinator_at() == coordinator);
+    let (_, mut stuck) = producers.next().expect("broker 2 coordinates an id");
+    let (id, mut free) = producers.next().expect("broker 2 coordinates another id");
+    let (teller, hers) = (stuck.init(60_000), free.init(60_000));
+    let is_added = || (stuck.add_partition_of(teller, "lost") == ErrorCode::None).then_some(());
+    wait::until("the topic to be known", LIMIT, is_added).expect("in time");
+    let address = logins.get().expect("a listener").parse().expect("an address");
+    let mut ada = RawClient::log_in(address, "ada", "hers");
+    cluster.brokers[2].kill();
+    let teller = stuck.end(teller, true).expect("the outcome is decided");
+
+    std::thread::scope(|scope| {
+        // Broker 1 asks broker 2 to add the partition, first for the anonymous tenant and then for the user.
+        let waiting = scope.spawn(|| stuck.write(teller, 0));
+        wait::pause(Duration::from_millis(500));
+        let record = raw_producer::record(id, "one", hers, 0);
+        let is_taken =
+            || (raw_producer::write(&mut ada, 12, &record) == ErrorCode::None).then_some(());
+        wait::until("the record to be accepted", LIMIT, is_taken).expect("in time");
+        assert!(!waiting.is_finished(), "the other request must still be waiting");
+    });
 }

@@ -15,7 +15,9 @@ use crate::Broker;
 use crate::access::permissions::Permissions;
 use crate::api::prelude::*;
 use crate::coordinators::share_calls;
+use crate::peers::Lane;
 use crate::queues::dead_letters::unfitness;
+use crate::scheduling::Tenant;
 
 const TOPIC: &str = DelegatingKey::TOPIC.name;
 const COPY: &str = DelegatingKey::COPY.name;
@@ -90,7 +92,10 @@ pub(super) async fn authorize(
     let request = DescribeShareGroupOffsetsRequest {
         groups: vec![WantedGroup { group_id: wire(&resource.name), topics: None }],
     };
-    let group = share_calls::call_group_coordinator(broker, &resource.name, &request, 0)
+    // The response takes as long as the user's group has partitions to look up.
+    let tenant = permissions.grant().map(|user| Tenant::of(Some(&user.principal), user.address));
+    let lane = tenant.map_or(Lane::Shared, Lane::Tenant);
+    let group = share_calls::call_group_coordinator(broker, lane, &resource.name, &request, 0)
         .await
         .and_then(|mut response| {
             let group = response.groups.pop().unwrap_or_default();
