@@ -1,6 +1,7 @@
 //! A real or a simulated disk: the same compiled code runs on the operating system's files and on simulated ones.
 //!
-//! Each call costs one extra branch. A slice of a memory map holds the `Arc` that it was taken from, as it does without this wrapper.
+//! Each call costs one extra branch, and is [counted](super::DiskCalls) if a disk can block it.
+//! A slice of a memory map holds the `Arc` that it was taken from, as it does without this wrapper.
 //! The number of references to a map therefore still shows whether a file may be truncated.
 
 use std::io::{self, IoSlice};
@@ -11,6 +12,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use protocol::ids::TimestampMs;
 
+use super::calls::Call;
 use super::{
     DirEntry, DirSync, Disk, DiskFile, DiskMap, FileInfo, Map, MemDisk, MemFile, MemMap, OpenMode,
     OsDisk, OsFile,
@@ -54,6 +56,14 @@ macro_rules! either {
     };
 }
 
+/// Like `either`, for an expression that a disk can block.
+macro_rules! call {
+    ($any:expr, $inner:ident => $answer:expr) => {{
+        let _call = Call::begin();
+        either!($any, $inner => $answer)
+    }};
+}
+
 impl AnyDisk {
     /// The operating system's files.
     pub const OS: Self = Self::Os(OsDisk);
@@ -70,6 +80,7 @@ impl Disk for AnyDisk {
     type File = AnyFile;
 
     fn open(&self, path: &Path, mode: OpenMode) -> io::Result<AnyFile> {
+        let _call = Call::begin();
         match self {
             Self::Os(disk) => disk.open(path, mode).map(AnyFile::Os),
             Self::Mem(disk) => disk.open(path, mode).map(AnyFile::Mem),
@@ -77,43 +88,47 @@ impl Disk for AnyDisk {
     }
 
     fn create_dir(&self, path: &Path) -> io::Result<()> {
-        either!(self, disk => disk.create_dir(path))
+        call!(self, disk => disk.create_dir(path))
     }
 
     fn list(&self, dir: &Path) -> io::Result<Vec<DirEntry>> {
-        either!(self, disk => disk.list(dir))
+        call!(self, disk => disk.list(dir))
     }
 
     fn info(&self, path: &Path) -> io::Result<FileInfo> {
-        either!(self, disk => disk.info(path))
+        call!(self, disk => disk.info(path))
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
-        either!(self, disk => disk.rename(from, to))
+        call!(self, disk => disk.rename(from, to))
     }
 
     fn remove_file(&self, path: &Path) -> io::Result<()> {
-        either!(self, disk => disk.remove_file(path))
+        call!(self, disk => disk.remove_file(path))
     }
 
     fn remove_dir(&self, path: &Path) -> io::Result<()> {
-        either!(self, disk => disk.remove_dir(path))
+        call!(self, disk => disk.remove_dir(path))
     }
 
     fn open_dir(&self, dir: &Path) -> io::Result<DirSync> {
-        either!(self, disk => disk.open_dir(dir))
+        let sync = call!(self, disk => disk.open_dir(dir))?;
+        Ok(Box::new(move || {
+            let _call = Call::begin();
+            sync()
+        }))
     }
 
     fn free_bytes(&self, dir: &Path) -> io::Result<u64> {
-        either!(self, disk => disk.free_bytes(dir))
+        call!(self, disk => disk.free_bytes(dir))
     }
 
     fn usage(&self, dir: &Path) -> io::Result<super::Usage> {
-        either!(self, disk => disk.usage(dir))
+        call!(self, disk => disk.usage(dir))
     }
 
     fn is_memory_short(&self) -> bool {
-        either!(self, disk => disk.is_memory_short())
+        call!(self, disk => disk.is_memory_short())
     }
 }
 
@@ -121,50 +136,51 @@ impl DiskFile for AnyFile {
     type Map = AnyMap;
 
     fn size(&self) -> io::Result<u64> {
-        either!(self, file => file.size())
+        call!(self, file => file.size())
     }
 
     fn read_at(&self, into: &mut [u8], at: u64) -> io::Result<usize> {
-        either!(self, file => file.read_at(into, at))
+        call!(self, file => file.read_at(into, at))
     }
 
     fn read_resident_at(&self, into: &mut [u8], at: u64) -> io::Result<Option<usize>> {
-        either!(self, file => file.read_resident_at(into, at))
+        call!(self, file => file.read_resident_at(into, at))
     }
 
     fn write_at(&self, parts: &[IoSlice<'_>], at: u64) -> io::Result<()> {
-        either!(self, file => file.write_at(parts, at))
+        call!(self, file => file.write_at(parts, at))
     }
 
     fn allocate(&self, len: u64) -> io::Result<()> {
-        either!(self, file => file.allocate(len))
+        call!(self, file => file.allocate(len))
     }
 
     fn set_len(&self, len: u64) -> io::Result<()> {
-        either!(self, file => file.set_len(len))
+        call!(self, file => file.set_len(len))
     }
 
     fn set_modified(&self, time: TimestampMs) -> io::Result<()> {
-        either!(self, file => file.set_modified(time))
+        call!(self, file => file.set_modified(time))
     }
 
     fn zero(&self, range: Range<u64>) -> io::Result<()> {
-        either!(self, file => file.zero(range))
+        call!(self, file => file.zero(range))
     }
 
     fn sync(&self) -> io::Result<()> {
-        either!(self, file => file.sync())
+        call!(self, file => file.sync())
     }
 
     fn start_writeback(&self) {
-        either!(self, file => file.start_writeback());
+        call!(self, file => file.start_writeback());
     }
 
     fn forget_cached(&self, range: Range<u64>) -> io::Result<()> {
-        either!(self, file => file.forget_cached(range))
+        call!(self, file => file.forget_cached(range))
     }
 
     fn map(&self, len: u64, readable: u64) -> io::Result<Option<Arc<AnyMap>>> {
+        let _call = Call::begin();
         let map = match self {
             Self::Os(file) => AnyMap::Os(file.open_map(len, readable)?),
             Self::Mem(file) => AnyMap::Mem(file.open_map(len, readable)?),
@@ -173,7 +189,7 @@ impl DiskFile for AnyFile {
     }
 
     fn try_lock(&self) -> io::Result<bool> {
-        either!(self, file => file.try_lock())
+        call!(self, file => file.try_lock())
     }
 }
 
@@ -187,7 +203,7 @@ impl DiskMap for AnyMap {
     }
 
     fn append(&self, at: u64, parts: &[IoSlice<'_>]) {
-        either!(self, map => map.append(at, parts));
+        call!(self, map => map.append(at, parts));
     }
 
     fn publish(&self, end: u64) {
@@ -206,15 +222,15 @@ impl DiskMap for AnyMap {
     }
 
     fn is_resident(&self, range: Range<u64>) -> bool {
-        either!(self, map => map.is_resident(range))
+        call!(self, map => map.is_resident(range))
     }
 
     fn populate(&self, range: Range<u64>) {
-        either!(self, map => map.populate(range));
+        call!(self, map => map.populate(range));
     }
 
     fn release(&self, range: Range<u64>) {
-        either!(self, map => map.release(range));
+        call!(self, map => map.release(range));
     }
 }
 

@@ -20,6 +20,7 @@
 //! marks it clean. A caller that gets an error from `sync` must take the log dir offline.
 
 mod any;
+mod calls;
 mod mem;
 mod os;
 
@@ -33,6 +34,7 @@ use bytes::Bytes;
 use protocol::ids::TimestampMs;
 
 pub use any::{AnyDisk, AnyFile, AnyMap};
+pub use calls::DiskCalls;
 pub use mem::{Fault, FolderCopy, MemDisk, MemFile, MemMap, Saved, Work};
 pub use os::{OsDisk, OsFile};
 

@@ -1,13 +1,16 @@
 //! The disk monitor: notices a hung disk, and limits the threads that it can take with it (docs/decisions/partial-failures.md).
 //!
-//! A hung disk reports no error. Appends, probes and cold reads therefore register here, and a log dir hangs while one of them is
-//! older than the broker session timeout. Nothing else may register: a request could prolong a computation, or the wait for a lock
-//! or a thread, and so make a healthy disk look hung.
+//! A hung disk reports no error. Appends, probes and cold reads therefore register their threads here, and a log dir hangs while one of
+//! these threads has been in the same [disk call](DiskCalls) for the broker session timeout. The time between calls never counts: a
+//! request could prolong a computation, or the wait for a lock or a thread, and so make a healthy disk look hung.
+//!
+//! The threads read no clock. A call is timed from the moment at which it is first seen, and the disk watchdog looks twice a second.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::{Mutex, MutexGuard};
+use storage::disk::DiskCalls;
 use tokio::time::Instant;
 
 use crate::scheduling::blocking::step_aside;
@@ -38,18 +41,33 @@ pub(crate) type Monitors = Arc<[Arc<DiskMonitor>]>;
 /// The operations in progress on a log dir.
 #[derive(Debug)]
 pub(crate) struct DiskMonitor {
-    /// Their start times, oldest first.
-    operations: Mutex<Vec<Instant>>,
+    operations: Mutex<Operations>,
     timeout: Duration,
     /// The number of concurrent appends that may run without stepping aside.
     inline_max: usize,
 }
 
+#[derive(Debug, Default)]
+struct Operations {
+    watched: Vec<Watched>,
+    next_id: u64,
+}
+
+/// An operation, as the monitor sees it.
+#[derive(Debug)]
+struct Watched {
+    id: u64,
+    /// The calls of its thread; `None` if the whole operation stands for one call.
+    calls: Option<DiskCalls>,
+    /// The last call that was seen, and when it was first seen.
+    seen: Option<(u64, Instant)>,
+}
+
 /// An operation in progress. It ends when this is dropped.
 pub(crate) struct Operation<'a> {
-    all: &'a Mutex<Vec<Instant>>,
-    began: Instant,
-    /// The number of older operations at that time.
+    all: &'a Mutex<Operations>,
+    id: u64,
+    /// The number of older operations when it began.
     older: usize,
 }
 
@@ -61,18 +79,33 @@ impl DiskMonitor {
         Self { operations: Mutex::default(), timeout, inline_max }
     }
 
-    /// Starts timing system calls. Code outside `logs` can only time an append, with [`Self::write`].
+    /// Starts timing the disk calls of this thread. Code outside `logs` can only time an append, with [`Self::write`].
     pub(in crate::logs) fn begin(&self) -> Operation<'_> {
-        let all = &self.operations;
-        let began = Instant::now();
-        let mut times = all.lock();
-        times.push(began);
-        Operation { all, began, older: times.len() - 1 }
+        self.add(Some(DiskCalls::of_this_thread()), None)
+    }
+
+    /// Starts timing a wait that stands for a disk call in a simulation.
+    pub(super) fn begin_simulated(&self) -> Operation<'_> {
+        self.add(None, Some((0, Instant::now())))
+    }
+
+    fn add(&self, calls: Option<DiskCalls>, seen: Option<(u64, Instant)>) -> Operation<'_> {
+        let mut operations = self.operations.lock();
+        let id = operations.next_id;
+        let older = operations.watched.len();
+        operations.next_id += 1;
+        operations.watched.push(Watched { id, calls, seen });
+        Operation { all: &self.operations, id, older }
     }
 
     /// Returns whether an operation is in progress.
     pub(crate) fn is_busy(&self) -> bool {
-        !self.operations.lock().is_empty()
+        !self.operations.lock().watched.is_empty()
+    }
+
+    /// Looks at the calls in progress, and returns the age of the oldest.
+    pub(super) fn look(&self) -> Option<Duration> {
+        self.operations.lock().watched.iter_mut().filter_map(Watched::look).max()
     }
 
     pub(crate) fn is_hung(&self) -> bool {
@@ -80,7 +113,7 @@ impl DiskMonitor {
     }
 
     fn is_stuck_for(&self, time: Duration) -> bool {
-        self.operations.lock().first().is_some_and(|began| began.elapsed() >= time)
+        self.look().is_some_and(|age| age >= time)
     }
 
     /// Runs a write to the page cache, which blocks only if the disk is stuck.
@@ -114,18 +147,37 @@ impl DiskMonitor {
     }
 }
 
+impl Watched {
+    /// Returns the time since the call in progress was first seen.
+    fn look(&mut self) -> Option<Duration> {
+        let call = self.calls.as_ref().map_or(Some(0), DiskCalls::in_progress)?;
+        let now = Instant::now();
+        let since = self.seen.filter(|(seen, _)| *seen == call).map_or(now, |(_, since)| since);
+        self.seen = Some((call, since));
+        Some(now.duration_since(since))
+    }
+}
+
 impl Drop for Operation<'_> {
     fn drop(&mut self) {
-        let mut times = self.all.lock();
-        if let Some(at) = times.iter().position(|began| *began == self.began) {
-            times.remove(at);
-        }
+        self.all.lock().watched.retain(|watched| watched.id != self.id);
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// Regression: the validation and the index of an append were timed too.
+    #[test]
+    fn the_work_between_disk_calls_does_not_make_the_disk_hang() {
+        let monitor = DiskMonitor::new(1, Duration::ZERO, 8);
+        monitor.write(|| assert!(monitor.is_busy() && !monitor.is_hung()));
+        let call = monitor.begin_simulated();
+        assert!(monitor.is_hung());
+        drop(call);
+        assert!(!monitor.is_busy() && !monitor.is_hung());
+    }
 
     #[test]
     fn a_long_wait_for_a_lock_ends_but_does_not_make_the_disk_hang() {

@@ -28,7 +28,7 @@ pub(in crate::logs) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId)
         if partitions.image().brokers().len() > 1 {
             // A simulated disk hangs by delaying the workers. Real ones may only be busy.
             let is_simulated = partitions.services.platform.workers.are_simulated();
-            let _waiting = is_simulated.then(|| dir.monitor.begin());
+            let _waiting = is_simulated.then(|| dir.monitor.begin_simulated());
             if let Ok(Err(error)) = partitions.blocking(move |it| probe(&it.dirs[log_dir])).await
                 && !has_run_out(&error)
             {
@@ -47,8 +47,8 @@ fn probe(dir: &LogDir) -> io::Result<()> {
     read_exact_at(&file, &mut [0], 0)
 }
 
-/// Starts a thread that keeps the network threads awake. If the one that polls the sockets and timers gets stuck in an append, the
-/// others sleep until a task arrives from outside (tokio-rs/tokio#4730).
+/// Starts a thread that looks at the disk calls, and keeps the network threads awake. If the one that polls the sockets and timers gets
+/// stuck in an append, the others sleep until a task arrives from outside (tokio-rs/tokio#4730).
 pub(crate) fn start_watchdog(partitions: &Partitions, tasks: &Tasks) -> io::Result<()> {
     if partitions.services.platform.workers.are_simulated() {
         return Ok(());
@@ -56,10 +56,12 @@ pub(crate) fn start_watchdog(partitions: &Partitions, tasks: &Tasks) -> io::Resu
     let monitors = Arc::downgrade(&partitions.dirs.monitors());
     let network = Handle::current();
     let watch = async move {
-        while let Some(is_busy) = monitors.upgrade().map(|all| all.iter().any(|it| it.is_busy())) {
-            if is_busy {
+        while let Some(all) = monitors.upgrade() {
+            for monitor in all.iter().filter(|it| it.is_busy()) {
+                monitor.look();
                 network.spawn(async {});
             }
+            drop(all);
             sleep(WAKE_INTERVAL).await;
         }
     };
