@@ -18,37 +18,35 @@ pub(super) fn finish_all(draft: &mut Draft) {
 
 /// Removes the old replicas of a reassignment if all new ones are in sync and alive.
 pub(super) fn finish(topic: TopicId, index: PartitionIndex, draft: &mut Draft) {
-    let image = draft.image().clone();
-    let Some(topic) = image.topics().by_id(topic) else { return };
-    let partition = topic.partition(index);
-    let Some(partition) = partition.filter(|partition| !partition.reassignment.is_none()) else {
+    let Some((name, partition)) = &draft.partition(topic, index) else { return };
+    if partition.reassignment.is_none() {
         return;
-    };
+    }
     let Reassignment { adding, removing } = &partition.reassignment;
     let isr = without(&partition.isr, removing);
     let replicas = without(&partition.replicas, removing);
     // Count only live replicas: a dead one stays in the ISR until the leader removes it, and the old replicas may hold
     // the only other copies of the data.
-    let alive = |id: &&NodeId| draft.can_lead(**id, (topic.id, index));
+    let alive = |id: &&NodeId| draft.can_lead(**id, (topic, index));
     let confirmed: Vec<&NodeId> = isr.iter().filter(alive).collect();
-    let required = draft.topic_rules(&topic.name).min_insync_replicas;
+    let required = draft.topic_rules(name).min_insync_replicas;
     let are_enough = confirmed.len() >= required_in_sync(required, replicas.len());
     if !are_enough || !without(adding, removing).iter().all(|id| confirmed.contains(&id)) {
         return;
     }
     let removes_complete = removing.iter().any(|id| is_complete(partition, *id));
     if removes_complete && !confirmed.iter().any(|id| draft.is_live(**id)) {
-        return draft.postpone(topic.id, index);
+        return draft.postpone(topic, index);
     }
     debug_assert!(!isr.is_empty(), "a reassignment leaves no replica in sync: {partition:?}");
     let next = Next { isr: &isr, replicas: &replicas, adding: 0 };
     draft.add(PartitionChangeRecord {
         leader: next_leadership(partition, &replicas, &isr, draft),
-        eligible: Some(eligible(&topic.name, partition, next, draft)),
+        eligible: Some(eligible(name, partition, next, draft)),
         replicas: Some(replicas.into()),
         isr: Some(isr.into()),
         reassignment: Reassignment::none(),
-        ..partition.next_change(topic.id, index)
+        ..partition.next_change(topic, index)
     });
 }
 

@@ -7,6 +7,7 @@ use protocol::ids::{NodeId, PartitionIndex, TopicId, TopicName};
 
 use super::completion::is_complete;
 use super::failures::{Condition, Conditions, Key};
+use super::partition_usage::PartitionUsage;
 use super::{ConfigRules, TopicRules};
 use crate::metadata::{ConfigValues, Image, Partition, Record};
 
@@ -19,6 +20,7 @@ pub(super) struct Draft {
     live: BTreeSet<NodeId>,
     unproven: BTreeSet<(TopicId, PartitionIndex)>,
     pub(super) conditions: Conditions,
+    pub(super) usage: PartitionUsage,
 }
 
 impl Draft {
@@ -26,7 +28,8 @@ impl Draft {
     pub(super) fn new(image: &Image, rules: Arc<dyn ConfigRules>, local: Option<NodeId>) -> Self {
         let (live, unproven) = (local.into_iter().collect(), BTreeSet::new());
         let conditions = Conditions::default();
-        Self { image: image.clone(), records: Vec::new(), rules, live, unproven, conditions }
+        let usage = PartitionUsage::new(image);
+        Self { image: image.clone(), records: Vec::new(), rules, live, unproven, conditions, usage }
     }
 
     /// Returns the condition of a replica, or `None` if its broker is gone, fenced or shutting down.
@@ -73,6 +76,17 @@ impl Draft {
         &self.image
     }
 
+    /// Returns a partition with the name of its topic. Holding the topic or the image instead would make [`Self::add`] copy the
+    /// topic's list of partitions for each change.
+    pub(super) fn partition(
+        &self,
+        topic: TopicId,
+        index: PartitionIndex,
+    ) -> Option<(TopicName, Arc<Partition>)> {
+        let topic = self.image.topics().by_id(topic)?;
+        Some((topic.name.clone(), Arc::clone(topic.partition(index)?)))
+    }
+
     /// Adds a record and applies it to the image. Panics if the decision could lose data, so that
     /// it never reaches the log.
     pub(super) fn add(&mut self, record: impl Into<Record>) {
@@ -94,9 +108,11 @@ impl Draft {
         decide: impl FnOnce(&mut Self) -> Result<T, E>,
     ) -> Result<T, E> {
         let (image, length) = (self.image.clone(), self.records.len());
+        let added = self.usage.added.clone();
         let outcome = decide(self);
         if validate_only || outcome.is_err() {
             self.image = image;
+            self.usage.added = added;
             self.records.truncate(length);
         }
         outcome

@@ -139,14 +139,14 @@ fn elect(
     draft: &mut Draft,
     choose: impl FnOnce(&Partition, Key, &Draft) -> Result<Settled, ApiError>,
 ) -> Result<(), ApiError> {
-    let image = draft.image().clone();
-    let found = image.topic(name).and_then(|topic| Some((topic, topic.partition(index)?)));
+    let found = draft.image().topic(name).and_then(|topic| Some((topic, topic.partition(index)?)));
     let Some((topic, partition)) = found else {
         let message = format!("partition {name}-{index} does not exist");
         return Err(ApiError::new(ErrorCode::UnknownTopicOrPartition, message));
     };
     let settled = choose(partition, (topic.id, index), draft)?;
-    draft.add(settled.record(topic.id, index, partition));
+    let record = settled.record(topic.id, index, partition);
+    draft.add(record);
     Ok(())
 }
 

@@ -131,7 +131,7 @@ impl Controller {
                 placement::place(&wanted, draft.image().brokers(), &self.cordoned(draft))?
             }
         };
-        super::quotas::check_partitions(&topic.name, assignments.len(), draft.image())?;
+        super::quotas::claim_partitions(&topic.name, assignments.len(), draft)?;
         for (partition, replicas) in (first.get()..).map(PartitionIndex).zip(assignments) {
             draft.add(topics::new_partition(topic.id, partition, &replicas, draft)?);
         }
@@ -197,12 +197,12 @@ fn alter_one(
     change: &IsrChange,
     draft: &mut Draft,
 ) -> Result<PartitionState, ApiError> {
-    let topic = topics::find(&TopicRef::Id(change.topic_id), draft)?.clone();
+    let topic = topics::find(&TopicRef::Id(change.topic_id), draft)?;
     let Some(partition) = topic.partition(change.partition) else {
         let message = format!("topic {} has no partition {}", topic.name, change.partition);
         return Err(ApiError::new(ErrorCode::UnknownTopicOrPartition, message));
     };
-    check_proposal(broker, change, &topic, partition)?;
+    check_proposal(broker, change, topic, partition)?;
     check_proposed(change, &topic.name, partition, draft)?;
     let next = Next::with_isr(partition, &change.isr);
     let record = PartitionChangeRecord {
@@ -219,7 +219,7 @@ fn alter_one(
     draft.add(record);
     // The joining replicas have just fetched from the leader, so they are alive.
     change.joining.iter().for_each(|(id, _)| draft.heard_of(*id));
-    completion::finish(topic.id, change.partition, draft);
+    completion::finish(change.topic_id, change.partition, draft);
     Ok(state)
 }
 

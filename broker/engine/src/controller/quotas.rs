@@ -94,16 +94,21 @@ pub(super) fn alter_one(change: QuotaChange, draft: &mut Draft) -> Result<(), Ap
     Ok(())
 }
 
-/// Checks that the quotas of a topic and of its prefix have room for `more` partitions.
-pub(super) fn check_partitions(
+/// Counts `more` partitions toward the quotas of a topic and of its prefix, or fails if they have no room.
+pub(super) fn claim_partitions(
     name: &TopicName,
     more: usize,
-    image: &Image,
+    draft: &mut Draft,
 ) -> Result<(), ApiError> {
-    for (quota, entity) in
-        image.quotas().of_topic(QuotaKey::Partitions, name).filter(|_| !name.is_internal())
-    {
-        let used = image.partitions_of(&entity);
+    if name.is_internal() {
+        return Ok(());
+    }
+    let quotas = draft.image().quotas().of_topic(QuotaKey::Partitions, name);
+    for (quota, entity) in quotas {
+        let used = match entity.prefix() {
+            Some(_) => draft.usage.of(&entity),
+            None => draft.image().partitions_of(&entity),
+        };
         if (used + more) as f64 > quota.limit() {
             let message = format!(
                 "the quota of {entity} allows {} partitions; it has {used}, and cannot get {more} more",
@@ -112,5 +117,6 @@ pub(super) fn check_partitions(
             return Err(ApiError::new(ErrorCode::PolicyViolation, message));
         }
     }
+    draft.usage.add(name, more);
     Ok(())
 }

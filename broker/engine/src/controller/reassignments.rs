@@ -181,8 +181,8 @@ fn check_factor(request: &Reassign, draft: &Draft) -> Result<(), ApiError> {
 
 fn reassign(request: Reassign, draft: &mut Draft) -> Result<(), ApiError> {
     let Reassign { topic: name, partition: index, replicas } = request;
-    let topic = topics::find(&TopicRef::Name(name.clone()), draft)?.clone();
-    let Some(partition) = topic.partition(index) else {
+    let topic = topics::find(&TopicRef::Name(name.clone()), draft)?.id;
+    let Some((name, partition)) = &draft.partition(topic, index) else {
         let message = format!("topic {name} has no partition {index}");
         return Err(ApiError::new(ErrorCode::UnknownTopicOrPartition, message));
     };
@@ -215,14 +215,14 @@ fn reassign(request: Reassign, draft: &mut Draft) -> Result<(), ApiError> {
     let reassignment = Reassignment { adding: adding.into(), removing: removing.into() };
     let leader = next_leadership(partition, &replicas, isr, draft);
     let next = Next { isr, replicas: &replicas, adding: reassignment.adding.len() };
-    let eligible = Some(eligible(&topic.name, partition, next, draft));
+    let eligible = Some(eligible(name, partition, next, draft));
     draft.add(PartitionChangeRecord {
         replicas: Some(replicas.into()),
         leader,
         eligible,
         reassignment,
-        ..partition.next_change(topic.id, index)
+        ..partition.next_change(topic, index)
     });
-    finish(topic.id, index, draft);
+    finish(topic, index, draft);
     Ok(())
 }

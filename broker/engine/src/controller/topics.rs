@@ -107,7 +107,7 @@ impl Controller {
         let assignments = self.assign(&topic, draft)?;
         let partitions = assignments.len() as i32;
         let replication_factor = assignments.first().map_or(0, |replicas| replicas.len() as i16);
-        quotas::check_partitions(&name, assignments.len(), draft.image())?;
+        quotas::claim_partitions(&name, assignments.len(), draft)?;
         if draft.image().trash().get(topic.id).is_some() {
             // A link copies a topic with its id.
             draft.add(RemoveTopicRecord { id: topic.id });
@@ -249,7 +249,7 @@ pub(super) fn check_new_name(name: &str, draft: &Draft) -> Result<TopicName, Api
         let message = format!("Topic '{name}' already exists.");
         return Err(ApiError::new(ErrorCode::TopicAlreadyExists, message));
     }
-    match find_collision(&name, draft) {
+    match draft.image().topics().colliding_with(&name) {
         None => Ok(name),
         Some(other) => Err(ApiError::new(
             ErrorCode::InvalidTopicException,
@@ -258,25 +258,6 @@ pub(super) fn check_new_name(name: &str, draft: &Draft) -> Result<TopicName, Api
             ),
         )),
     }
-}
-
-/// Returns a topic whose name differs from `name` only in dots and underscores.
-///
-/// Builds the possible names part by part, each with a dot and with an underscore, and keeps only the prefixes of existing
-/// topic names. Without a collision there is only one prefix at a time, however many topics exist.
-fn find_collision<'a>(name: &TopicName, draft: &'a Draft) -> Option<&'a TopicName> {
-    let topics = draft.image().topics();
-    let begins = |prefix: &String| {
-        topics.iter_from(prefix).next().is_some_and(|topic| topic.name.starts_with(prefix.as_str()))
-    };
-    let mut parts = name.split(['.', '_']);
-    let mut prefixes: Vec<String> = parts.next().into_iter().map(str::to_owned).collect();
-    for part in parts {
-        let grown =
-            prefixes.iter().flat_map(|prefix| ['.', '_'].map(|c| format!("{prefix}{c}{part}")));
-        prefixes = grown.filter(begins).collect();
-    }
-    prefixes.iter().find_map(|name| topics.by_name(name)).map(|topic| &topic.name)
 }
 
 /// Returns the replicas of each partition of a new topic, in partition order, as the request assigns them.

@@ -204,12 +204,15 @@ impl<K: Ord + Clone, V: Clone> ChunkedMap<K, V> {
 impl<K: Ord + Clone, V: Clone + Default + PartialEq> ChunkedMap<K, Arc<V>> {
     /// Changes the collection stored under `key`. A missing collection starts empty, and one that ends up empty is removed.
     pub(super) fn update<R>(&mut self, key: &K, change: impl FnOnce(&mut V) -> R) {
-        let mut values = self.get(key).map(|values| V::clone(values)).unwrap_or_default();
-        change(&mut values);
-        match values == V::default() {
-            true => self.remove(key),
-            false => self.insert(key.clone(), Arc::new(values)),
-        };
+        if self.get(key).is_none() {
+            self.insert(key.clone(), Arc::default());
+        }
+        // Only the first of many changes copies the collection.
+        let values = Arc::make_mut(self.get_mut(key).expect("the key has a value"));
+        change(values);
+        if *values == V::default() {
+            self.remove(key);
+        }
     }
 }
 

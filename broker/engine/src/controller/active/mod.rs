@@ -14,9 +14,11 @@
 //!   refer to a creation in the same proposal. If there is nothing to write, the host confirms that this node still leads.
 //! - **Heartbeats do not wait for the log.** They extend a session at once, even during a commit: a slow disk must not
 //!   make all brokers look dead. A heartbeat that changes nothing is answered at once too.
+//! - **A proposal has limited work.** The host hears heartbeats between proposals, so it never decides many large requests in a row.
 //! - **No request waits forever.** Each has a deadline.
 
 mod entries;
+mod items;
 #[cfg(test)]
 mod tests;
 
@@ -90,6 +92,8 @@ struct Decided<T> {
     /// The clients that are still waiting, with their deadlines.
     pending: BTreeMap<Ticket, (Instant, T)>,
     answers: Vec<Response>,
+    /// The [items](items::count) of the requests.
+    items: usize,
     may_use_headroom: bool,
 }
 
@@ -254,6 +258,7 @@ impl<T> Decided<T> {
             entries: Entries::default(),
             pending: BTreeMap::new(),
             answers: Vec::new(),
+            items: 0,
             may_use_headroom: true,
         }
     }
@@ -266,7 +271,11 @@ impl<T> Decided<T> {
     fn is_full(&self, space_is_short: bool) -> bool {
         match space_is_short {
             true => !self.is_empty(),
-            false => self.pending.len() >= REQUESTS_MAX || self.entries.is_full(),
+            false => {
+                self.pending.len() >= REQUESTS_MAX
+                    || self.items >= items::ITEMS_MAX
+                    || self.entries.is_full()
+            }
         }
     }
 
@@ -279,6 +288,7 @@ impl<T> Decided<T> {
     ) {
         let Submission { request, deadline, reply_to } = submission;
         self.may_use_headroom &= request.may_use_headroom();
+        self.items = self.items.saturating_add(items::count(&request, controller));
         self.pending.insert(ticket, (deadline, reply_to));
         self.decide(controller, now, Input::Request(ticket, request));
     }

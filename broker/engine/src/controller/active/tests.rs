@@ -238,3 +238,16 @@ fn all_pending_requests_are_answered_when_leadership_is_lost() {
     let replies = active.resign(&lost);
     assert_eq!(replies, [(1, Err(SubmitError::Interrupted)), (2, Err(lost))]);
 }
+
+/// Regression: requests that wrote nothing were decided 256 at a time, however large they were.
+#[test]
+fn a_heartbeat_is_heard_between_two_large_requests() {
+    let mut active = with_brokers();
+    for client in [1, 2] {
+        let request = CreateTopics { validate_only: true, ..creation("a", 10_000) };
+        submit(&mut active, at(1), client, request);
+    }
+    assert_eq!(commit(&mut active, at(1)), [1]);
+    submit(&mut active, at(1), 3, heartbeat(1));
+    assert_eq!(commit(&mut active, at(1)), [3, 2]);
+}

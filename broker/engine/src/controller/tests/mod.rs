@@ -4,6 +4,7 @@ mod brokers;
 mod configs;
 mod eligible;
 mod links;
+mod lists;
 mod partitions;
 mod topics;
 

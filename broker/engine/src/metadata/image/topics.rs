@@ -18,6 +18,8 @@ use crate::metadata::record::{PartitionChangeRecord, PartitionRecord, Record, To
 pub struct Topics {
     by_name: ChunkedMap<TopicName, Arc<Topic>>,
     names: ChunkedMap<TopicId, TopicName>,
+    /// The topics with a dot in their names, by their names in metrics.
+    dotted: ChunkedMap<(Arc<str>, TopicId), ()>,
     partitions: usize,
 }
 
@@ -50,6 +52,14 @@ impl Topics {
         self.by_name.iter_from(name).map(|(_, topic)| topic)
     }
 
+    /// Returns a topic whose name differs from `name` at most in dots and underscores.
+    pub fn colliding_with(&self, name: &str) -> Option<&TopicName> {
+        let first = (name_in_metrics(name), TopicId::ZERO);
+        let next = self.dotted.iter_from(&first).next().map(|(key, ())| key);
+        let dotted = next.filter(|key| key.0 == first.0).and_then(|key| self.by_id(key.1));
+        dotted.or_else(|| self.by_name(&first.0)).map(|topic| &topic.name)
+    }
+
     /// Returns the number of topics.
     pub fn len(&self) -> usize {
         self.by_name.len()
@@ -80,11 +90,15 @@ impl Topics {
         assert!(before.is_none(), "topic {} is added twice", record.name);
         let before = self.names.insert(record.id, record.name.clone());
         assert!(before.is_none(), "topic id {} is assigned twice", record.id);
+        if record.name.as_str().contains('.') {
+            self.dotted.insert((name_in_metrics(record.name.as_str()), record.id), ());
+        }
     }
 
     pub(super) fn remove(&mut self, id: TopicId) -> Arc<Topic> {
         let name = self.names.remove(&id).expect("only existing topics are removed");
         let topic = self.by_name.remove(&name).expect("every topic id maps to a topic");
+        self.dotted.remove(&(name_in_metrics(name.as_str()), id));
         self.partitions -= topic.partitions.len();
         topic
     }
@@ -115,6 +129,10 @@ impl Topics {
         let topic = self.by_name.get_mut(name.as_str()).expect("every topic id maps to a topic");
         Arc::make_mut(topic)
     }
+}
+
+fn name_in_metrics(name: &str) -> Arc<str> {
+    name.replace('.', "_").into()
 }
 
 /// A topic and its partitions.

@@ -12,6 +12,9 @@ use crate::Broker;
 use crate::api::prelude::*;
 use crate::link::access::check_deleted_acls;
 
+/// The number of filters that the controller applies while other requests wait.
+const FILTERS_PER_STEP: usize = 50;
+
 impl Api for DeleteAclsRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=3;
     const ON_CONTROLLERS: bool = true;
@@ -55,7 +58,12 @@ async fn delete(
     filters: Vec<AclFilter>,
 ) -> Result<Vec<Vec<(ResourcePattern, AclEntry)>>, ApiError> {
     filters.iter().try_for_each(|filter| check_deleted_acls(broker, filter))?;
-    Ok(broker.controller.submit(controller::DeleteAcls { filters }).await?)
+    let mut deleted = Vec::new();
+    for filters in filters.chunks(FILTERS_PER_STEP) {
+        let request = controller::DeleteAcls { filters: filters.to_vec() };
+        deleted.extend(broker.controller.submit(request).await?);
+    }
+    Ok(deleted)
 }
 
 fn matching((pattern, entry): &(ResourcePattern, AclEntry)) -> DeleteAclsMatchingAcl {

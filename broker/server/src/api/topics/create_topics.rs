@@ -3,6 +3,7 @@
 //! The controller validates and creates them. The response waits until the new partitions on this broker accept
 //! writes, so that a script can create a topic and write to it at once.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use config::describe;
@@ -27,6 +28,9 @@ const QUOTA_ERROR_SINCE: i16 = 6;
 
 /// The first version whose response describes the new topics (KIP-525).
 const CONFIGS_SINCE: i16 = 5;
+
+/// The number of different configurations whose descriptions are kept during a request.
+const DESCRIPTIONS_MAX: usize = 64;
 
 impl Api for CreateTopicsRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=7;
@@ -76,12 +80,13 @@ impl Api for CreateTopicsRequest {
                 let created = outcomes.iter().flatten().map(|topic| topic.name.clone()).collect();
                 broker.await_hosted(created).await;
             }
+            let mut configs = (version >= CONFIGS_SINCE).then(|| Descriptions::new(&broker));
             let results = request
                 .topics
                 .into_iter()
                 .zip(outcomes)
                 .filter(once(|(requested, _): &(CreatableTopic, _)| requested.name.clone()))
-                .map(|(requested, outcome)| result(&broker, version, &requested, outcome));
+                .map(|(requested, outcome)| result(configs.as_mut(), &requested, outcome));
             CreateTopicsResponse::default()
                 .with_topics(results.collect())
                 .with_throttle_time_ms(Meter::throttle_time_of(meter.as_ref()))
@@ -120,8 +125,7 @@ fn new_topic(broker: &Broker, topic: &CreatableTopic) -> NewTopic {
 }
 
 fn result(
-    broker: &Broker,
-    version: i16,
+    configs: Option<&mut Descriptions<'_>>,
     requested: &CreatableTopic,
     outcome: Result<CreatedTopic, ApiError>,
 ) -> CreatableTopicResult {
@@ -129,7 +133,7 @@ fn result(
         CreatableTopicResult::default().with_name(requested.name.clone()).with_error_message(None);
     match outcome {
         Ok(created) => {
-            let configs = (version >= CONFIGS_SINCE).then(|| configs(broker, requested));
+            let configs = configs.map(|configs| configs.of(requested));
             result
                 .with_topic_id(created.id.0)
                 .with_num_partitions(created.partitions)
@@ -142,15 +146,37 @@ fn result(
     }
 }
 
-/// Describes the configuration of a new topic. A topic that was only validated is not in the metadata, so the request supplies its values.
-fn configs(broker: &Broker, creation: &CreatableTopic) -> Vec<CreatableTopicConfigs> {
-    let set = creation.configs.iter().filter_map(|config| {
-        Some((config.name.as_str().into(), config.value.as_ref()?.trim().into()))
-    });
-    let (image, requested): (_, ConfigValues) = (broker.image(), set.collect());
-    let stored =
-        image.topic(&creation.name).and_then(|topic| image.configs().of_topic(&topic.name));
-    let set = stored.map_or(&requested, |values| values);
+/// The configurations of new topics. Most topics of a large request have the same values, which are described only once.
+struct Descriptions<'a> {
+    broker: &'a Broker,
+    known: BTreeMap<ConfigValues, Vec<CreatableTopicConfigs>>,
+}
+
+impl<'a> Descriptions<'a> {
+    fn new(broker: &'a Broker) -> Self {
+        Self { broker, known: BTreeMap::new() }
+    }
+
+    /// Describes a new topic. A topic that was only validated is not in the metadata, so the request supplies its values.
+    fn of(&mut self, creation: &CreatableTopic) -> Vec<CreatableTopicConfigs> {
+        let requested = creation.configs.iter().filter_map(|config| {
+            Some((config.name.as_str().into(), config.value.as_ref()?.trim().into()))
+        });
+        let image = self.broker.image();
+        let stored =
+            image.topic(&creation.name).and_then(|topic| image.configs().of_topic(&topic.name));
+        let set: ConfigValues = match stored {
+            Some(values) => ConfigValues::clone(values),
+            None => requested.collect(),
+        };
+        if self.known.len() >= DESCRIPTIONS_MAX {
+            self.known.clear();
+        }
+        self.known.entry(set).or_insert_with_key(|set| described(self.broker, set)).clone()
+    }
+}
+
+fn described(broker: &Broker, set: &ConfigValues) -> Vec<CreatableTopicConfigs> {
     let configs = describe::topic(broker.settings().layers(), set).into_iter().map(|entry| {
         CreatableTopicConfigs::default()
             .with_name(StrBytes::from_static_str(entry.name))
