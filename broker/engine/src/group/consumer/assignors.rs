@@ -19,6 +19,12 @@ use crate::group::ids::{InstanceId, MemberId};
 /// visit each member for each partition.
 const NEAR_SEARCH_MAX: usize = 256;
 
+/// The number of partitions and subscribers that each phase of `uniform` may visit. The next assignment continues from its result.
+const VISITS_MAX: usize = 500_000;
+
+/// The number of passes that each phase of `uniform` may make even in the largest group.
+const PASSES_MIN: usize = 4;
+
 /// A member that takes part in the assignment.
 pub(super) struct Subscriber<'a> {
     pub(super) id: &'a MemberId,
@@ -50,11 +56,13 @@ pub fn known_assignor(name: &str) -> Option<&'static str> {
 fn uniform(subscribers: &[Subscriber<'_>], topic_racks: &TopicRacks) -> Vec<PartitionSet> {
     let mut balancer = Balancer::of(subscribers, kept(subscribers, topic_racks));
     let topics_by_subscribers = topics_by_subscribers(subscribers);
-    // Each move lowers the sum of the squared partition counts, so the loop terminates. Members with the most partitions donate
-    // first, which avoids needless moves.
+    let candidates: usize = topics_by_subscribers.iter().map(|(members, _)| members.len()).sum();
+    let partitions: usize = topic_racks.values().map(Vec::len).sum();
+    let passes = (VISITS_MAX / (candidates + partitions).max(1)).max(PASSES_MIN);
+    // Members with the most partitions donate first, which avoids needless moves, but may move only a few partitions in each pass.
     for from in [Donors::None, Donors::MostLoaded, Donors::Overloaded] {
-        let mut has_moved = true;
-        while std::mem::take(&mut has_moved) {
+        for _ in 0..passes {
+            let mut has_moved = false;
             for (candidates, topics) in &topics_by_subscribers {
                 balancer.set_candidates(candidates);
                 for topic in topics {
@@ -62,7 +70,9 @@ fn uniform(subscribers: &[Subscriber<'_>], topic_racks: &TopicRacks) -> Vec<Part
                 }
             }
             // After the first pass, every partition has an owner.
-            has_moved &= from != Donors::None;
+            if !has_moved || from == Donors::None {
+                break;
+            }
         }
     }
     balancer.shares
@@ -70,20 +80,39 @@ fn uniform(subscribers: &[Subscriber<'_>], topic_racks: &TopicRacks) -> Vec<Part
 
 /// Returns the topics, grouped by their set of subscribers. In most groups, all members subscribe to all topics.
 fn topics_by_subscribers(subscribers: &[Subscriber<'_>]) -> Vec<(Vec<usize>, Vec<TopicId>)> {
-    let mut by_subscription: BTreeMap<&BTreeSet<TopicId>, Vec<usize>> = BTreeMap::new();
+    let subscriptions = members_by_subscription(subscribers);
+    let mut wanted: BTreeMap<TopicId, Vec<usize>> = BTreeMap::new();
+    for (topics, members) in &subscriptions {
+        topics.iter().for_each(|topic| wanted.entry(*topic).or_default().push(members[0]));
+    }
+    // The first member stands for all with its subscription, so that a comparison does not visit them.
+    let mut by_first_members: BTreeMap<Vec<usize>, Vec<TopicId>> = BTreeMap::new();
+    for (topic, first_members) in wanted {
+        by_first_members.entry(first_members).or_default().push(topic);
+    }
+    let peers: BTreeMap<usize, &Vec<usize>> =
+        subscriptions.values().map(|members| (members[0], members)).collect();
+    let candidates =
+        |firsts: &[usize]| firsts.iter().flat_map(|first| peers[first].iter().copied()).collect();
+    by_first_members.into_iter().map(|(firsts, topics)| (candidates(&firsts), topics)).collect()
+}
+
+/// Returns the members of each set of topics, in ascending order.
+fn members_by_subscription<'a>(
+    subscribers: &[Subscriber<'a>],
+) -> BTreeMap<&'a BTreeSet<TopicId>, Vec<usize>> {
+    // Members with the same subscription share one set. Comparing its address spares a visit to each topic for each member.
+    let mut by_address: BTreeMap<*const BTreeSet<TopicId>, Vec<usize>> = BTreeMap::new();
     for (at, subscriber) in subscribers.iter().enumerate() {
-        by_subscription.entry(subscriber.topics).or_default().push(at);
+        by_address.entry(std::ptr::from_ref(subscriber.topics)).or_default().push(at);
     }
-    let mut wanted: BTreeMap<TopicId, Vec<&Vec<usize>>> = BTreeMap::new();
-    for (topics, candidates) in &by_subscription {
-        topics.iter().for_each(|topic| wanted.entry(*topic).or_default().push(candidates));
+    let mut by_topics: BTreeMap<&BTreeSet<TopicId>, Vec<usize>> = BTreeMap::new();
+    for members in by_address.into_values() {
+        let topics = subscribers[members[0]].topics;
+        by_topics.entry(topics).or_default().extend(members);
     }
-    let mut topics_by_subscribers: BTreeMap<Vec<&Vec<usize>>, Vec<TopicId>> = BTreeMap::new();
-    for (topic, candidates) in wanted {
-        topics_by_subscribers.entry(candidates).or_default().push(topic);
-    }
-    let candidates = |parts: Vec<&Vec<usize>>| parts.into_iter().flatten().copied().collect();
-    topics_by_subscribers.into_iter().map(|(parts, topics)| (candidates(parts), topics)).collect()
+    by_topics.values_mut().for_each(|members| members.sort_unstable());
+    by_topics
 }
 
 /// Returns what each member keeps: its previous partitions, if they exist and it still subscribes to them.
@@ -261,7 +290,7 @@ fn assign_ranges(
     shares: &mut [PartitionSet],
 ) {
     let mut indexes = (0..).map(PartitionIndex).take(partitions);
-    for (at, candidate) in candidates.iter().enumerate() {
+    for (at, candidate) in candidates.iter().enumerate().take(partitions) {
         let more = usize::from(at < partitions % candidates.len());
         let run = indexes.by_ref().take(partitions / candidates.len() + more);
         shares[*candidate].extend(run.map(|index| (topic, index)));
@@ -300,6 +329,36 @@ mod tests {
         }));
         let racks = TopicRacks::from([(topic(0), vec![BTreeSet::new(); 80_000])]);
         assert!(uniform(&subscribers, &racks).iter().all(|share| share.len() == 2));
+    }
+
+    /// Regression: each pass over all partitions moved only a few of them.
+    #[test]
+    fn two_members_with_long_ranges_give_a_third_its_share() {
+        let racks = TopicRacks::from([(topic(0), vec![BTreeSet::new(); 48_000])]);
+        let before = run_assignor(range, &[1, 1], &racks, &[]);
+        let after = run_assignor(uniform, &[1, 1, 1], &racks, &before);
+        let sizes = Vec::from_iter(after.iter().map(PartitionSet::len));
+        assert_eq!(sizes, [16_000; 3]);
+    }
+
+    /// Regression: each topic visited each member.
+    #[test]
+    fn a_huge_group_shares_one_subscription_to_many_topics() {
+        let ids = Vec::from_iter((0..20_000).map(|number| MemberId::new(&number.to_string())));
+        let topics = BTreeSet::from_iter((1..=40_000).map(|id| TopicId(Uuid::from_u128(id))));
+        let subscribers = Vec::from_iter(ids.iter().map(|id| Subscriber {
+            id,
+            instance_id: None,
+            rack: None,
+            topics: &topics,
+            before: None,
+        }));
+        let racks: TopicRacks = topics.iter().map(|id| (*id, vec![BTreeSet::new()])).collect();
+        for (name, assignor) in ASSIGNORS {
+            let assigned: usize =
+                assignor(&subscribers, &racks).iter().map(PartitionSet::len).sum();
+            assert_eq!(assigned, topics.len(), "{name}");
+        }
     }
 
     /// Runs the assignor for members that subscribe to the topics whose bits are set.

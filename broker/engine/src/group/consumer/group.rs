@@ -93,6 +93,21 @@ impl ConsumerGroup {
         self.members.values().map(Subscription::key).collect()
     }
 
+    /// Returns an upper bound on the steps that an assignor takes for the subscriptions, apart from those for each partition.
+    ///
+    /// It visits the topics of each distinct subscription. It then visits each member once for each class of its topics, where a class
+    /// has the same subscribers. The other subscriptions split a member's topics into at most two to the power of their number.
+    pub(super) fn assignment_steps(&self) -> usize {
+        let topics = |(names, pattern): SubscriptionKey<'_>| {
+            let matched = pattern.and_then(|pattern| self.patterns.get(pattern));
+            names.len() + matched.map_or(0, BTreeSet::len)
+        };
+        let distinct = self.distinct_subscriptions();
+        let classes_max = 1_usize << distinct.len().saturating_sub(1).min(30);
+        let classes = self.members.values().map(|member| topics(member.key()).min(classes_max));
+        distinct.into_iter().map(topics).chain(classes).fold(0, usize::saturating_add)
+    }
+
     /// Returns the existing topics that a subscription covers.
     pub(super) fn topics_of<'a>(
         &'a self,
@@ -171,5 +186,44 @@ fn put<K: Ord + Clone, V: Clone>(map: &mut BTreeMap<K, V>, key: &K, value: &Opti
     match value {
         Some(value) => drop(map.insert(key.clone(), value.clone())),
         None => drop(map.remove(key)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::super::heartbeat::check_assignment_steps;
+    use super::*;
+
+    /// Returns a group of 1,000 members with one pattern for 50,000 topics. Each also names one of `names` other topics.
+    fn group(names: usize) -> ConsumerGroup {
+        let name = |number: usize| TopicName::new(&format!("t{number}")).expect("a name");
+        let pattern: Arc<str> = "t.*".into();
+        let member = |number: usize| Subscription {
+            instance_id: None,
+            rack: None,
+            client_id: "client".into(),
+            client_host: "host".into(),
+            topics: BTreeSet::from([name(50_000 + number % names)]),
+            pattern: Some(Arc::clone(&pattern)),
+            rebalance_timeout: Duration::ZERO,
+            assignor: None,
+            classic: None,
+        };
+        let members = (0..1_000).map(|at: usize| (MemberId::new(&at.to_string()), member(at)));
+        ConsumerGroup {
+            members: members.collect(),
+            patterns: BTreeMap::from([(Arc::clone(&pattern), (0..50_000).map(name).collect())]),
+            ..ConsumerGroup::default()
+        }
+    }
+
+    #[test]
+    fn a_large_group_may_have_a_few_wide_subscriptions_but_not_one_for_each_member() {
+        let [few, many] = [4, 1_000].map(group);
+        assert!(check_assignment_steps(&ConsumerGroup::default(), &few).is_ok());
+        assert!(check_assignment_steps(&few, &many).is_err());
+        assert!(check_assignment_steps(&many, &group(500)).is_ok(), "a group may always shrink");
     }
 }

@@ -18,6 +18,9 @@ use crate::group::timers::Timer;
 use crate::machine::fields::TEXT_BYTES_MAX;
 use crate::machine::{Now, Out, Ticket};
 
+/// The limit on [`ConsumerGroup::assignment_steps`]. The other groups of the coordinator wait during an assignment.
+const ASSIGNMENT_STEPS_MAX: usize = 1_000_000;
+
 impl Coordinator {
     pub(in crate::group) fn consumer_heartbeat(
         &mut self,
@@ -64,6 +67,9 @@ impl Coordinator {
         members.into_iter().for_each(|fact| draft.add(fact));
         admit(&mut draft, request, self.config.consumer_size_max)?;
         let has_changed = subscribe(&mut draft, request);
+        if has_changed {
+            check_assignment_steps(group, &draft.group)?;
+        }
         let soft_state = self.soft_state.get(id);
         if has_changed || !soft_state.is_some_and(|it| Arc::ptr_eq(&it.image, &request.image)) {
             let bumped = draft.bump_epoch(has_changed, Some(&request.image));
@@ -273,6 +279,21 @@ fn subscribe(draft: &mut Draft<'_>, request: &ConsumerHeartbeat) -> bool {
         draft.forget_patterns();
     }
     has_changed || new_match.is_some()
+}
+
+/// Refuses a change of subscriptions that makes the assignment too costly. The client retries, and succeeds once others have left.
+pub(super) fn check_assignment_steps(
+    before: &ConsumerGroup,
+    after: &ConsumerGroup,
+) -> Result<(), ApiError> {
+    let steps = after.assignment_steps();
+    if steps <= ASSIGNMENT_STEPS_MAX || steps <= before.assignment_steps() {
+        return Ok(());
+    }
+    let message = format!(
+        "The group's assignment would take {steps} steps; the maximum is {ASSIGNMENT_STEPS_MAX}. Give its members the same subscription, or split the group."
+    );
+    refuse(ErrorCode::CoordinatorLoadInProgress, message)
 }
 
 /// Returns the member's pattern if topics have changed since it was last evaluated. The caller then evaluates it again,
