@@ -27,6 +27,7 @@ use super::transactions::{Coordinated, blocking_transactions};
 pub(crate) fn process(console: &Console, page: &mut Page) {
     page.sample(&BROKER_STATE, &[], f64::from(console.state() as u8));
     page.sample(&HTTP_INFO, &[if console.is_https { "https" } else { "http" }], 1.0);
+    page.sample(&TASK_RESTARTS, &[], platform::task_restarts() as f64);
     observe_process(page);
 }
 

@@ -16,7 +16,7 @@ mod workers;
 pub use self::cached::Cached;
 pub use self::clock::Clock;
 pub use self::random::Random;
-pub use self::tasks::{OnPanic, Task, Tasks, pass_on, restart_after_panics};
+pub use self::tasks::{OnPanic, Task, Tasks, pass_on, restart_after_panics, task_restarts};
 pub use self::workers::Workers;
 
 use std::sync::Arc;

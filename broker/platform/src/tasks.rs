@@ -18,6 +18,9 @@ use super::watch;
 /// The delay before a task restarts, so that one that always panics does not flood the log.
 const RESTART_DELAY: Duration = Duration::from_secs(5);
 
+/// The number of panics after which a task of this process was restarted.
+static RESTARTS: AtomicU64 = AtomicU64::new(0);
+
 /// The tasks of a node. Clones share them.
 #[derive(Clone, Debug, Default)]
 pub struct Tasks {
@@ -146,12 +149,18 @@ pub async fn restart_after_panics<F: Future<Output = ()>>(
     mut start: impl FnMut() -> F,
 ) {
     while AssertUnwindSafe(start()).catch_unwind().await.is_err() {
+        RESTARTS.fetch_add(1, Ordering::Relaxed);
         tracing::error!(
             task = name,
             "a background task has panicked; it restarts in a few seconds"
         );
         tokio::time::sleep(RESTART_DELAY).await;
     }
+}
+
+/// Returns the number of panics after which a task of this process was restarted.
+pub fn task_restarts() -> u64 {
+    RESTARTS.load(Ordering::Relaxed)
 }
 
 /// Resumes the panic of a task that was awaited. Does nothing if the task was aborted, as when the process ends.

@@ -160,6 +160,8 @@ observed! {
     BUILD_INFO: Gauge ["version"] = "sapwood_build_info";
     /// The scheme of this HTTP port, `http` or `https`, as a label; always 1. The alerts use it to link to the runbooks.
     HTTP_INFO: Gauge ["scheme"] = "sapwood_http_info";
+    /// Background tasks that were restarted after a panic. The log has the task's name and the cause.
+    TASK_RESTARTS: Counter [] = "sapwood_task_restarts_total";
     /// Series that are missing from this page because a metric had too many.
     DROPPED_SERIES: Gauge [] = "sapwood_dropped_series";
     /// The state of the broker: 2 starting or recovering, 3 running, 6 stopping, as in Kafka.

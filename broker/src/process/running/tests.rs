@@ -107,6 +107,7 @@ async fn a_task_that_panics_is_restarted_unless_it_is_vital() {
             waited = timeout(LIMIT, has_restarted) => waited.expect(task.name),
         }
     }
+    assert!(platform::task_restarts() >= 2, "the metric counts them");
     running.stop().await;
 }
 
