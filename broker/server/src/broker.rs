@@ -26,7 +26,7 @@ use crate::peers::clock_check::ClockCheck;
 use crate::peers::reports::Reporter;
 use crate::queues::Shares;
 use crate::replication::Replication;
-use crate::scheduling::Accounts;
+use crate::scheduling::{Accounts, StoredState};
 use crate::telemetry::Metrics;
 
 /// A running broker, as shared by all its tasks.
@@ -41,6 +41,8 @@ pub struct Broker {
     pub(crate) platform: Platform,
 
     pub(crate) accounts: Arc<Accounts>,
+    /// Decides whether these accounts have room for groups, transactions and producers.
+    pub(crate) stored_state: Arc<StoredState>,
     /// The memory for the requests of other nodes, which clients cannot use up.
     pub(crate) reserve: Arc<Accounts>,
     pub(crate) peers: Arc<Peers>,

@@ -1,18 +1,22 @@
-//! A tenant pays for the groups, transactional ids and names that it leaves behind, and takes no room from another.
+//! A tenant pays for the groups, transactions, producers and names that it leaves behind, and takes no room from another.
 
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use protocol::batch::{BatchBuilder, BatchOptions};
 use protocol::extension::DescribePipelines;
 use protocol::fields::text;
+use protocol::ids::{Offset, ProducerEpoch, ProducerId, Sequence, TimestampMs};
+use protocol::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
 use protocol::messages::join_group_request::JoinGroupRequestProtocol;
 use protocol::messages::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
+use protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use protocol::messages::share::ShareGroupHeartbeatRequest;
 use protocol::messages::{
-    DeleteGroupsRequest, FindCoordinatorRequest, InitProducerIdRequest, JoinGroupRequest,
-    OffsetCommitRequest,
+    AddPartitionsToTxnRequest, DeleteGroupsRequest, DeleteTopicsRequest, FindCoordinatorRequest,
+    InitProducerIdRequest, JoinGroupRequest, OffsetCommitRequest, ProduceRequest,
 };
 use protocol::{ErrorCode, StrBytes, codec};
 use sapwood_tests::fixtures::logins::add_logins;
@@ -21,6 +25,7 @@ use sapwood_tests::raw_client::{RawClient, member, one_record};
 
 const LIMIT: Duration = Duration::from_secs(60);
 const PARTITIONS: i32 = 50;
+const BUDGET: usize = 16 << 20;
 
 /// A request that creates the state with this number. Returns its error code.
 type Create = fn(&mut RawClient, usize) -> i16;
@@ -28,6 +33,7 @@ type Create = fn(&mut RawClient, usize) -> i16;
 /// A broker with a small budget, an anonymous client and a user.
 struct Tenants {
     broker: Sapwood,
+    logins: SocketAddr,
     eve: RawClient,
     ada: RawClient,
 }
@@ -38,7 +44,7 @@ impl Tenants {
         let broker = Sapwood::start_with(|properties| {
             logins = add_logins(properties);
             properties
-                .set("client.memory.max.bytes", "16777216")
+                .set("client.memory.max.bytes", &BUDGET.to_string())
                 .set("offsets.topic.num.partitions", "1")
                 .set("transaction.state.log.num.partitions", "1");
         });
@@ -48,15 +54,30 @@ impl Tenants {
         run(&format!("topic create logs -p {PARTITIONS}"));
         let logins: SocketAddr = logins.parse().expect("an address");
         let eve = RawClient::connect(broker.address());
-        Self { broker, eve, ada: RawClient::log_in(logins, "ada", "hers") }
+        Self { broker, logins, eve, ada: RawClient::log_in(logins, "ada", "hers") }
+    }
+
+    fn restart(&mut self) {
+        self.broker.stop().expect("it stops");
+        self.broker.restart().expect("it starts again");
+        self.eve = RawClient::connect(self.broker.address());
+        self.ada = RawClient::log_in(self.logins, "ada", "hers");
+    }
+
+    fn run(&self, words: &str) -> String {
+        run_sapwood(&self.broker.address().to_string(), words).expect(words)
     }
 
     /// Lets Eve create state until she gets an error that clients retry, and checks that Ada still can. Returns the refused number.
     fn exhaust(&mut self, create: Create, count_max: usize) -> usize {
+        self.exhaust_until(ErrorCode::CoordinatorLoadInProgress, create, count_max)
+    }
+
+    fn exhaust_until(&mut self, error: ErrorCode, create: Create, count_max: usize) -> usize {
         await_success(&mut self.eve, create, 0);
         let attempt = |number| Some((number, create(&mut self.eve, number))).filter(|it| it.1 != 0);
         let (refused, code) = (1..count_max).find_map(attempt).expect("the state has a limit");
-        assert_eq!(code, ErrorCode::CoordinatorLoadInProgress.code());
+        assert_eq!(code, error.code());
         assert!(refused > 5, "only {refused} were accepted");
         assert_eq!(create(&mut self.ada, count_max), 0);
         refused
@@ -163,10 +184,118 @@ fn a_tenant_pays_for_transactional_ids() {
     Tenants::start().exhaust(init, 500);
 }
 
+/// Before, nobody paid for the groups that a coordinator had loaded.
+#[test]
+fn restarts_do_not_let_groups_outgrow_the_budget() {
+    let mut tenants = Tenants::start();
+    let mut count = 1;
+    for _ in 0..5 {
+        await_success(&mut tenants.eve, commit, 0);
+        let refused = (count..1_000).find(|number| commit(&mut tenants.eve, *number) != 0);
+        count = refused.expect("the state has a limit");
+        tenants.restart();
+    }
+    assert!(count * 200_000 < BUDGET, "Eve has {count} groups");
+    await_success(&mut tenants.eve, commit, count - 1);
+    let newcomer = member("small");
+    assert_eq!(tenants.ada.call(1, &newcomer).error_code, 0, "a small tenant still has room");
+}
+
+#[test]
+fn a_tenant_pays_for_the_states_of_share_partitions() {
+    let join: Create = |client, number| {
+        let request = ShareGroupHeartbeatRequest {
+            group_id: text(&format!("{number:x<1000}")),
+            member_id: text("member"),
+            member_epoch: 0,
+            rack_id: None,
+            subscribed_topic_names: Some(vec![text("logs")]),
+        };
+        client.call(1, &request).error_code
+    };
+    Tenants::start().exhaust(join, 200);
+}
+
+#[test]
+fn a_tenant_pays_for_the_partitions_of_open_transactions() {
+    let begin: Create = |client, number| {
+        let id = text(&format!("id-{number}"));
+        let init = InitProducerIdRequest::default()
+            .with_transactional_id(Some(id.clone().into()))
+            .with_transaction_timeout_ms(900_000);
+        let producer = client.call(4, &init);
+        if producer.error_code != 0 {
+            return producer.error_code;
+        }
+        let topic = AddPartitionsToTxnTopic::default()
+            .with_name(text("wide").into())
+            .with_partitions((0..300).collect());
+        let request = AddPartitionsToTxnRequest::default()
+            .with_v3_and_below_transactional_id(id.into())
+            .with_v3_and_below_producer_id(producer.producer_id)
+            .with_v3_and_below_producer_epoch(producer.producer_epoch)
+            .with_v3_and_below_topics(vec![topic]);
+        let response = client.call(3, &request);
+        response.results_by_topic_v3_and_below[0].results_by_partition[0].partition_error_code
+    };
+    let mut tenants = Tenants::start();
+    tenants.run("topic create wide -p 300");
+    tenants.exhaust(begin, 600);
+}
+
+/// Sends one batch of an invented producer to the first partitions of a topic. Returns the first error code.
+fn produce(
+    client: &mut RawClient,
+    (topic, partitions): (&str, i32),
+    id: usize,
+    sequence: i32,
+) -> i16 {
+    let mut batch = BatchBuilder::new(BatchOptions {
+        producer_id: ProducerId(id as i64),
+        producer_epoch: ProducerEpoch(0),
+        base_sequence: Sequence(sequence),
+        ..BatchOptions::default()
+    });
+    batch.append(TimestampMs(0), None, Some(b"x"), &[]);
+    let batch = batch.build(Offset::ZERO).expect("a batch").into_bytes();
+    let partition =
+        |index| PartitionProduceData::default().with_index(index).with_records(Some(batch.clone()));
+    let data = TopicProduceData::default()
+        .with_name(text(topic).into())
+        .with_partition_data((0..partitions).map(partition).collect());
+    let request =
+        ProduceRequest::default().with_acks(1).with_timeout_ms(30_000).with_topic_data(vec![data]);
+    let response = client.call(9, &request);
+    let mut codes = response.responses[0].partition_responses.iter().map(|it| it.error_code);
+    codes.find(|code| *code != 0).unwrap_or(0)
+}
+
+#[test]
+fn a_tenant_pays_for_its_producers_and_a_refusal_keeps_their_order() {
+    const LOGS: (&str, i32) = ("logs", PARTITIONS);
+    const OTHER: (&str, i32) = ("other", 1);
+    let no_room = ErrorCode::KafkaStorageError;
+    let begin: Create = |client, id| produce(client, LOGS, id, 0);
+    let mut tenants = Tenants::start();
+    tenants.run("topic create other -p 1");
+    await_success(&mut tenants.eve, |client, id| produce(client, OTHER, id, 0), 0);
+    let refused = tenants.exhaust_until(no_room, begin, 2_000);
+    assert_eq!(produce(&mut tenants.eve, LOGS, 0, 1), 0, "a known producer continues");
+    assert_eq!(produce(&mut tenants.eve, OTHER, refused, 0), no_room.code());
+
+    let delete = DeleteTopicsRequest::default().with_topic_names(vec![text("logs").into()]);
+    tenants.eve.call(4, &delete.with_timeout_ms(30_000));
+    tenants.run(&format!("topic create logs -p {PARTITIONS}"));
+    await_success(&mut tenants.eve, begin, refused);
+    assert_eq!(produce(&mut tenants.eve, OTHER, refused, 1), no_room.code(), "it would overtake");
+    assert_eq!(produce(&mut tenants.eve, OTHER, refused, 0), 0);
+    assert_eq!(produce(&mut tenants.eve, OTHER, refused, 1), 0);
+}
+
 /// Before, the names of one client took the room of all users at its address.
 #[test]
 fn a_tenant_that_invents_names_hides_no_other_client_or_writer() {
-    let Tenants { broker, mut eve, mut ada } = Tenants::start();
+    let Tenants { broker, mut eve, mut ada, .. } = Tenants::start();
     let record = one_record("logs", 30_000).with_acks(1);
     for number in 0..1_000 {
         let frame = codec::encode_request(9, 0, Some(&format!("invented-{number}")), &record);

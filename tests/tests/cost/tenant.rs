@@ -196,9 +196,10 @@ fn unreleased(ports: Ports, quiet: &BTreeMap<String, f64>) -> Vec<String> {
     let mut rows = Vec::new();
     let _rows_tell = wait::until_slowly("empty accounts", RELEASE_LIMIT, || {
         let mut held = holdings(ports);
-        // The client list remembers a client that has gone, and its groups and transactional ids are stored.
+        // The client list remembers a client that has gone, and its groups, transactional ids and producers are stored.
         held.retain(|name, bytes| {
-            let is_stored = name.contains("activity") || name.contains("coordinators");
+            let is_stored =
+                ["activity", "coordinators", "producers"].iter().any(|it| name.contains(it));
             !is_stored && *bytes > quiet.get(name).copied().unwrap_or(0.0)
         });
         rows =

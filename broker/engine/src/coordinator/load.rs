@@ -1,6 +1,7 @@
 //! Loading: rebuilds a coordinator's state machine from its partition.
 
 use std::io::{self, ErrorKind};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use protocol::ErrorCode;
@@ -169,6 +170,11 @@ impl<M: PartitionMachine> Loader<M> {
     /// Returns the topics that the records name. Some of them may have been deleted while there was no coordinator.
     pub fn topics(&self) -> impl Iterator<Item = &TopicName> {
         self.machine.topics().into_iter()
+    }
+
+    /// See [`PartitionMachine::footprints`].
+    pub fn footprints(&self) -> Vec<(Arc<str>, usize)> {
+        self.machine.footprints()
     }
 
     /// Returns the machine, and the offset that must be acknowledged before the machine may use the loaded records to answer requests.

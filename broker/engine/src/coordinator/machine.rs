@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fmt::Debug;
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -71,6 +72,11 @@ pub trait PartitionMachine:
     /// Returns the topics that the machine's state refers to. Some of them may have been deleted while there was no coordinator.
     fn topics(&self) -> BTreeSet<&TopicName> {
         BTreeSet::new()
+    }
+
+    /// Returns the stored ids for which tenants pay, each with an estimate of its memory in bytes.
+    fn footprints(&self) -> Vec<(Arc<str>, usize)> {
+        Vec::new()
     }
 
     /// Returns an input's transaction, and when it was verified as open. The input is refused if the transaction may have ended since.
@@ -149,6 +155,10 @@ impl PartitionMachine for group::Coordinator {
         self.topics()
     }
 
+    fn footprints(&self) -> Vec<(Arc<str>, usize)> {
+        self.stored().groups().map(|(id, _)| (id.as_str().into(), self.footprint(id))).collect()
+    }
+
     fn verified(input: &group::Input) -> Option<(Producer, MarkerCursor)> {
         match input {
             group::Input::Request(_, group::Request::StageOffsets(staged)) => {
@@ -215,6 +225,10 @@ impl PartitionMachine for txn::Coordinator {
 
     fn tick(is_clock_trusted: bool) -> txn::Input {
         if is_clock_trusted { txn::Input::Tick } else { txn::Input::UndatedTick }
+    }
+
+    fn footprints(&self) -> Vec<(Arc<str>, usize)> {
+        self.stored().keys().map(|id| (id.as_str().into(), self.footprint(id))).collect()
     }
 
     fn request_ticket(input: &txn::Input) -> Option<Ticket> {

@@ -5,7 +5,8 @@
 use std::collections::BTreeSet;
 
 use protocol::coordinator::RecordValue;
-use protocol::ids::TopicName;
+use protocol::ids::{ProducerId, TopicName};
+use protocol::messages::streams::TaskOffset;
 
 use super::consumer::ConsumerGroup;
 use super::ids::{GroupId, MemberId};
@@ -16,7 +17,7 @@ use super::member::Member;
 use super::messages::{ConsumerHeartbeat, JoinGroup, OffsetCommit, Protocol, SyncGroup};
 use super::records::CommittedOffset;
 use super::roster::{Kind, Roster};
-use super::share::ShareHeartbeat;
+use super::share::{Partitions, ShareAction, ShareAdmin, ShareGroup, ShareHeartbeat};
 use super::stored::StoredGroup;
 use super::streams::StreamsHeartbeat;
 use crate::metadata::Image;
@@ -25,6 +26,8 @@ use crate::metadata::Image;
 const GROUP_BYTES: usize = 1 << 10;
 const MEMBER_BYTES: usize = 512;
 const OFFSET_BYTES: usize = 128;
+/// The memory of a share-partition's state without its group id. It is at a share coordinator, but the group pays for it.
+const SHARE_STATE_BYTES: usize = 256;
 /// The memory of an item in a list, without its text.
 const ITEM_BYTES: usize = 48;
 /// The memory of a decoded record, as a multiple of its size in the log.
@@ -40,14 +43,13 @@ impl Coordinator {
         });
         let staged = self.stored.staged_in(id).map(offset_bytes).reduce(|sum, more| sum + more);
         let reported = self.streams.get(id).map(|memory| {
-            memory
-                .offsets
-                .values()
-                .flatten()
-                .map(|offsets| offsets.len() * ITEM_BYTES)
-                .sum::<usize>()
+            memory.offsets.values().flatten().map(|offsets| task_bytes(offsets)).sum::<usize>()
         });
-        let parts = [self.stored.group(id).map(stored_bytes), live, staged, reported];
+        let stored = self.stored.group(id).map(|group| {
+            let states: usize = share_partitions(Some(group)).values().map(BTreeSet::len).sum();
+            stored_bytes(group) + share_state_bytes(id, states)
+        });
+        let parts = [stored, live, staged, reported];
         let parts = parts.into_iter().flatten().reduce(|sum, more| sum + more);
         parts.map_or(0, |bytes| GROUP_BYTES + id.len() + bytes)
     }
@@ -59,17 +61,49 @@ impl Coordinator {
         let bytes = match request {
             Request::JoinGroup(join) => self.growth_by_join(join),
             Request::SyncGroup(sync) => growth_by_sync(stored, sync),
-            Request::OffsetCommit(commit) => growth_by_commit(stored, commit),
-            Request::StageOffsets(staged) => growth_by_commit(stored, &staged.commit),
+            Request::OffsetCommit(commit) => self.growth_by_commit(commit, None),
+            Request::StageOffsets(staged) => {
+                self.growth_by_commit(&staged.commit, Some(staged.producer.id))
+            }
             Request::ConsumerHeartbeat(it) if it.epoch >= 0 => growth_by_consumer(stored, it),
             Request::ShareHeartbeat(it) if it.epoch >= 0 => growth_by_share(stored, it),
             Request::StreamsHeartbeat(it) if it.request.member_epoch >= 0 => {
-                growth_by_streams(stored, it)
+                growth_by_streams(stored, it) + self.growth_by_task_offsets(it)
+            }
+            Request::ShareAdmin(ShareAdmin { action: ShareAction::Reset(wanted), .. }) => {
+                growth_by_reset(stored, id, wanted)
             }
             _ => 0,
         };
         let is_new = bytes > 0 && stored.is_none() && !self.live.contains_key(id);
         if is_new { GROUP_BYTES + id.len() + bytes } else { bytes }
+    }
+
+    /// Each transaction stages its own copy of an offset. The first copy replaces the committed offset, and the others add to it.
+    fn growth_by_commit(&self, commit: &OffsetCommit, producer: Option<ProducerId>) -> usize {
+        let stored = self.stored.group(&commit.group);
+        let mut bytes = 0;
+        for topic in &commit.topics {
+            for offset in &topic.partitions {
+                let position = (&commit.group, &topic.name, offset.partition);
+                let adds = producer.is_some_and(|id| self.stored.is_staged_by_others(position, id));
+                let known = stored.and_then(|group| group.offset(&topic.name, offset.partition));
+                let replaced = known.filter(|_| !adds).map_or(0, offset_bytes);
+                bytes += (OFFSET_BYTES + offset.metadata.len()).saturating_sub(replaced);
+            }
+        }
+        bytes
+    }
+
+    fn growth_by_task_offsets(&self, heartbeat: &StreamsHeartbeat) -> usize {
+        let StreamsHeartbeat { caller, request, .. } = heartbeat;
+        let known = self.streams.get(&caller.group).and_then(|it| it.offsets.get(&caller.member));
+        let sent = [&request.task_offsets, &request.task_end_offsets].into_iter().enumerate();
+        let growth = sent.map(|(at, sent)| {
+            let replaced = known.map_or(0, |known| task_bytes(&known[at]));
+            sent.as_deref().map_or(0, task_bytes).saturating_sub(replaced)
+        });
+        growth.sum()
     }
 
     fn growth_by_join(&self, join: &JoinGroup) -> usize {
@@ -97,18 +131,6 @@ fn growth_by_sync(stored: Option<&StoredGroup>, sync: &SyncGroup) -> usize {
     let known = stored.and_then(|group| group.metadata.as_ref()).filter(|_| bytes > 0);
     let known = known.iter().flat_map(|metadata| &metadata.members);
     bytes.saturating_sub(known.map(|member| member.assignment.len()).sum())
-}
-
-fn growth_by_commit(stored: Option<&StoredGroup>, commit: &OffsetCommit) -> usize {
-    let mut bytes = 0;
-    for topic in &commit.topics {
-        for offset in &topic.partitions {
-            let known = stored.and_then(|group| group.offset(&topic.name, offset.partition));
-            bytes += (OFFSET_BYTES + offset.metadata.len())
-                .saturating_sub(known.map_or(0, offset_bytes));
-        }
-    }
-    bytes
 }
 
 fn growth_by_consumer(stored: Option<&StoredGroup>, heartbeat: &ConsumerHeartbeat) -> usize {
@@ -145,7 +167,24 @@ fn growth_by_consumer(stored: Option<&StoredGroup>, heartbeat: &ConsumerHeartbea
 fn growth_by_share(stored: Option<&StoredGroup>, heartbeat: &ShareHeartbeat) -> usize {
     let names = heartbeat.topics.iter().flatten().chain(&heartbeat.rack);
     let bytes = names.map(|name| DECODED_FACTOR * (name.len() + 1)).sum();
-    growth_by_member(stored.and_then(StoredGroup::share), &heartbeat.caller, bytes)
+    let caller = &heartbeat.caller;
+    let states = heartbeat.topics.as_ref().map_or(0, |names| {
+        let known = share_partitions(stored);
+        let topics = names.iter().filter_map(|name| caller.image.topic(name));
+        let new = topics.map(|topic| {
+            topic.partitions.len().saturating_sub(known.get(&topic.id).map_or(0, BTreeSet::len))
+        });
+        share_state_bytes(&caller.group, new.sum())
+    });
+    states + growth_by_member(stored.and_then(StoredGroup::share), caller, bytes)
+}
+
+fn growth_by_reset(stored: Option<&StoredGroup>, id: &GroupId, wanted: &Partitions) -> usize {
+    let known = share_partitions(stored);
+    let new = wanted.iter().map(|(topic, indexes)| {
+        known.get(topic).map_or(indexes.len(), |known| indexes.difference(known).count())
+    });
+    share_state_bytes(id, new.sum())
 }
 
 fn growth_by_streams(stored: Option<&StoredGroup>, heartbeat: &StreamsHeartbeat) -> usize {
@@ -217,6 +256,19 @@ fn roster_bytes<K: Kind>(roster: &Roster<K>) -> usize {
     let targets = roster.targets.values().map(record_bytes);
     let current = roster.current.values().map(record_bytes);
     members.chain(targets).chain(current).chain(roster.work.as_ref().map(record_bytes)).sum()
+}
+
+/// Returns the partitions in which a share group has a state.
+fn share_partitions(stored: Option<&StoredGroup>) -> Partitions {
+    stored.and_then(StoredGroup::share).map(ShareGroup::partitions).unwrap_or_default()
+}
+
+fn share_state_bytes(id: &GroupId, states: usize) -> usize {
+    states * (SHARE_STATE_BYTES + id.len())
+}
+
+fn task_bytes(offsets: &[TaskOffset]) -> usize {
+    offsets.iter().map(|it| ITEM_BYTES + it.subtopology_id.len()).sum()
 }
 
 fn member_bytes(id: &MemberId) -> usize {

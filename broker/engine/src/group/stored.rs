@@ -121,6 +121,15 @@ impl Stored {
         self.staged.waiting(group, topic, partition).is_some()
     }
 
+    /// Returns whether a transaction of another producer has staged the group's offset in this partition, and this one has not.
+    pub(super) fn is_staged_by_others(
+        &self,
+        (group, topic, partition): (&GroupId, &TopicName, PartitionIndex),
+        producer: ProducerId,
+    ) -> bool {
+        self.staged.waiting(group, topic, partition).is_some_and(|it| !it.contains_key(&producer))
+    }
+
     /// Returns the partitions in which transactions may change offsets.
     pub(super) fn staged(&self) -> impl Iterator<Item = (&GroupId, &TopicName, PartitionIndex)> {
         self.staged.positions()

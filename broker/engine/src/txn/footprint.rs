@@ -4,13 +4,16 @@ use super::ids::TransactionalId;
 use super::input::Request;
 use super::machine::Coordinator;
 
-/// The memory of an id without its text. The partitions of a transaction do not count, because its timeout frees them.
+/// The memory of an id without its text.
 const ID_BYTES: usize = 384;
+/// The memory of a partition in a transaction.
+const PARTITION_BYTES: usize = 96;
 
 impl Coordinator {
     /// Returns the bytes that an id takes, or 0 if it is unknown.
     pub fn footprint(&self, id: &TransactionalId) -> usize {
-        if self.stored.contains_key(id) { ID_BYTES + id.len() } else { 0 }
+        let known = self.stored.get(id);
+        known.map_or(0, |known| ID_BYTES + id.len() + known.partitions.len() * PARTITION_BYTES)
     }
 
     /// Returns the bytes that a client's request may add.
@@ -18,6 +21,11 @@ impl Coordinator {
         match request {
             Request::InitProducer(it) if !self.stored.contains_key(&it.id) => {
                 ID_BYTES + it.id.len()
+            }
+            Request::AddPartitions(it) => {
+                self.transaction_of(&it.id, it.producer).map_or(0, |known| {
+                    it.partitions.difference(&known.partitions).count() * PARTITION_BYTES
+                })
             }
             _ => 0,
         }

@@ -1,7 +1,7 @@
 //! The charges for groups and transactional ids. The tenant that has last made one of them grow pays for all of it.
 //!
 //! The coordinators know nothing of this, so their state is never evicted, and always loads. Only a request that would add to it is
-//! refused. The charges are soft state: after a coordinator has moved, nobody pays for a group until it grows again.
+//! refused. The charges are soft state: after a coordinator has moved, a group is inherited until it grows again.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,11 +13,10 @@ use engine::txn::TransactionalId;
 use parking_lot::Mutex;
 use protocol::ErrorCode;
 use tokio::time::sleep;
-use tracing::warn;
 
-use super::coordinator_map::{CoordinatorMap, RunningCoordinator};
+use super::coordinator_map::CoordinatorMap;
 use crate::Broker;
-use crate::scheduling::{Account, Accounts, Charge, Tenant};
+use crate::scheduling::{Charge, StoredState, Tenant};
 use crate::telemetry::choices::Holding;
 
 /// The error for a request that finds no room. All clients retry it, with a backoff.
@@ -29,46 +28,53 @@ const SETTLE_INTERVAL: Duration = Duration::from_secs(10);
 const IDS_PER_TURN: usize = 100;
 
 /// The charges for the coordinators of one kind.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Charges {
+    stored: Arc<StoredState>,
     by_id: Mutex<BTreeMap<Arc<str>, Charge>>,
-    /// The tenant that was refused last, until the log reports it.
-    refused: Mutex<Option<Tenant>>,
 }
 
 impl Charges {
-    /// Charges the growth that a request for `id` may cause. Returns `false` if the request must be refused.
-    pub(super) fn admit<M: PartitionMachine + 'static>(
-        &self,
-        (coordinator, id): (&RunningCoordinator<M>, &str),
-        (accounts, tenant): (&Arc<Accounts>, &Tenant),
-        growth: impl FnOnce(&M) -> usize,
-    ) -> bool {
-        // A coordinator that cannot be inspected refuses the request itself.
-        let is_hung = coordinator.hosted.monitor().is_hung();
-        let more = if is_hung { 0 } else { coordinator.inspect(growth).unwrap_or(0) };
-        let is_admitted = more == 0 || self.grow(id, more, &accounts.of(tenant));
-        if !is_admitted {
-            *self.refused.lock() = Some(tenant.clone());
-        }
-        is_admitted
+    pub(super) fn new(stored: Arc<StoredState>) -> Self {
+        Self { stored, by_id: Mutex::default() }
     }
 
-    fn grow(&self, id: &str, more: usize, account: &Account) -> bool {
+    /// Charges the ids that a coordinator has loaded, unless a tenant still pays for them.
+    pub(super) fn inherit(&self, footprints: Vec<(Arc<str>, usize)>) {
+        for (id, bytes) in footprints {
+            self.by_id.lock().entry(id).or_insert_with(|| self.stored.inherit(HOLDING, bytes));
+        }
+    }
+
+    /// Charges the growth that a request for `id` may cause. Returns `false` if the request must be refused.
+    pub(super) fn grow(&self, id: &str, more: usize, tenant: &Tenant) -> bool {
+        if more == 0 {
+            return true;
+        }
+        let account = self.stored.account(tenant);
         let mut by_id = self.by_id.lock();
-        let bytes = match by_id.get_mut(id) {
-            Some(charge) if charge.account().tenant() == account.tenant() => {
-                return charge.try_resize(charge.bytes() + more);
+        let known = by_id.get(id);
+        let bytes = known.map_or(0, Charge::bytes) + more;
+        let fits = match known.map(Charge::account) {
+            _ if self.stored.is_heir(&account) => true,
+            // Inherited state has already taken its room from this tenant.
+            Some(payer) if payer.tenant() == tenant || self.stored.is_heir(payer) => {
+                self.stored.admits_growth(&account, HOLDING, more)
             }
-            Some(charge) => charge.bytes() + more,
-            None => more,
+            _ => self.stored.admits_new(&account, HOLDING, bytes),
         };
-        // New ids leave some room, so that the tenant's other groups can still rebalance, and its clients can open sessions.
-        let fits = account.can_spare(HOLDING, bytes);
         if fits {
             by_id.insert(id.into(), account.charge(HOLDING, bytes));
         }
         fits
+    }
+
+    /// Like [`Self::grow`], for state whose size is known, and which often shrinks again. Without a tenant, the last payer pays.
+    pub(super) fn grow_to(&self, id: &str, bytes: usize, tenant: Option<&Tenant>) -> bool {
+        let known = self.by_id.lock().get(id).map(|it| (it.bytes(), it.account().clone()));
+        let more = bytes.saturating_sub(known.as_ref().map_or(0, |(charged, _)| *charged));
+        let payer = tenant.or_else(|| known.as_ref().map(|(_, account)| account.tenant()));
+        payer.is_none_or(|payer| self.grow(id, more, payer))
     }
 
     /// Sets each charge to the footprint of its id, and drops those of ids that are gone from this broker.
@@ -93,13 +99,6 @@ impl Charges {
             }
             tokio::task::yield_now().await;
         }
-        if let Some(tenant) = self.refused.lock().take() {
-            warn!(
-                ?tenant,
-                "a {} refuses new state of a client that has used up its part of client.memory.max.bytes; delete what it has abandoned, or raise the limit",
-                M::NAME
-            );
-        }
     }
 
     fn set(&self, id: &str, bytes: usize) {
@@ -112,14 +111,16 @@ impl Charges {
     }
 }
 
-/// Keeps the charges true.
+/// Keeps the charges true, and reports refusals.
 pub(super) async fn run(broker: Arc<Broker>) {
     let all = &broker.coordinators;
     loop {
         sleep(SETTLE_INTERVAL).await;
-        all.group_charges.settle(&all.groups, |it, id| it.footprint(&GroupId::new(id))).await;
-        all.transaction_charges
+        all.groups.charges.settle(&all.groups, |it, id| it.footprint(&GroupId::new(id))).await;
+        all.transactions
+            .charges
             .settle(&all.transactions, |it, id| it.footprint(&TransactionalId::new(id)))
             .await;
+        broker.stored_state.report();
     }
 }

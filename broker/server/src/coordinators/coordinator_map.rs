@@ -22,18 +22,21 @@ use raft::RaftHost;
 use tokio::sync::{Notify, mpsc, oneshot};
 use tracing::error;
 
+use super::charges::{Charges, NO_ROOM};
 use super::loading::read;
 use crate::logs::damage::read_checks::ReadChecks;
 use crate::logs::dirs::monitor::Patience;
 use crate::logs::hosted::{HostedPartition, Partition};
 use crate::logs::sync::flush_queue::FlushQueue;
 use crate::peers::clock_check::ClockCheck;
+use crate::scheduling::StoredState;
 use crate::telemetry::Metrics;
 
 /// All coordinators of one kind on this broker.
 #[derive(Debug)]
 pub struct CoordinatorMap<M: PartitionMachine> {
     pub(super) clock: Clock,
+    pub(super) charges: Arc<Charges>,
     clock_check: Arc<ClockCheck>,
     workers: Workers,
     config: M::Config,
@@ -104,16 +107,26 @@ pub(crate) struct Services {
     pub(crate) read_checks: Arc<ReadChecks>,
     pub(crate) controller: Arc<RaftHost>,
     pub(crate) metrics: Arc<Metrics>,
+    pub(crate) stored_state: Arc<StoredState>,
 }
 
 impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
     /// Returns an empty set of coordinators, and the receiver of their messages.
     pub(crate) fn new(services: Services, config: M::Config) -> (Self, Outbox<M::Output>) {
-        let Services { clock, clock_check, workers, flush_queue, read_checks, controller, metrics } =
-            services;
+        let Services {
+            clock,
+            clock_check,
+            workers,
+            flush_queue,
+            read_checks,
+            controller,
+            metrics,
+            stored_state,
+        } = services;
         let (outbox, received) = mpsc::unbounded_channel();
         let coordinators = Self {
             clock,
+            charges: Arc::new(Charges::new(stored_state)),
             clock_check,
             workers,
             config,
@@ -163,17 +176,27 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
         coordinator: Option<Arc<RunningCoordinator<M>>>,
         input: impl FnOnce(Ticket) -> M::Input,
     ) -> oneshot::Receiver<M::Output> {
+        self.call_if(coordinator, input, |_, _| true)
+    }
+
+    /// Like [`Self::call_at`], but first lets `has_room` charge the request, under the same lock. Clients retry a request without room.
+    pub(super) fn call_if(
+        &self,
+        coordinator: Option<Arc<RunningCoordinator<M>>>,
+        input: impl FnOnce(Ticket) -> M::Input,
+        has_room: impl FnOnce(&M, &M::Input) -> bool,
+    ) -> oneshot::Receiver<M::Output> {
         let Some(coordinator) = coordinator else {
             return Self::refuse(input, ErrorCode::NotCoordinator);
         };
         let ticket = Ticket(self.next_ticket.fetch_add(1, Ordering::Relaxed));
         let (sender, receiver) = oneshot::channel();
-        coordinator.handle(self.clock, input(ticket), (ticket, sender));
+        coordinator.handle(self.clock, input(ticket), (ticket, sender), has_room);
         receiver
     }
 
     /// Returns the error reply to a request that reaches no coordinator.
-    pub(super) fn refuse(
+    fn refuse(
         input: impl FnOnce(Ticket) -> M::Input,
         error: ErrorCode,
     ) -> oneshot::Receiver<M::Output> {
@@ -263,7 +286,11 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
         let hosted = Arc::clone(&coordinator.hosted);
         let checks = Arc::clone(&self.read_checks);
         let image = self.controller.image();
-        let read = self.workers.run(move || read(&hosted, loader, &image, &checks)).await;
+        let charges = Arc::clone(&self.charges);
+        let load = move || {
+            read(&hosted, loader, &image, &checks).inspect(|it| charges.inherit(it.footprints()))
+        };
+        let read = self.workers.run(load).await;
         let Ok(loaded) = read else {
             error!(partition = %coordinator.hosted.id, "cannot load the partition of a {}; the coordinator is not available", M::NAME);
             return coordinator.give_up();
@@ -306,11 +333,22 @@ impl<M: PartitionMachine + 'static> RunningCoordinator<M> {
         clock: Clock,
         input: M::Input,
         (ticket, sender): (Ticket, oneshot::Sender<M::Output>),
+        has_room: impl FnOnce(&M, &M::Input) -> bool,
     ) {
         let is_hung = self.hosted.monitor().is_hung();
-        let Some(mut state) = self.lock_with(Patience::UntilHung).filter(|_| !is_hung) else {
-            let refusal = M::refusal(input, ErrorCode::CoordinatorNotAvailable);
-            return drop(sender.send(refusal.expect("every request has a response")));
+        let state = match self.lock_with(Patience::UntilHung).filter(|_| !is_hung) {
+            Some(state) => {
+                let fits = state.term.machine().is_none_or(|machine| has_room(machine, &input));
+                fits.then_some(state).ok_or(NO_ROOM)
+            }
+            None => Err(ErrorCode::CoordinatorNotAvailable),
+        };
+        let mut state = match state {
+            Ok(state) => state,
+            Err(error) => {
+                let refusal = M::refusal(input, error);
+                return drop(sender.send(refusal.expect("every request has a response")));
+            }
         };
         state.reply_senders.insert(ticket, sender);
         self.with_partition(clock, &mut state, |now, term, partition, outputs| {
@@ -479,7 +517,7 @@ mod tests {
         };
         let (reply_sender, mut answer) = oneshot::channel();
         let input = Input::Request(Ticket(1), begins.into());
-        coordinator.handle(clock, input, (Ticket(1), reply_sender));
+        coordinator.handle(clock, input, (Ticket(1), reply_sender), |_, _| true);
         assert!(is_called(), "it may have to wait for another offset");
 
         lead(2, true);

@@ -9,7 +9,6 @@ use protocol::ErrorCode;
 use protocol::ids::PartitionIndex;
 use tokio::sync::oneshot;
 
-use super::charges::NO_ROOM;
 use super::coordinator_map::CoordinatorMap;
 use crate::Broker;
 use crate::scheduling::Tenant;
@@ -65,17 +64,14 @@ impl Broker {
     ) -> impl Future<Output = A::Reply> + Send + use<A> {
         let request: Request = request.into();
         let group = request.group().expect("the request is about one group");
-        let all = &self.coordinators;
-        let coordinator = all.groups.of(group);
-        let is_admitted = coordinator.as_deref().is_none_or(|coordinator| {
-            let growth = |machine: &group::Coordinator| machine.growth(&request);
-            all.group_charges.admit((coordinator, group.as_str()), (&self.accounts, tenant), growth)
-        });
-        let input = |ticket| Input::Request(ticket, request);
-        answer::<A>(match is_admitted {
-            true => all.groups.call_at(coordinator, input),
-            false => Groups::refuse(input, NO_ROOM),
-        })
+        let groups = &self.coordinators.groups;
+        let coordinator = groups.of(group);
+        let has_room = |machine: &group::Coordinator, input: &Input| {
+            let Input::Request(_, request) = input else { return true };
+            let more = machine.growth(request);
+            request.group().is_none_or(|id| groups.charges.grow(id, more, tenant))
+        };
+        answer::<A>(groups.call_if(coordinator, |ticket| Input::Request(ticket, request), has_room))
     }
 }
 

@@ -29,7 +29,6 @@ use protocol::extension::Backlog;
 use protocol::ids::{PartitionIndex, TopicName};
 
 use self::backlogs::Backlogs;
-use self::charges::Charges;
 use self::coordinator_map::{Outbox, Services};
 use self::groups::Groups;
 use self::producer_ids::ProducerIds;
@@ -43,8 +42,6 @@ pub(crate) struct Coordinators {
     pub(crate) groups: Arc<Groups>,
     pub(crate) transactions: Arc<Transactions>,
     pub(crate) share_states: Arc<ShareStates>,
-    group_charges: Charges,
-    transaction_charges: Charges,
     /// Receives the transaction markers that the coordinators send to partitions. The task that delivers them takes this receiver.
     markers: Mutex<Option<Outbox<txn::Output>>>,
     pub(crate) producer_ids: ProducerIds,
@@ -66,8 +63,6 @@ impl Coordinators {
             groups: Arc::new(groups),
             transactions: Arc::new(transactions),
             share_states: Arc::new(share_states),
-            group_charges: Charges::default(),
-            transaction_charges: Charges::default(),
             markers: Mutex::new(Some(markers)),
             producer_ids: ProducerIds::new(controller, config.cluster.node_id),
             backlogs: Mutex::default(),

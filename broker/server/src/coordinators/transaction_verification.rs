@@ -37,8 +37,10 @@ impl Broker {
         let missing = match coordinator == self.node_id {
             true if adds => {
                 let VerifyPartitions { id, producer, partitions } = asked;
-                let added =
-                    self.coordinators.transactions.call(AddPartitions { id, producer, partitions });
+                let added = self
+                    .coordinators
+                    .transactions
+                    .call_for(Some(tenant), AddPartitions { id, producer, partitions });
                 added.await.map(|()| BTreeSet::new())
             }
             true => self.coordinators.transactions.call(asked).await,

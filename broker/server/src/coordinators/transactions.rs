@@ -9,9 +9,7 @@ use engine::txn::{
 use protocol::ids::{PartitionIndex, TopicName, TopicPartition};
 use tokio::sync::oneshot;
 
-use super::charges::NO_ROOM;
 use super::coordinator_map::CoordinatorMap;
-use crate::Broker;
 use crate::scheduling::Tenant;
 
 /// All transaction coordinators of this broker.
@@ -24,10 +22,24 @@ impl Transactions {
         &self,
         request: A,
     ) -> impl Future<Output = A::Reply> + Send + use<A> {
+        self.call_for(None, request)
+    }
+
+    /// Like [`Self::call`]. The tenant pays for a new id and for the partitions of a transaction, and gets an error that clients retry if
+    /// it cannot. Without a tenant, the id's last payer does.
+    pub(crate) fn call_for<A: TypedRequest>(
+        &self,
+        tenant: Option<&Tenant>,
+        request: A,
+    ) -> impl Future<Output = A::Reply> + Send + use<A> {
         let request: Request = request.into();
-        let id = request.id().expect("the request is about one id");
-        let coordinator = self.of(id);
-        answer::<A>(self.call_at(coordinator, |ticket| Input::Request(ticket, request)))
+        let id = request.id().expect("the request is about one id").clone();
+        let has_room = |machine: &txn::Coordinator, input: &Input| {
+            let Input::Request(_, request) = input else { return true };
+            let more = machine.growth(request);
+            more == 0 || self.charges.grow_to(&id, machine.footprint(&id) + more, tenant)
+        };
+        answer::<A>(self.call_if(self.of(&id), |ticket| Input::Request(ticket, request), has_room))
     }
 
     /// Asks every coordinator for its transactional ids.
@@ -55,33 +67,6 @@ impl Transactions {
             let written = Input::Written(markers.id, markers.decision);
             coordinator.notify_of([written]);
         }
-    }
-}
-
-impl Broker {
-    /// Like [`Transactions::call`], for a client. Its tenant pays for a new id, and gets an error that clients retry if it cannot.
-    pub(crate) fn call_transaction<A: TypedRequest>(
-        &self,
-        tenant: &Tenant,
-        request: A,
-    ) -> impl Future<Output = A::Reply> + Send + use<A> {
-        let request: Request = request.into();
-        let id = request.id().expect("the request is about one id");
-        let all = &self.coordinators;
-        let coordinator = all.transactions.of(id);
-        let is_admitted = coordinator.as_deref().is_none_or(|coordinator| {
-            let growth = |machine: &txn::Coordinator| machine.growth(&request);
-            all.transaction_charges.admit(
-                (coordinator, id.as_str()),
-                (&self.accounts, tenant),
-                growth,
-            )
-        });
-        let input = |ticket| Input::Request(ticket, request);
-        answer::<A>(match is_admitted {
-            true => all.transactions.call_at(coordinator, input),
-            false => Transactions::refuse(input, NO_ROOM),
-        })
     }
 }
 

@@ -21,7 +21,7 @@ use crate::logs::{self, Partitions};
 use crate::peers::Peers;
 use crate::queues::Shares;
 use crate::replication::Replication;
-use crate::scheduling::Accounts;
+use crate::scheduling::{Accounts, StoredState};
 use crate::telemetry::Metrics;
 
 /// The least memory for other nodes, in bytes. They get half as much as the clients otherwise.
@@ -56,6 +56,9 @@ impl Parts {
         } = self;
         let node_id = config.cluster.node_id;
         let peers = Arc::new(Peers::new(&platform, &settings, &controller, epoch));
+        let budget = config.network.client_memory(platform.memory_bytes);
+        let accounts = Accounts::new(budget, Arc::clone(&metrics));
+        let stored_state = StoredState::new(&accounts);
         let services = logs::Services {
             node_id,
             platform: platform.clone(),
@@ -63,6 +66,7 @@ impl Parts {
             controller: Arc::clone(&controller),
             metrics: Arc::clone(&metrics),
             peers: Arc::clone(&peers),
+            stored_state: Arc::clone(&stored_state),
         };
         let partitions = Arc::new(Partitions::new(services, logs, wakes));
         let services = Services {
@@ -73,14 +77,15 @@ impl Parts {
             read_checks: Arc::clone(&partitions.read_checks),
             controller: Arc::clone(&controller),
             metrics: Arc::clone(&metrics),
+            stored_state: Arc::clone(&stored_state),
         };
-        let budget = config.network.client_memory(platform.memory_bytes);
         Broker {
             node_id,
             cluster_id,
             settings,
             controller,
-            accounts: Accounts::new(budget, Arc::clone(&metrics)),
+            accounts,
+            stored_state,
             reserve: Accounts::new(RESERVE_BYTES_MIN.max(budget / 2), Arc::clone(&metrics)),
             peers,
             partitions,

@@ -15,6 +15,7 @@ use protocol::ids::{PartitionIndex, TopicId, TopicPartition};
 use super::damage::read_checks::Scrutiny;
 use super::dirs::LogDirId;
 use super::dirs::monitor::{DiskMonitor, Monitors, Patience};
+use super::producer_charges::ProducerCharges;
 pub use super::registry::{HostedTopic, Registry, Topics};
 use super::traffic::TrafficMeter;
 use crate::scheduling::throttle::Backlog;
@@ -51,6 +52,7 @@ pub struct HostedPartition {
     poisoned: AtomicBool,
     pub(super) doubt: Mutex<Option<Doubt>>,
     pub(crate) scrutiny: Mutex<Scrutiny>,
+    pub(crate) producer_charges: Mutex<ProducerCharges>,
     monitors: Monitors,
 }
 
@@ -118,6 +120,7 @@ impl HostedPartition {
             poisoned: AtomicBool::new(false),
             doubt: Mutex::default(),
             scrutiny: Mutex::default(),
+            producer_charges: Mutex::default(),
             monitors,
         })
     }
@@ -200,6 +203,7 @@ impl HostedPartition {
     pub(crate) fn retire(&self) {
         self.retired.store(true, Ordering::Relaxed);
         self.release_waiters(Patience::Brief);
+        *self.producer_charges.lock() = ProducerCharges::default();
     }
 
     /// Waits until no thread holds the lock of the retired partition.

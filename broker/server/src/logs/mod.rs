@@ -18,6 +18,7 @@ pub(crate) mod following;
 pub mod hosted;
 mod lookup;
 pub mod notices;
+pub(crate) mod producer_charges;
 pub(crate) mod reads;
 mod registry;
 pub(crate) mod signal;
@@ -58,6 +59,7 @@ use self::space::cleaner::Compactions;
 use self::sync::flush_queue::FlushQueue;
 use self::sync::wake_queue::WakeQueue;
 use crate::peers::Peers;
+use crate::scheduling::StoredState;
 use crate::telemetry::Metrics;
 
 /// The part of a broker that holds its partitions and log dirs.
@@ -93,6 +95,7 @@ pub(crate) struct Services {
     pub(crate) controller: Arc<RaftHost>,
     pub(crate) metrics: Arc<Metrics>,
     pub(crate) peers: Arc<Peers>,
+    pub(crate) stored_state: Arc<StoredState>,
 }
 
 /// The events for which tasks wait.

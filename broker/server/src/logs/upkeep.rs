@@ -18,7 +18,7 @@ use super::space::retention::manage_space;
 /// The interval at which idle logs release the memory and files that they do not need.
 const COOLING: Duration = Duration::from_secs(30);
 
-/// The maximum number of producers that one partition tracks. A client can request any number of producer ids, so a limit is needed.
+/// The maximum number of producers that one partition tracks. It bounds the work under its lock; accounts bound the memory.
 const PRODUCERS_MAX: usize = 100_000;
 
 /// The interval at which a log dir's generation counter is incremented. After a crash, the broker detects a restored backup
@@ -94,7 +94,13 @@ impl Partitions {
         for hosted in self.registry.partitions_in(log_dir) {
             hosted.traffic.expire(now.instant);
             if let Ok(mut partition) = hosted.lock() {
-                partition.log_mut().producers_mut().forget(now.wall, &limits);
+                let forgotten = partition.log_mut().producers_mut().forget(now.wall, &limits);
+                hosted.producer_charges.lock().settle(
+                    &self.services.stored_state,
+                    partition.log().producers(),
+                    forgotten > 0,
+                    now.instant,
+                );
                 partition.log_mut().cool();
             }
         }

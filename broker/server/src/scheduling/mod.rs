@@ -2,10 +2,12 @@
 
 mod accounts;
 pub(crate) mod blocking;
+mod stored_state;
 mod tenant;
 pub(crate) mod throttle;
 pub(crate) mod turns;
 pub(crate) mod work_queue;
 
 pub use self::accounts::{Account, Accounts, Charge};
+pub(crate) use self::stored_state::StoredState;
 pub use self::tenant::{ANONYMOUS, Tenant};

@@ -76,6 +76,8 @@ choices! {
         Windows = "windows",
         /// Groups, their offsets, and transactional ids.
         Coordinators = "coordinators",
+        /// The state of idempotent and transactional producers in partitions.
+        Producers = "producers",
         /// The entries of the client list and of the verdict.
         Activity = "activity",
     }
@@ -84,7 +86,10 @@ choices! {
 impl Holding {
     /// Returns whether the memory outlives the request that has caused it.
     pub(crate) fn is_lasting(self) -> bool {
-        matches!(self, Self::Sessions | Self::Windows | Self::Coordinators | Self::Activity)
+        matches!(
+            self,
+            Self::Sessions | Self::Windows | Self::Coordinators | Self::Producers | Self::Activity
+        )
     }
 }
 

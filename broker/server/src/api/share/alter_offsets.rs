@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use engine::group::GroupId;
-use engine::group::share::{Partitions, ShareAction, StateWork};
+use engine::group::share::{Partitions, ShareAction, ShareAdmin, StateWork};
 use engine::machine::ApiError;
 use engine::share::Request;
 use protocol::ids::{PartitionIndex, TopicId};
@@ -15,6 +15,7 @@ use super::{ADMIN_WAIT, administer, call_states};
 use crate::Broker;
 use crate::api::forward::code_and_message;
 use crate::api::prelude::*;
+use crate::scheduling::Tenant;
 
 impl Api for AlterShareGroupOffsetsRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=0;
@@ -34,8 +35,10 @@ impl Api for AlterShareGroupOffsetsRequest {
 
     fn handle(call: Call<'_>, request: Self) -> Stage<AlterShareGroupOffsetsResponse> {
         let broker = Arc::clone(call.broker);
+        let tenant = call.peer.tenant();
         Stage::running(async move {
-            let altered = alter(&broker, &request.group_id.as_str().into(), request.topics).await;
+            let group = request.group_id.as_str().into();
+            let altered = alter(&broker, &tenant, &group, request.topics).await;
             let (error_code, error_message) =
                 code_and_message(altered.as_ref().map(drop).map_err(Clone::clone));
             AlterShareGroupOffsetsResponse {
@@ -50,6 +53,7 @@ impl Api for AlterShareGroupOffsetsRequest {
 
 async fn alter(
     broker: &Broker,
+    tenant: &Tenant,
     group: &GroupId,
     topics: Vec<AlterTopic>,
 ) -> Result<Vec<AlteredTopic>, ApiError> {
@@ -76,7 +80,9 @@ async fn alter(
     if starts.is_empty() {
         return Ok(responses);
     }
-    let epoch = administer(broker, group, ShareAction::Reset(partitions)).await?.epoch;
+    let action = ShareAction::Reset(partitions);
+    let reset = ShareAdmin { group: group.clone(), action, image: broker.image() };
+    let epoch = broker.call_group(tenant, reset).await?.epoch;
     let initialize = |&(topic, index, start): &_| {
         (topic, index, Request::Initialize { state_epoch: epoch, start, keeps_existing: false })
     };

@@ -112,7 +112,7 @@ impl Api for AddPartitionsToTxnRequest {
             ),
             partitions,
         };
-        let added = broker.coordinators.transactions.call(requested);
+        let added = broker.coordinators.transactions.call_for(Some(&call.peer.tenant()), requested);
         Stage::waiting(async move {
             let code = added
                 .await

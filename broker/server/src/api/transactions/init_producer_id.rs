@@ -54,7 +54,7 @@ impl Api for InitProducerIdRequest {
                 expected: (known.id != ProducerId::NONE).then_some(known),
                 fresh,
             };
-            match broker.call_transaction(&tenant, requested).await {
+            match broker.coordinators.transactions.call_for(Some(&tenant), requested).await {
                 Ok(producer) => succeeded(producer),
                 Err(error) => failed(compatible_error(error, version >= 4)),
             }

@@ -3,7 +3,7 @@
 use engine::partition::{AllReplicas, ProduceError, Produced};
 use protocol::batch::RecordBatch;
 use protocol::batch::message_set::PRODUCE_BATCHES_SINCE;
-use protocol::ids::TopicName;
+use protocol::ids::{ProducerId, TopicName};
 use protocol::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
 use protocol::{ApiKey, ErrorCode};
 use storage::log::Appended;
@@ -14,7 +14,7 @@ use super::records::{INLINE_UNPACKED_MAX, Refused};
 use super::response::refusal;
 use super::{Accepted, AcceptedTopic, ProduceContext};
 use crate::access::clients::Direction;
-use crate::logs::hosted::HostedPartition;
+use crate::logs::hosted::{HostedPartition, Partition};
 
 impl ProduceContext {
     pub(super) fn append_topic(
@@ -102,7 +102,15 @@ impl ProduceContext {
             });
             return Err(Refused { message, ..code.into() });
         }
+        let new_producer = self.admit_producer(&hosted, &partition, &batch)?;
         let produced = hosted.write(|| partition.produce(vec![batch], now, origin, all));
+        if let Some(producer) = new_producer.filter(|_| produced.is_ok()) {
+            hosted.producer_charges.lock().add(
+                &broker.stored_state,
+                &self.account.tenant,
+                producer,
+            );
+        }
         drop(partition);
         // A disk that fails takes all partitions of its log dir offline, including this one.
         let Produced { appended, awaited, wants_sync } = produced.map_err(|error| match error {
@@ -129,6 +137,30 @@ impl ProduceContext {
             pending.push(hosted, awaited, place);
         }
         Ok(appended)
+    }
+
+    /// Returns the batch's producer if it is new to the partition. Fails if the tenant cannot pay for its state.
+    fn admit_producer(
+        &self,
+        hosted: &HostedPartition,
+        partition: &Partition,
+        batch: &RecordBatch,
+    ) -> Result<Option<ProducerId>, Refused> {
+        let producer = batch.header().producer_id;
+        if producer == ProducerId::NONE
+            || partition.log().producers().get(producer).is_some()
+            || partition.leader().is_err()
+        {
+            return Ok(None);
+        }
+        let first = (producer, batch.header().base_sequence);
+        let now = self.broker.platform.clock.instant();
+        let mut charges = hosted.producer_charges.lock();
+        if charges.admit(&self.broker.stored_state, &self.account.tenant, first, now) {
+            return Ok(Some(producer));
+        }
+        let message = "the client's producer ids have used up its part of client.memory.max.bytes; reuse producers, or raise the limit";
+        Err(Refused { message: Some(message.into()), ..ErrorCode::KafkaStorageError.into() })
     }
 
     fn note_write(&self, hosted: &HostedPartition, bytes: usize) {

@@ -1,0 +1,125 @@
+//! The charges for the producers of one partition. A tenant pays for each producer id that it brings to the leader, until the id expires.
+//! The others, which were copied from a leader or loaded from the disk, are inherited.
+//!
+//! A partition accepts any sequence from a producer that it does not know. So after a refusal, the batches that are in flight behind the
+//! refused one must fail too, even if there is room by then. A note for each refused producer would be state that nobody pays for.
+//! Instead, all new producers of the tenant must begin with the sequence 0 for a while.
+
+use std::time::Duration;
+
+use engine::machine::Instant;
+use protocol::ids::{ProducerId, Sequence};
+use storage::producer::Producers;
+
+use crate::scheduling::{Charge, StoredState, Tenant};
+use crate::telemetry::choices::Holding;
+
+const HOLDING: Holding = Holding::Producers;
+/// The memory of a producer's state, with its entries here and in the log.
+const PRODUCER_BYTES: usize = 256;
+/// The time after a lack of room in which batches may still be in flight behind a refused one.
+const IN_FLIGHT_MAX: Duration = Duration::from_secs(30);
+/// The time after which a client has retried a refused batch, or given up.
+const RETRY_MAX: Duration = Duration::from_secs(300);
+
+/// The charges for the producers of one partition. The caller holds the partition's lock.
+#[derive(Debug, Default)]
+pub(crate) struct ProducerCharges {
+    /// Sorted by tenant.
+    owners: Vec<Owner>,
+    inherited: Option<Charge>,
+}
+
+/// The producers of one tenant.
+#[derive(Debug)]
+struct Owner {
+    ids: Vec<ProducerId>,
+    charge: Charge,
+    refusal: Option<Refusal>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Refusal {
+    /// The last time that the tenant had no room.
+    at: Instant,
+    /// The producer that was refused last, and its first refused sequence.
+    producer: ProducerId,
+    sequence: Sequence,
+}
+
+impl ProducerCharges {
+    /// Returns whether a tenant may append a batch of a producer that the partition does not know.
+    pub(crate) fn admit(
+        &mut self,
+        stored: &StoredState,
+        tenant: &Tenant,
+        (producer, sequence): (ProducerId, Sequence),
+        now: Instant,
+    ) -> bool {
+        let owner = self.owner(stored, tenant);
+        let has_room = stored.admits_new(owner.charge.account(), HOLDING, PRODUCER_BYTES);
+        let earlier = owner.refusal.filter(|it| it.producer == producer && it.sequence < sequence);
+        let may_overtake = |refusal: &Refusal| {
+            earlier.is_some() || (sequence.get() > 0 && now.since(refusal.at) < IN_FLIGHT_MAX)
+        };
+        let at = match owner.refusal.filter(may_overtake) {
+            _ if !has_room => now,
+            Some(refusal) => refusal.at,
+            None => return true,
+        };
+        let sequence = earlier.map_or(sequence, |earlier| earlier.sequence);
+        owner.refusal = Some(Refusal { at, producer, sequence });
+        false
+    }
+
+    /// Charges a producer whose first batch was appended.
+    pub(crate) fn add(&mut self, stored: &StoredState, tenant: &Tenant, producer: ProducerId) {
+        let owner = self.owner(stored, tenant);
+        owner.ids.push(producer);
+        owner.resize();
+    }
+
+    /// Releases the producers that are gone, and inherits those without a tenant. `has_forgotten` is true if some have just expired.
+    pub(super) fn settle(
+        &mut self,
+        stored: &StoredState,
+        producers: &Producers,
+        has_forgotten: bool,
+        now: Instant,
+    ) {
+        // A truncation removes producers too.
+        let has_lost = has_forgotten || self.owned() > producers.len();
+        for owner in &mut self.owners {
+            owner.refusal.take_if(|refusal| now.since(refusal.at) >= RETRY_MAX);
+            if has_lost {
+                owner.ids.retain(|id| producers.get(*id).is_some());
+                owner.ids.shrink_to_fit();
+                owner.resize();
+            }
+        }
+        self.owners.retain(|owner| !owner.ids.is_empty() || owner.refusal.is_some());
+        self.owners.shrink_to_fit();
+        let bytes = producers.len().saturating_sub(self.owned()) * PRODUCER_BYTES;
+        self.inherited.get_or_insert_with(|| stored.inherit(HOLDING, 0)).resize(bytes);
+    }
+
+    fn owned(&self) -> usize {
+        self.owners.iter().map(|owner| owner.ids.len()).sum()
+    }
+
+    fn owner(&mut self, stored: &StoredState, tenant: &Tenant) -> &mut Owner {
+        let found = self.owners.binary_search_by(|it| it.charge.account().tenant().cmp(tenant));
+        let index = found.unwrap_or_else(|index| {
+            let charge = stored.account(tenant).charge(HOLDING, size_of::<Owner>());
+            self.owners.insert(index, Owner { ids: Vec::new(), charge, refusal: None });
+            index
+        });
+        &mut self.owners[index]
+    }
+}
+
+impl Owner {
+    fn resize(&mut self) {
+        self.charge.resize(size_of::<Self>() + self.ids.len() * PRODUCER_BYTES);
+    }
+}
