@@ -80,7 +80,7 @@ impl BrokerConfig {
     pub(crate) fn read(layers: &Layers) -> (Self, Vec<Problem>) {
         let mut reader = Reader::new(layers);
         let node = Node::read(&mut reader);
-        let network = Network::read(&mut reader).with_usable_queue();
+        let network = Network::read(&mut reader);
         let log = Log::read(&mut reader);
         let topics = Topics::read(&mut reader);
         let replication = Replication::read(&mut reader);
@@ -217,15 +217,6 @@ impl BrokerConfig {
             reader.report(Problem::error("initial.scram.users", why.to_string(), example));
         }
         self.zookeeper.check(&self.cluster, reader);
-        let queued = self.network.queued_max_request_bytes;
-        let largest = self.network.socket_request_max_bytes;
-        if queued < largest {
-            reader.report(Problem::error(
-                format!("queued.max.request.bytes={queued}"),
-                format!("a request of the maximum size, socket.request.max.bytes={largest}, could never be read"),
-                "Raise queued.max.request.bytes, or lower socket.request.max.bytes",
-            ));
-        }
         let (low, high) =
             (self.groups.group_min_session_timeout, self.groups.group_max_session_timeout);
         if low > high {

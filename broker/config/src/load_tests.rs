@@ -241,7 +241,6 @@ fn a_secret_is_never_shown() {
 fn contradictions_between_keys_are_reported() {
     for (lines, what) in [
         ("node.id=1\nbroker.id=2", "node.id=1 and broker.id=2"),
-        ("queued.max.request.bytes=1000", "queued.max.request.bytes=1000"),
         ("listeners=A://:1", "listeners=A://:1"),
         ("advertised.listeners=B://h:1", "advertised.listeners=B://h:1"),
         (

@@ -6,21 +6,28 @@ use std::time::Duration;
 
 use client::admin::NewTopic;
 use client::producer::Record;
-use protocol::StrBytes;
-use protocol::extension::{DescribeBacklogs, ListClients};
+use protocol::extension::{CommittedOffsets, DescribeBacklogs, DescribeTails, ListClients};
 use protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
+use protocol::messages::describe_configs_request::DescribeConfigsResource;
 use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use protocol::messages::metadata_request::MetadataRequestTopic;
-use protocol::messages::{DeleteRecordsRequest, FetchRequest, MetadataRequest, TopicName};
+use protocol::messages::{
+    DeleteRecordsRequest, DescribeConfigsRequest, FetchRequest, MetadataRequest, TopicName,
+};
+use protocol::{ErrorCode, StrBytes};
+use sapwood_tests::fixtures::acls::AUTHORIZER;
 use sapwood_tests::fixtures::listeners::{MODULE, add};
 use sapwood_tests::metrics::Samples;
-use sapwood_tests::process::{Sapwood, free_port, wait};
-use sapwood_tests::raw_client::{RawClient, frame};
+use sapwood_tests::process::{Cluster, Sapwood, free_port, resident_bytes, run_sapwood, wait};
+use sapwood_tests::raw_client::{RawClient, frame, one_record};
 use sapwood_tests::test_client::TestClient;
 
 const LIMIT: Duration = Duration::from_secs(30);
 const BUDGET: usize = 16 << 20;
 const LOGS: &str = "logs";
+/// The settings with which Ada has no permission.
+const GUARDED: [(&str, &str); 2] =
+    [("authorizer.class.name", AUTHORIZER), ("super.users", "User:ANONYMOUS")];
 
 struct Fixture {
     broker: Sapwood,
@@ -91,11 +98,19 @@ fn large_metadata() -> MetadataRequest {
         .with_allow_auto_topic_creation(false)
 }
 
-/// Sends requests until the broker stops reading for a while.
-fn flood(stream: &mut TcpStream) {
-    let request = frame(9, &large_metadata());
-    stream.set_write_timeout(Some(Duration::from_secs(1))).expect("a write timeout");
-    let _ = (0..255).try_for_each(|_| stream.write_all(&request));
+/// Sends most of a request that exceeds the room of any tenant, so that the connection keeps the overdraft.
+fn overdraw(stream: &mut TcpStream) {
+    let size = i32::try_from(2 * BUDGET).expect("a small budget");
+    stream.write_all(&size.to_be_bytes()).expect("the length is sent");
+    // A slow machine may stall the connection earlier.
+    let _ = stream.write_all(&vec![0; BUDGET]);
+}
+
+/// Returns a connection that has said that it is broker 2.
+fn as_follower(mut client: RawClient) -> RawClient {
+    // ApiVersions version 0, with the client id of a broker.
+    client.send(b"\0\0\0\x12\0\x12\0\0\0\0\0\x07\0\x08broker-2");
+    client
 }
 
 /// These responses took 271 MB for one connection.
@@ -103,7 +118,7 @@ fn flood(stream: &mut TcpStream) {
 async fn responses_behind_a_waiting_fetch_stop_at_the_room_of_their_tenant() {
     let it = Fixture::start(1, &[]).await;
     let mut stream = it.blocked_connection(1);
-    flood(&mut stream);
+    stream.write_all(&frame(11, &fetch(0)).repeat(255)).expect("the requests are sent");
     let held = || it.metric("sapwood_account_bytes{holding=\"responses\"}");
     wait::until("queued responses", LIMIT, || (held() > 1e6).then_some(())).expect("a charge");
     assert!(held() < BUDGET as f64, "the responses hold {} bytes", held());
@@ -121,14 +136,89 @@ async fn responses_behind_a_waiting_fetch_stop_at_the_room_of_their_tenant() {
 #[tokio::test]
 async fn stalled_connections_of_a_tenant_without_room_are_closed() {
     let it = Fixture::start(1, &[("connection.stall.timeout.ms", "2000")]).await;
-    let mut stream = TcpStream::connect(it.broker.address()).expect("a connection");
-    let size = i32::try_from(2 * BUDGET).expect("a small budget");
-    stream.write_all(&size.to_be_bytes()).expect("the length is sent");
-    // A slow machine may stall the connection earlier.
-    let _ = stream.write_all(&vec![0; BUDGET]);
+    // Ada does not use the brokers' listener, so her claim gets her no room in their reserve.
+    let mut stream = as_follower(it.ada()).into_stream();
+    overdraw(&mut stream);
     stream.set_read_timeout(Some(LIMIT)).expect("a read timeout");
     let ended = stream.peek(&mut [0]).map_err(|error| error.kind());
     assert!(matches!(ended, Ok(0) | Err(std::io::ErrorKind::ConnectionReset)), "{ended:?}");
+}
+
+/// Each connection kept one response beyond the room, however small its request was.
+#[tokio::test]
+async fn unread_answers_to_small_queries_stop_at_the_room_of_their_tenant() {
+    let it = Fixture::start(1, &[]).await;
+    let group = |number: usize| {
+        let name = StrBytes::from_string(number.to_string());
+        DescribeConfigsResource::default().with_resource_type(32).with_resource_name(name)
+    };
+    let request = DescribeConfigsRequest::default()
+        .with_resources((0..300).map(group).collect())
+        .with_include_documentation(true);
+    let requests = frame(4, &request).repeat(20);
+    let _unread = [(); 100].map(|()| {
+        let mut stream = TcpStream::connect(it.broker.address()).expect("a connection");
+        stream.write_all(&requests).expect("the requests are sent");
+        stream
+    });
+    let are_handled = || it.metric("sapwood_requests_total{api=\"DescribeConfigs\"}") >= 100.0;
+    wait::until("the queries", 2 * LIMIT, || are_handled().then_some(())).expect("they start");
+    let held = it.metric("sapwood_account_bytes{holding=\"responses\"}");
+    assert!(held < BUDGET as f64, "the responses hold {held} bytes");
+
+    let mut neighbour = RawClient::connect(it.broker.address());
+    assert_eq!(neighbour.call(9, &MetadataRequest::default().with_topics(None)).error_code, 0);
+    assert_eq!(it.ada().call(4, &request).results.len(), 300);
+}
+
+#[test]
+fn replication_goes_on_while_clients_at_the_same_address_have_no_room() {
+    let cluster = Cluster::start_with(3, |_, properties| {
+        properties
+            .set("client.memory.max.bytes", &BUDGET.to_string())
+            .set("connection.stall.timeout.ms", "3600000");
+    });
+    let cluster = cluster.expect("three brokers");
+    let leader = cluster.brokers[0].address();
+    run_sapwood(&leader.to_string(), "topic create logs --replica-assignment 1:2:3")
+        .expect("a topic");
+    let mut hostile = TcpStream::connect(leader).expect("a connection");
+    overdraw(&mut hostile);
+
+    let mut producer = RawClient::connect(leader);
+    let replicated = wait::until("a replicated record", LIMIT, || {
+        let response = producer.call(9, &one_record(LOGS, 5_000));
+        (response.responses[0].partition_responses[0].error_code == 0).then_some(())
+    });
+    replicated.expect("the followers fetch");
+    let mut follower = as_follower(RawClient::connect(leader));
+    assert_eq!(follower.call(9, &large_metadata()).topics.len(), 5_000);
+}
+
+#[tokio::test]
+async fn a_user_without_permissions_cannot_fill_the_memory_with_extensions() {
+    let it = Fixture::start(1, &GUARDED).await;
+    let request = frame(0, &DescribeBacklogs { groups: vec![String::new(); 150_000] });
+    let before = resident_bytes(it.broker.pid());
+    let mut streams = [(); 100].map(|()| it.ada().into_stream());
+    for stream in &mut streams {
+        stream.write_all(&request).expect("the request is sent");
+    }
+    for stream in &streams {
+        assert_eq!(stream.peek(&mut [0]).expect("a response"), 1);
+        let grown = resident_bytes(it.broker.pid()).saturating_sub(before) >> 20;
+        assert!(grown < 200, "the broker has grown by {grown} MB");
+    }
+}
+
+#[tokio::test]
+async fn a_large_request_for_tails_is_refused_without_the_permission_of_a_node() {
+    let it = Fixture::start(1, &GUARDED).await;
+    let offsets = (0..1_000_000).collect();
+    let partitions = vec![CommittedOffsets { topic: LOGS.into(), partition: 0, offsets }];
+    let refused = it.ada().call(0, &DescribeTails { partitions });
+    assert_eq!(refused.error_code, ErrorCode::ClusterAuthorizationFailed.code());
+    assert!(refused.content.is_none());
 }
 
 /// Each connection decoded its two million ids before any limit or permission was checked.
@@ -142,12 +232,15 @@ async fn an_extension_with_huge_lists_is_not_decoded() {
 
 #[tokio::test]
 async fn one_tenant_cannot_keep_all_fetch_sessions() {
-    let it = Fixture::start(1, &[("max.incremental.fetch.session.cache.slots", "4")]).await;
-    let has_session =
-        |client: &mut RawClient| client.call(11, &fetch(1).with_session_epoch(0)).session_id != 0;
-    let (mut greedy, mut ada) = (RawClient::connect(it.broker.address()), it.ada());
-    assert_eq!([(); 5].map(|()| has_session(&mut greedy)), [true, true, true, true, false]);
-    assert_eq!([(); 3].map(|()| has_session(&mut ada)), [true, true, false]);
+    let it = Fixture::start(1, &[]).await;
+    let mut request = fetch(1).with_session_epoch(0);
+    let numbered = |index| FetchPartition::default().with_partition(index);
+    request.topics[0].partitions.extend((1..1_000).map(numbered));
+    let has_session = |client: &mut RawClient| client.call(11, &request).session_id != 0;
+    let mut greedy = RawClient::connect(it.broker.address());
+    let kept = (0..100).take_while(|_| has_session(&mut greedy)).count();
+    assert!((2..100).contains(&kept), "{kept}");
+    assert!(has_session(&mut it.ada()));
 }
 
 /// Each unsent response kept its deleted segment mapped, so a tenant could fill the disk beyond its quota.

@@ -1,6 +1,6 @@
 //! Listeners, connections, and memory for requests.
 
-use super::reasons::{FIXED_TIMEOUTS, LIMITED_BY_SIZE, NO_EARLY_START, NO_JVM};
+use super::reasons::{FIXED_TIMEOUTS, LIMITED_BY_SIZE, NO_EARLY_START, NO_JVM, SESSIONS_BY_SIZE};
 use crate::check::{Check, at_least};
 use crate::listeners::{Endpoints, ProtocolMap, SecurityProtocol};
 use crate::per_address::PerAddress;
@@ -58,9 +58,6 @@ section! {
     /// most half of it. A tenant without room waits, or loses its sessions. −1 means a quarter of the memory of the machine or container.
     /// Other nodes have a separate reserve. Sapwood-specific.
     client_memory_max_bytes: Count<i64> = "client.memory.max.bytes", "-1", at_least(-1), READ_ONLY;
-    /// The maximum total size of the requests of one tenant, in bytes, unless `client.memory.max.bytes` is set: it lowers the default of that
-    /// key to twice this value. 0 or −1 means no such limit.
-    queued_max_request_bytes: Count<i64> = "queued.max.request.bytes", "-1", Check::Any, READ_ONLY;
     /// The size of a connection's send buffer in the kernel, in bytes; −1 lets the system adjust it. Kafka's default is 102400, which slows
     /// down fast connections.
     socket_send_buffer_bytes: i32 = "socket.send.buffer.bytes", "-1", at_least(-1), READ_ONLY;
@@ -72,9 +69,6 @@ section! {
     /// The maximum size of the records in a fetch response, in bytes, even if the client allows more. A single batch is returned even if it
     /// is larger.
     fetch_max_bytes: Count<i32> = "fetch.max.bytes", "57671680", at_least(1024), READ_ONLY;
-    /// The maximum number of incremental fetch sessions (KIP-227). A client without a session sends all its partitions with every fetch
-    /// request.
-    max_incremental_fetch_session_cache_slots: Count<i32> = "max.incremental.fetch.session.cache.slots", "1000", at_least(0), READ_ONLY;
     /// The maximum number of partitions in a DescribeTopicPartitions response. Clients request the rest with a cursor.
     max_request_partition_size_limit: i32 = "max.request.partition.size.limit", "2000", at_least(1), READ_ONLY;
 
@@ -85,6 +79,10 @@ section! {
         "num.network.threads": Int = "3", at_least(1), CLUSTER_WIDE, NO_JVM;
         /// The maximum number of queued requests before the broker stops reading.
         "queued.max.requests": Int = "500", at_least(1), READ_ONLY, LIMITED_BY_SIZE;
+        /// The maximum total size of queued requests before the broker stops reading, in bytes.
+        "queued.max.request.bytes": Long = "-1", Check::Any, READ_ONLY, LIMITED_BY_SIZE;
+        /// The maximum number of incremental fetch sessions (KIP-227).
+        "max.incremental.fetch.session.cache.slots": Int = "1000", at_least(0), READ_ONLY, SESSIONS_BY_SIZE;
         /// The initial timeout for connecting to another node, in milliseconds.
         "socket.connection.setup.timeout.ms": Long = "10000", Check::Any, READ_ONLY, FIXED_TIMEOUTS;
         /// The maximum timeout for connecting to another node, in milliseconds.
@@ -98,16 +96,8 @@ impl Network {
     /// Returns the budget for clients, in bytes, on a machine or in a container with this much memory.
     pub fn client_memory(&self, memory_bytes: usize) -> usize {
         match self.client_memory_max_bytes {
-            usize::MAX => (memory_bytes / 4).min(self.queued_max_request_bytes.saturating_mul(2)),
+            usize::MAX => memory_bytes / 4,
             bytes => bytes,
         }
-    }
-
-    /// Gives `queued.max.request.bytes` the meaning that it has in Kafka, where 0 means no limit.
-    pub(crate) fn with_usable_queue(mut self) -> Self {
-        if self.queued_max_request_bytes == 0 {
-            self.queued_max_request_bytes = usize::MAX;
-        }
-        self
     }
 }

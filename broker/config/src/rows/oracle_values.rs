@@ -144,7 +144,7 @@ fn unusual_values_have_the_same_meaning_as_in_kafka() {
     );
     assert!(config("group.min.session.timeout.ms=-1").groups.group_min_session_timeout.is_zero());
     assert_eq!(config("log.retention.hours=-2").log.retention_ms(), -1);
-    assert_eq!(config("queued.max.request.bytes=0").network.queued_max_request_bytes, usize::MAX);
+    assert_eq!(config("queued.max.request.bytes=1000").network.client_memory(4 << 20), 1 << 20);
     assert_eq!(check(Target::Topic, "remote.storage.enable", "FALSE"), Ok(()));
     assert_eq!(config("log.dirs=/a, /a").cluster.log_dirs.len(), 1);
 }

@@ -25,6 +25,8 @@ pub(super) const KERNEL_BUFFERS: &str =
     "the kernel sizes the buffers of connections to other nodes";
 pub(super) const LIMITED_BY_SIZE: &str =
     "requests in progress are limited by their size, with client.memory.max.bytes";
+pub(super) const SESSIONS_BY_SIZE: &str =
+    "fetch sessions are limited by their size, with client.memory.max.bytes";
 pub(super) const MIGRATION: &str = "a group can always have members of both protocols";
 pub(super) const NEWEST_TLS_VERSION: &str =
     "the newest version in ssl.enabled.protocols that both sides support is used";

@@ -247,7 +247,7 @@ impl ClientConnection {
         self.account.get_or_init(open).clone()
     }
 
-    /// Notes that the peer says that it is another node. It then pays from the reserve, if it has the permission of a node.
+    /// Notes that the peer says that it is another node. It then pays from the reserve, if it has the listener and the permission of one.
     pub(super) fn claim_node(&mut self) {
         if !std::mem::replace(&mut self.claims_node, true) {
             self.account.take();
@@ -256,7 +256,9 @@ impl ClientConnection {
 
     fn is_node(&self, broker: &Broker) -> bool {
         let client = || self.client("", Interface::Api(ApiKey::Fetch));
-        self.claims_node && Permissions::new(broker, client).may_act_as_node()
+        self.claims_node
+            && *self.listener == *broker.config().cluster.inter_broker.as_str()
+            && Permissions::new(broker, client).may_act_as_node()
     }
 
     /// Audits the login of a client that its certificate identifies. Only the first call has an effect.

@@ -188,7 +188,8 @@ fn serve<A: Api>(
     handle: fn(Call<'_>, A) -> Stage<A::Response>,
 ) -> Result<RawResponse, DecodeError> {
     let checked = codec::check::<A>(call.version(), body)?;
-    call.peer.request_cost = cost::of_body(A::KEY, checked.size(), checked.decoded_bytes());
+    call.peer.request_cost =
+        cost::of_body(A::KEY, checked.size(), checked.decoded_bytes(), checked.elements());
     let is_large = checked.elements() > INLINE_ITEMS_MAX
         || (A::KEY == ApiKey::DescribeCluster && checked.size() > INLINE_EXTENSION_BYTES_MAX);
     let workers = call.broker.platform.workers.clone();

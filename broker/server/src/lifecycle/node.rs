@@ -26,7 +26,7 @@ use super::reconciler::Reconciler;
 use super::registration::{register, registration};
 use crate::Broker;
 use crate::access::{self, audit_writer};
-use crate::api::BrokerHandle;
+use crate::api::{BrokerHandle, RecordResources};
 use crate::link::sources::LinkSources;
 use crate::logs::dirs::probe;
 use crate::logs::dirs::{LogDirs, LogsError};
@@ -201,6 +201,7 @@ impl Node {
         broker.partitions.start(&tasks, &broker.access.quotas.stored);
         broker.peers.start(&tasks);
         access::start(broker, &tasks);
+        tasks.restarted("the sweep of fetch sessions", broker, RecordResources::sweep_sessions);
         let serves = watch::Sender::new(false);
         if let Some((registration, _)) = registration {
             let run = heartbeats::run(Arc::clone(broker), registration, serves.subscribe());

@@ -94,7 +94,7 @@ impl Parts {
             replication: Replication::default(),
             shares: Shares::default(),
             links: Links { sources, switching: Switching::default() },
-            records: RecordResources::new(&platform, config),
+            records: RecordResources::new(&platform),
             metrics,
             platform,
         }

@@ -10,6 +10,7 @@
 //! - A request larger than `socket.request.max.bytes` closes the connection before memory is reserved for it.
 //! - The tenant pays for the receive buffer as bytes arrive, for a request before it is decoded, and for a response until it is sent
 //!   ([`Holdings`]). Without room, the connection pauses.
+//! - A response that may be far larger than its request is kept only if the tenant has room for it ([`Query`]).
 //! - Reading also pauses at [`IN_FLIGHT_MAX`] unanswered requests or [`OUTBOX_MAX`] unsent bytes.
 //! - A response that is unsent after [`REVIEW_INTERVAL`] is copied to the heap, so that a client cannot keep deleted files on the disk.
 //! - An idle connection is closed after `connections.max.idle.ms`, as in Kafka. A connection without a first request, or
@@ -33,11 +34,13 @@ use super::in_flight::InFlight;
 pub(crate) use super::limits::Limits;
 use super::outbox::Outbox;
 use super::permit::ConnectionPermit;
+use super::query::Query;
 pub(crate) use super::requests::RequestHandler;
 use platform::watch;
 
 use super::scheduler::SchedulerHandle;
-use crate::api::{RawResponse, cost};
+use crate::api::RawResponse;
+use crate::api::cost::{self, Growth};
 use crate::scheduling::Account;
 use crate::telemetry::ListenerMetrics;
 
@@ -82,6 +85,7 @@ pub(crate) struct Connection<S> {
     buffer_bytes: usize,
     /// A complete request that waits for room, and its cost.
     delayed: Option<(Bytes, usize)>,
+    query: Query,
     /// The time of the next review, while the connection holds responses or a charge.
     review_at: Option<Instant>,
     /// The time at which this connection must yield to others.
@@ -125,6 +129,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             memory: Holdings::new(logins),
             buffer_bytes: 0,
             delayed: None,
+            query: Query::default(),
             review_at: None,
             turn_ends: now,
             in_flight: InFlight::default(),
@@ -171,7 +176,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         loop {
             if self.active_at > self.turn_ends {
                 cx.waker().wake_by_ref();
-                return Poll::Pending;
+                // A client that never stops sending must not escape the review.
+                return self.poll_timer(cx);
             }
             let is_full = self.collect_responses(cx);
             let unsent = self.outbox.len();
@@ -213,6 +219,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
     fn may_read(&self) -> bool {
         self.refusal.is_none()
             && !self.in_flight.is_blocked()
+            && !self.query.is_running()
             && self.in_flight.len() < IN_FLIGHT_MAX
             && self.outbox.len() < OUTBOX_MAX
     }
@@ -228,7 +235,11 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
 
     /// Brings the charges up to date.
     fn settle(&mut self) {
-        let requests = self.buffer_bytes + self.in_flight.request_bytes();
+        // A query keeps its room while it waits for its permit.
+        let granted = self.delayed.as_ref().filter(|_| self.query.is_queued());
+        let requests = self.buffer_bytes
+            + self.in_flight.request_bytes()
+            + granted.map_or(0, |(_, cost)| *cost);
         self.memory.settle(requests, self.response_bytes(), &*self.requests);
     }
 
@@ -244,6 +255,29 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             self.memory.note_pause();
         }
         has_room
+    }
+
+    /// Charges a request, and returns the source of its response's size. Returns `None` if it must wait; then `cx` is woken later.
+    fn poll_start(
+        &mut self,
+        request: &Bytes,
+        bytes: usize,
+        cx: &mut Context<'_>,
+    ) -> Option<Growth> {
+        if !self.poll_room(bytes, cx) {
+            self.query.release_permit();
+            return None;
+        }
+        let growth = self.requests.growth(request);
+        let may_start = match growth {
+            Growth::Bounded => true,
+            _ if !self.in_flight.is_empty() => false,
+            Growth::WithMetadata => true,
+            Growth::WithState => {
+                self.query.poll_permit(self.memory.account(&*self.requests), cx).is_ready()
+            }
+        };
+        may_start.then_some(growth)
     }
 
     /// Makes space for the next read. The tenant pays for bytes that have arrived, never for the size that a frame declares.
@@ -277,9 +311,10 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             if self.outbox.len() >= OUTBOX_MAX {
                 return true;
             }
+            let mut complete = Vec::new();
             let next = match front {
                 RawResponse::Ready(chunks) => {
-                    std::mem::take(chunks).into_iter().for_each(|chunk| self.outbox.push(chunk));
+                    complete = std::mem::take(chunks);
                     None
                 }
                 RawResponse::Waiting(future) => match future.as_mut().poll(cx) {
@@ -300,11 +335,30 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
                 Some(next) => *front = next,
                 None => {
                     self.in_flight.pop_front();
+                    self.deliver(complete);
                     self.pause();
                 }
             }
         }
         false
+    }
+
+    /// Moves a response to the outbox. If it answers a query and the tenant has no room for it, the query waits for that room instead.
+    fn deliver(&mut self, response: Vec<Bytes>) {
+        if let Some((request, cost)) = self.query.finish() {
+            let size = response.iter().map(Bytes::len).sum::<usize>();
+            let fits = size <= ALLOWANCE
+                || self.memory.is_overdrawn()
+                || self.memory.try_grow(self.buffer_bytes + size, &*self.requests);
+            if !fits {
+                self.buffer_bytes = self.buffer_bytes.max(request.len());
+                self.delayed = Some((request, cost.max(size)));
+                return;
+            }
+        }
+        for chunk in response {
+            self.outbox.push(chunk);
+        }
     }
 
     /// Reads once, and dispatches every request that is now complete. `Ready(Ok)` means that it made progress, and more may be possible.
@@ -372,14 +426,15 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
                 return Ok(any);
             };
             let buffer_bytes = self.large_buffer_bytes();
-            if !self.poll_room(buffer_bytes + cost, cx) {
+            let Some(growth) = self.poll_start(&request, buffer_bytes + cost, cx) else {
                 self.delayed = Some((request, cost));
                 break;
-            }
+            };
             self.buffer_bytes = buffer_bytes;
             any = true;
             self.has_sent_request = true;
             let is_login = !self.requests.is_authenticated();
+            let query = (growth != Growth::Bounded).then(|| request.clone());
             let response = self.requests.dispatch(request);
             let cost = cost.max(self.requests.take_cost());
             self.active_at = Instant::now();
@@ -390,10 +445,16 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
                     self.memory.change_payer();
                 }
             }
-            match response {
-                RawResponse::Nothing => {}
-                RawResponse::Close(why) => return Err(Closed::Refused(why)),
-                response => self.in_flight.push(response, cost),
+            match (response, query) {
+                (response, Some(request)) => {
+                    self.query.begin(request, cost);
+                    self.in_flight.push(response, cost);
+                    // A response without room must be dropped before other connections build theirs.
+                    self.collect_responses(cx);
+                }
+                (RawResponse::Nothing, None) => {}
+                (RawResponse::Close(why), None) => return Err(Closed::Refused(why)),
+                (response, None) => self.in_flight.push(response, cost),
             }
             self.settle();
             self.pause();
@@ -453,8 +514,14 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
                 self.release_buffer();
             }
             if self.review_at.take_if(|at| *at <= now).is_some() {
-                if self.stalled_since().is_some_and(|since| since + self.limits.request <= now) {
+                if self.stalled_since().is_some_and(|since| since + self.limits.request <= now)
+                    || self.memory.has_overstayed(now)
+                {
                     return Poll::Ready(Closed::Stalled);
+                }
+                if self.query.is_running() {
+                    // A coordinator that is stuck must not stop the tenant's other queries.
+                    self.query.release_permit();
                 }
                 self.in_flight.detach();
                 self.outbox.detach();
@@ -488,7 +555,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
 
     /// Schedules a review if the connection holds something, and cancels it otherwise.
     fn plan_review(&mut self) {
-        if !self.memory.is_held() && self.response_bytes() == 0 {
+        if !self.memory.is_held() && self.response_bytes() == 0 && !self.query.is_running() {
             self.review_at = None;
         } else if self.review_at.is_none() {
             let at = Instant::now() + REVIEW_INTERVAL;

@@ -4,6 +4,7 @@
 //! never depend on later ones, so pipelining cannot deadlock. Only a connection with nothing in progress queues for room, and may overdraw.
 
 use std::task::Context;
+use std::time::Duration;
 
 use tokio::time::Instant;
 
@@ -16,6 +17,9 @@ pub(super) const ALLOWANCE: usize = 64 << 10;
 
 /// Charges are multiples of this, so that small requests rarely change the counters that all connections share.
 const STEP: usize = 32 << 10;
+
+/// The time for which an overdraft may keep another tenant waiting. Clients give up after 30 seconds, and lose their place.
+const OVERDRAFT_TURN: Duration = Duration::from_secs(10);
 
 /// The charges of a connection.
 #[derive(Debug)]
@@ -33,6 +37,16 @@ pub(super) struct Holdings {
 impl Holdings {
     pub(super) fn new(logins: Account) -> Self {
         Self { logins, requests: None, responses: None, is_queued: false, overdrawn_at: None }
+    }
+
+    /// Returns the account that pays.
+    pub(super) fn account(&self, payer: &dyn RequestHandler) -> Account {
+        payer.account().unwrap_or_else(|| self.logins.clone())
+    }
+
+    /// Returns whether the connection has the overdraft.
+    pub(super) fn is_overdrawn(&self) -> bool {
+        self.requests.as_ref().is_some_and(Charge::is_overdrawn)
     }
 
     /// Charges this total for requests, if the tenant has room for it now.
@@ -77,8 +91,7 @@ impl Holdings {
             bytes => open(charge, holding, payer, &self.logins).resize(bytes),
         };
         // An overdraft lasts until its response is sent. Otherwise, each waiting request would add a response in turn.
-        let is_owing =
-            responses > ALLOWANCE && self.requests.as_ref().is_some_and(Charge::is_overdrawn);
+        let is_owing = responses > ALLOWANCE && self.is_overdrawn();
         if !self.is_queued && !is_owing {
             set(&mut self.requests, Holding::Requests, requests);
         }
@@ -108,6 +121,12 @@ impl Holdings {
     /// Returns the time since which the connection has the overdraft, if another one waits for that.
     pub(super) fn blocks_others_since(&self) -> Option<Instant> {
         self.overdrawn_at.filter(|_| self.requests.as_ref().is_some_and(Charge::blocks_others))
+    }
+
+    /// Returns whether the connection has had the overdraft for a whole turn, and another tenant waits for it.
+    pub(super) fn has_overstayed(&self, now: Instant) -> bool {
+        self.overdrawn_at.is_some_and(|at| at + OVERDRAFT_TURN <= now)
+            && self.requests.as_ref().is_some_and(Charge::blocks_other_tenants)
     }
 
     /// Returns whether the connection holds responses beyond its tenant's room.

@@ -2,7 +2,8 @@
 //!
 //! `listener` accepts connections, `permit` counts them, `connection` reads requests and writes responses,
 //! `controllers` responds to other controllers, `provider` reads the keys of token issuers, `outbox` holds
-//! unsent responses, `holdings` charges a connection's memory to its tenant, `scheduler` shares the threads fairly among clients.
+//! unsent responses, `holdings` charges a connection's memory to its tenant, `query` keeps a request whose response may not fit,
+//! `scheduler` shares the threads fairly among clients.
 
 mod closed;
 pub(crate) mod connection;
@@ -17,6 +18,7 @@ pub(crate) mod permit;
 pub mod port;
 pub(crate) mod principal;
 pub(crate) mod provider;
+mod query;
 mod reloaded;
 mod requests;
 pub(crate) mod scheduler;

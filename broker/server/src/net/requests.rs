@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
+use crate::api::cost::Growth;
 use crate::api::{ClientConnection, Dispatcher, RawResponse};
 use crate::scheduling::Account;
 
@@ -20,6 +21,11 @@ pub(crate) trait RequestHandler {
     /// Returns the account that pays for the connection, or `None` until the client has logged in.
     fn account(&self) -> Option<Account> {
         None
+    }
+
+    /// Returns the source of the size of the response to a request.
+    fn growth(&self, request: &Bytes) -> Growth {
+        if self.is_authenticated() { Growth::of_frame(request) } else { Growth::Bounded }
     }
 
     /// Returns the memory in bytes that the last request holds until its response is complete.

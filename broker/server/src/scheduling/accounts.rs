@@ -7,16 +7,20 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering::{Relaxed, SeqCst};
-use std::sync::atomic::{AtomicBool, AtomicUsize};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize};
 use std::sync::{Arc, Weak};
 use std::task::{Context, Poll, Waker};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::Tenant;
 use crate::telemetry::choices::Holding;
 use crate::telemetry::{Choice, Metrics};
+
+/// The number of queries that a tenant may have in progress. Their memory is unknown until they end, so it cannot be charged.
+const QUERIES_MAX: usize = 8;
 
 /// The budget, and the accounts that share it.
 #[derive(Debug)]
@@ -45,6 +49,16 @@ struct Balance {
     /// The total without requests and responses.
     kept: AtomicUsize,
     by_holding: [AtomicUsize; Holding::ALL.len()],
+    /// The number in the queue at which its last overdraft ended. None of its charges has an earlier place.
+    repaid_at: AtomicU64,
+    queries: Arc<Semaphore>,
+}
+
+/// A tenant's permission for one query, until this is dropped.
+#[derive(Debug)]
+pub(crate) struct QueryPermit {
+    _permit: OwnedSemaphorePermit,
+    _account: Account,
 }
 
 /// Bytes that an account holds until this is dropped.
@@ -101,6 +115,8 @@ impl Accounts {
             total: AtomicUsize::new(0),
             kept: AtomicUsize::new(0),
             by_holding: Default::default(),
+            repaid_at: AtomicU64::new(0),
+            queries: Arc::new(Semaphore::new(QUERIES_MAX)),
         });
         open.insert(tenant.clone(), Arc::downgrade(&balance));
         Account(balance)
@@ -136,11 +152,14 @@ impl Accounts {
 }
 
 impl Queue {
-    /// Gives a free overdraft to the oldest waiter of the smallest holder. Deciding here keeps a newcomer from taking it first.
+    /// Gives a free overdraft to the oldest waiter. A tenant goes to the back with all its charges when its overdraft ends, so a waiter
+    /// lets each other tenant pass at most once. Deciding here keeps a newcomer from taking it first.
     fn grant_overdraft(&mut self) {
+        let place =
+            |ticket: u64, waiter: &Waiter| ticket.max(waiter.account.0.repaid_at.load(Relaxed));
         if self.overdraft.is_none()
             && let Some((ticket, waiter)) =
-                self.waiters.iter().min_by_key(|(_, waiter)| waiter.account.total())
+                self.waiters.iter().min_by_key(|(ticket, waiter)| place(**ticket, waiter))
         {
             self.overdraft = Some(*ticket);
             waiter.waker.wake_by_ref();
@@ -198,6 +217,12 @@ impl Account {
         self.can_keep(more.saturating_add(self.held(holding) / 4))
     }
 
+    /// Waits until the tenant may start another query.
+    pub(crate) async fn query_permit(self) -> QueryPermit {
+        let permit = Arc::clone(&self.0.queries).acquire_owned().await;
+        QueryPermit { _permit: permit.expect("the semaphore is never closed"), _account: self }
+    }
+
     pub(crate) fn metrics(&self) -> &Metrics {
         &self.0.accounts.metrics
     }
@@ -252,6 +277,12 @@ impl Charge {
     /// Returns whether it is overdrawn while other charges wait.
     pub(crate) fn blocks_others(&self) -> bool {
         self.is_overdrawn() && self.account.0.accounts.has_waiters.load(SeqCst)
+    }
+
+    /// Returns whether it is overdrawn while a charge of another tenant waits.
+    pub(crate) fn blocks_other_tenants(&self) -> bool {
+        let is_other = |waiter: &Waiter| waiter.account.tenant() != self.account.tenant();
+        self.blocks_others() && self.account.0.accounts.queue.lock().waiters.values().any(is_other)
     }
 
     /// Changes its size, even without room.
@@ -335,7 +366,10 @@ impl Charge {
         let accounts = &self.account.0.accounts;
         let mut queue = accounts.queue.lock();
         queue.waiters.remove(&ticket);
-        queue.overdraft.take_if(|overdraft| *overdraft == ticket);
+        if queue.overdraft.take_if(|overdraft| *overdraft == ticket).is_some() {
+            queue.last_ticket += 1;
+            self.account.0.repaid_at.store(queue.last_ticket, Relaxed);
+        }
         accounts.has_waiters.store(!queue.waiters.is_empty(), SeqCst);
         true
     }

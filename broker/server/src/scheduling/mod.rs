@@ -8,6 +8,7 @@ pub(crate) mod throttle;
 pub(crate) mod turns;
 pub(crate) mod work_queue;
 
+pub(crate) use self::accounts::QueryPermit;
 pub use self::accounts::{Account, Accounts, Charge};
 pub(crate) use self::stored_state::StoredState;
 pub use self::tenant::{ANONYMOUS, Tenant};

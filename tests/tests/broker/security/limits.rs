@@ -47,7 +47,7 @@ fn partial_logins_do_not_delay_the_requests_of_other_clients() {
             .set("sasl.enabled.mechanisms", "SCRAM-SHA-256")
             .set("http.listener", &http)
             .set("socket.request.max.bytes", "1048576")
-            .set("queued.max.request.bytes", "1048576")
+            .set("client.memory.max.bytes", "2097152")
             .set("connection.first.request.timeout.ms", "3600000")
             .set("connection.stall.timeout.ms", "3600000");
     });

@@ -105,7 +105,7 @@ fn a_fetch_session_belongs_to_the_principal_that_created_it() {
     assert_eq!(ada.call(11, &next(1)).error_code, 0, "only the owner can end a session");
     let more = fetch(&["secret"]).with_session_id(ids[0]).with_session_epoch(2);
     assert_eq!(ada.call(11, &more).error_code, ErrorCode::FetchSessionIdNotFound.code());
-    assert_eq!(ada.call(11, &fetch(&["secret"])).session_id, 0, "a denied fetch takes no slot");
+    assert_eq!(ada.call(11, &fetch(&["secret"])).session_id, 0, "a denied fetch gets no session");
 }
 
 #[test]

@@ -1,13 +1,12 @@
 //! Fetch sessions: a client names its partitions once, and then only what changes (KIP-227).
 //!
 //! A full fetch with epoch 0 creates a session. Incremental fetches continue it, each with the next epoch.
-//! It ends on a fetch with epoch −1, on eviction, or when the broker stops. Its tenant pays for its size.
-//! When all slots (`max.incremental.fetch.session.cache.slots`) are taken, a new session evicts one that has been idle for
-//! [`EVICTABLE_AFTER`], or else one of the tenant that has the most. A client that gets no session sends full fetches.
+//! It ends on a fetch with epoch −1, after [`IDLE_MAX`] without a fetch, or when the broker stops. Its tenant pays for its size, and
+//! loses sessions if it holds more than it may keep. A client that gets no session sends full fetches.
 //!
 //! Session ids are random, and a session belongs to the principal that created it. For everyone else it does not exist.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::HashSet;
 use std::sync::Arc;
 use std::task::Waker;
 use std::time::Duration;
@@ -21,11 +20,11 @@ use platform::Random;
 use protocol::ErrorCode;
 use protocol::ids::{PartitionIndex, TopicName};
 
-use crate::scheduling::{Account, Charge, Tenant};
+use crate::scheduling::{Account, Charge};
 use crate::telemetry::choices::Holding;
 
-/// The idle time after which a session may be evicted. Kafka's value.
-const EVICTABLE_AFTER: Duration = Duration::from_secs(120);
+/// The idle time after which a session ends. Kafka may evict one after the same time.
+const IDLE_MAX: Duration = Duration::from_secs(120);
 
 /// The maximum number of partitions in a session. Each request may add some, so there would be no limit otherwise.
 const PARTITIONS_MAX: usize = 120_000;
@@ -116,7 +115,7 @@ impl Session {
         let entry = size_of::<(Key, PartitionRequest, Option<SentState>, [usize; 3])>();
         let is_by_name = matches!(self.partitions.first(), Some(((TopicKey::Name(_), _), _)));
         let name = if is_by_name { TopicName::LENGTH_MAX } else { 0 };
-        size_of::<Self>() + self.partitions.capacity() * (entry + name)
+        size_of::<(Self, Slot)>() + self.partitions.capacity() * (entry + name)
     }
 
     fn replace(
@@ -186,14 +185,13 @@ pub(crate) struct SessionRequest {
     pub(crate) uses_topic_ids: bool,
     /// False if the requested partitions must not be cached in a session. The client then gets no session, or loses its current one.
     pub(crate) may_keep: bool,
-    /// True for a follower, which needs no free slot.
+    /// True for a follower.
     pub(crate) is_replica: bool,
 }
 
 /// All fetch sessions of the broker.
 #[derive(Debug)]
 pub(crate) struct Sessions {
-    capacity: usize,
     ids: Random,
     slots: Mutex<IndexMap<i32, Slot>>,
 }
@@ -206,24 +204,19 @@ struct Slot {
     charge: Charge,
 }
 
-impl Slot {
-    fn tenant(&self) -> &Tenant {
-        self.charge.account().tenant()
-    }
-
-    fn used_at(&self) -> Instant {
-        self.session.lock().used_at
-    }
-
-    fn is_idle(&self, now: Instant) -> bool {
-        now.since(self.used_at()) >= EVICTABLE_AFTER
-    }
-}
-
 impl Sessions {
-    /// Creates a cache with this many slots.
-    pub(crate) fn new(capacity: usize, ids: Random) -> Self {
-        Self { capacity, ids, slots: Mutex::default() }
+    /// Creates an empty cache.
+    pub(crate) fn new(ids: Random) -> Self {
+        Self { ids, slots: Mutex::default() }
+    }
+
+    /// Ends the idle sessions, and those that their tenants can no longer keep.
+    pub(crate) fn sweep(&self, now: Instant) {
+        let mut slots = self.slots.lock();
+        slots.retain(|_, slot| {
+            now.since(slot.session.lock().used_at) < IDLE_MAX && slot.charge.account().can_keep(0)
+        });
+        slots.shrink_to_fit();
     }
 
     /// Finds, creates or ends the session that a fetch names.
@@ -250,15 +243,7 @@ impl Sessions {
                 return Ok(Opened::Sessionless(wanted));
             }
             let session = Session::new(now, wanted.clone());
-            let bytes = session.bytes();
-            slots.retain(|_, slot| {
-                let holder = slot.charge.account();
-                holder.can_spare(Holding::Sessions, bytes)
-                    || (holder.can_keep(0) && !slot.is_idle(now))
-            });
-            let charge = account.try_keep(Holding::Sessions, bytes);
-            let charge =
-                charge.filter(|_| is_replica || self.make_room(&mut slots, now, account.tenant()));
+            let charge = account.try_keep(Holding::Sessions, session.bytes());
             let Some(charge) = charge else { return Ok(Opened::Sessionless(wanted)) };
             let mut ids = std::iter::repeat_with(|| (self.ids.seed() >> 33) as i32);
             let id = ids.find(|id| *id != 0 && !slots.contains_key(id)).expect("the ids never end");
@@ -293,26 +278,6 @@ impl Sessions {
         Ok(Opened::Continued(id, session))
     }
 
-    /// Frees a slot if necessary. Returns `false` if every slot is in use.
-    fn make_room(&self, slots: &mut IndexMap<i32, Slot>, now: Instant, tenant: &Tenant) -> bool {
-        if slots.len() < self.capacity {
-            return true;
-        }
-        let mut counts = BTreeMap::<&Tenant, usize>::new();
-        for slot in slots.values().filter(|slot| !slot.is_replica) {
-            *counts.entry(slot.tenant()).or_default() += 1;
-        }
-        let own = counts.get(tenant).copied().unwrap_or(0);
-        let largest = counts.into_iter().max_by_key(|(_, count)| *count);
-        // With a difference of one, two tenants would take the same slot from each other forever.
-        let largest = largest.filter(|(_, count)| *count > own + 1).map(|(tenant, _)| tenant);
-        let evictable = slots.iter().filter(|(_, slot)| {
-            slot.is_idle(now) || (!slot.is_replica && largest == Some(slot.tenant()))
-        });
-        let oldest = evictable.min_by_key(|(_, slot)| slot.used_at()).map(|(id, _)| *id);
-        oldest.is_some_and(|id| slots.swap_remove(&id).is_some())
-    }
-
     #[cfg(test)]
     fn len(&self) -> usize {
         self.slots.lock().len()
@@ -338,7 +303,7 @@ mod tests {
 
     use super::*;
     use crate::logs::signal::Signal;
-    use crate::scheduling::Accounts;
+    use crate::scheduling::{Accounts, Tenant};
 
     fn account(budget: usize) -> Account {
         Accounts::new(budget, Arc::default()).of(&Tenant::Principal("User:ada".into()))
@@ -392,7 +357,7 @@ mod tests {
 
     #[test]
     fn an_incremental_fetch_changes_adds_and_forgets_partitions() {
-        let sessions = Sessions::new(10, Random::seeded(1));
+        let sessions = Sessions::new(Random::seeded(1));
         let (id, _) = create(&sessions, Instant::default());
         let changes = opening(id, 1, vec![wanted(0, 6), wanted(2, 0)], vec![wanted(1, 0).0]);
         let Ok(Opened::Continued(_, session)) = sessions.open(Instant::default(), &ada(), changes)
@@ -405,7 +370,7 @@ mod tests {
     /// A new partition had to wait for a parked fetch that did not include it, which delayed its replication by half a second.
     #[test]
     fn a_waiting_fetch_wakes_for_partitions_that_were_added_before_it_parked() {
-        let sessions = Sessions::new(10, Random::seeded(1));
+        let sessions = Sessions::new(Random::seeded(1));
         let (id, session) = create(&sessions, Instant::default());
         let seen = session.lock().additions();
         let added =
@@ -426,7 +391,7 @@ mod tests {
 
     #[test]
     fn unknown_sessions_and_wrong_epochs_have_their_own_errors() {
-        let sessions = Sessions::new(10, Random::seeded(1));
+        let sessions = Sessions::new(Random::seeded(1));
         let (id, _) = create(&sessions, Instant::default());
         let open = |id, epoch| {
             sessions
@@ -442,7 +407,7 @@ mod tests {
 
     #[test]
     fn a_session_ends_when_it_grows_beyond_the_limit() {
-        let sessions = Sessions::new(1, Random::seeded(1));
+        let sessions = Sessions::new(Random::seeded(1));
         let (id, _) = create(&sessions, Instant::default());
         let more = (0..=PARTITIONS_MAX as i32).map(|partition| wanted(partition, 0)).collect();
         let grown = sessions.open(Instant::default(), &ada(), opening(id, 1, more, vec![]));
@@ -451,7 +416,7 @@ mod tests {
 
     #[test]
     fn a_session_ends_when_its_tenant_cannot_keep_it() {
-        let (sessions, poor) = (Sessions::new(1, Random::seeded(1)), account(100_000));
+        let (sessions, poor) = (Sessions::new(Random::seeded(1)), account(100_000));
         let open = |id, epoch, count: i32| {
             let all = (0..count).map(|partition| wanted(partition, 0)).collect();
             sessions.open(Instant::default(), &poor, opening(id, epoch, all, vec![]))
@@ -463,22 +428,20 @@ mod tests {
     }
 
     #[test]
-    fn a_full_cache_evicts_only_idle_sessions() {
-        let sessions = Sessions::new(1, Random::seeded(1));
-        let (first, _) = create(&sessions, Instant::default());
-        let again =
-            |now| sessions.open(now, &ada(), opening(0, EPOCH_INITIAL, vec![wanted(0, 0)], vec![]));
-        assert!(matches!(again(Instant(Duration::from_secs(119))), Ok(Opened::Sessionless(_))));
-        let Ok(Opened::Created(second, _)) = again(Instant(EVICTABLE_AFTER)) else {
-            panic!("the slot is free")
-        };
-        assert_ne!(first, second);
+    fn a_sweep_ends_only_idle_sessions() {
+        let sessions = Sessions::new(Random::seeded(1));
+        create(&sessions, Instant::default());
+        let (recent, _) = create(&sessions, Instant(Duration::from_secs(1)));
+        sessions.sweep(Instant(IDLE_MAX));
         assert_eq!(sessions.len(), 1);
+        assert!(
+            sessions.open(Instant(IDLE_MAX), &ada(), opening(recent, 1, vec![], vec![])).is_ok()
+        );
     }
 
     #[test]
     fn the_next_fetch_starts_after_the_last_partition_read() {
-        let sessions = Sessions::new(1, Random::seeded(1));
+        let sessions = Sessions::new(Random::seeded(1));
         let (_, session) = create(&sessions, Instant::default());
         let sent_state =
             SentState { high_watermark: 1, all_synced: 1, log_start_offset: 0, error_code: 0 };

@@ -1,14 +1,20 @@
 //! The threads and sessions that all requests for records share.
 
-use config::BrokerConfig;
+use std::sync::Arc;
+use std::time::Duration;
+
 use platform::Platform;
 
 use super::fetch_sessions::Sessions;
+use crate::Broker;
 use crate::scheduling::Account;
 use crate::scheduling::work_queue::WorkQueue;
 
 /// The size of a response to a tenant without room. A larger first batch is returned anyway.
 const SCARCE_BYTES_MAX: usize = 128 << 10;
+
+/// The interval at which abandoned fetch sessions are ended.
+const SWEEP_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The part of a broker that bounds the cost of writing and reading records.
 #[derive(Debug)]
@@ -25,14 +31,21 @@ pub(crate) struct RecordResources {
 }
 
 impl RecordResources {
-    pub(crate) fn new(platform: &Platform, config: &BrokerConfig) -> Self {
-        let slots = config.network.max_incremental_fetch_session_cache_slots;
+    pub(crate) fn new(platform: &Platform) -> Self {
         Self {
-            fetch_sessions: Sessions::new(slots, platform.random.fork()),
+            fetch_sessions: Sessions::new(platform.random.fork()),
             decompressions: WorkQueue::new(&platform.workers),
             conversions: WorkQueue::new(&platform.workers),
             large_conversions: WorkQueue::new(&platform.workers),
             searches: WorkQueue::new(&platform.workers),
+        }
+    }
+
+    /// Ends abandoned fetch sessions, until it is aborted.
+    pub(crate) async fn sweep_sessions(broker: Arc<Broker>) {
+        loop {
+            tokio::time::sleep(SWEEP_INTERVAL).await;
+            broker.records.fetch_sessions.sweep(broker.platform.clock.instant());
         }
     }
 }

@@ -228,3 +228,48 @@ async fn small_requests_that_park_much_memory_stop_at_the_room_of_their_tenant()
     let held = account.held(Holding::Requests);
     assert!((600_000..700_000).contains(&held), "{held}");
 }
+
+/// Answers each request with 200 KB.
+struct Listing;
+
+impl RequestHandler for Listing {
+    fn dispatch(&mut self, request: Bytes) -> RawResponse {
+        RawResponse::waiting(async move { vec![Bytes::from(request.repeat(200_000))] })
+    }
+
+    fn growth(&self, _request: &Bytes) -> Growth {
+        Growth::WithState
+    }
+}
+
+/// Each connection kept one response beyond the room of its tenant.
+#[tokio::test(start_paused = true)]
+async fn queries_on_many_connections_stop_at_the_room_of_their_tenant() {
+    let account = account();
+    let mut all = [(); 20].map(|()| serve_at_cost_of(account.clone(), Listing, ROOMY, 100));
+    for served in &mut all {
+        served.send(&["a", "b"]).await;
+    }
+    tokio::time::sleep(STALL / 2).await;
+    let held = account.held(Holding::Responses);
+    assert!((1..1 << 20).contains(&held), "{held}");
+
+    let responses = ["a", "b"].map(|text| text.repeat(200_000)).concat();
+    futures::future::join_all(all.iter_mut().map(|served| served.receives(&responses))).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_overdraft_keeps_another_tenant_waiting_for_less_than_a_request_timeout() {
+    let accounts = Accounts::new(1 << 20, Arc::default());
+    let [eve, ada] = ["eve", "ada"].map(|name| accounts.of(&Tenant::Principal(name.into())));
+    let (_tell, awaited) = oneshot::channel();
+    let mut first = serve_at_cost_of(eve, Echo { awaited: vec![awaited] }, ROOMY, 100);
+    first.send(&[&oversized("w")]).await;
+    tokio::time::sleep(SHORT).await;
+
+    let started = Instant::now();
+    let mut second = serve_at_cost_of(ada, Echo { awaited: Vec::new() }, ROOMY, 100);
+    second.send(&[&oversized("a")]).await;
+    second.receives(&oversized("a")).await;
+    assert!(started.elapsed() < STALL / 4);
+}

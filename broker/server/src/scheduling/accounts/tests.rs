@@ -96,7 +96,7 @@ fn one_charge_overdraws_until_it_has_repaid_everything() {
 }
 
 #[test]
-fn the_smallest_holder_overdraws_next_and_a_cancelled_waiter_passes_its_turn_on() {
+fn another_tenant_overdraws_next_and_a_cancelled_waiter_passes_its_turn_on() {
     let (_, [ada, bob]) = accounts();
     let _held = ada.charge(Holding::Responses, 100);
     let [mut first, mut large, mut small] = [&ada, &ada, &bob].map(Task::of);
@@ -105,6 +105,24 @@ fn the_smallest_holder_overdraws_next_and_a_cancelled_waiter_passes_its_turn_on(
     assert!(small.is_woken() && !large.is_woken());
     drop(small);
     assert!(large.is_woken() && large.grows_to(2000));
+}
+
+#[test]
+fn two_tenants_cannot_keep_the_overdraft_from_a_larger_holder() {
+    let (accounts, [eve, mallory]) = accounts();
+    let ada = accounts.of(&Tenant::Principal("cy".into()));
+    let _held = ada.charge(Holding::Responses, 100);
+    let mut tasks = [&eve, &mallory, &eve, &mallory, &ada].map(Task::of);
+    assert_eq!(
+        tasks.each_mut().map(|task| task.grows_to(2000)),
+        [true, false, false, false, false]
+    );
+    let [first, second, _third, _fourth, mut honest] = tasks;
+    assert!(first.0.blocks_other_tenants());
+    drop(first);
+    assert!(second.is_woken());
+    drop(second);
+    assert!(honest.grows_to(2000));
 }
 
 #[test]

@@ -96,7 +96,7 @@ impl Api for FetchRequest {
         }
         let account = call.peer.account(call.broker);
         let mut session = session_request(request, version, reader, call.peer.principal());
-        // A session uses memory and a cache slot, so it is kept only if all topics are valid and the client may read them.
+        // A session uses memory, so it is kept only if all topics are valid and the client may read them.
         session.may_keep = session
             .wanted
             .iter()
