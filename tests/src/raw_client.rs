@@ -138,8 +138,13 @@ pub fn member(group: &'static str) -> ConsumerGroupHeartbeatRequest {
 
 /// A produce request with `acks=all` and one record, for the first partition of a topic.
 pub fn one_record(topic: &'static str, timeout_ms: i32) -> ProduceRequest {
+    one_record_of(topic, b"x", timeout_ms)
+}
+
+/// Like [`one_record`], with this value.
+pub fn one_record_of(topic: &'static str, value: &[u8], timeout_ms: i32) -> ProduceRequest {
     let mut batch = BatchBuilder::new(BatchOptions::default());
-    batch.append(TimestampMs(0), None, Some(b"x"), &[]);
+    batch.append(TimestampMs(0), None, Some(value), &[]);
     let batch = batch.build(Offset::ZERO).expect("a batch").into_bytes();
     let partition = PartitionProduceData::default().with_records(Some(batch));
     let data = TopicProduceData::default()

@@ -19,7 +19,7 @@ use sapwood_tests::fixtures::acls::AUTHORIZER;
 use sapwood_tests::fixtures::listeners::{MODULE, add};
 use sapwood_tests::metrics::Samples;
 use sapwood_tests::process::{Cluster, Sapwood, free_port, resident_bytes, run_sapwood, wait};
-use sapwood_tests::raw_client::{RawClient, frame, one_record};
+use sapwood_tests::raw_client::{RawClient, frame, one_record, one_record_of};
 use sapwood_tests::test_client::TestClient;
 
 const LIMIT: Duration = Duration::from_secs(30);
@@ -169,6 +169,29 @@ async fn unread_answers_to_small_queries_stop_at_the_room_of_their_tenant() {
     let mut neighbour = RawClient::connect(it.broker.address());
     assert_eq!(neighbour.call(9, &MetadataRequest::default().with_topics(None)).error_code, 0);
     assert_eq!(it.ada().call(4, &request).results.len(), 300);
+}
+
+/// A fetch returns its first batch at any size, and each connection copied that batch to the heap.
+#[tokio::test]
+async fn unread_copies_of_a_huge_batch_stop_at_the_room_of_their_tenant() {
+    let settings = [("message.max.bytes", "9000000"), ("connection.stall.timeout.ms", "3600000")];
+    let it = Fixture::start(0, &settings).await;
+    let written = it.ada().call(9, &one_record_of(LOGS, &vec![b'x'; 8_000_000], 30_000));
+    assert_eq!(written.responses[0].partition_responses[0].error_code, 0);
+    let _unread = [(); 50].map(|()| {
+        let mut stream = it.blocked_connection(1);
+        stream.write_all(&frame(11, &fetch(0))).expect("the request is sent");
+        stream
+    });
+    let closed = "sapwood_connections_closed_total{listener=\"PLAINTEXT\",reason=\"stalled\"}";
+    let are_closed = || it.metric(closed) >= 48.0;
+    wait::until("the surplus", LIMIT, || are_closed().then_some(())).expect("it is dropped");
+    let held = it.metric("sapwood_account_bytes{holding=\"responses\"}");
+    assert!(held < BUDGET as f64, "the responses hold {held} bytes");
+
+    let fetched = it.ada().call(11, &fetch(0));
+    let records = fetched.responses[0].partitions[0].records.as_ref();
+    assert!(records.is_some_and(|records| records.len() > 8_000_000));
 }
 
 #[test]

@@ -13,6 +13,7 @@
 //! - A response that may be far larger than its request is kept only if the tenant has room for it ([`Query`]).
 //! - Reading also pauses at [`IN_FLIGHT_MAX`] unanswered requests or [`OUTBOX_MAX`] unsent bytes.
 //! - A response that is unsent after [`REVIEW_INTERVAL`] is copied to the heap, so that a client cannot keep deleted files on the disk.
+//!   If it is large and its tenant's other responses have taken all room, the connection is closed instead.
 //! - An idle connection is closed after `connections.max.idle.ms`, as in Kafka. A connection without a first request, or
 //!   with a half-sent one, has a shorter deadline only while connection slots are scarce. So has one that holds memory beyond its
 //!   tenant's room.
@@ -516,6 +517,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             if self.review_at.take_if(|at| *at <= now).is_some() {
                 if self.stalled_since().is_some_and(|since| since + self.limits.request <= now)
                     || self.memory.has_overstayed(now)
+                    || self.memory.has_surplus_response()
                 {
                     return Poll::Ready(Closed::Stalled);
                 }

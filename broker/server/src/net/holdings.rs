@@ -15,6 +15,9 @@ use crate::telemetry::choices::Holding;
 /// The bytes of requests, and of responses, that a connection may hold without a charge.
 pub(super) const ALLOWANCE: usize = 64 << 10;
 
+/// A fetch for a tenant without room stays below this size, unless its first batch is larger.
+const LARGE_RESPONSE: usize = 256 << 10;
+
 /// Charges are multiples of this, so that small requests rarely change the counters that all connections share.
 const STEP: usize = 32 << 10;
 
@@ -127,6 +130,12 @@ impl Holdings {
     pub(super) fn has_overstayed(&self, now: Instant) -> bool {
         self.overdrawn_at.is_some_and(|at| at + OVERDRAFT_TURN <= now)
             && self.requests.as_ref().is_some_and(Charge::blocks_other_tenants)
+    }
+
+    /// Returns whether the connection holds a large response, although the others of its tenant have used up all room. A first batch or
+    /// a JoinGroup can cause that.
+    pub(super) fn has_surplus_response(&self) -> bool {
+        self.responses.as_ref().is_some_and(|it| it.bytes() > LARGE_RESPONSE && it.is_surplus())
     }
 
     /// Returns whether the connection holds responses beyond its tenant's room.

@@ -285,6 +285,12 @@ impl Charge {
         self.blocks_others() && self.account.0.accounts.queue.lock().waiters.values().any(is_other)
     }
 
+    /// Returns whether the tenant's other charges for the same purpose exceed the most that any tenant may hold.
+    pub(crate) fn is_surplus(&self) -> bool {
+        let others = self.account.held(self.holding).saturating_sub(self.bytes);
+        others > self.account.0.accounts.budget / 2
+    }
+
     /// Changes its size, even without room.
     pub fn resize(&mut self, bytes: usize) {
         let before = std::mem::replace(&mut self.bytes, bytes);
