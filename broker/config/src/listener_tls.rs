@@ -110,6 +110,10 @@ pub(crate) fn tls(
     if protocol.uses_sasl() && !reader.is_set(&name.key("ssl.client.auth")) {
         tls.ssl_client_auth = ClientAuth::None;
     }
+    // The login determines the principal, so a certificate needs no rule that matches it.
+    if protocol.uses_sasl() {
+        tls.ssl_principal_mapping_rules = "DEFAULT".into();
+    }
     Some(tls)
 }
 

@@ -15,7 +15,7 @@ use rustls::{AlertDescription, CertificateError, ClientConfig, Error};
 use tokio_rustls::TlsConnector;
 
 use super::records::Records;
-use super::{Identity, ReadAhead, Trust, Unreadable, ends};
+use super::{Identity, ReadAhead, Trust, ends};
 use crate::address::Address;
 use crate::platform::{Connector, Stream};
 
@@ -124,20 +124,11 @@ fn explained(error: &Error) -> String {
             "its certificate has no subjectAltName, and a host name in the CN is not accepted"
                 .into()
         }
-        // rustls has no variant for this error, and does not export its type.
-        Error::InvalidCertificate(Bad::Other(cause))
-            if cause.to_string().contains("UnsupportedCertVersion") =>
-        {
-            Unreadable::OldCertificate.to_string()
-        }
-        Error::InvalidCertificate(Bad::Other(cause))
-            if cause.to_string().contains("CaUsedAsEndEntity") =>
-        {
-            "its certificate is an authority's (CA:TRUE), but is not itself in the truststore"
-                .into()
+        Error::InvalidCertificate(Bad::UnsupportedSignatureAlgorithmContext { .. }) => {
+            "its certificate is signed with an unsupported algorithm, such as SHA-1; sign it again with SHA-256".into()
         }
         Error::InvalidCertificate(Bad::InvalidPurpose | Bad::InvalidPurposeContext { .. }) => {
-            "the key usage of its certificate, or of an issuer, does not allow this role".into()
+            "the key usage of its certificate does not allow this role".into()
         }
         Error::InvalidCertificate(Bad::NotValidForName | Bad::NotValidForNameContext { .. }) => {
             "its certificate is for another host".into()
@@ -152,6 +143,7 @@ fn explained(error: &Error) -> String {
         Error::AlertReceived(AlertDescription::UnknownCA) => {
             "the peer does not trust the certificate that it received".into()
         }
+        Error::General(why) => why.clone(),
         other => other.to_string(),
     }
 }

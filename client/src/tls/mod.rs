@@ -8,6 +8,7 @@ mod jks;
 mod pem;
 mod read_ahead;
 mod records;
+mod stand_in;
 mod store;
 mod trust;
 

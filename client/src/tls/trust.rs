@@ -3,17 +3,18 @@
 //! - A peer that presents exactly one of these certificates is admitted, whatever its issuer, purpose and dates are.
 //! - Any other peer needs a chain to one of them that is an authority. rustls alone would let every trusted certificate sign others.
 //! - The key usage of each certificate in that chain must allow its role. rustls alone checks only the extended key usage.
+//! - Only the extended key usage of the peer's own certificate counts. That certificate may be an authority's, or have version 1.
 
 use std::sync::Arc;
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
+use rustls::client::verify_server_name;
 use rustls::crypto::{
     WebPkiSupportedAlgorithms, aws_lc_rs, verify_tls12_signature, verify_tls13_signature,
 };
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::server::ParsedCertificate;
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
-use rustls::server::{ParsedCertificate, WebPkiClientVerifier};
 use rustls::{
     CertificateError, DigitallySignedStruct, DistinguishedName, Error, RootCertStore,
     SignatureScheme,
@@ -22,6 +23,8 @@ use x509_cert::der::Decode;
 use x509_cert::ext::pkix::{BasicConstraints, KeyUsage};
 use x509_cert::spki::ObjectIdentifier;
 use x509_cert::{Certificate, Version};
+
+use super::stand_in::{self, CLIENT_AUTH, Id, SERVER_AUTH};
 
 /// The extension `nsCertType`, which many guides for OpenSSL still add.
 const NETSCAPE_TYPE: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.16.840.1.113730.1.1");
@@ -33,7 +36,7 @@ pub struct Trust {
     /// The subjects of all of them, which a listener names when it asks for a certificate.
     subjects: Vec<DistinguishedName>,
     /// Those that may sign other certificates.
-    authorities: Arc<RootCertStore>,
+    authorities: RootCertStore,
     algorithms: WebPkiSupportedAlgorithms,
 }
 
@@ -56,17 +59,14 @@ impl Trust {
         Ok(Self {
             certificates,
             subjects: all.subjects(),
-            authorities: Arc::new(authorities),
+            authorities,
             algorithms: aws_lc_rs::default_provider().signature_verification_algorithms,
         })
     }
 
     /// Returns the verifier of a listener. Unless `is_required`, it also admits clients without a certificate.
     pub fn of_clients(self, is_required: bool) -> Arc<dyn ClientCertVerifier> {
-        let provider = Arc::new(aws_lc_rs::default_provider());
-        let chains =
-            WebPkiClientVerifier::builder_with_provider(Arc::clone(&self.authorities), provider);
-        Arc::new(Clients { chains: chains.build().ok(), trust: self, is_required })
+        Arc::new(Clients { trust: self, is_required })
     }
 
     /// Returns the verifier of a client. If `checks_host`, a certificate must also match the host name.
@@ -76,6 +76,17 @@ impl Trust {
 
     fn contains(&self, certificate: &CertificateDer<'_>) -> bool {
         self.certificates.iter().any(|trusted| **trusted == **certificate)
+    }
+
+    fn verify_chain(
+        &self,
+        own: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        purpose: Id,
+        now: UnixTime,
+    ) -> Result<(), Error> {
+        let issuers = intermediates.iter().filter(|it| may_sign(it)).map(|it| &**it);
+        stand_in::verify_chain(own, issuers, &self.authorities, purpose, now, self.algorithms.all)
     }
 }
 
@@ -89,11 +100,6 @@ fn may_sign(certificate: &CertificateDer<'_>) -> bool {
     let is_authority = constraints.is_some_and(|(_, it)| it.ca);
     fields.version() != Version::V3
         || is_authority && usage.is_none_or(|(_, it)| it.key_cert_sign())
-}
-
-/// Returns the certificates from a peer that may be links of its chain.
-fn signers<'a>(intermediates: &[CertificateDer<'a>]) -> Vec<CertificateDer<'a>> {
-    intermediates.iter().filter(|it| may_sign(it)).cloned().collect()
 }
 
 /// Checks that neither the key usage nor the Netscape type of a certificate excludes its use by a client.
@@ -119,7 +125,8 @@ macro_rules! verify_signatures {
             certificate: &CertificateDer<'_>,
             signature: &DigitallySignedStruct,
         ) -> Result<HandshakeSignatureValid, Error> {
-            verify_tls12_signature(message, certificate, signature, &self.trust.algorithms)
+            let certificate = stand_in::of_peer(certificate)?;
+            verify_tls12_signature(message, &certificate, signature, &self.trust.algorithms)
         }
 
         fn verify_tls13_signature(
@@ -128,7 +135,8 @@ macro_rules! verify_signatures {
             certificate: &CertificateDer<'_>,
             signature: &DigitallySignedStruct,
         ) -> Result<HandshakeSignatureValid, Error> {
-            verify_tls13_signature(message, certificate, signature, &self.trust.algorithms)
+            let certificate = stand_in::of_peer(certificate)?;
+            verify_tls13_signature(message, &certificate, signature, &self.trust.algorithms)
         }
 
         fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
@@ -140,8 +148,6 @@ macro_rules! verify_signatures {
 #[derive(Debug)]
 struct Clients {
     trust: Trust,
-    /// `None` if no authority is trusted.
-    chains: Option<Arc<dyn ClientCertVerifier>>,
     is_required: bool,
 }
 
@@ -160,15 +166,11 @@ impl ClientCertVerifier for Clients {
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
-        match &self.chains {
-            _ if self.trust.contains(own) => Ok(ClientCertVerified::assertion()),
-            Some(chains) => {
-                let verified = chains.verify_client_cert(own, &signers(intermediates), now)?;
-                check_client_usage(own)?;
-                Ok(verified)
-            }
-            None => Err(CertificateError::UnknownIssuer.into()),
+        if !self.trust.contains(own) {
+            self.trust.verify_chain(own, intermediates, CLIENT_AUTH, now)?;
+            check_client_usage(own)?;
         }
+        Ok(ClientCertVerified::assertion())
     }
 
     verify_signatures!();
@@ -189,19 +191,11 @@ impl ServerCertVerifier for Servers {
         _ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        let (Trust { authorities, algorithms, .. }, parsed) =
-            (&self.trust, ParsedCertificate::try_from(own)?);
         if !self.trust.contains(own) {
-            verify_server_cert_signed_by_trust_anchor(
-                &parsed,
-                authorities,
-                &signers(intermediates),
-                now,
-                algorithms.all,
-            )?;
+            self.trust.verify_chain(own, intermediates, SERVER_AUTH, now)?;
         }
         if self.checks_host {
-            verify_server_name(&parsed, host)?;
+            verify_server_name(&ParsedCertificate::try_from(&stand_in::of_peer(own)?)?, host)?;
         }
         Ok(ServerCertVerified::assertion())
     }

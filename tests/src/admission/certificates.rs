@@ -4,7 +4,10 @@ use std::collections::BTreeMap;
 
 use rcgen::ExtendedKeyUsagePurpose::{Any, ClientAuth, ServerAuth};
 use rcgen::KeyUsagePurpose::{DigitalSignature, KeyEncipherment};
-use rcgen::{BasicConstraints, CertificateParams, CustomExtension, IsCa, date_time_ymd};
+use rcgen::{
+    BasicConstraints, CertificateParams, CidrSubnet, CustomExtension, GeneralSubtree, IsCa,
+    NameConstraints, date_time_ymd,
+};
 
 use super::Peer;
 
@@ -23,6 +26,10 @@ const CERTIFICATES: &[(&str, Option<&str>, &[Trait])] = &[
     ("signless-middle", Some("root"), &[authority, only_for_handshakes]),
     ("server-middle", Some("root"), &[authority, only_for_servers]),
     ("long-middle", Some("short-root"), &[authority]),
+    ("short-middle", Some("root"), &[|it| it.is_ca = IsCa::Ca(BasicConstraints::Constrained(0))]),
+    ("deep-middle", Some("short-middle"), &[authority]),
+    ("local-middle", Some("root"), &[authority, |it| only_for_network(it, 127)]),
+    ("remote-middle", Some("root"), &[authority, |it| only_for_network(it, 10)]),
     ("leaf", Some("root"), &[]),
     ("self-signed", None, &[]),
     ("expired", Some("root"), &[expired]),
@@ -43,11 +50,27 @@ const CERTIFICATES: &[(&str, Option<&str>, &[Trait])] = &[
     ("of-server-middle", Some("server-middle"), &[]),
     ("of-long-middle", Some("long-middle"), &[]),
     ("of-leaf", Some("leaf"), &[]),
-    (UNCHAINED, Some("middle"), &[]),
+    ("of-deep-middle", Some("deep-middle"), &[]),
+    ("of-local-middle", Some("local-middle"), &[]),
+    ("of-remote-middle", Some("remote-middle"), &[]),
+    ("authority-for-servers", Some("root"), &[authority, only_for_servers]),
+    ("expired-authority", Some("root"), &[authority, expired]),
+    (UNMAPPED, Some("root"), &[]),
+    // `create` changes the chains of these.
+    ("unchained", Some("middle"), &[]),
+    ("disordered", Some("middle"), &[]),
+    ("forged", Some("root"), &[]),
+    ("version-1", Some("root"), &[]),
+    ("expired-version-1", Some("root"), &[expired]),
+    ("forged-version-1", Some("root"), &[]),
+    ("of-version-1", Some("version-1"), &[]),
 ];
 
-/// The client that does not send the certificates of its issuers.
-const UNCHAINED: &str = "unchained";
+/// The value of `ssl.principal.mapping.rules`.
+pub(super) const MAPPING_RULES: &str = "RULE:^CN=([a-z0-9-]+)$/$1/";
+
+/// The only client whose name matches none of these rules.
+pub(super) const UNMAPPED: &str = "Unmapped";
 
 /// A shape of trust. Each list has names of certificates, separated by spaces.
 #[derive(Debug)]
@@ -58,32 +81,29 @@ pub(super) struct Shape {
     pub(super) trusted: &'static str,
     /// The clients that Kafka admits.
     pub(super) admitted: &'static str,
-    /// Those of them that Sapwood rejects, as docs/operating/security.md says.
-    pub(super) stricter: &'static str,
 }
 
 impl Shape {
     const fn trusting(trusted: &'static str, admitted: &'static str) -> Self {
-        Self { keys: "", trusted, admitted, stricter: "" }
+        Self { keys: "", trusted, admitted }
     }
 }
 
 /// The shapes. The first is that of the general truststore.
 pub(super) static SHAPES: [Shape; 6] = [
-    Shape {
-        keys: "",
-        trusted: "root",
-        admitted: "root middle leaf for-clients for-anything netscape-client of-middle of-server-middle",
-        stricter: "middle for-anything of-server-middle",
-    },
-    Shape::trusting("middle", "middle of-middle unchained"),
+    Shape::trusting(
+        "root",
+        "root middle leaf for-clients for-anything netscape-client of-middle of-server-middle \
+         of-local-middle Unmapped disordered version-1",
+    ),
+    Shape::trusting("middle", "middle of-middle unchained disordered"),
     Shape::trusting(
         "leaf self-signed expired for-servers signless",
         "leaf self-signed expired for-servers signless",
     ),
     Shape::trusting("old-root short-root signless-root", "of-old-root of-long-middle"),
     Shape::trusting("old-middle signless-middle server-middle", "of-old-middle of-server-middle"),
-    Shape { keys: "leaf", trusted: "", admitted: "leaf", stricter: "" },
+    Shape { keys: "leaf", trusted: "", admitted: "leaf" },
 ];
 
 /// Creates the keys and certificates, by name.
@@ -95,8 +115,17 @@ pub(super) fn create() -> BTreeMap<&'static str, Peer> {
                 add(params);
             }
         });
-        if name == UNCHAINED {
-            peer.chain.truncate(1);
+        if name.ends_with("version-1") && !name.starts_with("of-") {
+            peer.downgrade(&peers["root"]);
+        }
+        match name {
+            "unchained" => peer.chain.truncate(1),
+            "disordered" => {
+                peer.chain.swap(1, 2);
+                peer.chain.insert(1, peers["stranger"].certificate.der().clone());
+            }
+            "forged" | "forged-version-1" => peer.damage_signature(),
+            _ => {}
         }
         peers.insert(name, peer);
     }
@@ -128,6 +157,13 @@ fn only_for_clients(params: &mut CertificateParams) {
 
 fn only_for_servers(params: &mut CertificateParams) {
     params.extended_key_usages = vec![ServerAuth];
+}
+
+/// Limits an authority to the addresses that begin with this byte.
+fn only_for_network(params: &mut CertificateParams, first: u8) {
+    let network = GeneralSubtree::IpAddress(CidrSubnet::V4([first, 0, 0, 0], [255, 0, 0, 0]));
+    params.name_constraints =
+        Some(NameConstraints { permitted_subtrees: vec![network], excluded_subtrees: Vec::new() });
 }
 
 /// Adds `nsCertType`, whose bit string consists of the number of unused bits and the bits.

@@ -11,7 +11,7 @@ mod visitor;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
-use certificates::{SHAPES, Shape};
+use certificates::{MAPPING_RULES, SHAPES, Shape, UNMAPPED};
 pub use peer::Peer;
 pub use store::Store;
 use visitor::Visitor;
@@ -76,6 +76,7 @@ impl Matrix {
             .set("connection.failed.authentication.delay.ms", "0")
             .set("sasl.enabled.mechanisms", "PLAIN")
             .set("ssl.client.auth", "required")
+            .set("ssl.principal.mapping.rules", MAPPING_RULES)
             .set("ssl.keystore.type", "PEM")
             .set("ssl.keystore.location", &text(&self.broker.pem()))
             .set("ssl.truststore.type", "PEM")
@@ -106,8 +107,8 @@ impl Matrix {
             let visitor = Visitor::new(&self.peers["root"], own);
             for row in &self.rows {
                 let login = row.uses_sasl().then_some(password);
-                let is_expected = row.accepts(certificate, kind)
-                    && login.is_none_or(|password| password == PASSWORD);
+                let is_expected =
+                    row.accepts(certificate) && login.is_none_or(|password| password == PASSWORD);
                 if visitor.gets_in(row.address, login) != is_expected {
                     let verdict = if is_expected { "REJECTED" } else { "ADMITTED" };
                     let certificate = certificate.unwrap_or("-");
@@ -155,18 +156,16 @@ impl Row {
         self.protocol == "SASL_SSL"
     }
 
-    /// Returns whether the TLS handshake should succeed.
-    fn accepts(&self, certificate: Option<&str>, kind: Kind) -> bool {
+    /// Returns whether the listener should accept this certificate.
+    fn accepts(&self, certificate: Option<&str>) -> bool {
         // The general key does not apply to SASL_SSL (KIP-684).
         let general = if self.uses_sasl() { "none" } else { "required" };
         match (self.client_auth.unwrap_or(general), certificate) {
             ("none", _) => true,
             (mode, None) => mode == "requested",
-            (_, Some(name)) => {
-                let is_among = |names: &str| names.split_whitespace().any(|one| one == name);
-                is_among(self.shape.admitted)
-                    && (kind == Kind::ApacheKafka || !is_among(self.shape.stricter))
-            }
+            // With a login, the certificate does not determine the principal.
+            (_, Some(UNMAPPED)) if !self.uses_sasl() => false,
+            (_, Some(name)) => self.shape.admitted.split_whitespace().any(|one| one == name),
         }
     }
 

@@ -3,9 +3,14 @@
 use std::fs;
 use std::path::PathBuf;
 
-use rcgen::{BasicConstraints, Certificate, CertificateParams, DnType, IsCa, Issuer, KeyPair};
+use rcgen::{
+    BasicConstraints, Certificate, CertificateParams, DnType, IsCa, Issuer, KeyPair, SigningKey,
+};
 use rustls::pki_types::CertificateDer;
 use tempfile::TempDir;
+
+const BIT_STRING: u8 = 0x03;
+const SEQUENCE: u8 = 0x30;
 
 /// A key and its certificate, which is valid for 127.0.0.1. Its files are deleted when it is dropped.
 #[derive(Debug)]
@@ -40,6 +45,23 @@ impl Peer {
         Self { params, key, certificate, chain, dir: TempDir::new().expect("a directory") }
     }
 
+    /// Makes it present a certificate of version 1, as `openssl x509 -req` creates them.
+    pub(super) fn downgrade(&mut self, issuer: &Self) {
+        let parts = items(&self.certificate.der()[..]);
+        // The version comes first, and the extensions come last.
+        let signed = encode(SEQUENCE, &items(parts[0])[1..7].concat());
+        let bits = [vec![0], issuer.key.sign(&signed).expect("a signature")].concat();
+        let parts = [signed, parts[1].to_vec(), encode(BIT_STRING, &bits)];
+        self.chain[0] = encode(SEQUENCE, &parts.concat()).into();
+    }
+
+    /// Makes it present a certificate that its issuer has not signed.
+    pub(super) fn damage_signature(&mut self) {
+        let mut certificate = self.chain[0].to_vec();
+        *certificate.last_mut().expect("a signature") ^= 1;
+        self.chain[0] = certificate.into();
+    }
+
     /// Creates an authority with a self-signed certificate.
     pub fn authority(name: &str) -> Self {
         Self::new(name, None, |it| it.is_ca = IsCa::Ca(BasicConstraints::Unconstrained))
@@ -61,4 +83,36 @@ impl Peer {
     pub fn pem(&self) -> PathBuf {
         self.write("own.pem", self.key.serialize_pem() + &self.certificate.pem())
     }
+}
+
+/// Returns the items of a sequence in DER.
+fn items(sequence: &[u8]) -> Vec<&[u8]> {
+    let mut rest = &sequence[sizes(sequence).0..];
+    let mut items = Vec::new();
+    while !rest.is_empty() {
+        let (header, content) = sizes(rest);
+        let (item, after) = rest.split_at(header + content);
+        items.push(item);
+        rest = after;
+    }
+    items
+}
+
+/// Returns the sizes of the header and the content of a value in DER.
+fn sizes(value: &[u8]) -> (usize, usize) {
+    match value[1] {
+        0x81 => (3, usize::from(value[2])),
+        0x82 => (4, usize::from(u16::from_be_bytes([value[2], value[3]]))),
+        short => (2, usize::from(short)),
+    }
+}
+
+fn encode(tag: u8, content: &[u8]) -> Vec<u8> {
+    let mut value = match u16::try_from(content.len()).expect("a small value").to_be_bytes() {
+        [0, short @ 0..0x80] => vec![tag, short],
+        [0, low] => vec![tag, 0x81, low],
+        [high, low] => vec![tag, 0x82, high, low],
+    };
+    value.extend_from_slice(content);
+    value
 }

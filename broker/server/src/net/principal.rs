@@ -32,7 +32,7 @@ const KEYWORDS: [(&str, &str); 9] = [
 /// Matches the first rule of a list, with the comma after it. A rule may be empty, and a pattern may contain commas.
 const RULE: &str = r"^\s*(?:(DEFAULT)|RULE:((?:\\.|[^\\/])*)/((?:\\.|[^\\/])*)/([LU]?))?\s*(?:,|$)";
 
-/// The rules that map subject names to principals. The first rule that matches a whole name applies. If none does, the name is unchanged.
+/// The rules that map subject names to principals. The first rule that matches a whole name applies. If none does, the client is rejected.
 #[derive(Debug, Default)]
 pub(crate) struct Rules(Vec<Rule>);
 
@@ -70,15 +70,21 @@ impl Rules {
         Ok(Self(rules))
     }
 
-    fn name(&self, name: &str) -> String {
-        self.0.iter().find_map(|rule| rule.apply(name)).unwrap_or_else(|| name.to_owned())
+    fn name(&self, name: &str) -> Option<String> {
+        self.0.iter().find_map(|rule| rule.apply(name))
     }
 
-    /// Returns the principal of a certificate, or `None` if it cannot be read.
-    pub(crate) fn principal(&self, certificate: &[u8]) -> Option<Arc<str>> {
-        let certificate = Certificate::from_der(certificate).ok()?;
-        let name = distinguished_name(certificate.tbs_certificate().subject());
-        Some(format!("User:{}", self.name(&name)).into())
+    /// Returns the principal of a certificate, or the reason why it has none.
+    pub(crate) fn principal(&self, certificate: &[u8]) -> Result<Arc<str>, rustls::Error> {
+        let certificate = Certificate::from_der(certificate)
+            .map_err(|_| rustls::CertificateError::BadEncoding)?;
+        let subject = distinguished_name(certificate.tbs_certificate().subject());
+        let name = self.name(&subject).ok_or_else(|| {
+            rustls::Error::General(format!(
+                "no rule of ssl.principal.mapping.rules matches {subject:?}; add one, or DEFAULT"
+            ))
+        })?;
+        Ok(format!("User:{name}").into())
     }
 }
 
@@ -189,10 +195,13 @@ mod tests {
             ("OU=x,O=y", "OU=x,O=y"),
         ];
         for (name, expected) in table {
-            assert_eq!(rules.name(name), expected);
+            assert_eq!(rules.name(name).as_deref(), Some(expected));
         }
-        assert_eq!(Rules::parse("").expect("an empty list").name("CN=a"), "CN=a");
-        assert_eq!(Rules::parse(r"RULE:CN=(.)\/(.)/$2x/").expect("valid").name("CN=a/b"), "bx");
+        assert_eq!(Rules::parse("").expect("an empty list").name("CN=a"), None);
+        assert_eq!(
+            Rules::parse(r"RULE:CN=(.)\/(.)/$2x/").expect("valid").name("CN=a/b").as_deref(),
+            Some("bx")
+        );
         for wrong in ["RULE:a", "RULE:a/b/x", "RULE:(/b/", "a", "DEFAULT DEFAULT"] {
             assert!(Rules::parse(wrong).is_err(), "{wrong}");
         }
@@ -206,7 +215,8 @@ mod tests {
             ("RULE:CN=(.*),(?:O=x|,DEFAULT|,RULE:)/$1/", "ada"),
             (r"RULE:CN=(.*),.*/\$1\/$12$4/", "$1/ada2$4"),
         ] {
-            assert_eq!(Rules::parse(rules).expect(rules).name("CN=ada,O=x"), expected, "{rules}");
+            let name = Rules::parse(rules).expect(rules).name("CN=ada,O=x");
+            assert_eq!(name.as_deref(), Some(expected), "{rules}");
         }
     }
 

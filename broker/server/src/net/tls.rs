@@ -218,11 +218,10 @@ impl<S: AsyncRead + AsyncWrite + Unpin> ServerStream<S> {
             let stream = stream?;
             let certificate = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
             if let Some(certificate) = certificate {
-                // Reject an unreadable certificate: if the client became anonymous, the ACLs that deny it access would not apply.
-                let principal = self.rules.principal(certificate).ok_or_else(|| {
-                    let error = rustls::Error::from(rustls::CertificateError::BadEncoding);
-                    io::Error::new(io::ErrorKind::InvalidData, error)
-                })?;
+                // If a client without a principal became anonymous, the ACLs that deny it access would not apply.
+                let principal = self.rules.principal(certificate);
+                let principal =
+                    principal.map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?;
                 self.tls_principal.get_or_init(|| principal);
             }
             self.state = State::Open(Box::new(stream));

@@ -10,7 +10,7 @@ use sapwood_tests::authority::{Authority, text};
 use sapwood_tests::fixtures::acls::AUTHORIZER;
 use sapwood_tests::fixtures::listeners::{add_tls, start_with_tls};
 use sapwood_tests::fixtures::logins::with;
-use sapwood_tests::process::{CmdOutput, Properties, Sapwood, ran, wait};
+use sapwood_tests::process::{CmdOutput, Properties, Sapwood, ran};
 use tempfile::TempDir;
 
 use super::LIMIT;
@@ -137,22 +137,11 @@ fn a_certificate_that_other_nodes_would_reject_prevents_the_start() {
 }
 
 #[test]
-fn a_certificate_of_version_1_is_refused_with_the_reason() {
+fn a_brokers_own_certificate_of_version_1_is_refused_with_the_reason() {
     const WHY: &str = "its certificate is not X.509 version 3";
     let openssl = OpenSsl::new();
     let refused = check(&openssl.sign("/CN=ada", None), |_| {});
     assert!(refused.code == Some(2) && refused.err.contains(WHY), "{refused:?}");
-
-    let (mut broker, address) =
-        start_with_tls(&Authority::new("ours").expect("an authority"), |properties| {
-            let ca = text(&openssl.path("ca.pem"));
-            properties.set("ssl.client.auth", "required").set("ssl.truststore.location", &ca);
-        });
-    let mut client = Command::new("openssl");
-    client.args(["s_client", "-connect", &address, "-cert"]).arg(openssl.path("store.pem"));
-    CmdOutput::by(client.arg("-ign_eof")).expect("openssl runs");
-    let logged = wait::until(WHY, LIMIT, || broker.child().output().contains(WHY).then_some(()));
-    logged.expect("the broker logs the reason");
 }
 
 #[test]
