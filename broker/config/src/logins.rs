@@ -157,7 +157,10 @@ fn read(
     for_controllers: bool,
 ) -> Result<Logins, Problem> {
     let sasl = Sasl::read(reader);
-    let rejects_stored_users = for_controllers || !sasl.sasl_plain_stored_users_enable;
+    // With a JAAS line, Kafka starts too, and accepts only the users of that line.
+    let has_line = reader.is_set(&name.key("plain.sasl.jaas.config"));
+    let accepts_stored_users = sasl.sasl_plain_stored_users_enable.unwrap_or(!has_line);
+    let rejects_stored_users = for_controllers || !accepts_stored_users;
     let mut logins = Logins { rejects_stored_users, ..Logins::default() };
     for mechanism in &sasl.sasl_enabled_mechanisms {
         let known = by_name(mechanism).map_err(|why| {

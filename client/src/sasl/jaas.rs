@@ -54,13 +54,13 @@ impl Jaas {
                 return Err(BadJaas::MissingSemicolon);
             }
             let name = word(&mut rest);
-            rest = rest.strip_prefix('=').ok_or(BadJaas::MissingValue)?;
-            let value = match rest.strip_prefix('"') {
-                Some(quoted) => {
-                    rest = quoted;
-                    quoted_text(&mut rest).ok_or(BadJaas::MissingValue)?
+            rest = rest.trim_start().strip_prefix('=').ok_or(BadJaas::MissingValue)?.trim_start();
+            let value = match rest.chars().next() {
+                Some(quote @ ('"' | '\'')) => {
+                    rest = &rest[1..];
+                    quoted_text(&mut rest, quote).ok_or(BadJaas::MissingValue)?
                 }
-                None => word(&mut rest),
+                _ => word(&mut rest),
             };
             options.insert(name, value);
         }
@@ -91,13 +91,13 @@ fn word(rest: &mut &str) -> String {
 }
 
 /// Reads up to the next quotation mark that is not escaped.
-fn quoted_text(rest: &mut &str) -> Option<String> {
+fn quoted_text(rest: &mut &str, quote: char) -> Option<String> {
     let mut text = String::new();
     loop {
-        let (plain, after) = rest.split_at(rest.find(['"', '\\'])?);
+        let (plain, after) = rest.split_at(rest.find([quote, '\\'])?);
         text.push_str(plain);
         *rest = &after[1..];
-        if after.starts_with('"') {
+        if after.starts_with(quote) {
             return Some(text);
         }
         text.push(escaped(rest)?);
@@ -135,6 +135,14 @@ mod tests {
         assert_eq!(jaas.module, "x.PlainLoginModule");
         let options = [("username", "a d\"a"), ("password", "plain"), ("user_bob", "b;=")];
         options.iter().for_each(|(name, value)| assert_eq!(jaas.get(name), Some(*value)));
+    }
+
+    #[test]
+    fn single_quotation_marks_and_blanks_are_not_part_of_a_password() {
+        let jaas = Jaas::parse(r#"x.Module required user_ada = 'h "ers' user_bob= "h'is";"#);
+        let jaas = jaas.expect("a good line");
+        assert_eq!(jaas.get("user_ada"), Some("h \"ers"));
+        assert_eq!(jaas.get("user_bob"), Some("h'is"));
     }
 
     #[test]

@@ -198,6 +198,8 @@ fn a_jaas_file_in_kafka_opts_names_the_users() {
         sasl_plaintext.KafkaServer {
             org.apache.kafka.common.security.plain.PlainLoginModule required /* user_eve="x" */
             username="ada" password="h//e;}rs" user_ada="h//e;}rs";
+            org.apache.kafka.common.security.plain.PlainLoginModule required
+            user_ada="later" user_cy = "second";
         };
         KafkaServer { org.apache.kafka.common.security.plain.PlainLoginModule required user_bob="his"; };
         Client { org.apache.zookeeper.server.auth.DigestLoginModule required username="zk"; };"#;
@@ -216,7 +218,8 @@ fn a_jaas_file_in_kafka_opts_names_the_users() {
     let container = container.with("KAFKA_", &option);
     let broker = ready(container.spawn());
     assert!(creates_topic(port, "PLAIN", "ada", "h//e;}rs"));
-    for (user, password) in [("eve", "x"), ("bob", "his"), ("user", "bitnami")] {
+    assert!(creates_topic(port, "PLAIN", "cy", "second"));
+    for (user, password) in [("ada", "later"), ("eve", "x"), ("bob", "his"), ("user", "bitnami")] {
         assert!(!creates_topic(port, "PLAIN", user, password), "{user}");
     }
     drop(broker);
@@ -300,6 +303,28 @@ fn a_security_setting_that_would_admit_other_clients_than_in_kafka_is_refused() 
         ),
     ] {
         Container::new("KAFKA_", listeners).with("KAFKA_", variables).assert_refused(remedy);
+    }
+}
+
+/// The rules are those of `libkafka.sh` and `kafka-env.sh` in release 4.3 of the image.
+#[test]
+fn a_variable_that_has_another_effect_in_bitnamis_image_is_refused() {
+    const NODE: &str = "CFG_LISTENERS=SSL://:9093,SASL_PLAINTEXT://:9092";
+    for (variables, remedy) in [
+        ("SSL_CLIENT_AUTH=none", "rename it to KAFKA_CFG_SSL_CLIENT_AUTH"),
+        ("SUPER_USERS=User:eve", "rename it to KAFKA_CFG_SUPER_USERS"),
+        ("ALLOW_EVERYONE_IF_NO_ACL_FOUND=true", "rename it to KAFKA_CFG_ALLOW_EVERYONE"),
+        ("SASL_ENABLED_MECHANISMS=PLAIN", "rename it to KAFKA_CFG_SASL_ENABLED_MECHANISMS"),
+        ("OPTS_FILE=/options", "Set KAFKA_OPTS instead"),
+        ("HEAP_OPTS_FILE=/options", "Set KAFKA_HEAP_OPTS instead"),
+        ("MOUNTED_CONF_DIR_FILE=/directory", "Set KAFKA_MOUNTED_CONF_DIR instead"),
+        ("INITIAL_CONTROLLERS_COMMAND=true", "Set KAFKA_INITIAL_CONTROLLERS instead"),
+        (
+            "OPTS=-Djava.security.auth.login.config=/jaas.conf\nCLIENT_PASSWORDS=hers",
+            "mount the file as /bitnami/kafka/config/kafka_jaas.conf",
+        ),
+    ] {
+        Container::new("KAFKA_", NODE).with("KAFKA_", variables).assert_refused(remedy);
     }
 }
 

@@ -1,6 +1,7 @@
 //! The conventions of `bitnami/kafka`, besides its prefix `KAFKA_CFG_`: variables for users and certificates, and some defaults.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use client::sasl::Jaas;
 
@@ -30,13 +31,22 @@ const ALIASES: [(&str, &str); 3] = [
 ];
 
 /// The variables that the image passes to a shell or to Kafka's command line, with their replacements.
-const COMMANDS: [(&str, &str); 5] = [
+const COMMANDS: [(&str, &str); 7] = [
     ("KAFKA_NODE_ID_COMMAND", "KAFKA_CFG_NODE_ID"),
     ("KAFKA_BROKER_ID_COMMAND", "KAFKA_CFG_NODE_ID"),
     ("BROKER_ID_COMMAND", "KAFKA_CFG_NODE_ID"),
     ("KAFKA_CONTROLLER_QUORUM_VOTERS_COMMAND", "KAFKA_CFG_CONTROLLER_QUORUM_VOTERS"),
+    (
+        "KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS_COMMAND",
+        "KAFKA_CFG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS",
+    ),
+    ("KAFKA_INITIAL_CONTROLLERS_COMMAND", "KAFKA_INITIAL_CONTROLLERS"),
     ("KAFKA_EXTRA_FLAGS", "a KAFKA_CFG_ variable for each key"),
 ];
+
+/// The variables that can change who gets in, and that only the image also reads from `<variable>_FILE`.
+const NOT_FROM_FILES: [&str; 4] =
+    ["JAVA_TOOL_OPTIONS", "KAFKA_HEAP_OPTS", "KAFKA_MOUNTED_CONF_DIR", "KAFKA_OPTS"];
 
 /// The password of each user whose variable is not set.
 const DEFAULT_PASSWORD: &str = "bitnami";
@@ -106,6 +116,13 @@ pub(super) fn defaults(image: &mut Translation<'_>) {
             ));
         }
     }
+    for variable in NOT_FROM_FILES {
+        let in_file = format!("{variable}_FILE");
+        if image.variable(&in_file).is_some() {
+            let why = "Sapwood does not read this variable from a file";
+            image.problems.push(Problem::error(in_file, why, format!("Set {variable} instead")));
+        }
+    }
     if let Some(controllers) = secret(image, "KAFKA_INITIAL_CONTROLLERS") {
         // The nodes tell each other their directory ids when they form the cluster.
         let voters =
@@ -127,6 +144,20 @@ pub(super) fn defaults(image: &mut Translation<'_>) {
             image.settings.remove(&environment::key(variable, value).unwrap_or_default());
             image.set(key, value, variable);
         }
+    }
+}
+
+/// Refuses a JAAS file other than `kafka_jaas.conf` beside variables with users. The image would ignore the users of the file.
+pub(super) fn check_foreign_jaas_file(image: &mut Translation<'_>, file: &Path) {
+    let variables =
+        ["KAFKA_CLIENT_PASSWORDS", "KAFKA_CLIENT_PASSWORDS_FILE", "KAFKA_BROKER_PASSWORD"];
+    let variable = variables.into_iter().find(|name| image.variable(name).is_some());
+    if let Some(variable) = variable.filter(|_| is_in_use(image)) {
+        image.problems.push(Problem::error(
+            format!("the JAAS file {}", file.display()),
+            format!("Bitnami's image takes the users from {variable} instead"),
+            "Remove one of them, or mount the file as /bitnami/kafka/config/kafka_jaas.conf",
+        ));
     }
 }
 
@@ -252,7 +283,6 @@ fn users<'a>(
     let clients = clients(image, has_own);
     let mut stored = clients.clone();
     for name in listeners {
-        image.reject_stored_users(name);
         let (own, mut accepted) = if image.controller_listeners().any(|one| one == *name) {
             let mechanism =
                 image.get("sasl.mechanism.controller.protocol").unwrap_or("PLAIN").to_owned();

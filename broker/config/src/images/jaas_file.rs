@@ -7,8 +7,9 @@ use std::path::PathBuf;
 
 use client::sasl::Jaas;
 
-use super::{Translation, java_options};
+use super::{Translation, bitnami, java_options};
 use crate::layers::Origin;
+use crate::listeners::ListenerName;
 use crate::problem::Problem;
 
 const PROPERTY: &str = "java.security.auth.login.config";
@@ -32,6 +33,9 @@ pub(super) fn read(image: &mut Translation<'_>) -> bool {
     let Some((path, variable)) = find(image).filter(|_| !listeners.is_empty()) else {
         return false;
     };
+    if !BITNAMI_FILES.iter().any(|file| image.path(file) == path) {
+        bitnami::check_foreign_jaas_file(image, &path);
+    }
     let Some(text) = image.read(&path, variable) else { return true };
     let refuse = |why: String, remedy| {
         Problem::error(format!("the JAAS file {}", path.display()), why, remedy)
@@ -42,7 +46,7 @@ pub(super) fn read(image: &mut Translation<'_>) -> bool {
         return true;
     };
     for name in listeners.keys() {
-        image.reject_stored_users(name);
+        reject_stored_users(image, name);
         let own = sections.get(&format!("{}.KafkaServer", name.as_str().to_ascii_lowercase()));
         for entry in own.or_else(|| sections.get("KafkaServer")).into_iter().flatten() {
             let module = &entry.module;
@@ -68,6 +72,14 @@ pub(super) fn read(image: &mut Translation<'_>) -> bool {
         }
     }
     true
+}
+
+/// Keeps stored users from using PLAIN, as in Kafka, even if the file has no entry for PLAIN.
+fn reject_stored_users(image: &mut Translation<'_>, listener: &ListenerName) {
+    const KEY: &str = "sasl.plain.stored.users.enable";
+    if image.get(KEY).is_none() {
+        image.set_default(&listener.key(KEY), "false", Origin::Image);
+    }
 }
 
 /// Replaces the placeholders in the values of an entry. The error is a system property that has no value.
@@ -102,11 +114,12 @@ fn parse(text: &str) -> Option<BTreeMap<String, Vec<Jaas>>> {
         match (first, &mut open) {
             ('/', _) if token.len() > 1 => pending.push(' '),
             ('{', None) => {
-                open = Some((std::mem::take(&mut pending).trim().to_owned(), Vec::new()))
+                let name = std::mem::take(&mut pending);
+                open = Some((name.trim().trim_matches('"').to_owned(), Vec::new()));
             }
             (';', Some((_, entries))) => {
                 let line = std::mem::take(&mut pending).trim().to_owned() + ";";
-                entries.push(Jaas::parse(&line).ok()?);
+                add(entries, Jaas::parse(&line).ok()?);
             }
             ('}', Some(_)) if pending.trim().is_empty() => sections.extend(open.take()),
             (';', None) if pending.trim().is_empty() => {}
@@ -115,6 +128,18 @@ fn parse(text: &str) -> Option<BTreeMap<String, Vec<Jaas>>> {
         }
     }
     (open.is_none() && pending.trim().is_empty()).then_some(sections)
+}
+
+/// Adds an entry to a section. Kafka takes each option from the first entry of its module that has it.
+fn add(entries: &mut Vec<Jaas>, entry: Jaas) {
+    match entries.iter_mut().find(|earlier| earlier.module == entry.module) {
+        Some(earlier) => {
+            for (name, value) in entry.options {
+                earlier.options.entry(name).or_insert(value);
+            }
+        }
+        None => entries.push(entry),
+    }
 }
 
 /// Returns the length of the comment, quoted text or single character at the start. `None` if it has no end.

@@ -80,6 +80,7 @@ impl<'a> Translation<'a> {
         self.join_continued_lines();
         apache::listeners(self);
         self.restore_listener_keys();
+        refusals::check_ignored_by_bitnami(self);
         apache::keystores(self);
         // A script that names its own file also formats the directories, and so chooses the cluster id.
         if !has_file {
@@ -139,14 +140,6 @@ impl<'a> Translation<'a> {
     /// Sets a key, unless it is set.
     fn set_default(&mut self, key: &str, value: impl Into<String>, origin: Origin) {
         self.settings.entry(key.into()).or_insert_with(|| StaticValue::new(value, origin));
-    }
-
-    /// Limits PLAIN on a listener to the users of its JAAS line, as in Kafka.
-    fn reject_stored_users(&mut self, listener: &ListenerName) {
-        const KEY: &str = "sasl.plain.stored.users.enable";
-        if self.get(KEY).is_none() {
-            self.set_default(&listener.key(KEY), "false", Origin::Image);
-        }
     }
 
     /// Reads the file that a variable names. An unreadable file keeps the broker from starting.

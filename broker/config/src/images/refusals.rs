@@ -1,7 +1,8 @@
 //! Inputs that the broker refuses, because it could not give them the effect that they have in Kafka.
 
 use super::{Translation, java_options, mounted_files};
-use crate::environment::KAFKA_PREFIX;
+use crate::classify::{KeyKind, classify};
+use crate::environment::{BITNAMI_PREFIX, KAFKA_PREFIX};
 use crate::layers::{Origin, StaticValue};
 use crate::problem::Problem;
 
@@ -44,6 +45,33 @@ pub(crate) fn conflict(
         let why = format!("{} and {} give it different values", old.origin, new.origin);
         Problem::error(key, why, "Remove one of them")
     })
+}
+
+/// Refuses a variable such as `KAFKA_SSL_CLIENT_AUTH` beside `KAFKA_CFG_LISTENERS`. Only Bitnami's image understands the latter, and
+/// it ignores the former.
+pub(super) fn check_ignored_by_bitnami(image: &mut Translation<'_>) {
+    // The image accepts this key with either prefix.
+    const ALIAS: &str = "ssl.endpoint.identification.algorithm";
+    let is_secured = image.get("authorizer.class.name").is_some_and(|class| !class.is_empty())
+        || image.listeners().values().any(|protocol| protocol.uses_tls() || protocol.uses_sasl());
+    if !is_secured || image.variable("KAFKA_CFG_LISTENERS").is_none() {
+        return;
+    }
+    let is_for_access = |key: &&String| {
+        *key != ALIAS
+            && ACCESS_KEYS.iter().any(|part| key.contains(part))
+            && matches!(classify(key), KeyKind::Broker(_) | KeyKind::Listener(_))
+    };
+    let ignored = |key: &String| {
+        let variable = image.variable_of(key).filter(|name| !name.starts_with(BITNAMI_PREFIX))?;
+        let own = format!("{BITNAMI_PREFIX}{}", variable.strip_prefix(KAFKA_PREFIX)?);
+        let why = "Bitnami's image ignores it, and would admit other clients";
+        let remedy = format!("Remove it, or rename it to {own}");
+        image.variable(&own).is_none().then(|| Problem::error(variable, why, remedy))
+    };
+    let problems: Vec<Problem> =
+        image.settings.keys().filter(is_for_access).filter_map(ignored).collect();
+    image.problems.extend(problems);
 }
 
 /// Refuses a mounted configuration file that the broker would not read.

@@ -6,7 +6,7 @@ use crate::value::{Ms, Secret};
 
 section! {
     /// On listeners with the protocol `SASL_SSL` or `SASL_PLAINTEXT`, clients must authenticate. Users for `SCRAM-SHA-256` and
-    /// `SCRAM-SHA-512` are created with `sapwood user create`, and can also authenticate with `PLAIN`. Further users for `PLAIN` are set in
+    /// `SCRAM-SHA-512` are created with `sapwood user create`, and can use `PLAIN` with `sasl.plain.stored.users.enable`. Users for `PLAIN` are set in
     /// the configuration, as in Kafka: `listener.name.<name>.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule
     /// required username="broker" password="…" user_broker="…" user_ada="…";`, with the listener's name in lower case. `username` and
     /// `password` are the credentials that this broker presents to other brokers. [Security](../operating/security.md#logins) has an example.
@@ -29,8 +29,8 @@ section! {
     /// mechanism that has a `username` is used instead.
     sasl_mechanism_inter_broker_protocol: String = "sasl.mechanism.inter.broker.protocol", "GSSAPI", Check::Any, PER_BROKER;
     /// If true, `PLAIN` also accepts the users that are stored in the cluster for SCRAM. It never does on a controller listener. The
-    /// default is false for a listener whose users come from a JAAS file or from Bitnami's variables. Sapwood-specific.
-    sasl_plain_stored_users_enable: bool = "sasl.plain.stored.users.enable", "true", Check::Any, READ_ONLY;
+    /// default is true only for a listener without any JAAS configuration for `PLAIN`, with which Kafka would not start. Sapwood-specific.
+    sasl_plain_stored_users_enable: Option<bool> = "sasl.plain.stored.users.enable", null, Check::Any, READ_ONLY;
     /// The mechanism for connections to controllers, if their listener uses SASL. Only `PLAIN` with users from the configuration is
     /// supported, because controllers connect to each other before the cluster has stored any users.
     sasl_mechanism_controller_protocol: String = "sasl.mechanism.controller.protocol", "GSSAPI", Check::Any, READ_ONLY;

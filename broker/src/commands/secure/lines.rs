@@ -89,6 +89,7 @@ impl<'a> ClusterSettings<'a> {
              listener.name.controller.ssl.client.auth=required\n\
              \n\
              sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512\n\
+             sasl.plain.stored.users.enable=true\n\
              sasl.mechanism.inter.broker.protocol=PLAIN\n\
              {JAAS}={MODULE} username=\"{user}\" password=\"{password}\" user_{user}=\"{password}\" user_admin=\"{admin}\";\n\
              \n\

@@ -1,5 +1,6 @@
 //! Users of the cluster, and the SASL mechanisms with which they authenticate.
 
+use sapwood_tests::fixtures::listeners::MODULE;
 use sapwood_tests::fixtures::logins::{add_logins, login, with};
 use sapwood_tests::process::{CmdOutput, Sapwood, sapwood_command};
 use std::os::unix::process::CommandExt;
@@ -29,4 +30,33 @@ fn a_cluster_has_the_users_that_it_was_formatted_with() {
     assert_eq!(deleted.expect("sapwood runs").code, Some(0));
     broker.restart().expect("the broker restarts");
     assert_eq!(with(&ada, &["topic", "list"]).code, Some(4), "a deleted user must be rejected");
+}
+
+#[test]
+fn beside_a_jaas_line_each_mechanism_accepts_only_the_users_that_it_does_in_kafka() {
+    let mut address = String::new();
+    let broker = Sapwood::start_with(|properties| {
+        address = add_logins(properties);
+        let line = format!("{MODULE} user_bob='his';");
+        properties.set("listener.name.sasl_plaintext.plain.sasl.jaas.config", &line);
+    });
+    let mut broker = broker.expect("a broker");
+    let open = broker.address().to_string();
+    let created =
+        CmdOutput::by_sapwood(&["-b", &open, "user", "create", "ada", "--password", "hers"]);
+    assert_eq!(created.expect("sapwood runs").code, Some(0));
+    let code = |mechanism, user, password| {
+        with(&login(&address, mechanism, user, password), &["topic", "list"]).code
+    };
+    assert_eq!(code("SCRAM-SHA-256", "ada", "hers"), Some(0));
+    assert_eq!(code("PLAIN", "ada", "hers"), Some(4));
+    assert_eq!(code("PLAIN", "bob", "his"), Some(0));
+    assert_eq!(code("SCRAM-SHA-256", "bob", "his"), Some(4));
+
+    broker.stop().expect("a clean shutdown");
+    let restarted = broker.restart_with(|properties| {
+        properties.set("sasl.plain.stored.users.enable", "true");
+    });
+    restarted.expect("the broker restarts");
+    assert_eq!(code("PLAIN", "ada", "hers"), Some(0));
 }

@@ -18,6 +18,7 @@ fn auth() -> Arc<ListenerAuth> {
         "listeners=SASL_PLAINTEXT://:9092",
         "security.inter.broker.protocol=SASL_PLAINTEXT",
         "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256",
+        "sasl.plain.stored.users.enable=true",
         "listener.name.sasl_plaintext.plain.sasl.jaas.config=x.PlainLoginModule required username=\"ada\" password=\"hers\" user_ada=\"hers\";",
     ];
     let overrides = overrides.map(str::to_owned).to_vec();
