@@ -12,6 +12,7 @@ use super::classify::{broker_keys, topic_keys};
 use super::describe::inherited_text;
 use super::group::{GROUP_ROWS, GroupSettings};
 use super::layers::{Layers, Overrides};
+use super::listener_limits::ListenerLimits;
 use super::problem::{Problem, Severity};
 use super::removed::REMOVED_TOPIC_KEYS;
 use super::resources::CLIENT_METRICS_ROWS;
@@ -63,7 +64,9 @@ impl AlterError {
 pub fn row(target: Target, key: &str) -> Result<&'static Row, AlterError> {
     let row = match target {
         Target::Topic => TopicConfig::row(key).map(|topic| &topic.row),
-        Target::Broker | Target::EveryBroker => broker_rows().get(key),
+        Target::Broker | Target::EveryBroker => {
+            broker_rows().get(key).or_else(|| ListenerLimits::row(key))
+        }
         Target::Group => GROUP_ROWS.iter().map(|group| &group.row).find(|row| row.key == key),
         Target::ClientMetrics => CLIENT_METRICS_ROWS.iter().find(|row| row.key == key),
     };

@@ -10,6 +10,7 @@ use protocol::ConfigSource;
 
 use super::group::GROUP_ROWS;
 use super::layers::{Layers, Overrides};
+use super::listener_limits::ListenerLimits;
 use super::resources::CLIENT_METRICS_ROWS;
 use super::row::{InheritedRow, Row, Update};
 use super::rows::{SECTIONS, broker_rows};
@@ -23,6 +24,8 @@ use super::value::Kind;
 pub struct Described {
     /// The name of the key.
     pub name: &'static str,
+    /// The name with its prefix, if the value is for one listener.
+    pub prefixed_name: Option<String>,
     /// The effective value; `None` for null and for secrets.
     pub value: Option<String>,
     /// The source of the value.
@@ -91,7 +94,11 @@ const THROTTLES: [&str; 3] = [
 pub fn broker(layers: &Layers) -> Vec<Described> {
     let is_shown = |row: &&Row| !THROTTLES.contains(&row.key) || layers.get(row.key).is_some();
     let rows = SECTIONS.iter().flat_map(|section| section.rows).filter(is_shown);
-    rows.map(|row| broker_key(layers, row)).collect()
+    let limits = layers.dynamic_keys().filter_map(|key| {
+        let (value, source) = layers.get(key)?;
+        listener_limit(key, value, source)
+    });
+    rows.map(|row| broker_key(layers, row)).chain(limits).collect()
 }
 
 /// Returns the cluster-wide defaults. Unlike for other resources, only keys that are set are included, as in Kafka.
@@ -102,7 +109,15 @@ pub fn every_broker(default: &impl Overrides) -> Vec<Described> {
         let own = shown(row, row.key, value, source);
         Some(described(row, own.value.clone(), source, vec![own]))
     };
-    SECTIONS.iter().flat_map(|section| section.rows).filter_map(set).collect()
+    let limit = |key: &str| listener_limit(key, default.value(key)?, ConfigSource::AllBrokers);
+    let rows = SECTIONS.iter().flat_map(|section| section.rows);
+    rows.filter_map(set).chain(default.keys().filter_map(limit)).collect()
+}
+
+/// Describes a key, if it is a limit of one listener.
+fn listener_limit(key: &str, value: &str, source: ConfigSource) -> Option<Described> {
+    let general = described(ListenerLimits::row(key)?, Some(value.into()), source, Vec::new());
+    Some(Described { prefixed_name: Some(key.into()), ..general })
 }
 
 /// Returns the value that `target` inherits for a key if it has no override.
@@ -200,6 +215,7 @@ fn described(
 ) -> Described {
     Described {
         name: row.key,
+        prefixed_name: None,
         value,
         source,
         synonyms,

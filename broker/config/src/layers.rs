@@ -107,6 +107,12 @@ impl Layers {
         &self.statics
     }
 
+    /// Returns the keys that have a dynamic value, each once.
+    pub(crate) fn dynamic_keys(&self) -> impl Iterator<Item = &str> {
+        let own = self.dynamic_broker.keys().filter(|key| !self.dynamic_default.contains_key(*key));
+        self.dynamic_default.keys().chain(own).map(String::as_str)
+    }
+
     /// Returns the effective value of this key, if it is set. Synonyms and defaults do not count.
     pub fn get(&self, key: &str) -> Option<(&str, ConfigSource)> {
         self.all(key).next()

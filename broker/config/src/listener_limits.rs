@@ -2,6 +2,8 @@
 
 use super::listeners::ListenerName;
 use super::reader::Reader;
+use super::row::Row;
+use super::rows::broker_rows;
 
 /// The limits that are set with a listener's prefix.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -15,7 +17,13 @@ pub struct ListenerLimits {
 impl ListenerLimits {
     pub(crate) const KEYS: [&str; 2] = ["max.connections", "max.connection.creation.rate"];
 
-    /// Reads the limits of a listener. Loading has validated the values.
+    /// Returns the row of a key such as `listener.name.external.max.connections`, if the key is one of these limits.
+    pub(crate) fn row(key: &str) -> Option<&'static Row> {
+        let (_, general) = key.strip_prefix("listener.name.")?.split_once('.')?;
+        broker_rows().get(general).filter(|row| Self::KEYS.contains(&row.key))
+    }
+
+    /// Reads the limits of a listener. Their values have been validated.
     pub(crate) fn read(reader: &Reader<'_>, name: &ListenerName) -> Self {
         let name = name.as_str().to_ascii_lowercase();
         let own = |key| reader.written(&format!("listener.name.{name}.{key}"));

@@ -403,3 +403,27 @@ fn a_listener_closes_connections_beyond_its_own_limit() {
     let mut clients: Vec<_> = (0..=MOST).map(|_| RawClient::connect(broker.address())).collect();
     assert!(clients.iter_mut().any(|client| client.try_send(&request).is_none()));
 }
+
+#[test]
+fn the_limit_of_a_listener_changes_at_run_time() {
+    use sapwood_tests::process::wait;
+    use sapwood_tests::raw_client::{RawClient, frame};
+
+    const KEY: &str = "listener.name.plaintext.max.connections";
+    const MOST: usize = 8;
+    let broker = Sapwood::start_with(|_| {}).expect("a broker");
+    let run = |command: &str| {
+        let line = format!("-b {} cluster config {command} --broker 1", broker.address());
+        let output = CmdOutput::by_sapwood(&line.split(' ').collect::<Vec<_>>());
+        let output = output.expect("sapwood runs");
+        assert_eq!(output.code, Some(0), "{output:?}");
+        output.out
+    };
+    run(&format!("set {KEY}={MOST}"));
+    let limit = std::time::Duration::from_secs(60);
+    let is_listed = || run("list -o json").contains(KEY).then_some(());
+    wait::until("the new limit", limit, is_listed).expect("the broker describes it");
+    let request = frame(0, &protocol::messages::ApiVersionsRequest::default());
+    let mut clients: Vec<_> = (0..=MOST).map(|_| RawClient::connect(broker.address())).collect();
+    assert!(clients.iter_mut().any(|client| client.try_send(&request).is_none()));
+}

@@ -25,7 +25,7 @@ section! {
     /// The security protocol for connections between brokers, if `inter.broker.listener.name` is not set.
     security_inter_broker_protocol: SecurityProtocol = "security.inter.broker.protocol", "PLAINTEXT", Check::OneOf(SecurityProtocol::TEXTS), READ_ONLY;
     /// The maximum number of open connections. Further connections are closed immediately.
-    /// With the prefix `listener.name.NAME.` in the file, it is a further limit for that listener.
+    /// With the prefix `listener.name.NAME.`, it is a further limit for that listener.
     max_connections: Count<i32> = "max.connections", "2147483647", at_least(0), CLUSTER_WIDE;
     /// The maximum number of open connections from one IP address.
     max_connections_per_ip: Count<i32> = "max.connections.per.ip", "2147483647", at_least(0), CLUSTER_WIDE;
@@ -33,7 +33,7 @@ section! {
     max_connections_per_ip_overrides: PerAddress = "max.connections.per.ip.overrides", "", Check::Any, READ_ONLY;
     /// The maximum number of new connections per second, across all listeners except the inter-broker listener. Excess connections are
     /// delayed, or refused if the delay would exceed ten seconds. `sapwood quota set --address` limits individual addresses.
-    /// With the prefix `listener.name.NAME.` in the file, it is a further limit for that listener.
+    /// With the prefix `listener.name.NAME.`, it is a further limit for that listener.
     max_connection_creation_rate: i32 = "max.connection.creation.rate", "2147483647", at_least(0), CLUSTER_WIDE;
     /// The time after which idle connections are closed, in milliseconds; negative for no limit.
     connections_max_idle: Ms<i64> = "connections.max.idle.ms", "600000", Check::Any, READ_ONLY;

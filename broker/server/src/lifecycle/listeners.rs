@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use client::boxed;
-use config::{BrokerConfig, Listener, Settings};
+use config::{BrokerConfig, Listener, ListenerLimits, Settings};
 use engine::metadata::Endpoint;
 use platform::{Clock, Tasks, watch};
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -160,21 +160,47 @@ fn serve(
 ) -> Vec<JoinHandle<()>> {
     let serve = |Bound { listener, socket, tls, auth, .. }: Bound| {
         let shared = resources.for_listener(listener.name.as_str(), handlers, shutdown);
-        let mut shared =
-            Shared { tls, auth, connections_max: listener.limits.connections, ..shared };
-        if let Some(rate) = listener.limits.connection_rate {
-            shared.accept_delay = within_rate(Arc::clone(&shared.accept_delay), rate, clock);
-        }
+        let limits = current_limits(Arc::clone(&resources.settings), listener);
+        let rate = limits.clone();
+        let shared = Shared {
+            tls,
+            auth,
+            connections_max: Arc::new(move || limits().connections),
+            accept_delay: within_rate(
+                Arc::clone(&shared.accept_delay),
+                move || rate().connection_rate,
+                clock,
+            ),
+            ..shared
+        };
         tokio::spawn(tasks.guard("a listener", listener::accept(socket, shared)))
     };
     bound.into_iter().map(serve).collect()
 }
 
+/// Returns a function that looks up the limits of a listener, because they can change at run time.
+fn current_limits(
+    settings: Arc<ArcSwap<Settings>>,
+    listener: Listener,
+) -> impl Fn() -> ListenerLimits + Clone + Send + Sync + 'static {
+    let Listener { name, limits: at_start, .. } = listener;
+    move || {
+        let settings = settings.load();
+        let found = settings.broker().cluster.listeners.iter().find(|it| it.name == name);
+        found.map_or(at_start, |it| it.limits)
+    }
+}
+
 /// Adds a listener's own rate, in connections per second, to the limit that it shares with others.
-fn within_rate(shared: AcceptDelay, rate: u32, clock: Clock) -> AcceptDelay {
+fn within_rate(
+    shared: AcceptDelay,
+    rate: impl Fn() -> Option<u32> + Send + Sync + 'static,
+    clock: Clock,
+) -> AcceptDelay {
     let throttle = Throttle::default();
-    let rate = f64::from(rate.max(1));
     Arc::new(move |from| {
+        let Some(rate) = rate() else { return shared(from) };
+        let rate = f64::from(rate.max(1));
         let own = throttle.admit(1, rate, CONNECTION_DELAY_MAX, clock.instant()).ok()?;
         Some(own.max(shared(from)?))
     })
@@ -267,6 +293,7 @@ impl fmt::Debug for StreamListener {
 
 /// The resources that the connections of several listeners share.
 struct SharedResources {
+    settings: Arc<ArcSwap<Settings>>,
     metrics: Arc<Metrics>,
     limits: Limits,
     logins: Arc<Accounts>,
@@ -291,10 +318,10 @@ impl SharedResources {
     fn new(settings: &Arc<ArcSwap<Settings>>, metrics: &Arc<Metrics>) -> Self {
         let config = Arc::clone(settings.load().broker());
         let network = &config.network;
-        let settings = Arc::clone(settings);
+        let current = Arc::clone(settings);
         let descriptors = connections_max();
         let counts = ConnectionCounts::new(move |from| {
-            let settings = settings.load();
+            let settings = current.load();
             let network = &settings.broker().network;
             ConnectionLimits {
                 total: network.max_connections,
@@ -317,7 +344,15 @@ impl SharedResources {
         // faults in a memory map would block all the others.
         let scheduler = FairScheduler::new(Handle::current().metrics().num_workers());
         let accept_delay = at_once();
-        Self { metrics: Arc::clone(metrics), limits, logins, scheduler, counts, accept_delay }
+        Self {
+            settings: Arc::clone(settings),
+            metrics: Arc::clone(metrics),
+            limits,
+            logins,
+            scheduler,
+            counts,
+            accept_delay,
+        }
     }
 
     fn for_listener(
@@ -334,7 +369,7 @@ impl SharedResources {
             scheduler: Arc::clone(&self.scheduler),
             counts: Arc::clone(&self.counts),
             accept_delay: Arc::clone(&self.accept_delay),
-            connections_max: None,
+            connections_max: Arc::new(|| None),
             metrics: self.metrics.listeners.of(name),
             shutdown: shutdown.subscribe(),
             tls: None,

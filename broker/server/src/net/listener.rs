@@ -46,8 +46,8 @@ pub(crate) struct Shared {
     pub(crate) scheduler: Arc<FairScheduler>,
     pub(crate) counts: Arc<ConnectionCounts>,
     pub(crate) accept_delay: AcceptDelay,
-    /// The listener's own `max.connections`.
-    pub(crate) connections_max: Option<usize>,
+    /// Returns the listener's own `max.connections`, which can change at run time.
+    pub(crate) connections_max: Arc<dyn Fn() -> Option<usize> + Send + Sync>,
     pub(crate) metrics: Arc<ListenerMetrics>,
     pub(crate) shutdown: watch::Receiver<bool>,
     /// The certificates, if the listener uses TLS.
@@ -144,7 +144,7 @@ pub(crate) fn spawn_connection<S>(
 ) where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
 {
-    let delay = match shared.connections_max {
+    let delay = match (shared.connections_max)() {
         Some(most) if connections.count() >= most => Err(RefuseReason::Total),
         _ => (shared.accept_delay)(address.ip()).ok_or(RefuseReason::Rate),
     };

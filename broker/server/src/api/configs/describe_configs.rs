@@ -107,8 +107,9 @@ fn config(entry: Described, details: Details) -> DescribeConfigsResourceResult {
     };
     let documentation =
         details.documentation.then(|| StrBytes::from_static_str(entry.documentation));
+    let name = entry.prefixed_name.map(StrBytes::from_string);
     DescribeConfigsResourceResult::default()
-        .with_name(StrBytes::from_static_str(entry.name))
+        .with_name(name.unwrap_or_else(|| StrBytes::from_static_str(entry.name)))
         .with_value(entry.value.map(StrBytes::from_string))
         .with_read_only(entry.is_read_only)
         .with_config_source(entry.source.code())
