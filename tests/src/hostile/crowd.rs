@@ -27,6 +27,8 @@ pub struct Crowd {
     pub(super) version: i16,
     /// The paths of the full lists, such as `.topics.partitions`.
     full: Vec<String>,
+    /// True if its only full list repeats one topic, partition, group or transactional id that exists.
+    repeats: bool,
     body: Node,
 }
 
@@ -35,7 +37,7 @@ pub struct Crowd {
 enum Node {
     Fixed { name: &'static str, len: usize },
     Text { name: &'static str, is_nullable: bool },
-    Bytes,
+    Bytes { name: &'static str },
     Struct { is_nullable: bool, fields: Vec<Self> },
     List { length: Length, element: Box<Self> },
 }
@@ -47,32 +49,59 @@ enum Length {
     Full,
     /// Full, with other names and numbers than the list beside it, so that searching one for an element of the other takes longest.
     Disjoint,
+    /// Full, with its first element in every position.
+    Repeated,
+}
+
+/// The traits of a version that lead to other code in the broker.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Shape {
+    lists: Vec<String>,
+    /// The paths of the ids that replace names.
+    ids: Vec<String>,
+    /// True if Kafka 4.0 has dropped the version. The codec translates such a request.
+    is_translated: bool,
+    /// True for version 0 of an old API, which often has a meaning of its own.
+    is_first: bool,
+}
+
+impl Shape {
+    pub(super) fn of(api: ApiKey, version: i16, fields: &'static [Field]) -> Self {
+        let mut planner = Planner::new(version, &[], false);
+        planner.structure("", fields, false);
+        Self {
+            lists: planner.lists,
+            ids: planner.ids,
+            is_translated: version < versions::oldest_current(api),
+            is_first: version == 0 && !versions::is_flexible(api, version),
+        }
+    }
 }
 
 impl Crowd {
-    /// Returns a crowd for each list of a request, and for each pair of them. A request without lists has one crowd.
+    /// Returns two crowds for each list of a request, with distinct and with repeated items, and one for each pair of lists. A request
+    /// without lists has one crowd.
     pub(super) fn all(api: ApiKey, version: i16, fields: &'static [Field]) -> Vec<Self> {
-        let plan = |full: Vec<String>| {
-            let mut planner = Planner { version, full: &full, lists: Vec::new() };
-            let body = planner.structure("", fields, false);
-            let lists = planner.lists;
-            (Self { api, version, full, body }, lists)
+        let plan = |full: Vec<String>, repeats: bool| {
+            let body = Planner::new(version, &full, repeats).structure("", fields, false);
+            Self { api, version, full, repeats, body }
         };
-        let (plain, lists) = plan(Vec::new());
+        let lists = Shape::of(api, version, fields).lists;
         let mut crowds = Vec::new();
         for (at, list) in lists.iter().enumerate() {
-            crowds.push(plan(vec![list.clone()]).0);
+            crowds.extend([false, true].map(|repeats| plan(vec![list.clone()], repeats)));
             let pairs = lists[at + 1..].iter().map(|other| vec![list.clone(), other.clone()]);
-            crowds.extend(pairs.map(|pair| plan(pair).0));
+            crowds.extend(pairs.map(|pair| plan(pair, false)));
         }
-        if crowds.is_empty() { vec![plain] } else { crowds }
+        if crowds.is_empty() { vec![plan(Vec::new(), false)] } else { crowds }
     }
 
     /// Encodes the body, with as many elements as `limit` allows for all lists together. `serial` names its group or transaction.
     pub(super) fn body(&self, limit: usize, serial: usize, topics: &[Uuid]) -> Vec<u8> {
         let is_flexible = self.is_extension() || versions::is_flexible(self.api, self.version);
         let mut writer = Writer { out: Vec::new(), is_flexible, count: self.count(limit) };
-        writer.write(&self.body, Place { api: self.api, serial, topics, index: 0 });
+        let place = Place { api: self.api, version: self.version, serial, topics, index: 0 };
+        writer.write(&self.body, place);
         if !self.is_extension() {
             return writer.out;
         }
@@ -112,7 +141,8 @@ impl Crowd {
 
 impl fmt::Display for Crowd {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:?} {}", self.api, self.full.join(" and "))
+        let manner = if self.repeats { " repeated" } else { "" };
+        write!(f, "{:?} {} {}{manner}", self.api, self.version, self.full.join(" and "))
     }
 }
 
@@ -120,7 +150,7 @@ impl Node {
     /// Returns the number of elements in all its lists, if a full one has `count`.
     fn elements(&self, count: usize) -> usize {
         match self {
-            Self::Fixed { .. } | Self::Text { .. } | Self::Bytes => 0,
+            Self::Fixed { .. } | Self::Text { .. } | Self::Bytes { .. } => 0,
             Self::Struct { fields, .. } => fields.iter().map(|field| field.elements(count)).sum(),
             Self::List { length, element } => {
                 length.indexes(count).len() * (1 + element.elements(count))
@@ -134,20 +164,26 @@ impl Length {
         match self {
             Self::Empty => 0..0,
             Self::One => 0..1,
-            Self::Full => 0..count,
+            Self::Full | Self::Repeated => 0..count,
             Self::Disjoint => count..2 * count,
         }
     }
 }
 
-/// Turns a schema into nodes, and notes the path of each list.
+/// Turns a schema into nodes, and notes the path of each list and id.
 struct Planner<'a> {
     version: i16,
     full: &'a [String],
+    repeats: bool,
     lists: Vec<String>,
+    ids: Vec<String>,
 }
 
-impl Planner<'_> {
+impl<'a> Planner<'a> {
+    fn new(version: i16, full: &'a [String], repeats: bool) -> Self {
+        Self { version, full, repeats, lists: Vec::new(), ids: Vec::new() }
+    }
+
     fn structure(&mut self, path: &str, fields: &'static [Field], is_nullable: bool) -> Node {
         let version = self.version;
         let existing = fields.iter().filter(|field| field.exists_in(version));
@@ -157,14 +193,20 @@ impl Planner<'_> {
 
     /// Returns `None` for a tagged field, which is omitted.
     fn field(&mut self, parent: &str, field: &Field) -> Option<Node> {
-        let name = field.name;
+        // AddPartitionsToTxn has this prefix on the fields that clients send.
+        let name = field.name.trim_start_matches("v3_and_below_");
         let path = format!("{parent}.{name}");
         let is_nullable = field.is_nullable_in(self.version);
         let lists_before = self.lists.len();
         let node = match field.kind {
-            Kind::Fixed(len) => Node::Fixed { name, len },
+            Kind::Fixed(len) => {
+                if len == size_of::<Uuid>() && field.tag_in(self.version).is_none() {
+                    self.ids.push(path.clone());
+                }
+                Node::Fixed { name, len }
+            }
             Kind::String => Node::Text { name, is_nullable },
-            Kind::Bytes => Node::Bytes,
+            Kind::Bytes => Node::Bytes { name },
             Kind::Inline(fields) => self.structure(&path, fields, is_nullable),
             Kind::Array(element) => self.list(&path, name, element),
         };
@@ -180,6 +222,7 @@ impl Planner<'_> {
         let is_inside = |inner: &str, outer: &str| inner.starts_with(&format!("{outer}."));
         let length = match self.full.iter().position(|full| full == path) {
             Some(1) if !is_inside(path, &self.full[0]) => Length::Disjoint,
+            Some(_) if self.repeats => Length::Repeated,
             Some(_) => Length::Full,
             None if self.full.iter().any(|full| is_inside(full, path)) => Length::One,
             None if NEVER_EMPTY.contains(&name) => Length::One,
@@ -214,7 +257,11 @@ impl Writer {
                 self.length(text.as_ref().map(String::len), size_of::<i16>());
                 self.out.extend_from_slice(text.unwrap_or_default().as_bytes());
             }
-            Node::Bytes => self.length(Some(0), size_of::<i32>()),
+            Node::Bytes { name } => {
+                let bytes = values::bytes(name, place);
+                self.length(Some(bytes.len()), size_of::<i32>());
+                self.out.extend_from_slice(bytes);
+            }
             Node::Struct { is_nullable, fields } => {
                 self.out.extend(is_nullable.then_some(1_u8));
                 for field in fields {
@@ -226,6 +273,7 @@ impl Writer {
                 let indexes = length.indexes(self.count);
                 self.length(Some(indexes.len()), size_of::<i32>());
                 for index in indexes {
+                    let index = if matches!(length, Length::Repeated) { 0 } else { index };
                     self.write(element, Place { index, ..place });
                 }
             }

@@ -5,6 +5,7 @@
 
 mod crowd;
 mod extensions;
+mod parameters;
 mod pusher;
 mod routes;
 mod setup;
@@ -12,8 +13,9 @@ mod values;
 
 use std::collections::VecDeque;
 use std::fmt;
-use std::io::{Read, Write};
+use std::io::Write;
 use std::net::TcpStream;
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use protocol::fields::text;
@@ -23,6 +25,7 @@ use protocol::{ApiKey, guard};
 use uuid::Uuid;
 
 pub use self::crowd::Crowd;
+use self::crowd::Shape;
 pub use self::pusher::Pusher;
 pub use self::routes::{Route, authorization};
 pub use self::setup::Ports;
@@ -35,6 +38,8 @@ pub const USER: &str = "eve";
 pub const PASSWORD: &str = "secret";
 /// The limits that APIs have on their items. A request above its limit is refused early, so the tenant tries each.
 pub const LIMITS: [usize; 4] = [100, 1000, 20_000, 120_000];
+/// The topic that no attack writes to, so that a fetch of it waits.
+const EMPTY_TOPIC: &str = "t-empty";
 
 /// A request that the tenant can send in any size.
 #[derive(Clone, Debug)]
@@ -50,6 +55,8 @@ pub enum Attack {
 pub struct Tenant {
     ports: Ports,
     topics: Vec<Uuid>,
+    /// The token that the console requires in its forms.
+    token: String,
     /// The number of requests that it has encoded.
     serial: usize,
     /// The connection on which it reads responses.
@@ -59,19 +66,21 @@ pub struct Tenant {
 impl Tenant {
     /// Creates the topics and ACLs of the tenant. Its [`USER`] must exist.
     pub fn move_in(ports: Ports) -> Self {
-        Self { ports, topics: ports.furnish(), serial: 0, client: None }
+        let topics = ports.furnish();
+        Self { ports, topics, token: routes::token(ports.http), serial: 0, client: None }
     }
 
-    /// Returns the attacks, grouped by API or route. Each API has its newest version.
+    /// Returns the attacks, grouped by route, or by API and version. An API has a version for each of its shapes, the newest first.
     pub fn attacks(&self) -> Vec<Vec<Attack>> {
         let versions = RawClient::connect(self.ports.open).call(0, &ApiVersionsRequest::default());
-        let apis = versions.api_keys.iter().map(|api| {
+        let apis = versions.api_keys.iter().flat_map(|api| {
             let key = ApiKey::try_from(api.api_key).expect("a known API");
-            crowds(key, api.max_version)
+            shapes(key, api.min_version..=api.max_version)
         });
         let crowds = apis.chain(extensions::crowds());
         let crowds = crowds.map(|crowds| crowds.into_iter().map(Attack::Crowd).collect::<Vec<_>>());
-        crowds.chain(Route::all().into_iter().map(|route| vec![Attack::Route(route)])).collect()
+        // The routes come first, so that the results of their forms expire during the other attacks.
+        Route::all().into_iter().map(|route| vec![Attack::Route(route)]).chain(crowds).collect()
     }
 
     /// Encodes a request with up to `limit` items. It names a new group, member and transactional id.
@@ -79,20 +88,18 @@ impl Tenant {
         self.serial += 1;
         match attack {
             Attack::Crowd(crowd) => crowd.frame(limit, self.serial, &self.topics),
-            Attack::Route(route) => route.request(limit),
+            Attack::Route(route) => route.request(limit, &self.token),
         }
     }
 
-    /// Sends an encoded request, and waits for the response or the end of the connection.
-    pub fn call(&mut self, attack: &Attack, request: &[u8]) {
-        if let Attack::Crowd(_) = attack {
-            let mut client = self.client.take().unwrap_or_else(|| self.log_in());
-            self.client = client.try_send(request).map(|_| client);
-            return;
+    /// Sends an encoded request, and waits for the response or the end of the connection. Returns the status of an HTTP response.
+    pub fn call(&mut self, attack: &Attack, request: &[u8]) -> Option<u16> {
+        if let Attack::Route(_) = attack {
+            return routes::visit(self.ports.http, request);
         }
-        // Some pages never end, so this waits only for the first byte.
-        let mut stream = RawClient::connect(self.ports.http).into_stream();
-        let _may_be_closed = stream.write_all(request).and_then(|()| stream.read_exact(&mut [0]));
+        let mut client = self.client.take().unwrap_or_else(|| self.log_in());
+        self.client = client.try_send(request).map(|_| client);
+        None
     }
 
     /// Opens a connection that never reads. If `wait` is not zero, it begins with a fetch that holds back all responses for that long.
@@ -162,11 +169,15 @@ pub fn fetch(topic: &str, offset: i64) -> FetchRequest {
 
 /// Encodes a fetch of an empty partition.
 fn waiting_fetch(wait: Duration) -> Vec<u8> {
-    frame(12, &fetch("t1", 0).with_min_bytes(1).with_max_wait_ms(wait.as_millis() as i32))
+    frame(12, &fetch(EMPTY_TOPIC, 0).with_min_bytes(1).with_max_wait_ms(wait.as_millis() as i32))
 }
 
-fn crowds(key: ApiKey, version: i16) -> Vec<Crowd> {
-    Crowd::all(key, version, guard::request_schema(key).expect("each API has a schema").fields)
+/// Returns the crowds for each shape that an API has in these versions. The newest version with a shape stands for the others.
+fn shapes(key: ApiKey, versions: RangeInclusive<i16>) -> Vec<Vec<Crowd>> {
+    let fields = guard::request_schema(key).expect("each API has a schema").fields;
+    let mut versions: Vec<_> = versions.rev().collect();
+    versions.dedup_by_key(|version| Shape::of(key, *version, fields));
+    versions.into_iter().map(|version| Crowd::all(key, version, fields)).collect()
 }
 
 #[cfg(test)]
@@ -179,7 +190,8 @@ mod tests {
     #[test]
     fn every_crowd_is_a_valid_request_within_its_limit() {
         let mut problems = Vec::new();
-        for crowd in SUPPORTED.iter().flat_map(|(key, versions)| crowds(*key, *versions.end())) {
+        let all = SUPPORTED.iter().flat_map(|(key, versions)| shapes(*key, versions.clone()));
+        for crowd in all.flatten() {
             match guard::check(crowd.api, crowd.version, &crowd.body(100, 1, &[])) {
                 Ok(0..=100) => {}
                 // The broker refuses this attack before it decodes it.
@@ -191,8 +203,26 @@ mod tests {
     }
 
     #[test]
+    fn each_shape_of_an_api_is_attacked_in_its_newest_version() {
+        let versions = |key, versions| -> Vec<i16> {
+            shapes(key, versions).iter().map(|crowds| crowds[0].version).collect()
+        };
+        assert_eq!(versions(ApiKey::Produce, 0..=13), [13, 12, 2, 0]);
+        assert_eq!(versions(ApiKey::Fetch, 0..=18), [18, 12, 6, 3, 0]);
+        assert_eq!(versions(ApiKey::OffsetFetch, 0..=10), [10, 9, 7, 0]);
+        assert_eq!(versions(ApiKey::AddPartitionsToTxn, 0..=5), [5, 3, 0]);
+    }
+
+    #[test]
+    fn a_list_has_distinct_items_or_repeats_one_that_exists() {
+        let bodies = shapes(ApiKey::DescribeGroups, 0..=0).concat();
+        let bodies: Vec<_> = bodies.iter().map(|crowd| crowd.body(2, 1, &[])).collect();
+        assert_eq!(bodies, [b"\0\0\0\x02\0\x02t0\0\x02t1", b"\0\0\0\x02\0\x02t0\0\x02t0"]);
+    }
+
+    #[test]
     fn a_pair_of_lists_shares_the_limit() {
-        let crowds = crowds(ApiKey::StreamsGroupHeartbeat, 0);
+        let crowds = shapes(ApiKey::StreamsGroupHeartbeat, 0..=0).concat();
         let is_pair = |crowd: &&Crowd| {
             let name = crowd.to_string();
             name.contains("subtopologies.source_topics and") && name.ends_with("changelog_topics")

@@ -8,12 +8,16 @@ use protocol::fields::text;
 use protocol::ids::{Offset, TimestampMs};
 use protocol::messages::create_acls_request::AclCreation;
 use protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
+use protocol::messages::offset_commit_request::{
+    OffsetCommitRequestPartition, OffsetCommitRequestTopic,
+};
 use protocol::messages::{
-    CreateAclsRequest, CreateTopicsRequest, FindCoordinatorRequest, TopicName,
+    CreateAclsRequest, CreateTopicsRequest, FindCoordinatorRequest, GroupId, InitProducerIdRequest,
+    OffsetCommitRequest, TopicName, TransactionalId,
 };
 use uuid::Uuid;
 
-use super::USER;
+use super::{EMPTY_TOPIC, USER};
 use crate::fixtures::acls;
 use crate::process::{Properties, free_port, wait};
 use crate::raw_client::{RawClient, one_record};
@@ -74,15 +78,18 @@ impl Ports {
         created.topics[0].topic_id
     }
 
-    /// Gives the hostile tenant its permissions, and the topics `t0` to `t9`. Returns their ids.
+    /// Gives the hostile tenant its permissions, the topics `t0` to `t9`, and the group and transactional id `t0`. Returns the topics' ids.
     pub(super) fn furnish(&self) -> Vec<Uuid> {
         for resource in [TOPIC, GROUP, TRANSACTIONAL_ID] {
             self.allow(USER, ALL, resource, PREFIXED, "t");
         }
         self.allow(USER, DESCRIBE, CLUSTER, LITERAL, "kafka-cluster");
         let topics = (0..10).map(|number| self.add_topic(&format!("t{number}"), USER)).collect();
+        self.add_topic(EMPTY_TOPIC, USER);
         self.fill_first_topic();
         self.await_coordinators();
+        self.add_group();
+        self.add_transactional_id();
         topics
     }
 
@@ -129,5 +136,34 @@ impl Ports {
             let found = || (client.call(1, &find).error_code == 0).then_some(());
             wait::until("a coordinator", LIMIT, found).expect("the coordinator exists");
         }
+    }
+
+    /// Commits offsets with long metadata, so that each mention of the group has a large response.
+    fn add_group(&self) {
+        let partition = |index| {
+            OffsetCommitRequestPartition::default()
+                .with_partition_index(index)
+                .with_committed_metadata(Some(text(&"m".repeat(4000))))
+        };
+        let topic = OffsetCommitRequestTopic::default()
+            .with_name(TopicName(text("t0")))
+            .with_partitions((0..10).map(partition).collect());
+        let commit = OffsetCommitRequest::default().with_group_id(GroupId(text("t0")));
+        let commit = commit.with_topics(vec![topic]);
+        let mut client = RawClient::connect(self.open);
+        let committed = || {
+            let response = client.call(5, &commit);
+            response.topics[0].partitions.iter().all(|it| it.error_code == 0).then_some(())
+        };
+        wait::until("a commit", LIMIT, committed).expect("the group commits");
+    }
+
+    fn add_transactional_id(&self) {
+        let init = InitProducerIdRequest::default()
+            .with_transactional_id(Some(TransactionalId(text("t0"))))
+            .with_transaction_timeout_ms(60_000);
+        let mut client = RawClient::connect(self.open);
+        let known = || (client.call(2, &init).error_code == 0).then_some(());
+        wait::until("a producer id", LIMIT, known).expect("the producer is initialized");
     }
 }

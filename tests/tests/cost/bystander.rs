@@ -1,4 +1,6 @@
 //! A bystander: another client, which requests metadata continuously.
+//!
+//! Its delay is the part of a wait during which the broker had a processor. The rest of the wait depends on the machine's other work.
 
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -7,7 +9,7 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use protocol::messages::MetadataRequest;
-use sapwood_tests::process::wait;
+use sapwood_tests::process::{cpu_seconds, wait};
 use sapwood_tests::raw_client::{RawClient, frame};
 
 /// The pause between two requests. It is a tenth of the longest acceptable delay, yet long enough to keep their own cost negligible.
@@ -27,24 +29,45 @@ struct Seen {
 #[derive(Default)]
 struct Waits {
     longest: Duration,
-    /// The time at which the pending request was sent.
-    since: Option<Instant>,
+    pending: Option<Wait>,
+}
+
+/// The beginning of a wait for a response.
+#[derive(Clone, Copy)]
+struct Wait {
+    began: Instant,
+    /// The broker's process id.
+    broker: u32,
+    /// The broker's processor time, in seconds.
+    worked: f64,
+}
+
+impl Wait {
+    fn begin(broker: u32) -> Self {
+        Self { began: wait::now(), broker, worked: cpu_seconds(broker) }
+    }
+
+    /// Returns the broker's processor time since the beginning. The clock only caps it, since several threads may work at once.
+    fn delay(self) -> Duration {
+        let worked = (cpu_seconds(self.broker) - self.worked).max(0.0);
+        Duration::from_secs_f64(worked).min(self.began.elapsed())
+    }
 }
 
 impl Bystander {
-    pub(crate) fn start(address: SocketAddr) -> Self {
+    pub(crate) fn start(address: SocketAddr, broker: u32) -> Self {
         let seen = Arc::new(Seen::default());
         let mut client = RawClient::connect(address);
         let question = frame(12, &MetadataRequest::default().with_topics(None));
         let mine = Arc::clone(&seen);
         let probe = move || {
             while !mine.ended.load(Ordering::Relaxed) {
-                let began = wait::now();
-                mine.waits().since = Some(began);
+                let pending = Wait::begin(broker);
+                mine.waits().pending = Some(pending);
                 client.send(&question);
                 let mut waits = mine.waits();
-                waits.longest = waits.longest.max(began.elapsed());
-                waits.since = None;
+                waits.longest = waits.longest.max(pending.delay());
+                waits.pending = None;
                 drop(waits);
                 wait::pause(PAUSE);
             }
@@ -54,12 +77,12 @@ impl Bystander {
         Self { seen, thread }
     }
 
-    /// The longest wait for a response while `act` runs.
+    /// The longest delay of a response while `act` runs.
     pub(crate) fn wait_during(&self, act: impl FnOnce()) -> Duration {
         self.seen.waits().longest = Duration::ZERO;
         act();
         let waits = self.seen.waits();
-        waits.longest.max(waits.since.map_or(Duration::ZERO, |since| since.elapsed()))
+        waits.longest.max(waits.pending.map_or(Duration::ZERO, Wait::delay))
     }
 }
 

@@ -1,6 +1,6 @@
 //! Limits on the cost of a single request. On a broker with 100 topics, a worst-case request of one megabyte, in any version of any API,
-//! must delay other clients by less than 100 ms. The memory that it uses and the size of its response may each be up to forty times the
-//! size of the request.
+//! must delay other clients by less than 100 ms of the broker's processor time. The memory that it uses and the size of its response may
+//! each be up to forty times the size of the request.
 //!
 //! [`recipes`] has one recipe for each API: a function that builds the request. The test fails if the broker announces an API without a
 //! recipe, so new APIs cannot be forgotten. [`unauthorized`] uses the same recipes to check what a user without permissions can learn.

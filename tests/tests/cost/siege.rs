@@ -81,7 +81,7 @@ impl Siege {
         let mut client = RawClient::connect(broker.address());
         let advertised = Advertised::by(&mut client);
         let ids = populate(&mut client, 100, 10);
-        let bystander = Bystander::start(broker.address());
+        let bystander = Bystander::start(broker.address(), broker.pid());
         if attacker == Attacker::Unauthorized {
             client = RawClient::log_in(guarded, USER, PASSWORD);
         }

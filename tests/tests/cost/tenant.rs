@@ -22,10 +22,10 @@ const BUDGET: isize = 64 << 20;
 /// The memory that the broker may use beyond the budget: one request may overdraw its account, and the allocator also counts buffers of
 /// connections and the offsets that groups have committed.
 const ALLOWANCE: isize = 64 << 20;
-/// The items of the request whose steps are compared with those of one twice as large.
-const HALF: usize = 10_000;
 /// The steps that the broker's periodic work may add to a measurement.
-const STEPS_NOISE: usize = 50_000;
+const STEPS_NOISE: usize = 20_000;
+/// The steps that a calm broker may take in 300 ms.
+const STEPS_CALM: usize = 5000;
 /// The limit for a request's processor time, in seconds. Comparing two full lists pairwise takes many times as long.
 const PROCESSOR_MAX: f64 = 2.0;
 /// The time for which a connection pushes requests, and for which its fetch waits.
@@ -33,27 +33,47 @@ const PUSH: Duration = Duration::from_millis(1500);
 /// The time limit for the accounts to empty. Abandoned members and sessions expire after at most two minutes.
 const RELEASE_LIMIT: Duration = Duration::from_secs(180);
 /// The requests whose unread responses the system tier tries. The soak tier tries all.
-const SAMPLES: [&str; 5] =
-    ["Metadata ", "Fetch ", "ShareFetch ", "DescribeBacklogs ", "GET /topics/{topic}/download"];
+const SAMPLES: [&str; 7] = [
+    "Metadata ",
+    "Fetch ",
+    "ShareFetch ",
+    "DescribeBacklogs ",
+    "GET /topics/{topic}/download",
+    "GET /topics/{topic}/search",
+    "GET /topics/{topic}/tail",
+];
+
+/// Sends every attack, but with short lists. The longer ones just exceed the thousand items that a network thread handles itself.
+#[test]
+fn every_attack_takes_linear_steps_and_releases_its_memory() {
+    let mut samples = SAMPLES.to_vec();
+    sweep(|sweep, attacks| {
+        for attack in attacks {
+            sweep.double(attack, 600);
+        }
+        let name = attacks[0].to_string();
+        if let Some(at) = samples.iter().position(|sample| name.starts_with(sample)) {
+            samples.remove(at);
+            sweep.never_read(&attacks[0], 120_000);
+        }
+    });
+    assert!(samples.is_empty(), "no attack is called {samples:?}");
+}
 
 #[test]
+#[ignore = "slow: sends every list and every pair of lists with 20,000 items"]
 fn no_list_or_pair_of_lists_exceeds_the_budget_or_takes_quadratic_work() {
     sweep(|sweep, attacks| {
         for attack in attacks {
-            sweep.double(attack);
+            sweep.double(attack, 10_000);
         }
     });
 }
 
 #[test]
-fn unread_responses_and_abandoned_state_stay_within_the_budget() {
-    sweep(|sweep, attacks| {
-        let attack = &attacks[0];
-        sweep.abandon(attack);
-        if SAMPLES.iter().any(|sample| attack.to_string().starts_with(sample)) {
-            sweep.never_read(attack, 120_000);
-        }
-    });
+#[ignore = "slow: sends every request thirty times"]
+fn abandoned_state_stays_within_the_budget() {
+    sweep(|sweep, attacks| sweep.abandon(&attacks[0]));
 }
 
 #[test]
@@ -70,7 +90,7 @@ fn no_request_at_its_limit_exceeds_the_budget() {
 }
 
 /// Passes the attacks of each API and route to `act`, and then fails with a table of all offences.
-fn sweep(act: impl Fn(&mut Sweep, &[Attack])) {
+fn sweep(mut act: impl FnMut(&mut Sweep, &[Attack])) {
     let _alone = PROCESS.write();
     heap::ignore_this_thread();
     // This also raises the limit on open files.
@@ -108,13 +128,14 @@ struct Sweep {
 
 impl Sweep {
     /// Checks that twice the items take about twice the steps. It tries again before it complains, since the first request may load state.
-    fn double(&mut self, attack: &Attack) {
+    fn double(&mut self, attack: &Attack, half: usize) {
         let mut steps = [0; 2];
         for _ in 0..3 {
-            steps = [HALF, 2 * HALF].map(|limit| self.call(attack, limit));
+            steps = [half, 2 * half].map(|limit| self.call(attack, limit));
             if steps[1] <= 3 * steps[0] + STEPS_NOISE {
                 return;
             }
+            await_calm();
         }
         self.note(attack, "twice the items", &format!("{} steps after {}", steps[1], steps[0]));
     }
@@ -125,7 +146,15 @@ impl Sweep {
         let manner = format!("{limit} items");
         let steps = heap::allocations();
         let worked = cpu_seconds(process::id());
-        self.watch(attack, &manner, |tenant| tenant.call(attack, &request));
+        let mut status = None;
+        self.watch(attack, &manner, |tenant| status = tenant.call(attack, &request));
+        if let Some(status @ (400 | 404 | 405 | 413 | 414)) = status {
+            self.note(
+                attack,
+                &manner,
+                &format!("status {status}: correct the attack's parameters"),
+            );
+        }
         let seconds = cpu_seconds(process::id()) - worked;
         if seconds > PROCESSOR_MAX {
             self.note(attack, &manner, &format!("{seconds:.1} s of processor time"));
@@ -187,7 +216,7 @@ fn await_calm() {
     let _busy_is_no_offence = wait::until("a calm broker", Duration::from_secs(30), || {
         let before = heap::allocations();
         wait::pause(Duration::from_millis(300));
-        (heap::allocations() - before < STEPS_NOISE / 10).then_some(())
+        (heap::allocations() - before < STEPS_CALM).then_some(())
     });
 }
 
