@@ -8,8 +8,8 @@ use super::routes::{Route, pattern};
 
 /// The most items in a parameter of a query. More would exceed the longest URI that the port accepts.
 const QUERY_MAX: usize = 2000;
-/// The most items in a field of a form. More would exceed the largest body that the console accepts.
-const FORM_MAX: usize = 50_000;
+/// The most items in a field of a form. More would exceed the items that one change may have.
+const FORM_MAX: usize = 19_000;
 /// The most conditions that a search accepts.
 const CONDITIONS_MAX: usize = 20;
 
@@ -60,7 +60,7 @@ pub(super) fn value(route: &Route, name: &str, limit: usize) -> Option<String> {
         "to" if route.path.ends_with("/reset") => "start".to_owned(),
         "shown" | "to" => return None,
         "columns" => list(count, ",", |at| format!("c{at}")),
-        "offsets" if route.is_post => list(count, ",", |at| format!("t0:{at}:0")),
+        "offsets" if route.is_post => list(count, ",", |at| format!("t0:{}:0", at % 10)),
         "headers" | "settings" => list(count, "%0A", |at| format!("k{at}=v")),
         "limit" => count.to_string(),
         "partition" | "partitions" | "replicas" | "leader" | "count" | "page" => "1".to_owned(),

@@ -148,7 +148,7 @@ impl Sweep {
         let worked = cpu_seconds(process::id());
         let mut status = None;
         self.watch(attack, &manner, |tenant| status = tenant.call(attack, &request));
-        if let Some(status @ (400 | 404 | 405 | 413 | 414)) = status {
+        if let Some(status @ (400 | 403 | 405 | 413 | 414)) = status {
             self.note(
                 attack,
                 &manner,
