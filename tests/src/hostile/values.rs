@@ -37,6 +37,8 @@ pub(super) fn number(name: &str, len: usize, place: Place<'_>) -> i128 {
     }
     match name {
         "index" | "partition" | "partition_index" => place.index as i128,
+        // Version 0 cannot merely validate, and only a quota limits topics. A single broker refuses two replicas.
+        "replication_factor" if place.version == 0 => 2,
         "acks" | "validate_only" | "num_partitions" | "replication_factor" | "action" => 1,
         // This is the code of a topic.
         "resource_type" => 2,

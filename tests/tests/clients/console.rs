@@ -59,6 +59,7 @@ async fn broker() -> Shown {
 }
 
 #[tokio::test]
+#[ignore = "slow: opens every page four times"]
 async fn every_page_works_in_light_and_dark_mode_on_desktop_and_phone() {
     let shown = broker().await;
     add_log_events(&TestClient::to(shown.broker.address())).await;

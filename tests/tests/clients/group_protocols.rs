@@ -65,6 +65,7 @@ impl Readers {
 }
 
 #[test]
+#[ignore = "slow: replaces six members, one after the other"]
 fn an_eager_group_can_switch_to_the_consumer_protocol_and_back() {
     changes("range");
 }

@@ -47,6 +47,7 @@ fn produce(broker: &Broker, text: &str, arguments: &[&str]) {
 }
 
 #[test]
+#[ignore = "slow: starts a JVM for each command"]
 fn log_levels_are_listed_and_changed() {
     let broker = Broker::start().expect("a broker");
     let of_loggers = |arguments: &[&str]| {
@@ -66,6 +67,7 @@ fn log_levels_are_listed_and_changed() {
 }
 
 #[test]
+#[ignore = "slow: starts a JVM for each command"]
 fn topics_are_created_described_altered_configured_and_deleted() {
     let broker = Broker::start().expect("a broker");
     topics(
@@ -118,6 +120,7 @@ fn topics_are_created_described_altered_configured_and_deleted() {
 }
 
 #[test]
+#[ignore = "slow: starts a JVM for each command"]
 fn the_console_tools_write_and_read_keys_and_groups_are_described_and_reset() {
     let broker = Broker::start().expect("a broker");
     topics(&broker, &["--create", "--topic", "console", "--partitions", "3"]);
@@ -240,6 +243,7 @@ fn kafkas_formatters_read_a_groups_commits_and_members_from_the_offsets_topic() 
 }
 
 #[test]
+#[ignore = "slow: starts a JVM for each command"]
 fn kafkas_load_tools_run_and_dump_log_segments_reads_our_files() {
     let mut broker = Broker::start().expect("a broker");
     topics(&broker, &["--create", "--topic", "load", "--partitions", "1"]);
@@ -319,6 +323,7 @@ fn the_client_compatibility_test_of_kafka_passes() {
 }
 
 #[test]
+#[ignore = "slow: starts a JVM for each command"]
 fn kafkas_tools_show_api_versions_the_quorum_and_offsets() {
     let broker = Broker::start().expect("a broker");
     let versions = tool("org.apache.kafka.tools.BrokerApiVersionsCommand", &broker, &[]);

@@ -27,6 +27,7 @@ fn logstash_9_on_the_java_client_4_2_logs_in() {
 }
 
 #[test]
+#[ignore = "slow: starts a JVM for each login"]
 fn logstash_8_on_the_java_client_3_9_logs_in() {
     java("3.9.1");
 }

@@ -55,6 +55,7 @@ fn survives_cut(ways: impl FnOnce(&Trial) -> BTreeSet<Way>) {
 }
 
 #[test]
+#[ignore = "slow: waits for a session timeout on three machines"]
 fn a_leader_that_can_only_receive_is_replaced() {
     let is_sent = |trial: &Trial| trial.others(LEADER).iter().map(|to| (LEADER, *to)).collect();
     survives_cut(is_sent);

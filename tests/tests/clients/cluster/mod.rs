@@ -60,6 +60,7 @@ fn survives(kills: u32, stops: u32) {
 }
 
 #[test]
+#[ignore = "slow: restarts a whole cluster under load"]
 fn three_brokers_killed_at_once_lose_nothing() {
     let mut cluster = Cluster::start(3).expect("three brokers");
     let endurance = Endurance::on(cluster.bootstrap(), "all").expect("the client");

@@ -55,8 +55,8 @@ impl Bench {
         Ok(bench)
     }
 
-    /// Runs all files, or the one named in `SAPWOOD_TEST_ONLY`, and returns the differences.
-    pub(super) fn compare_all(&self) -> Result<Vec<String>> {
+    /// Runs all chosen files, or the one named in `SAPWOOD_TEST_ONLY`, and returns the differences.
+    pub(super) fn compare_all(&self, is_chosen: impl Fn(&str) -> bool) -> Result<Vec<String>> {
         let only = std::env::var("SAPWOOD_TEST_ONLY").ok();
         let dir = workspace().join("tests/scripts/kafka-tools");
         let mut files: Vec<PathBuf> =
@@ -65,7 +65,7 @@ impl Bench {
         let mut faults = Vec::new();
         for file in files {
             let name = file.file_stem().unwrap_or_default().to_string_lossy().into_owned();
-            if only.as_ref().is_none_or(|only| *only == name) {
+            if only.as_ref().map_or_else(|| is_chosen(&name), |only| *only == name) {
                 faults.extend(self.compare(&file).with_context(|| name)?);
             }
         }

@@ -28,9 +28,30 @@ mod transactions;
 
 use bench::Bench;
 
+/// The files of the soak tier. The other tiers have shorter tests of their scripts.
+const SOAK_FILES: [&str; 7] = [
+    "delegation-tokens",
+    "dump-log",
+    "features",
+    "leader-election",
+    "reassign-partitions",
+    "storage",
+    "transactions",
+];
+
 #[test]
 fn our_applets_print_what_kafkas_own_tools_print() {
+    compare(|file| !SOAK_FILES.contains(&file));
+}
+
+#[test]
+#[ignore = "slow: runs three hundred commands twice"]
+fn our_other_applets_print_what_kafkas_own_tools_print() {
+    compare(|file| SOAK_FILES.contains(&file));
+}
+
+fn compare(is_chosen: impl Fn(&str) -> bool) {
     let bench = Bench::new().expect("a broker, Kafka's tools and ours");
-    let faults = bench.compare_all().expect("all scripts run");
+    let faults = bench.compare_all(is_chosen).expect("all scripts run");
     assert!(faults.is_empty(), "{} differ\n\n{}", faults.len(), faults.join("\n\n"));
 }

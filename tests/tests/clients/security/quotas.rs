@@ -4,6 +4,7 @@ use sapwood_tests::peers::apache;
 use sapwood_tests::process::Sapwood;
 
 #[test]
+#[ignore = "slow: starts a JVM for each command"]
 fn kafkas_own_script_sets_and_shows_quotas() {
     let broker = Sapwood::start().expect("a broker");
     let address = broker.address().to_string();

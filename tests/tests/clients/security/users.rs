@@ -43,6 +43,7 @@ fn a_user_can_log_in_with_every_mechanism_until_deleted() {
 }
 
 #[test]
+#[ignore = "slow: starts a JVM for each command"]
 fn java_clients_log_in_as_users_created_by_kafkas_own_script() {
     let mut address = String::new();
     let broker = Sapwood::start_with(|properties| address = add_logins(properties));

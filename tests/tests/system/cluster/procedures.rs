@@ -74,6 +74,7 @@ async fn a_single_broker_is_restored_from_its_backup() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: backs up and restores three brokers"]
 async fn a_cluster_is_restored_from_simultaneous_backups() {
     let mut cluster = Cluster::start(3).expect("three brokers");
     let (client, topic) = fill(&cluster).await;
