@@ -144,6 +144,19 @@ async fn stalled_connections_of_a_tenant_without_room_are_closed() {
     assert!(matches!(ended, Ok(0) | Err(std::io::ErrorKind::ConnectionReset)), "{ended:?}");
 }
 
+#[tokio::test]
+async fn a_tenant_is_listed_with_its_holdings_before_its_first_request_has_arrived() {
+    let it = Fixture::start(0, &[]).await;
+    let mut stream = it.ada().into_stream();
+    overdraw(&mut stream);
+    let mut operator = RawClient::connect(it.broker.address());
+    let listed = wait::until("the holder", LIMIT, || {
+        let clients = operator.call(0, &ListClients {}).content?;
+        clients.into_iter().find(|it| it.principal == "User:ada" && it.held_bytes() > 1 << 20)
+    });
+    listed.expect("it is listed");
+}
+
 /// Each connection kept one response beyond the room, however small its request was.
 #[tokio::test]
 async fn unread_answers_to_small_queries_stop_at_the_room_of_their_tenant() {

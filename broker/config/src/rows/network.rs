@@ -25,6 +25,7 @@ section! {
     /// The security protocol for connections between brokers, if `inter.broker.listener.name` is not set.
     security_inter_broker_protocol: SecurityProtocol = "security.inter.broker.protocol", "PLAINTEXT", Check::OneOf(SecurityProtocol::TEXTS), READ_ONLY;
     /// The maximum number of open connections. Further connections are closed immediately.
+    /// By default, the memory of the machine or container is the limit: one connection for each 192 KiB.
     /// With the prefix `listener.name.NAME.`, it is a further limit for that listener.
     max_connections: Count<i32> = "max.connections", "2147483647", at_least(0), CLUSTER_WIDE;
     /// The maximum number of open connections from one IP address.

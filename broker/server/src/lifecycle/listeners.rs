@@ -27,7 +27,7 @@ use crate::logs::descriptors::connections_max;
 use crate::net::connection::Limits;
 use crate::net::controllers::{ControllerHandler, NodeAdmission};
 use crate::net::listener::{self, AcceptDelay, Connections, HandlerFactory, Shared, SocketOptions};
-use crate::net::permit::{ConnectionCounts, ConnectionLimits};
+use crate::net::permit::{ConnectionCounts, ConnectionLimits, slots_in_memory};
 use crate::net::provider;
 use crate::net::scheduler::FairScheduler;
 use crate::net::tls::ServerTls;
@@ -141,7 +141,7 @@ pub fn serve_controllers(
     shutdown: &watch::Sender<bool>,
 ) -> Vec<JoinHandle<()>> {
     serve(
-        &SharedResources::new(&node.settings, &node.metrics),
+        &SharedResources::new(&node.settings, &node.metrics, node.platform.memory_bytes),
         &for_controllers(node),
         bound,
         shutdown,
@@ -239,7 +239,7 @@ impl StreamListener {
     pub fn new(node: &Node, name: &str) -> Self {
         let broker = &node.broker;
         Self::with(
-            &SharedResources::new(&broker.settings, &broker.metrics),
+            &SharedResources::new(&broker.settings, &broker.metrics, broker.platform.memory_bytes),
             name,
             &for_clients(broker),
         )
@@ -248,7 +248,7 @@ impl StreamListener {
     /// Creates a listener for other controllers.
     pub fn for_controllers(node: &OpenedNode, name: &str) -> Self {
         Self::with(
-            &SharedResources::new(&node.settings, &node.metrics),
+            &SharedResources::new(&node.settings, &node.metrics, node.platform.memory_bytes),
             name,
             &for_controllers(node),
         )
@@ -306,7 +306,7 @@ struct SharedResources {
 impl SharedResources {
     /// Returns the resources for clients. The caller lifts the connection rate limit for a separate inter-broker listener.
     fn of_clients(broker: &Arc<Broker>) -> Self {
-        let resources = Self::new(&broker.settings, &broker.metrics);
+        let resources = Self::new(&broker.settings, &broker.metrics, broker.platform.memory_bytes);
         let broker = Arc::clone(broker);
         let delay = move |from| {
             let now = broker.platform.clock.instant();
@@ -315,7 +315,7 @@ impl SharedResources {
         Self { accept_delay: Arc::new(delay), ..resources }
     }
 
-    fn new(settings: &Arc<ArcSwap<Settings>>, metrics: &Arc<Metrics>) -> Self {
+    fn new(settings: &Arc<ArcSwap<Settings>>, metrics: &Arc<Metrics>, memory_bytes: usize) -> Self {
         let config = Arc::clone(settings.load().broker());
         let network = &config.network;
         let current = Arc::clone(settings);
@@ -330,6 +330,7 @@ impl SharedResources {
                     .get(from)
                     .unwrap_or(network.max_connections_per_ip),
                 descriptors,
+                memory: slots_in_memory(memory_bytes, network.max_connections),
             }
         });
         let limits = Limits {

@@ -8,8 +8,9 @@
 //! # Limits
 //!
 //! - A request larger than `socket.request.max.bytes` closes the connection before memory is reserved for it.
-//! - The tenant pays for the receive buffer as bytes arrive, for a request before it is decoded, and for a response until it is sent
-//!   ([`Holdings`]). Without room, the connection pauses.
+//! - The tenant pays for the whole of a large request before it is read, for any request before it is decoded, and for a response until it
+//!   is sent ([`Holdings`]). Without room, the connection pauses, and no deadline runs meanwhile except that of a login.
+//! - A large request that arrives too slowly ([`Arrival`]) closes its connection if another tenant waits for room.
 //! - A response that may be far larger than its request is kept only if the tenant has room for it ([`Query`]).
 //! - Reading also pauses at [`IN_FLIGHT_MAX`] unanswered requests or [`OUTBOX_MAX`] unsent bytes.
 //! - A response that is unsent after [`REVIEW_INTERVAL`] is copied to the heap, so that a client cannot keep deleted files on the disk.
@@ -17,6 +18,9 @@
 //! - An idle connection is closed after `connections.max.idle.ms`, as in Kafka. A connection without a first request, or
 //!   with a half-sent one, has a shorter deadline only while connection slots are scarce. So has one that holds memory beyond its
 //!   tenant's room.
+
+mod buffer;
+mod review;
 
 use std::future::poll_fn;
 use std::pin::{Pin, pin};
@@ -29,6 +33,7 @@ use protocol::frame::FrameDecoder;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
 use tokio::time::{Instant, Sleep};
 
+use super::arrival::{Arrival, BYTES_PER_SECOND_MIN};
 pub(crate) use super::closed::Closed;
 use super::holdings::{ALLOWANCE, Holdings};
 use super::in_flight::InFlight;
@@ -51,9 +56,6 @@ pub(crate) const IN_FLIGHT_MAX: usize = 256;
 /// The number of unsent response bytes at which a connection stops reading requests.
 const OUTBOX_MAX: usize = 1 << 20;
 
-/// The minimum transfer rate of a request. Its deadline is extended at this rate as bytes arrive, so large requests get more time.
-const BYTES_PER_SECOND_MIN: f64 = 16.0 * 1024.0;
-
 /// The usual size of a receive buffer, which is not charged.
 const SMALL_BUFFER: usize = 16 << 10;
 
@@ -65,10 +67,6 @@ const BUFFER_SHARE_MIN: usize = 16;
 
 /// The interval at which a connection that holds responses or a charge is checked.
 const REVIEW_INTERVAL: Duration = Duration::from_secs(1);
-
-/// The time for which a larger buffer is kept for the next request. A client's requests tend to have similar
-/// sizes, and newly allocated memory costs a page fault for each page.
-const BUFFER_KEPT: Duration = Duration::from_secs(1);
 
 /// The maximum time that a connection is served while others wait for the same thread. Without this limit, a busy connection would hold the
 /// thread for a tenth of a second.
@@ -84,6 +82,10 @@ pub(crate) struct Connection<S> {
     memory: Holdings,
     /// The size of the receive buffer that the tenant has been granted.
     buffer_bytes: usize,
+    /// The large request that is arriving, once its room is reserved.
+    arrival: Option<Arrival>,
+    /// True while the next request has no room.
+    is_paused: bool,
     /// A complete request that waits for room, and its cost.
     delayed: Option<(Bytes, usize)>,
     query: Query,
@@ -129,6 +131,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             permit,
             memory: Holdings::new(logins),
             buffer_bytes: 0,
+            arrival: None,
+            is_paused: false,
             delayed: None,
             query: Query::default(),
             review_at: None,
@@ -254,7 +258,14 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         };
         if !has_room {
             self.memory.note_pause();
+        } else if self.is_paused {
+            // The pause was not the client's fault, so its deadlines start again.
+            self.active_at = Instant::now();
+            if self.request_due.is_some() && self.requests.is_authenticated() {
+                self.begin_request();
+            }
         }
+        self.is_paused = !has_room;
         has_room
     }
 
@@ -279,31 +290,6 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             }
         };
         may_start.then_some(growth)
-    }
-
-    /// Makes space for the next read. The tenant pays for bytes that have arrived, never for the size that a frame declares.
-    fn poll_buffer(&mut self, cx: &mut Context<'_>) -> bool {
-        let _ = self.frames.space();
-        let bytes = self.large_buffer_bytes();
-        if bytes > self.buffer_bytes {
-            if self.frames.buffered() > 0 {
-                if !self.poll_room(bytes, cx) {
-                    return false;
-                }
-            } else if !self.memory.try_grow(bytes + self.in_flight.request_bytes(), &*self.requests)
-            {
-                // An empty buffer is not worth waiting for.
-                self.release_buffer();
-                return true;
-            }
-        }
-        self.buffer_bytes = bytes;
-        true
-    }
-
-    fn large_buffer_bytes(&self) -> usize {
-        let bytes = self.frames.reserved();
-        if bytes > SMALL_BUFFER { bytes } else { 0 }
     }
 
     /// Moves finished responses from the front of the queue to the outbox. Returns `true` if a full outbox stopped it early.
@@ -380,6 +366,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             Poll::Ready(Ok(bytes)) => {
                 self.metrics.bytes_received.add(bytes as u64);
                 self.active_at = Instant::now();
+                if let Some(arrival) = &mut self.arrival {
+                    arrival.advance(bytes, self.active_at);
+                }
                 if let Some(due) = self.request_due.as_mut().filter(|_| self.has_sent_request) {
                     *due += Duration::from_secs_f64(bytes as f64 / BYTES_PER_SECOND_MIN);
                 }
@@ -394,27 +383,6 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         }
     }
 
-    /// Releases the buffer of a quiet connection. A large one is kept for a moment, if no other connection needs the memory.
-    fn release_idle_buffer(&mut self) {
-        if self.frames.buffered() > 0 {
-            return;
-        }
-        let is_kept = self.buffer_bytes > 0 && !self.memory.is_contended();
-        let until = *self.kept_until.get_or_insert(self.active_at + BUFFER_KEPT);
-        if !is_kept || until <= self.active_at {
-            self.release_buffer();
-        } else if self.timer.deadline() > until {
-            self.timer.as_mut().reset(until);
-        }
-    }
-
-    fn release_buffer(&mut self) {
-        self.frames = FrameDecoder::new(self.limits.frames(self.requests.is_authenticated()));
-        self.buffer_bytes = 0;
-        self.kept_until = None;
-        self.settle();
-    }
-
     /// Passes every complete request to its handler. Returns whether there was one.
     fn dispatch_received(&mut self, cx: &mut Context<'_>) -> Result<bool, Closed> {
         let mut any = false;
@@ -426,6 +394,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
                 }
                 return Ok(any);
             };
+            if self.arrival.take().is_some() {
+                self.end_arrival(cost);
+            }
             let buffer_bytes = self.large_buffer_bytes();
             let Some(growth) = self.poll_start(&request, buffer_bytes + cost, cx) else {
                 self.delayed = Some((request, cost));
@@ -514,20 +485,10 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             if self.kept_until.is_some_and(|until| until <= now) && is_unused {
                 self.release_buffer();
             }
-            if self.review_at.take_if(|at| *at <= now).is_some() {
-                if self.stalled_since().is_some_and(|since| since + self.limits.request <= now)
-                    || self.memory.has_overstayed(now)
-                    || self.memory.has_surplus_response()
-                {
-                    return Poll::Ready(Closed::Stalled);
-                }
-                if self.query.is_running() {
-                    // A coordinator that is stuck must not stop the tenant's other queries.
-                    self.query.release_permit();
-                }
-                self.in_flight.detach();
-                self.outbox.detach();
-                self.plan_review();
+            if self.review_at.take_if(|at| *at <= now).is_some()
+                && let Err(closed) = self.review(now)
+            {
+                return Poll::Ready(closed);
             }
             match self.overdue(now) {
                 Ok(next_check) => {
@@ -539,33 +500,6 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             }
         }
         Poll::Pending
-    }
-
-    /// Returns the time since which the connection keeps memory from others. Progress does not excuse an overdraft, or a trickle could
-    /// keep it for ever.
-    fn stalled_since(&self) -> Option<Instant> {
-        self.memory.blocks_others_since().or(self.withholds_memory().then_some(self.active_at))
-    }
-
-    /// Returns whether it holds memory beyond its tenant's room, other than requests that wait for the broker, such as a JoinGroup.
-    fn withholds_memory(&self) -> bool {
-        match !self.in_flight.is_empty() && self.outbox.is_empty() {
-            true => self.memory.has_excess_responses(),
-            false => self.memory.is_contended(),
-        }
-    }
-
-    /// Schedules a review if the connection holds something, and cancels it otherwise.
-    fn plan_review(&mut self) {
-        if !self.memory.is_held() && self.response_bytes() == 0 && !self.query.is_running() {
-            self.review_at = None;
-        } else if self.review_at.is_none() {
-            let at = Instant::now() + REVIEW_INTERVAL;
-            self.review_at = Some(at);
-            if self.timer.deadline() > at {
-                self.timer.as_mut().reset(at);
-            }
-        }
     }
 
     /// Returns the time of the next check, or the reason why the connection must end now.
@@ -581,6 +515,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             None => Ok(idle_at),
             Some(due) if due > now => Ok(idle_at.min(due)),
             Some(_) if !self.requests.is_authenticated() => Err(Closed::AuthenticationTimeout),
+            Some(_) if self.is_paused && self.outbox.is_empty() => {
+                Ok(idle_at.min(now + self.limits.request))
+            }
             Some(_) if self.permit.is_contended() || self.withholds_memory() => {
                 Err(if self.has_sent_request {
                     Closed::Stalled
@@ -595,7 +532,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
 
     /// Returns whether the client is waiting for the broker, and so is not idle. A client that does not read its responses is idle.
     fn is_waiting(&self) -> bool {
-        !self.in_flight.is_empty() && self.outbox.len() < OUTBOX_MAX
+        self.memory.is_queued() || (!self.in_flight.is_empty() && self.outbox.len() < OUTBOX_MAX)
     }
 }
 

@@ -15,6 +15,9 @@ use crate::telemetry::choices::Holding;
 /// The bytes of requests, and of responses, that a connection may hold without a charge.
 pub(super) const ALLOWANCE: usize = 64 << 10;
 
+/// The allowance for responses that are still unsent at a review.
+const LINGERING_ALLOWANCE: usize = 4 << 10;
+
 /// A fetch for a tenant without room stays below this size, unless its first batch is larger.
 const LARGE_RESPONSE: usize = 256 << 10;
 
@@ -35,11 +38,20 @@ pub(super) struct Holdings {
     is_queued: bool,
     /// The time at which `requests` has last got the overdraft.
     overdrawn_at: Option<Instant>,
+    /// True from a review until the responses have been sent.
+    is_lingering: bool,
 }
 
 impl Holdings {
     pub(super) fn new(logins: Account) -> Self {
-        Self { logins, requests: None, responses: None, is_queued: false, overdrawn_at: None }
+        Self {
+            logins,
+            requests: None,
+            responses: None,
+            is_queued: false,
+            overdrawn_at: None,
+            is_lingering: false,
+        }
     }
 
     /// Returns the account that pays.
@@ -50,6 +62,11 @@ impl Holdings {
     /// Returns whether the connection has the overdraft.
     pub(super) fn is_overdrawn(&self) -> bool {
         self.requests.as_ref().is_some_and(Charge::is_overdrawn)
+    }
+
+    /// Returns whether the connection waits for room, with nothing in progress.
+    pub(super) fn is_queued(&self) -> bool {
+        self.is_queued
     }
 
     /// Charges this total for requests, if the tenant has room for it now.
@@ -89,16 +106,31 @@ impl Holdings {
 
     /// Makes the charges equal to the memory that exists, even without room.
     pub(super) fn settle(&mut self, requests: usize, responses: usize, payer: &dyn RequestHandler) {
-        let set = |charge: &mut Option<Charge>, holding, bytes| match charged(bytes) {
+        self.is_lingering &= responses > LINGERING_ALLOWANCE;
+        let unsent =
+            if self.is_lingering { charged(responses).max(responses) } else { charged(responses) };
+        let set = |charge: &mut Option<Charge>, holding, bytes: usize| match bytes {
             0 => *charge = None,
             bytes => open(charge, holding, payer, &self.logins).resize(bytes),
         };
         // An overdraft lasts until its response is sent. Otherwise, each waiting request would add a response in turn.
         let is_owing = responses > ALLOWANCE && self.is_overdrawn();
         if !self.is_queued && !is_owing {
-            set(&mut self.requests, Holding::Requests, requests);
+            set(&mut self.requests, Holding::Requests, charged(requests));
         }
-        set(&mut self.responses, Holding::Responses, responses);
+        set(&mut self.responses, Holding::Responses, unsent);
+    }
+
+    /// Charges the present responses in full from now on. The allowance is only for those that pass within a moment.
+    pub(super) fn end_response_allowance(&mut self) {
+        self.is_lingering = true;
+    }
+
+    /// Starts the turn of an overdraft again, because its request has arrived. Until then, its rate was what counted.
+    pub(super) fn restart_turn(&mut self) {
+        if self.is_overdrawn() {
+            self.overdrawn_at = Some(Instant::now());
+        }
     }
 
     /// Drops the charges, so that the next ones go to the account of a client that has just logged in.
@@ -129,7 +161,13 @@ impl Holdings {
     /// Returns whether the connection has had the overdraft for a whole turn, and another tenant waits for it.
     pub(super) fn has_overstayed(&self, now: Instant) -> bool {
         self.overdrawn_at.is_some_and(|at| at + OVERDRAFT_TURN <= now)
-            && self.requests.as_ref().is_some_and(Charge::blocks_other_tenants)
+            && self.is_overdrawn()
+            && self.keeps_other_tenants_waiting()
+    }
+
+    /// Returns whether the connection is charged for requests while another tenant waits for room.
+    pub(super) fn keeps_other_tenants_waiting(&self) -> bool {
+        self.requests.as_ref().is_some_and(Charge::blocks_other_tenants)
     }
 
     /// Returns whether the connection holds a large response, although the others of its tenant have used up all room. A first batch or

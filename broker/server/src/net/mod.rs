@@ -3,8 +3,9 @@
 //! `listener` accepts connections, `permit` counts them, `connection` reads requests and writes responses,
 //! `controllers` responds to other controllers, `provider` reads the keys of token issuers, `outbox` holds
 //! unsent responses, `holdings` charges a connection's memory to its tenant, `query` keeps a request whose response may not fit,
-//! `scheduler` shares the threads fairly among clients.
+//! `arrival` times a large request, `scheduler` shares the threads fairly among clients.
 
+mod arrival;
 mod closed;
 pub(crate) mod connection;
 pub(crate) mod controllers;

@@ -17,6 +17,17 @@ pub(crate) struct ConnectionLimits {
     pub(crate) per_ip: usize,
     /// The number of file descriptors available for connections, excluding those reserved for the logs.
     pub(crate) descriptors: usize,
+    /// The number of connections that the memory allows: see [`slots_in_memory`].
+    pub(crate) memory: usize,
+}
+
+/// The memory that a connection can hold without a charge: its allowances, its small buffer, and the buffers of TLS.
+const CONNECTION_BYTES: usize = 192 << 10;
+
+/// Returns the number of connections that fit into this much memory. An operator who sets `max.connections` overrides that.
+pub(crate) fn slots_in_memory(memory_bytes: usize, max_connections: usize) -> usize {
+    let is_set = max_connections < i32::MAX as usize;
+    if is_set { usize::MAX } else { memory_bytes / CONNECTION_BYTES }
 }
 
 /// The open connections.
@@ -43,8 +54,13 @@ impl ConnectionCounts {
     pub(super) fn enter(self: &Arc<Self>, ip: IpAddr) -> Result<ConnectionPermit, RefuseReason> {
         let limits = (self.limits)(ip);
         let mut counts = self.counts.lock();
-        if counts.total >= limits.total {
+        if counts.total >= limits.total.min(limits.memory) {
             return Err(RefuseReason::Total);
+        }
+        // The last slots are for the addresses that have few.
+        let is_large = |held: &usize| *held >= limits.memory - counts.total;
+        if is_scarce(counts.total, limits.memory) && counts.by_ip.get(&ip).is_some_and(is_large) {
+            return Err(RefuseReason::Address);
         }
         let from_ip = counts.by_ip.entry(ip).or_default();
         if *from_ip >= limits.per_ip {
@@ -68,7 +84,7 @@ impl ConnectionPermit {
         let limits = (self.counts.limits)(self.ip);
         let counts = self.counts.counts.lock();
         let from_ip = counts.by_ip.get(&self.ip).copied().unwrap_or_default();
-        is_scarce(counts.total, limits.total.min(limits.descriptors))
+        is_scarce(counts.total, limits.total.min(limits.descriptors).min(limits.memory))
             || is_scarce(from_ip, limits.per_ip)
     }
 }
@@ -100,7 +116,29 @@ mod tests {
     const HOME: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 
     fn counts(total: usize, per_ip: usize) -> Arc<ConnectionCounts> {
-        ConnectionCounts::new(move |_| ConnectionLimits { total, per_ip, descriptors: 1000 })
+        ConnectionCounts::new(move |_| ConnectionLimits {
+            total,
+            per_ip,
+            descriptors: 1000,
+            memory: 80,
+        })
+    }
+
+    #[test]
+    fn memory_limits_the_connections_and_one_address_cannot_take_the_last() {
+        let counts = counts(usize::MAX, usize::MAX);
+        let first = Vec::from_iter(std::iter::from_fn(|| counts.enter(HOME).ok()));
+        assert_eq!(first.len(), 71);
+        let others = (0..20).filter_map(|it| counts.enter(Ipv4Addr::new(10, 0, 0, it).into()).ok());
+        let others: Vec<_> = others.collect();
+        assert_eq!(others.len(), 9);
+        assert!(others[0].is_contended());
+    }
+
+    #[test]
+    fn two_gigabytes_have_slots_for_eight_thousand_connections() {
+        assert!(!is_scarce(8_000, slots_in_memory(1_900_000_000, i32::MAX as usize)));
+        assert_eq!(slots_in_memory(1 << 20, 50_000), usize::MAX);
     }
 
     #[test]

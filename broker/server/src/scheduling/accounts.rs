@@ -5,6 +5,8 @@
 //! tenant therefore gets half of the budget, `n` greedy ones get `1 / (n + 1)` each, and the same amount stays free for the others. When
 //! the budget is short, the largest holder is the first that must wait, or give something up.
 
+mod shortage;
+
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering::{Relaxed, SeqCst};
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize};
@@ -15,12 +17,19 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
+use self::shortage::Warnings;
 use super::Tenant;
 use crate::telemetry::choices::Holding;
 use crate::telemetry::{Choice, Metrics};
 
 /// The number of queries that a tenant may have in progress. Their memory is unknown until they end, so it cannot be charged.
 const QUERIES_MAX: usize = 8;
+
+/// The number of waiters that a release examines. The others notice free room when their connections poll again, within a second.
+const WAITERS_EXAMINED: usize = 256;
+
+/// A waiter for the overdraft lets one later waiter pass for each time that it needs this many bytes.
+const BYTES_PER_PLACE: usize = 1 << 20;
 
 /// The budget, and the accounts that share it.
 #[derive(Debug)]
@@ -34,6 +43,7 @@ pub struct Accounts {
     queue: Mutex<Queue>,
     /// False if the queue is empty, which spares its lock.
     has_waiters: AtomicBool,
+    warnings: Warnings,
     metrics: Arc<Metrics>,
 }
 
@@ -99,6 +109,7 @@ impl Accounts {
             open: Mutex::default(),
             queue: Mutex::default(),
             has_waiters: AtomicBool::new(false),
+            warnings: Warnings::default(),
             metrics,
         })
     }
@@ -137,13 +148,16 @@ impl Accounts {
         self.budget.saturating_sub(sum.load(SeqCst).cast_signed().max(0).cast_unsigned())
     }
 
-    /// Wakes the waiters that may continue now.
+    /// Wakes the oldest waiters that fit together. One that does not fit holds up no other.
     fn wake(&self) {
         if self.has_waiters.load(SeqCst) {
             let mut queue = self.queue.lock();
             queue.grant_overdraft();
-            for waiter in queue.waiters.values() {
-                if waiter.account.has_room(waiter.more) {
+            let mut promised = 0_usize;
+            for waiter in queue.waiters.values().take(WAITERS_EXAMINED) {
+                let together = promised.saturating_add(waiter.more);
+                if waiter.account.has_room(together) {
+                    promised = together;
                     waiter.waker.wake_by_ref();
                 }
             }
@@ -152,11 +166,13 @@ impl Accounts {
 }
 
 impl Queue {
-    /// Gives a free overdraft to the oldest waiter. A tenant goes to the back with all its charges when its overdraft ends, so a waiter
-    /// lets each other tenant pass at most once. Deciding here keeps a newcomer from taking it first.
+    /// Gives a free overdraft to the oldest waiter, but a larger one lets some others pass. A tenant goes to the back with all its charges
+    /// when its overdraft ends, so tenants take turns. Deciding here keeps a newcomer from taking it first.
     fn grant_overdraft(&mut self) {
-        let place =
-            |ticket: u64, waiter: &Waiter| ticket.max(waiter.account.0.repaid_at.load(Relaxed));
+        let place = |ticket: u64, waiter: &Waiter| {
+            let passing = (waiter.more / BYTES_PER_PLACE) as u64;
+            ticket.max(waiter.account.0.repaid_at.load(Relaxed)) + passing
+        };
         if self.overdraft.is_none()
             && let Some((ticket, waiter)) =
                 self.waiters.iter().min_by_key(|(ticket, waiter)| place(**ticket, waiter))
@@ -227,7 +243,8 @@ impl Account {
         &self.0.accounts.metrics
     }
 
-    fn total(&self) -> usize {
+    /// Returns the bytes that it holds for all purposes.
+    pub(crate) fn total(&self) -> usize {
         self.0.total.load(SeqCst)
     }
 
@@ -279,10 +296,10 @@ impl Charge {
         self.is_overdrawn() && self.account.0.accounts.has_waiters.load(SeqCst)
     }
 
-    /// Returns whether it is overdrawn while a charge of another tenant waits.
+    /// Returns whether it holds bytes while a charge of another tenant waits.
     pub(crate) fn blocks_other_tenants(&self) -> bool {
         let is_other = |waiter: &Waiter| waiter.account.tenant() != self.account.tenant();
-        self.blocks_others() && self.account.0.accounts.queue.lock().waiters.values().any(is_other)
+        self.bytes > 0 && self.account.0.accounts.queue.lock().waiters.values().any(is_other)
     }
 
     /// Returns whether the tenant's other charges for the same purpose exceed the most that any tenant may hold.
@@ -319,7 +336,7 @@ impl Charge {
 
     /// Changes its size as soon as the tenant has room.
     ///
-    /// A request may be larger than that room, and many half-received ones may fill it together. So one charge of the broker at a time
+    /// A request may be larger than that room, or need more once it has arrived. So one charge of the broker at a time
     /// may overdraw its account, until it has repaid that.
     pub fn poll_resize(&mut self, bytes: usize, cx: &mut Context<'_>) -> Poll<()> {
         let more = bytes.saturating_sub(self.bytes);

@@ -1,11 +1,14 @@
 //! ListClients: returns the clients of this broker, with their activity, and those that cannot log in.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::prelude::*;
-use crate::scheduling::{Account, Accounts, Tenant};
+use crate::scheduling::{ANONYMOUS, Account, Accounts, Tenant};
 use crate::telemetry::Choice;
 use crate::telemetry::choices::Holding;
+
+/// The holdings, in bytes, from which a tenant is listed even without a known client.
+const LISTED_BYTES_MIN: usize = 1 << 20;
 
 impl Handler for ListClients {
     const NEEDS: &str = "Describe on Cluster, to list the clients of other users; Describe on each Topic, to see its name";
@@ -17,7 +20,8 @@ impl Handler for ListClients {
             let is_visible = |other: &str| sees_all || *other == *from.client.principal;
             let may_name = |topic: &str| from.may_describe(ResourceType::Topic, topic);
             let mut clients = from.broker.access.clients.list(now, is_visible, may_name);
-            add_holdings(&mut clients, from.broker.accounts());
+            let holders = add_holdings(&mut clients, from.broker.accounts());
+            clients.extend(holders.into_iter().filter(|it| is_visible(&it.principal)));
             let locked_out = from.broker.access.refusals.locked_out(now);
             clients.extend(locked_out.filter(|it| is_visible(&it.principal)));
             clients
@@ -26,15 +30,33 @@ impl Handler for ListClients {
     }
 }
 
-fn add_holdings(clients: &mut [ClientActivity], accounts: &Accounts) {
+/// Adds the holdings of their tenants to the clients. Returns a row for each other tenant that holds much, such as one whose first request
+/// has not arrived completely.
+fn add_holdings(clients: &mut [ClientActivity], accounts: &Accounts) -> Vec<ClientActivity> {
     let accounts = accounts.list();
     let by_tenant: BTreeMap<&Tenant, &Account> =
         accounts.iter().map(|it| (it.tenant(), it)).collect();
+    let mut listed = BTreeSet::new();
     for client in clients {
         let Ok(address) = client.address.parse() else { continue };
         let tenant = Tenant::of(Some(&client.principal.as_str().into()), address);
         let Some(account) = by_tenant.get(&tenant) else { continue };
-        let held = Holding::ALL.iter().map(|it| (it.text().to_owned(), account.held(*it) as i64));
-        client.holdings = held.filter(|(_, bytes)| *bytes > 0).collect();
+        client.holdings = holdings(account);
+        listed.insert(tenant);
     }
+    let others = accounts.iter().filter(|it| !listed.contains(it.tenant()));
+    others.filter(|it| it.total() >= LISTED_BYTES_MIN).map(holder).collect()
+}
+
+fn holder(account: &Account) -> ClientActivity {
+    let (principal, address) = match account.tenant() {
+        Tenant::Principal(principal) => (principal.to_string(), String::new()),
+        Tenant::Address(address) => (ANONYMOUS.to_owned(), address.to_string()),
+    };
+    ClientActivity { principal, address, holdings: holdings(account), ..ClientActivity::default() }
+}
+
+fn holdings(account: &Account) -> Vec<(String, i64)> {
+    let held = Holding::ALL.iter().map(|it| (it.text().to_owned(), account.held(*it) as i64));
+    held.filter(|(_, bytes)| *bytes > 0).collect()
 }

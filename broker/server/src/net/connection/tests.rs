@@ -77,6 +77,7 @@ fn serve_at_cost_of(
         total: slots,
         per_ip: slots,
         descriptors: slots,
+        memory: usize::MAX,
     });
     let permit = counts.enter(IpAddr::V4(Ipv4Addr::LOCALHOST)).expect("a slot is free");
     let origin = Origin {
@@ -272,4 +273,93 @@ async fn an_overdraft_keeps_another_tenant_waiting_for_less_than_a_request_timeo
     second.send(&[&oversized("a")]).await;
     second.receives(&oversized("a")).await;
     assert!(started.elapsed() < STALL / 4);
+}
+
+/// Returns the accounts of this many addresses, which share 1 MiB.
+fn addresses(count: u8) -> Vec<Account> {
+    let accounts = Accounts::new(1 << 20, Arc::default());
+    (0..count).map(|it| accounts.of(&Tenant::Address(Ipv4Addr::new(10, 0, 0, it).into()))).collect()
+}
+
+fn echo_at_cost_of(account: &Account) -> Served {
+    serve_at_cost_of(account.clone(), Echo { awaited: Vec::new() }, ROOMY, 100)
+}
+
+impl Served {
+    /// Announces a request of `len` bytes that needs no response, and sends `sent` of them.
+    async fn begin(&mut self, len: u32, sent: usize) {
+        self.client.write_all(&len.to_be_bytes()).await.expect("the broker is reading");
+        self.client.write_all(&vec![b'n'; sent]).await.expect("the broker is reading");
+    }
+
+    /// Sends 300 KB at 20 KB/s, and checks that the connection still works.
+    async fn send_slowly(mut self) {
+        self.begin(300_000, 0).await;
+        for _ in 0..15 {
+            self.client.write_all(&vec![b'n'; 20_000]).await.expect("the broker is reading");
+            tokio::time::sleep(Duration::from_secs(1)).await;
+        }
+        self.send(&["a"]).await;
+        self.receives("a").await;
+    }
+}
+
+/// Half-received requests filled the room, and the broker closed the connections that it had paused.
+#[tokio::test(start_paused = true)]
+async fn slow_senders_that_exceed_the_budget_together_all_finish() {
+    for accounts in [addresses(30), vec![account(); 30]] {
+        let all = accounts.iter().map(|account| echo_at_cost_of(account).send_slowly());
+        futures::future::join_all(all).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn huge_requests_wait_without_room_and_let_smaller_ones_pass() {
+    let accounts = addresses(11);
+    let mut huge: Vec<_> = accounts[1..].iter().map(echo_at_cost_of).collect();
+    for served in &mut huge {
+        served.begin(1_000_000, 60_000).await;
+    }
+    tokio::time::sleep(SHORT).await;
+    assert_eq!(accounts.iter().filter(|it| it.held(Holding::Requests) > 0).count(), 1);
+
+    let started = Instant::now();
+    let mut honest = echo_at_cost_of(&accounts[0]);
+    honest.send(&[&"n".repeat(150_000), "a"]).await;
+    honest.receives("a").await;
+    assert!(started.elapsed() < REVIEW_INTERVAL);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_trickle_after_a_burst_loses_its_room_to_another_tenant_within_seconds() {
+    let accounts = addresses(2);
+    let mut hostile = echo_at_cost_of(&accounts[0]);
+    hostile.begin(1_000_000, 900_000).await;
+    let Served { mut client, closed, _shutdown } = hostile;
+    tokio::spawn(async move {
+        while client.write_all(b"n").await.is_ok() {
+            tokio::time::sleep(Duration::from_secs(1)).await;
+        }
+    });
+
+    let started = Instant::now();
+    let mut honest = echo_at_cost_of(&accounts[1]);
+    honest.send(&[&oversized("n"), "a"]).await;
+    honest.receives("a").await;
+    assert!(started.elapsed() < Duration::from_secs(7));
+    assert!(matches!(closed.await, Ok(Closed::Stalled)));
+}
+
+/// Each connection kept 64 KB without a charge, even before its login.
+#[tokio::test(start_paused = true)]
+async fn half_sent_requests_and_unread_responses_within_the_allowance_are_charged() {
+    let account = account();
+    let mut sender = echo_at_cost_of(&account);
+    sender.begin(64_000, 63_000).await;
+    let mut reader = echo_at_cost_of(&account);
+    // The pipe takes 64 KiB of the responses.
+    reader.send(&["a".repeat(10_000).as_str(); 10]).await;
+    tokio::time::sleep(REVIEW_INTERVAL * 2).await;
+    assert!(account.held(Holding::Requests) >= 64_000);
+    assert!(account.held(Holding::Responses) >= 30_000);
 }

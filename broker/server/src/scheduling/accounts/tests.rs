@@ -145,3 +145,23 @@ fn an_overdraft_ends_when_its_tenant_has_room_again() {
     task.0.resize(100);
     assert!(!task.0.is_overdrawn());
 }
+
+#[test]
+fn a_release_wakes_only_as_many_waiters_as_fit() {
+    let (_, [ada, bob]) = accounts();
+    let mut overdrawn = Task::of(&ada);
+    let held = bob.charge(Holding::Responses, 300);
+    let mut waiters = [&bob; 5].map(Task::of);
+    assert!(overdrawn.grows_to(2000) && !waiters.iter_mut().any(|task| task.grows_to(200)));
+    drop(held);
+    assert_eq!(waiters.each_ref().map(Task::is_woken), [true, false, false, false, false]);
+}
+
+#[test]
+fn a_much_smaller_waiter_overdraws_before_an_older_one() {
+    let (_, [ada, bob]) = accounts();
+    let [mut first, mut huge, mut small] = [&ada, &bob, &bob].map(Task::of);
+    assert!(first.grows_to(2000) && !huge.grows_to(100 << 20) && !small.grows_to(2000));
+    drop(first);
+    assert!(small.is_woken() && !huge.is_woken());
+}

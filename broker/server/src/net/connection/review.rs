@@ -1,0 +1,81 @@
+//! The review of a connection that holds memory: once a second, it must show that it keeps none from others without need.
+
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::time::Instant;
+
+use super::{Closed, Connection, REVIEW_INTERVAL, SMALL_BUFFER};
+
+impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
+    /// Gives up what the connection need not hold, and plans the next review. Returns an error if the connection must end.
+    pub(super) fn review(&mut self, now: Instant) -> Result<(), Closed> {
+        let is_held_up = !self.may_read() && self.is_waiting();
+        if is_held_up && let Some(arrival) = &mut self.arrival {
+            arrival.excuse(now);
+        }
+        if self.is_stalled(now) {
+            self.memory.account(&*self.requests).report_closing(now);
+            return Err(Closed::Stalled);
+        }
+        if self.is_paused {
+            self.memory.account(&*self.requests).report_pause(now);
+        }
+        if self.query.is_running() {
+            // A coordinator that is stuck must not stop the tenant's other queries.
+            self.query.release_permit();
+        }
+        if self.has_oversized_buffer() && self.memory.keeps_other_tenants_waiting() {
+            self.shrink_buffer();
+        }
+        self.in_flight.detach();
+        self.outbox.detach();
+        self.memory.end_response_allowance();
+        self.settle();
+        self.plan_review();
+        Ok(())
+    }
+
+    fn is_stalled(&self, now: Instant) -> bool {
+        let has_had_its_turn = match &self.arrival {
+            Some(arrival) => arrival.is_late(now) && self.memory.keeps_other_tenants_waiting(),
+            None => self.memory.has_overstayed(now),
+        };
+        has_had_its_turn
+            || self.stalled_since().is_some_and(|since| since + self.limits.request <= now)
+            || self.memory.has_surplus_response()
+    }
+
+    /// Returns whether the beginning of a small request keeps the buffer of a large one.
+    fn has_oversized_buffer(&self) -> bool {
+        self.arrival.is_none()
+            && self.delayed.is_none()
+            && self.buffer_bytes > 0
+            && self.frames.buffered() <= SMALL_BUFFER
+    }
+
+    /// Returns the time since which the connection keeps memory from others. Progress does not excuse an overdraft, or a trickle could
+    /// keep it for ever.
+    fn stalled_since(&self) -> Option<Instant> {
+        self.memory.blocks_others_since().or(self.withholds_memory().then_some(self.active_at))
+    }
+
+    /// Returns whether it holds memory beyond its tenant's room, other than requests that wait for the broker, such as a JoinGroup.
+    pub(super) fn withholds_memory(&self) -> bool {
+        match !self.in_flight.is_empty() && self.outbox.is_empty() {
+            true => self.memory.has_excess_responses(),
+            false => self.memory.is_contended() && !self.memory.is_queued(),
+        }
+    }
+
+    /// Schedules a review if the connection holds something, and cancels it otherwise.
+    pub(super) fn plan_review(&mut self) {
+        if !self.memory.is_held() && self.response_bytes() == 0 && !self.query.is_running() {
+            self.review_at = None;
+        } else if self.review_at.is_none() {
+            let at = Instant::now() + REVIEW_INTERVAL;
+            self.review_at = Some(at);
+            if self.timer.deadline() > at {
+                self.timer.as_mut().reset(at);
+            }
+        }
+    }
+}
