@@ -57,6 +57,7 @@ section! {
     sasl_server_max_receive_size: Count<i32> = "sasl.server.max.receive.size", "524288", Check::Any, READ_ONLY;
     /// The memory that all clients together may keep alive, in bytes: requests, unsent responses, sessions and the like. One tenant gets at
     /// most half of it. A tenant without room waits, or loses its sessions. −1 means a quarter of the memory of the machine or container.
+    /// Other values must be at least 2 MiB. A request that needs more than this, and more than 64 MiB, is refused.
     /// Other nodes have a separate reserve. Sapwood-specific.
     client_memory_max_bytes: Count<i64> = "client.memory.max.bytes", "-1", at_least(-1), READ_ONLY;
     /// The size of a connection's send buffer in the kernel, in bytes; −1 lets the system adjust it. Kafka's default is 102400, which slows

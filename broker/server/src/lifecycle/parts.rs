@@ -57,6 +57,13 @@ impl Parts {
         let node_id = config.cluster.node_id;
         let peers = Arc::new(Peers::new(&platform, &settings, &controller, epoch));
         let budget = config.network.client_memory(platform.memory_bytes);
+        if budget > platform.memory_bytes / 2 {
+            tracing::warn!(
+                budget,
+                memory = platform.memory_bytes,
+                "client.memory.max.bytes exceeds half of the memory, so clients can make the broker run out of it; lower it, or remove it"
+            );
+        }
         let accounts = Accounts::new(budget, Arc::clone(&metrics));
         let stored_state = StoredState::new(&accounts);
         let services = logs::Services {
