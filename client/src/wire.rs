@@ -7,6 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use protocol::codec::{self, ApiBody, RequestBody};
 use protocol::fields::text;
+use protocol::guard::{self, GuardProblem};
 use protocol::ids::{TopicName, TopicPartition};
 use protocol::{ApiKey, ErrorCode, StrBytes, header, messages, versions};
 
@@ -43,7 +44,23 @@ pub(crate) fn encode<R: Call>(
     client_id: &StrBytes,
 ) -> Result<Vec<Bytes>, String> {
     let frame = codec::encode_request(version, correlation, Some(client_id.as_str()), request);
-    frame.map(codec::Chunks::into_vec).map_err(|error| error.to_string())
+    let frame = frame.map_err(|error| error.to_string())?;
+    // These are large and frequent, and name only topics. DescribeCluster carries the extensions, which have their own limits.
+    let is_exempt = matches!(R::KEY, ApiKey::Produce | ApiKey::Fetch | ApiKey::DescribeCluster);
+    if !is_exempt && frame.len() > guard::STRING_BYTES_MAX {
+        check_strings(R::KEY, version, &frame.clone().into_bytes())?;
+    }
+    Ok(frame.into_vec())
+}
+
+/// Fails if a string is too long. Flexible versions can encode it, but a broker would close the connection without a reason.
+fn check_strings(key: ApiKey, version: i16, frame: &Bytes) -> Result<(), String> {
+    let mut body = frame.slice(protocol::frame::SIZE_LEN..);
+    header::decode_request_head(&mut body).map_err(|error| error.to_string())?;
+    match guard::check(key, version, &body) {
+        Err(error) if matches!(error.problem, GuardProblem::TooLong(_)) => Err(error.to_string()),
+        _ => Ok(()),
+    }
 }
 
 /// Decodes the response in a frame, whose correlation id has been checked.

@@ -17,4 +17,5 @@ mod replication;
 pub mod scheduling;
 pub mod telemetry;
 
+pub use self::api::cost::of_frame as request_cost;
 pub use self::broker::Broker;

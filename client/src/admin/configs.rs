@@ -20,6 +20,9 @@ pub use protocol::ConfigSource;
 use protocol::ids::NodeId;
 use protocol::{ConfigOperation, ConfigResourceKind, ErrorCode};
 
+/// The resources in one DescribeConfigs request. A broker needs about 10 KB for each, and refuses a request that needs too much.
+const DESCRIBED_MAX: usize = 500;
+
 /// A resource that has a configuration.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Resource {
@@ -134,8 +137,8 @@ impl Admin {
             matches!(resource, Resource::Broker(Some(_)) | Resource::BrokerLogger(_))
         };
         let anywhere: Vec<&Resource> = resources.iter().filter(|r| !is_broker(r)).collect();
-        if !anywhere.is_empty() {
-            each.extend(describe(&self.cluster.any().await?, &anywhere, false).await?);
+        for some in anywhere.chunks(DESCRIBED_MAX) {
+            each.extend(describe(&self.cluster.any().await?, some, false).await?);
         }
         for resource in resources.iter().filter(is_broker) {
             let connection = self.connection_for(resource).await?;

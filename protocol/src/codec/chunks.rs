@@ -13,6 +13,9 @@ use kafka_protocol::protocol::buf::ByteBufMut;
 /// Shorter fields are copied, because an additional slice makes vectored writes more expensive than a short copy.
 const SHARE_LEN_MIN: usize = 1024;
 
+/// The size from which a full slice is followed by a new one. A buffer that doubles would need up to three times the message's size.
+const SLICE_LEN: usize = 256 << 10;
+
 /// An encoded message, in slices.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Chunks(Vec<Bytes>);
@@ -79,12 +82,28 @@ impl ChunkWriter {
     /// Appends `bytes` as a slice, or copies them if they are short.
     pub(super) fn put_shared(&mut self, bytes: &Bytes) {
         if bytes.len() < SHARE_LEN_MIN {
-            return self.tail.extend_from_slice(bytes);
+            return self.put_copy(bytes);
         }
         let written = self.tail.split();
         self.done_len += written.len() + bytes.len();
         self.done.push(BytesMutOrShared::Written(written));
         self.done.push(BytesMutOrShared::Shared(bytes.clone()));
+    }
+
+    #[inline]
+    fn put_copy(&mut self, bytes: &[u8]) {
+        if self.tail.len() + bytes.len() > self.tail.capacity().max(SLICE_LEN) {
+            self.begin_slice(bytes.len());
+        }
+        self.tail.extend_from_slice(bytes);
+    }
+
+    #[cold]
+    fn begin_slice(&mut self, len_min: usize) {
+        let full =
+            std::mem::replace(&mut self.tail, BytesMut::with_capacity(len_min.max(SLICE_LEN)));
+        self.done_len += full.len();
+        self.done.push(BytesMutOrShared::Written(full));
     }
 
     /// Returns the frame with its length filled in; `None` if it is too long for the length field.
@@ -129,7 +148,7 @@ unsafe impl BufMut for ChunkWriter {
         if is_next && let Some(next) = self.shared.pop_front() {
             return self.put_shared(&next);
         }
-        self.tail.extend_from_slice(bytes);
+        self.put_copy(bytes);
     }
 }
 
@@ -171,6 +190,18 @@ mod tests {
         assert_eq!(joined[..4], (6i32 + 5 + 4096 + 1).to_be_bytes());
         assert_eq!(&joined[4..15], b"beforesmall");
         assert_eq!(joined.last(), Some(&9));
+    }
+
+    #[test]
+    fn a_long_message_is_written_in_slices_that_do_not_grow() {
+        let mut writer = ChunkWriter::new(Vec::new());
+        let numbers: Vec<u8> = (0..1_000_000_u32).flat_map(u32::to_be_bytes).collect();
+        for piece in numbers.chunks(1001) {
+            writer.put_slice(piece);
+        }
+        let chunks = writer.finish().expect("short");
+        assert!(chunks.as_slice().iter().all(|piece| piece.len() <= 2 * SLICE_LEN));
+        assert!(chunks.into_bytes() == [4_000_000_i32.to_be_bytes().to_vec(), numbers].concat());
     }
 
     #[test]

@@ -198,7 +198,9 @@ pub fn check<B: ApiBody>(version: i16, body: &mut Bytes) -> Result<Checked<'_, B
     }
     let measure = match B::IS_REQUEST {
         true => match guard::measure(key, version, body) {
-            Err(GuardError { problem: GuardProblem::Text, .. }) => {
+            Err(GuardError { problem: GuardProblem::Text, .. })
+                if body.len() <= guard::REPLACED_BYTES_MAX =>
+            {
                 *body = Bytes::from(guard::replace_text(key, version, body)?);
                 guard::measure(key, version, body)?
             }
@@ -206,7 +208,7 @@ pub fn check<B: ApiBody>(version: i16, body: &mut Bytes) -> Result<Checked<'_, B
         },
         false => guard::Measure {
             elements: guard::check_response(key, version, body)?,
-            decoded_bytes: 0,
+            ..guard::Measure::default()
         },
     };
     Ok(Checked { body, version, measure, kind: PhantomData })
@@ -218,9 +220,9 @@ impl<B: ApiBody> Checked<'_, B> {
         self.measure.elements
     }
 
-    /// Returns the memory in bytes that decoding a request allocates. Responses are not measured.
-    pub fn decoded_bytes(&self) -> usize {
-        self.measure.decoded_bytes
+    /// Returns the measure of a request. Of a response, only the elements are counted.
+    pub fn measure(&self) -> guard::Measure {
+        self.measure
     }
 
     /// Returns the size of the body in bytes, with anything that follows it in the frame.

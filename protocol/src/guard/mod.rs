@@ -43,7 +43,9 @@ const COST_BASE: usize = 448;
 /// The memory that decoding a request may allocate, whatever its size. The longest lists that a broker accepts need less than half.
 const REQUEST_COST_MAX: usize = 64 << 20;
 /// The maximum length of a string, as in Kafka. Flexible versions could encode more, but older versions and stored records cannot.
-const STRING_BYTES_MAX: usize = i16::MAX as usize;
+pub const STRING_BYTES_MAX: usize = i16::MAX as usize;
+/// The size of the largest body whose invalid text is replaced. The copy may be three times as large, and precedes all limits.
+pub const REPLACED_BYTES_MAX: usize = 4 << 20;
 
 /// The reason why a body is rejected before it is decoded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -100,12 +102,18 @@ pub fn check(key: ApiKey, version: i16, body: &[u8]) -> Result<usize, GuardError
 }
 
 /// The size of a request, once it is decoded.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Measure {
     /// The total number of elements in all lists.
     pub elements: usize,
     /// The memory that decoding allocates, in bytes.
     pub decoded_bytes: usize,
+    /// The total length of all strings, in bytes.
+    pub text_bytes: usize,
+    /// The number of elements in the lists that are not inside another list.
+    pub outer_elements: usize,
+    /// The number of one-byte fields outside of all lists that are not zero. They are options, such as `include_synonyms`.
+    pub options: usize,
 }
 
 /// Checks the body of a request, and measures it.
@@ -115,7 +123,7 @@ pub fn measure(key: ApiKey, version: i16, body: &[u8]) -> Result<Measure, GuardE
     if decoded_bytes > REQUEST_COST_MAX {
         return Err(GuardError { field: "body", problem: GuardProblem::TooExpensive });
     }
-    Ok(Measure { elements: walked.elements, decoded_bytes })
+    Ok(Measure { decoded_bytes, ..walked.measure })
 }
 
 /// Returns the most memory that decoding allocates for a request of this many bytes.
@@ -130,7 +138,7 @@ fn budget(len: usize) -> usize {
 /// Checks the body of a response. Returns the total number of elements in all its lists.
 pub fn check_response(key: ApiKey, version: i16, body: &[u8]) -> Result<usize, GuardError> {
     let schema = schemas::of(key).map(|(_, response)| response);
-    walk(schema, key, version, body, None).map(|walked| walked.elements)
+    walk(schema, key, version, body, None).map(|walked| walked.measure.elements)
 }
 
 /// Copies the body of a request, and replaces text that is not UTF-8 with U+FFFD, as Kafka does.
@@ -154,7 +162,8 @@ fn walk<'a>(
         version,
         flexible: version >= schema.flexible_from,
         budget: budget(body.len()),
-        elements: 0,
+        measure: Measure::default(),
+        depth: 0,
         field: "body",
     };
     match walk.fields(schema.fields) {
@@ -170,8 +179,10 @@ struct Walk<'a> {
     flexible: bool,
     /// The memory that decoding may still allocate.
     budget: usize,
-    /// The number of elements in the lists so far.
-    elements: usize,
+    /// The counts so far, without the memory.
+    measure: Measure,
+    /// The number of lists around the current field.
+    depth: usize,
     /// The current field, for errors.
     field: &'static str,
     /// A copy of the body in which invalid UTF-8 is replaced. If this is `None`, invalid UTF-8 is an error.
@@ -195,6 +206,11 @@ impl Walk<'_> {
     fn value(&mut self, field: &Field) -> Step<()> {
         let nullable = field.is_nullable_in(self.version);
         match field.kind {
+            Kind::Fixed(1) if self.depth == 0 => {
+                let [option] = self.take::<1>()?;
+                self.measure.options += usize::from(option != 0);
+                Ok(())
+            }
             Kind::Fixed(len) => self.skip(len),
             Kind::String => self.string(nullable),
             Kind::Bytes => {
@@ -216,6 +232,7 @@ impl Walk<'_> {
         if len > STRING_BYTES_MAX {
             return Err(GuardProblem::TooLong(len));
         }
+        self.measure.text_bytes += len;
         let text = self.rest.get(..len).ok_or(GuardProblem::Truncated)?;
         if std::str::from_utf8(text).is_err() {
             let sanitized = self.sanitized.as_mut().ok_or(GuardProblem::Text)?;
@@ -243,7 +260,10 @@ impl Walk<'_> {
         let declared = self.bytes_len()?;
         let Some(count) = self.length(declared, nullable)? else { return Ok(()) };
         self.pay(count.saturating_mul(element.size()))?;
-        self.elements += count;
+        self.measure.elements += count;
+        if self.depth == 0 {
+            self.measure.outer_elements += count;
+        }
         match element {
             Element::Fixed(len) => {
                 let left = self.rest.len();
@@ -251,7 +271,12 @@ impl Walk<'_> {
                 self.skip(len.ok_or(GuardProblem::Length { declared, left })?)
             }
             Element::String => (0..count).try_for_each(|_| self.string(false)),
-            Element::Struct { fields, .. } => (0..count).try_for_each(|_| self.fields(fields)),
+            Element::Struct { fields, .. } => {
+                self.depth += 1;
+                (0..count).try_for_each(|_| self.fields(fields))?;
+                self.depth -= 1;
+                Ok(())
+            }
         }
     }
 

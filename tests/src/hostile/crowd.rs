@@ -20,6 +20,9 @@ const NEVER_EMPTY: &[&str] = &[
     "source_topics",
 ];
 
+/// The length of the strings in the lists of a crowd with long names.
+const LONG_NAME_LEN: usize = 4000;
+
 /// A request with none, one or two of its lists full.
 #[derive(Clone, Debug)]
 pub struct Crowd {
@@ -29,6 +32,7 @@ pub struct Crowd {
     full: Vec<String>,
     /// True if its only full list repeats one topic, partition, group or transactional id that exists.
     repeats: bool,
+    has_long_names: bool,
     body: Node,
 }
 
@@ -84,7 +88,7 @@ impl Crowd {
     pub(super) fn all(api: ApiKey, version: i16, fields: &'static [Field]) -> Vec<Self> {
         let plan = |full: Vec<String>, repeats: bool| {
             let body = Planner::new(version, &full, repeats).structure("", fields, false);
-            Self { api, version, full, repeats, body }
+            Self { api, version, full, repeats, has_long_names: false, body }
         };
         let lists = Shape::of(api, version, fields).lists;
         let mut crowds = Vec::new();
@@ -96,10 +100,18 @@ impl Crowd {
         if crowds.is_empty() { vec![plan(Vec::new(), false)] } else { crowds }
     }
 
+    /// Returns the same crowd with long strings in its lists, or `None` if its full lists have no strings.
+    pub(super) fn with_long_names(&self) -> Option<Self> {
+        let long = Self { has_long_names: true, ..self.clone() };
+        (long.body(100, 0, &[]).len() > 10 * LONG_NAME_LEN).then_some(long)
+    }
+
     /// Encodes the body, with as many elements as `limit` allows for all lists together. `serial` names its group or transaction.
     pub(super) fn body(&self, limit: usize, serial: usize, topics: &[Uuid]) -> Vec<u8> {
         let is_flexible = self.is_extension() || versions::is_flexible(self.api, self.version);
-        let mut writer = Writer { out: Vec::new(), is_flexible, count: self.count(limit) };
+        let name_len_min = if self.has_long_names { LONG_NAME_LEN } else { 0 };
+        let count = self.count(limit);
+        let mut writer = Writer { out: Vec::new(), is_flexible, count, name_len_min, depth: 0 };
         let place = Place { api: self.api, version: self.version, serial, topics, index: 0 };
         writer.write(&self.body, place);
         if !self.is_extension() {
@@ -142,7 +154,8 @@ impl Crowd {
 impl fmt::Display for Crowd {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let manner = if self.repeats { " repeated" } else { "" };
-        write!(f, "{:?} {} {}{manner}", self.api, self.version, self.full.join(" and "))
+        let names = if self.has_long_names { " with long names" } else { "" };
+        write!(f, "{:?} {} {}{manner}{names}", self.api, self.version, self.full.join(" and "))
     }
 }
 
@@ -242,6 +255,10 @@ struct Writer {
     is_flexible: bool,
     /// The length of a full list.
     count: usize,
+    /// The length to which the strings in full lists are padded.
+    name_len_min: usize,
+    /// The number of full lists around the current node.
+    depth: usize,
 }
 
 impl Writer {
@@ -253,7 +270,10 @@ impl Writer {
                 self.out.resize(self.out.len() + len.saturating_sub(bytes.len()), 0);
             }
             Node::Text { name, is_nullable } => {
-                let text = values::text(name, *is_nullable, place);
+                let len_min = if self.depth > 0 { self.name_len_min } else { 0 };
+                let text = values::text(name, *is_nullable, place).map(|text| {
+                    [text.as_str(), &"x".repeat(len_min.saturating_sub(text.len()))].concat()
+                });
                 self.length(text.as_ref().map(String::len), size_of::<i16>());
                 self.out.extend_from_slice(text.unwrap_or_default().as_bytes());
             }
@@ -272,10 +292,13 @@ impl Writer {
             Node::List { length, element } => {
                 let indexes = length.indexes(self.count);
                 self.length(Some(indexes.len()), size_of::<i32>());
+                let outer_depth = self.depth;
+                self.depth += usize::from(indexes.len() > 1);
                 for index in indexes {
                     let index = if matches!(length, Length::Repeated) { 0 } else { index };
                     self.write(element, Place { index, ..place });
                 }
+                self.depth = outer_depth;
             }
         }
     }

@@ -149,6 +149,16 @@ impl Tenant {
     }
 }
 
+impl Attack {
+    /// Returns the same attack with strings of 4,000 bytes in its full lists, or `None` if these have no strings.
+    pub fn with_long_names(&self) -> Option<Self> {
+        match self {
+            Self::Crowd(crowd) => crowd.with_long_names().map(Self::Crowd),
+            Self::Route(_) => None,
+        }
+    }
+}
+
 impl fmt::Display for Attack {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

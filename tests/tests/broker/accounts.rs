@@ -4,7 +4,7 @@ use std::io::Write;
 use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 use std::time::Duration;
 
-use client::admin::NewTopic;
+use client::admin::{NewTopic, Resource};
 use client::producer::Record;
 use protocol::extension::{CommittedOffsets, DescribeBacklogs, DescribeTails, ListClients};
 use protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
@@ -12,7 +12,8 @@ use protocol::messages::describe_configs_request::DescribeConfigsResource;
 use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use protocol::messages::metadata_request::MetadataRequestTopic;
 use protocol::messages::{
-    DeleteRecordsRequest, DescribeConfigsRequest, FetchRequest, MetadataRequest, TopicName,
+    DeleteRecordsRequest, DescribeConfigsRequest, FetchRequest, FindCoordinatorRequest,
+    MetadataRequest, TopicName,
 };
 use protocol::{ErrorCode, StrBytes};
 use sapwood_tests::fixtures::acls::AUTHORIZER;
@@ -264,6 +265,80 @@ async fn an_extension_with_huge_lists_is_not_decoded() {
     let request = |count| frame(0, &DescribeBacklogs { groups: vec![String::new(); count] });
     assert!(it.ada().try_send(&request(100_000)).is_some());
     assert_eq!(it.ada().try_send(&request(2_000_000)), None);
+}
+
+/// The overdraft let any request run, and 104 MB of names took 440 MB.
+#[tokio::test]
+async fn a_request_whose_names_cost_more_than_the_budget_gets_one_error() {
+    let it = Fixture::start(0, &GUARDED).await;
+    let errors = |count: usize| -> Vec<i16> {
+        let keys = (0..count).map(|number| StrBytes::from_string(format!("{number:0>5500}")));
+        let request = FindCoordinatorRequest::default().with_coordinator_keys(keys.collect());
+        it.ada().call(4, &request).coordinators.iter().map(|one| one.error_code).collect()
+    };
+    assert_eq!(errors(1000), [ErrorCode::GroupAuthorizationFailed.code(); 1000]);
+    assert_eq!(errors(2000), [ErrorCode::PolicyViolation.code()]);
+}
+
+/// The broker replaces each invalid byte with three, in a copy of the whole request.
+#[tokio::test]
+async fn a_huge_request_with_invalid_text_is_not_copied() {
+    let it = Fixture::start(0, &GUARDED).await;
+    let is_answered = |count: usize| {
+        let keys = vec![StrBytes::from_string("k".repeat(5000)); count];
+        let mut request = frame(4, &FindCoordinatorRequest::default().with_coordinator_keys(keys));
+        request[1000] = 0xff;
+        it.ada().try_send(&request).is_some()
+    };
+    assert_eq!([is_answered(100), is_answered(1000)], [true, false]);
+}
+
+/// A request of 236 KB for 19,000 groups took 406 MB.
+#[tokio::test]
+async fn descriptions_that_cost_more_than_the_budget_are_refused_unless_they_come_in_parts() {
+    let it = Fixture::start(0, &[]).await;
+    let describe = |count: usize| {
+        let group = |number: usize| {
+            let name = StrBytes::from_string(number.to_string());
+            DescribeConfigsResource::default().with_resource_type(32).with_resource_name(name)
+        };
+        let request = DescribeConfigsRequest::default()
+            .with_resources((0..count).map(group).collect())
+            .with_include_synonyms(true)
+            .with_include_documentation(true);
+        it.ada().call(3, &request).results
+    };
+    assert_eq!(describe(2000).iter().filter(|result| result.error_code == 0).count(), 2000);
+    let refused = describe(3000);
+    assert_eq!((refused.len(), refused[0].error_code), (1, ErrorCode::PolicyViolation.code()));
+    let why = refused[0].error_message.as_deref();
+    assert!(why.is_some_and(|why| why.contains("client.memory.max.bytes")), "{why:?}");
+
+    let groups: Vec<_> = (0..6000).map(|number| Resource::Group(format!("g{number}"))).collect();
+    let client = TestClient::to(it.broker.address());
+    let described = client.admin().describe_configs(&groups).await.expect("a response");
+    assert_eq!(described.iter().filter(|(_, entries)| entries.is_ok()).count(), 6000);
+}
+
+/// In version 0, each partition gets a batch even if that exceeds the partition's limit.
+#[tokio::test]
+async fn an_old_fetch_that_repeats_a_partition_stops_at_the_room_and_at_the_limit_of_fetches() {
+    let room = BUDGET / 2;
+    for (fetch_max_bytes, bytes_max) in [("57671680", room), ("1000000", 1_600_000)] {
+        let it = Fixture::start(1, &[("fetch.max.bytes", fetch_max_bytes)]).await;
+        let mut request = fetch(0).with_max_bytes(i32::MAX);
+        request.topics[0].partitions = vec![request.topics[0].partitions[0].clone(); 900];
+        let bytes = it.ada().send(&frame(0, &request)).len();
+        assert!((500_000..bytes_max).contains(&bytes), "the response has {bytes} bytes");
+    }
+}
+
+#[tokio::test]
+async fn a_budget_beyond_half_of_the_memory_starts_with_a_warning() {
+    let mut it = Fixture::start(0, &[("client.memory.max.bytes", "1000000000000000")]).await;
+    let warning = "client.memory.max.bytes exceeds half of the memory";
+    let is_logged = || it.broker.child().output().contains(warning).then_some(());
+    wait::until("the warning", LIMIT, is_logged).expect("it is logged");
 }
 
 #[tokio::test]

@@ -231,15 +231,15 @@ fn clients_cannot_change_the_records_of_any_internal_topic() {
     }
 }
 
-/// Java cannot decode a string of more than 32,767 bytes.
+/// Java cannot decode a string of more than 32,767 bytes, and each item of a request may have a message.
 #[test]
-fn an_error_message_that_quotes_the_request_stays_decodable() {
+fn an_error_message_that_quotes_the_request_stays_short() {
     let (_broker, mut client) = begin(&[]);
     let long = text(&"x".repeat(32_767));
     let user = describe_user_scram_credentials_request::UserName::default().with_name(long.clone());
     let users = DescribeUserScramCredentialsRequest::default().with_users(Some(vec![user]));
     let message = client.call(0, &users).results.remove(0).error_message;
-    assert_eq!(message.map(|message| message.len()), Some(32_767));
+    assert_eq!(message.map(|message| message.len()), Some(2048));
 
     let groups = DescribeGroupsRequest::default().with_groups(vec![GroupId(long.clone())]);
     let describe = || {
@@ -248,5 +248,7 @@ fn an_error_message_that_quotes_the_request_stays_decodable() {
         group.error_message.filter(|_| group.error_code == ErrorCode::GroupIdNotFound.code())
     };
     let message = wait::until("the coordinator", Duration::from_secs(60), describe);
-    assert_eq!(message.expect("an error message").len(), 32_767);
+    let message = message.expect("an error message");
+    assert_eq!(message.len(), 2048);
+    assert!(message.ends_with("x not found."), "{}", message.as_str());
 }

@@ -8,7 +8,9 @@ use std::time::Duration;
 use std::{fs, process};
 
 use broker::process::Running;
+use bytes::Bytes;
 use config::{Sources, load};
+use protocol::frame::SIZE_LEN;
 use sapwood_tests::hostile::{Attack, LIMITS, PASSWORD, Ports, Tenant, USER, authorization};
 use sapwood_tests::metrics::Samples;
 use sapwood_tests::process::{Properties, binary, cpu_seconds, http, wait};
@@ -22,6 +24,8 @@ const BUDGET: isize = 64 << 20;
 /// The memory that the broker may use beyond the budget: one request may overdraw its account, and the allocator also counts buffers of
 /// connections and the offsets that groups have committed.
 const ALLOWANCE: isize = 64 << 20;
+/// The memory that the broker's periodic work and the growth of its buffers may add to the cost of a request.
+const BYTES_NOISE: usize = 8 << 20;
 /// The steps that the broker's periodic work may add to a measurement.
 const STEPS_NOISE: usize = 20_000;
 /// The steps that a calm broker may take in 300 ms.
@@ -51,6 +55,9 @@ fn every_attack_takes_linear_steps_and_releases_its_memory() {
         for attack in attacks {
             sweep.double(attack, 600);
         }
+        if let Some(long) = attacks.iter().find_map(Attack::with_long_names) {
+            sweep.weigh(&long, 500);
+        }
         let name = attacks[0].to_string();
         if let Some(at) = samples.iter().position(|sample| name.starts_with(sample)) {
             samples.remove(at);
@@ -66,6 +73,17 @@ fn no_list_or_pair_of_lists_exceeds_the_budget_or_takes_quadratic_work() {
     sweep(|sweep, attacks| {
         for attack in attacks {
             sweep.double(attack, 10_000);
+        }
+    });
+}
+
+#[test]
+#[ignore = "slow: sends 6 MB and 60 MB of names in every list and every pair of lists"]
+fn no_request_with_long_names_takes_more_than_its_charge_or_the_budget() {
+    sweep(|sweep, attacks| {
+        for long in attacks.iter().filter_map(Attack::with_long_names) {
+            sweep.weigh(&long, 1500);
+            sweep.call(&long, 15_000);
         }
     });
 }
@@ -160,6 +178,21 @@ impl Sweep {
             self.note(attack, &manner, &format!("{seconds:.1} s of processor time"));
         }
         heap::allocations() - steps
+    }
+
+    /// Checks that a request takes no more memory than its tenant is charged for it and for the buffer that receives it.
+    fn weigh(&mut self, attack: &Attack, limit: usize) {
+        let request = self.tenant.encode(attack, limit);
+        let frame = Bytes::copy_from_slice(&request[SIZE_LEN..]);
+        let charged = request.len() + server::request_cost(&frame);
+        heap::take_peak();
+        let before = heap::held();
+        self.tenant.call(attack, &request);
+        let taken = heap::take_peak() - before;
+        if taken > (charged + BYTES_NOISE).cast_signed() {
+            let offence = format!("{} MiB, for a charge of {} MiB", taken >> 20, charged >> 20);
+            self.note(attack, &format!("{limit} items"), &offence);
+        }
     }
 
     /// Sends many requests, each for a group, member, session or transaction that the tenant never uses again.

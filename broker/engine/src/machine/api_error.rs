@@ -2,7 +2,8 @@
 
 use protocol::ErrorCode;
 
-use super::fields::TEXT_BYTES_MAX;
+/// The bytes that a long message keeps at each end. Its middle is usually a name from the request, and its end the reason.
+const END_BYTES: usize = 1 << 10;
 
 /// An error code for the client and a message for its user.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -15,10 +16,14 @@ pub struct ApiError {
 }
 
 impl ApiError {
-    /// Creates an error. The message may quote the request, so it is shortened to fit into every version of a response.
+    /// Creates an error. The message may quote the request, so a long one loses its middle.
     pub fn new(code: ErrorCode, message: impl Into<String>) -> Self {
         let mut message = message.into();
-        message.truncate(message.floor_char_boundary(TEXT_BYTES_MAX));
+        if message.len() > 2 * END_BYTES {
+            let start = &message[..message.floor_char_boundary(END_BYTES - "...".len())];
+            let end = &message[message.ceil_char_boundary(message.len() - END_BYTES)..];
+            message = [start, "...", end].concat();
+        }
         Self { code, message }
     }
 }

@@ -1,15 +1,35 @@
 //! The memory that a request takes until its response is complete, as far as it is known before decoding.
 
 use bytes::Bytes;
-use protocol::guard::{self, GuardError, GuardProblem};
-use protocol::{ApiKey, extension, header};
+use protocol::guard::{self, GuardError, GuardProblem, Measure};
+use protocol::{ApiKey, ErrorCode, extension, header};
+use tracing::warn;
 
-use super::call::DESCRIPTIONS_MAX;
+use super::call::{Call, DESCRIPTIONS_MAX};
 use super::extensions;
 use super::peer::EndpointType;
+use super::shape::Rejection;
 
-/// The memory of a result that lists all configuration keys of a resource.
-const CONFIGS_BYTES: usize = 8 << 10;
+/// The cost that a request may have, however small the budget is.
+const CEILING_MIN: usize = 64 << 20;
+
+/// The copies of a string: for the controller or a coordinator, in its result and its error message, and in their encoded forms.
+const TEXT_COPIES: usize = 7;
+
+/// The copies of other bytes, such as the assignments of a group: in the coordinator, in its record and in the response.
+const BYTES_COPIES: usize = 3;
+
+/// The bytes of a request whose copies do not count. The members of a large group must be able to wait in JoinGroup together.
+const PLAIN_BYTES: usize = 1 << 20;
+
+/// The memory of a result that lists all configuration keys of a resource, with its encoded form.
+const CONFIGS_BYTES: usize = 12 << 10;
+
+/// The memory that the synonyms, or the documentation, add to that result.
+const CONFIGS_OPTION_BYTES: usize = 8 << 10;
+
+/// The memory of the shorter result that describes a new topic.
+const NEW_TOPIC_BYTES: usize = 8 << 10;
 
 /// The source of a response's size.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -76,32 +96,71 @@ fn extension_in(frame: &Bytes) -> Option<ApiKey> {
     extensions::carried(EndpointType::Brokers, head.version, &body).map(|row| row.key)
 }
 
-/// Returns the cost of a frame. One that will be rejected without decoding costs only its size.
-pub(crate) fn of_frame(frame: &Bytes) -> usize {
+/// Returns the memory in bytes that a tenant is charged for a request, given as a frame without its length. One that will be rejected
+/// without decoding costs only its size.
+pub fn of_frame(frame: &Bytes) -> usize {
     let mut body = frame.clone();
     let Ok(head) = header::decode_request_head(&mut body) else { return frame.len() };
     let Some(key) = head.supported_key() else { return frame.len() };
     match guard::measure(key, head.version, &body) {
-        Ok(measure) => of_body(key, frame.len(), measure.decoded_bytes, measure.elements),
-        // The body is copied, with three bytes for each invalid one.
-        Err(GuardError { problem: GuardProblem::Text, .. }) => {
-            of_body(key, 4 * frame.len(), guard::decoded_bytes_max(frame.len()), frame.len())
+        Ok(measure) => of_body(key, frame.len(), measure),
+        // The body is copied, with three bytes for each invalid one. Only that copy can be measured, so assume the worst.
+        Err(GuardError { problem: GuardProblem::Text, .. })
+            if body.len() <= guard::REPLACED_BYTES_MAX =>
+        {
+            let worst = Measure {
+                elements: frame.len(),
+                decoded_bytes: guard::decoded_bytes_max(frame.len()),
+                text_bytes: 3 * frame.len(),
+                outer_elements: frame.len(),
+                options: 2,
+            };
+            of_body(key, 4 * frame.len(), worst)
         }
         Err(_) => frame.len(),
     }
 }
 
 /// Returns the cost of a request that the guard has measured. The results of its items take about as much as the decoded items.
-pub(super) fn of_body(key: ApiKey, size: usize, decoded_bytes: usize, items: usize) -> usize {
-    let hidden = match key {
+pub(super) fn of_body(key: ApiKey, size: usize, measure: Measure) -> usize {
+    let copies = match key {
+        // Records are not copied.
+        ApiKey::Produce => 0,
         // The guard does not look into the tagged field of an extension.
         ApiKey::DescribeCluster => extension::decoded_bytes_max(size),
-        ApiKey::DescribeConfigs | ApiKey::CreateTopics => {
-            items.min(DESCRIPTIONS_MAX) * CONFIGS_BYTES
-        }
+        _ => BYTES_COPIES * size.saturating_sub(measure.text_bytes + PLAIN_BYTES),
+    };
+    let description = match key {
+        ApiKey::DescribeConfigs => CONFIGS_BYTES + measure.options * CONFIGS_OPTION_BYTES,
+        ApiKey::CreateTopics => NEW_TOPIC_BYTES,
         _ => 0,
     };
-    size + 2 * decoded_bytes + hidden
+    let descriptions = measure.outer_elements.min(DESCRIPTIONS_MAX) * description;
+    size + 2 * measure.decoded_bytes + TEXT_COPIES * measure.text_bytes + copies + descriptions
+}
+
+/// Refuses a request that costs more than the whole budget. An overdraft would otherwise let it take any amount of memory.
+pub(super) fn check(call: &Call<'_>, api: ApiKey, cost: usize) -> Result<(), Rejection> {
+    if cost <= CEILING_MIN {
+        return Ok(());
+    }
+    let budget = call.broker.config().network.client_memory(call.broker.platform.memory_bytes);
+    let ceiling = budget.max(CEILING_MIN);
+    if cost <= ceiling {
+        return Ok(());
+    }
+    warn!(
+        tenant = ?call.peer.tenant(),
+        ?api,
+        cost,
+        ceiling,
+        client_id = call.client_id(),
+        "refused a request that needs too much memory; split it, or raise client.memory.max.bytes"
+    );
+    let message = format!(
+        "The request needs {cost} bytes of memory, but at most {ceiling} are allowed. Split it, or raise client.memory.max.bytes."
+    );
+    Err(Rejection::new(call.version(), ErrorCode::PolicyViolation, &message).for_first_item())
 }
 
 #[cfg(test)]

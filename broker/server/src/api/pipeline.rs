@@ -188,8 +188,7 @@ fn serve<A: Api>(
     handle: fn(Call<'_>, A) -> Stage<A::Response>,
 ) -> Result<RawResponse, DecodeError> {
     let checked = codec::check::<A>(call.version(), body)?;
-    call.peer.request_cost =
-        cost::of_body(A::KEY, checked.size(), checked.decoded_bytes(), checked.elements());
+    call.peer.request_cost = cost::of_body(A::KEY, checked.size(), checked.measure());
     let is_large = checked.elements() > INLINE_ITEMS_MAX
         || (A::KEY == ApiKey::DescribeCluster && checked.size() > INLINE_EXTENSION_BYTES_MAX);
     let workers = call.broker.platform.workers.clone();
@@ -220,6 +219,7 @@ fn process<A: Api>(
     let within_limits = fits
         .and_then(|()| check_limit(&call, A::NAME, items + request.tagged_items(), A::ITEMS_MAX))
         .and_then(|()| check_limit(&call, A::NAME, request.descriptions(), DESCRIPTIONS_MAX))
+        .and_then(|()| cost::check(&call, A::NAME, call.peer.request_cost))
         .and_then(|()| check_feature::<A>(&call));
     let admitted = within_limits.and_then(|()| {
         request.deduplicate();

@@ -72,6 +72,9 @@ fn change_a_topic(visitor: &Visitor) {
     );
     let set = |value| visitor.submit(settings, &[("key", "retention.ms"), ("value", value)]);
     assert_fails(set("soon"), "INVALID_CONFIG");
+    let long_key = "k".repeat(50_000);
+    let fields = [("key", long_key.as_str()), ("value", "1")];
+    assert_fails(visitor.submit(settings, &fields), "it has 50000 bytes, but the limit is 32767");
     set("90000").expect("a change");
     visitor.sees(settings, "retention.ms 90000 1 min 30 s topic");
     visitor.submit(settings, &[("key", "retention.ms"), ("reset", "1")]).expect("a reset");

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use engine::controller::ApiError;
 use engine::group::consumer::TopicIdPartition;
 use engine::group::{DescribeConsumers, DescribedConsumer, DescribedConsumerGroup};
 use engine::metadata::Image;
@@ -82,8 +83,8 @@ fn described(
     let entry = DescribedGroup::default().with_group_id(GroupId(wire(&group.group)));
     if group.error != ErrorCode::None {
         let message = (group.error == ErrorCode::GroupIdNotFound)
-            .then(|| wire(&format!("Group {} not found.", group.group)));
-        return entry.with_error_code(group.error.code()).with_error_message(message);
+            .then(|| format!("Group {} not found.", group.group));
+        return with_outcome!(entry, Err(ApiError::new(group.error, message.unwrap_or_default())));
     }
     let members = group.members.into_iter().map(|member| member_of(version, member, image));
     entry

@@ -1,5 +1,6 @@
 //! DescribeGroups (key 15): returns the state of groups, with their members and assignments.
 
+use engine::controller::ApiError;
 use engine::group::{DescribeGroup, DescribedGroup, DescribedMember};
 use protocol::messages::describe_groups_response::{
     DescribedGroup as WireGroup, DescribedGroupMember,
@@ -68,7 +69,7 @@ fn described(version: i16, group: DescribedGroup, allowed: Operations) -> WireGr
         ErrorCode::GroupIdNotFound if version < 6 => entry,
         ErrorCode::GroupIdNotFound => {
             let message = format!("Group {} not found.", group.group);
-            entry.with_error_code(group.error.code()).with_error_message(Some(wire(&message)))
+            with_outcome!(entry, Err(ApiError::new(group.error, message)))
         }
         error => entry.with_error_code(error.code()),
     };

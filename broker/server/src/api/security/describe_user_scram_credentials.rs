@@ -1,6 +1,7 @@
 //! DescribeUserScramCredentials (key 50): lists the users that have SCRAM credentials, and their mechanisms (KIP-554). It never returns
 //! the passwords.
 
+use engine::controller::ApiError;
 use engine::metadata::Credentials;
 use protocol::messages::describe_user_scram_credentials_response::{
     CredentialInfo, DescribeUserScramCredentialsResult,
@@ -46,9 +47,7 @@ fn result(user: &str, known: Option<&Credentials>) -> DescribeUserScramCredentia
     let Some(known) = known else {
         let message =
             format!("Attempt to describe a user credential that does not exist: {user:?}");
-        return result
-            .with_error_code(ErrorCode::ResourceNotFound.code())
-            .with_error_message(Some(wire(&message)));
+        return with_outcome!(result, Err(ApiError::new(ErrorCode::ResourceNotFound, message)));
     };
     let info = known.iter().map(|(hash, credential)| {
         CredentialInfo::default()
