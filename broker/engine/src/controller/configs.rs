@@ -14,8 +14,9 @@ use super::config_rules::ConfigChange;
 use super::draft::Draft;
 use super::link_copies::check_copied_configs;
 use super::{ApiError, Controller, Duplicates};
+use crate::group::GroupId;
 use crate::metadata::codec::structs;
-use crate::metadata::{ConfigRecord, ConfigResource, ConfigValues, ResourceKind};
+use crate::metadata::{ConfigRecord, ConfigResource, ConfigValues, Configs, ResourceKind};
 
 /// A key and its value in a request. A missing value is rejected.
 pub type KeyValue = (Arc<str>, Option<Arc<str>>);
@@ -126,6 +127,9 @@ impl Controller {
         let current = draft.image().configs().value(resource, &change.key).cloned();
         let value = self.rules.apply(resource, change, current.as_deref())?;
         value.iter().try_for_each(|value| check_length(&change.key, value))?;
+        if let Some(value) = &value {
+            check_room(resource, &change.key, value, draft.image().configs())?;
+        }
         set(resource, &change.key, value, draft);
         Ok(())
     }
@@ -157,6 +161,33 @@ fn check_length(key: &str, value: &str) -> Result<(), ApiError> {
     let message =
         format!("the value of {key} has {} bytes; the maximum is {VALUE_BYTES_MAX}", value.len());
     Err(ApiError::new(ErrorCode::InvalidConfig, message))
+}
+
+/// The limit on [`Configs::total_weight`]. Every node keeps all configurations in memory, and a group need not exist to have one.
+const WEIGHT_MAX: usize = 32 << 20;
+
+/// Refuses a value that makes the metadata too large. Existing values may always shrink.
+fn check_room(
+    resource: &ConfigResource,
+    key: &str,
+    value: &str,
+    configs: &Configs,
+) -> Result<(), ApiError> {
+    let ConfigResource { kind, name } = resource;
+    if name.len() > GroupId::LENGTH_MAX && configs.of(resource).is_none() {
+        let message =
+            format!("the name has {} bytes; the maximum is {}", name.len(), GroupId::LENGTH_MAX);
+        return Err(ApiError::new(ErrorCode::InvalidRequest, message));
+    }
+    let known = configs.value(resource, key).map_or(0, |it| Configs::weight(resource, key, it));
+    let more = Configs::weight(resource, key, value).saturating_sub(known);
+    if more == 0 || configs.total_weight(*kind) + more <= WEIGHT_MAX {
+        return Ok(());
+    }
+    let message = format!(
+        "the configurations of type {kind:?} would take more than {WEIGHT_MAX} bytes; delete those that are no longer needed"
+    );
+    Err(ApiError::new(ErrorCode::PolicyViolation, message))
 }
 
 fn held(resource: &ConfigResource, draft: &Draft) -> Arc<ConfigValues> {

@@ -1,12 +1,14 @@
-//! The footprint of a group: an estimate of its memory, which the host charges to a tenant. It decides nothing in the machine.
+//! The footprint of a group: an upper bound on its memory, which the host charges to a tenant. It decides nothing in the machine.
 //!
 //! Measuring a group visits all of it. So the host does that rarely, and meanwhile adds the growth that each request may cause.
 
 use std::collections::BTreeSet;
 
+use protocol::StrBytes;
 use protocol::coordinator::RecordValue;
+use protocol::coordinator::queues::{ShareMemberValue, StreamsMemberValue};
 use protocol::ids::{ProducerId, TopicName};
-use protocol::messages::streams::TaskOffset;
+use protocol::messages::streams::{TaskOffset, Topology};
 
 use super::consumer::ConsumerGroup;
 use super::ids::{GroupId, MemberId};
@@ -18,18 +20,28 @@ use super::messages::{ConsumerHeartbeat, JoinGroup, OffsetCommit, Protocol, Sync
 use super::records::CommittedOffset;
 use super::roster::{Kind, Roster};
 use super::share::{Partitions, ShareAction, ShareAdmin, ShareGroup, ShareHeartbeat};
+use super::size::topology_items;
 use super::stored::StoredGroup;
 use super::streams::StreamsHeartbeat;
+use super::subscription::{CONSUMER, topic_count};
 use crate::metadata::Image;
 
 /// The memory of a group, of a member and of an offset, without their texts and lists.
 const GROUP_BYTES: usize = 1 << 10;
-const MEMBER_BYTES: usize = 512;
-const OFFSET_BYTES: usize = 128;
+const MEMBER_BYTES: usize = 2 << 10;
+const OFFSET_BYTES: usize = 160;
+/// The memory of a pending member id, and of a classic member's copy in the stored generation.
+const ENTRY_BYTES: usize = 512;
+/// The memory of the maps that hold the members. A B-tree allocates room for eleven entries at once.
+const TABLES_BYTES: usize = 4 << 10;
+/// The memory of the map that holds the offsets in one topic, or the staged offsets of one partition.
+const MAP_BYTES: usize = 768;
+/// The memory of a name in a set or of a decoded list item, without its text, and with its copy in a draft.
+const NAME_BYTES: usize = 128;
 /// The memory of a share-partition's state without its group id. It is at a share coordinator, but the group pays for it.
 const SHARE_STATE_BYTES: usize = 256;
 /// The memory of an item in a list, without its text.
-const ITEM_BYTES: usize = 48;
+const ITEM_BYTES: usize = 64;
 /// The memory of a decoded record, as a multiple of its size in the log.
 const DECODED_FACTOR: usize = 4;
 
@@ -37,11 +49,13 @@ impl Coordinator {
     /// Returns the bytes that a group takes, or 0 if nothing is known about it.
     pub fn footprint(&self, id: &GroupId) -> usize {
         let live = self.live.get(id).map(|group| {
-            let pending = group.pending.keys().map(|member| MEMBER_BYTES + member.len());
-            let texts = text_bytes(group.protocol_type.as_deref());
-            texts + group.members.iter().map(classic_bytes).chain(pending).sum::<usize>()
+            let pending = group.pending.keys().map(|member| ENTRY_BYTES + member.len());
+            let topics = group.subscribed.iter().flatten().map(|name| NAME_BYTES + name.len());
+            let members = group.members.iter().map(classic_bytes).chain(pending).chain(topics);
+            TABLES_BYTES + text_bytes(group.protocol_type.as_deref()) + members.sum::<usize>()
         });
-        let staged = self.stored.staged_in(id).map(offset_bytes).reduce(|sum, more| sum + more);
+        let staged = self.stored.staged_in(id).map(|it| 2 * MAP_BYTES + offset_bytes(it));
+        let staged = staged.reduce(|sum, more| sum + more);
         let reported = self.streams.get(id).map(|memory| {
             memory.offsets.values().flatten().map(|offsets| task_bytes(offsets)).sum::<usize>()
         });
@@ -84,11 +98,18 @@ impl Coordinator {
         let stored = self.stored.group(&commit.group);
         let mut bytes = 0;
         for topic in &commit.topics {
+            let is_known = stored.is_some_and(|group| group.offsets.contains_key(&topic.name));
+            if !is_known && !topic.partitions.is_empty() {
+                bytes += topic_bytes(&topic.name);
+            }
             for offset in &topic.partitions {
                 let position = (&commit.group, &topic.name, offset.partition);
                 let adds = producer.is_some_and(|id| self.stored.is_staged_by_others(position, id));
                 let known = stored.and_then(|group| group.offset(&topic.name, offset.partition));
                 let replaced = known.filter(|_| !adds).map_or(0, offset_bytes);
+                if producer.is_some() && replaced == 0 {
+                    bytes += 2 * MAP_BYTES;
+                }
                 bytes += (OFFSET_BYTES + offset.metadata.len()).saturating_sub(replaced);
             }
         }
@@ -115,12 +136,19 @@ impl Coordinator {
             let member = self.stored.consumer_group(&join.group)?.members.get(&join.member_id)?;
             Some(&member.classic.as_ref()?.protocols)
         };
-        let bytes = protocol_bytes(&join.protocols);
+        let cost = |protocols: &[Protocol]| {
+            let read = protocols.iter().filter(|_| *join.protocol_type == *CONSUMER);
+            let names = read
+                .filter_map(|it| Some(topic_count(&it.metadata)? * NAME_BYTES + it.metadata.len()));
+            protocol_bytes(protocols) + names.max().unwrap_or(0)
+        };
+        let bytes = cost(&join.protocols);
         match classic.or_else(converted) {
-            Some(known) => bytes.saturating_sub(protocol_bytes(known)),
+            Some(known) => bytes.saturating_sub(cost(known)),
             None => {
                 let texts = text_bytes(join.instance_id.as_deref()) + join.protocol_type.len();
-                MEMBER_BYTES + 2 * join.client_id.len() + texts + bytes
+                let tables = if self.live.contains_key(&join.group) { 0 } else { TABLES_BYTES };
+                tables + MEMBER_BYTES + 2 * join.client_id.len() + texts + bytes
             }
         }
     }
@@ -147,6 +175,9 @@ fn growth_by_consumer(stored: Option<&StoredGroup>, heartbeat: &ConsumerHeartbea
     ];
     let texts = texts.map(|(new, old)| text_bytes(new).saturating_sub(text_bytes(old)));
     let mut bytes: usize = texts.iter().sum();
+    if group.is_none() {
+        bytes += TABLES_BYTES;
+    }
     if known.is_none() {
         bytes += MEMBER_BYTES + heartbeat.member_id.len();
     }
@@ -165,8 +196,7 @@ fn growth_by_consumer(stored: Option<&StoredGroup>, heartbeat: &ConsumerHeartbea
 }
 
 fn growth_by_share(stored: Option<&StoredGroup>, heartbeat: &ShareHeartbeat) -> usize {
-    let names = heartbeat.topics.iter().flatten().chain(&heartbeat.rack);
-    let bytes = names.map(|name| DECODED_FACTOR * (name.len() + 1)).sum();
+    let bytes = heartbeat.topics.iter().flatten().chain(&heartbeat.rack).map(decoded_bytes).sum();
     let caller = &heartbeat.caller;
     let states = heartbeat.topics.as_ref().map_or(0, |names| {
         let known = share_partitions(stored);
@@ -176,7 +206,8 @@ fn growth_by_share(stored: Option<&StoredGroup>, heartbeat: &ShareHeartbeat) -> 
         });
         share_state_bytes(&caller.group, new.sum())
     });
-    states + growth_by_member(stored.and_then(StoredGroup::share), caller, bytes)
+    states
+        + growth_by_member(stored.and_then(StoredGroup::share), caller, bytes, share_member_bytes)
 }
 
 fn growth_by_reset(stored: Option<&StoredGroup>, id: &GroupId, wanted: &Partitions) -> usize {
@@ -192,21 +223,27 @@ fn growth_by_streams(stored: Option<&StoredGroup>, heartbeat: &StreamsHeartbeat)
     let group = stored.and_then(StoredGroup::streams);
     let topology = request.topology.as_ref().map_or(0, |topology| {
         let known = group.and_then(|group| group.work.as_ref());
-        record_bytes(topology).saturating_sub(known.map_or(0, record_bytes))
+        topology_bytes(topology).saturating_sub(known.map_or(0, topology_bytes))
     });
     let tags = request.client_tags.iter().flatten().flat_map(|tag| [&tag.key, &tag.value]);
     let texts = tags.chain(&request.instance_id).chain(&request.rack_id).chain(&request.process_id);
-    let bytes = texts.map(|text| DECODED_FACTOR * (text.len() + 1)).sum();
-    topology + growth_by_member(group, &heartbeat.caller, bytes)
+    let bytes = texts.map(decoded_bytes).sum();
+    topology + growth_by_member(group, &heartbeat.caller, bytes, streams_member_bytes)
 }
 
 /// Returns the growth of a roster if a member describes itself in this many bytes.
-fn growth_by_member<K: Kind>(roster: Option<&Roster<K>>, caller: &Caller, bytes: usize) -> usize {
+fn growth_by_member<K: Kind>(
+    roster: Option<&Roster<K>>,
+    caller: &Caller,
+    bytes: usize,
+    measure: fn(&K::Member) -> usize,
+) -> usize {
     match roster.and_then(|roster| roster.members.get(&caller.member)) {
         Some(_) if bytes == 0 => 0,
-        Some(known) => bytes.saturating_sub(record_bytes(known)),
+        Some(known) => bytes.saturating_sub(measure(known)),
         None => {
-            MEMBER_BYTES + caller.member.len() + DECODED_FACTOR * caller.client_id.len() + bytes
+            let tables = if roster.is_some() { 0 } else { 2 * TABLES_BYTES };
+            tables + member_bytes(&caller.member) + 2 * caller.client_id.len() + bytes
         }
     }
 }
@@ -222,14 +259,20 @@ fn partition_bytes(
     new.map(|topic| 2 * ITEM_BYTES * topic.partitions.len()).sum()
 }
 
-/// Leaves out the members of a classic group, which share their bytes with the live ones.
+/// Includes the members of the stored generation, because the live ones may have replaced their subscriptions since.
 fn stored_bytes(group: &StoredGroup) -> usize {
     let offsets = group.offsets.values().flat_map(|partitions| partitions.values());
-    offsets.map(offset_bytes).sum::<usize>()
+    let classic = group.metadata.iter().flat_map(|metadata| &metadata.members);
+    let classic = classic.map(|it| ENTRY_BYTES + it.subscription.len() + it.assignment.len());
+    offsets
+        .map(offset_bytes)
+        .chain(group.offsets.keys().map(topic_bytes))
+        .chain(classic)
+        .sum::<usize>()
         + text_bytes(group.metadata.as_ref().and_then(|it| it.protocol_type.as_deref()))
-        + group.consumer.as_ref().map_or(0, consumer_bytes)
-        + group.share().map_or(0, roster_bytes)
-        + group.streams().map_or(0, roster_bytes)
+        + group.consumer.as_ref().map_or(0, |it| TABLES_BYTES + consumer_bytes(it))
+        + group.share().map_or(0, |it| roster_bytes(it, share_member_bytes, record_bytes))
+        + group.streams().map_or(0, |it| roster_bytes(it, streams_member_bytes, topology_bytes))
 }
 
 fn classic_bytes(member: &Member) -> usize {
@@ -251,11 +294,42 @@ fn consumer_bytes(group: &ConsumerGroup) -> usize {
     members.chain(partitions).chain(group.patterns.values().map(name_bytes)).sum()
 }
 
-fn roster_bytes<K: Kind>(roster: &Roster<K>) -> usize {
-    let members = roster.members.iter().map(|(id, it)| member_bytes(id) + record_bytes(it));
+fn roster_bytes<K: Kind>(
+    roster: &Roster<K>,
+    measure_member: fn(&K::Member) -> usize,
+    measure_work: fn(&K::Work) -> usize,
+) -> usize {
+    let members = roster.members.iter().map(|(id, it)| member_bytes(id) + measure_member(it));
     let targets = roster.targets.values().map(record_bytes);
     let current = roster.current.values().map(record_bytes);
-    members.chain(targets).chain(current).chain(roster.work.as_ref().map(record_bytes)).sum()
+    let work = roster.work.as_ref().map_or(0, measure_work);
+    2 * TABLES_BYTES + work + members.chain(targets).chain(current).sum::<usize>()
+}
+
+fn share_member_bytes(member: &ShareMemberValue) -> usize {
+    let texts = member.subscribed_topic_names.iter().chain(&member.rack_id);
+    texts.chain([&member.client_id]).map(decoded_bytes).sum()
+}
+
+fn streams_member_bytes(member: &StreamsMemberValue) -> usize {
+    let tags = member.client_tags.iter().flat_map(|tag| [&tag.key, &tag.value]);
+    let texts = tags.chain(&member.instance_id).chain(&member.rack_id);
+    let texts = texts.chain(member.user_endpoint.as_ref().map(|endpoint| &endpoint.host));
+    texts.chain([&member.process_id, &member.client_id]).map(decoded_bytes).sum()
+}
+
+fn topology_bytes(topology: &Topology) -> usize {
+    // A subtopology has six lists, each of which may have room for four items.
+    let parts = topology.subtopologies.len() * 2 * MAP_BYTES;
+    parts + topology_items(topology) * NAME_BYTES + record_bytes(topology)
+}
+
+fn decoded_bytes(text: &StrBytes) -> usize {
+    NAME_BYTES + 2 * text.len()
+}
+
+fn topic_bytes(name: &TopicName) -> usize {
+    MAP_BYTES + NAME_BYTES + name.len()
 }
 
 /// Returns the partitions in which a share group has a state.
@@ -268,7 +342,7 @@ fn share_state_bytes(id: &GroupId, states: usize) -> usize {
 }
 
 fn task_bytes(offsets: &[TaskOffset]) -> usize {
-    offsets.iter().map(|it| ITEM_BYTES + it.subtopology_id.len()).sum()
+    offsets.iter().map(|it| NAME_BYTES + it.subtopology_id.len()).sum()
 }
 
 fn member_bytes(id: &MemberId) -> usize {
@@ -284,11 +358,11 @@ fn offset_bytes(offset: &CommittedOffset) -> usize {
 }
 
 fn protocol_bytes(protocols: &[Protocol]) -> usize {
-    protocols.iter().map(|it| 2 * ITEM_BYTES + it.name.len() + it.metadata.len()).sum()
+    protocols.iter().map(|it| 2 * NAME_BYTES + it.name.len() + it.metadata.len()).sum()
 }
 
 fn name_bytes(topics: &BTreeSet<TopicName>) -> usize {
-    topics.iter().map(|name| ITEM_BYTES + name.len()).sum()
+    topics.iter().map(|name| NAME_BYTES + name.len()).sum()
 }
 
 fn text_bytes(text: Option<&str>) -> usize {

@@ -182,6 +182,7 @@ impl Coordinator {
         self.timers.cancel(&Timer::Session(id.clone(), member.clone()));
         self.timers.cancel(&Timer::Revoke(id.clone(), member.clone()));
         self.forget_streams_member(id, member);
+        self.settled_shares.remove(id);
         self.generations += 1;
         true
     }

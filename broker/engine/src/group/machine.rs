@@ -1,6 +1,7 @@
 //! The coordinator's state machine, which passes each input to its group.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use protocol::ErrorCode;
 use protocol::ids::{TimestampMs, TopicName};
@@ -23,6 +24,7 @@ use super::streams::StreamsMemory;
 use super::timers::{Timer, Timers};
 use crate::machine::fields::TEXT_BYTES_MAX;
 use crate::machine::{Instant, Machine, Now, Out, Ticket};
+use crate::metadata::Image;
 
 /// The coordinator of all groups whose state is in one partition of `__consumer_offsets`.
 #[derive(Debug)]
@@ -41,6 +43,8 @@ pub struct Coordinator {
     pub(super) empty_since: BTreeMap<GroupId, TimestampMs>,
     /// Soft: the state of the streams groups that have members.
     pub(super) streams: BTreeMap<GroupId, StreamsMemory>,
+    /// Soft: the share groups with members whose assignment is complete, each with the metadata that it was computed from.
+    pub(super) settled_shares: BTreeMap<GroupId, Arc<Image>>,
     /// Soft: true after the first input, which loads the stored groups that have members into `live`.
     awake: bool,
     /// Soft: the number of generations that were started since this machine was created.
@@ -102,7 +106,10 @@ impl Coordinator {
             Request::ShareHeartbeat(it) => {
                 Reply::ShareHeartbeat(self.share_heartbeat(now, it, out))
             }
-            Request::ShareAdmin(request) => Reply::ShareAdmin(self.administer_share(request, out)),
+            Request::ShareAdmin(request) => {
+                self.settled_shares.remove(&request.group);
+                Reply::ShareAdmin(self.administer_share(request, out))
+            }
             Request::StreamsHeartbeat(request) => {
                 Reply::StreamsHeartbeat(self.streams_heartbeat(now, request, out))
             }
@@ -151,6 +158,7 @@ impl Coordinator {
             soft_state: BTreeMap::new(),
             empty_since: BTreeMap::new(),
             streams: BTreeMap::new(),
+            settled_shares: BTreeMap::new(),
             awake: false,
             generations: 0,
         }

@@ -88,6 +88,7 @@ pub mod records;
 pub mod roster;
 mod session;
 pub mod share;
+mod size;
 mod staged;
 mod state;
 mod stored;

@@ -15,8 +15,22 @@ pub(super) type Subscribed = Option<BTreeSet<Box<str>>>;
 /// The protocol type whose subscriptions we can read.
 pub(super) const CONSUMER: &str = "consumer";
 
-/// Returns all topics of these subscriptions, or `None` if one of them cannot be read.
+/// The maximum number of names that are read for one generation. The other groups of the coordinator wait meanwhile.
+const NAMES_MAX: usize = 100_000;
+
+/// Returns the number of topics that a subscription declares after its version, or `None` if they are too many to read.
+pub(super) fn topic_count(subscription: &[u8]) -> Option<usize> {
+    let count = u32::from_be_bytes(*subscription.get(2..)?.first_chunk()?);
+    usize::try_from(count).ok().filter(|count| *count <= NAMES_MAX.min(subscription.len()))
+}
+
+/// Returns all topics of these subscriptions, or `None` if one of them cannot be read, or if they are too many.
 pub(super) fn union<'a>(subscriptions: impl Iterator<Item = &'a Bytes>) -> Subscribed {
+    let subscriptions = Vec::from_iter(subscriptions);
+    let names: Option<usize> = subscriptions.iter().map(|it| topic_count(it)).sum();
+    if names? > NAMES_MAX {
+        return None;
+    }
     let mut all = BTreeSet::new();
     for subscription in subscriptions {
         let (_, topics): (_, Vec<StrBytes>) = consumer::decode(subscription.clone()).ok()?;
@@ -38,6 +52,13 @@ mod tests {
         let wanted = union([&Bytes::from_static(LOGS), &other].into_iter());
         let wanted: Vec<_> = wanted.expect("both can be read").into_iter().collect();
         assert_eq!(wanted, ["a".into(), "b".into(), Box::<str>::from("logs")]);
+    }
+
+    #[test]
+    fn too_many_names_make_the_union_unknown() {
+        let one = Bytes::from_static(LOGS);
+        assert!(union(std::iter::repeat_n(&one, NAMES_MAX)).is_some());
+        assert_eq!(union(std::iter::repeat_n(&one, NAMES_MAX + 1)), None);
     }
 
     #[test]

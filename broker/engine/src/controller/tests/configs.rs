@@ -188,3 +188,31 @@ fn a_topic_is_not_created_with_an_invalid_configuration() {
     let name = protocol::ids::TopicName::new("new").expect("a valid topic name");
     assert!(harness.controller.image().configs().of_topic(&name).is_some());
 }
+
+fn configure_group(
+    harness: &mut Harness,
+    name: &str,
+    change: ConfigChange,
+) -> Result<(), ApiError> {
+    let resources = vec![(ConfigResource::group(name), vec![change])];
+    harness.call(IncrementalAlterConfigs { resources, validate_only: false }).remove(0)
+}
+
+#[test]
+fn the_configurations_of_groups_are_limited_and_leave_room_for_those_of_topics() {
+    let mut harness = harness();
+    let long = change("key", ConfigOperation::Set, &"x".repeat(32_000));
+    let refused = configure_group(&mut harness, &"g".repeat(1_025), long.clone());
+    assert_eq!(code(refused), ErrorCode::InvalidRequest);
+
+    let groups = (0..1_100).map(|number| ConfigResource::group(&format!("g{number:04}")));
+    let resources = groups.map(|group| (group, vec![long.clone()])).collect();
+    let mut results = harness.call(IncrementalAlterConfigs { resources, validate_only: false });
+    assert_eq!(code(results.remove(1_099)), ErrorCode::PolicyViolation);
+    assert!(results[..1_000].iter().all(Result::is_ok));
+    alter(&mut harness, std::slice::from_ref(&long)).expect("topics have their own room");
+
+    let delete = change("key", ConfigOperation::Delete, "");
+    configure_group(&mut harness, "g0000", delete).expect("a deletion needs no room");
+    configure_group(&mut harness, "g1099", long).expect("the deletion has made room");
+}

@@ -14,6 +14,7 @@ use crate::group::input::{Output, Reply};
 use crate::group::machine::Coordinator;
 use crate::group::messages::{ApiError, ConsumerHeartbeat, ConsumerHeartbeatReply};
 use crate::group::records::{Current, Fact, MemberState, Subscription};
+use crate::group::size::check_items;
 use crate::group::timers::Timer;
 use crate::machine::fields::TEXT_BYTES_MAX;
 use crate::machine::{Now, Out, Ticket};
@@ -55,6 +56,7 @@ impl Coordinator {
             let message = format!("A group id may have at most {} bytes.", GroupId::LENGTH_MAX);
             return Err(ApiError::new(ErrorCode::InvalidGroupId, message));
         }
+        self.check_subscription_size(request)?;
         let (tombstone, members) = self.convert_to_consumer(request)?;
         let empty = ConsumerGroup::default();
         let group = match self.stored.consumer_group(id) {
@@ -78,8 +80,7 @@ impl Coordinator {
         draft.assign(&request.image, self.config.consumer_assignor);
         draft.reconcile(&request.member_id, request.owned.as_ref());
         if !draft.fits(self.config.record_bytes_max) {
-            let message = "The subscription or the assignment is too large for a record.";
-            return Err(ApiError::new(ErrorCode::InvalidRequest, message));
+            return Err(too_large());
         }
         let current = draft.group.current(&request.member_id);
         let stale_pattern = stale_pattern(&draft.group, request, soft_state);
@@ -102,6 +103,19 @@ impl Coordinator {
             assigned: sends_assignment.then(|| current.assigned.into_keys().collect()),
             stale_pattern,
         })
+    }
+
+    /// Refuses a subscription that is too large for a record, or for its group.
+    fn check_subscription_size(&self, request: &ConsumerHeartbeat) -> Result<(), ApiError> {
+        let Some(names) = &request.topics else { return Ok(()) };
+        if names.iter().map(|name| name.len() + 4).sum::<usize>() > self.config.record_bytes_max {
+            return Err(too_large());
+        }
+        let Some(group) = self.stored.consumer_group(&request.group) else { return Ok(()) };
+        let holder = || group.members.get(group.holder(request.instance_id.as_ref()?)?);
+        let known = group.members.get(&request.member_id).or_else(holder);
+        let count = |member: &Subscription| member.topics.len();
+        check_items(known.map_or(0, count), names.len(), group.members.values().map(count))
     }
 
     /// Restarts the member's session, and stores its metadata image. Returns whether the response must contain the assignment.
@@ -134,6 +148,11 @@ impl Coordinator {
 
 fn refuse(error: ErrorCode, message: impl Into<String>) -> Result<(), ApiError> {
     Err(ApiError::new(error, message))
+}
+
+fn too_large() -> ApiError {
+    let message = "The subscription or the assignment is too large for a record.";
+    ApiError::new(ErrorCode::InvalidRequest, message)
 }
 
 pub(super) fn no_such_group(id: &GroupId) -> ApiError {
@@ -260,7 +279,11 @@ fn check_epoch(current: &Current, request: &ConsumerHeartbeat) -> Result<(), Api
 
 /// Stores the member's subscription. Returns whether the group's subscriptions have changed.
 fn subscribe(draft: &mut Draft<'_>, request: &ConsumerHeartbeat) -> bool {
-    let before = draft.group.members.get(&request.member_id).cloned();
+    let before = draft.group.members.get(&request.member_id);
+    if before.is_some_and(|before| request.keeps(before)) {
+        return false;
+    }
+    let before = before.cloned();
     let after = request.subscription(before.as_ref());
     let has_changed = before
         .as_ref()
@@ -317,6 +340,20 @@ impl ConsumerHeartbeat {
         let has_all_fields =
             self.rebalance_timeout.is_some() && self.topics.is_some() && self.owned.is_some();
         self.epoch == JOIN_EPOCH || has_all_fields
+    }
+
+    /// Returns whether the request leaves a subscription as it is, without a look at its topics. Most heartbeats do.
+    fn keeps(&self, known: &Subscription) -> bool {
+        self.topics.is_none()
+            && self.pattern.is_none()
+            && self.matched.is_none()
+            && self.assignor.is_none()
+            && self.rebalance_timeout.is_none_or(|timeout| timeout == known.rebalance_timeout)
+            && (self.instance_id.is_none() || self.instance_id == known.instance_id)
+            && (self.rack.is_none() || self.rack == known.rack)
+            && self.client_id == known.client_id
+            && self.client_host == known.client_host
+            && self.classic == known.classic
     }
 
     /// The length of the longest string in the request.

@@ -17,7 +17,8 @@ pub(super) fn assign<'a>(
 ) -> BTreeMap<&'a MemberId, Partitions> {
     let mut subscribers = BTreeMap::<&StrBytes, Vec<&MemberId>>::new();
     for (id, member) in &group.members {
-        for name in BTreeSet::from_iter(&member.subscribed_topic_names) {
+        let names = member.subscribed_topic_names.iter().filter(|name| topics.contains_key(name));
+        for name in BTreeSet::from_iter(names) {
             subscribers.entry(name).or_default().push(id);
         }
     }

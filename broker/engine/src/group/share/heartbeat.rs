@@ -1,6 +1,7 @@
 //! The heartbeat of a share group: a member reports its subscription, and receives its partitions.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use protocol::coordinator::queues::*;
 use protocol::fields::text;
@@ -9,9 +10,10 @@ use protocol::{ErrorCode, StrBytes};
 
 use super::partitions::{StateWork, Topics};
 use super::{MEMBER_ID_MAX, Share, assignor, listed};
-use crate::group::kinds::{Caller, fingerprint, not_of_type};
+use crate::group::kinds::{Caller, fingerprint, not_of_type, too_large};
 use crate::group::machine::Coordinator;
 use crate::group::roster::{Draft, Entry};
+use crate::group::size::check_items;
 use crate::group::timers::Timer;
 use crate::machine::{ApiError, Now, Out};
 
@@ -66,10 +68,10 @@ impl Coordinator {
         let (id, member) = (&caller.group, &caller.member);
         let mut draft = Draft::of(self.share_group(id)?);
         let before = draft.roster.current.get(member).cloned().unwrap_or_default();
-        let known = draft.roster.members.get(member).cloned();
+        let is_known = draft.roster.members.contains_key(member);
         caller.admit(
             epoch,
-            known.as_ref().map(|_| (before.member_epoch, before.previous_member_epoch)),
+            is_known.then_some((before.member_epoch, before.previous_member_epoch)),
             draft.roster.members.len(),
         )?;
         if epoch < 0 {
@@ -77,18 +79,17 @@ impl Coordinator {
             return Ok(ShareHeartbeatReply { epoch, ..ShareHeartbeatReply::default() });
         }
         let is_full = topics.is_some();
-        let topics = topics.map(|names| Vec::from_iter(BTreeSet::from_iter(names)));
-        let has_changed = topics.is_some()
-            && topics.as_ref() != known.as_ref().map(|known| &known.subscribed_topic_names);
-        let known = known.unwrap_or_default();
-        let (client_id, client_host) = (text(&caller.client_id), text(&caller.client_host));
-        let (rack_id, subscribed_topic_names) =
-            (rack.or(known.rack_id), topics.unwrap_or(known.subscribed_topic_names));
-        draft.add(Entry::Member(
-            member.clone(),
-            Some(ShareMemberValue { rack_id, client_id, client_host, subscribed_topic_names }),
-        ));
-        let (work, has_assigned) = assign(&mut draft, &caller, has_changed, now);
+        if let Some(names) = &topics {
+            check_size(&draft.roster, &caller, names, self.config.record_bytes_max)?;
+        }
+        let has_changed = subscribe(&mut draft, &caller, rack, topics);
+        let is_settled = !has_changed
+            && self.settled_shares.get(id).is_some_and(|image| Arc::ptr_eq(image, &caller.image));
+        let (work, has_assigned) = if is_settled {
+            (StateWork { epoch: draft.roster.epoch(), ..StateWork::default() }, false)
+        } else {
+            assign(&mut draft, &caller, has_changed, now)
+        };
         let assigned =
             draft.roster.targets.get(member).cloned().unwrap_or_default().topic_partitions;
         let member_epoch = draft.roster.epoch();
@@ -103,6 +104,11 @@ impl Coordinator {
             draft.add(Entry::Current(member.clone(), Some(current)));
         }
         self.record_share(id, draft, out)?;
+        if work.initialize.is_empty() && work.delete.is_empty() {
+            self.settled_shares.insert(id.clone(), Arc::clone(&caller.image));
+        } else {
+            self.settled_shares.remove(id);
+        }
         self.generations += u64::from(has_assigned);
         self.timers.set(
             Timer::Session(id.clone(), member.clone()),
@@ -132,6 +138,49 @@ impl Coordinator {
     }
 }
 
+/// Refuses a subscription that is too large for a record, or for its group.
+fn check_size(
+    group: &super::ShareGroup,
+    caller: &Caller,
+    names: &[StrBytes],
+    record_bytes_max: usize,
+) -> Result<(), ApiError> {
+    if names.iter().map(|name| name.len() + 1).sum::<usize>() > record_bytes_max {
+        return Err(too_large());
+    }
+    let count = |member: &ShareMemberValue| member.subscribed_topic_names.len();
+    let known = group.members.get(&caller.member).map_or(0, count);
+    check_items(known, names.len(), group.members.values().map(count))
+}
+
+/// Stores the member. Returns whether its topics have changed.
+fn subscribe(
+    draft: &mut Draft<'_, Share>,
+    caller: &Caller,
+    rack: Option<StrBytes>,
+    topics: Option<Vec<StrBytes>>,
+) -> bool {
+    let known = draft.roster.members.get(&caller.member);
+    let (client_id, client_host) = (text(&caller.client_id), text(&caller.client_host));
+    let is_same_client =
+        known.is_some_and(|it| it.client_id == client_id && it.client_host == client_host);
+    if is_same_client && rack.is_none() && topics.is_none() {
+        return false;
+    }
+    let topics = topics.map(|names| Vec::from_iter(BTreeSet::from_iter(names)));
+    let has_changed =
+        topics.is_some() && topics.as_ref() != known.map(|known| &known.subscribed_topic_names);
+    let known = known.cloned().unwrap_or_default();
+    let member = ShareMemberValue {
+        rack_id: rack.or(known.rack_id),
+        client_id,
+        client_host,
+        subscribed_topic_names: topics.unwrap_or(known.subscribed_topic_names),
+    };
+    draft.add(Entry::Member(caller.member.clone(), Some(member)));
+    has_changed
+}
+
 /// Notes new partitions, and computes the targets if anything has changed. Returns the open work, and whether it computed them.
 fn assign(
     draft: &mut Draft<'_, Share>,
@@ -139,13 +188,12 @@ fn assign(
     has_changed: bool,
     now: Now,
 ) -> (StateWork, bool) {
-    let names: BTreeSet<_> = draft
-        .roster
-        .members
-        .values()
-        .flat_map(|member| &member.subscribed_topic_names)
-        .cloned()
-        .collect();
+    let lists = draft.roster.members.values().map(|member| &member.subscribed_topic_names);
+    let mut lists = Vec::from_iter(lists);
+    // The members of a group usually have the same topics.
+    lists.dedup();
+    let existing = lists.into_iter().flatten().filter(|name| caller.image.topic(name).is_some());
+    let names: BTreeSet<StrBytes> = existing.cloned().collect();
     let (image, mut topics, mut assignable) =
         (&caller.image, Topics::of(&draft.roster), BTreeMap::new());
     topics.forget_purged(image);

@@ -15,6 +15,7 @@ use crate::group::kinds::{Caller, fingerprint, not_of_type, too_large};
 use crate::group::machine::Coordinator;
 use crate::group::records::Record;
 use crate::group::roster::{Draft, Entry};
+use crate::group::size::{TOPOLOGY_ITEMS_MAX, check_items, topology_items};
 use crate::group::timers::Timer;
 use crate::machine::fields::duration;
 use crate::machine::{ApiError, Now, Out};
@@ -72,6 +73,7 @@ impl Coordinator {
     ) -> Result<StreamsHeartbeatReply, ApiError> {
         let (reported, id, member) = (validate(&caller, &request)?, &caller.group, &caller.member);
         let (group, former) = self.streams_group(id, request.member_epoch == 0)?;
+        check_size(group, self.streams.get(id), member, &request)?;
         let mut draft = Draft::of(group);
         let mut memory = self.streams.get(id).cloned().unwrap_or_default();
         memory.began = memory.began.or(draft.roster.members.is_empty().then_some(now.instant));
@@ -82,7 +84,8 @@ impl Coordinator {
             return Ok(self.streams_member_leaves(&caller, &request, memory, out));
         }
         let has_changed = describe_member(&mut draft, &caller, &request)?;
-        let layout = lay_out(&draft.roster.work.clone().unwrap_or_default(), &caller.image)?;
+        let layout =
+            lay_out(draft.roster.work.as_ref().unwrap_or(&Topology::default()), &caller.image)?;
         let is_delayed =
             memory.began.is_some_and(|began| now.instant < began.after(settings.initial_delay));
         let has_assigned = assign(
@@ -236,6 +239,10 @@ fn validate(
 ) -> Result<Option<Roles>, ApiError> {
     caller.check([])?;
     topics::check_ids(request)?;
+    if request.topology.as_ref().is_some_and(|it| topology_items(it) > TOPOLOGY_ITEMS_MAX) {
+        let why = format!("A topology lists at most {TOPOLOGY_ITEMS_MAX} topics and settings.");
+        return Err(ApiError::new(ErrorCode::StreamsInvalidTopology, why));
+    }
     let lists = [&request.active_tasks, &request.standby_tasks, &request.warmup_tasks];
     let reported = lists
         .iter()
@@ -257,6 +264,25 @@ fn validate(
         _ => return request.topology.iter().try_for_each(topics::check).map(|()| reported),
     };
     Err(ApiError::new(ErrorCode::InvalidRequest, why))
+}
+
+/// Refuses tags and task offsets that are too many for the group.
+fn check_size(
+    group: Option<&StreamsGroup>,
+    memory: Option<&StreamsMemory>,
+    member: &MemberId,
+    request: &StreamsGroupHeartbeatRequest,
+) -> Result<(), ApiError> {
+    let tags = group.and_then(|it| it.members.get(member)).map_or(0, |it| it.client_tags.len());
+    let offsets = memory.and_then(|it| it.offsets.get(member));
+    let [restored, ends] = offsets.map_or([0, 0], |lists| lists.each_ref().map(Vec::len));
+    let sent = request.client_tags.as_ref().map_or(tags, Vec::len)
+        + request.task_offsets.as_ref().map_or(restored, Vec::len)
+        + request.task_end_offsets.as_ref().map_or(ends, Vec::len);
+    let members = group.into_iter().flat_map(|it| it.members.values());
+    let lists = memory.into_iter().flat_map(|it| it.offsets.values().flatten());
+    let all = members.map(|it| it.client_tags.len()).chain(lists.map(Vec::len));
+    check_items(tags + restored + ends, sent, all)
 }
 
 /// Checks that the member may join or stay. Returns the static member that it replaces.

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use protocol::ids::TopicName;
 
-use crate::metadata::config_resource::ConfigResource;
+use crate::metadata::config_resource::{ConfigResource, ResourceKind};
 use crate::metadata::map::ChunkedMap;
 use crate::metadata::record::{ConfigRecord, Record};
 
@@ -16,12 +16,37 @@ pub type ConfigValues = BTreeMap<Arc<str>, Arc<str>>;
 
 /// The configurations of all resources that have one. A resource without a value is absent.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Configs(ChunkedMap<ConfigResource, Arc<ConfigValues>>);
+pub struct Configs {
+    values: ChunkedMap<ConfigResource, Arc<ConfigValues>>,
+    /// The sum of [`Self::weight`] for each kind of resource.
+    weights: [usize; 4],
+}
+
+/// The memory of a value without its texts, if it is the only one of its resource.
+const VALUE_BYTES: usize = 512;
+/// The length up to which a value of a topic has no weight, because the topic itself takes more.
+const SHORT_VALUE_BYTES: usize = 128;
 
 impl Configs {
+    /// Returns the bytes with which a value counts toward the limit for its kind of resource. Each record repeats the name.
+    pub fn weight(resource: &ConfigResource, key: &str, value: &str) -> usize {
+        match resource.kind {
+            ResourceKind::Broker => 0,
+            ResourceKind::Topic => value.len().saturating_sub(SHORT_VALUE_BYTES),
+            ResourceKind::Group | ResourceKind::ClientMetrics => {
+                VALUE_BYTES + 2 * resource.name.len() + key.len() + value.len()
+            }
+        }
+    }
+
+    /// Returns the weight of all values for this kind of resource.
+    pub fn total_weight(&self, kind: ResourceKind) -> usize {
+        self.weights[kind as usize]
+    }
+
     /// Returns the values that are set for this resource, or `None` if there are none.
     pub fn of(&self, resource: &ConfigResource) -> Option<&Arc<ConfigValues>> {
-        self.0.get(resource)
+        self.values.get(resource)
     }
 
     /// Returns the values that are set for this topic, or `None` if there are none.
@@ -36,22 +61,29 @@ impl Configs {
 
     /// Returns all resources that have a configuration.
     pub fn iter(&self) -> impl Iterator<Item = (&ConfigResource, &Arc<ConfigValues>)> {
-        self.0.iter()
+        self.values.iter()
     }
 
     pub(in crate::metadata) fn map(&self) -> &ChunkedMap<ConfigResource, Arc<ConfigValues>> {
-        &self.0
+        &self.values
     }
 
     pub(super) fn fold(&mut self, record: &ConfigRecord) {
-        self.0.update(&record.resource, |values| match &record.value {
+        let weight = |value: &Arc<str>| Self::weight(&record.resource, &record.key, value);
+        let replaced = self.value(&record.resource, &record.key).map_or(0, weight);
+        let total = &mut self.weights[record.resource.kind as usize];
+        *total = *total - replaced + record.value.as_ref().map_or(0, weight);
+        self.values.update(&record.resource, |values| match &record.value {
             Some(value) => values.insert(record.key.clone(), value.clone()),
             None => values.remove(&record.key),
         });
     }
 
     pub(super) fn forget_topic(&mut self, topic: &TopicName) {
-        self.0.remove(&ConfigResource::topic(topic));
+        let resource = ConfigResource::topic(topic);
+        let values = self.values.remove(&resource).unwrap_or_default();
+        let weights = values.iter().map(|(key, value)| Self::weight(&resource, key, value));
+        self.weights[resource.kind as usize] -= weights.sum::<usize>();
     }
 
     pub(super) fn list(&self, records: &mut Vec<Record>) {
