@@ -8,6 +8,9 @@ use protocol::extension::DescribePipelines;
 use protocol::fields::text;
 use protocol::ids::{Offset, ProducerEpoch, ProducerId, Sequence, TimestampMs};
 use protocol::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
+use protocol::messages::incremental_alter_configs_request::{
+    AlterConfigsResource, AlterableConfig,
+};
 use protocol::messages::join_group_request::JoinGroupRequestProtocol;
 use protocol::messages::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
@@ -16,7 +19,8 @@ use protocol::messages::produce_request::{PartitionProduceData, TopicProduceData
 use protocol::messages::share::ShareGroupHeartbeatRequest;
 use protocol::messages::{
     AddPartitionsToTxnRequest, DeleteGroupsRequest, DeleteTopicsRequest, FindCoordinatorRequest,
-    InitProducerIdRequest, JoinGroupRequest, OffsetCommitRequest, ProduceRequest,
+    IncrementalAlterConfigsRequest, InitProducerIdRequest, JoinGroupRequest, OffsetCommitRequest,
+    ProduceRequest,
 };
 use protocol::{ErrorCode, StrBytes, codec};
 use sapwood_tests::fixtures::logins::add_logins;
@@ -171,6 +175,26 @@ fn a_tenant_pays_for_the_members_of_share_groups() {
         client.call(1, &request).error_code
     };
     Tenants::start().exhaust(join, 100);
+}
+
+#[test]
+fn a_tenant_that_configures_invented_groups_leaves_room_for_another() {
+    let configure: Create = |client, number| {
+        let timeout = AlterableConfig::default()
+            .with_name(text("consumer.session.timeout.ms"))
+            .with_value(Some(text("50000")));
+        let resource = |at| {
+            AlterConfigsResource::default()
+                .with_resource_type(32)
+                .with_resource_name(text(&format!("{number}-{at:x<1000}")))
+                .with_configs(vec![timeout.clone()])
+        };
+        let resources = (0..200_usize).map(resource).collect();
+        let request = IncrementalAlterConfigsRequest::default().with_resources(resources);
+        let responses = client.call(1, &request).responses;
+        responses.iter().map(|it| it.error_code).find(|code| *code != 0).unwrap_or(0)
+    };
+    Tenants::start().exhaust_until(ErrorCode::PolicyViolation, configure, 50);
 }
 
 #[test]

@@ -11,6 +11,7 @@ static ALLOCATIONS: AtomicUsize = AtomicUsize::new(0);
 
 thread_local! {
     static IS_COUNTED: Cell<bool> = const { Cell::new(true) };
+    static OWN: Cell<isize> = const { Cell::new(0) };
 }
 
 /// Stops counting this thread, so that a test's own requests do not count as the broker's memory.
@@ -21,6 +22,11 @@ pub(crate) fn ignore_this_thread() {
 /// Returns the bytes that are allocated now. Only differences are meaningful.
 pub(crate) fn held() -> isize {
     HELD.load(Relaxed)
+}
+
+/// Returns the bytes that this thread has allocated and not freed. Only differences are meaningful.
+pub(crate) fn held_by_this_thread() -> isize {
+    OWN.get()
 }
 
 /// Returns the most bytes that were allocated since the last call.
@@ -39,6 +45,7 @@ struct Counting;
 static ALLOCATOR: Counting = Counting;
 
 fn count(bytes: isize) {
+    OWN.set(OWN.get() + bytes);
     if IS_COUNTED.get() {
         PEAK.fetch_max(HELD.fetch_add(bytes, Relaxed) + bytes, Relaxed);
         ALLOCATIONS.fetch_add(usize::from(bytes > 0), Relaxed);

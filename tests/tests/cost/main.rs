@@ -9,6 +9,7 @@
 
 mod bystander;
 mod fixture;
+mod footprints;
 mod heap;
 mod items;
 mod prober;

@@ -163,9 +163,6 @@ fn check_length(key: &str, value: &str) -> Result<(), ApiError> {
     Err(ApiError::new(ErrorCode::InvalidConfig, message))
 }
 
-/// The limit on [`Configs::total_weight`]. Every node keeps all configurations in memory, and a group need not exist to have one.
-const WEIGHT_MAX: usize = 32 << 20;
-
 /// Refuses a value that makes the metadata too large. Existing values may always shrink.
 fn check_room(
     resource: &ConfigResource,
@@ -179,13 +176,13 @@ fn check_room(
             format!("the name has {} bytes; the maximum is {}", name.len(), GroupId::LENGTH_MAX);
         return Err(ApiError::new(ErrorCode::InvalidRequest, message));
     }
-    let known = configs.value(resource, key).map_or(0, |it| Configs::weight(resource, key, it));
-    let more = Configs::weight(resource, key, value).saturating_sub(known);
-    if more == 0 || configs.total_weight(*kind) + more <= WEIGHT_MAX {
+    let more = configs.growth(resource, key, value);
+    if more == 0 || configs.total_weight(*kind) + more <= Configs::WEIGHT_MAX {
         return Ok(());
     }
     let message = format!(
-        "the configurations of type {kind:?} would take more than {WEIGHT_MAX} bytes; delete those that are no longer needed"
+        "the configurations of type {kind:?} would take more than {} bytes; delete those that are no longer needed",
+        Configs::WEIGHT_MAX
     );
     Err(ApiError::new(ErrorCode::PolicyViolation, message))
 }

@@ -2,6 +2,7 @@
 
 mod backlogs;
 mod charges;
+mod config_shares;
 pub(crate) mod coordinator_map;
 pub mod groups;
 mod loading;
@@ -29,6 +30,7 @@ use protocol::extension::Backlog;
 use protocol::ids::{PartitionIndex, TopicName};
 
 use self::backlogs::Backlogs;
+use self::config_shares::ConfigShares;
 use self::coordinator_map::{Outbox, Services};
 use self::groups::Groups;
 use self::producer_ids::ProducerIds;
@@ -45,6 +47,7 @@ pub(crate) struct Coordinators {
     /// Receives the transaction markers that the coordinators send to partitions. The task that delivers them takes this receiver.
     markers: Mutex<Option<Outbox<txn::Output>>>,
     pub(crate) producer_ids: ProducerIds,
+    pub(crate) config_shares: ConfigShares,
     backlogs: Mutex<Backlogs>,
     measured_backlogs: Cached<Vec<Backlog>>,
 }
@@ -65,6 +68,7 @@ impl Coordinators {
             share_states: Arc::new(share_states),
             markers: Mutex::new(Some(markers)),
             producer_ids: ProducerIds::new(controller, config.cluster.node_id),
+            config_shares: ConfigShares::default(),
             backlogs: Mutex::default(),
             measured_backlogs: Cached::default(),
         }

@@ -28,8 +28,11 @@ const VALUE_BYTES: usize = 512;
 const SHORT_VALUE_BYTES: usize = 128;
 
 impl Configs {
+    /// The limit on [`Self::total_weight`]. Every node keeps all configurations in memory, and a group need not exist to have one.
+    pub const WEIGHT_MAX: usize = 32 << 20;
+
     /// Returns the bytes with which a value counts toward the limit for its kind of resource. Each record repeats the name.
-    pub fn weight(resource: &ConfigResource, key: &str, value: &str) -> usize {
+    fn weight(resource: &ConfigResource, key: &str, value: &str) -> usize {
         match resource.kind {
             ResourceKind::Broker => 0,
             ResourceKind::Topic => value.len().saturating_sub(SHORT_VALUE_BYTES),
@@ -39,7 +42,13 @@ impl Configs {
         }
     }
 
-    /// Returns the weight of all values for this kind of resource.
+    /// Returns the bytes that setting a value adds to [`Self::total_weight`].
+    pub fn growth(&self, resource: &ConfigResource, key: &str, value: &str) -> usize {
+        let known = self.value(resource, key).map_or(0, |it| Self::weight(resource, key, it));
+        Self::weight(resource, key, value).saturating_sub(known)
+    }
+
+    /// Returns the weight of all values for this kind of resource, in bytes.
     pub fn total_weight(&self, kind: ResourceKind) -> usize {
         self.weights[kind as usize]
     }

@@ -31,6 +31,7 @@ impl Api for AlterConfigsRequest {
 
     fn handle(call: Call<'_>, request: Self) -> Stage<AlterConfigsResponse> {
         let (broker, permissions) = (Arc::clone(call.broker), call.permissions.clone());
+        let tenant = call.peer.tenant();
         let topics = request.resources.iter().filter(|one| is_topic(one.resource_type));
         let set = topics.flat_map(|topic| &topic.configs);
         warn_of_removed_keys(set.map(|config| &*config.name));
@@ -39,6 +40,8 @@ impl Api for AlterConfigsRequest {
             for one in &request.resources {
                 requested.push(values(&broker, &permissions, one).await);
             }
+            let shares = &broker.coordinators.config_shares;
+            let _share = shares.admit(&broker, tenant, &mut requested, key_value).await;
             let validate_only = request.validate_only;
             let alter = |resources| controller::AlterConfigs { resources, validate_only };
             let outcomes = decide(&broker, requested, alter).await;
@@ -69,6 +72,10 @@ async fn values(
     let grants = dead_letters::grants(permissions, &resource, changed)?;
     let values = values.map(|(key, value)| (Arc::<str>::from(key), value.map(Arc::<str>::from)));
     Ok((resource, values.chain(grants.into_iter().map(|it| (it.key, it.value))).collect()))
+}
+
+fn key_value((key, value): &controller::KeyValue) -> (&str, Option<&str>) {
+    (key, value.as_deref())
 }
 
 /// Warns, once per request, about obsolete topic keys: they are accepted but not stored.

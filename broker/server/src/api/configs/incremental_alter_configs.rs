@@ -31,6 +31,7 @@ impl Api for IncrementalAlterConfigsRequest {
 
     fn handle(call: Call<'_>, request: Self) -> Stage<IncrementalAlterConfigsResponse> {
         let (broker, permissions) = (Arc::clone(call.broker), call.permissions.clone());
+        let tenant = call.peer.tenant();
         let topics = request.resources.iter().filter(|one| is_topic(one.resource_type));
         let set = topics.flat_map(|topic| &topic.configs);
         warn_of_removed_keys(set.map(|config| &*config.name));
@@ -42,6 +43,8 @@ impl Api for IncrementalAlterConfigsRequest {
             for one in request.resources.iter().filter(|one| !is_logger(one)) {
                 stored.push(changes(&broker, &permissions, one).await);
             }
+            let shares = &broker.coordinators.config_shares;
+            let _share = shares.admit(&broker, tenant, &mut stored, key_value).await;
             let validate_only = request.validate_only;
             let alter =
                 |resources| controller::IncrementalAlterConfigs { resources, validate_only };
@@ -83,6 +86,10 @@ async fn changes(
     let grants = dead_letters::grants(permissions, &resource, changed)?;
     changes.extend(grants);
     Ok((resource, changes))
+}
+
+fn key_value(change: &ConfigChange) -> (&str, Option<&str>) {
+    (&change.key, change.value.as_deref().filter(|_| change.operation != ConfigOperation::Delete))
 }
 
 fn change(requested: &AlterableConfig) -> Result<ConfigChange, ApiError> {
