@@ -3,8 +3,11 @@
 //! Brokers also use this module to read their certificates, and connect to each other like any client.
 
 mod connector;
+mod der;
 mod expiry;
+mod extension;
 mod jks;
+mod original;
 mod pem;
 mod read_ahead;
 mod records;

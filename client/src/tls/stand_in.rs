@@ -3,7 +3,8 @@
 //! Unlike Java, rustls rejects a certificate of version 1, a peer's own certificate that is marked
 //! as an authority, and a chain in which any extended key usage does not name the peer's role. It
 //! has no options for that, so it validates a chain of stand-ins instead. A stand-in has version 3
-//! and lacks those extensions. Its names, key, dates and constraints are unchanged.
+//! and only the extensions that rustls is to enforce; [`Original`] checks the others. Its subject,
+//! issuer, key and dates are unchanged.
 //!
 //! Nobody has signed a stand-in. It carries the whole original in place of a signature, and
 //! [`OfOriginal`] verifies the signature of that. Only this module creates stand-ins, so the two
@@ -15,44 +16,48 @@ use rustls::pki_types::{
 };
 use rustls::server::ParsedCertificate;
 use rustls::{CertificateError, Error, RootCertStore};
-use x509_cert::der::asn1::AnyRef;
-use x509_cert::der::{Decode, Encode, Reader, SliceReader, Tag, TagNumber};
+use x509_cert::der::{Tag, TagNumber};
 
-/// An object identifier in DER, with its tag and length.
-pub(super) type Id = &'static [u8];
+use super::der::{content, encode};
+use super::extension::{ALTERNATIVE_NAMES, BASIC_CONSTRAINTS, Id, NAME_CONSTRAINTS};
+use super::original::{Original, VERSION_3};
 
-const BASIC_CONSTRAINTS: Id = &[6, 3, 85, 29, 19];
-const EXTENDED_KEY_USAGE: Id = &[6, 3, 85, 29, 37];
-const ANY_PURPOSE: Id = &[6, 4, 85, 29, 37, 0];
 /// The purpose `serverAuth`.
 pub(super) const SERVER_AUTH: Id = &[6, 8, 43, 6, 1, 5, 5, 7, 3, 1];
 /// The purpose `clientAuth`.
 pub(super) const CLIENT_AUTH: Id = &[6, 8, 43, 6, 1, 5, 5, 7, 3, 2];
 
-const VERSION_3: &[u8] = &[0xa0, 3, 2, 1, 2];
+/// Java's limit for the issuers that a peer may send, after its own certificate.
+const ISSUERS_MAX: usize = 9;
+/// Limits the issuers with one subject. rustls tries every order of them before it checks a
+/// signature, so a stranger could otherwise keep a thread busy for seconds.
+const NAMESAKES_MAX: usize = 3;
+
 /// The first byte of a bit string that consists of whole bytes.
 const NO_UNUSED_BITS: &[u8] = &[0];
 const EXTENSIONS: Tag = Tag::ContextSpecific { constructed: true, number: TagNumber(3) };
 
-/// Returns the stand-in of a peer's own certificate.
+/// Returns the stand-in of a peer's own certificate, for checking its key and its host name.
 pub(super) fn of_peer(own: &[u8]) -> Result<CertificateDer<'static>, CertificateError> {
-    let stand_in =
-        Original::parse(own).and_then(|it| it.without(&[BASIC_CONSTRAINTS, EXTENDED_KEY_USAGE]));
+    let stand_in = Original::parse(own).and_then(|it| keeping(&it, &[ALTERNATIVE_NAMES]));
     stand_in.ok_or(CertificateError::BadEncoding)
 }
 
 /// Checks that `own` has a valid chain to one of the authorities, and may be used for `purpose`.
-pub(super) fn verify_chain<'a>(
+pub(super) fn verify_chain(
     own: &[u8],
-    issuers: impl Iterator<Item = &'a [u8]>,
+    issuers: &[CertificateDer<'_>],
     authorities: &RootCertStore,
     purpose: Id,
     now: UnixTime,
     algorithms: &[&'static dyn SignatureVerificationAlgorithm],
 ) -> Result<(), Error> {
-    let stand_in = of_peer(own)?;
-    let issuers: Vec<CertificateDer<'static>> =
-        issuers.filter_map(|it| Original::parse(it)?.without(&[EXTENDED_KEY_USAGE])).collect();
+    let own = Original::parse(own).ok_or(CertificateError::BadEncoding)?;
+    if !own.is_supported() {
+        return Err(CertificateError::UnhandledCriticalExtension.into());
+    }
+    let stand_in = with_constrained_names(&own).ok_or(CertificateError::BadEncoding)?;
+    let issuers = of_issuers(issuers)?;
     let of_originals: Vec<OfOriginal> = algorithms.iter().copied().map(OfOriginal).collect();
     let algorithms: Vec<&dyn SignatureVerificationAlgorithm> =
         of_originals.iter().map(|it| it as &dyn SignatureVerificationAlgorithm).collect();
@@ -64,55 +69,56 @@ pub(super) fn verify_chain<'a>(
         now,
         &algorithms,
     )?;
-    let is_allowed = Original::parse(own).is_some_and(|it| it.allows(purpose));
-    if is_allowed { Ok(()) } else { Err(CertificateError::InvalidPurpose.into()) }
+    if own.allows(purpose) { Ok(()) } else { Err(CertificateError::InvalidPurpose.into()) }
 }
 
-/// A certificate from a peer. Each part is in DER, with its tag and length.
-struct Original<'a> {
-    whole: &'a [u8],
-    /// The part that the issuer has signed.
-    signed: &'a [u8],
-    algorithm: &'a [u8],
-    signature: &'a [u8],
-    /// The fields that all versions have, from the serial number to the key.
-    fields: Vec<&'a [u8]>,
-    extensions: Vec<&'a [u8]>,
+/// Returns the stand-ins of the certificates that may be part of a chain.
+fn of_issuers(sent: &[CertificateDer<'_>]) -> Result<Vec<CertificateDer<'static>>, Error> {
+    if sent.len() > ISSUERS_MAX {
+        let why =
+            format!("the peer sent {} issuers; at most {ISSUERS_MAX} are allowed", sent.len());
+        return Err(Error::General(why));
+    }
+    let mut issuers: Vec<Original<'_>> = Vec::new();
+    for issuer in sent.iter().filter_map(|it| Original::parse(it)) {
+        let namesakes = issuers.iter().filter(|it| it.subject == issuer.subject).count();
+        if namesakes < NAMESAKES_MAX && issuer.may_sign() && issuer.is_supported() {
+            issuers.push(issuer);
+        }
+    }
+    let kept = [ALTERNATIVE_NAMES, BASIC_CONSTRAINTS, NAME_CONSTRAINTS];
+    Ok(issuers.iter().filter_map(|it| keeping(it, &kept)).collect())
 }
 
-impl<'a> Original<'a> {
-    fn parse(whole: &'a [u8]) -> Option<Self> {
-        let [signed, algorithm, signature] = <[&[u8]; 3]>::try_from(items(whole)?).ok()?;
-        let mut fields = items(signed)?;
-        let extensions = match fields.iter().copied().find(|it| matches!(it, [0xa3, ..])) {
-            Some(field) => items(content(field)?)?,
-            None => Vec::new(),
-        };
-        // The optional fields have context-specific tags.
-        fields.retain(|it| !matches!(it, [0x80..=0xbf, ..]));
-        Some(Self { whole, signed, algorithm, signature, fields, extensions })
-    }
+/// Returns a stand-in with only these extensions of the original.
+fn keeping(original: &Original<'_>, ids: &[Id]) -> Option<CertificateDer<'static>> {
+    let kept = original.extensions.iter().filter(|it| ids.contains(&it.id));
+    let kept: Vec<&[u8]> = kept.map(|it| it.whole).collect();
+    with_extensions(original, &kept)
+}
 
-    /// Returns a stand-in without these extensions.
-    fn without(&self, omitted: &[Id]) -> Option<CertificateDer<'static>> {
-        let mut kept = self.extensions.clone();
-        kept.retain(|extension| !omitted.iter().any(|id| has_id(extension, id)));
-        let extensions = encode(EXTENSIONS, &[encode(Tag::Sequence, &kept)?.as_slice()])?;
-        let fields = self.fields.concat();
-        let signed = encode(Tag::Sequence, &[VERSION_3, &fields[..], &extensions[..]])?;
-        let signature = encode(Tag::BitString, &[NO_UNUSED_BITS, self.whole])?;
-        encode(Tag::Sequence, &[&signed[..], self.algorithm, &signature[..]])
-            .map(CertificateDer::from)
+/// Returns a stand-in whose alternative names are all those that name constraints apply to.
+fn with_constrained_names(original: &Original<'_>) -> Option<CertificateDer<'static>> {
+    let names = original.constrained_names()?;
+    if names.is_empty() {
+        return with_extensions(original, &[]);
     }
+    let names = encode(Tag::Sequence, &[&names[..]])?;
+    let value = encode(Tag::OctetString, &[&names[..]])?;
+    let extension = encode(Tag::Sequence, &[ALTERNATIVE_NAMES, &value[..]])?;
+    with_extensions(original, &[&extension[..]])
+}
 
-    /// Returns whether the extended key usage, if there is one, includes this purpose.
-    fn allows(&self, purpose: Id) -> bool {
-        let purposes = |extension: &'a [u8]| items(content(items(extension)?.pop()?)?);
-        let usages = self.extensions.iter().copied().filter(|it| has_id(it, EXTENDED_KEY_USAGE));
-        usages
-            .map(purposes)
-            .all(|all| all.is_some_and(|all| all.contains(&purpose) || all.contains(&ANY_PURPOSE)))
-    }
+fn with_extensions(
+    original: &Original<'_>,
+    extensions: &[&[u8]],
+) -> Option<CertificateDer<'static>> {
+    let extensions = encode(EXTENSIONS, &[encode(Tag::Sequence, extensions)?.as_slice()])?;
+    let fields = original.fields.concat();
+    let signed = encode(Tag::Sequence, &[VERSION_3, &fields[..], &extensions[..]])?;
+    let signature = encode(Tag::BitString, &[NO_UNUSED_BITS, original.whole])?;
+    encode(Tag::Sequence, &[&signed[..], original.algorithm, &signature[..]])
+        .map(CertificateDer::from)
 }
 
 /// An algorithm that verifies the original in the signature of a stand-in.
@@ -138,28 +144,4 @@ impl SignatureVerificationAlgorithm for OfOriginal {
     fn signature_alg_id(&self) -> AlgorithmIdentifier {
         self.0.signature_alg_id()
     }
-}
-
-fn has_id(extension: &[u8], id: Id) -> bool {
-    content(extension).is_some_and(|it| it.starts_with(id))
-}
-
-/// Returns a value without its tag and length.
-fn content(value: &[u8]) -> Option<&[u8]> {
-    AnyRef::from_der(value).ok().map(AnyRef::value)
-}
-
-/// Returns the items of a sequence.
-fn items(sequence: &[u8]) -> Option<Vec<&[u8]>> {
-    let mut reader = SliceReader::new(content(sequence)?).ok()?;
-    let mut items = Vec::new();
-    while !reader.is_finished() {
-        items.push(reader.tlv_bytes().ok()?);
-    }
-    Some(items)
-}
-
-fn encode(tag: Tag, parts: &[&[u8]]) -> Option<Vec<u8>> {
-    let content = parts.concat();
-    AnyRef::new(tag, &content).and_then(|value| value.to_der()).ok()
 }

@@ -24,7 +24,8 @@ use x509_cert::ext::pkix::{BasicConstraints, KeyUsage};
 use x509_cert::spki::ObjectIdentifier;
 use x509_cert::{Certificate, Version};
 
-use super::stand_in::{self, CLIENT_AUTH, Id, SERVER_AUTH};
+use super::extension::Id;
+use super::stand_in::{self, CLIENT_AUTH, SERVER_AUTH};
 
 /// The extension `nsCertType`, which many guides for OpenSSL still add.
 const NETSCAPE_TYPE: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.16.840.1.113730.1.1");
@@ -85,12 +86,12 @@ impl Trust {
         purpose: Id,
         now: UnixTime,
     ) -> Result<(), Error> {
-        let issuers = intermediates.iter().filter(|it| may_sign(it)).map(|it| &**it);
-        stand_in::verify_chain(own, issuers, &self.authorities, purpose, now, self.algorithms.all)
+        let algorithms = self.algorithms.all;
+        stand_in::verify_chain(own, intermediates, &self.authorities, purpose, now, algorithms)
     }
 }
 
-/// Returns whether a certificate is that of an authority. Before version 3, certificates had no way to say so.
+/// Returns whether a trusted certificate is that of an authority. Before version 3, certificates had no way to say so.
 fn may_sign(certificate: &CertificateDer<'_>) -> bool {
     // This parser is stricter than that of rustls, and must not reject an old authority.
     let Ok(certificate) = Certificate::from_der(certificate) else { return true };

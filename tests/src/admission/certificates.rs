@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use rcgen::ExtendedKeyUsagePurpose::{Any, ClientAuth, ServerAuth};
 use rcgen::KeyUsagePurpose::{DigitalSignature, KeyEncipherment};
 use rcgen::{
-    BasicConstraints, CertificateParams, CidrSubnet, CustomExtension, GeneralSubtree, IsCa,
-    NameConstraints, date_time_ymd,
+    BasicConstraints, CertificateParams, CidrSubnet, CustomExtension, DistinguishedName,
+    GeneralSubtree, IsCa, NameConstraints, SanType, date_time_ymd,
 };
 
 use super::Peer;
@@ -30,6 +30,10 @@ const CERTIFICATES: &[(&str, Option<&str>, &[Trait])] = &[
     ("deep-middle", Some("short-middle"), &[authority]),
     ("local-middle", Some("root"), &[authority, |it| only_for_network(it, 127)]),
     ("remote-middle", Some("root"), &[authority, |it| only_for_network(it, 10)]),
+    ("inside-middle", Some("root"), &[authority, only_for_inside]),
+    ("policy-middle", Some("root"), &[authority, critical_policy, critical_policy_limits]),
+    ("explicit-middle", Some("root"), &[authority, requires_policy]),
+    ("crl-middle", Some("root"), &[authority, critical_revocation_list]),
     ("leaf", Some("root"), &[]),
     ("self-signed", None, &[]),
     ("expired", Some("root"), &[expired]),
@@ -41,6 +45,23 @@ const CERTIFICATES: &[(&str, Option<&str>, &[Trait])] = &[
     ("netscape-client", Some("root"), &[|it| netscape_type(it, [7, 0x80])]),
     ("netscape-server", Some("root"), &[|it| netscape_type(it, [6, 0x40])]),
     ("critical", Some("root"), &[unknown_critical_extension]),
+    ("policy", Some("root"), &[critical_policy, critical_policy_limits]),
+    ("qualified-policy", Some("root"), &[critical_qualified_policy]),
+    ("explicit", Some("root"), &[requires_policy]),
+    ("critical-purpose", Some("root"), &[|it| critical(it, 37, CLIENT_PURPOSE)]),
+    ("critical-crl", Some("root"), &[critical_revocation_list]),
+    (NAMELESS, Some("root"), &[nameless]),
+    ("nameless-uncritical", Some("root"), &[nameless, uncritical_names]),
+    ("p-521", Some("root"), &[]),
+    ("ed25519", Some("root"), &[]),
+    ("rsa", Some("root"), &[]),
+    // Name constraints apply to the common name, unless an alternative name is a host.
+    ("inside", Some("inside-middle"), &[]),
+    ("outside", Some("inside-middle"), &[]),
+    ("aliased", Some("inside-middle"), &[named_inside]),
+    ("of-policy-middle", Some("policy-middle"), &[]),
+    ("of-explicit-middle", Some("explicit-middle"), &[]),
+    ("of-crl-middle", Some("crl-middle"), &[]),
     ("of-stranger", Some("stranger"), &[]),
     ("of-old-root", Some("old-root"), &[]),
     ("of-signless-root", Some("signless-root"), &[]),
@@ -59,6 +80,8 @@ const CERTIFICATES: &[(&str, Option<&str>, &[Trait])] = &[
     // `create` changes the chains of these.
     ("unchained", Some("middle"), &[]),
     ("disordered", Some("middle"), &[]),
+    ("disguised", Some("signless-middle"), &[]),
+    ("overlong", Some("root"), &[]),
     ("forged", Some("root"), &[]),
     ("version-1", Some("root"), &[]),
     ("expired-version-1", Some("root"), &[expired]),
@@ -69,8 +92,14 @@ const CERTIFICATES: &[(&str, Option<&str>, &[Trait])] = &[
 /// The value of `ssl.principal.mapping.rules`.
 pub(super) const MAPPING_RULES: &str = "RULE:^CN=([a-z0-9-]+)$/$1/";
 
-/// The only client whose name matches none of these rules.
+/// A client whose name matches none of these rules.
 pub(super) const UNMAPPED: &str = "Unmapped";
+
+/// A client whose subject is empty, so that it matches none of them either.
+pub(super) const NAMELESS: &str = "nameless";
+
+/// An extended key usage with the purpose `clientAuth`.
+const CLIENT_PURPOSE: &[u8] = &[0x30, 10, 6, 8, 43, 6, 1, 5, 5, 7, 3, 2];
 
 /// A shape of trust. Each list has names of certificates, separated by spaces.
 #[derive(Debug)]
@@ -94,7 +123,8 @@ pub(super) static SHAPES: [Shape; 6] = [
     Shape::trusting(
         "root",
         "root middle leaf for-clients for-anything netscape-client of-middle of-server-middle \
-         of-local-middle Unmapped disordered version-1",
+         of-local-middle Unmapped disordered version-1 policy critical-purpose nameless p-521 \
+         ed25519 rsa inside aliased of-policy-middle",
     ),
     Shape::trusting("middle", "middle of-middle unchained disordered"),
     Shape::trusting(
@@ -103,7 +133,7 @@ pub(super) static SHAPES: [Shape; 6] = [
     ),
     Shape::trusting("old-root short-root signless-root", "of-old-root of-long-middle"),
     Shape::trusting("old-middle signless-middle server-middle", "of-old-middle of-server-middle"),
-    Shape { keys: "leaf", trusted: "", admitted: "leaf" },
+    Shape { keys: "leaf self-signed", trusted: "", admitted: "leaf self-signed" },
 ];
 
 /// Creates the keys and certificates, by name.
@@ -124,6 +154,8 @@ pub(super) fn create() -> BTreeMap<&'static str, Peer> {
                 peer.chain.swap(1, 2);
                 peer.chain.insert(1, peers["stranger"].certificate.der().clone());
             }
+            "disguised" => peer.disguise_issuer(),
+            "overlong" => peer.chain.resize(11, peers["stranger"].certificate.der().clone()),
             "forged" | "forged-version-1" => peer.damage_signature(),
             _ => {}
         }
@@ -176,4 +208,61 @@ fn unknown_critical_extension(params: &mut CertificateParams) {
     let mut extension = CustomExtension::from_oid_content(&[1, 2, 3, 4], vec![5, 0]);
     extension.set_criticality(true);
     params.custom_extensions.push(extension);
+}
+
+fn only_for_inside(params: &mut CertificateParams) {
+    let host = GeneralSubtree::DnsName("inside".to_owned());
+    params.name_constraints =
+        Some(NameConstraints { permitted_subtrees: vec![host], excluded_subtrees: Vec::new() });
+}
+
+fn named_inside(params: &mut CertificateParams) {
+    params.subject_alt_names = vec![SanType::DnsName("inside".try_into().expect("a host"))];
+}
+
+/// Empties the subject, for which rcgen makes the alternative names critical.
+fn nameless(params: &mut CertificateParams) {
+    params.distinguished_name = DistinguishedName::new();
+}
+
+fn uncritical_names(params: &mut CertificateParams) {
+    params.subject_alt_names.clear();
+    params.custom_extensions.push(standard(17, &[0x30, 6, 0x87, 4, 127, 0, 0, 1]));
+}
+
+fn critical_policy(params: &mut CertificateParams) {
+    critical(params, 32, &[0x30, 7, 0x30, 5, 6, 3, 42, 3, 4]);
+}
+
+/// Adds a policy with the address of a practice statement.
+fn critical_qualified_policy(params: &mut CertificateParams) {
+    let policy: &[u8] = &[0x30, 24, 0x30, 22, 6, 3, 42, 3, 4];
+    let qualifiers: &[u8] = &[0x30, 15, 0x30, 13, 6, 8, 43, 6, 1, 5, 5, 7, 2, 1, 0x16, 1, b'x'];
+    critical(params, 32, &[policy, qualifiers].concat());
+}
+
+/// Adds `inhibitPolicyMapping` and `inhibitAnyPolicy`.
+fn critical_policy_limits(params: &mut CertificateParams) {
+    critical(params, 36, &[0x30, 3, 0x81, 1, 0]);
+    critical(params, 54, &[2, 1, 0]);
+}
+
+/// Adds `requireExplicitPolicy`, which applies although the extension is not critical.
+fn requires_policy(params: &mut CertificateParams) {
+    params.custom_extensions.push(standard(36, &[0x30, 3, 0x80, 1, 0]));
+}
+
+fn critical_revocation_list(params: &mut CertificateParams) {
+    critical(params, 31, &[0x30, 9, 0x30, 7, 0xa0, 5, 0xa0, 3, 0x82, 1, b'x']);
+}
+
+fn critical(params: &mut CertificateParams, number: u64, value: &[u8]) {
+    let mut extension = standard(number, value);
+    extension.set_criticality(true);
+    params.custom_extensions.push(extension);
+}
+
+/// Returns the extension 2.5.29.`number`.
+fn standard(number: u64, value: &[u8]) -> CustomExtension {
+    CustomExtension::from_oid_content(&[2, 5, 29, number], value.to_vec())
 }

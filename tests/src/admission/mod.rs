@@ -11,7 +11,7 @@ mod visitor;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
-use certificates::{MAPPING_RULES, SHAPES, Shape, UNMAPPED};
+use certificates::{MAPPING_RULES, NAMELESS, SHAPES, Shape, UNMAPPED};
 pub use peer::Peer;
 pub use store::Store;
 use visitor::Visitor;
@@ -164,7 +164,7 @@ impl Row {
             ("none", _) => true,
             (mode, None) => mode == "requested",
             // With a login, the certificate does not determine the principal.
-            (_, Some(UNMAPPED)) if !self.uses_sasl() => false,
+            (_, Some(UNMAPPED | NAMELESS)) if !self.uses_sasl() => false,
             (_, Some(name)) => self.shape.admitted.split_whitespace().any(|one| one == name),
         }
     }

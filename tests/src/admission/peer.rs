@@ -11,6 +11,7 @@ use tempfile::TempDir;
 
 const BIT_STRING: u8 = 0x03;
 const SEQUENCE: u8 = 0x30;
+const SET: u8 = 0x31;
 
 /// A key and its certificate, which is valid for 127.0.0.1. Its files are deleted when it is dropped.
 #[derive(Debug)]
@@ -25,7 +26,7 @@ pub struct Peer {
 }
 
 impl Peer {
-    /// Signs a certificate with the key of `issuer`, or with its own.
+    /// Signs a certificate with the key of `issuer`, or with its own. A peer that is named after a type of key gets such a key.
     pub(super) fn new(
         name: &str,
         issuer: Option<&Self>,
@@ -34,7 +35,13 @@ impl Peer {
         let mut params = CertificateParams::new(["127.0.0.1".to_owned()]).expect("a host");
         params.distinguished_name.push(DnType::CommonName, name);
         change(&mut params);
-        let key = KeyPair::generate().expect("a key");
+        let algorithm = match name {
+            "p-521" => &rcgen::PKCS_ECDSA_P521_SHA512,
+            "ed25519" => &rcgen::PKCS_ED25519,
+            "rsa" => &rcgen::PKCS_RSA_SHA256,
+            _ => &rcgen::PKCS_ECDSA_P256_SHA256,
+        };
+        let key = KeyPair::generate_for(algorithm).expect("a key");
         let certificate = match issuer {
             Some(it) => params.signed_by(&key, &Issuer::from_params(&it.params, &it.key)),
             None => params.self_signed(&key),
@@ -60,6 +67,13 @@ impl Peer {
         let mut certificate = self.chain[0].to_vec();
         *certificate.last_mut().expect("a signature") ^= 1;
         self.chain[0] = certificate.into();
+    }
+
+    /// Changes the outer tag of its issuer's certificate, which no signature covers.
+    pub(super) fn disguise_issuer(&mut self) {
+        let mut certificate = self.chain[1].to_vec();
+        certificate[0] = SET;
+        self.chain[1] = certificate.into();
     }
 
     /// Creates an authority with a self-signed certificate.

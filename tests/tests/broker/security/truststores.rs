@@ -13,6 +13,19 @@ fn each_cell_of_the_matrix_admits_the_clients_that_kafka_admits() {
     matrix.check(Kind::Sapwood);
 }
 
+/// Like Java, the broker then trusts the authorities of the system, and not its own keystore.
+#[test]
+fn without_a_truststore_not_even_the_brokers_own_certificate_is_admitted() {
+    let own = Peer::authority("ours").sign("broker");
+    let mut address = String::new();
+    let _broker = Sapwood::start_with(|properties| {
+        address = add_tls(properties, &own.pem());
+        properties.set("ssl.client.auth", "required");
+    })
+    .expect("a broker");
+    assert!(!connects(&address, &own, &own));
+}
+
 /// Starts a broker that requires certificates. Returns it with the address of its TLS listener.
 fn start(own: &Peer, truststore: &[u8]) -> (Sapwood, String) {
     let mut address = String::new();
