@@ -285,6 +285,12 @@ fn a_security_setting_that_would_admit_other_clients_than_in_kafka_is_refused() 
         (TLS, "TLS_TYPE=P12", "Set it to JKS or PEM"),
         (TLS, "OPTS=-Djavax.net.ssl.trustStore=ours.jks", "Set ssl.truststore.location instead"),
         (TLS, "OPTS=-Djdk.tls.server.protocols=TLSv1.3", "Set ssl.enabled.protocols instead"),
+        (TLS, "OPTS=-Djava.security.properties=/java.security", "Remove it, and restrict TLS"),
+        (TLS, "OPTS=-Djdk.tls.namedGroups=secp384r1", "Remove it, and restrict TLS"),
+        (TLS, "OPTS=-Djdk.tls.server.SignatureSchemes=ed25519", "Remove it, and restrict TLS"),
+        (TLS, "JMX_OPTS=-Djdk.tls.maxCertificateChainLength=1", "Remove it, and restrict TLS"),
+        (TLS, "OPTS=-Xmx1G @/options", "Write its options in KAFKA_OPTS"),
+        (SASL, "OPTS=-XX:VMOptionsFile=/options", "Write its options in KAFKA_OPTS"),
         (
             TLS,
             "SSL_TRUSTSTORE_CERTIFICATES=all\nLISTENER_NAME_SSL_SSL_TRUSTSTORE_LOCATION=few.pem",
@@ -303,6 +309,19 @@ fn a_security_setting_that_would_admit_other_clients_than_in_kafka_is_refused() 
         ),
     ] {
         Container::new("KAFKA_", listeners).with("KAFKA_", variables).assert_refused(remedy);
+    }
+}
+
+#[test]
+fn java_options_that_admit_the_same_clients_are_not_refused() {
+    let harmless = "-Djava.security.egd=file:/dev/./urandom -Djdk.tls.client.protocols=TLSv1.2 \
+                    -Djavax.net.ssl.trustStorePassword=secret -Djavax.net.debug=ssl";
+    let without_tls = "-Djdk.tls.namedGroups=secp384r1 @/options";
+    for (listener, options) in [("SSL://:9093", harmless), ("PLAINTEXT://:9092", without_tls)] {
+        let container = Container::new("KAFKA_", &format!("LISTENERS={listener}\nOPTS={options}"));
+        let (_, output) = container.check();
+        assert!(!output.contains("Sapwood has no JVM, so its TLS"), "{output}");
+        assert!(!output.contains("Write its options"), "{output}");
     }
 }
 

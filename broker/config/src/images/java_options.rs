@@ -27,6 +27,18 @@ pub(super) fn property<'a>(image: &Translation<'a>, name: &str) -> Option<(&'a s
     })
 }
 
+/// Returns each option without its value, and the variable that has it.
+pub(super) fn names<'a>(image: &Translation<'a>) -> Vec<(&'a str, &'static str)> {
+    let mut names = Vec::new();
+    for variable in VARIABLES {
+        for word in image.variable(variable).unwrap_or_default().split_whitespace() {
+            let name = word.split_once('=').map_or(word, |(name, _)| name);
+            names.push((name.trim_matches(['"', '\'']), variable));
+        }
+    }
+    names
+}
+
 /// Replaces each `${name}` with that system property, as Java does in a JAAS file. The error is a name that has no value.
 pub(super) fn expand<'t>(image: &Translation<'_>, text: &'t str) -> Result<String, &'t str> {
     let mut expanded = String::new();

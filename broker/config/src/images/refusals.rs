@@ -23,6 +23,26 @@ const TLS_PROPERTIES: [(&str, &str); 3] = [
     ("jdk.tls.server.protocols", "ssl.enabled.protocols"),
 ];
 
+/// The prefixes of the system properties that can restrict TLS.
+const TLS_PREFIXES: [&str; 5] =
+    ["java.security.", "jdk.certpath.", "jdk.disabled.", "jdk.security.", "jdk.tls."];
+
+/// The prefixes of those among them that do not decide which clients complete a handshake.
+const HARMLESS_PREFIXES: [&str; 11] = [
+    "java.security.auth.",
+    "java.security.debug",
+    "java.security.egd",
+    "java.security.krb5.",
+    "java.security.manager",
+    "java.security.policy",
+    "jdk.tls.acknowledgeCloseNotify",
+    "jdk.tls.client.",
+    "jdk.tls.server.enableSessionTicketExtension",
+    // Sapwood has neither finite-field Diffie-Hellman nor renegotiation.
+    "jdk.tls.ephemeralDHKeySize",
+    "jdk.tls.rejectClientInitiatedRenegotiation",
+];
+
 /// Refuses a variable that replaces an important setting, if Kafka might ignore that variable.
 /// Bitnami's image and `kafka-server-start.sh` (`is_kafkas_script`) prefer the file.
 pub(crate) fn conflict(
@@ -102,18 +122,44 @@ pub(super) fn check_java_options(image: &mut Translation<'_>) {
             ));
         }
     }
+    check_option_files(image);
     check_tls_properties(image);
+}
+
+/// Refuses a file of further options beside a secured listener, because it could hold any of them.
+fn check_option_files(image: &mut Translation<'_>) {
+    if !image.listeners().values().any(|protocol| protocol.uses_tls() || protocol.uses_sasl()) {
+        return;
+    }
+    for (option, variable) in java_options::names(image) {
+        if option.starts_with('@') || option == "-XX:VMOptionsFile" {
+            let why = "Sapwood does not read that file, whose options may decide who gets in";
+            let remedy = format!("Write its options in {variable} instead");
+            image.problems.push(Problem::error(format!("{option} in {variable}"), why, remedy));
+        }
+    }
 }
 
 fn check_tls_properties(image: &mut Translation<'_>) {
     let mut listeners = image.listeners();
     listeners.retain(|_, protocol| protocol.uses_tls());
-    for (property, key) in TLS_PROPERTIES {
-        let Some((_, variable)) = java_options::property(image, property) else { continue };
-        if listeners.keys().any(|name| image.get_for(name, key).is_none()) {
-            let why = "Sapwood has no JVM, so its TLS listeners would ignore this option";
-            let remedy = format!("Set {key} instead");
-            image.problems.push(Problem::error(format!("-D{property} in {variable}"), why, remedy));
-        }
+    if listeners.is_empty() {
+        return;
+    }
+    for (option, variable) in java_options::names(image) {
+        let Some(property) = option.strip_prefix("-D") else { continue };
+        let is_among = |prefixes: &[&str]| prefixes.iter().any(|it| property.starts_with(it));
+        let remedy = match TLS_PROPERTIES.iter().find(|(name, _)| *name == property) {
+            Some((_, key)) if listeners.keys().any(|name| image.get_for(name, key).is_none()) => {
+                format!("Set {key} instead")
+            }
+            None if is_among(&TLS_PREFIXES) && !is_among(&HARMLESS_PREFIXES) => {
+                "Remove it, and restrict TLS with ssl.enabled.protocols and ssl.cipher.suites"
+                    .into()
+            }
+            _ => continue,
+        };
+        let why = "Sapwood has no JVM, so its TLS listeners would ignore this option";
+        image.problems.push(Problem::error(format!("{option} in {variable}"), why, remedy));
     }
 }
