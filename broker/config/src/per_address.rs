@@ -1,19 +1,33 @@
-//! Limits for individual IP addresses.
+//! Limits for individual hosts.
 
 use std::collections::BTreeMap;
-use std::net::IpAddr;
+use std::net::{IpAddr, ToSocketAddrs};
 
 use super::value::{Kind, Value, members};
 
-/// The value of `max.connections.per.ip.overrides`: `address:count` pairs, split at the last colon to allow IPv6 addresses.
+/// The value of `max.connections.per.ip.overrides`: `host:count` pairs, split at the last colon to allow IPv6 addresses.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct PerAddress(BTreeMap<IpAddr, usize>);
+pub struct PerAddress(Vec<(String, usize)>);
 
 impl PerAddress {
-    /// Returns the limit for an address, if it has one.
-    pub fn get(&self, address: IpAddr) -> Option<usize> {
-        self.0.get(&address.to_canonical()).copied()
+    /// Returns the limits by canonical address, and the hosts that have no address. Looking up a name blocks.
+    pub fn resolve(&self) -> (BTreeMap<IpAddr, usize>, Vec<&str>) {
+        let mut limits = BTreeMap::new();
+        let mut unknown = Vec::new();
+        for (host, limit) in &self.0 {
+            match address_of(host) {
+                Some(address) => limits.extend([(address, *limit)]),
+                None => unknown.push(host.as_str()),
+            }
+        }
+        (limits, unknown)
     }
+}
+
+/// Returns the address that Java picks for a host: its first one, with a preference for IPv4.
+fn address_of(host: &str) -> Option<IpAddr> {
+    let addresses = (host, 0).to_socket_addrs().ok()?;
+    addresses.map(|it| it.ip().to_canonical()).min_by_key(IpAddr::is_ipv6)
 }
 
 impl Value for PerAddress {
@@ -22,12 +36,12 @@ impl Value for PerAddress {
 
     fn parse(text: &str) -> Result<Self, String> {
         let pair = |member: &str| {
-            let pair = member.rsplit_once(':');
-            let pair = pair.and_then(|(address, count)| {
-                let address = address.trim().trim_matches(['[', ']']).parse::<IpAddr>().ok()?;
-                Some((address.to_canonical(), count.trim().parse().ok()?))
+            let pair = member.rsplit_once(':').and_then(|(host, count)| {
+                let host = host.trim().trim_matches(['[', ']']);
+                let count = count.trim().parse::<usize>().ok()?;
+                (!host.is_empty()).then(|| (host.to_owned(), count))
             });
-            pair.ok_or_else(|| format!("{member:?} is not address:count, with an IP address"))
+            pair.ok_or_else(|| format!("{member:?} is not host:count"))
         };
         members(text).map(pair).collect::<Result<_, _>>().map(Self)
     }
@@ -38,13 +52,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_address_has_its_own_limit() {
-        let these = PerAddress::parse("10.0.0.1:5, [::1]:7").expect("valid limits");
-        let of = |address: &str| these.get(address.parse().expect("an address"));
-        assert_eq!((of("10.0.0.1"), of("::ffff:10.0.0.1"), of("::1")), (Some(5), Some(5), Some(7)));
-        assert_eq!(of("10.0.0.2"), None);
-        assert!(
-            ["10.0.0.1", "a:5", "10.0.0.1:x"].iter().all(|bad| PerAddress::parse(bad).is_err())
-        );
+    fn each_address_or_host_name_has_its_own_limit() {
+        let these = PerAddress::parse("::ffff:10.0.0.1:5, [::1]:7,localhost:9").expect("limits");
+        let (limits, unknown) = these.resolve();
+        let of = |address: &str| limits.get(&address.parse::<IpAddr>().expect("an address"));
+        assert_eq!((of("10.0.0.1"), of("::1"), of("127.0.0.1")), (Some(&5), Some(&7), Some(&9)));
+        assert_eq!((limits.len(), unknown.len()), (3, 0));
+        assert!(["10.0.0.1", ":5", "10.0.0.1:x"].iter().all(|bad| PerAddress::parse(bad).is_err()));
     }
 }

@@ -46,7 +46,7 @@ impl Jaas {
         }
         let mut options = BTreeMap::new();
         loop {
-            rest = rest.trim_start();
+            rest = skip_blanks(rest);
             if rest.starts_with(';') {
                 return Ok(Self { module, options });
             }
@@ -54,7 +54,7 @@ impl Jaas {
                 return Err(BadJaas::MissingSemicolon);
             }
             let name = word(&mut rest);
-            rest = rest.trim_start().strip_prefix('=').ok_or(BadJaas::MissingValue)?.trim_start();
+            rest = skip_blanks(skip_blanks(rest).strip_prefix('=').ok_or(BadJaas::MissingValue)?);
             let value = match rest.chars().next() {
                 Some(quote @ ('"' | '\'')) => {
                     rest = &rest[1..];
@@ -81,10 +81,29 @@ impl Jaas {
     }
 }
 
-/// Reads up to the next blank, `=` or `;`.
+/// Returns the text after the blanks and comments at its start.
+fn skip_blanks(mut text: &str) -> &str {
+    loop {
+        text = text.trim_start();
+        let comment = if let Some(comment) = text.strip_prefix("/*") {
+            comment.split_once("*/")
+        } else if let Some(comment) = text.strip_prefix("//") {
+            comment.split_once(['\n', '\r'])
+        } else {
+            return text;
+        };
+        text = comment.map_or("", |(_, after)| after);
+    }
+}
+
+/// Reads up to the next blank, comment, `=` or `;`.
 fn word(rest: &mut &str) -> String {
-    let text = rest.trim_start();
+    let text = skip_blanks(rest);
     let end = text.find(|c: char| c.is_whitespace() || matches!(c, '=' | ';'));
+    let word = &text[..end.unwrap_or(text.len())];
+    // The slashes of a URL without quotation marks are no comment.
+    let comment = [word.find("/*"), word.find("//").filter(|_| !word.contains("://"))];
+    let end = comment.into_iter().flatten().min().or(end);
     let (word, after) = text.split_at(end.unwrap_or(text.len()));
     *rest = after;
     word.to_owned()
@@ -143,6 +162,15 @@ mod tests {
         let jaas = jaas.expect("a good line");
         assert_eq!(jaas.get("user_ada"), Some("h \"ers"));
         assert_eq!(jaas.get("user_bob"), Some("h'is"));
+    }
+
+    #[test]
+    fn comments_are_skipped_except_in_quoted_text() {
+        let line = "/* a */ x.Module/**/required // user_old=\"b\";\n /* user_eve=\"c\"; */ \
+                    user_ada /* d */ = /* e */ \"/* f */ //\" user_bob=his// g\n; // h";
+        let plain = r#"x.Module required user_ada="/* f */ //" user_bob="his";"#;
+        assert_eq!(Jaas::parse(line).expect("a good line").to_line(), plain);
+        assert_eq!(Jaas::parse("x.Module required /* ;"), Err(BadJaas::MissingSemicolon));
     }
 
     #[test]

@@ -30,7 +30,8 @@ section! {
     max_connections: Count<i32> = "max.connections", "2147483647", at_least(0), CLUSTER_WIDE;
     /// The maximum number of open connections from one IP address.
     max_connections_per_ip: Count<i32> = "max.connections.per.ip", "2147483647", at_least(0), CLUSTER_WIDE;
-    /// Limits for individual IP addresses instead of `max.connections.per.ip`, as a comma-separated list of `address:count`.
+    /// Limits for individual IP addresses instead of `max.connections.per.ip`, as a comma-separated list of `host:count`.
+    /// A host name is looked up when the broker starts.
     max_connections_per_ip_overrides: PerAddress = "max.connections.per.ip.overrides", "", Check::Any, READ_ONLY;
     /// The maximum number of new connections per second, across all listeners except the inter-broker listener. Excess connections are
     /// delayed, or refused if the delay would exceed ten seconds. `sapwood quota set --address` limits individual addresses.

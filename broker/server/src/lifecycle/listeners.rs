@@ -15,6 +15,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpListener;
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
+use tracing::warn;
 
 use super::error::StartError;
 use super::node::{Node, OpenedNode};
@@ -320,14 +321,20 @@ impl SharedResources {
         let network = &config.network;
         let current = Arc::clone(settings);
         let descriptors = connections_max();
+        let (overrides, unknown) = network.max_connections_per_ip_overrides.resolve();
+        for host in unknown {
+            warn!(
+                "cannot resolve {host} in max.connections.per.ip.overrides, so its limit does not apply; correct the name, and restart"
+            );
+        }
         let counts = ConnectionCounts::new(move |from| {
             let settings = current.load();
             let network = &settings.broker().network;
             ConnectionLimits {
                 total: network.max_connections,
-                per_ip: network
-                    .max_connections_per_ip_overrides
-                    .get(from)
+                per_ip: overrides
+                    .get(&from.to_canonical())
+                    .copied()
                     .unwrap_or(network.max_connections_per_ip),
                 descriptors,
                 memory: slots_in_memory(memory_bytes, network.max_connections),
