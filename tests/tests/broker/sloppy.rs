@@ -112,6 +112,35 @@ fn an_unknown_type_of_election_or_upgrade_is_refused() {
 }
 
 #[test]
+fn an_empty_name_is_invalid_rather_than_unknown() {
+    let (_broker, mut client) = begin();
+    let topic = describe_configs_request::DescribeConfigsResource::default()
+        .with_resource_type(TOPIC)
+        .with_resource_name(text(""));
+    let described = client.call(4, &DescribeConfigsRequest::default().with_resources(vec![topic]));
+    assert_eq!(described.results[0].error_code, ErrorCode::InvalidTopicException.code());
+
+    let consumers = ConsumerGroupDescribeRequest::default().with_group_ids(vec![GroupId(text(""))]);
+    let shares = ShareGroupDescribeRequest { group_ids: vec![text("")], ..Default::default() };
+    let invalid = ErrorCode::InvalidGroupId.code();
+    let is_invalid = || (client.call(1, &consumers).groups[0].error_code == invalid).then_some(());
+    wait::until("the coordinator", LIMIT, is_invalid).expect("the id is invalid");
+    assert_eq!(client.call(1, &shares).groups[0].error_code, invalid);
+
+    let topic = alter_configs_request::AlterConfigsResource::default().with_resource_type(TOPIC);
+    let altered = client.call(2, &AlterConfigsRequest::default().with_resources(vec![topic]));
+    assert_eq!(altered.responses[0].error_code, ErrorCode::InvalidRequest.code());
+
+    let find = FindCoordinatorRequest::default().with_key(text("id")).with_key_type(1);
+    let is_refused = || {
+        client.call(3, &find);
+        let code = client.call(3, &EndTxnRequest::default()).error_code;
+        (code == ErrorCode::InvalidRequest.code()).then_some(())
+    };
+    wait::until("the coordinator", LIMIT, is_refused).expect("the transactional id is invalid");
+}
+
+#[test]
 fn an_empty_name_or_id_gets_an_error() {
     use offset_fetch_request::{OffsetFetchRequestGroup, OffsetFetchRequestTopics};
 

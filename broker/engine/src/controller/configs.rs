@@ -205,10 +205,13 @@ fn check_exists(resource: &ConfigResource, draft: &Draft) -> Result<(), ApiError
     let (image, name) = (draft.image(), &*resource.name);
     let refuse = |code, message: String| Err(ApiError::new(code, message));
     match resource.kind {
+        ResourceKind::Broker if name.is_empty() => Ok(()),
+        _ if name.is_empty() => {
+            refuse(ErrorCode::InvalidRequest, "the resource name is empty".into())
+        }
         ResourceKind::Topic if image.topic(name).is_none() => {
             refuse(ErrorCode::UnknownTopicOrPartition, format!("topic {name:?} does not exist"))
         }
-        ResourceKind::Broker if name.is_empty() => Ok(()),
         ResourceKind::Broker => match name.parse().map(NodeId) {
             Ok(id) if image.brokers().get(id).is_some() => Ok(()),
             Ok(id) => {
@@ -216,9 +219,6 @@ fn check_exists(resource: &ConfigResource, draft: &Draft) -> Result<(), ApiError
             }
             Err(_) => refuse(ErrorCode::InvalidRequest, format!("invalid broker id {name:?}")),
         },
-        ResourceKind::Group | ResourceKind::ClientMetrics if name.is_empty() => {
-            refuse(ErrorCode::InvalidRequest, "the resource name is empty".into())
-        }
         _ => Ok(()),
     }
 }

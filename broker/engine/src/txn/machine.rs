@@ -235,6 +235,7 @@ impl Coordinator {
         match self.stored.get(id) {
             Some(known) if known.belongs_to(producer) => Ok(known),
             Some(known) if known.producer.id == producer.id => Err(ErrorCode::ProducerFenced),
+            None if id.is_empty() => Err(ErrorCode::InvalidRequest),
             _ => Err(ErrorCode::InvalidProducerIdMapping),
         }
     }

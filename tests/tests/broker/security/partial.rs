@@ -232,11 +232,11 @@ fn long_names_do_not_break_the_responses_of_old_versions() {
     let mut operator = RawClient::connect(stage.broker.address());
     let long = |bytes| StrBytes::from_string("x".repeat(bytes));
     let missing = describe_configs_request::DescribeConfigsResource::default()
-        .with_resource_type(ResourceType::Topic.code())
+        .with_resource_type(protocol::ConfigResourceKind::Broker.code())
         .with_resource_name(long(32_760));
     let described =
         operator.call(1, &DescribeConfigsRequest::default().with_resources(vec![missing]));
-    assert_eq!(described.results[0].error_code, ErrorCode::UnknownTopicOrPartition.code());
+    assert_eq!(described.results[0].error_code, ErrorCode::InvalidRequest.code());
 
     let acl = create_acls_request::AclCreation::default()
         .with_resource_type(ResourceType::Group.code())

@@ -11,7 +11,9 @@ impl Coordinator {
     /// Describes the group. The error is set if the group does not exist or does not use the consumer protocol.
     pub(in crate::group) fn describe_consumers(&self, id: GroupId) -> DescribedConsumerGroup {
         let Some(group) = self.stored.consumer_group(&id) else {
-            return DescribedConsumerGroup::failed(ErrorCode::GroupIdNotFound, id);
+            let error =
+                if id.is_empty() { ErrorCode::InvalidGroupId } else { ErrorCode::GroupIdNotFound };
+            return DescribedConsumerGroup::failed(error, id);
         };
         let members = group.members.iter().map(|(id, member)| DescribedConsumer {
             id: id.clone(),

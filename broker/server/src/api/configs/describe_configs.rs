@@ -3,6 +3,7 @@
 use config::describe::{self, Described, DescribedSynonym};
 use engine::controller::ApiError;
 use engine::metadata::{ConfigResource, ConfigValues, ResourceKind};
+use protocol::ids::TopicName;
 use protocol::messages::describe_configs_request::DescribeConfigsResource;
 use protocol::messages::describe_configs_response::{
     DescribeConfigsResourceResult, DescribeConfigsResult, DescribeConfigsSynonym,
@@ -79,6 +80,8 @@ fn entries(broker: &Broker, resource: &ConfigResource) -> Result<Vec<Described>,
     let set = image.configs().of(resource).map_or(&nothing, |values| values);
     match resource.kind {
         ResourceKind::Topic if image.topic(&resource.name).is_none() => {
+            TopicName::new(&resource.name)
+                .map_err(|why| ApiError::new(ErrorCode::InvalidTopicException, why.to_string()))?;
             let message = format!("The topic {:?} does not exist.", resource.name);
             Err(ApiError::new(ErrorCode::UnknownTopicOrPartition, message))
         }

@@ -53,6 +53,9 @@ impl Api for StreamsGroupDescribeRequest {
                             ..described(&group, &memory, &image)
                         };
                     }
+                    Ok(_) if group_id.is_empty() => {
+                        ApiError::new(ErrorCode::InvalidGroupId, "The group id is empty.")
+                    }
                     Ok(_) => ApiError::new(
                         ErrorCode::GroupIdNotFound,
                         format!("Group {group_id} is not a streams group."),

@@ -73,6 +73,9 @@ pub(super) fn share_group(
 ) -> Result<Box<ShareGroup>, ApiError> {
     match reply? {
         DescribedRoster::Share(group) => Ok(group),
+        _ if id.is_empty() => {
+            Err(ApiError::new(ErrorCode::InvalidGroupId, "The group id is empty."))
+        }
         _ => Err(ApiError::new(
             ErrorCode::GroupIdNotFound,
             format!("Group {id} is not a share group."),
