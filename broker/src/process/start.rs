@@ -224,7 +224,8 @@ fn run_to_end<E: Display>(task: impl Future<Output = Result<(), E>>) -> ExitCode
     };
     let ended = cli::block_on(&runtime, task);
     // After a clean shutdown there is nothing left to wait for, and an interrupted startup must not delay the exit.
-    runtime.shutdown_background();
+    // `shutdown_background` would detach the threads while they end, which can crash the process (glibc bug 19951).
+    std::mem::forget(runtime);
     match ended {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => fail(exit::FAILED, &error.to_string()),

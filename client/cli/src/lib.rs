@@ -36,6 +36,7 @@ use std::ffi::OsString;
 use std::io::{self, Write};
 use std::pin::Pin;
 use std::process::ExitCode;
+use std::time::Duration;
 
 use tokio::runtime::Runtime;
 
@@ -71,8 +72,7 @@ fn perform_raw(act: impl AsyncFnOnce(&mut (dyn Write + Send)) -> Result<(), Fail
     let mut out = io::BufWriter::with_capacity(64 << 10, io::stdout());
     let done = block_on(&runtime, act(&mut out));
     let done = done.and_then(|()| out.flush().map_err(Failure::from));
-    // Do not wait for a thread that may still be reading standard input.
-    runtime.shutdown_background();
+    shut_down(runtime);
     match done {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
@@ -90,6 +90,13 @@ fn perform_raw(act: impl AsyncFnOnce(&mut (dyn Write + Send)) -> Result<(), Fail
 pub fn block_on<T>(runtime: &Runtime, act: impl Future<Output = T>) -> T {
     let act: Pin<Box<dyn Future<Output = T> + '_>> = Box::pin(act);
     runtime.block_on(act)
+}
+
+/// Ends a runtime without waiting long for a thread that may still be reading standard input.
+///
+/// The other threads must end first: detaching a thread while it ends can crash the process (glibc bug 19951).
+fn shut_down(runtime: Runtime) {
+    runtime.shutdown_timeout(Duration::from_millis(100));
 }
 
 /// Returns the exit code for a command line that cannot be parsed. For `cluster diff`, the usual code means a difference.

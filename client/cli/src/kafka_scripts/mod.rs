@@ -119,7 +119,6 @@ pub fn start(tool: impl AsyncFnOnce(&mut Output) -> u8) -> ExitCode {
     let mut output = Output::standard();
     let code = crate::block_on(&runtime, tool(&mut output));
     output.flush();
-    // Do not wait for a thread that may still be reading standard input.
-    runtime.shutdown_background();
+    crate::shut_down(runtime);
     code.into()
 }
