@@ -30,6 +30,8 @@ const BYTES_NOISE: usize = 8 << 20;
 const STEPS_NOISE: usize = 20_000;
 /// The steps that a calm broker may take in 300 ms.
 const STEPS_CALM: usize = 5000;
+/// The bytes of requests that a calm broker may hold. An idle connection keeps its buffer for a while.
+const REQUEST_BYTES_CALM: f64 = 500_000.0;
 /// The limit for a request's processor time, in seconds. Comparing two full lists pairwise takes many times as long.
 const PROCESSOR_MAX: f64 = 2.0;
 /// The time for which a connection pushes requests, and for which its fetch waits.
@@ -125,7 +127,7 @@ fn sweep(mut act: impl FnMut(&mut Sweep, &[Attack])) {
     let tenant = Tenant::move_in(ports);
     let all = tenant.attacks();
     let quiet = holdings(ports);
-    let mut sweep = Sweep { tenant, idle: heap::held(), offences: Vec::new() };
+    let mut sweep = Sweep { tenant, ports, idle: heap::held(), offences: Vec::new() };
     for attacks in &all {
         act(&mut sweep, attacks);
     }
@@ -138,6 +140,7 @@ fn sweep(mut act: impl FnMut(&mut Sweep, &[Attack])) {
 
 struct Sweep {
     tenant: Tenant,
+    ports: Ports,
     /// The broker's memory before the first attack.
     idle: isize,
     /// The rows of the table.
@@ -153,7 +156,7 @@ impl Sweep {
             if steps[1] <= 3 * steps[0] + STEPS_NOISE {
                 return;
             }
-            await_calm();
+            await_calm(self.ports);
         }
         self.note(attack, "twice the items", &format!("{} steps after {}", steps[1], steps[0]));
     }
@@ -219,7 +222,7 @@ impl Sweep {
                 }
             });
         }
-        await_calm();
+        await_calm(self.ports);
     }
 
     /// Checks the broker's memory during `act`. After an offence, its remains do not count against the later attacks.
@@ -231,7 +234,7 @@ impl Sweep {
         if peak > BUDGET + ALLOWANCE {
             let offence = format!("{} MiB, from {} MiB before it", peak >> 20, before >> 20);
             self.note(attack, manner, &offence);
-            await_calm();
+            await_calm(self.ports);
             self.idle = self.idle.max(heap::held() - BUDGET);
         }
     }
@@ -244,12 +247,14 @@ impl Sweep {
     }
 }
 
-/// Waits until the broker has worked off the requests of closed connections, so that they do not count against the next attack.
-fn await_calm() {
+/// Waits until the broker has worked off the requests of closed connections, so that they do not count against the next attack. Those
+/// that wait for room take no steps yet.
+fn await_calm(ports: Ports) {
     let _busy_is_no_offence = wait::until("a calm broker", Duration::from_secs(30), || {
+        let requests = holdings(ports)[r#"sapwood_account_bytes{holding="requests"}"#];
         let before = heap::allocations();
         wait::pause(Duration::from_millis(300));
-        (heap::allocations() - before < STEPS_CALM).then_some(())
+        (requests <= REQUEST_BYTES_CALM && heap::allocations() - before < STEPS_CALM).then_some(())
     });
 }
 
