@@ -23,6 +23,8 @@ func share(arguments []string) {
 			kgo.ConsumeTopics(arguments[1]),
 			kgo.ShareMaxRecords(int32(number(4))),
 			kgo.ShareMaxRecordsStrict(),
+			// By default, a member that hangs closes its connection after 30 seconds, and so releases its record.
+			kgo.ConnIdleTimeout(15*time.Minute),
 			kgo.ShareAckCallback(func(_ *kgo.Client, results kgo.ShareAckResults) {
 				if !results.Ok() {
 					fmt.Println("error commit", results.Error())
