@@ -1,8 +1,8 @@
 //! An original: a certificate as a peer has sent it.
 
 use std::collections::BTreeSet;
-use std::net::IpAddr;
 
+use rustls::pki_types::IpAddr;
 use x509_cert::der::{Tag, TagNumber};
 
 use super::der::{content, encode, items};
@@ -111,9 +111,9 @@ fn as_alternative_name(name: &[u8]) -> Option<Vec<u8>> {
         label.starts_with(|c: char| c.is_ascii_alphanumeric())
             && label.chars().all(|c| c.is_ascii_alphanumeric() || c == '-')
     };
-    match text.parse::<IpAddr>() {
-        Ok(IpAddr::V4(address)) => encode(ADDRESS, &[&address.octets()[..]]),
-        Ok(IpAddr::V6(address)) => encode(ADDRESS, &[&address.octets()[..]]),
+    match IpAddr::try_from(text) {
+        Ok(IpAddr::V4(address)) => encode(ADDRESS, &[&address.as_ref()[..]]),
+        Ok(IpAddr::V6(address)) => encode(ADDRESS, &[&address.as_ref()[..]]),
         Err(_) if text.split('.').all(is_label) => encode(HOST, &[name]),
         Err(_) => None,
     }

@@ -14,7 +14,6 @@ use super::config_rules::ConfigChange;
 use super::draft::Draft;
 use super::link_copies::check_copied_configs;
 use super::{ApiError, Controller, Duplicates};
-use crate::group::GroupId;
 use crate::metadata::codec::structs;
 use crate::metadata::{ConfigRecord, ConfigResource, ConfigValues, Configs, ResourceKind};
 
@@ -171,9 +170,9 @@ fn check_room(
     configs: &Configs,
 ) -> Result<(), ApiError> {
     let ConfigResource { kind, name } = resource;
-    if name.len() > GroupId::LENGTH_MAX && configs.of(resource).is_none() {
-        let message =
-            format!("the name has {} bytes; the maximum is {}", name.len(), GroupId::LENGTH_MAX);
+    let length_max = ConfigResource::NAME_LENGTH_MAX;
+    if name.len() > length_max && configs.of(resource).is_none() {
+        let message = format!("the name has {} bytes; the maximum is {length_max}", name.len());
         return Err(ApiError::new(ErrorCode::InvalidRequest, message));
     }
     let more = configs.growth(resource, key, value);

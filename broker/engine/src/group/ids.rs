@@ -3,6 +3,7 @@
 use std::fmt;
 
 use crate::machine::string_id;
+use crate::metadata::ConfigResource;
 
 string_id! {
     /// The id of a consumer group: `group.id` of its members. It may be any string, but not empty if the group has members.
@@ -19,7 +20,7 @@ string_id! {
 
 impl GroupId {
     /// The maximum length of the id of a new group, in bytes. The id is repeated in every metric of the group.
-    pub const LENGTH_MAX: usize = 1024;
+    pub const LENGTH_MAX: usize = ConfigResource::NAME_LENGTH_MAX;
 }
 
 /// The generation of a classic group: the number of its rebalances. A member with an older generation is fenced.

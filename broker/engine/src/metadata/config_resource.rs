@@ -18,6 +18,9 @@ pub struct ConfigResource {
 }
 
 impl ConfigResource {
+    /// The maximum length of the name of a new resource, in bytes.
+    pub const NAME_LENGTH_MAX: usize = 1024;
+
     /// Returns the resource of a topic.
     pub fn topic(name: &TopicName) -> Self {
         Self { kind: ResourceKind::Topic, name: name.as_str().into() }
