@@ -126,7 +126,7 @@ fn sweep(mut act: impl FnMut(&mut Sweep, &[Attack])) {
 
     let tenant = Tenant::move_in(ports);
     let all = tenant.attacks();
-    let quiet = holdings(ports);
+    let quiet = holdings(ports).expect("the metrics");
     let mut sweep = Sweep { tenant, ports, idle: heap::held(), offences: Vec::new() };
     for attacks in &all {
         act(&mut sweep, attacks);
@@ -251,7 +251,7 @@ impl Sweep {
 /// that wait for room take no steps yet.
 fn await_calm(ports: Ports) {
     let _busy_is_no_offence = wait::until("a calm broker", Duration::from_secs(30), || {
-        let requests = holdings(ports)[r#"sapwood_account_bytes{holding="requests"}"#];
+        let requests = holdings(ports)?[r#"sapwood_account_bytes{holding="requests"}"#];
         let before = heap::allocations();
         wait::pause(Duration::from_millis(300));
         (requests <= REQUEST_BYTES_CALM && heap::allocations() - before < STEPS_CALM).then_some(())
@@ -260,9 +260,9 @@ fn await_calm(ports: Ports) {
 
 /// Waits until the accounts hold no more than they do on a quiet broker. Returns a row for each holding that stays higher.
 fn unreleased(ports: Ports, quiet: &BTreeMap<String, f64>) -> Vec<String> {
-    let mut rows = Vec::new();
+    let mut rows = vec!["| all | gone | the tenant has no room for the metrics |".to_owned()];
     let _rows_tell = wait::until_slowly("empty accounts", RELEASE_LIMIT, || {
-        let mut held = holdings(ports);
+        let mut held = holdings(ports)?;
         // The client list remembers a client that has gone, and its groups, transactional ids and producers are stored.
         held.retain(|name, bytes| {
             let is_stored =
@@ -276,15 +276,17 @@ fn unreleased(ports: Ports, quiet: &BTreeMap<String, f64>) -> Vec<String> {
     rows
 }
 
-/// Returns the bytes of each holding. On a quiet broker, they are zero except for this request itself.
-fn holdings(ports: Ports) -> BTreeMap<String, f64> {
+/// Returns the bytes of each holding. On a quiet broker, they are zero except for this request itself. The tenant asks for them, so
+/// there are none while it lacks room.
+fn holdings(ports: Ports) -> Option<BTreeMap<String, f64>> {
     let page =
         http::request_with(ports.http, "GET", "/metrics", &format!("{}\r\n", authorization()));
-    let samples = Samples::parse(&page.expect("the metrics").body).expect("samples");
+    let page = Some(page.expect("a response")).filter(|page| page.status == 200)?;
+    let samples = Samples::parse(&page.body).expect("samples");
     let held = samples.of_metric("sapwood_account_bytes");
     let held: BTreeMap<_, _> = held.map(|(name, bytes)| (name.to_owned(), bytes)).collect();
     assert!(!held.is_empty(), "the page has no accounts");
-    held
+    Some(held)
 }
 
 fn settings(properties: &Properties) -> config::Settings {
