@@ -19,6 +19,8 @@ pub const SIZE_LEN: usize = 4;
 const FIRST_ROOM: usize = 16 * 1024;
 /// The maximum ratio of a frame's reserved space to the data that has arrived.
 const GROWTH: usize = 8;
+/// The size from which a frame gets no spare capacity.
+const HUGE_LEN: usize = 8 << 20;
 
 /// Limits on received frames.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -80,9 +82,22 @@ impl FrameDecoder {
         let room = wanted.clamp(1, FIRST_ROOM.max(have * (GROWTH - 1)));
         // Reclaim the memory of earlier frames early, while there is little to move.
         if !self.buffer.try_reclaim(wanted.max(room)) {
-            self.buffer.reserve(room);
+            self.reserve(room, have + wanted);
         }
         &mut self.buffer
+    }
+
+    /// Makes room for `more` bytes. The capacity at least doubles, but not beyond the `end` of a huge frame.
+    fn reserve(&mut self, more: usize, end: usize) {
+        let doubled = 2 * self.buffer.capacity();
+        let grows = self.buffer.len() + more > self.buffer.capacity();
+        if !grows || end < HUGE_LEN || doubled <= end {
+            return self.buffer.reserve(more);
+        }
+        // A vector can grow by an exact amount, and without a copy.
+        let mut bytes = Vec::from(std::mem::take(&mut self.buffer));
+        bytes.reserve_exact(more.max(end - bytes.len()));
+        self.buffer = Bytes::from(bytes).into();
     }
 
     /// Appends bytes that were read elsewhere.
@@ -156,6 +171,17 @@ mod tests {
             stream.extend_from_slice(frame);
         }
         stream
+    }
+
+    #[test]
+    fn a_huge_frame_reserves_no_more_than_its_size() {
+        let stream = framed(&[vec![7; HUGE_LEN + HUGE_LEN / 8]]);
+        let mut decoder = FrameDecoder::new(FrameLimits::default());
+        for piece in stream.chunks(FIRST_ROOM) {
+            decoder.space().extend_from_slice(piece);
+            assert!(decoder.reserved() <= stream.len());
+        }
+        assert!(decoder.take().expect("a valid length").expect("a frame") == stream[SIZE_LEN..]);
     }
 
     proptest! {
