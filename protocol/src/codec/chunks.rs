@@ -92,14 +92,17 @@ impl ChunkWriter {
 
     #[inline]
     fn put_copy(&mut self, bytes: &[u8]) {
-        if self.tail.len() + bytes.len() > self.tail.capacity().max(SLICE_LEN) {
-            self.begin_slice(bytes.len());
+        if bytes.len() > self.tail.capacity() - self.tail.len() {
+            self.make_room(bytes.len());
         }
         self.tail.extend_from_slice(bytes);
     }
 
     #[cold]
-    fn begin_slice(&mut self, len_min: usize) {
+    fn make_room(&mut self, len_min: usize) {
+        if self.tail.len() + len_min <= SLICE_LEN {
+            return self.tail.reserve(len_min);
+        }
         let full =
             std::mem::replace(&mut self.tail, BytesMut::with_capacity(len_min.max(SLICE_LEN)));
         self.done_len += full.len();

@@ -85,6 +85,7 @@ impl Holdings {
     }
 
     /// Charges this total for requests. Returns `false` if the connection must wait; then `cx` is woken when it may continue.
+    #[inline]
     pub(super) fn poll_grow(
         &mut self,
         bytes: usize,
@@ -105,7 +106,14 @@ impl Holdings {
     }
 
     /// Makes the charges equal to the memory that exists, even without room.
+    #[inline]
     pub(super) fn settle(&mut self, requests: usize, responses: usize, payer: &dyn RequestHandler) {
+        if requests.max(responses) > ALLOWANCE || self.is_held() || self.is_lingering {
+            self.resize(requests, responses, payer);
+        }
+    }
+
+    fn resize(&mut self, requests: usize, responses: usize, payer: &dyn RequestHandler) {
         self.is_lingering &= responses > LINGERING_ALLOWANCE;
         let unsent =
             if self.is_lingering { charged(responses).max(responses) } else { charged(responses) };
