@@ -207,9 +207,14 @@ impl Access {
     }
 
     fn is_unreported(&self, client: &Client, failure: impl Hash) -> bool {
+        self.should_log(client.key(), failure)
+    }
+
+    /// Returns whether to log a failure that a tenant can repeat at will. Each distinct one is logged once a minute.
+    pub(crate) fn should_log(&self, tenant: Tenant, failure: impl Hash) -> bool {
         let mut hasher = DefaultHasher::new();
         failure.hash(&mut hasher);
-        self.reported.lock().insert(client.key(), hasher.finish(), self.clock.instant())
+        self.reported.lock().insert(tenant, hasher.finish(), self.clock.instant())
     }
 }
 

@@ -149,14 +149,17 @@ pub(super) fn check(call: &Call<'_>, api: ApiKey, cost: usize) -> Result<(), Rej
     if cost <= ceiling {
         return Ok(());
     }
-    warn!(
-        tenant = ?call.peer.tenant(),
-        ?api,
-        cost,
-        ceiling,
-        client_id = call.client_id(),
-        "refused a request that needs too much memory; split it, or raise client.memory.max.bytes"
-    );
+    let tenant = call.peer.tenant();
+    if call.broker.access.should_log(tenant.clone(), ("memory", &tenant, api)) {
+        warn!(
+            ?tenant,
+            ?api,
+            cost,
+            ceiling,
+            client_id = call.client_id(),
+            "refused a request that needs too much memory; split it, or raise client.memory.max.bytes"
+        );
+    }
     let message = format!(
         "The request needs {cost} bytes of memory, but at most {ceiling} are allowed. Split it, or raise client.memory.max.bytes."
     );

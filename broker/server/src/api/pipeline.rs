@@ -131,7 +131,7 @@ impl Dispatcher {
             return RawResponse::Close(format!("{:?} refused: {why}", row.key));
         }
         if !row.versions.contains(&head.version) {
-            return unsupported(row, &head);
+            return unsupported(&self.broker, peer, row, &head);
         }
         let row = match row.key {
             ApiKey::DescribeCluster => {
@@ -293,7 +293,16 @@ fn check_limit(call: &Call<'_>, api: ApiKey, items: usize, most: usize) -> Resul
     if items <= most {
         return Ok(());
     }
-    warn!(?api, items, most, client_id = call.client_id(), "refused a request with too many items");
+    let tenant = call.peer.tenant();
+    if call.broker.access.should_log(tenant.clone(), ("items", &tenant, api)) {
+        warn!(
+            ?api,
+            items,
+            most,
+            client_id = call.client_id(),
+            "refused a request with too many items"
+        );
+    }
     let message = format!("The request has {items} items, but at most {most} are allowed.");
     Err(Rejection::new(call.version(), ErrorCode::PolicyViolation, &message).for_first_item())
 }
@@ -339,19 +348,27 @@ impl Stopwatch {
 
 /// Handles a request with an unsupported version. ApiVersions gets a version 0 response with the supported version range (KIP-511),
 /// so that the client can retry. Other APIs have no version that every client can decode, so the broker closes the connection.
-fn unsupported(row: &Row, head: &RequestHead) -> RawResponse {
+fn unsupported(
+    broker: &Broker,
+    peer: &ClientConnection,
+    row: &Row,
+    head: &RequestHead,
+) -> RawResponse {
     if row.key == ApiKey::ApiVersions {
         let response = api_versions::unsupported_version();
         return RawResponse::Ready(encode::<ApiVersionsRequest>(0, head.correlation_id, &response));
     }
-    warn!(
-        api = ?row.key,
-        version = head.version,
-        client_id = head.client_id.as_deref().unwrap_or_default(),
-        "unsupported API version (supported: {} to {}): the client does not negotiate versions, \
-         so set its protocol version to that of an older Kafka release",
-        row.versions.start(),
-        row.versions.end(),
-    );
+    let tenant = peer.tenant();
+    if broker.access.should_log(tenant.clone(), ("version", &tenant, row.key, head.version)) {
+        warn!(
+            api = ?row.key,
+            version = head.version,
+            client_id = head.client_id.as_deref().unwrap_or_default(),
+            "unsupported API version (supported: {} to {}): the client does not negotiate versions, \
+             so set its protocol version to that of an older Kafka release",
+            row.versions.start(),
+            row.versions.end(),
+        );
+    }
     RawResponse::Close(format!("{:?} version {} is not supported", row.key, head.version))
 }
