@@ -94,6 +94,18 @@ fn streams(caller: Caller, topics: &[String]) -> Request {
     Request::from(StreamsHeartbeat { caller, request, settings: StreamsSettings::default() })
 }
 
+fn caller(group: &GroupId, number: u64, image: &Arc<Image>) -> Caller {
+    Caller {
+        group: group.clone(),
+        member: MemberId::new(&format!("member-{number}")),
+        client_id: "client".into(),
+        client_host: "/127.0.0.1".into(),
+        session_timeout: TIMEOUT,
+        size_max: 100,
+        image: Arc::clone(image),
+    }
+}
+
 fn handle(coordinator: &mut Coordinator, after: Duration, input: Input) {
     let now = Now { instant: Instant::default().after(after), wall: TimestampMs(1) };
     let mut out = Effects::new();
@@ -112,15 +124,7 @@ fn measure(join: Join, members: u64, topics: &[String]) -> [usize; 3] {
     let mut growth = 0;
     for (group, first) in groups.iter().zip((0_u64..).step_by(100)) {
         for number in first..first + members {
-            let caller = Caller {
-                group: group.clone(),
-                member: MemberId::new(&format!("member-{number}")),
-                client_id: "client".into(),
-                client_host: "/127.0.0.1".into(),
-                session_timeout: TIMEOUT,
-                size_max: 100,
-                image: Arc::clone(&image),
-            };
+            let caller = caller(group, number, &image);
             let request = join(caller, topics);
             growth += coordinator.growth(&request);
             handle(&mut coordinator, Duration::ZERO, Input::Request(Ticket(number), request));
@@ -150,5 +154,39 @@ fn the_charge_for_each_type_of_group_covers_its_heap_with_short_and_long_names()
                 "{kind}, {members} members, {count} names of {length} bytes: {held} bytes, but a growth of {growth} and a footprint of {footprint}"
             );
         }
+    }
+}
+
+/// Returns the bytes that a join with one topic allocates, in a group whose 20 members have `width` topics each.
+fn allocated_by_a_join(join: Join, width: usize) -> isize {
+    let image = Arc::new(Image::default());
+    let group = GroupId::new("group");
+    let mut coordinator = Coordinator::new(GroupConfig::default());
+    let mut add = |number: u64, count: usize| {
+        let topics = Vec::from_iter((0..count).map(|at| format!("{number}-{at}")));
+        let request = join(caller(&group, number, &image), &topics);
+        let before = heap::allocated_by_this_thread();
+        handle(&mut coordinator, Duration::ZERO, Input::Request(Ticket(number), request));
+        heap::allocated_by_this_thread() - before
+    };
+    for number in 0..20 {
+        add(number, width);
+    }
+    let bytes = add(20, 1);
+    assert_eq!(coordinator.generations(), 21, "the members have joined");
+    bytes
+}
+
+/// Regression: each change of a group copied the subscriptions of all its members.
+#[test]
+fn a_join_does_not_copy_the_subscriptions_of_other_members() {
+    let _shared = PROCESS.read();
+    let types: [(&str, Join); 2] = [("consumer", consumer), ("share", share)];
+    for (kind, join) in types {
+        let [narrow, wide] = [1, 2_000].map(|width| allocated_by_a_join(join, width));
+        assert!(
+            wide <= 2 * narrow,
+            "{kind}: {wide} bytes in a wide group, {narrow} in a narrow one"
+        );
     }
 }

@@ -12,6 +12,7 @@ static ALLOCATIONS: AtomicUsize = AtomicUsize::new(0);
 thread_local! {
     static IS_COUNTED: Cell<bool> = const { Cell::new(true) };
     static OWN: Cell<isize> = const { Cell::new(0) };
+    static OWN_TOTAL: Cell<isize> = const { Cell::new(0) };
 }
 
 /// Stops counting this thread, so that a test's own requests do not count as the broker's memory.
@@ -27,6 +28,11 @@ pub(crate) fn held() -> isize {
 /// Returns the bytes that this thread has allocated and not freed. Only differences are meaningful.
 pub(crate) fn held_by_this_thread() -> isize {
     OWN.get()
+}
+
+/// Returns the bytes that this thread has allocated, including those that it has freed since.
+pub(crate) fn allocated_by_this_thread() -> isize {
+    OWN_TOTAL.get()
 }
 
 /// Returns the most bytes that were allocated since the last call.
@@ -46,6 +52,7 @@ static ALLOCATOR: Counting = Counting;
 
 fn count(bytes: isize) {
     OWN.set(OWN.get() + bytes);
+    OWN_TOTAL.set(OWN_TOTAL.get() + bytes.max(0));
     if IS_COUNTED.get() {
         PEAK.fetch_max(HELD.fetch_add(bytes, Relaxed) + bytes, Relaxed);
         ALLOCATIONS.fetch_add(usize::from(bytes > 0), Relaxed);

@@ -185,7 +185,7 @@ fn growth_by_consumer(stored: Option<&StoredGroup>, heartbeat: &ConsumerHeartbea
         bytes += name_bytes(topics).saturating_sub(known.map_or(0, |it| name_bytes(&it.topics)));
         // The members of a group usually have the same topics, whose partitions are assigned only once.
         let peer = known.or_else(|| group?.members.values().next());
-        bytes += partition_bytes(&heartbeat.image, topics, peer.map(|it| &it.topics));
+        bytes += partition_bytes(&heartbeat.image, topics, peer.map(|it| &*it.topics));
     }
     if let Some((pattern, topics)) = &heartbeat.matched {
         let matched = group.and_then(|group| group.patterns.get(pattern));

@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt::Debug;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use protocol::coordinator::{GroupKey, MemberKey, RecordValue};
@@ -29,6 +30,11 @@ pub trait Kind: Clone + Debug + Default + Eq {
     type Target: Value<MemberKey>;
     /// The work that a member has.
     type Current: Value<MemberKey>;
+
+    /// Returns a member as the roster keeps it.
+    fn kept(member: &Self::Member) -> Self::Member {
+        member.clone()
+    }
 }
 
 /// One record of a roster. `None` is a tombstone.
@@ -43,14 +49,14 @@ pub enum Entry<K: Kind> {
     Current(MemberId, Option<K::Current>),
 }
 
-/// The records of one group.
+/// The records of one group. Its copies share the members, whose lists may be long.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[expect(missing_docs, reason = "`Kind` describes the values")]
 pub struct Roster<K: Kind> {
     pub group: Option<K::Group>,
     pub work: Option<K::Work>,
     pub target_epoch: Option<K::TargetEpoch>,
-    pub members: BTreeMap<MemberId, K::Member>,
+    pub members: BTreeMap<MemberId, Arc<K::Member>>,
     pub targets: BTreeMap<MemberId, K::Target>,
     pub current: BTreeMap<MemberId, K::Current>,
 }
@@ -125,7 +131,9 @@ impl<K: Kind> Roster<K> {
             Entry::Group(value) => self.group.clone_from(value),
             Entry::Work(value) => self.work.clone_from(value),
             Entry::TargetEpoch(value) => self.target_epoch.clone_from(value),
-            Entry::Member(id, value) => set(&mut self.members, id, value),
+            Entry::Member(id, value) => {
+                set(&mut self.members, id, &value.as_ref().map(K::kept).map(Arc::new))
+            }
             Entry::Target(id, value) => set(&mut self.targets, id, value),
             Entry::Current(id, value) => set(&mut self.current, id, value),
         }
@@ -168,7 +176,7 @@ impl<'a, K: Kind> Draft<'a, K> {
             Entry::Group(value) => roster.group == *value,
             Entry::Work(value) => roster.work == *value,
             Entry::TargetEpoch(value) => roster.target_epoch == *value,
-            Entry::Member(id, value) => roster.members.get(id) == value.as_ref(),
+            Entry::Member(id, value) => roster.members.get(id).map(Arc::as_ref) == value.as_ref(),
             Entry::Target(id, value) => roster.targets.get(id) == value.as_ref(),
             Entry::Current(id, value) => roster.current.get(id) == value.as_ref(),
         };

@@ -1,6 +1,6 @@
 //! The size of a group: the topic names, tags and task offsets that its members have sent.
 //!
-//! A change of a group copies and visits all of them, while the other groups of its coordinator wait. So their number is limited, and a
+//! A change of a group may visit all of them, while the other groups of its coordinator wait. So their number is limited, and a
 //! request is checked before anything is built from it.
 
 use protocol::ErrorCode;

@@ -168,7 +168,7 @@ fn of_classic(member: &Member, sent: embedded::Subscription) -> Subscription {
         rack: sent.rack.map(Arc::from),
         client_id: Arc::clone(&member.client_id),
         client_host: Arc::clone(&member.client_host),
-        topics: sent.topics.into_iter().collect(),
+        topics: Arc::new(sent.topics.into_iter().collect()),
         pattern: None,
         rebalance_timeout: member.rebalance_timeout,
         assignor: None,

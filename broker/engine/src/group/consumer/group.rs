@@ -115,7 +115,7 @@ impl ConsumerGroup {
         image: &'a Image,
     ) -> impl Iterator<Item = &'a Arc<Topic>> {
         let matched = pattern.and_then(|pattern| self.patterns.get(pattern));
-        names.iter().chain(matched.into_iter().flatten()).filter_map(|name| image.topic(name))
+        std::iter::once(names).chain(matched).flat_map(move |names| existing(names, image))
     }
 
     /// Returns a hash of the subscribed topics and their numbers of partitions. If another release computes it
@@ -169,8 +169,16 @@ pub(super) type SubscriptionKey<'a> = (&'a BTreeSet<TopicName>, Option<&'a Arc<s
 
 impl Subscription {
     pub(super) fn key(&self) -> SubscriptionKey<'_> {
-        (&self.topics, self.pattern.as_ref())
+        (&*self.topics, self.pattern.as_ref())
     }
+}
+
+/// Returns the topics that have these names, sorted by name. It visits the names or the topics, whichever are fewer.
+fn existing<'a>(names: &BTreeSet<TopicName>, image: &'a Image) -> Vec<&'a Arc<Topic>> {
+    if names.len() <= image.topics().len() {
+        return names.iter().filter_map(|name| image.topic(name)).collect();
+    }
+    image.topics().iter().filter(|topic| names.contains(&topic.name)).collect()
 }
 
 /// Returns the tombstones of a member.
@@ -205,7 +213,7 @@ mod tests {
             rack: None,
             client_id: "client".into(),
             client_host: "host".into(),
-            topics: BTreeSet::from([name(50_000 + number % names)]),
+            topics: Arc::new(BTreeSet::from([name(50_000 + number % names)])),
             pattern: Some(Arc::clone(&pattern)),
             rebalance_timeout: Duration::ZERO,
             assignor: None,

@@ -381,7 +381,7 @@ impl ConsumerHeartbeat {
             rack: kept(&self.rack, |before| &before.rack),
             client_id: self.client_id.clone(),
             client_host: self.client_host.clone(),
-            topics: self.topics.clone().unwrap_or_else(topics),
+            topics: self.topics.clone().map_or_else(topics, Arc::new),
             pattern: match &self.pattern {
                 Some(sent) => sent.clone(),
                 None => before.and_then(|before| before.pattern.clone()),

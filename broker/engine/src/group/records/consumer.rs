@@ -56,8 +56,8 @@ pub struct Subscription {
     pub client_id: Arc<str>,
     /// The address of the client.
     pub client_host: Arc<str>,
-    /// The topics that it subscribes to by name.
-    pub topics: BTreeSet<TopicName>,
+    /// The topics that it subscribes to by name. The copies of a group share them.
+    pub topics: Arc<BTreeSet<TopicName>>,
     /// A regular expression that subscribes to additional topics.
     pub pattern: Option<Arc<str>>,
     /// The rebalance timeout: the member has to revoke partitions in this time.
@@ -256,7 +256,7 @@ impl Subscription {
             rack: value.rack_id.as_deref().map(Arc::from),
             client_id: value.client_id.as_str().into(),
             client_host: value.client_host.as_str().into(),
-            topics: topic_names(&value.subscribed_topic_names)?,
+            topics: Arc::new(topic_names(&value.subscribed_topic_names)?),
             pattern: pattern.map(Arc::from),
             rebalance_timeout: duration(value.rebalance_timeout_ms),
             assignor: value.server_assignor.as_deref().map(Arc::from),

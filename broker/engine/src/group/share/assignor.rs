@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use protocol::StrBytes;
 use protocol::ids::TopicId;
 
-use super::{Partitions, ShareGroup};
+use super::{Partitions, ShareGroup, candidates};
 use crate::group::ids::MemberId;
 
 type Partition = (TopicId, i32);
@@ -17,7 +17,9 @@ pub(super) fn assign<'a>(
 ) -> BTreeMap<&'a MemberId, Partitions> {
     let mut subscribers = BTreeMap::<&StrBytes, Vec<&MemberId>>::new();
     for (id, member) in &group.members {
-        let names = member.subscribed_topic_names.iter().filter(|name| topics.contains_key(name));
+        let assignable = topics.keys().map(|name| name.as_str());
+        let names = candidates(&member.subscribed_topic_names, topics.len(), assignable);
+        let names = names.into_iter().filter(|name| topics.contains_key(name));
         for name in BTreeSet::from_iter(names) {
             subscribers.entry(name).or_default().push(id);
         }

@@ -9,7 +9,7 @@ use protocol::messages::share::TopicPartitions;
 use protocol::{ErrorCode, StrBytes};
 
 use super::partitions::{StateWork, Topics};
-use super::{MEMBER_ID_MAX, Share, assignor, listed};
+use super::{MEMBER_ID_MAX, Share, assignor, candidates, listed};
 use crate::group::kinds::{Caller, fingerprint, not_of_type, too_large};
 use crate::group::machine::Coordinator;
 use crate::group::roster::{Draft, Entry};
@@ -148,7 +148,7 @@ fn check_size(
     if names.iter().map(|name| name.len() + 1).sum::<usize>() > record_bytes_max {
         return Err(too_large());
     }
-    let count = |member: &ShareMemberValue| member.subscribed_topic_names.len();
+    let count = |member: &Arc<ShareMemberValue>| member.subscribed_topic_names.len();
     let known = group.members.get(&caller.member).map_or(0, count);
     check_items(known, names.len(), group.members.values().map(count))
 }
@@ -160,7 +160,7 @@ fn subscribe(
     rack: Option<StrBytes>,
     topics: Option<Vec<StrBytes>>,
 ) -> bool {
-    let known = draft.roster.members.get(&caller.member);
+    let known = draft.roster.members.get(&caller.member).map(Arc::as_ref);
     let (client_id, client_host) = (text(&caller.client_id), text(&caller.client_host));
     let is_same_client =
         known.is_some_and(|it| it.client_id == client_id && it.client_host == client_host);
@@ -192,7 +192,11 @@ fn assign(
     let mut lists = Vec::from_iter(lists);
     // The members of a group usually have the same topics.
     lists.dedup();
-    let existing = lists.into_iter().flatten().filter(|name| caller.image.topic(name).is_some());
+    let all = caller.image.topics();
+    let existing = lists
+        .into_iter()
+        .flat_map(|names| candidates(names, all.len(), all.iter().map(|topic| topic.name.as_str())))
+        .filter(|name| caller.image.topic(name).is_some());
     let names: BTreeSet<StrBytes> = existing.cloned().collect();
     let (image, mut topics, mut assignable) =
         (&caller.image, Topics::of(&draft.roster), BTreeMap::new());

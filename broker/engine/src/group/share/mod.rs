@@ -10,6 +10,7 @@ mod partitions;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use protocol::StrBytes;
 use protocol::coordinator::queues::*;
 use protocol::ids::TopicId;
 use protocol::messages::share::TopicPartitions;
@@ -33,6 +34,13 @@ impl Kind for Share {
     type Member = ShareMemberValue;
     type Target = ShareTargetValue;
     type Current = ShareCurrentValue;
+
+    /// Sorts the topics for binary searches, because another broker may have written the record.
+    fn kept(member: &ShareMemberValue) -> ShareMemberValue {
+        let mut member = member.clone();
+        member.subscribed_topic_names.sort_unstable();
+        member
+    }
 }
 
 /// The stored state of a share group.
@@ -65,6 +73,19 @@ impl ShareGroup {
             ..self.group.clone().unwrap_or_default()
         }))
     }
+}
+
+/// Returns those of the sorted `names` that may be among the `count` names in `others`. It visits only the shorter list.
+fn candidates<'a, 'b>(
+    names: &'a [StrBytes],
+    count: usize,
+    others: impl Iterator<Item = &'b str>,
+) -> Vec<&'a StrBytes> {
+    if names.len() <= count {
+        return names.iter().collect();
+    }
+    let found = others.filter_map(|other| names.binary_search_by(|it| it.as_str().cmp(other)).ok());
+    found.map(|at| &names[at]).collect()
 }
 
 fn listed(partitions: Partitions) -> Vec<TopicPartitions> {

@@ -199,7 +199,7 @@ mod tests {
         for number in 0..10_000 {
             let process_id = text(if number % 2 == 0 { "even" } else { "odd" });
             let member = StreamsMemberValue { process_id, ..Default::default() };
-            group.members.insert(MemberId::new(&number.to_string()), member);
+            group.members.insert(MemberId::new(&number.to_string()), member.into());
         }
         let layout = Layout { tasks: [(text("0"), (50_000, true))].into(), ..Layout::default() };
         let settings = StreamsSettings { standbys: 2, ..StreamsSettings::default() };

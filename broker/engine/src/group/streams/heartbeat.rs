@@ -1,5 +1,6 @@
 //! The heartbeat of a streams group: a member reports its topology and its tasks, and receives its assignment.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use protocol::ErrorCode;
@@ -295,7 +296,9 @@ fn admit(
     let holder = group.members.iter().find(|(other, it)| {
         *other != id && it.instance_id.is_some() && it.instance_id == request.instance_id
     });
-    if let Some((holder, member)) = holder.map(|(id, member)| (id.clone(), member.clone())) {
+    if let Some((holder, member)) =
+        holder.map(|(id, member)| (id.clone(), Arc::as_ref(member).clone()))
+    {
         if epoch != 0 {
             return Err(ApiError::new(
                 ErrorCode::FencedInstanceId,
@@ -342,8 +345,10 @@ fn describe_member(
             None => has_changed = draft.add(Entry::Work(Some(sent.clone()))),
         }
     }
-    let (known, joins) =
-        (draft.roster.members.get(&caller.member).cloned(), request.member_epoch == 0);
+    let (known, joins) = (
+        draft.roster.members.get(&caller.member).map(Arc::as_ref).cloned(),
+        request.member_epoch == 0,
+    );
     let was = known.clone().unwrap_or_default();
     let member = StreamsMemberValue {
         instance_id: request.instance_id.clone().or(was.instance_id),

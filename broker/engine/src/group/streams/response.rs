@@ -1,6 +1,7 @@
 //! The response to the heartbeat of a streams group: the member's tasks, the status of the group, and the endpoints of all members.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use protocol::coordinator::queues::StreamsMemberValue;
 use protocol::fields::text;
@@ -79,7 +80,7 @@ fn endpoints(group: &StreamsGroup, layout: &Layout) -> Vec<EndpointToPartitions>
     };
     let parts = group.work.iter().flat_map(|it| &it.subtopologies);
     let parts = BTreeMap::from_iter(parts.map(|part| (&part.subtopology_id, widest_first(part))));
-    let of_member = |(id, member): (&MemberId, &StreamsMemberValue)| {
+    let of_member = |(id, member): (&MemberId, &Arc<StreamsMemberValue>)| {
         let (user_endpoint, [roles, _]) =
             (member.user_endpoint.clone()?, reconcile::owned(group.current.get(id)?));
         let [active_partitions, standby_partitions] = [&roles[..=ACTIVE], &roles[ACTIVE + 1..]]

@@ -94,7 +94,7 @@ fn redact(permissions: &Permissions, group: &mut DescribedGroup) {
 fn described(group: &StreamsGroup, memory: &StreamsMemory, image: &Image) -> DescribedGroup {
     let members = group.members.iter().map(|(id, member)| {
         let ([task_offsets, task_end_offsets], member) =
-            (memory.offsets.get(id).cloned().unwrap_or_default(), member.clone());
+            (memory.offsets.get(id).cloned().unwrap_or_default(), member.as_ref().clone());
         Member {
             member_id: wire(id),
             member_epoch: group.current.get(id).map_or(0, |current| current.member_epoch),

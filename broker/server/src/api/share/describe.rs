@@ -106,7 +106,7 @@ fn described(group: &ShareGroup, image: &Image) -> DescribedGroup {
     };
     let members = group.members.iter().map(|(id, member)| {
         let (current, member) =
-            (group.current.get(id).cloned().unwrap_or_default(), member.clone());
+            (group.current.get(id).cloned().unwrap_or_default(), member.as_ref().clone());
         Member {
             member_id: wire(id),
             rack_id: member.rack_id,
