@@ -4,28 +4,33 @@
 //! may therefore have it twice. Until then it counts as held, so a topic that stays unavailable stops the partition.
 //!
 //! Each write is authorized for the [`Grantors`]. A denial is a failure like any other: the records wait.
+//!
+//! The tenant that pays for the share-partition also pays for its letters. It prepares one batch at a time, and a letter that waits for
+//! that turn holds no record.
 
+use std::future::poll_fn;
 use std::sync::Arc;
 use std::time::Duration;
 
 use config::{GroupSettings, TopicConfig};
 use engine::share::{Cause, GivenUp};
-use protocol::batch::{BatchBuilder, BatchOptions, Header, Record, RecordBatch};
+use protocol::ErrorCode;
+use protocol::batch::{BatchBuilder, BatchOptions, Header, Record};
 use protocol::fields::text;
 use protocol::ids::{Offset, PartitionIndex, TimestampMs, TopicName};
 use protocol::messages::ProduceRequest;
 use protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
-use protocol::{ErrorCode, Isolation};
+use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::timeout;
 use tracing::warn;
 
 use super::grantors::Grantors;
+use super::originals::Originals;
 use super::partition::{SharePartition, State};
 use crate::Broker;
 use crate::coordinators::share_calls;
-use crate::logs::reads;
 use crate::peers::Lane;
-use crate::scheduling::Tenant;
+use crate::telemetry::choices::Holding;
 
 /// The first delay after a failure. It doubles up to [`BACKOFF_MAX`]. New metadata ends it at once.
 const BACKOFF_MIN: Duration = Duration::from_secs(1);
@@ -47,14 +52,17 @@ type Letter = (i64, i16, Cause);
 pub(super) async fn run(broker: &Arc<Broker>, share: &Arc<SharePartition>) {
     let mut images = broker.controller.subscribe();
     let mut changed = share.changed.subscribe();
+    let account = share.account();
     let mut failures = 0_u32;
     loop {
-        let Some((letters, settings)) = share.with(pending) else {
+        if share.with_window(|window| window.dead_letters().next().is_some()) != Some(true) {
             changed.changed().await.expect("the share-partition has the sender");
             continue;
-        };
+        }
+        let turn = account.letter_turn().await;
+        let Some((letters, settings)) = share.with(pending) else { continue };
         drop(images.borrow_and_update());
-        let done = match Box::pin(write(broker, share, &letters)).await {
+        let done = match Box::pin(write(broker, share, &letters, turn)).await {
             Ok(done) => done,
             Err(why) => {
                 share.metrics.dead_letter_failures.increment();
@@ -104,7 +112,8 @@ fn pending(state: &mut State) -> Option<(Vec<Letter>, Arc<GroupSettings>)> {
 async fn write(
     broker: &Arc<Broker>,
     share: &Arc<SharePartition>,
-    mut letters: &[Letter],
+    letters: &[Letter],
+    turn: OwnedSemaphorePermit,
 ) -> Result<usize, String> {
     let image = broker.image();
     let settings = broker.resolve_group(&image, &share.key.group);
@@ -127,52 +136,51 @@ async fn write(
         grantors.may_copy(&share.hosted.id.topic)?;
     }
     let bytes_max = prepare_topic(broker, &grantors, &name).await?;
-    let tenant = Tenant::of(None, std::net::Ipv4Addr::UNSPECIFIED.into());
-    let mut batches = Vec::new();
-    let first = Offset(letters[0].0);
-    if settings.copies_dead_letters {
-        let chunk = reads::read(
-            &broker.partitions,
-            &tenant,
-            (&share.hosted, first),
-            BYTES_MAX,
-            Isolation::ReadUncommitted,
-        )
-        .await;
-        batches = chunk.map_err(|code| format!("offset {first} cannot be read: {code}"))?.batches;
-        let start = share.check_leader().map_err(|code| code.to_string())?.start;
-        // Records that retention has deleted get a letter without their content.
-        let end = batches.last().map_or(start, |batch| batch.header().next_offset());
-        letters = &letters[..letters.partition_point(|letter| letter.0 < end.get())];
-    }
+    let (batch, count) =
+        prepare_batch(broker, share, letters, settings.copies_dead_letters, bytes_max).await?;
+    // A quota can delay the write. Without room, the tenant's other letters wait for it, so that such batches cannot add up.
+    let _turn = (share.account().room_for_records() == 0).then_some(turn);
+    produce(broker, &name, share.key.partition, batch).await?;
+    share.metrics.dead_letters.add(count as u64);
+    Ok(count)
+}
+
+/// Returns a batch with the first letters, and their number. The batch is charged until it is dropped.
+async fn prepare_batch(
+    broker: &Broker,
+    share: &Arc<SharePartition>,
+    letters: &[Letter],
+    copies: bool,
+    bytes_max: usize,
+) -> Result<(bytes::Bytes, usize), String> {
+    let account = share.account();
+    let first = letters[0].0;
+    let mut reserved = account.charge(Holding::Requests, 0);
+    let originals = if copies {
+        let offsets = letters.iter().map(|letter| letter.0).collect();
+        Originals::read(broker, share, offsets, &mut reserved).await?
+    } else {
+        Originals::NONE
+    };
+    let letters = letters[..letters.partition_point(|letter| letter.0 < originals.end)].to_vec();
+    let needed = originals.bytes + bytes_max.min(originals.bytes + BYTES_MAX);
+    poll_fn(|cx| reserved.poll_resize(needed, cx)).await;
     let source = Arc::clone(share);
-    let letters = letters.to_vec();
     let now = broker.date();
     let build = move || {
-        let is_wanted = |batch: &RecordBatch| {
-            let first =
-                letters.partition_point(|letter| letter.0 < batch.header().base_offset.get());
-            letters.get(first).is_some_and(|letter| letter.0 < batch.header().next_offset().get())
-        };
-        let open = |batch: RecordBatch| {
-            batch
-                .records_within(reads::OPENED_BYTES_MAX)
-                .into_iter()
-                .flatten()
-                .map_while(Result::ok)
-        };
-        let mut records = batches.into_iter().filter(is_wanted).flat_map(open).peekable();
+        let mut records = originals.into_records().peekable();
         let with_record = |letter: &Letter| {
             while records.next_if(|record| record.offset.get() < letter.0).is_some() {}
             (*letter, records.next_if(|record| record.offset.get() == letter.0))
         };
-        build_batch(&source, letters.iter().map(with_record), bytes_max, now)
+        let (batch, count) = build_batch(&source, letters.iter().map(with_record), bytes_max, now);
+        let batch = batch.build(Offset::ZERO).ok()?.into_bytes();
+        // The reservation may be the broker's only overdraft, which must not wait for the topic. So it ends with this job.
+        let charge = reserved.account().charge(Holding::Requests, batch.len());
+        Some((charge.attach(batch), count))
     };
-    let (batch, count) = broker.records.decompressions.run(&tenant, build).await;
-    let batch = batch.build(Offset::ZERO).map_err(|_| format!("offset {first} cannot be read"))?;
-    produce(broker, &name, share.key.partition, batch.into_bytes()).await?;
-    share.metrics.dead_letters.add(count as u64);
-    Ok(count)
+    let built = broker.records.decompressions.run(account.tenant(), build).await;
+    built.ok_or_else(|| format!("offset {first} cannot be read"))
 }
 
 /// Checks that the topic takes dead letters, and returns the maximum size of its batches. Creates it if that is allowed.

@@ -10,6 +10,7 @@ pub(crate) mod dead_letters;
 mod driver;
 mod grantors;
 mod loading;
+mod originals;
 pub(crate) mod partition;
 pub(crate) mod sessions;
 mod tasks;

@@ -227,6 +227,11 @@ impl SharePartition {
         }))
     }
 
+    /// Returns the account that pays for it, and for its dead letters.
+    pub(super) fn account(&self) -> Account {
+        self.state.lock().charge.account().clone()
+    }
+
     /// Charges the window at its current size, and stops its growth while its tenant cannot keep more. Returns whether it is stopped.
     pub(super) fn charge_window(&self) -> bool {
         self.with(|state| {

@@ -62,6 +62,7 @@ struct Balance {
     /// The number in the queue at which its last overdraft ended. None of its charges has an earlier place.
     repaid_at: AtomicU64,
     queries: Arc<Semaphore>,
+    letter_turn: Arc<Semaphore>,
 }
 
 /// A tenant's permission for one query, until this is dropped.
@@ -128,6 +129,7 @@ impl Accounts {
             by_holding: Default::default(),
             repaid_at: AtomicU64::new(0),
             queries: Arc::new(Semaphore::new(QUERIES_MAX)),
+            letter_turn: Arc::new(Semaphore::new(1)),
         });
         open.insert(tenant.clone(), Arc::downgrade(&balance));
         Account(balance)
@@ -237,6 +239,12 @@ impl Account {
     pub(crate) async fn query_permit(self) -> QueryPermit {
         let permit = Arc::clone(&self.0.queries).acquire_owned().await;
         QueryPermit { _permit: permit.expect("the semaphore is never closed"), _account: self }
+    }
+
+    /// Waits until no other share-partition of the tenant prepares dead letters.
+    pub(crate) async fn letter_turn(&self) -> OwnedSemaphorePermit {
+        let turn = Arc::clone(&self.0.letter_turn).acquire_owned().await;
+        turn.expect("the semaphore is never closed")
     }
 
     pub(crate) fn metrics(&self) -> &Metrics {

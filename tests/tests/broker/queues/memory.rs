@@ -84,3 +84,24 @@ async fn a_window_stops_growing_when_its_tenant_has_no_room() {
     };
     wait::until_async("the limit", LIMIT, is_stopped).await.expect("it is reached");
 }
+
+/// Regression test: letters that waited for the quota of their topic held their records, and nobody paid for them.
+#[tokio::test]
+async fn a_tenant_pays_for_a_dead_letter_that_waits_for_its_topic() {
+    let queue = Queue::start(&[("errors.deadletterqueue.copy.record.enable", "true")]).await;
+    queue.create_dead_letter_topic().await;
+    queue.run("quota set --topic dlq.jobs --produce 1KB");
+    queue.set(&[("errors.deadletterqueue.topic.name", LETTERS)]).await.expect("it is allowed");
+    let mut ada = queue.join("ada");
+    for offset in 0..2 {
+        queue.write_batch([Record::new(name(TOPIC), vec![b'x'; 500_000])]);
+        assert_eq!(ada.take_offsets(1), [offset]);
+        ada.decide(offset..offset + 1, Verdict::Reject);
+        queue.await_count("dead_letters", "", 1.0);
+    }
+    let held = || {
+        let samples = Samples::of(queue.http).expect("the page");
+        samples.get("sapwood_account_bytes{holding=\"requests\"}").filter(|it| *it >= 500_000.0)
+    };
+    wait::until("the charge", LIMIT, held).expect("the second letter holds it");
+}

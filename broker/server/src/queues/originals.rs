@@ -1,0 +1,125 @@
+//! The records that dead letters copy. Their memory is reserved before they are read, and again before they are decompressed.
+
+use std::future::poll_fn;
+
+use protocol::Isolation;
+use protocol::batch::{Compression, Record, RecordBatch};
+use protocol::ids::Offset;
+
+use super::partition::SharePartition;
+use crate::Broker;
+use crate::logs::reads::{self, OPENED_BYTES_MAX};
+use crate::scheduling::Charge;
+
+/// The number of bytes that one write reads, and the decompressed size after which it opens no further batch.
+const READ_BYTES_MAX: usize = 1 << 20;
+/// The number of headers above which a record is not copied. A header of two bytes takes 64 bytes once it is decoded.
+const HEADERS_MAX: usize = 10_000;
+
+/// The batches with the records of some letters, still compressed.
+#[derive(Debug)]
+pub(super) struct Originals {
+    batches: Vec<RecordBatch>,
+    /// Letters from this offset on need another read. An earlier one without a record gets no content.
+    pub(super) end: i64,
+    /// The memory of the batches, as they were read and once they are decompressed.
+    pub(super) bytes: usize,
+}
+
+impl Originals {
+    /// The originals of letters that copy nothing.
+    pub(super) const NONE: Self = Self { batches: Vec::new(), end: i64::MAX, bytes: 0 };
+
+    /// Reads the records at the first of these offsets, which ascend. `charge` grows to the size of the read.
+    pub(super) async fn read(
+        broker: &Broker,
+        share: &SharePartition,
+        offsets: Vec<i64>,
+        charge: &mut Charge,
+    ) -> Result<Self, String> {
+        let tenant = charge.account().tenant().clone();
+        let topic = &share.hosted.id.topic;
+        let largest = broker.partitions.resolve_topic(&broker.image(), topic).max_message_bytes;
+        poll_fn(|cx| charge.poll_resize(largest.clamp(READ_BYTES_MAX, OPENED_BYTES_MAX), cx)).await;
+        let first = Offset(offsets[0]);
+        let from = (&share.hosted, first);
+        let isolation = Isolation::ReadUncommitted;
+        let chunk = reads::read(&broker.partitions, &tenant, from, READ_BYTES_MAX, isolation).await;
+        let chunk = chunk.map_err(|code| format!("offset {first} cannot be read: {code}"))?;
+        let bytes = chunk.bytes.len();
+        charge.resize(bytes);
+        let start = share.check_leader().map_err(|code| code.to_string())?.start;
+        // Records that retention has deleted get a letter without their content.
+        let end = chunk.batches.last().map_or(start, |batch| batch.header().next_offset()).get();
+        let all = Self { batches: chunk.batches, end, bytes };
+        Ok(broker.records.decompressions.run(&tenant, move || all.select(&offsets)).await)
+    }
+
+    /// Keeps the first batches that have one of these offsets, and measures them without keeping their records.
+    fn select(mut self, offsets: &[i64]) -> Self {
+        let is_wanted = |batch: &RecordBatch| {
+            let first = offsets.partition_point(|it| *it < batch.header().base_offset.get());
+            offsets.get(first).is_some_and(|it| *it < batch.header().next_offset().get())
+        };
+        let mut unpacked = 0;
+        for batch in std::mem::take(&mut self.batches).into_iter().filter(is_wanted) {
+            if unpacked >= READ_BYTES_MAX {
+                self.end = batch.header().base_offset.get();
+                break;
+            }
+            let size = match batch.header().compression() {
+                Compression::None => Some(0),
+                _ => batch.walk(OPENED_BYTES_MAX, |_| {}).ok(),
+            };
+            unpacked += size.unwrap_or(OPENED_BYTES_MAX);
+            if let Some(size) = size {
+                self.bytes += size;
+                self.batches.push(batch);
+            }
+        }
+        self
+    }
+
+    /// Decompresses the batches one by one, and returns the records that may be copied.
+    pub(super) fn into_records(self) -> impl Iterator<Item = Record> {
+        let opened =
+            self.batches.into_iter().filter_map(|it| it.records_within(OPENED_BYTES_MAX).ok());
+        opened
+            .flat_map(|records| records.with_headers_max(HEADERS_MAX + 1).map_while(Result::ok))
+            .filter(|record| record.headers.len() <= HEADERS_MAX)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use protocol::batch::{BatchBuilder, BatchOptions, Header};
+    use protocol::ids::TimestampMs;
+
+    use super::*;
+
+    /// Returns three compressed batches with one record each.
+    fn originals(value: &[u8], headers: &[Header]) -> Originals {
+        let batch = |offset| {
+            let options = BatchOptions { compression: Compression::Lz4, ..BatchOptions::default() };
+            let mut batch = BatchBuilder::new(options);
+            batch.append(TimestampMs(0), None, Some(value), headers);
+            batch.build(Offset(offset)).expect("it has a record")
+        };
+        Originals { batches: (0..3).map(batch).collect(), end: 3, bytes: 0 }
+    }
+
+    #[test]
+    fn a_write_knows_its_decompressed_size_and_opens_only_one_large_batch() {
+        let selected = originals(&vec![0; 2 * READ_BYTES_MAX], &[]).select(&[1, 2]);
+        assert_eq!((selected.end, selected.bytes / READ_BYTES_MAX), (2, 2));
+        assert_eq!(Vec::from_iter(selected.into_records().map(|it| it.offset)), [Offset(1)]);
+    }
+
+    #[test]
+    fn a_record_with_too_many_headers_is_not_copied() {
+        for (count, copied) in [(HEADERS_MAX, 1), (HEADERS_MAX + 1, 0)] {
+            let headers = vec![Header::new("", Some("")); count];
+            assert_eq!(originals(b"job", &headers).select(&[0]).into_records().count(), copied);
+        }
+    }
+}
