@@ -1,6 +1,6 @@
 //! Grants: the users on whose behalf a broker acts on a group's settings (docs/decisions/delegated-work.md).
 //!
-//! A grant is stored beside its setting, under a key of its own. Only brokers write such a key, and no API shows it.
+//! A grant is stored beside its setting, under a key of its own. No API shows such a key, and a client can only set it to `self`.
 
 use std::fmt;
 use std::net::IpAddr;
@@ -37,6 +37,17 @@ impl DelegatingKey {
     };
     /// All such keys.
     pub const ALL: [Self; 2] = [Self::TOPIC, Self::COPY];
+
+    /// Returns whether two values of this key mean the same.
+    pub fn is_same(self, one: &str, other: &str) -> bool {
+        let [one, other] = [one, other].map(str::trim);
+        if self == Self::COPY { one.eq_ignore_ascii_case(other) } else { one == other }
+    }
+
+    /// Returns whether this value makes the broker act.
+    pub fn is_active(self, value: &str) -> bool {
+        !self.is_same(value, if self == Self::COPY { "false" } else { "" })
+    }
 }
 
 impl Grant {

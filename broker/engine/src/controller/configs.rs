@@ -68,14 +68,21 @@ impl Controller {
         check_exists(resource, draft)?;
         let before = held(resource, draft);
         let wanted: BTreeSet<Arc<str>> = values.iter().map(|(key, _)| key.clone()).collect();
-        for key in before.keys().filter(|key| !wanted.contains(*key)) {
+        let pinned: BTreeSet<&str> = values
+            .iter()
+            .filter_map(|(key, value)| self.rules.pinned_by(&before, key, value.as_deref()?))
+            .collect();
+        let is_pinned = |key: &str| pinned.contains(key);
+        for key in before.keys().filter(|key| !wanted.contains(*key) && !is_pinned(key)) {
             set(resource, key, None, draft);
         }
         let duplicates = Duplicates::among(values.iter().map(|(key, _)| key));
         for (key, value) in values {
             duplicates.check(&key, || format!("configuration key {key}"))?;
             let value = value.ok_or_else(|| no_value(&key))?;
-            self.change_config(resource, &ConfigChange::set(key, value), draft)?;
+            if !is_pinned(&key) {
+                self.change_config(resource, &ConfigChange::set(key, value), draft)?;
+            }
         }
         check_copied_configs(resource, &before, &held(resource, draft), draft.image())?;
         self.check_configs(resource, draft)
@@ -104,12 +111,19 @@ impl Controller {
         check_exists(resource, draft)?;
         let before = held(resource, draft);
         let duplicates = Duplicates::among(changes.iter().map(|change| &change.key));
+        let pinned: BTreeSet<&str> = changes
+            .iter()
+            .filter(|change| change.operation == ConfigOperation::Set)
+            .filter_map(|it| self.rules.pinned_by(&before, &it.key, it.value.as_deref()?))
+            .collect();
         for change in changes {
             duplicates.check(&change.key, || format!("configuration key {}", change.key))?;
             if change.value.is_none() && change.operation != ConfigOperation::Delete {
                 return Err(no_value(&change.key));
             }
-            self.change_config(resource, change, draft)?;
+            if !pinned.contains(&*change.key) {
+                self.change_config(resource, change, draft)?;
+            }
         }
         check_copied_configs(resource, &before, &held(resource, draft), draft.image())?;
         self.check_configs(resource, draft)

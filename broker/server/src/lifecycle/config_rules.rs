@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
+use config::DelegatingKey;
 use config::Grant;
 use config::Settings;
 use config::Target;
@@ -35,7 +36,7 @@ impl ConfigRules for Rows {
         let (settings, target) = (self.0.load(), target(resource));
         let ConfigChange { key, operation, value } = change;
         if target == Target::Group && Grant::is_key(key) {
-            // A broker has added it: the handlers refuse it from clients.
+            // A broker has added it: the handlers refuse or replace the values of clients.
             return Ok(value.clone());
         }
         alter::apply(settings.layers(), target, key, *operation, current, value.as_deref())
@@ -50,6 +51,13 @@ impl ConfigRules for Rows {
             _ => Ok(()),
         };
         checked.map_err(|error| refusal(&error))
+    }
+
+    /// Writing an unchanged value leaves its grant alone, because tools send back the values that they have read.
+    fn pinned_by(&self, held: &ConfigValues, key: &str, value: &str) -> Option<&'static str> {
+        let key = DelegatingKey::ALL.into_iter().find(|it| it.name == key)?;
+        let is_unchanged = key.is_same(held.get(key.name)?, value);
+        (is_unchanged && held.contains_key(key.grant)).then_some(key.grant)
     }
 
     fn topic(&self, values: &ConfigValues) -> TopicRules {

@@ -2,18 +2,24 @@
 //!
 //! No API reveals which records above a start offset are finished, so the other cluster delivers those again. An offset is capped at the
 //! end of the copy. A group may therefore repeat records after a move, but it skips none.
+//!
+//! A setting that makes the broker act for a user is not copied to a cluster with an authorizer. It would act for the link's user there,
+//! and no API reveals who has set it (docs/decisions/delegated-work.md).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use client::admin::{
-    Admin, ConfigChange, ConfigEntry, ConfigResourceKind, ConfigSource, ListedGroup, Resource,
+    AclFilter, Admin, ConfigChange, ConfigEntry, ConfigResourceKind, ConfigSource, ListedGroup,
+    Resource,
 };
 use client::error::{Error, Kind};
+use config::DelegatingKey;
 use engine::controller::linked_topics;
 use engine::metadata::{Image, SHARE_VERSION};
 use futures::future::join_all;
+use protocol::acl::CLUSTER_NAME;
 use protocol::ids::{Offset, TopicPartition};
 use protocol::{ErrorCode, Isolation};
 use tokio::time::sleep;
@@ -66,6 +72,28 @@ enum Failure {
     Disabled,
     #[error("the cluster that takes over does not have the setting {0}; delete it first")]
     UnknownKey(String),
+    #[error(
+        "a link does not copy {0}, because dead letters would get its permissions; set that in the cluster that takes over, as the user whose permissions they should have, or delete it"
+    )]
+    Delegating(String),
+}
+
+/// The settings of a group after a pass.
+#[derive(Debug, Default)]
+struct CopiedSettings {
+    /// All entries of the original.
+    entries: Vec<ConfigEntry>,
+    /// The settings that a user must copy, as `key=value`.
+    withheld: Vec<String>,
+}
+
+impl CopiedSettings {
+    fn check_complete(&self) -> Result<(), Failure> {
+        match self.withheld.is_empty() {
+            true => Ok(()),
+            false => Err(Failure::Delegating(self.withheld.join(" and "))),
+        }
+    }
 }
 
 /// Runs until it is aborted. The active broker with the lowest id does the work.
@@ -154,7 +182,7 @@ impl QueueCopier<'_> {
         copy: Option<&ListedGroup>,
     ) -> Result<(), Failure> {
         if !original.or(copy).is_some_and(ListedGroup::is_share) {
-            return self.copy_settings(group).await.map(drop);
+            return self.copy_settings(group).await?.check_complete();
         }
         let held = match copy.filter(|it| it.is_share()) {
             Some(_) => starts(self.to, group, self.partitions).await?,
@@ -164,14 +192,15 @@ impl QueueCopier<'_> {
             return Ok(());
         }
         let wanted = starts(self.from, group, self.partitions).await?;
+        let mut settings = CopiedSettings::default();
         // The link does not concern a group that only reads other topics.
         if !wanted.is_empty() {
             if self.to.cluster().any().await?.versions().level(SHARE_VERSION) == 0 {
                 return Err(Failure::Disabled);
             }
-            let settings = self.copy_settings(group).await?;
+            settings = self.copy_settings(group).await?;
             if self.pass != Pass::Check {
-                self.copy_starts(group, &wanted, &held, &settings).await?;
+                self.copy_starts(group, &wanted, &held, &settings.entries).await?;
             }
         }
         if self.pass == Pass::Mirror || (self.pass != Pass::Check && original.is_some()) {
@@ -183,7 +212,7 @@ impl QueueCopier<'_> {
                 deleted.into_iter().try_for_each(|(_, deleted)| deleted)?;
             }
         }
-        Ok(())
+        settings.check_complete()
     }
 
     async fn copy_starts(
@@ -219,7 +248,7 @@ impl QueueCopier<'_> {
     }
 
     /// Copies the settings of a group, and returns them. A key that only the receiving cluster has stays as it is.
-    async fn copy_settings(&self, group: &str) -> Result<Vec<ConfigEntry>, Failure> {
+    async fn copy_settings(&self, group: &str) -> Result<CopiedSettings, Failure> {
         let resource = Resource::Group(group.to_owned());
         let wanted = settings(self.from, &resource).await?;
         let (held, mut changes) = (settings(self.to, &resource).await?, Vec::new());
@@ -234,11 +263,31 @@ impl QueueCopier<'_> {
                 _ => {}
             }
         }
+        let mut withheld = Vec::new();
+        if changes.iter().any(|it| delegation(it).is_some()) && has_authorizer(self.to).await {
+            withheld.extend(changes.iter().filter_map(delegation));
+            changes.retain(|it| delegation(it).is_none());
+        }
         if !changes.is_empty() {
             self.to.alter_configs(&resource, &changes, self.pass == Pass::Check).await?;
         }
-        Ok(wanted)
+        Ok(CopiedSettings { entries: wanted, withheld })
     }
+}
+
+/// Returns a change as `key=value` if it would make the broker act for the link's user.
+fn delegation((name, change): &(String, ConfigChange)) -> Option<String> {
+    let ConfigChange::Set(value) = change else { return None };
+    let key = DelegatingKey::ALL.into_iter().find(|it| it.name == name.as_str())?;
+    key.is_active(value).then(|| format!("{name}={value}"))
+}
+
+/// Returns true unless the cluster says that it has no authorizer.
+async fn has_authorizer(admin: &Admin) -> bool {
+    // Only the error matters, so the filter matches few entries.
+    let filter = AclFilter { name: Some(CLUSTER_NAME.into()), ..AclFilter::default() };
+    let acls = admin.cluster().retrying(|| admin.describe_acls(&filter)).await;
+    !acls.is_err_and(|error| error.code() == Some(ErrorCode::SecurityDisabled))
 }
 
 /// Returns the start offsets of a group in these partitions, which are sorted. There are none unless it is a share group.

@@ -17,7 +17,7 @@ pub(super) struct Grantors {
 
 #[derive(Debug)]
 struct Grantor {
-    key: &'static str,
+    key: DelegatingKey,
     /// `None` if the key was set without an authorizer, or in Kafka. The broker's own permissions then apply, as they do in Kafka.
     permissions: Option<Permissions>,
 }
@@ -27,7 +27,8 @@ impl Grantors {
     pub(super) fn of(broker: &Broker, image: &Image, group: &str) -> Result<Self, String> {
         let group = ConfigResource::group(group);
         let grantor = |key: DelegatingKey| -> Result<Grantor, String> {
-            let damaged = || format!("the user that has set {} is unknown; set it again", key.name);
+            let damaged =
+                || format!("the user that has set {} is unknown; set {}=self", key.name, key.grant);
             let stored = image.configs().value(&group, key.grant);
             let grant = stored.map(|text| Grant::parse(text).ok_or_else(damaged)).transpose()?;
             let permissions = grant.map(|Grant { principal, address }| {
@@ -35,7 +36,7 @@ impl Grantors {
                     Client::new(principal, address, "", Interface::DeadLetters)
                 })
             });
-            Ok(Grantor { key: key.name, permissions })
+            Ok(Grantor { key, permissions })
         };
         Ok(Self { topic: grantor(DelegatingKey::TOPIC)?, copy: grantor(DelegatingKey::COPY)? })
     }
@@ -68,9 +69,9 @@ impl Grantor {
     }
 
     fn lacks(&self, operation: Operation, topic: &str) -> String {
-        let key = self.key;
+        let DelegatingKey { name, grant } = self.key;
         format!(
-            "the user that has set {key} lacks the permission {operation} on topic {topic}; grant it, or set the key as another user"
+            "the user that has set {name} lacks the permission {operation} on topic {topic}; grant it, or set {grant}=self to use your own permissions"
         )
     }
 }

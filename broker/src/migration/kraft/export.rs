@@ -45,9 +45,9 @@ const NEWER_KEYS: [(&str, i16); 7] = [
     ("compression.lz4.level", 20),
     ("compression.zstd.level", 20),
     ("max.decompressed.message.bytes", 31),
-    ("errors.deadletterqueue.group.enable", 31),
-    ("errors.deadletterqueue.topic.name", 31),
-    ("errors.deadletterqueue.copy.record.enable", 31),
+    ("errors.deadletterqueue.group.enable", DEAD_LETTER_LEVEL),
+    ("errors.deadletterqueue.topic.name", DEAD_LETTER_LEVEL),
+    ("errors.deadletterqueue.copy.record.enable", DEAD_LETTER_LEVEL),
 ];
 
 /// The prefixes of group keys, each with the consequence of omitting such a key.
@@ -63,6 +63,9 @@ const CONSEQUENCES: [(&str, &str); 6] = [
     ),
 ];
 const DELAYS_END: &str = "delayed delivery ends: Kafka delivers the waiting records at once";
+const GRANTS_END: &str = "the authorization of dead letters ends: Kafka writes them with its own permissions, so check the groups' settings";
+/// The first level whose release has dead letters: 4.4-IV0.
+const DEAD_LETTER_LEVEL: i16 = 31;
 
 /// An image in Kafka's records.
 #[derive(Debug)]
@@ -198,7 +201,7 @@ impl Export {
     fn config(&mut self, record: &ConfigRecord) -> Option<MetadataRecord> {
         let ConfigRecord { resource, key, value } = record;
         if Grant::is_key(key) {
-            // Kafka writes dead letters with its own permissions.
+            self.warnings.extend((self.level >= DEAD_LETTER_LEVEL).then_some(GRANTS_END));
             return None;
         }
         let newer = NEWER_KEYS.into_iter().find(|(newer, _)| *newer == &**key);

@@ -3,16 +3,21 @@
 use std::io::{Read, Write};
 use std::sync::Barrier;
 
+use client::admin::LinkSpec;
 use protocol::codec::{RequestBody, encode_request};
 use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use protocol::messages::incremental_alter_configs_request::{
     AlterConfigsResource, AlterableConfig,
 };
-use protocol::messages::{FetchRequest, IncrementalAlterConfigsRequest};
+use protocol::messages::{
+    AlterConfigsRequest, FetchRequest, IncrementalAlterConfigsRequest, alter_configs_request,
+};
 use sapwood_tests::fixtures::acls::guard;
 use sapwood_tests::raw_client::frame;
 
 use super::*;
+
+const TOPIC_GRANT: &str = "sapwood.grant.dead.letter.topic";
 
 /// Starts a broker with ACLs, and returns a member that is logged in as `ada`.
 async fn guarded(change: impl FnOnce(&mut Properties)) -> (Queue, Worker) {
@@ -196,16 +201,71 @@ async fn a_record_is_copied_only_if_the_author_of_the_settings_may_read_it() {
         let key = format!("errors.deadletterqueue.{key}");
         assert_eq!(set_as(&mut ada, &key, value), ErrorCode::None);
     }
-    let forged = set_as(&mut ada, "sapwood.grant.dead.letter.topic", "::1 User:ANONYMOUS");
+    let forged = set_as(&mut ada, TOPIC_GRANT, "::1 User:ANONYMOUS");
     assert_eq!(forged, ErrorCode::InvalidConfig);
     queue.write(1);
     let _worker = reject_one(&queue);
     await_refusal(&queue, "topic.name lacks the permission").await;
-    // The copy is still her wish after an operator has chosen the topic.
-    queue.set(&[("errors.deadletterqueue.topic.name", LETTERS)]).await.expect("it is allowed");
+    // The copy is still her wish after an operator has taken the topic over.
+    queue.set(&[(TOPIC_GRANT, "self")]).await.expect("it is allowed");
     await_refusal(&queue, "copy.record.enable lacks the permission").await;
     queue.run("acl create --allow ada --operation read --topic jobs");
     assert_eq!(queue.dead_letters(1).await[0].value.as_deref(), Some(&b"job"[..]));
+}
+
+/// Regression test: a tool that sent back the settings that it had read gave them the permissions of its operator.
+#[tokio::test]
+async fn writing_an_unchanged_value_does_not_take_its_grant_over() {
+    let (queue, mut ada) = guarded(|_| {}).await;
+    queue.create_dead_letter_topic().await;
+    queue.run("acl create --allow ada --operation alter-configs --group workers");
+    queue.run("acl create --allow ada --operation write --topic dlq.jobs");
+    let name = ("errors.deadletterqueue.topic.name", LETTERS);
+    let copy = ("errors.deadletterqueue.copy.record.enable", "true");
+    assert_eq!(set_as(&mut ada, name.0, LETTERS), ErrorCode::None);
+    assert_eq!(set_as(&mut ada, copy.0, "TRUE"), ErrorCode::None);
+    let all = [name, copy, ("share.auto.offset.reset", "earliest")];
+    let configs = all.map(|(key, value)| {
+        alter_configs_request::AlterableConfig::default()
+            .with_name(text(key))
+            .with_value(Some(text(value)))
+    });
+    let group = alter_configs_request::AlterConfigsResource::default()
+        .with_resource_type(32)
+        .with_resource_name(text(GROUP))
+        .with_configs(configs.into());
+    let request = AlterConfigsRequest::default().with_resources(vec![group]);
+    let response = RawClient::connect(queue.broker.address()).call(2, &request);
+    assert_eq!(code(response.responses[0].error_code), ErrorCode::None);
+    queue.set(&all).await.expect("it is allowed");
+    queue.write(1);
+    let _worker = reject_one(&queue);
+    await_refusal(&queue, "topic.name lacks the permission").await;
+    queue.set(&[(TOPIC_GRANT, "self")]).await.expect("it is allowed");
+    await_refusal(&queue, "copy.record.enable lacks the permission").await;
+    queue.set(&[("sapwood.grant.dead.letter.copy", "self")]).await.expect("it is allowed");
+    assert_eq!(queue.dead_letters(1).await[0].value.as_deref(), Some(&b"job"[..]));
+}
+
+/// Regression test: a link set them with its own login, so letters that the source had denied were written after the switch.
+#[tokio::test]
+async fn a_link_does_not_lend_its_permissions_to_the_settings_of_dead_letters() {
+    let source = Queue::start(&[
+        ("errors.deadletterqueue.topic.name", LETTERS),
+        ("errors.deadletterqueue.copy.record.enable", "true"),
+        ("share.delivery.count.limit", "9"),
+    ])
+    .await;
+    let here = Sapwood::start_with(|properties| _ = guard(properties)).expect("a broker");
+    let bootstrap = source.broker.address().to_string();
+    let link = LinkSpec { name: "old".into(), bootstrap, ..LinkSpec::default() };
+    let client = TestClient::to(here.address());
+    client.admin().create_link(link).await.expect("a link");
+    let value = async |key| crate::moving_groups::setting(&client, GROUP, key).await;
+    let is_copied = async || value("share.delivery.count.limit").await.as_deref() == Some("9");
+    wait::until_async("the other setting", LIMIT, is_copied).await.expect("it is copied");
+    assert_ne!(value("errors.deadletterqueue.topic.name").await.as_deref(), Some(LETTERS));
+    assert_ne!(value("errors.deadletterqueue.copy.record.enable").await.as_deref(), Some("true"));
 }
 
 /// Each request is checked against the settings without the other one. The test repeats them until both have passed.
@@ -252,7 +312,7 @@ async fn dead_letters_wait_while_their_permission_is_revoked_even_across_a_crash
     queue.broker.restart().expect("it starts");
     let _worker = reject_one(&queue);
     await_refusal(&queue, "on topic dlq.jobs").await;
-    queue.set(&[("errors.deadletterqueue.topic.name", LETTERS)]).await.expect("it is allowed");
+    queue.run(&format!("group config set workers {TOPIC_GRANT}=self"));
     assert_eq!(queue.dead_letters(1).await.len(), 1);
 }
 

@@ -68,10 +68,13 @@ async fn values(
     let values = requested.configs.iter().map(|it| (it.name.as_str(), it.value.as_deref()));
     let set = values.clone().filter_map(|(key, value)| Some((key, value?))).collect();
     Box::pin(dead_letters::authorize(broker, permissions, &resource, set)).await?;
-    let changed = values.clone().map(|(key, _)| (key, true));
-    let grants = dead_letters::grants(permissions, &resource, changed)?;
-    let values = values.map(|(key, value)| (Arc::<str>::from(key), value.map(Arc::<str>::from)));
-    Ok((resource, values.chain(grants.into_iter().map(|it| (it.key, it.value))).collect()))
+    let grants = dead_letters::grants(permissions, &resource, values.clone())?;
+    let values = values
+        .filter(|(key, _)| !dead_letters::is_grant(&resource, key))
+        .map(|(key, value)| (Arc::<str>::from(key), value.map(Arc::<str>::from)))
+        .chain(grants.into_iter().map(|it| (it.key, it.value)))
+        .collect();
+    Ok((resource, values))
 }
 
 fn key_value((key, value): &controller::KeyValue) -> (&str, Option<&str>) {

@@ -21,28 +21,38 @@ use crate::scheduling::Tenant;
 
 const TOPIC: &str = DelegatingKey::TOPIC.name;
 const COPY: &str = DelegatingKey::COPY.name;
+/// The only value that a client may give to a grant. It takes the grant over.
+const SELF: &str = "self";
+
+/// Returns whether a key of a request names a grant. The result of [`grants`] replaces it.
+pub(super) fn is_grant(resource: &ConfigResource, key: &str) -> bool {
+    resource.kind == ResourceKind::Group && Grant::is_key(key)
+}
 
 /// Returns the changes that store the user with the keys that a request sets, and forget it for those that it deletes. `changed` has
-/// each key of the request, and whether it gets a value. Fails if the request names a grant itself.
+/// each key of the request, with its value unless it is deleted. The controller ignores the grant for a value that stays the same.
 pub(super) fn grants<'a>(
     permissions: &Permissions,
     resource: &ConfigResource,
-    changed: impl Iterator<Item = (&'a str, bool)>,
+    changed: impl Iterator<Item = (&'a str, Option<&'a str>)>,
 ) -> Result<Vec<ConfigChange>, ApiError> {
     let mut changes = Vec::new();
-    for (key, is_set) in changed.filter(|_| resource.kind == ResourceKind::Group) {
-        if Grant::is_key(key) {
-            let message = format!("Configuration {key} is maintained by the broker.");
+    for (key, value) in changed.filter(|_| resource.kind == ResourceKind::Group) {
+        if Grant::is_key(key) && (value != Some(SELF) || permissions.grant().is_none()) {
+            let message = format!(
+                "Configuration {key} is maintained by the broker. With an authorizer, you can set it to {SELF}."
+            );
             return Err(ApiError::new(ErrorCode::InvalidConfig, message));
         }
-        let delegating = DelegatingKey::ALL.into_iter().find(|it| it.name == key);
+        let delegating =
+            DelegatingKey::ALL.into_iter().find(|it| [it.name, it.grant].contains(&key));
         if let Some(delegating) = delegating
             && let Some(grant) = permissions.grant()
         {
             changes.push(ConfigChange {
                 key: delegating.grant.into(),
-                operation: if is_set { ConfigOperation::Set } else { ConfigOperation::Delete },
-                value: is_set.then(|| Arc::from(grant.to_string())),
+                operation: value.map_or(ConfigOperation::Delete, |_| ConfigOperation::Set),
+                value: value.map(|_| Arc::from(grant.to_string())),
             });
         }
     }

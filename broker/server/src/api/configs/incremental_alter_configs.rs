@@ -82,8 +82,8 @@ async fn changes(
     Box::pin(dead_letters::authorize(broker, permissions, &resource, set)).await?;
     let changes: Result<Vec<_>, ApiError> = requested.configs.iter().map(change).collect();
     let mut changes = changes?;
-    let changed = changes.iter().map(|it| (&*it.key, it.operation != ConfigOperation::Delete));
-    let grants = dead_letters::grants(permissions, &resource, changed)?;
+    let grants = dead_letters::grants(permissions, &resource, changes.iter().map(key_value))?;
+    changes.retain(|it| !dead_letters::is_grant(&resource, &it.key));
     changes.extend(grants);
     Ok((resource, changes))
 }
