@@ -8,10 +8,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use client::Error;
 use client::admin::{Acl, AclFilter, Admin, ListedGroup};
 use client::cluster::ClusterView;
+use client::sasl::Login;
 use engine::controller::{ApiError, CopyItems, ItemChange};
 use engine::link::list;
 use engine::metadata::{
-    AclEntry, EntityName, Image, LinkedItem, Quota, QuotaEntity, QuotaKey, ResourcePattern,
+    AclEntry, EntityName, Image, LinkedItem, Quota, QuotaClient, QuotaEntity, QuotaKey,
+    ResourcePattern,
 };
 use protocol::ErrorCode;
 use protocol::acl::{Operation, Permission, ResourceType};
@@ -22,6 +24,7 @@ use super::change::fence;
 use super::change::groups::transactions;
 use super::change::scope::own_client;
 use super::sources::{LinkSource, Selection};
+use super::switching::SHARED_QUOTA;
 use super::topics::is_selected;
 use crate::Broker;
 
@@ -136,6 +139,7 @@ pub(super) async fn read(
             Ok(entities) => {
                 entities.iter().for_each(|(parts, values)| found.add_quotas(parts, values));
                 found.has_quotas = true;
+                found.check_own_quotas(source);
             }
             Err(Error::Unsupported { .. }) => found.problems.push(NO_QUOTA_API.into()),
             Err(error) => found.problems.push(format!("quotas are not copied: {error}")),
@@ -315,6 +319,33 @@ impl SourceSecurity {
             self.items.extend(items.map(|item| (item, None)));
         }
         Ok(())
+    }
+
+    /// Reports a default quota, meant for one user, that applies to the link's user. Only a login with a password reveals that user.
+    fn check_own_quotas(&mut self, source: &LinkSource) {
+        let options = source.cluster.options();
+        let name = match &options.connection.login {
+            Some(Login::Plain(user) | Login::Scram(_, user)) if !user.is_token => {
+                user.name.as_str()
+            }
+            _ => return,
+        };
+        let (own, default) = (EntityName::Name(name.into()), EntityName::Default);
+        for key in [QuotaKey::Produced, QuotaKey::RequestTime] {
+            let has = |user: &EntityName, client_id: Option<&EntityName>| {
+                let client =
+                    QuotaClient { user: Some(user.clone()), client_id: client_id.cloned() };
+                self.items.contains_key(&LinkedItem::Quota((QuotaEntity::Client(client), key)))
+            };
+            let is_overridden =
+                has(&own, None) || has(&own, Some(&default)) || has(&default, Some(&default));
+            if has(&default, None) && !is_overridden {
+                let key = key.name();
+                self.problems.push(format!(
+                    "the source's default {key} applies to user {name:?}. {SHARED_QUOTA}"
+                ));
+            }
+        }
     }
 
     fn add_quotas(&mut self, parts: &[(String, Option<String>)], values: &[(String, f64)]) {

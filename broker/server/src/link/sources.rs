@@ -18,6 +18,7 @@ use protocol::link::{LinkSpec, LinkState};
 use protocol::{ErrorCode, StrBytes};
 use regex::Regex;
 use tokio::sync::Notify;
+use tokio::time::Instant;
 use tracing::{info, warn};
 
 use super::client_settings;
@@ -34,6 +35,9 @@ const PATTERNS_MAX: usize = 100;
 
 /// The maximum number of events of a link that are kept, and of the problems that one task reports.
 const NOTICES_MAX: usize = 100;
+
+/// The minimum time between two reports of an event that clients can cause at will.
+const REPEAT_INTERVAL: Duration = Duration::from_secs(300);
 
 /// The sources of all links. It is empty until a link is used.
 #[derive(Debug)]
@@ -68,6 +72,8 @@ pub(crate) struct LinkSource {
     /// The current problems of each task.
     problems: Mutex<BTreeMap<&'static str, Vec<String>>>,
     events: Mutex<VecDeque<String>>,
+    /// The time of the last report of each kind of recurring event.
+    reported_at: Mutex<BTreeMap<&'static str, Instant>>,
 }
 
 /// The progress of copying one partition.
@@ -187,6 +193,7 @@ impl LinkSources {
             wants_settings: Notify::new(),
             problems: Mutex::default(),
             events: Mutex::default(),
+            reported_at: Mutex::default(),
             spec,
         })
     }
@@ -259,6 +266,15 @@ impl LinkSource {
             events.pop_front();
         }
         events.push_back(event);
+    }
+
+    /// Reports an event, unless one of its kind was reported recently.
+    pub(crate) fn report_recurring(&self, kind: &'static str, event: impl FnOnce() -> String) {
+        let mut reported_at = self.reported_at.lock();
+        if reported_at.get(kind).is_none_or(|at| at.elapsed() >= REPEAT_INTERVAL) {
+            reported_at.insert(kind, Instant::now());
+            self.report(event());
+        }
     }
 
     /// Returns the most recent events, the oldest first.

@@ -21,6 +21,9 @@ use crate::logs::hosted::Key;
 pub(crate) const RELAY_PREFIX: &str = "sapwood-relay:";
 /// The client id of a broker that reads or writes this cluster's own group offsets for a switch. Its requests are never forwarded.
 pub(crate) const SWITCH_CLIENT_ID: &str = "sapwood-switch";
+/// The explanation and the remedy for a source that throttles the link's user.
+pub(crate) const SHARED_QUOTA: &str = "All forwarded clients share the quotas of the link's user: \
+    give that user its own producer_byte_rate and request_percentage at the source, large enough for all of them";
 
 /// The link whose state determines where groups and transactions are coordinated.
 #[derive(Clone, Debug)]

@@ -1,11 +1,13 @@
 //! The connections that a broker has opened to the sources of links on behalf of its clients.
 //!
 //! Each one is charged to its client's tenant. Without room for another, an old one is closed. Its client does not notice, because its
-//! next request opens a new one.
+//! next request opens a new one. The same happens when the source has no room.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use client::Address;
 use client::connection::Connection;
 use parking_lot::Mutex;
 
@@ -58,16 +60,30 @@ impl Upstreams {
         table.entries.insert(id, Entry { connection: None, used_at: id, charge });
         Some(Lease { upstreams: self.clone(), id })
     }
+
+    /// Drops a quarter of the open connections to a broker that accepts no more: idle ones first, and those of the largest holders before
+    /// others. A request in progress still gets its response. Returns how many were open.
+    pub(crate) fn shed(&self, address: &Address) -> usize {
+        let mut table = self.0.lock();
+        let mut open: Vec<_> =
+            table.entries.iter().filter(|(_, it)| it.is_open_to(address)).collect();
+        let counts = count_by_tenant(open.iter().map(|(_, entry)| *entry));
+        open.sort_by_cached_key(|(_, entry)| {
+            (!entry.is_idle(), Reverse(counts.get(entry.tenant()).copied()), entry.used_at)
+        });
+        let ids: Vec<u64> = open.iter().map(|(id, _)| **id).collect();
+        for id in ids.iter().take(ids.len().div_ceil(4)) {
+            table.entries.remove(id);
+        }
+        ids.len()
+    }
 }
 
 impl Table {
     /// Drops the least recently used connection of the largest holder, or of this tenant if it cannot keep more. A request that uses
     /// the connection still gets its response. Every tenant may have one connection.
     fn make_room(&mut self, account: &Account) -> Option<()> {
-        let mut counts = BTreeMap::<&Tenant, usize>::new();
-        for entry in self.entries.values() {
-            *counts.entry(entry.tenant()).or_default() += 1;
-        }
+        let counts = count_by_tenant(self.entries.values());
         let own = counts.get(account.tenant()).copied().unwrap_or(0);
         if own == 0 && self.entries.len() < CONNECTIONS_MAX {
             return Some(());
@@ -85,9 +101,21 @@ impl Table {
     }
 }
 
+fn count_by_tenant<'a>(entries: impl Iterator<Item = &'a Entry>) -> BTreeMap<&'a Tenant, usize> {
+    let mut counts = BTreeMap::<&Tenant, usize>::new();
+    for entry in entries {
+        *counts.entry(entry.tenant()).or_default() += 1;
+    }
+    counts
+}
+
 impl Entry {
     fn tenant(&self) -> &Tenant {
         self.charge.account().tenant()
+    }
+
+    fn is_open_to(&self, address: &Address) -> bool {
+        self.connection.as_ref().is_some_and(|it| it.address() == address && it.ended().is_none())
     }
 
     fn is_idle(&self) -> bool {

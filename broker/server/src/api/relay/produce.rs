@@ -26,10 +26,14 @@ use crate::Broker;
 use crate::api::meter::{Meter, Payer};
 use crate::api::prelude::*;
 use crate::link::sources::LinkSource;
+use crate::link::switching::SHARED_QUOTA;
 
 /// The maximum time to wait for a partition to take the role that the metadata gives it. That normally takes milliseconds.
 const ROLE_WAIT: Duration = Duration::from_secs(2);
 const ROLE_POLL_INTERVAL: Duration = Duration::from_millis(5);
+
+/// The maximum time that a request waits for its client's quota. It is well below the usual `request.timeout.ms`.
+const QUOTA_WAIT_MAX: Duration = Duration::from_secs(10);
 
 impl Relayed for ProduceRequest {
     fn relay(call: Call<'_>, request: Self) -> Stage<ProduceResponse> {
@@ -64,20 +68,28 @@ impl Relayed for ProduceRequest {
 
 impl Relay {
     async fn produce(&self, mut request: ProduceRequest) -> Stage<ProduceResponse> {
+        // This wait precedes the admission, so that it cannot delay a switch.
+        match self.charge(&request) {
+            Some(wait) if wait.is_zero() => {}
+            Some(wait) => sleep(wait).await,
+            None => {
+                let why = "The client or the topic is over its quota producer_byte_rate.";
+                return self.defer(request, ErrorCode::RequestTimedOut, why);
+            }
+        }
         let is_held = |image: &Arc<Image>| has_state(&request, image, LinkState::is_held);
         let id = request.transactional_id.as_ref().map(|id| id.as_str());
         let Some((pass, image)) = self.admit(id, is_held).await else {
-            let sequences = Sequences::of(&self.broker, &request.topic_data, &self.broker.image());
-            sequences.defer_all(self.broker.date());
-            let why = "A link is being switched.";
-            let rejection = Rejection::new(self.head.version, ErrorCode::NotLeaderOrFollower, &why);
-            return request.refuse(&rejection);
+            return self.defer(
+                request,
+                ErrorCode::NotLeaderOrFollower,
+                "A link is being switched.",
+            );
         };
         let is_forwarded = |data: &mut TopicProduceData| {
             state_of(data, &image).is_some_and(LinkState::is_forwarded)
         };
         let topics: Vec<_> = request.topic_data.extract_if(.., is_forwarded).collect();
-        self.charge(&topics);
         let (topics, mut results) = match self.head.version {
             PRODUCE_BATCHES_SINCE.. => (topics, Vec::new()),
             old => {
@@ -110,14 +122,40 @@ impl Relay {
         })
     }
 
-    /// Charges forwarded records to the client's quotas.
-    fn charge(&self, topics: &[TopicProduceData]) {
-        let Some(meter) = self.with_call(|call| Meter::of(&call)) else { return };
-        let topics = topics.iter().map(|topic| {
+    /// Refuses a request that the client will send again, and keeps later batches from overtaking it.
+    fn defer(&self, request: ProduceRequest, code: ErrorCode, why: &str) -> Stage<ProduceResponse> {
+        let sequences = Sequences::of(&self.broker, &request.topic_data, &self.broker.image());
+        sequences.defer_all(self.broker.date());
+        request.refuse(&Rejection::new(self.head.version, code, &why))
+    }
+
+    /// Charges the records that will be forwarded to the client's quotas, and returns how long they must wait behind earlier ones. Returns
+    /// `None`, and charges nothing, if that is too long.
+    ///
+    /// A pause after the response would let each connection send one request first, at the cost of the link's quota at the source.
+    fn charge(&self, request: &ProduceRequest) -> Option<Duration> {
+        let Some(meter) = self.with_call(|call| Meter::of(&call)) else {
+            return Some(Duration::ZERO);
+        };
+        let image = self.broker.image();
+        let all = request.topic_data.iter();
+        let forwarded =
+            all.filter(|data| state_of(data, &image).is_some_and(LinkState::is_forwarded));
+        let topics = forwarded.clone().filter_map(|data| find(data, &image));
+        let waits =
+            topics.map(|topic| meter.time_until_allowed(QuotaKey::Produced, topic.name.as_str()));
+        let wait = waits.max().unwrap_or_default();
+        // With acks=0, the client neither times out nor retries.
+        if wait > QUOTA_WAIT_MAX && request.acks != 0 {
+            meter.pause_at_least(wait.saturating_sub(QUOTA_WAIT_MAX));
+            return None;
+        }
+        let sizes = forwarded.map(|topic| {
             let records = topic.partition_data.iter().filter_map(|data| data.records.as_ref());
             (&*topic.name.0, topic.topic_id, records.map(Bytes::len).sum())
         });
-        meter.charge_topics(QuotaKey::Produced, topics);
+        meter.charge_topics(QuotaKey::Produced, sizes);
+        Some(wait)
     }
 
     /// Returns the results for the forwarded topics, or `None` if the client must negotiate another version.
@@ -222,7 +260,10 @@ impl Relay {
         image: &Image,
     ) -> Option<Vec<TopicProduceResponse>> {
         let (code, why) = match self.send(source, leader, &request, Duration::ZERO).await {
-            Ok(response) => return Some(self.accept(response, image)),
+            Ok(response) => {
+                report_throttling(source, response.throttle_time_ms);
+                return Some(self.accept(response, image));
+            }
             Err(Failure::VersionTooNew) => return None,
             Err(Failure::Unsupported) => {
                 (ErrorCode::UnsupportedVersion, "unsupported version".into())
@@ -251,6 +292,15 @@ impl Relay {
             }
         }
         response.responses
+    }
+}
+
+/// Tells the operator if the source has throttled a forwarded write.
+fn report_throttling(source: &LinkSource, millis: i32) {
+    if millis > 0 {
+        source.report_recurring("quota", || {
+            format!("the source has throttled a forwarded write for {millis} ms. {SHARED_QUOTA}")
+        });
     }
 }
 

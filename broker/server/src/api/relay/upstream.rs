@@ -8,10 +8,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use client::connection::{Call, Connection, ConnectionOptions};
+use client::{Address, Error};
 use parking_lot::Mutex;
 use protocol::StrBytes;
 use protocol::ids::NodeId;
 use protocol::versions::oldest_current;
+use tokio::time::sleep;
 
 use super::Relay;
 use crate::link::sources::LinkSource;
@@ -21,6 +23,9 @@ use crate::telemetry::choices::LinkTask;
 
 /// The maximum length of a client id that is passed to the source.
 const CLIENT_ID_LENGTH_MAX: usize = 200;
+
+/// The pauses before further attempts to connect, in which the source notices that other connections have closed.
+const RETRY_PAUSES_MS: [u64; 3] = [10, 100, 1_000];
 
 /// The open connections, by link and broker. They close with the client's connection.
 #[derive(Clone, Debug, Default)]
@@ -42,8 +47,8 @@ impl Failure {
     pub(super) const RENEGOTIATE: &str = "a link has changed the supported API versions";
 }
 
-impl From<client::Error> for Failure {
-    fn from(error: client::Error) -> Self {
+impl From<Error> for Failure {
+    fn from(error: Error) -> Self {
         Self::Unavailable(error.to_string())
     }
 }
@@ -120,11 +125,50 @@ impl Relay {
         let client_id = StrBytes::from_string(format!("{RELAY_PREFIX}{client_id}"));
         let cluster = source.cluster.options();
         let options = ConnectionOptions { client_id, ..cluster.connection.clone() };
-        let connection =
-            Connection::connect(&*cluster.platform.connector, &target.address, &options).await?;
+        let connection = self.open(source, &target.address, &options).await?;
         *switching.source_versions.lock() = Some(connection.versions().clone());
         let connection = Arc::new(connection);
         lease.fill(&connection);
         Ok((lease, connection))
+    }
+
+    /// Opens a connection. If the source turns it away but keeps others, it has probably reached a limit, so some of those make room.
+    async fn open(
+        &self,
+        source: &LinkSource,
+        address: &Address,
+        options: &ConnectionOptions,
+    ) -> Result<Connection, Error> {
+        let cluster = source.cluster.options();
+        let mut pauses = RETRY_PAUSES_MS.into_iter();
+        loop {
+            let error =
+                match Connection::connect(&*cluster.platform.connector, address, options).await {
+                    Err(
+                        error @ (Error::Unreachable { .. }
+                        | Error::Disconnected { .. }
+                        | Error::TimedOut { .. }),
+                    ) => error,
+                    other => return other,
+                };
+            let count = self.broker.links.switching.upstreams.shed(address);
+            if count == 0 {
+                return Err(error);
+            }
+            source.report_recurring("connections", || {
+                format!(
+                    "the source accepted no new connection while {count} were open for forwarded clients, so some were closed ({error}). \
+                     If it limits connections, raise max.connections and max.connections.per.ip there, or list this cluster's brokers in \
+                     max.connections.per.ip.overrides"
+                )
+            });
+            // After a timeout the client retries, because a switch may be waiting for this request.
+            match pauses.next() {
+                Some(pause) if !matches!(error, Error::TimedOut { .. }) => {
+                    sleep(Duration::from_millis(pause)).await;
+                }
+                _ => return Err(error),
+            }
+        }
     }
 }

@@ -11,6 +11,7 @@ use sapwood_tests::process::{Cluster, Sapwood, free_port, signal, wait};
 use sapwood_tests::raw_client::{RawClient, one_record};
 use sapwood_tests::raw_producer::write;
 
+use super::rights::administer;
 use super::{Joined, LIMIT};
 
 const VERSION: i16 = 9;
@@ -96,6 +97,34 @@ async fn a_tenant_pays_for_its_connections_to_the_source_and_its_idle_ones_yield
     let samples = Samples::of(http).expect("the page");
     let held = samples.get("sapwood_account_bytes{holding=\"sessions\"}").expect("the metric");
     assert!((BUDGET / 16..BUDGET / 2).contains(&(held as usize)), "{held}");
+}
+
+/// Regression: idle clients kept all connections that the source allows, and later writes failed without a warning.
+#[tokio::test]
+async fn idle_connections_yield_when_the_source_accepts_no_more() {
+    let source = Sapwood::start_with(|properties| {
+        properties.set("max.connections.per.ip", "40");
+    });
+    let link = Joined::of(source.expect("a source"), Sapwood::start().expect("a broker"), 1).await;
+    let _clients = write_on_idle_connections(&link, 60).await;
+    let described = administer(&link.brokers[1], "link describe old -o json");
+    assert!(described.contains("max.connections.per.ip"), "{described}");
+}
+
+/// Regression: each new connection forwarded one request, which used up the quota of the link's user at the source.
+#[tokio::test]
+async fn a_client_over_its_quota_forwards_nothing_and_a_throttling_source_is_reported() {
+    let link = Joined::start().await;
+    for broker in &link.brokers {
+        administer(broker, "quota set --user * --produce 1");
+    }
+    let record = one_record("orders", 30_000);
+    let write_once = || write(&mut RawClient::connect(link.brokers[1].address()), VERSION, &record);
+    assert_eq!(write_once(), ErrorCode::None);
+    assert_eq!(write_once(), ErrorCode::RequestTimedOut);
+    link.await_ends(1).await;
+    let described = administer(&link.brokers[1], "link describe old -o json");
+    assert!(described.contains("producer_byte_rate"), "{described}");
 }
 
 /// Regression: idle connections kept all 4,096 connections to the source, and later writes timed out.
