@@ -276,6 +276,17 @@ fn bitnamis_variables_also_apply_beside_kafka_listeners() {
 }
 
 #[test]
+fn bitnamis_general_client_auth_causes_a_warning_where_it_asks_for_no_certificate() {
+    const WARNING: &str = "Set KAFKA_TLS_SASL_SSL_CLIENT_AUTH to required or none";
+    let container = Container::new("KAFKA_CFG_", "LISTENERS=SASL_SSL://:9093")
+        .with("KAFKA_", "TLS_CLIENT_AUTH=required");
+    let (_, report) = container.check();
+    assert!(report.contains(WARNING), "{report}");
+    let (_, report) = container.with("KAFKA_", "TLS_SASL_SSL_CLIENT_AUTH=required").check();
+    assert!(!report.contains(WARNING), "{report}");
+}
+
+#[test]
 fn a_security_setting_that_would_admit_other_clients_than_in_kafka_is_refused() {
     const TLS: &str = "LISTENERS=SSL://:9093";
     const SASL: &str = "LISTENERS=SASL_PLAINTEXT://:9092\nSASL_ENABLED_MECHANISMS=PLAIN";

@@ -185,14 +185,26 @@ fn client_auth(image: &mut Translation<'_>, listeners: &BTreeMap<ListenerName, S
     const VARIABLE: &str = "KAFKA_TLS_CLIENT_AUTH";
     // The general key does not apply to SASL_SSL (KIP-684).
     let has_ssl = listeners.values().any(|protocol| *protocol == SecurityProtocol::Ssl);
-    if let Some(value) = secret(image, VARIABLE).filter(|_| has_ssl) {
-        set_unless_contradicted(image, KEY, &value, VARIABLE);
+    let general = secret(image, VARIABLE);
+    if let Some(value) = general.as_deref().filter(|_| has_ssl) {
+        set_unless_contradicted(image, KEY, value, VARIABLE);
     }
+    // With an SSL listener, the key itself causes a warning.
+    let is_ignored = !has_ssl && general.is_some_and(|value| !matches!(value.trim(), "" | "none"));
     for (name, protocol) in listeners {
         let key = name.key(KEY);
         let variable = format!("KAFKA_TLS_{name}_CLIENT_AUTH");
         if let Some(value) = secret(image, &variable) {
             set_unless_contradicted(image, &key, &value, &variable);
+        }
+        if is_ignored && protocol.uses_tls() && image.get(&key).is_none() {
+            let why =
+                format!("it does not apply to the SASL_SSL listener {name}, as in Bitnami's image");
+            image.warn(Problem::error(
+                VARIABLE,
+                why,
+                format!("Set {variable} to required or none"),
+            ));
         }
         let is_open = *protocol == SecurityProtocol::Ssl && image.get_for(name, KEY).is_none();
         if is_open && let Some(value) = own_default(image, VARIABLE, "required") {
