@@ -7,6 +7,8 @@
 
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 
 use axum::extract::{Extension, Request, State};
 use axum::http::{HeaderMap, StatusCode, header};
@@ -34,11 +36,17 @@ pub(crate) struct Visitor {
     address: SocketAddr,
     /// The user of its last request. Every request has the password, but only a change of this user is audited as a login.
     user: Mutex<Option<String>>,
+    is_admitted: AtomicBool,
 }
 
 impl Visitor {
     pub(crate) fn new(address: SocketAddr) -> Arc<Self> {
-        Arc::new(Self { address, user: Mutex::default() })
+        Arc::new(Self { address, user: Mutex::default(), is_admitted: AtomicBool::new(false) })
+    }
+
+    /// Returns whether one of its requests has passed [`require_login`].
+    pub(crate) fn is_admitted(&self) -> bool {
+        self.is_admitted.load(Relaxed)
     }
 
     /// Returns the tenant of its last request.
@@ -153,6 +161,7 @@ pub(crate) async fn require_login(
         }
         request.extensions_mut().insert(permissions);
     }
+    from.is_admitted.store(true, Relaxed);
     request.extensions_mut().insert(Impersonation { principal, address: from.address.ip() });
     next.run(request).await
 }

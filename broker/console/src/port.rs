@@ -26,6 +26,9 @@ use super::state::Console;
 /// Limits the file descriptors of the port. At the limit, a new connection replaces an old one, so that no newcomer waits in the backlog.
 const CONNECTIONS_MAX: usize = 128;
 
+/// The number of connections without a login that are never closed for one with a login. Health checks and newcomers need them.
+const STRANGERS_ASSURED: usize = CONNECTIONS_MAX / 4;
+
 /// The maximum size of the head of a request, and of the chunks of a stream that are prepared ahead of its client.
 const BUFFER_BYTES: usize = 192 << 10;
 
@@ -123,17 +126,23 @@ async fn accept(Bound { port, tls, routes }: &Bound, console: Console) {
     }
 }
 
-/// At the limit, closes the oldest connection of the tenant with the most connections. `open` is ordered by age.
+/// At the limit, closes the oldest connection of the tenant with the most connections. Those that have not logged in go first.
+/// `open` is ordered by age.
 fn make_room(open: &mut Vec<(Arc<Visitor>, JoinHandle<()>)>) {
     open.retain(|(_, task)| !task.is_finished());
     if open.len() < CONNECTIONS_MAX {
         return;
     }
-    let tenants = Vec::from_iter(open.iter().map(|(visitor, _)| visitor.tenant()));
+    let strangers = open.iter().filter(|(visitor, _)| !visitor.is_admitted()).count();
+    let closes_admitted = strangers <= STRANGERS_ASSURED;
+    let candidate =
+        |visitor: &Visitor| (visitor.is_admitted() == closes_admitted).then(|| visitor.tenant());
+    let tenants = Vec::from_iter(open.iter().map(|(visitor, _)| candidate(visitor)));
     let mut counts = BTreeMap::<&Tenant, usize>::new();
-    tenants.iter().for_each(|tenant| *counts.entry(tenant).or_default() += 1);
+    tenants.iter().flatten().for_each(|tenant| *counts.entry(tenant).or_default() += 1);
     let most = counts.values().max();
-    if let Some(oldest) = tenants.iter().position(|tenant| counts.get(tenant) == most) {
+    let has_most = |tenant: &Tenant| counts.get(tenant) == most;
+    if let Some(oldest) = tenants.iter().position(|tenant| tenant.as_ref().is_some_and(has_most)) {
         open.remove(oldest).1.abort();
     }
 }

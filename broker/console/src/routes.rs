@@ -1,10 +1,20 @@
 //! The routes of the HTTP port.
 
+use std::sync::Arc;
+
+use axum::extract::{Extension, Request};
+use axum::middleware::Next;
+use axum::response::Response;
 use axum::routing::get;
 use axum::{Router, middleware};
 
+use super::guard::Visitor;
+use super::search::Turns;
 use super::state::Console;
 use super::{guard, health, metrics, pages};
+
+/// Limits the requests that begin in one round of the scheduler.
+static BEGINNING: Turns = Turns::new(2, 1);
 
 impl Console {
     pub(crate) fn router(self) -> Router {
@@ -14,6 +24,7 @@ impl Console {
             .layer(middleware::from_fn_with_state(self.clone(), pages::admit))
             .layer(middleware::from_fn(pages::confine))
             .layer(middleware::from_fn_with_state(self.clone(), guard::require_login))
+            .layer(middleware::from_fn(take_turns))
             .route("/healthz", get(health::live))
             .route("/readyz", get(health::ready))
             .route("/startupz", get(health::started))
@@ -26,7 +37,20 @@ impl Console {
         Router::new()
             .route("/", get(metrics::page))
             .route("/metrics", get(metrics::page))
+            .layer(middleware::from_fn(take_turns))
             .route("/-/healthy", get(health::live))
             .with_state(self)
     }
+}
+
+/// Lets requests begin one by one, and tenants take turns. The others sleep meanwhile, so a health check never queues behind them.
+async fn take_turns(
+    Extension(from): Extension<Arc<Visitor>>,
+    request: Request,
+    next: Next,
+) -> Response {
+    let turn = BEGINNING.take_as(&from.tenant()).await;
+    tokio::task::yield_now().await;
+    drop(turn);
+    next.run(request).await
 }

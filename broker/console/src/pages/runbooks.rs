@@ -1,5 +1,7 @@
 //! The runbooks, to which the alerts link. The page is `docs/operating/runbooks.md`, so operators need no other web site.
 
+use std::sync::LazyLock;
+
 use maud::{Markup, PreEscaped, html};
 use pulldown_cmark::HeadingLevel::H3;
 use pulldown_cmark::{Event, Parser, Tag, TagEnd, TextMergeStream};
@@ -9,7 +11,8 @@ use super::layout::layout;
 const RUNBOOKS: &str = include_str!("../../../../docs/operating/runbooks.md");
 
 pub(super) async fn page() -> Markup {
-    layout("Runbooks", "/runbooks", &html! { article { (render(RUNBOOKS)) } })
+    static ARTICLE: LazyLock<Markup> = LazyLock::new(|| html! { article { (render(RUNBOOKS)) } });
+    layout("Runbooks", "/runbooks", &ARTICLE)
 }
 
 fn render(markdown: &str) -> Markup {

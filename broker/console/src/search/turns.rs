@@ -35,7 +35,12 @@ impl Turns {
 
     /// Waits for a place.
     pub(crate) async fn take(&'static self, user: &Allowance) -> Turn {
-        let own = self.places_of(user.tenant()).acquire_owned().await.expect("it is never closed");
+        self.take_as(user.tenant()).await
+    }
+
+    /// Like [`Self::take`], for a visitor that has no allowance yet.
+    pub(crate) async fn take_as(&'static self, tenant: &Tenant) -> Turn {
+        let own = self.places_of(tenant).acquire_owned().await.expect("it is never closed");
         Turn { _common: self.all.acquire().await.expect("it is never closed"), _own: own }
     }
 

@@ -12,10 +12,11 @@ mod secured;
 mod viewer;
 mod visitor;
 
-use std::io::Write;
+use std::io::{BufRead, BufReader, Write};
 use std::net::{SocketAddr, TcpStream};
 
-use sapwood_tests::process::{Sapwood, free_port, http};
+use client::producer::Record;
+use sapwood_tests::process::{Sapwood, free_port, http, wait};
 
 /// Health checks used to wait in the backlog until the silent connections timed out. The test shows that the health check did not wait: a
 /// silent connection is still open after it.
@@ -34,4 +35,22 @@ fn silent_connections_do_not_delay_health_checks() {
     survivor.write_all(b"GET /healthz HTTP/1.0\r\n\r\n").expect("the request is sent");
     let response = std::io::read_to_string(survivor).expect("a response");
     assert!(response.starts_with("HTTP/1.0 200"), "{response}");
+}
+
+/// The port closed the oldest connection of the address with the most, even if that was the only one in use.
+#[tokio::test]
+async fn silent_connections_do_not_end_a_live_view() {
+    let (_broker, client, topic, visitor) = records::start(1).await;
+    let open =
+        || Some(visitor.open("/topics/t/tail?shown=0:0")).filter(|(_, it)| it.contains("200"));
+    let (view, _) = wait::until("a live view", visitor::LIMIT, open).expect("a live view");
+    let connect = |_| TcpStream::connect(visitor.address).expect("a connection");
+    let _silent: Vec<TcpStream> = (0..200).map(connect).collect();
+    assert_eq!(visitor.get("/healthz").status, 200);
+
+    view.set_read_timeout(Some(visitor::LIMIT)).expect("a timeout");
+    client.write([Record::new(topic, "still here")]).await.expect("a record");
+    // The id of an event has the offset after the last record.
+    let mut lines = BufReader::new(view).lines().map_while(Result::ok);
+    assert!(lines.any(|line| line.starts_with("id:") && line.ends_with("0:1")));
 }
