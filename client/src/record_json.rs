@@ -1,6 +1,7 @@
 //! Writes and reads records as JSON, with kcat's field names. Bytes that are not UTF-8 are printed in Base64, and an extra field says so.
 
 use std::io::{self, Write};
+use std::iter::{from_fn, once};
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use bytes::Bytes;
@@ -10,6 +11,9 @@ use serde_json::{Value, json};
 
 use crate::consumer::Record;
 use crate::producer;
+
+/// The number of a field's bytes in one piece. It is a multiple of three, so that Base64 pads only the last piece.
+const PIECE_BYTES: usize = 3 << 12;
 
 /// Prints a record on one line.
 pub fn print(record: &Record, out: &mut (dyn Write + Send)) -> io::Result<()> {
@@ -24,13 +28,62 @@ pub fn print_pretty(record: &Record, out: &mut (dyn Write + Send)) -> io::Result
     writeln!(out)
 }
 
-fn document(record: &Record, shown: fn(&str) -> Value) -> Value {
-    let mut document = json!({
+/// Returns the line that [`print`] writes, in pieces of at most 72 KiB. The whole line can be six times as large as the record.
+pub fn pieces(record: Record) -> impl Iterator<Item = String> + Send {
+    let mut start = position(&record).to_string();
+    start.pop();
+    let headers = record.headers.into_iter().enumerate().flat_map(|(index, header)| {
+        let before = if index == 0 { "{" } else { ",{" };
+        field_pieces(before, "key", Some(header.key))
+            .chain(field_pieces(",", "value", header.value))
+            .chain(once("}".to_owned()))
+    });
+    once(start)
+        .chain(field_pieces(",", "key", record.key))
+        .chain(field_pieces(",", "value", record.value))
+        .chain(once(",\"headers\":[".to_owned()))
+        .chain(headers)
+        .chain(once("]}\n".to_owned()))
+}
+
+fn field_pieces(
+    before: &'static str,
+    name: &'static str,
+    bytes: Option<Bytes>,
+) -> impl Iterator<Item = String> + Send {
+    let is_text = bytes.as_deref().is_none_or(|bytes| str::from_utf8(bytes).is_ok());
+    let (open, close) = match bytes {
+        None => ("null", String::new()),
+        Some(_) if is_text => ("\"", "\"".to_owned()),
+        Some(_) => ("\"", format!("\",\"{name}_encoding\":\"base64\"")),
+    };
+    let mut rest = bytes.unwrap_or_default();
+    let content = from_fn(move || (!rest.is_empty()).then(|| take_piece(&mut rest, is_text)));
+    once(format!("{before}\"{name}\":{open}")).chain(content).chain(once(close))
+}
+
+/// Takes the next bytes of a field, and returns them as a part of a JSON string.
+fn take_piece(rest: &mut Bytes, is_text: bool) -> String {
+    let most = rest.len().min(PIECE_BYTES);
+    if !is_text {
+        return BASE64_STANDARD.encode(rest.split_to(most));
+    }
+    let whole = str::from_utf8(&rest[..most]).map_or_else(|cut| cut.valid_up_to(), str::len);
+    let quoted = Value::from(String::from_utf8_lossy(&rest.split_to(whole))).to_string();
+    quoted[1..quoted.len() - 1].to_owned()
+}
+
+fn position(record: &Record) -> Value {
+    json!({
         "topic": record.partition.topic.as_str(),
         "partition": record.partition.partition.get(),
         "offset": record.offset.get(),
         "timestamp": record.timestamp.get(),
-    });
+    })
+}
+
+fn document(record: &Record, shown: fn(&str) -> Value) -> Value {
+    let mut document = position(record);
     add(&mut document, [record.key.as_ref(), record.value.as_ref()], shown);
     let headers = record.headers.iter().map(|header| {
         let mut object = json!({});
@@ -94,5 +147,36 @@ fn field(object: &Value, name: &str) -> Result<Option<Bytes>, String> {
             .map_err(|error| format!("\"{name}\": {error}")),
         (Value::String(_), Some(other)) => Err(format!("unknown encoding {other:?}")),
         _ => Err(format!("\"{name}\" must be a string or null")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use protocol::batch::TimestampType;
+    use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicName, TopicPartition};
+
+    use super::*;
+
+    #[test]
+    fn the_pieces_of_a_record_are_small_and_form_its_line() {
+        let text = Bytes::from("\u{1}\"ä€".repeat(20_000));
+        for value in [None, Some(Bytes::new()), Some(text), Some(vec![0xff; 100_000].into())] {
+            let topic = TopicName::new("t").expect("a valid name");
+            let record = Record {
+                partition: TopicPartition { topic, partition: PartitionIndex(0) },
+                offset: Offset(1),
+                leader_epoch: LeaderEpoch::NONE,
+                timestamp: TimestampMs(2),
+                timestamp_type: TimestampType::CreateTime,
+                key: value.clone(),
+                headers: vec![Header { key: "h".into(), value: value.clone() }; 2],
+                value,
+            };
+            let mut line = Vec::new();
+            print(&record, &mut line).expect("a vector grows");
+            let all = Vec::from_iter(pieces(record));
+            assert!(all.iter().all(|piece| piece.len() <= 72 << 10));
+            assert_eq!(all.concat().into_bytes(), line);
+        }
     }
 }

@@ -41,6 +41,22 @@ impl Allowance {
         (self.held() <= ASSURED_BYTES || self.has_room(bytes)).then(|| self.charge(bytes))
     }
 
+    /// Changes the size of a charge before its memory is allocated. Returns false, and changes nothing, if the tenant has no room.
+    pub(crate) fn try_resize(&self, charge: &mut Charge, bytes: usize) -> bool {
+        let more = bytes.saturating_sub(charge.bytes());
+        let fits = more == 0 || self.held() + more <= ASSURED_BYTES || self.has_room(more);
+        if fits {
+            charge.resize(bytes);
+        }
+        fits
+    }
+
+    /// Charges the memory of a step that holds a turn, and that never waits for the visitor. It counts like a request, and the number
+    /// of turns bounds the sum.
+    pub(crate) fn charge_step(&self, bytes: usize) -> Charge {
+        self.0.charge(Holding::Requests, bytes)
+    }
+
     /// Returns whether this many more bytes are within the tenant's share of the budget.
     pub(crate) fn has_room(&self, more: usize) -> bool {
         self.0.can_keep(self.held().saturating_add(more))

@@ -20,6 +20,8 @@ pub(crate) const LISTED_CHARS: usize = 2000;
 const HEADERS_MAX: usize = 100;
 /// The maximum number of elements of an array that are shown in a column.
 const ELEMENTS_MAX: usize = 100;
+/// The number of copies of a record that decoding may make.
+const COPIES: usize = 3;
 /// The time for which the values of one page are decoded.
 const DECODE_TIME: Duration = Duration::from_secs(1);
 
@@ -83,7 +85,10 @@ impl Decoder {
         user: &Allowance,
         records: Vec<Record>,
     ) -> Vec<DisplayRecord> {
+        let payer = user.clone();
         let decode = move || {
+            let _charge =
+                payer.charge_step(COPIES * records.iter().map(search::size).sum::<usize>());
             let deadline = Instant::now() + DECODE_TIME;
             let mut shown = Vec::new();
             for record in &records {
@@ -158,10 +163,13 @@ impl Decoder {
             Format::Auto if avro::is_container(data) => avro(None),
             Format::Auto => Ok(match (json(), as_text(data)) {
                 (Ok(json), _) => (indent(&json, chars), "JSON".into()),
-                (_, Some(text)) => (text.to_owned(), "text".into()),
+                (_, Some(text)) => (cut(text, chars), "text".into()),
                 (_, None) => (readable(data, chars), "binary".into()),
             }),
-            Format::Text => Ok((String::from_utf8_lossy(data).into_owned(), "text".into())),
+            Format::Text => {
+                let shown = &data[..data.len().min(4 * (chars + 1))];
+                Ok((String::from_utf8_lossy(shown).into_owned(), "text".into()))
+            }
             Format::Json => json()
                 .map(|json| (indent(&json, chars), "JSON".into()))
                 .map_err(|error| ("JSON", error.to_string())),
@@ -180,10 +188,10 @@ fn as_text(data: &[u8]) -> Option<&str> {
     str::from_utf8(data).ok().filter(|text| !text.contains(is_binary))
 }
 
-/// Returns text as it is, and the beginning of binary data as hexadecimal digits.
+/// Returns the beginning of text as it is, and that of binary data as hexadecimal digits.
 fn readable(data: &[u8], chars_max: usize) -> String {
     if let Some(text) = as_text(data) {
-        return text.to_owned();
+        return cut(text, chars_max);
     }
     let shown = chars_max / 16;
     let digits: String = data.iter().take(shown).map(|byte| format!("{byte:02x}")).collect();

@@ -9,7 +9,9 @@ use std::collections::VecDeque;
 use std::ops::Range;
 
 use bytes::Bytes;
-use protocol::batch::{Batches, RecordBatch, Records, TimestampType, batches};
+use protocol::batch::{
+    BatchError, Batches, CompressionError, RecordBatch, Records, TimestampType, batches,
+};
 use protocol::ids::{LeaderEpoch, Offset, ProducerId, TopicPartition};
 
 use super::record::Record;
@@ -36,6 +38,10 @@ pub(super) struct CompletedFetch {
     pub(super) unpacked_bytes_max: usize,
     /// The number of headers after which those of a record are ignored.
     pub(super) headers_max: usize,
+    /// A lower limit than `unpacked_bytes_max`. The records end before a larger batch, until this is `None`.
+    pub(super) pause_above: Option<usize>,
+    /// That larger batch.
+    pub(super) paused: Option<Box<RecordBatch>>,
     batches: Batches,
     /// The offsets of the last batch that was taken from `batches`.
     pub(super) batch: Range<Offset>,
@@ -73,6 +79,8 @@ impl CompletedFetch {
             leader: LeaderEpoch::NONE,
             unpacked_bytes_max: RecordBatch::UNPACKED_LEN_MAX,
             headers_max: usize::MAX,
+            pause_above: None,
+            paused: None,
             batches: batches(bytes),
             batch: next..next,
             open: None,
@@ -106,9 +114,13 @@ impl CompletedFetch {
                 self.next = self.next.max(open.end);
                 self.open = None;
             }
-            let Some(batch) = self.batches.next() else { return Ok(None) };
+            let paused = self.paused.take().map(|batch| Ok(*batch));
+            let Some(batch) = paused.or_else(|| self.batches.next()) else { return Ok(None) };
             let batch = batch.map_err(|error| damaged(&self.partition, &error))?;
             self.open(&batch)?;
+            if self.paused.is_some() {
+                return Ok(None);
+            }
         }
     }
 
@@ -134,7 +146,13 @@ impl CompletedFetch {
             self.next = end;
             return Ok(());
         }
-        let records = batch.records_within(self.unpacked_bytes_max);
+        let records = batch.records_within(self.pause_above.unwrap_or(self.unpacked_bytes_max));
+        if self.pause_above.is_some()
+            && matches!(records, Err(BatchError::Compression(CompressionError::TooLarge { .. })))
+        {
+            self.paused = Some(Box::new(batch.clone()));
+            return Ok(());
+        }
         let records = records.map_err(|error| damaged(&self.partition, &error))?;
         self.open = Some(OpenBatch {
             records: records.with_headers_max(self.headers_max),

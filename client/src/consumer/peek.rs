@@ -78,6 +78,17 @@ impl Peek {
         }
     }
 
+    /// Makes the iteration pause before a batch that decompresses to more than this many bytes, so that the caller can make room for it.
+    /// `None` resumes it.
+    pub fn pause_above(&mut self, unpacked_bytes: Option<usize>) {
+        self.fetched.pause_above = unpacked_bytes;
+    }
+
+    /// Returns whether the iteration has ended only because of [`Self::pause_above`].
+    pub fn is_paused(&self) -> bool {
+        self.fetched.paused.is_some()
+    }
+
     /// Returns the size of the fetched batches.
     pub fn fetched_bytes(&self) -> usize {
         self.bytes

@@ -5,6 +5,7 @@
 
 use std::io;
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::body::Body;
 use axum::extract::Path;
@@ -14,17 +15,31 @@ use client::Cluster;
 use engine::metadata::ScramCredential;
 use futures::stream;
 
+use super::admission::refusal;
 use super::context::{PageContext, PageError};
 use super::record_query;
 use super::records::require_read;
 use super::stretches::Extents;
 use super::tail::credential_of;
 use crate::query::ClusterQuery;
-use crate::search::{Goal, PAGE_WORKERS, Scan, Search, Stretch};
+use crate::search::{Found, Goal, PAGE_WORKERS, Scan, Search, Stretch};
 use crate::sessions;
 
 /// The number of records in a page.
 const RECORDS: usize = 2_000;
+/// The size after which a chunk of the file ends. A page is printed only as fast as its client reads.
+const CHUNK_BYTES: usize = 128 << 10;
+/// The pause before a page is read again, if the tenant had no room for it.
+const ROOM_PAUSE: Duration = Duration::from_secs(2);
+/// The number of those attempts after which the download fails.
+const ATTEMPTS_MAX: usize = 15;
+
+/// The part of a page that has not been printed.
+struct Unprinted {
+    pieces: Box<dyn Iterator<Item = String> + Send>,
+    /// Keeps the records charged.
+    _page: Found,
+}
 
 struct Download {
     context: PageContext,
@@ -34,6 +49,7 @@ struct Download {
     search: Arc<Search>,
     /// The stretches that remain. The last one is the next.
     stretches: Vec<Stretch>,
+    unprinted: Option<Unprinted>,
     /// The credential with which the user has logged in.
     credential: Option<Arc<ScramCredential>>,
 }
@@ -65,9 +81,10 @@ pub(super) async fn stream(
         inquiry,
         search,
         stretches,
+        unprinted: None,
     });
     let pages = stream::try_unfold(download, |mut download| async move {
-        let lines = Box::pin(download.next_page()).await?;
+        let lines = Box::pin(download.next_chunk()).await?;
         io::Result::Ok(lines.map(|lines| (lines, download)))
     });
     let disposition = format!("attachment; filename=\"{}{remark}.jsonl\"", topic.name);
@@ -82,34 +99,59 @@ pub(super) async fn stream(
 }
 
 impl Download {
-    /// Returns the next lines of the file, which may be none, or `None` at its end.
-    async fn next_page(&mut self) -> io::Result<Option<Vec<u8>>> {
-        let Some(stretch) = self.stretches.pop() else { return Ok(None) };
-        let user = &self.context.allowance;
-        let mut scan = Scan::new(
-            Arc::clone(&self.search),
-            Goal::Page,
-            self.cluster.clone(),
-            user,
-            vec![stretch],
-        );
-        scan.take_turn(&self.inquiry).await;
-        tokio::time::sleep(scan.throttle).await;
-        if credential_of(&self.context) != self.credential {
-            return Err(io::Error::other("the user's password has changed"));
-        }
-        let found = scan.found();
-        if found.has_gaps {
-            return Err(io::Error::other(self.inquiry.notes().join(" ")));
-        }
-        self.stretches.extend(found.remaining);
-        let print = move || {
-            let mut lines = Vec::new();
-            for record in &found.records {
-                client::record_json::print(record, &mut lines)?;
+    /// Returns the next bytes of the file, which may be none, or `None` at its end.
+    async fn next_chunk(&mut self) -> io::Result<Option<Vec<u8>>> {
+        let mut unprinted = match self.unprinted.take() {
+            Some(unprinted) => unprinted,
+            None => {
+                let Some(stretch) = self.stretches.pop() else { return Ok(None) };
+                let mut page = Box::pin(self.read_page(stretch)).await?;
+                self.stretches.append(&mut page.remaining);
+                let records = std::mem::take(&mut page.records);
+                let pieces = Box::new(records.into_iter().flat_map(client::record_json::pieces));
+                Unprinted { pieces, _page: page }
             }
-            Ok(Some(lines))
         };
-        PAGE_WORKERS.run(user, print).await.ok_or(io::ErrorKind::Other)?
+        let print = move || {
+            let mut chunk = Vec::new();
+            while chunk.len() < CHUNK_BYTES
+                && let Some(piece) = unprinted.pieces.next()
+            {
+                chunk.extend_from_slice(piece.as_bytes());
+            }
+            chunk.shrink_to_fit();
+            let has_more = chunk.len() >= CHUNK_BYTES;
+            (chunk, has_more.then_some(unprinted))
+        };
+        let (chunk, rest) =
+            PAGE_WORKERS.run(&self.context.allowance, print).await.ok_or(io::ErrorKind::Other)?;
+        self.unprinted = rest;
+        Ok(Some(chunk))
+    }
+
+    /// Reads the first page of a stretch. Waits a while if the tenant has no room for its first record.
+    async fn read_page(&mut self, stretch: Stretch) -> io::Result<Found> {
+        for _ in 0..ATTEMPTS_MAX {
+            let mut scan = Scan::new(
+                Arc::clone(&self.search),
+                Goal::Page,
+                self.cluster.clone(),
+                &self.context.allowance,
+                vec![stretch.clone()],
+            );
+            scan.take_turn(&self.inquiry).await;
+            tokio::time::sleep(scan.throttle).await;
+            if credential_of(&self.context) != self.credential {
+                return Err(io::Error::other("the user's password has changed"));
+            }
+            let found = scan.finish();
+            if found.has_gaps {
+                return Err(io::Error::other(self.inquiry.notes().join(" ")));
+            } else if !found.lacks_room || !found.records.is_empty() {
+                return Ok(found);
+            }
+            tokio::time::sleep(ROOM_PAUSE).await;
+        }
+        Err(io::Error::other(refusal().1))
     }
 }

@@ -3,7 +3,7 @@
 use axum::extract::Path;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Redirect, Response};
-use client::Error;
+use client::admin::Isolation;
 use client::cluster::Topic;
 use client::filter::Filter;
 use client::wording;
@@ -11,14 +11,15 @@ use maud::{Markup, html};
 use protocol::acl::{Operation, ResourceType};
 use protocol::ids::{PartitionIndex, TopicPartition};
 
+use super::admission::refusal;
 use super::context::{PageContext, PageError, with_notes};
 use super::record_query::{self, NO_COLUMNS, SAMPLE, SEARCH_FIELDS, repeat};
 use super::record_row::{data, more_headers, rows, value};
 use super::stretches::{Extents, positions_text, remaining_text};
 use super::topic::heading;
 use super::{numbers, search_bar};
-use crate::decode::{DisplayRecord, LISTED_CHARS};
-use crate::query::{ClusterQuery, sentence};
+use crate::decode::LISTED_CHARS;
+use crate::query::ClusterQuery;
 use crate::search::{Found, PAGE_WORKERS, Search, Stretch};
 use crate::submissions::Fields;
 
@@ -31,7 +32,9 @@ struct Results<'a> {
     fields: &'a Fields,
     search: Search,
     found: Found,
-    records: Vec<DisplayRecord>,
+    rows: Markup,
+    /// The number of rows.
+    shown: usize,
     columns: Vec<String>,
     /// The end offsets when the search began. Later records belong to the tail.
     ends: String,
@@ -53,8 +56,12 @@ pub(super) async fn page(
         return Ok(Redirect::to(address.trim_end_matches(['&', '?'])).into_response());
     }
     let results = Box::pin(Results::find(&context, &inquiry, &topic, &context.fields)).await;
-    if results.as_ref().is_ok_and(|results| results.has_all_leaders) {
-        inquiry.excuse_brokers();
+    match &results {
+        Ok(results) if results.has_all_leaders => inquiry.excuse_brokers(),
+        Err(PageError(status, _)) if *status == StatusCode::TOO_MANY_REQUESTS => {
+            return Err(refusal());
+        }
+        _ => {}
     }
     let content = html! {
         div.viewer {
@@ -62,7 +69,7 @@ pub(super) async fn page(
             (search_bar::form(&context, &name))
             @match results {
                 Ok(results) => (results.render(true)),
-                Err(error) => p.message.failed role="alert" { (sentence(&error)) },
+                Err(PageError(_, why)) => p.message.failed role="alert" { (why) },
             }
         }
     };
@@ -96,7 +103,7 @@ pub(super) async fn newest(
     let fields = Fields::parse(format!("limit={limit}").as_bytes());
     match Box::pin(Results::find(context, inquiry, topic, &fields)).await {
         Ok(results) => results.render(false),
-        Err(error) => html! { p.quiet { (sentence(&error)) } },
+        Err(PageError(_, why)) => html! { p.quiet { (why) } },
     }
 }
 
@@ -106,7 +113,7 @@ impl<'a> Results<'a> {
         inquiry: &ClusterQuery,
         topic: &'a Topic,
         fields: &'a Fields,
-    ) -> Result<Self, Error> {
+    ) -> Result<Self, PageError> {
         let search = record_query::search(fields, context.broker.date())?;
         let mut decoder = record_query::decoder(fields, LISTED_CHARS)?;
         let extents = Extents::list(inquiry, topic, fields).await?;
@@ -116,15 +123,19 @@ impl<'a> Results<'a> {
         let sampled = extents.stretches.iter().find(|it| it.count() > 0).cloned();
         let stretches = extents.narrow(inquiry, fields, &search).await?;
         let mut found = search.run(inquiry, &context.allowance, stretches).await;
+        if found.lacks_room {
+            return Err(refusal());
+        }
         let records = std::mem::take(&mut found.records);
         if ["columns", "format", "schema"].iter().all(|name| fields.get(name).is_none()) {
             // Matches may still arrive after the page, and need their columns.
             let sampled = Vec::from_iter(sampled.filter(|_| records.is_empty()));
             let any = Search { newest_first: true, limit: SAMPLE, ..Search::default() };
-            let sample = match sampled.is_empty() {
-                true => records.clone(),
-                false => any.run(inquiry, &context.allowance, sampled).await.records,
+            let other = match sampled.is_empty() {
+                true => None,
+                false => Some(any.run(inquiry, &context.allowance, sampled).await),
             };
+            let sample = other.as_ref().map_or(&records, |other| &other.records).clone();
             let choose = move || record_query::usual_columns(&sample);
             decoder.columns =
                 PAGE_WORKERS.run(&context.allowance, choose).await.unwrap_or_default();
@@ -132,11 +143,12 @@ impl<'a> Results<'a> {
         let columns = decoder.columns.clone();
         let records = decoder.decode_all(&context.allowance, records).await;
         Ok(Self {
+            rows: rows(&records, topic.name.as_str(), fields, &search.filter, &context.allowance)?,
+            shown: records.len(),
             topic: topic.name.as_str(),
             fields,
             search,
             found,
-            records,
             columns,
             ends,
             held_back,
@@ -159,7 +171,7 @@ impl<'a> Results<'a> {
         html! {
             div.results data-topic=(topic) data-query=(query) data-columns=(columns) data-shown=(self.ends) {
                 div.bar {
-                    span.summary { (numbers::whole(self.records.len() as u64)) " shown of " (numbers::whole(found.scanned)) " scanned" }
+                    span.summary { (numbers::whole(self.shown as u64)) " shown of " (numbers::whole(found.scanned)) " scanned" }
                     progress hidden aria-label="Progress of the search" {}
                     button type="button" data-cancel hidden { "Cancel" }
                     span.unseen data-announcement aria-live="polite" {}
@@ -204,7 +216,7 @@ impl<'a> Results<'a> {
                         @for name in &self.columns { th scope="col" { (name) } }
                         @if self.columns.is_empty() { th scope="col" { "Value" } }
                     } }
-                    tbody { (rows(&self.records, self.topic, self.fields, &self.search.filter)) }
+                    tbody { (self.rows) }
                 }
                 p.none { "No matching records." }
             }
@@ -224,9 +236,21 @@ pub(super) async fn one(
     let partition = TopicPartition { topic: topic.name.clone(), partition: PartitionIndex(index) };
     let offset = i64::try_from(offset).unwrap_or(i64::MAX);
     let search = Search { limit: 1, ..Search::default() };
-    let stretch = Stretch { partition, offsets: offset..offset.saturating_add(1) };
+    let stretch =
+        Stretch { partition: partition.clone(), offsets: offset..offset.saturating_add(1) };
     let found = search.run(&inquiry, &context.allowance, vec![stretch]).await;
+    if found.lacks_room {
+        return Err(refusal());
+    }
     let Some(record) = decoder.decode_all(&context.allowance, found.records).await.pop() else {
+        let is_unread = found.is_cut_short || found.has_gaps;
+        if is_unread && Box::pin(may_exist(&inquiry, &partition, offset)).await {
+            let why = format!(
+                "The record at offset {offset} of {name}-{index} cannot be read now. Try again later. {}",
+                inquiry.notes().join(" ")
+            );
+            return Err(PageError(StatusCode::SERVICE_UNAVAILABLE, why));
+        }
         let why = format!(
             "Found no committed record at offset {offset} of {name}-{index}. {}",
             inquiry.notes().join(" ")
@@ -257,4 +281,13 @@ pub(super) async fn one(
         }
     };
     Ok(with_notes(&inquiry, &name, "/topics", &content))
+}
+
+/// Returns false only if the partition does not exist, or if its leader says that the offset is outside its committed records.
+async fn may_exist(inquiry: &ClusterQuery, of: &TopicPartition, offset: i64) -> bool {
+    if inquiry.cluster().view().partition(of).is_none() {
+        return false;
+    }
+    let extents = inquiry.extents(std::slice::from_ref(of), Isolation::ReadCommitted).await;
+    extents.get(of).is_none_or(|(start, end)| (start.get()..end.get()).contains(&offset))
 }

@@ -17,6 +17,7 @@ use protocol::ids::{Offset, PartitionIndex};
 use serde::Serialize;
 use tokio::time::Instant;
 
+use super::admission::refusal;
 use super::context::{PageContext, PageError};
 use super::record_row::rows;
 use super::records::require_read;
@@ -130,6 +131,10 @@ impl Stream {
         }
         let found = self.scan.found();
         let rows = self.changed_rows(found.records).await;
+        let mut notes = self.inquiry.notes();
+        if found.lacks_room || rows.is_err() {
+            notes.push(refusal().1);
+        }
         let tally = &self.scan.tally;
         Some(Update {
             progress: 1.0 - self.scan.offsets_left() as f64 / self.offsets.max(1) as f64,
@@ -139,25 +144,26 @@ impl Stream {
             summary: self.summary(),
             histogram: (self.goal == Goal::Count)
                 .then(|| histogram::chart(&tally.histogram).into_string()),
-            rows,
-            next: (!found.is_cut_short).then(|| remaining_text(&found.remaining)),
-            notes: self.inquiry.notes(),
+            next: (!found.is_cut_short && rows.is_ok()).then(|| remaining_text(&found.remaining)),
+            rows: rows.unwrap_or_default(),
+            notes,
             done: self.scan.is_done(),
         })
     }
 
-    async fn changed_rows(&mut self, records: Vec<Record>) -> Option<String> {
+    async fn changed_rows(&mut self, records: Vec<Record>) -> Result<Option<String>, PageError> {
         let ids: Vec<_> = records.iter().map(|it| (it.partition.partition, it.offset)).collect();
         if ids == self.sent {
-            return None;
+            return Ok(None);
         }
-        self.sent = ids;
         let fields = &self.context.fields;
-        let records = record_query::decoder(fields, LISTED_CHARS)
-            .ok()?
+        let records = record_query::decoder(fields, LISTED_CHARS)?
             .decode_all(&self.context.allowance, records)
             .await;
-        Some(rows(&records, &self.topic, fields, &self.search.filter).into_string())
+        let rows =
+            rows(&records, &self.topic, fields, &self.search.filter, &self.context.allowance)?;
+        self.sent = ids;
+        Ok(Some(rows.into_string()))
     }
 
     fn summary(&self) -> String {

@@ -16,6 +16,7 @@ use engine::metadata::ScramCredential;
 use futures::stream::{self, StreamExt};
 use serde::Serialize;
 
+use super::admission::refusal;
 use super::context::{PageContext, PageError};
 use super::record_query;
 use super::record_row::rows;
@@ -102,9 +103,17 @@ impl Tail {
             offsets.start = offsets.start.max(shown.unwrap_or(offsets.end));
         }
         let found = self.search.run(&inquiry, &self.context.allowance, stretches).await;
-        let passed_over = found.remaining.iter().map(Stretch::count).sum();
+        let mut passed_over: i64 = found.remaining.iter().map(Stretch::count).sum();
         let records = decoder.decode_all(&self.context.allowance, found.records).await;
-        let rows = rows(&records, &topic.name, fields, &self.search.filter).into_string();
-        Ok(Update { rows, passed_over, notes: inquiry.notes() })
+        let rows =
+            rows(&records, &topic.name, fields, &self.search.filter, &self.context.allowance);
+        let mut notes = inquiry.notes();
+        if found.lacks_room || rows.is_err() {
+            notes.push(refusal().1);
+        }
+        if rows.is_err() {
+            passed_over += records.len() as i64;
+        }
+        Ok(Update { rows: rows.map(|rows| rows.0).unwrap_or_default(), passed_over, notes })
     }
 }

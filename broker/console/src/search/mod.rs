@@ -16,6 +16,7 @@ mod scan;
 mod turns;
 mod window;
 mod workers;
+mod workspace;
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -24,6 +25,7 @@ use bytes::Bytes;
 use client::consumer::Record;
 use client::filter::Filter;
 use protocol::ids::TopicPartition;
+use server::scheduling::Charge;
 use tokio::time::timeout_at;
 
 pub(crate) use histogram::{Counts, Histogram};
@@ -71,6 +73,10 @@ pub(crate) struct Found {
     pub(crate) is_cut_short: bool,
     /// True if records could not be read, or not completely. The notes of the inquiry say why.
     pub(crate) has_gaps: bool,
+    /// True if records are missing because the tenant has no room for them. They are in `remaining`.
+    pub(crate) lacks_room: bool,
+    /// The charge for the records, once their scan has ended.
+    _charge: Option<Charge>,
 }
 
 impl Search {
@@ -90,7 +96,7 @@ impl Search {
         };
         // A window changes the scan only when it completes, so the deadline may cancel it at any point.
         let _ = timeout_at(deadline, advance).await;
-        scan.found()
+        scan.finish()
     }
 }
 

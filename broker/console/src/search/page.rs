@@ -25,7 +25,10 @@ pub(super) struct Page {
     bytes: usize,
     /// The size at which it is full. That much is charged from the start.
     pub(super) bytes_max: usize,
+    user: Allowance,
     charge: Charge,
+    /// True if the tenant had no room for a record or a batch.
+    pub(super) lacks_room: bool,
     /// The share of each stretch.
     shares: Vec<Share>,
 }
@@ -61,7 +64,9 @@ impl Page {
             records: BTreeMap::new(),
             bytes: 0,
             bytes_max,
+            user: user.clone(),
             charge: user.charge(bytes_max),
+            lacks_room: false,
             shares: vec![Share { rank: i64::MIN, count: 0, left_out: None }; stretches],
         }
     }
@@ -91,13 +96,26 @@ impl Page {
             self.bytes += weight(&record);
             self.records.insert(Place { rank: share.rank, stretch, number: share.count }, record);
         }
-        while is_overfull(self.records.len(), self.limit, self.bytes, self.bytes_max)
-            && let Some((place, record)) = self.records.pop_last()
-        {
-            self.bytes -= weight(&record);
-            self.shares[place.stretch].left_out = Some(record.offset.get());
+        while is_overfull(self.records.len(), self.limit, self.bytes, self.bytes_max) {
+            self.leave_out_last();
         }
-        self.charge.resize(self.bytes.max(self.bytes_max));
+        // Only a single record can exceed the size that is charged already.
+        if !self.user.try_resize(&mut self.charge, self.bytes.max(self.bytes_max)) {
+            self.lacks_room = true;
+            self.leave_out_last();
+        }
+    }
+
+    fn leave_out_last(&mut self) {
+        let (place, record) = self.records.pop_last().expect("an empty page fits");
+        self.bytes -= weight(&record);
+        self.shares[place.stretch].left_out = Some(record.offset.get());
+    }
+
+    /// Returns the charge for its records, which must live as long as they do.
+    pub(super) fn into_charge(mut self) -> Charge {
+        self.charge.resize(self.bytes);
+        self.charge
     }
 
     pub(super) fn records(&self) -> Vec<Record> {

@@ -29,6 +29,8 @@ const WINDOW_TIME: Duration = Duration::from_millis(250);
 const GROWTH_MAX: f64 = 16.0;
 /// The number of windows that a scan reads at once.
 const CONCURRENT_MAX: usize = 4;
+/// The room that its tenant needs before a scan reads more than one window at once.
+const CONCURRENT_ROOM_BYTES: usize = 24 << 20;
 /// The time after which a scan without a budget ends its turn.
 const TURN_TIME: Duration = Duration::from_millis(400);
 
@@ -79,6 +81,8 @@ enum Outcome {
     Read(Box<Window>, Duration),
     /// Retention has overtaken the scan, and the log now starts at this offset.
     Deleted(i64),
+    /// The tenant has no room for the next batch.
+    NoRoom,
     Failed(Error),
 }
 
@@ -194,12 +198,21 @@ impl Scan {
             scanned: self.tally.scanned,
             is_cut_short: (0..self.cursors.len()).any(may_add),
             has_gaps: self.has_gaps,
+            lacks_room: self.page.lacks_room,
+            _charge: None,
         }
     }
 
+    /// Ends the scan, and returns its page. The records are charged until that is dropped.
+    pub(crate) fn finish(self) -> Found {
+        let found = self.found();
+        Found { _charge: Some(self.page.into_charge()), ..found }
+    }
+
     fn may_begin(&self, running: usize) -> bool {
+        let has_room = self.reader.user.account().has_room(CONCURRENT_ROOM_BYTES);
         // The fetches of a throttled connection would only wait for each other.
-        let running_max = if self.throttle.is_zero() { CONCURRENT_MAX } else { 1 };
+        let running_max = if self.throttle.is_zero() && has_room { CONCURRENT_MAX } else { 1 };
         running < running_max && (self.goal != Goal::QuickPage || self.spent_bytes < BUDGET_BYTES)
     }
 
@@ -221,6 +234,7 @@ impl Scan {
             offsets,
             self.page.room_for(index),
             self.page.bytes_max,
+            &self.reader.user,
         )
     }
 
@@ -232,6 +246,11 @@ impl Scan {
             Outcome::Failed(error) => {
                 cursor.has_failed = true;
                 Some(sentence(&error))
+            }
+            Outcome::NoRoom => {
+                cursor.has_failed = true;
+                self.page.lacks_room = true;
+                None
             }
             Outcome::Deleted(start) => {
                 cursor.rest.offsets.start = start.min(cursor.rest.offsets.end);
@@ -294,7 +313,8 @@ async fn read(reader: Arc<Reader>, of: TopicPartition, window: Window) -> Outcom
     let began = Instant::now();
     let first = window.offsets.start;
     match Box::pin(reader.read(&of, window)).await {
-        Ok(window) => Outcome::Read(Box::new(window), began.elapsed()),
+        Ok(Some(window)) => Outcome::Read(Box::new(window), began.elapsed()),
+        Ok(None) => Outcome::NoRoom,
         Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => {
             let start = log_start(&reader.cluster, &of).await.filter(|start| *start > first);
             start.map_or(Outcome::Failed(error), Outcome::Deleted)

@@ -14,9 +14,11 @@ use client::{Cluster, Error};
 use futures::future::{OptionFuture, join};
 use protocol::batch::Header;
 use protocol::ids::{Offset, TimestampMs, TopicPartition};
+use server::scheduling::Charge;
 
 use super::page::is_overfull;
 use super::workers::Workers;
+use super::workspace::{BATCH_BYTES, Workspace};
 use super::{Histogram, Level, Search, weight};
 use crate::allowance::Allowance;
 
@@ -59,6 +61,13 @@ pub(super) struct Window {
     pub(super) skipped: Option<(i64, Error)>,
     /// True if a match may have more headers than were read.
     pub(super) lacks_headers: bool,
+    workspace: Workspace,
+}
+
+/// A fetch, and the charge for its buffer.
+struct Fetched {
+    peek: Peek,
+    _charge: Charge,
 }
 
 /// The counts of a search, or of a part of it.
@@ -72,47 +81,65 @@ pub(crate) struct Tally {
 }
 
 impl Reader {
-    /// Reads a window to its end, unless it is too large or its partition has no more records.
+    /// Reads a window to its end, unless it is too large or its partition has no more records. Returns `None` if the tenant has no room
+    /// for its first batch.
     pub(super) async fn read(
         &self,
         of: &TopicPartition,
         mut window: Window,
-    ) -> Result<Window, Error> {
+    ) -> Result<Option<Window>, Error> {
         let bytes_max = 2 * self.window_bytes;
-        let mut peek = self.fetch(of, window.reached).await?;
+        let Some(mut fetched) = self.fetch(of, window.reached).await? else { return Ok(None) };
         loop {
-            window.fetched_bytes += peek.fetched_bytes();
-            window.throttle = peek.throttle();
-            let next = peek.end_offset().get();
-            let has_more = window.reached < next && next < window.offsets.end;
-            let ahead = (has_more && window.cost() < bytes_max).then(|| self.fetch(of, next));
-            let (sifted, ahead) = join(self.sift(window, peek), OptionFuture::from(ahead)).await;
+            let bytes = fetched.peek.fetched_bytes();
+            window.fetched_bytes += bytes;
+            window.throttle = fetched.peek.throttle();
+            let next = fetched.peek.end_offset().get();
+            let has_more =
+                window.reached < next && next < window.offsets.end && window.cost() < bytes_max;
+            let ahead = (has_more && bytes <= BATCH_BYTES).then(|| self.fetch(of, next));
+            let (sifted, ahead) =
+                join(Box::pin(self.sift(window, fetched)), OptionFuture::from(ahead)).await;
             window = sifted?;
-            match ahead {
-                Some(fetched) if window.reached == next => peek = fetched?,
-                _ => return Ok(window),
+            if !has_more || window.reached != next {
+                return Ok(Some(window));
             }
+            let following = match ahead {
+                Some(ahead) => ahead?,
+                None => self.fetch(of, next).await?,
+            };
+            let Some(following) = following else { return Ok(Some(window)) };
+            fetched = following;
         }
     }
 
-    async fn fetch(&self, of: &TopicPartition, from: i64) -> Result<Peek, Error> {
+    /// Returns `None` if the broker has sent a large batch, for which the tenant has no room. Its size is unknown until it arrives.
+    async fn fetch(&self, of: &TopicPartition, from: i64) -> Result<Option<Fetched>, Error> {
+        let mut charge = self.user.charge_step(self.fetch_bytes);
         let fetch = || Peek::fetch(&self.cluster, of, Offset(from), self.fetch_bytes as i32);
-        Box::pin(self.cluster.retrying(fetch)).await
+        let peek = Box::pin(self.cluster.retrying(fetch)).await?;
+        let bytes = peek.fetched_bytes();
+        if bytes > BATCH_BYTES && !self.user.account().has_room(bytes) {
+            return Ok(None);
+        }
+        charge.resize(bytes);
+        Ok(Some(Fetched { peek, _charge: charge }))
     }
 
     /// Matches the records of a fetch, in as many jobs as their size after decompression requires.
-    async fn sift(&self, mut window: Window, mut peek: Peek) -> Result<Window, Error> {
-        // This is released without another fetch, so a fetch that waits for room never waits for itself.
-        let _fetched = self.user.charge(peek.fetched_bytes());
+    async fn sift(&self, mut window: Window, mut fetched: Fetched) -> Result<Window, Error> {
         loop {
+            if fetched.peek.is_paused() {
+                window.workspace.enlarge(&self.user).await;
+            }
             let job = move || {
-                let has_more = window.sift(&mut peek);
-                (window, has_more.then_some(peek))
+                let has_more = window.sift(&mut fetched.peek);
+                (window, has_more.then_some(fetched))
             };
             match self.workers.run(&self.user, job).await.ok_or(Error::Closed)? {
                 (sifted, Some(rest)) if sifted.tally.bytes < 2 * self.window_bytes => {
                     window = sifted;
-                    peek = rest;
+                    fetched = rest;
                 }
                 (sifted, _) => return Ok(sifted),
             }
@@ -126,6 +153,7 @@ impl Window {
         offsets: Range<i64>,
         room: usize,
         room_bytes: usize,
+        user: &Allowance,
     ) -> Self {
         Self {
             search,
@@ -141,6 +169,7 @@ impl Window {
             throttle: Duration::ZERO,
             skipped: None,
             lacks_headers: false,
+            workspace: Workspace::new(user),
         }
     }
 
@@ -151,6 +180,7 @@ impl Window {
 
     /// Matches the next records of a fetch. Returns whether it may have more for this window.
     fn sift(&mut self, peek: &mut Peek) -> bool {
+        self.workspace.begin_job(peek, JOB_BYTES, self.match_bytes);
         let bytes_max = self.tally.bytes + JOB_BYTES;
         let mut times: Option<(TimestampMs, TimestampMs)> = None;
         let has_more = loop {
@@ -172,7 +202,8 @@ impl Window {
                     self.tally.bytes += Peek::UNPACKED_BYTES_MAX;
                     self.skipped.get_or_insert((peek.batch_offset().get(), error));
                 }
-                Some(Ok(_)) | None => break false,
+                Some(Ok(_)) => break false,
+                None => break peek.is_paused() && peek.batch_offset().get() < self.offsets.end,
             }
         };
         // The chart spans all records, so that it also shows when there were no matches.
@@ -184,6 +215,7 @@ impl Window {
             detach(record);
         }
         self.reached = peek.next_offset().get().min(self.offsets.end);
+        self.workspace.end_job(self.match_bytes);
         has_more
     }
 

@@ -1,8 +1,11 @@
 //! Everything that a visitor keeps alive is charged to its account, and released afterwards.
 
-use client::producer::Record;
+use client::admin::NewTopic;
+use client::producer::{ProducerOptions, Record};
+use protocol::batch::Compression;
 use sapwood_tests::metrics::Samples;
-use sapwood_tests::process::wait;
+use sapwood_tests::process::{Sapwood, wait};
+use sapwood_tests::test_client::TestClient;
 
 use super::records::start;
 use super::visitor::{LIMIT, Visitor};
@@ -47,4 +50,46 @@ async fn the_result_of_a_form_is_charged_until_it_is_shown_and_no_other_displace
         assert!(visitor.get(&result).body.contains("was deleted: type"), "{result}");
     }
     await_holdings(&visitor, false);
+}
+
+/// Starts a broker with this budget, and writes a record of 6 MB in a tiny batch.
+async fn start_with_large_record(budget: usize) -> (Sapwood, Visitor) {
+    let visitor = Visitor::of_free_port();
+    let broker = Sapwood::start_with(|properties| {
+        properties.set("http.listener", &visitor.address.to_string());
+        properties.set("client.memory.max.bytes", &budget.to_string());
+    });
+    let broker = broker.expect("a broker");
+    let client = TestClient::to(broker.address());
+    let topic = client.create(NewTopic::new("t").partitions(1)).await.expect("a topic");
+    let options = ProducerOptions {
+        compression: Compression::Zstd,
+        request_bytes: 32 << 20,
+        ..ProducerOptions::default()
+    };
+    let producer = client.producer(options).expect("a producer");
+    producer.write(Record::new(topic, "x".repeat(6_000_000))).await.expect("a record");
+    (broker, visitor)
+}
+
+/// Streams were admitted while they were small, and then grew without a limit. A record that could not be read was "not found".
+#[tokio::test]
+async fn a_record_beyond_the_tenants_share_is_refused_and_never_called_missing() {
+    let (_broker, visitor) = start_with_large_record(16 << 20).await;
+    let is_refused = || {
+        let status = visitor.get("/topics/t/records/0/0").status;
+        assert!(matches!(status, 429 | 503), "{status}");
+        (status == 429).then_some(())
+    };
+    wait::until("a refusal", LIMIT, is_refused).expect("the record does not fit");
+    visitor.sees("/topics/t/records", "client.memory.max.bytes");
+    visitor.sees("/topics/t/search", "client.memory.max.bytes");
+}
+
+#[tokio::test]
+async fn a_record_that_needs_the_large_workspace_can_be_downloaded() {
+    let (_broker, visitor) = start_with_large_record(128 << 20).await;
+    let file = visitor.complete("/topics/t/download");
+    let line: serde_json::Value = serde_json::from_str(&file).expect("one line of JSON");
+    assert_eq!(line["value"].as_str().map(str::len), Some(6_000_000));
 }

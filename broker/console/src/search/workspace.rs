@@ -1,0 +1,53 @@
+//! A workspace: the memory in which a window decompresses and matches records. It is charged before it is used.
+//!
+//! The size of a batch is unknown until it has been decompressed. So a window first allows a small size, and pauses before a larger batch.
+//! It then waits for the broker's only large workspace. No workspace waits for a visitor, so one that does not read holds none.
+
+use client::consumer::Peek;
+use server::scheduling::Charge;
+
+use super::turns::{Turn, Turns};
+use crate::allowance::Allowance;
+
+/// The size of the largest batch that an ordinary workspace decompresses.
+pub(super) const BATCH_BYTES: usize = 2 << 20;
+
+/// The turn for larger batches.
+static LARGE: Turns = Turns::new(1, 1);
+
+/// Room for one open batch, and for the matches so far.
+#[derive(Debug)]
+pub(super) struct Workspace {
+    charge: Charge,
+    large: Option<Turn>,
+}
+
+impl Workspace {
+    pub(super) fn new(user: &Allowance) -> Self {
+        Self { charge: user.charge_step(BATCH_BYTES), large: None }
+    }
+
+    /// Waits until batches of any size may be decompressed.
+    pub(super) async fn enlarge(&mut self, user: &Allowance) {
+        if self.large.is_none() {
+            self.large = Some(LARGE.take(user).await);
+        }
+    }
+
+    /// Charges a job that reads this many bytes and one more batch, and copies its matches. Limits the batches of its fetch accordingly.
+    pub(super) fn begin_job(&mut self, peek: &mut Peek, job_bytes: usize, match_bytes: usize) {
+        peek.pause_above(self.large.is_none().then_some(BATCH_BYTES));
+        let batch_bytes = self.batch_bytes();
+        let copies = job_bytes + batch_bytes.max(peek.fetched_bytes());
+        self.charge.resize(match_bytes + job_bytes + batch_bytes + copies);
+    }
+
+    /// Releases the memory that only the job has needed.
+    pub(super) fn end_job(&mut self, match_bytes: usize) {
+        self.charge.resize(match_bytes + self.batch_bytes());
+    }
+
+    fn batch_bytes(&self) -> usize {
+        if self.large.is_some() { Peek::UNPACKED_BYTES_MAX } else { BATCH_BYTES }
+    }
+}
