@@ -170,15 +170,47 @@ pub fn decompress(
             false => Ok(data.clone()),
         };
     }
-    let mut out = Vec::with_capacity(data.len().saturating_mul(3).min(limit).min(1 << 20));
-    let mut reader = reader(codec, data).map_err(|error| damaged(codec, error))?;
+    check_blocks(codec, data, limit)?;
+    let failed = |error: io::Error| damaged(codec, error);
     // Read one byte more than allowed, to tell whether the data is too large.
-    let bound = (limit as u64).saturating_add(1);
-    (&mut reader).take(bound).read_to_end(&mut out).map_err(|error| damaged(codec, error))?;
-    match out.len() > limit {
-        true => Err(CompressionError::TooLarge { codec, limit }),
-        false => Ok(out.into()),
+    let mut input = reader(codec, data).map_err(failed)?.take((limit as u64).saturating_add(1));
+    let mut out = Vec::with_capacity(data.len().saturating_mul(3).min(limit).min(1 << 20));
+    input.by_ref().take(GROWN_LEN_MAX).read_to_end(&mut out).map_err(failed)?;
+    let len = out.len() as u64 + io::copy(&mut input, &mut io::sink()).map_err(failed)?;
+    drop(input);
+    if len > limit as u64 {
+        return Err(CompressionError::TooLarge { codec, limit });
     }
+    if len > out.len() as u64 {
+        out = vec![0; len as usize];
+        reader(codec, data).and_then(|mut again| again.read_exact(&mut out)).map_err(failed)?;
+    }
+    Ok(out.into())
+}
+
+/// The size up to which a buffer grows with the output. Larger output is measured first, because a
+/// growing buffer takes up to three times the memory, even for data that then exceeds the limit.
+const GROWN_LEN_MAX: u64 = 15 << 20;
+
+/// Fails if a single block exceeds `limit`. Snappy's blocks can have any size, and are decompressed whole.
+pub(super) fn check_blocks(
+    codec: Compression,
+    data: &[u8],
+    limit: usize,
+) -> Result<(), CompressionError> {
+    let len_max = |packed: &[u8]| packed.len().saturating_mul(SnappyReader::EXPANSION_MAX);
+    if codec != Compression::Snappy || len_max(data) <= limit {
+        return Ok(());
+    }
+    // The reader reports damaged blocks.
+    let mut blocks = SnappyReader::new(data);
+    while let Ok(Some(packed)) = blocks.take_packed() {
+        if snap::raw::decompress_len(packed).is_ok_and(|len| len > limit && len <= len_max(packed))
+        {
+            return Err(CompressionError::TooLarge { codec, limit });
+        }
+    }
+    Ok(())
 }
 
 /// Returns a reader that decompresses `data` piece by piece, and needs little memory.
@@ -385,6 +417,26 @@ mod tests {
                 let _ = decompress(codec, &packed.into(), 1 << 20);
             }
         }
+    }
+
+    #[test]
+    fn large_output_takes_no_more_memory_than_its_size() {
+        let mut data = vec![0; 17 << 20];
+        data.push(1);
+        let packed = compress(Compression::Zstd, None, &data).expect("it compresses");
+        let unpacked = decompress(Compression::Zstd, &packed.into(), data.len()).expect("it fits");
+        let unpacked = Vec::from(unpacked);
+        assert_eq!(unpacked.capacity(), data.len());
+        assert!(unpacked.eq(&data));
+    }
+
+    #[test]
+    fn a_snappy_block_beyond_the_limit_is_refused_before_it_is_decompressed() {
+        let mut block = snap::raw::Encoder::new().compress_vec(&[0; 4096]).expect("it compresses");
+        // Decompression would notice this damage.
+        block.push(0xff);
+        let refused = CompressionError::TooLarge { codec: Compression::Snappy, limit: 1000 };
+        assert_eq!(decompress(Compression::Snappy, &block.into(), 1000), Err(refused));
     }
 
     #[test]

@@ -326,6 +326,7 @@ struct Unpacked<'a> {
 
 impl<'a> Unpacked<'a> {
     fn new(codec: Compression, stored: &'a [u8], limit: usize) -> Result<Self, BatchError> {
+        compression::check_blocks(codec, stored, limit)?;
         let reader = compression::reader(codec, stored)
             .map_err(|error| compression::damaged(codec, error))?;
         Ok(Self { reader, codec, piece: Vec::new(), read: 0, left: limit, limit })

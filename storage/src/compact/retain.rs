@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use bytes::Bytes;
 use protocol::batch::compression::{Compression, compress, decompress};
 use protocol::batch::{
     BatchError, BatchHeader, HEADER_LEN, LOG_OVERHEAD, RawRecord, RecordBatch, TimestampType,
@@ -57,6 +58,17 @@ struct Decision {
     header: bool,
 }
 
+/// The records of a batch that are kept. A batch can have millions, so each takes only a flag.
+#[derive(Default)]
+struct Selection {
+    /// For each record of the batch, true if it is kept.
+    flags: Vec<bool>,
+    count: i32,
+    /// The size of the kept records, before their timestamps change.
+    len: usize,
+    has_null_value: bool,
+}
+
 impl Retain<'_> {
     /// Decides what to keep of the log's next batch. `group_end` is the end offset of its group of segments.
     pub(super) fn batch(
@@ -66,25 +78,27 @@ impl Retain<'_> {
     ) -> Result<Kept, BatchError> {
         let header = batch.header();
         let decision = self.decide(batch, group_end)?;
-        let packed = batch.stored_records();
-        let records = decompress(header.compression(), &packed, self.unpacked_bytes_max)?;
-        let kept = if decision.discard { Vec::new() } else { self.records(header, &records)? };
-        if kept.is_empty() {
+        let records = match decision.discard {
+            true => Bytes::new(),
+            false => self.unpack(batch)?,
+        };
+        let kept =
+            if decision.discard { Selection::default() } else { self.select(header, &records)? };
+        if kept.count == 0 {
             return match (decision.header, header.record_count) {
                 (false, _) => Ok(Kept::Nothing),
                 (true, 0) => Ok(Kept::Original),
                 (true, _) => Ok(Kept::Rewritten(empty(header))),
             };
         }
-        let has_tombstone =
-            !header.is_control() && kept.iter().any(|record| record.value.is_none());
+        let has_tombstone = !header.is_control() && kept.has_null_value;
         let starts_clock = (has_tombstone || decision.spent) && delete_horizon(header).is_none();
-        if !starts_clock && Ok(kept.len()) == usize::try_from(header.record_count) {
+        if !starts_clock && kept.count == header.record_count {
             return Ok(Kept::Original);
         }
         let horizon = starts_clock
             .then(|| TimestampMs(self.now.get().saturating_add(self.delete_retention_ms)));
-        Ok(Kept::Rewritten(rewritten(header, &kept, horizon)?))
+        Ok(Kept::Rewritten(rewritten(header, records, &kept, horizon)?))
     }
 
     fn decide(&mut self, batch: &RecordBatch, group_end: Offset) -> Result<Decision, BatchError> {
@@ -126,18 +140,27 @@ impl Retain<'_> {
         }
     }
 
-    /// Returns the records of the batch that are kept.
-    fn records<'r>(
-        &self,
-        header: &BatchHeader,
-        mut records: &'r [u8],
-    ) -> Result<Vec<RawRecord<'r>>, BatchError> {
-        let mut kept = Vec::new();
+    /// Returns the uncompressed records. Those that are stored that way take no further memory.
+    fn unpack(&self, batch: &RecordBatch) -> Result<Bytes, BatchError> {
+        match batch.header().compression() {
+            Compression::None => Ok(batch.stored_records()),
+            codec => Ok(decompress(codec, &batch.stored_records(), self.unpacked_bytes_max)?),
+        }
+    }
+
+    /// Selects the records of the batch that are kept.
+    fn select(&self, header: &BatchHeader, mut records: &[u8]) -> Result<Selection, BatchError> {
+        let mut kept = Selection::default();
         for at in 0..header.record_count {
+            let before = records.len();
             let record = RawRecord::take(&mut records);
             let record = record.map_err(|problem| BatchError::Record { at, problem })?;
-            if header.is_control() || self.stays(header, &record) {
-                kept.push(record);
+            let stays = header.is_control() || self.stays(header, &record);
+            kept.flags.push(stays);
+            if stays {
+                kept.count += 1;
+                kept.len += before - records.len();
+                kept.has_null_value |= record.value.is_none();
             }
         }
         Ok(kept)
@@ -172,18 +195,27 @@ fn empty(header: &BatchHeader) -> Vec<u8> {
 /// Returns the batch with only these records, and sets its delete horizon if `horizon` is given.
 fn rewritten(
     header: &BatchHeader,
-    kept: &[RawRecord<'_>],
+    unpacked: Bytes,
+    kept: &Selection,
     horizon: Option<TimestampMs>,
 ) -> Result<Vec<u8>, BatchError> {
     let base_timestamp = horizon.unwrap_or(header.base_timestamp);
     let moved = header.base_timestamp.get().wrapping_sub(base_timestamp.get());
-    let mut records = Vec::new();
-    for record in kept {
-        write(&mut records, record, record.timestamp_delta.wrapping_add(moved));
+    let mut records = Vec::with_capacity(kept.len);
+    let mut largest = None;
+    let mut rest: &[u8] = &unpacked;
+    for (at, stays) in (0..).zip(&kept.flags) {
+        let record = RawRecord::take(&mut rest);
+        let record = record.map_err(|problem| BatchError::Record { at, problem })?;
+        if *stays {
+            write(&mut records, &record, record.timestamp_delta.wrapping_add(moved));
+            let timestamp = header.base_timestamp.get().wrapping_add(record.timestamp_delta);
+            largest = largest.max(Some(TimestampMs(timestamp)));
+        }
     }
-    let timestamp = |r: &RawRecord<'_>| header.base_timestamp.get().wrapping_add(r.timestamp_delta);
+    drop(unpacked);
     let largest = match header.timestamp_type() {
-        TimestampType::CreateTime => kept.iter().map(timestamp).max().map(TimestampMs),
+        TimestampType::CreateTime => largest,
         TimestampType::LogAppendTime => None,
     };
     let codec = header.compression();
@@ -197,7 +229,7 @@ fn rewritten(
             .with_delete_horizon(horizon.is_some() || delete_horizon(header).is_some()),
         base_timestamp,
         max_timestamp: largest.unwrap_or(header.max_timestamp),
-        record_count: i32::try_from(kept.len()).expect("the count cannot grow"),
+        record_count: kept.count,
         ..*header
     };
     Ok(sealed(header, &packed))
@@ -216,16 +248,19 @@ fn sealed(mut header: BatchHeader, records: &[u8]) -> Vec<u8> {
 
 /// Writes a record with a new timestamp delta.
 fn write(to: &mut Vec<u8>, record: &RawRecord<'_>, timestamp_delta: i64) {
-    let mut body = vec![record.attributes];
-    varint::write_i64(&mut body, timestamp_delta);
-    varint::write_i32(&mut body, record.offset_delta);
+    let start = to.len();
+    to.push(record.attributes);
+    varint::write_i64(to, timestamp_delta);
+    varint::write_i32(to, record.offset_delta);
     for field in [record.key, record.value] {
         let len = field.map_or(-1, |field| i32::try_from(field.len()).expect("it fit before"));
-        varint::write_i32(&mut body, len);
-        body.extend_from_slice(field.unwrap_or_default());
+        varint::write_i32(to, len);
+        to.extend_from_slice(field.unwrap_or_default());
     }
-    varint::write_i32(&mut body, record.header_count);
-    body.extend_from_slice(record.headers);
-    varint::write_i32(to, i32::try_from(body.len()).expect("it fit before"));
-    to.extend_from_slice(&body);
+    varint::write_i32(to, record.header_count);
+    to.extend_from_slice(record.headers);
+    // The length precedes the record. Moving the record in place avoids a second copy of it.
+    let mut length = Vec::new();
+    varint::write_i32(&mut length, i32::try_from(to.len() - start).expect("it fit before"));
+    to.splice(start..start, length);
 }

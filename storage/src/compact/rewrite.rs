@@ -193,7 +193,8 @@ impl<'a> Round<'a> {
                     let _ = transactions.end(id, marker.outcome, at);
                 }
             } else if !aborted && !is_read {
-                for record in batch.records_within(self.rules.unpacked_bytes_max)? {
+                let records = batch.records_within(self.rules.unpacked_bytes_max)?;
+                for record in records.with_headers_max(0) {
                     let record = record?;
                     let Some(key) = record.key else { continue };
                     if record.offset >= self.dirty_range.from

@@ -2,7 +2,7 @@
 
 use std::io;
 
-use protocol::batch::{BatchError, Records};
+use protocol::batch::{BatchError, Preview};
 use protocol::ids::{LeaderEpoch, Offset, TimestampMs};
 
 use super::Log;
@@ -95,12 +95,11 @@ impl TimestampSearch {
             return Ok(Some(batch.header.max_timestamp));
         }
         let mut largest = None;
-        for record in records(view, batch)? {
-            let record = record.map_err(damaged)?;
+        each_record(view, batch, |record| {
             if record.offset >= self.start {
                 largest = largest.max(Some(record.timestamp));
             }
-        }
+        })?;
         Ok(largest)
     }
 
@@ -122,15 +121,16 @@ impl TimestampSearch {
         batch: &PositionedHeader,
         timestamp: TimestampMs,
     ) -> io::Result<Option<FoundTimestamp>> {
-        for record in records(view, batch)? {
-            let record = record.map_err(damaged)?;
-            if record.timestamp >= timestamp && record.offset >= self.start {
-                let (offset, timestamp) = (record.offset, record.timestamp);
-                let leader_epoch = batch.header.partition_leader_epoch;
-                return Ok(Some(FoundTimestamp { offset, timestamp, leader_epoch }));
+        let leader_epoch = batch.header.partition_leader_epoch;
+        let mut found = None;
+        let read = each_record(view, batch, |record| {
+            if found.is_none() && record.timestamp >= timestamp && record.offset >= self.start {
+                let Preview { offset, timestamp, .. } = record;
+                found = Some(FoundTimestamp { offset, timestamp, leader_epoch });
             }
-        }
-        Ok(None)
+        });
+        // Damage after the record does not matter.
+        if found.is_some() { Ok(found) } else { read.map(|()| None) }
     }
 
     /// Calls `visit` with each batch that ends at or after `from`, until it finds something.
@@ -151,8 +151,13 @@ impl TimestampSearch {
     }
 }
 
-fn records(view: &View, batch: &PositionedHeader) -> io::Result<Records> {
-    view.segment.batch(batch)?.records().map_err(damaged)
+/// Reads a batch piece by piece, because its records may not fit into memory.
+fn each_record(
+    view: &View,
+    batch: &PositionedHeader,
+    visit: impl FnMut(Preview<'_>),
+) -> io::Result<()> {
+    view.segment.batch(batch)?.preview(None, visit).map_err(damaged)
 }
 
 fn damaged(error: BatchError) -> io::Error {

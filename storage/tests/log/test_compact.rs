@@ -4,7 +4,7 @@ use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
-use protocol::batch::{BatchBuilder, BatchOptions, RecordBatch};
+use protocol::batch::{BatchBuilder, BatchOptions, Compression, RecordBatch};
 use protocol::ids::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence, TimestampMs};
 use storage::compact::schedule::Policy;
 use storage::compact::{CompactError, Pace, Rules};
@@ -101,6 +101,21 @@ fn a_compacted_log_reads_and_appends_and_opens_as_before() {
         assert_eq!((log.end_offset(), report.cut), (end, None));
         assert_eq!(last_of_each(&log), after);
     }
+}
+
+/// Skipping the batch could let one of its values outlive a later tombstone.
+#[test]
+fn a_batch_that_is_too_large_to_decompress_ends_the_round_and_loses_nothing() {
+    let disk = MemDisk::new();
+    let mut log = open(&disk.any(), config());
+    let options = BatchOptions { compression: Compression::Zstd, ..BatchOptions::default() };
+    let mut large = BatchBuilder::new(options);
+    large.append(TimestampMs(0), Some(&[0]), Some(&vec![0; 2 << 20]), &[]);
+    append(&mut log, large.build(Offset::ZERO).expect("a batch")).expect("appended");
+    let mut log = written(log, 3, 30);
+    let before = last_of_each(&log);
+    assert!(matches!(compact(&mut log), Err(CompactError::Batch(_))));
+    assert_eq!(last_of_each(&log), before);
 }
 
 #[test]

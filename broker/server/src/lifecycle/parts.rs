@@ -21,7 +21,7 @@ use crate::logs::{self, Partitions};
 use crate::peers::Peers;
 use crate::queues::Shares;
 use crate::replication::Replication;
-use crate::scheduling::{Accounts, StoredState};
+use crate::scheduling::{Accounts, StoredState, Unpacking};
 use crate::telemetry::Metrics;
 
 /// The least memory for other nodes, in bytes. They get half as much as the clients otherwise.
@@ -101,7 +101,7 @@ impl Parts {
             replication: Replication::default(),
             shares: Shares::default(),
             links: Links { sources, switching: Switching::default() },
-            records: RecordResources::new(&platform),
+            records: RecordResources::new(&platform, Unpacking::new(budget)),
             metrics,
             platform,
         }

@@ -6,12 +6,20 @@ use config::{CompressionType, MessageTimestampType, TopicConfig};
 use engine::metadata::Image;
 use engine::share::BATCH_BYTES_MAX;
 use protocol::batch::validate::Rules;
-use protocol::batch::{Compression, RecordBatch, TimestampType};
+use protocol::batch::{Compression, TimestampType};
 use protocol::ids::{TimestampMs, TopicName, TopicPartition};
 use storage::log::LogConfig;
 
+use crate::scheduling::Unpacking;
+
 /// Returns the rules for validating and storing produced records.
-pub(crate) fn produce_rules(topic: &TopicConfig, produce_version: i16, now: TimestampMs) -> Rules {
+pub(crate) fn produce_rules(
+    topic: &TopicConfig,
+    produce_version: i16,
+    now: TimestampMs,
+    unpacking: Unpacking,
+) -> Rules {
+    let compression = stored_compression(topic);
     Rules {
         produce_version,
         max_batch_size: topic.max_message_bytes,
@@ -19,19 +27,16 @@ pub(crate) fn produce_rules(topic: &TopicConfig, produce_version: i16, now: Time
         timestamp_type: timestamp_type(topic),
         timestamp_before_max_ms: topic.message_timestamp_before_max_ms,
         timestamp_after_max_ms: topic.message_timestamp_after_max_ms,
-        compression: stored_compression(topic),
+        compression,
         max_unpacked_record_size: topic.max_decompressed_message_bytes,
-        // Compacted topics have their own limit, because compaction would stop at a batch that is too large to process.
-        unpacked_len_max: match topic.cleanup_policy.compact {
-            true => COMPACTED_BATCH_MAX,
-            false => RecordBatch::UNPACKED_LEN_MAX,
+        // Compaction holds all records of a batch in memory, and recompression may do so too.
+        unpacked_len_max: match topic.cleanup_policy.compact || compression.is_some() {
+            true => unpacking.held_len_max(),
+            false => unpacking.batch_len_max(),
         },
         now,
     }
 }
-
-/// The maximum decompressed size of a batch in a compacted topic, in bytes: compaction has to hold all of it in memory.
-pub(crate) const COMPACTED_BATCH_MAX: usize = 256 << 20;
 
 /// The size below which a budget does not shrink segments.
 pub(crate) const BUDGET_SEGMENT_BYTES_MIN: usize = 1 << 20;
@@ -100,9 +105,34 @@ fn stored_compression(topic: &TopicConfig) -> Option<(Compression, Option<i32>)>
 
 #[cfg(test)]
 mod tests {
-    use protocol::ids::{PartitionIndex, TopicName};
+    use protocol::ErrorCode;
+    use protocol::batch::validate::produced;
+    use protocol::batch::{BatchBuilder, BatchOptions};
+    use protocol::ids::{Offset, PartitionIndex, TopicName};
 
     use super::*;
+
+    /// Regression: a few kilobytes made a small broker run out of memory, at once or in the cleaner.
+    #[test]
+    fn a_batch_that_decompresses_to_over_half_of_the_budget_is_refused() {
+        let options = BatchOptions { compression: Compression::Zstd, ..BatchOptions::default() };
+        let mut builder = BatchBuilder::new(options);
+        builder.append(TimestampMs(0), Some(b"key"), Some(&vec![0; 17 << 20]), &[]);
+        let batch = builder.build(Offset::ZERO).expect("a batch").into_bytes();
+        let plain = TopicConfig { max_message_bytes: 1 << 30, ..TopicConfig::default() };
+        let mut compacted = plain.clone();
+        compacted.cleanup_policy.compact = true;
+        let recompressed =
+            TopicConfig { compression_type: CompressionType::Uncompressed, ..plain.clone() };
+        for topic in [plain, compacted, recompressed] {
+            let error = |budget| {
+                let rules = produce_rules(&topic, 9, TimestampMs(0), Unpacking::new(budget));
+                produced(batch.clone(), &rules).err().map(|rejected| rejected.code)
+            };
+            assert_eq!(error(32 << 20), Some(ErrorCode::MessageTooLarge));
+            assert_eq!(error(128 << 20), None);
+        }
+    }
 
     /// Regression: with a jitter longer than `segment.ms`, every record started a new segment.
     #[test]

@@ -6,9 +6,11 @@ mod stored_state;
 mod tenant;
 pub(crate) mod throttle;
 pub(crate) mod turns;
+mod unpacking;
 pub(crate) mod work_queue;
 
 pub(crate) use self::accounts::QueryPermit;
 pub use self::accounts::{Account, Accounts, Charge};
 pub(crate) use self::stored_state::StoredState;
 pub use self::tenant::{ANONYMOUS, Tenant};
+pub(crate) use self::unpacking::Unpacking;

@@ -21,11 +21,10 @@ pub(crate) struct WorkQueue {
 }
 
 impl WorkQueue {
-    pub(crate) fn new(workers: &Workers) -> Self {
-        Self::with_width(
-            workers,
-            std::thread::available_parallelism().map_or(1, usize::from).div_ceil(2),
-        )
+    /// Creates a queue for jobs that need a processor, of which `jobs_max` fit into memory.
+    pub(crate) fn new(workers: &Workers, jobs_max: usize) -> Self {
+        let processors = std::thread::available_parallelism().map_or(1, usize::from);
+        Self::with_width(workers, processors.div_ceil(2).min(jobs_max))
     }
 
     /// Creates a queue for jobs that wait for a device, of which `width` may run at once.

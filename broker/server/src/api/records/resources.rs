@@ -4,11 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use platform::Platform;
+use protocol::batch::message_set::SMALL_LEN_MAX;
 
 use super::fetch_sessions::Sessions;
 use crate::Broker;
-use crate::scheduling::Account;
 use crate::scheduling::work_queue::WorkQueue;
+use crate::scheduling::{Account, Unpacking};
 
 /// The size of a response to a tenant without room. A larger first batch is returned anyway.
 const SCARCE_BYTES_MAX: usize = 128 << 10;
@@ -20,24 +21,26 @@ const SWEEP_INTERVAL: Duration = Duration::from_secs(10);
 #[derive(Debug)]
 pub(crate) struct RecordResources {
     pub(crate) fetch_sessions: Sessions,
-    /// The requests whose records are slow to decompress.
+    pub(crate) unpacking: Unpacking,
+    /// The jobs that may decompress a large batch. They share one queue, which bounds their memory.
     pub(crate) decompressions: WorkQueue,
     /// The requests of clients before Kafka 0.11. Each job is short.
     pub(crate) conversions: WorkQueue,
-    /// The conversions that would delay those in `conversions`.
-    pub(crate) large_conversions: WorkQueue,
     /// Searches logs by timestamp.
     pub(crate) searches: WorkQueue,
 }
 
 impl RecordResources {
-    pub(crate) fn new(platform: &Platform) -> Self {
+    pub(crate) fn new(platform: &Platform, unpacking: Unpacking) -> Self {
+        let large = unpacking.jobs_max(unpacking.held_len_max());
+        // Small conversions get a quarter of the budget.
+        let small = unpacking.jobs_max(4 * SMALL_LEN_MAX);
         Self {
             fetch_sessions: Sessions::new(platform.random.fork()),
-            decompressions: WorkQueue::new(&platform.workers),
-            conversions: WorkQueue::new(&platform.workers),
-            large_conversions: WorkQueue::new(&platform.workers),
-            searches: WorkQueue::new(&platform.workers),
+            unpacking,
+            decompressions: WorkQueue::new(&platform.workers, large),
+            conversions: WorkQueue::new(&platform.workers, small),
+            searches: WorkQueue::new(&platform.workers, large),
         }
     }
 

@@ -30,7 +30,7 @@ pub(super) async fn convert(
     if parts.iter().all(|(_, records)| records.iter().all(Records::is_validated)) {
         return finish(parts);
     }
-    account.run(&broker.records.large_conversions, move || finish(parts)).await
+    account.run(&broker.records.decompressions, move || finish(parts)).await
 }
 
 fn convert_small(
@@ -43,7 +43,7 @@ fn convert_small(
     for mut data in topics {
         let Some(topic) = find(&data, image) else { continue };
         let config = broker.partitions.resolve_topic(image, &topic.name);
-        let rules = produce_rules(&config, version, broker.date());
+        let rules = produce_rules(&config, version, broker.date(), broker.records.unpacking);
         for mut partition in std::mem::take(&mut data.partition_data) {
             let bytes = partition.records.take().unwrap_or_default();
             let records = Records::validate_inline(bytes, rules, &mut left);

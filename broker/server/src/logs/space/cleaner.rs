@@ -8,9 +8,12 @@
 //! The compaction itself is in `storage::compact`. This module selects the logs, limits the number of rounds and their speed, and handles
 //! errors. No round starts while the clock cannot be trusted, because tombstones are deleted by their age. A log with a damaged batch is
 //! not compacted until the [scrubber](crate::logs::damage::scrubber) has repaired it: rewriting it would make the damage permanent.
+//!
+//! A log also stays as it is if a batch is too large to decompress in this broker's memory. A round must not skip that batch: it may
+//! have a tombstone whose older values would stay, or a value whose tombstone would go.
 
 use std::cell::Cell;
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::io::{self, ErrorKind};
 use std::ops::ControlFlow;
 use std::sync::Arc;
@@ -20,6 +23,7 @@ use std::time::Duration;
 use config::TopicConfig;
 use engine::machine::Instant;
 use parking_lot::Mutex;
+use protocol::batch::{BatchError, CompressionError};
 use protocol::ids::Offset;
 use storage::compact::schedule::{self, DirtyRange, Policy};
 use storage::compact::{CompactError, Pace, Rules, Swap};
@@ -31,7 +35,7 @@ use tracing::{error, info, warn};
 use crate::logs::Partitions;
 use crate::logs::hosted::HostedPartition;
 use crate::logs::hosted::Key;
-use crate::logs::topic::COMPACTED_BATCH_MAX;
+use crate::scheduling::Unpacking;
 
 /// The longest time that a round sleeps before it checks again whether to stop.
 const SLEEP_MAX: Duration = Duration::from_millis(50);
@@ -47,6 +51,8 @@ pub(crate) struct Compactions {
     taken: Mutex<HashSet<Key>>,
     /// The logs in which a round has found damage.
     damaged: Mutex<HashSet<Key>>,
+    /// The logs with a batch that is too large, and their start offsets. The batch may be gone once that offset changes.
+    oversized: Mutex<HashMap<Key, Offset>>,
 }
 
 /// A guard that prevents the compaction of a log until it is dropped.
@@ -75,6 +81,7 @@ struct Job {
     compaction: Compaction,
     /// The number of truncations of the log, at the start of the round.
     truncations: u64,
+    start_offset: Offset,
     dirty_range: DirtyRange,
 }
 
@@ -169,12 +176,15 @@ impl Cleaner<'_> {
         {
             return None;
         }
-        let (compaction, truncations) = {
+        let (compaction, truncations, start_offset) = {
             let partition =
                 hosted.lock_briefly().ok().filter(|partition| partition.is_in_service())?;
             let log = partition.log();
-            (log.compaction(partition.compactable()), log.truncations())
+            (log.compaction(partition.compactable()), log.truncations(), log.start_offset())
         };
+        if self.partitions.compactions.oversized.lock().get(&hosted.key()) == Some(&start_offset) {
+            return None;
+        }
         let policy = policy(config);
         let point = self.partitions.dirs[hosted.log_dir()].cleaner_point(&hosted.id);
         match compaction.dirty_range(point, self.partitions.services.platform.clock.wall(), &policy)
@@ -184,6 +194,7 @@ impl Cleaner<'_> {
                 config: Arc::clone(config),
                 compaction,
                 truncations,
+                start_offset,
                 dirty_range,
             }),
             Ok(_) => None,
@@ -282,6 +293,17 @@ impl Cleaner<'_> {
                 self.partitions.fail_log_dir(hosted.log_dir(), "compaction", &error);
                 Outcome::Postponed
             }
+            Err(CompactError::Batch(BatchError::Compression(CompressionError::TooLarge {
+                limit,
+                ..
+            }))) => {
+                warn!(
+                    partition = %hosted.id, limit,
+                    "a batch decompresses to more bytes than the limit, so its log is served but not compacted; delete the records up to that batch, or raise client.memory.max.bytes (the limit is half of it, and at most 256 MiB)"
+                );
+                self.partitions.compactions.oversized.lock().insert(hosted.key(), job.start_offset);
+                Outcome::Postponed
+            }
             Err(CompactError::Batch(error)) => {
                 error!(
                     partition = %hosted.id, %error,
@@ -315,12 +337,14 @@ impl Cleaner<'_> {
 
     fn rules(&self, Job { hosted, config, .. }: &Job) -> Rules {
         let log = &self.partitions.config().log;
+        let memory_bytes = self.partitions.services.platform.memory_bytes;
+        let budget = self.partitions.config().network.client_memory(memory_bytes);
         Rules {
             delete_retention_ms: config.delete_retention_ms,
             keeps_expired: self.is_under_replicated(hosted),
             segment_bytes: config.segment_bytes as u64,
             map_bytes_max: (log.cleaner_dedupe_buffer_size / log.cleaner_threads.max(1)).max(4096),
-            unpacked_bytes_max: COMPACTED_BATCH_MAX,
+            unpacked_bytes_max: Unpacking::new(budget).held_len_max(),
         }
     }
 }
@@ -449,7 +473,7 @@ mod tests {
             keeps_expired: false,
             segment_bytes: 1000,
             map_bytes_max: 4096,
-            unpacked_bytes_max: COMPACTED_BATCH_MAX,
+            unpacked_bytes_max: 1 << 20,
         };
         let ended = compaction
             .run(dirty_range, TimestampMs(0), rules, Pace::free(), |_| ControlFlow::Break(()));

@@ -1,7 +1,7 @@
 //! Fetches of consumers from before Kafka 0.11, which get message sets instead of batches.
 //!
 //! Each fetch converts a limited amount in the queue `Partitions::conversions`, so consumers take turns. A batch that is too large for
-//! that goes to `Partitions::large_conversions`, where it does not delay them.
+//! that goes to `RecordResources::decompressions`, where it does not delay them.
 //!
 //! A message set cannot represent a transaction marker or a batch that compaction has emptied, so the consumer cannot advance past them.
 //! If a read yields nothing else, the broker therefore reads further. Otherwise, the consumer would repeat the same fetch forever.
@@ -89,8 +89,9 @@ impl FetchContext {
             let records = &self.broker.records;
             let mut round = account.run(&records.conversions, move || round.convert_small()).await;
             if round.large.is_some() {
-                round =
-                    account.run(&records.large_conversions, move || round.convert_large()).await;
+                let len_max = records.unpacking.held_len_max().min(UNPACKED_LEN_MAX);
+                let convert = move || round.convert_large(len_max);
+                round = account.run(&records.decompressions, convert).await;
             }
             let Round { attempt, skips, .. } = round;
             // As in Kafka, a consumer pays for the stored batches, even if it gets only their last record.
@@ -164,10 +165,10 @@ impl Round {
         self
     }
 
-    fn convert_large(mut self) -> Self {
+    fn convert_large(mut self, len_max: usize) -> Self {
         if let Some((place, stored)) = self.large.take()
             && self.memory.has_room(SCARCE_LEN_MAX)
-            && !self.convert(place, stored, &mut Budget::for_batches_up_to(UNPACKED_LEN_MAX))
+            && !self.convert(place, stored, &mut Budget::for_batches_up_to(len_max))
         {
             self.attempt.results[place].outcome = Err(ErrorCode::UnsupportedForMessageFormat);
         }

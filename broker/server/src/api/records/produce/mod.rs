@@ -139,10 +139,7 @@ fn validate_and_append(
         if topics.iter().all(AcceptedTopic::is_validated) {
             return context.append(topics);
         }
-        let queue = match context.version < PRODUCE_BATCHES_SINCE {
-            true => &broker.records.large_conversions,
-            false => &broker.records.decompressions,
-        };
+        let queue = &broker.records.decompressions;
         context.account.clone().run(queue, move || context.append(topics)).await
     }))
 }
@@ -228,7 +225,8 @@ impl ProduceContext {
         let topic = topic.ok_or_else(missing)?;
         self.writer.check(&topic.name)?;
         let hosted = Arc::clone(topic.partition(index).ok_or_else(missing)?);
-        let rules = produce_rules(&topic.config, self.version, self.broker.date());
+        let unpacking = self.broker.records.unpacking;
+        let rules = produce_rules(&topic.config, self.version, self.broker.date(), unpacking);
         let bytes = data.records.unwrap_or_default();
         let records = Records::validate_inline(bytes, rules, unpacked_left)?;
         if self.transaction.is_none() && records.transaction().is_some() {

@@ -16,6 +16,9 @@ use crate::api::meter::Payer;
 use crate::logs::reads::{Chunk, OPENED_BYTES_MAX, joined};
 use crate::queues::partition::SharePartition;
 
+/// The most that reduced batches, which are not compressed, may add to the records of a partition.
+const GROWTH_BYTES_MAX: usize = 1 << 20;
+
 fn offsets(batch: &RecordBatch) -> Range<i64> {
     batch.header().base_offset.get()..batch.header().next_offset().get()
 }
@@ -112,9 +115,19 @@ pub(super) async fn select(
             _ => joined(selected.into_iter().map(|(batch, ..)| batch.into_bytes()).collect()),
         };
     }
+    let len_max = broker.records.unpacking.held_len_max().min(OPENED_BYTES_MAX);
     let rebuild = move || {
+        let mut growth_left = GROWTH_BYTES_MAX;
         let reduced = |(batch, _, sparse): (RecordBatch, _, Option<Vec<_>>)| {
-            sparse.and_then(|ranges| reduce(&batch, &ranges)).unwrap_or(batch)
+            let Some(reduced) = sparse.and_then(|ranges| reduce(&batch, &ranges, len_max)) else {
+                return batch;
+            };
+            let growth = reduced.size_in_bytes().saturating_sub(batch.size_in_bytes());
+            if growth > growth_left {
+                return batch;
+            }
+            growth_left -= growth;
+            reduced
         };
         joined(selected.into_iter().map(reduced).map(RecordBatch::into_bytes).collect())
     };
@@ -122,12 +135,12 @@ pub(super) async fn select(
 }
 
 /// Returns a batch with only these records, as compaction would.
-fn reduce(batch: &RecordBatch, ranges: &[Range<i64>]) -> Option<RecordBatch> {
+fn reduce(batch: &RecordBatch, ranges: &[Range<i64>], len_max: usize) -> Option<RecordBatch> {
     let (header, end) = (batch.header(), ranges.last()?.end);
     let (timestamp_type, leader_epoch) = (header.timestamp_type(), header.partition_leader_epoch);
     let mut reduced =
         BatchBuilder::new(BatchOptions { timestamp_type, leader_epoch, ..BatchOptions::default() });
-    for record in batch.records_within(OPENED_BYTES_MAX).ok()? {
+    for record in batch.records_within(len_max).ok()? {
         let Record { offset, timestamp, key, value, headers } = record.ok()?;
         if offset.get() >= end {
             break;
