@@ -59,6 +59,9 @@ fn repacked(
 /// The maximum uncompressed size of a batch with wrong offsets, which must be rebuilt in memory. No current client sends such batches.
 const REBUILT_LEN_MAX: usize = 64 << 20;
 
+/// The maximum number of headers of a record in such a batch. Decoded, a header of two bytes takes 64.
+const REBUILT_HEADERS_MAX: usize = 100_000;
+
 /// Rebuilds the batch with consecutive offsets.
 fn rebuild(
     batch: &RecordBatch,
@@ -77,8 +80,15 @@ fn rebuild(
         leader_epoch: LeaderEpoch::NONE,
     });
     let records = batch.records_within(REBUILT_LEN_MAX);
-    for record in records.map_err(|error| invalid(error.to_string()))? {
+    let records = records.map_err(|error| invalid(error.to_string()))?;
+    for record in records.with_headers_max(REBUILT_HEADERS_MAX + 1) {
         let record = record.map_err(|error| invalid(error.to_string()))?;
+        if record.headers.len() > REBUILT_HEADERS_MAX {
+            let why = format!(
+                "a batch with wrong offsets has a record with over {REBUILT_HEADERS_MAX} headers"
+            );
+            return Err(rejected(ErrorCode::MessageTooLarge, why));
+        }
         let (key, value) = (record.key.as_deref(), record.value.as_deref());
         builder.append(record.timestamp, key, value, &record.headers);
     }

@@ -191,7 +191,7 @@ impl ProduceContext {
 /// Returns whether a batch only deletes keys, which lets compaction free space.
 fn has_only_tombstones(batch: &RecordBatch) -> bool {
     let records = batch.records_within(INLINE_UNPACKED_MAX);
-    records.is_ok_and(|mut records| {
-        records.all(|record| record.is_ok_and(|record| record.value.is_none()))
+    records.is_ok_and(|records| {
+        records.with_headers_max(0).all(|record| record.is_ok_and(|record| record.value.is_none()))
     })
 }

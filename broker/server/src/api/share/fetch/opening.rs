@@ -19,6 +19,9 @@ use crate::queues::partition::SharePartition;
 /// The most that reduced batches, which are not compressed, may add to the records of a partition.
 const GROWTH_BYTES_MAX: usize = 1 << 20;
 
+/// A batch is not reduced if a record has more headers. Decoded, a header of two bytes takes 64.
+const HEADERS_MAX: usize = 100_000;
+
 fn offsets(batch: &RecordBatch) -> Range<i64> {
     batch.header().base_offset.get()..batch.header().next_offset().get()
 }
@@ -140,8 +143,11 @@ fn reduce(batch: &RecordBatch, ranges: &[Range<i64>], len_max: usize) -> Option<
     let (timestamp_type, leader_epoch) = (header.timestamp_type(), header.partition_leader_epoch);
     let mut reduced =
         BatchBuilder::new(BatchOptions { timestamp_type, leader_epoch, ..BatchOptions::default() });
-    for record in batch.records_within(len_max).ok()? {
+    for record in batch.records_within(len_max).ok()?.with_headers_max(HEADERS_MAX + 1) {
         let Record { offset, timestamp, key, value, headers } = record.ok()?;
+        if headers.len() > HEADERS_MAX {
+            return None;
+        }
         if offset.get() >= end {
             break;
         } else if ranges[ranges.partition_point(|range| range.end <= offset.get())]
