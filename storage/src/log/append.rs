@@ -290,6 +290,9 @@ impl Log {
         self.unsynced.sealed.push((segment.clone(), file));
         self.unsynced.names();
         self.unsynced.snapshot = self.producers.snapshot().or(self.unsynced.snapshot.take());
+        if let Some(snapshot) = &self.unsynced.snapshot {
+            self.active.segment().set_snapshot_bytes(snapshot.bytes.len() as u64);
+        }
         self.sealed.push_back(Sealed { segment, size: full.size() });
         self.active_since = None;
         Ok(())

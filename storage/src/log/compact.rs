@@ -84,11 +84,15 @@ impl Log {
         let segment = Segment::existing(&self.files, &self.dir, swap.base(), size, 0, 0);
         segment.sealed(size);
         segment.save_aborted_checksum();
+        segment.set_snapshot_bytes(
+            self.sealed.get(first).map_or(0, |old| old.segment.snapshot_bytes()),
+        );
+        let space = self.sealed.range(range.clone()).map(|old| self.space_of(old)).sum();
         self.sealed.drain(range);
         self.sealed.insert(first, Sealed { segment, size });
         self.beyond_repair.retain(|range| !swap.replaced().contains(&range.start));
         self.save_manifest();
-        Ok(Some(Removal::new(disk, swap.retired_paths(), self.config.file_delete_delay())))
+        Ok(Some(Removal::new(disk, swap.retired_paths(), space, self.config.file_delete_delay())))
     }
 
     /// Returns the position of the segments that the swap replaces, if they are all present, consecutive and synced.

@@ -29,6 +29,7 @@ pub(super) struct Listing {
     pub(super) offset_indexes: BTreeMap<Offset, u64>,
     pub(super) time_indexes: BTreeMap<Offset, u64>,
     pub(super) snapshots: Vec<Offset>,
+    snapshot_lengths: BTreeMap<Offset, u64>,
     /// The transaction indexes and their checksums whose segment does not exist.
     pub(super) orphaned_txn_files: Vec<FileName>,
     /// The kinds of files that an interrupted compaction was about to swap in.
@@ -74,7 +75,11 @@ impl Listing {
                 (FileState::Live, FileKind::TimeIndex) => {
                     listing.time_indexes.insert(name.base, len()?);
                 }
-                (FileState::Live, FileKind::ProducerSnapshot) => listing.snapshots.push(name.base),
+                (FileState::Live, FileKind::ProducerSnapshot) => {
+                    listing.snapshots.push(name.base);
+                    // A snapshot that cannot be read is skipped later, and must not fail the listing.
+                    listing.snapshot_lengths.insert(name.base, len().unwrap_or(0));
+                }
                 (FileState::Live, FileKind::TransactionIndex | FileKind::TransactionChecksum) => {
                     listing.orphaned_txn_files.push(name);
                 }
@@ -106,10 +111,9 @@ impl Listing {
         let segment = |(base, len): (&Offset, &u64)| {
             let offsets = entries(&self.offset_indexes, base, OffsetEntry::LEN);
             let times = entries(&self.time_indexes, base, TimeEntry::LEN);
-            FoundSegment {
-                segment: Segment::existing(files, dir, *base, *len, offsets, times),
-                len: *len,
-            }
+            let segment = Segment::existing(files, dir, *base, *len, offsets, times);
+            segment.set_snapshot_bytes(self.snapshot_lengths.get(base).copied().unwrap_or(0));
+            FoundSegment { segment, len: *len }
         };
         self.logs.iter().map(segment).collect()
     }

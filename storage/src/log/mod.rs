@@ -37,6 +37,7 @@ mod compact;
 mod config;
 pub mod epoch;
 mod flush;
+mod footprint;
 mod handover;
 mod journaling;
 mod listing;
@@ -81,6 +82,7 @@ pub use compact::Compaction;
 pub use config::LogConfig;
 use epoch::EpochCache;
 pub use flush::{FlushTask, Flushed, SyncError};
+pub use footprint::Footprint;
 pub use handover::remove_incomplete_indexes;
 pub use offsets::LogOffsets;
 pub use open::Opening;
@@ -266,7 +268,7 @@ impl Log {
         }
     }
 
-    /// Releases preallocated space, for use when the disk is nearly full. This blocks, but does not sync.
+    /// Releases preallocated space, for use when the disk or a quota is nearly full. This blocks, but does not sync.
     pub fn release_preallocated(&mut self) -> std::io::Result<()> {
         if self.is_failed() { Ok(()) } else { self.active.trim() }
     }

@@ -34,13 +34,15 @@ pub struct Retained {
 pub struct Removal {
     disk: AnyDisk,
     paths: Vec<PathBuf>,
+    /// The space that the files take, as [`Log::footprint`] counts it.
+    pub bytes: u64,
     /// The grace period for current readers (`file.delete.delay.ms`).
     pub delay: Duration,
 }
 
 impl Removal {
-    pub(super) fn new(disk: AnyDisk, paths: Vec<PathBuf>, delay: Duration) -> Self {
-        Self { disk, paths, delay }
+    pub(super) fn new(disk: AnyDisk, paths: Vec<PathBuf>, bytes: u64, delay: Duration) -> Self {
+        Self { disk, paths, bytes, delay }
     }
 
     /// Removes the files. This blocks. Files that are already gone are ignored.
@@ -58,17 +60,20 @@ impl Log {
         }
         let mut paths = Vec::new();
         let (mut segments, mut bytes) = (0, 0);
+        let mut space = 0;
         while self.segments().nth(1).is_some_and(|next| next.base_offset <= self.offsets.start) {
             let oldest = self.sealed.pop_front().expect("it has a successor");
             let renamed = self.rename_to_deleted(&oldest);
             paths.extend(renamed.map_err(|error| self.disk_error(error))?);
             segments += 1;
             bytes += oldest.size;
+            space += self.space_of(&oldest);
         }
         if segments > 0 {
             self.unsynced.names();
         }
-        let removal = Removal::new(self.disk().clone(), paths, self.config.file_delete_delay());
+        let removal =
+            Removal::new(self.disk().clone(), paths, space, self.config.file_delete_delay());
         let removal = Some(removal).filter(|removal| !removal.paths.is_empty());
         Ok(Retained { segments, bytes, removal })
     }

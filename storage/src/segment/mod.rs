@@ -37,6 +37,7 @@ pub(crate) mod writer;
 use std::fmt;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use protocol::ids::Offset;
@@ -67,6 +68,8 @@ pub(crate) struct Segment {
     largest: Mutex<Option<TimeEntry>>,
     aborted: Mutex<Aborted>,
     written: WriteTime,
+    /// The size of the producer snapshot at its base offset.
+    snapshot_bytes: AtomicU64,
     /// Held while the lengths of the segment's files are changed, or its indexes are written.
     surplus: Mutex<Surplus>,
 }
@@ -108,6 +111,7 @@ impl Segment {
             largest: Mutex::default(),
             aborted: Mutex::default(),
             written: WriteTime::default(),
+            snapshot_bytes: AtomicU64::new(0),
             surplus: Mutex::new(Surplus::Growing),
         })
     }
@@ -132,12 +136,21 @@ impl Segment {
         *copy.offsets() = self.offsets().clone();
         *copy.times() = self.times().clone();
         *lock(&copy.largest) = self.known_largest();
+        copy.set_snapshot_bytes(self.snapshot_bytes());
         self.written.get().into_iter().for_each(|time| copy.note_write(time));
         copy
     }
 
     pub(crate) fn base(&self) -> Offset {
         self.base
+    }
+
+    pub(crate) fn snapshot_bytes(&self) -> u64 {
+        self.snapshot_bytes.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn set_snapshot_bytes(&self, bytes: u64) {
+        self.snapshot_bytes.store(bytes, Ordering::Relaxed);
     }
 
     /// Returns the log file's slot in the cache of open files.

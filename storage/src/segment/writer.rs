@@ -343,10 +343,12 @@ impl Writer {
             self.map = None;
             drop(self.segment.log().take_map());
             let written = self.segment.write_time()?;
-            self.pinned()?.set_len(keep)?;
+            // The file is not pinned, or trimming many idle logs would keep all their files open.
+            let file = self.file.clone().map_or_else(|| self.segment.log().file(), Ok)?;
+            file.set_len(keep)?;
             self.allocated = keep;
             // Only the file's owner may set the time.
-            drop(self.pinned()?.set_modified(written));
+            drop(file.set_modified(written));
         }
         self.step = STEP_MIN;
         Ok(())

@@ -112,10 +112,13 @@ impl Permissions {
     }
 
     /// Returns whether a response may include something that the client has not asked for by name. A denial is not recorded,
-    /// because the client has not attempted anything, and one listing would crowd out the denials that matter.
+    /// because the client has not attempted anything, and one listing would crowd out the denials that matter. Nor is the
+    /// permission for a change: it only filters the response, and its record would claim that the client has changed something.
     pub fn may_see(&self, operation: Operation, resource: ResourceType, name: &str) -> bool {
+        use Operation::{ClusterAction, Describe, DescribeConfigs, Read};
+        let is_recorded = matches!(operation, Describe | DescribeConfigs | Read | ClusterAction);
         self.decide(operation, resource, name)
-            && self.record(operation, resource, name, true).is_ok()
+            && (!is_recorded || self.record(operation, resource, name, true).is_ok())
     }
 
     /// Returns whether a request that was allowed to read something, and has waited since, may still read it according to `image`: the

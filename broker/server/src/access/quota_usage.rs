@@ -31,19 +31,7 @@ pub(super) async fn run(broker: Arc<Broker>) {
 impl Broker {
     /// Adds up the logs on this broker for each storage quota. Blocks.
     fn measure_storage(&self) {
-        let (image, mut stored) = (self.image(), BTreeMap::<QuotaEntity, u64>::new());
-        for topic in
-            self.partitions.registry.topics().all().filter(|topic| !topic.name.is_internal())
-        {
-            for (_, entity) in image.quotas().of_topic(QuotaKey::Storage, &topic.name) {
-                let sizes = topic
-                    .partitions
-                    .iter()
-                    .flatten()
-                    .filter_map(|hosted| Some(hosted.lock_briefly().ok()?.log().size_bytes()));
-                *stored.entry(entity).or_default() += sizes.sum::<u64>();
-            }
-        }
+        let stored = self.partitions.check_storage_quotas();
         self.access.quotas.stored.store(Arc::new(stored));
     }
 

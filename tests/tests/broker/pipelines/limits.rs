@@ -141,6 +141,41 @@ async fn a_tenant_cannot_escape_its_quotas_by_creating_topics() {
     assert_has(&pipeline.run("cluster export"), "storage_bytes");
 }
 
+/// Before, deleted segments stayed for `file.delete.delay.ms`, and a segment of one record kept megabytes preallocated.
+#[tokio::test]
+async fn spare_space_is_freed_when_it_exceeds_the_storage_quota() {
+    let pipeline = Pipeline::start();
+    pipeline.run("topic create logs -c file.delete.delay.ms=10000000000");
+    pipeline.write("logs", 8, 500_000).await;
+    pipeline.run("topic alter logs -c retention.ms=1");
+    pipeline.await_empty("logs");
+    pipeline.run("topic alter logs -c retention.ms=1d");
+    pipeline.write("logs", 1, 1).await;
+    pipeline.run("quota set --topic logs --storage 50KB");
+    let folder = pipeline.0.properties().log_dir().join("logs-0");
+    let is_freed = || {
+        let files = std::fs::read_dir(&folder).expect("the partition").flatten();
+        let bytes: u64 = files.flat_map(|file| file.metadata()).map(|file| file.len()).sum();
+        (bytes < 50_000).then_some(())
+    };
+    wait::until_slowly("the space", LIMIT, is_freed).expect("it is freed");
+    assert_eq!(pipeline.run("topic consume logs -e"), "x\n");
+}
+
+/// Before, only the batches counted, so tiny segments took a hundred times the quota.
+#[tokio::test]
+async fn the_files_of_each_segment_count_against_the_storage_quota() {
+    let pipeline = Pipeline::start();
+    pipeline.run("topic create logs -c segment.ms=1");
+    for _ in 0..8 {
+        assert_eq!(pipeline.produce("logs", b"x\n").code, Some(0));
+    }
+    pipeline.run("quota set --topic logs --storage 20KB");
+    pipeline.await_row("quota list --usage", |row| {
+        row["quota"] == "storage_bytes" && row["used_percent"].as_i64() > Some(100)
+    });
+}
+
 /// Before, the throttled topic paused the whole connection, for 11 seconds after each fetch.
 #[tokio::test]
 async fn a_fetch_leaves_out_a_throttled_topic_and_serves_the_others() {

@@ -144,6 +144,11 @@ fn a_purge_is_audited_as_a_purge() {
     let expected =
         [json!(["User:eve", "DELETE", false]), json!(["User:ANONYMOUS", "DELETE", true])];
     assert_eq!(secured.two_attempts("PurgeDeletedTopics"), expected);
+
+    // The listing came first, and has changed nothing.
+    let file = secured.broker.properties().dir().join("audit.log");
+    let log = fs::read_to_string(file).expect("the audit log");
+    assert!(!log.contains("ListDeletedTopics"), "{log}");
 }
 
 #[test]

@@ -211,8 +211,10 @@ pub(crate) fn swap_in(
         swap.discard(partition.log().disk()).map_err(SegmentRepairError::from)?;
         return Err(RepairError::Changed);
     };
-    partitions.dirs[hosted.log_dir()]
-        .removals
-        .note(partitions.services.platform.clock.instant(), removal);
+    partitions.dirs[hosted.log_dir()].removals.note(
+        partitions.services.platform.clock.instant(),
+        &hosted.id.topic,
+        removal,
+    );
     Ok(())
 }

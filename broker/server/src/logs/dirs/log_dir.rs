@@ -1,12 +1,15 @@
 //! A log dir, with everything that the broker keeps for it. Nothing here is shared with another dir, so a hung disk delays only its own work.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 
+use arc_swap::ArcSwap;
 use config::BrokerConfig;
 use engine::controller::Condition;
 use platform::Platform;
 use protocol::disk_saturation::DiskSaturation;
+use protocol::ids::TopicName;
 use storage::dir::{self, Freshness};
 
 use super::checkpoints::Checkpoints;
@@ -47,6 +50,8 @@ pub struct LogDir {
     pub(crate) cold_reads: WorkQueue,
     /// The files of deleted segments.
     pub(crate) removals: Removals,
+    /// The topics that must give up their spare space, because it exceeds a storage quota. The upkeep takes them.
+    pub(crate) over_quota: ArcSwap<BTreeSet<TopicName>>,
     pub(super) checkpoints: Checkpoints,
     /// Its state, compared with how the last process left it.
     pub(super) freshness: Freshness,
@@ -71,6 +76,7 @@ impl LogDir {
             syncs: Arc::default(),
             cold_reads: WorkQueue::with_width(&platform.workers, COLD_READS_MAX),
             removals: Removals::default(),
+            over_quota: ArcSwap::default(),
             checkpoints: Checkpoints::read(&store),
             freshness: Freshness::Current,
             store,

@@ -258,7 +258,11 @@ impl Cleaner<'_> {
         match partition.log_mut().swap_in(swap) {
             Ok(Some(removal)) => {
                 let now = self.partitions.services.platform.clock.instant();
-                self.partitions.dirs[hosted.log_dir()].removals.note(now, removal);
+                self.partitions.dirs[hosted.log_dir()].removals.note(
+                    now,
+                    &hosted.id.topic,
+                    removal,
+                );
                 ControlFlow::Continue(())
             }
             Ok(None) => ControlFlow::Break(()),

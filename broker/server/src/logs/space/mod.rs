@@ -1,13 +1,14 @@
 //! Space: everything that frees it (docs/decisions/deletion.md).
 //!
 //! [`retention`], [`budgets`] and [`pressure`] propose to delete records, and [`deletion`] applies the engine's rule to each proposal. The
-//! [`trash`] erases deleted topics, and the [`cleaner`] compacts logs.
+//! [`trash`] erases deleted topics, and the [`cleaner`] compacts logs. [`quotas`] measures what each tenant takes.
 
 mod budgets;
 pub(super) mod cleaner;
 mod deleted_topics;
 mod deletion;
 mod pressure;
+mod quotas;
 mod reclaim;
 pub(super) mod removals;
 pub(super) mod retention;

@@ -60,7 +60,7 @@ pub(super) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId) {
             }
             partitions.delete_old_segments(log_dir);
             let now = partitions.services.platform.clock.instant();
-            Partitions::remove_files(partitions.dirs[log_dir].removals.due(now, true));
+            Partitions::remove_files(partitions.dirs[log_dir].removals.due(now, |_| true));
         };
         partitions.round(retain).await;
         let Some([bytes, inodes]) = measure() else { continue };

@@ -3,6 +3,7 @@
 
 use engine::machine::Instant;
 use parking_lot::Mutex;
+use protocol::ids::TopicName;
 use storage::log::Removal;
 
 /// The files to remove, each after `file.delete.delay.ms`. The monotonic clock is used because the
@@ -13,19 +14,25 @@ pub(crate) struct Removals(Mutex<Vec<Due>>);
 #[derive(Debug)]
 struct Due {
     at: Instant,
+    topic: TopicName,
     removal: Removal,
 }
 
 impl Removals {
-    /// Schedules the removal of files.
-    pub(crate) fn note(&self, now: Instant, removal: Removal) {
-        self.0.lock().push(Due { at: now.after(removal.delay), removal });
+    /// Schedules the removal of a topic's files.
+    pub(crate) fn note(&self, now: Instant, topic: &TopicName, removal: Removal) {
+        self.0.lock().push(Due { at: now.after(removal.delay), topic: topic.clone(), removal });
     }
 
-    /// Takes the removals that are due. If space `is_scarce`, all are: a reader whose file is gone tries again.
-    pub(crate) fn due(&self, now: Instant, is_scarce: bool) -> Vec<Removal> {
+    /// Returns the space that each pending removal will free, with its topic.
+    pub(super) fn pending_bytes(&self) -> Vec<(TopicName, u64)> {
+        self.0.lock().iter().map(|due| (due.topic.clone(), due.removal.bytes)).collect()
+    }
+
+    /// Takes the removals that are due. If space `is_scarce` for a topic, all of its are: a reader whose file is gone tries again.
+    pub(crate) fn due(&self, now: Instant, is_scarce: impl Fn(&TopicName) -> bool) -> Vec<Removal> {
         let mut noted = self.0.lock();
-        let due = noted.extract_if(.., |due| is_scarce || due.at <= now);
+        let due = noted.extract_if(.., |due| is_scarce(&due.topic) || due.at <= now);
         due.map(|due| due.removal).collect()
     }
 }

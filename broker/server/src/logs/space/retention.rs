@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use config::TopicConfig;
 use engine::partition::Reason;
+use protocol::ids::TopicName;
 use storage::log::{AppendError, Removal};
 use tracing::{info, warn};
 
@@ -37,7 +38,16 @@ pub(in crate::logs) async fn manage_space(
         };
         partitions.round(free).await;
     }
-    let due = dir.removals.due(partitions.services.platform.clock.instant(), is_scarce);
+    let over_quota = dir.over_quota.swap(Arc::default());
+    if !over_quota.is_empty() {
+        let topics = Arc::clone(&over_quota);
+        let release = move |partitions: &Partitions| {
+            partitions.release_preallocated(log_dir, |topic| topics.contains(topic));
+        };
+        partitions.round(release).await;
+    }
+    let now = partitions.services.platform.clock.instant();
+    let due = dir.removals.due(now, |topic| is_scarce || over_quota.contains(topic));
     if !due.is_empty() {
         partitions.round(|_| Partitions::remove_files(due)).await;
     }
@@ -50,7 +60,14 @@ pub(in crate::logs) async fn manage_space(
 impl Partitions {
     /// Releases preallocated space, because other logs need it when a disk runs low.
     pub(super) fn give_back_space(&self, log_dir: LogDirId) {
+        self.release_preallocated(log_dir, |_| true);
+    }
+
+    fn release_preallocated(&self, log_dir: LogDirId, is_chosen: impl Fn(&TopicName) -> bool) {
         for hosted in self.registry.partitions_in(log_dir) {
+            if !is_chosen(&hosted.id.topic) {
+                continue;
+            }
             let Ok(mut partition) = hosted.lock() else { continue };
             if let Err(error) = partition.log_mut().release_preallocated() {
                 warn!(partition = %hosted.id, %error, "cannot release preallocated space");
@@ -65,7 +82,9 @@ impl Partitions {
         for topic in topics.all() {
             for hosted in topic.partitions.iter().flatten().filter(|it| it.log_dir() == log_dir) {
                 match self.retain(hosted, &topic.config) {
-                    Ok(Some(removal)) => self.dirs[log_dir].removals.note(now, removal),
+                    Ok(Some(removal)) => {
+                        self.dirs[log_dir].removals.note(now, &hosted.id.topic, removal)
+                    }
                     Ok(None) => {}
                     Err(error) => {
                         warn!(partition = %hosted.id, %error, "cannot delete old segments")

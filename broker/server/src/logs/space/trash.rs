@@ -16,6 +16,7 @@ use tracing::{info, warn};
 
 use super::StoredBytes;
 use super::budgets::is_planner;
+use super::quotas::trashed_bytes;
 use crate::logs::dirs::LogDirId;
 use crate::logs::{Partitions, Services};
 use crate::peers::clock_check::SKEW_MAX;
@@ -161,7 +162,7 @@ pub(super) async fn run(partitions: Arc<Partitions>, stored: StoredBytes) {
         let image = partitions.image();
         let stored = stored.load_full();
         if image.quotas().has_any(QuotaKey::Storage) {
-            let holdings = partitions.holdings(&image, |copy| copy.bytes);
+            let holdings = partitions.holdings(&image, trashed_bytes);
             let used = |entity: &_| stored.get(entity).copied().unwrap_or(0);
             let beyond = eviction::beyond_quotas(&image, QuotaKey::Storage, &holdings, used);
             drop_copies(partitions, &beyond, "its tenant has reached its storage quota").await;
