@@ -10,6 +10,7 @@ use config::GroupSettings;
 use engine::share::{Acquired, Batch, RecordFacts};
 use protocol::ErrorCode;
 use protocol::batch::{BatchBuilder, BatchOptions, Preview, Record, RecordBatch};
+use protocol::ids::Offset;
 
 use crate::Broker;
 use crate::api::meter::Payer;
@@ -18,6 +19,9 @@ use crate::queues::partition::SharePartition;
 
 /// The most that reduced batches, which are not compressed, may add to the records of a partition.
 const GROWTH_BYTES_MAX: usize = 1 << 20;
+
+/// The most new records that a window is shown at once. It keeps an entry for each, and a batch can have millions.
+const RECORDS_MAX: usize = 20_000;
 
 /// A batch is not reduced if a record has more headers. Decoded, a header of two bytes takes 64.
 const HEADERS_MAX: usize = 100_000;
@@ -44,7 +48,7 @@ pub(super) async fn describe(
         let is_delivered = !(header.is_control() || is_aborted || header.record_count == 0);
         Batch { offsets: offsets(batch), is_delivered, records: (!is_delivered).then(Vec::new) }
     };
-    let mut described: Vec<_> = chunk.batches.iter().map(plain).collect();
+    let described: Vec<_> = chunk.batches.iter().map(plain).collect();
     let Some((from, settings)) =
         opened.filter(|(from, _)| described.last().is_some_and(|last| last.offsets.end > *from))
     else {
@@ -52,23 +56,41 @@ pub(super) async fn describe(
     };
     let (batches, source) = (chunk.batches.clone(), Arc::clone(share));
     let open = move || {
-        for (batch, it) in batches
-            .iter()
-            .zip(&mut described)
-            .filter(|(_, it)| it.is_delivered && it.offsets.end > from)
-        {
-            let (name, records) = (settings.time_header.as_bytes(), it.records.insert(Vec::new()));
-            let visit = |record: Preview<'_>| records.push(facts(&source, &settings, record));
-            batch
-                .preview((!name.is_empty()).then_some(name), visit)
-                .map_err(|_| batch.header().base_offset)?;
-        }
-        Ok(described)
+        let name = Some(settings.time_header.as_bytes()).filter(|name| !name.is_empty());
+        add_records(&batches, described, from, name, |record| facts(&source, &settings, record))
     };
     account.run(&broker.records.decompressions, open).await.map_err(|offset| {
         broker.partitions.read_checks.insist(&share.hosted, Some(offset));
         ErrorCode::KafkaStorageError
     })
+}
+
+/// Adds the records from offset `from` on. The descriptions end early if there are too many. Fails with the offset of a damaged batch.
+fn add_records(
+    batches: &[RecordBatch],
+    described: Vec<Batch>,
+    from: i64,
+    header: Option<&[u8]>,
+    facts: impl Fn(Preview<'_>) -> RecordFacts,
+) -> Result<Vec<Batch>, Offset> {
+    let (mut opened, mut left) = (Vec::new(), RECORDS_MAX);
+    for (batch, mut it) in batches.iter().zip(described) {
+        if left == 0 {
+            break;
+        }
+        if it.is_delivered && it.offsets.end > from {
+            let (records, end) = (it.records.insert(Vec::new()), &mut it.offsets.end);
+            let visit = |record: Preview<'_>| match record.offset.get() {
+                offset if offset < from => {}
+                offset if records.len() == left => *end = offset.min(*end),
+                _ => records.push(facts(record)),
+            };
+            batch.preview(header, visit).map_err(|_| batch.header().base_offset)?;
+            left -= records.len();
+        }
+        opened.push(it);
+    }
+    Ok(opened)
 }
 
 fn facts(share: &SharePartition, settings: &GroupSettings, record: Preview<'_>) -> RecordFacts {
@@ -163,4 +185,37 @@ fn reduce(batch: &RecordBatch, ranges: &[Range<i64>], len_max: usize) -> Option<
         }
     }
     reduced.build(header.base_offset).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use protocol::ids::TimestampMs;
+
+    use super::*;
+
+    #[test]
+    fn a_window_sees_a_huge_batch_in_parts() {
+        let count = RECORDS_MAX as i64 * 3 / 2;
+        let mut huge = BatchBuilder::new(BatchOptions::default());
+        for _ in 0..count {
+            huge.append(TimestampMs(0), None, None, &[]);
+        }
+        let batches = [huge.build(Offset::ZERO).expect("it has records")];
+        let part = |from| {
+            let plain = Batch { offsets: 0..count, is_delivered: true, records: None };
+            let facts = |record: Preview<'_>| RecordFacts {
+                offset: record.offset.get(),
+                timestamp: 0,
+                wanted_at: None,
+                key: None,
+            };
+            let opened =
+                add_records(&batches, vec![plain], from, None, facts).expect("it is valid");
+            let records = opened[0].records.as_ref().expect("it is opened");
+            (records[0].offset, records.len(), opened[0].offsets.end)
+        };
+        let middle = RECORDS_MAX as i64;
+        assert_eq!(part(0), (0, RECORDS_MAX, middle));
+        assert_eq!(part(middle), (middle, RECORDS_MAX / 2, count));
+    }
 }
