@@ -1,6 +1,7 @@
 //! The process of a broker: it joins the server, the console and the ZooKeeper service, and handles
 //! logging and signals.
 
+mod allocator;
 mod demo;
 mod dev;
 mod dev_banner;

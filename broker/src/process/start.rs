@@ -17,6 +17,7 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use server::lifecycle::StartError;
 use server::lifecycle::load_checked;
 
+use super::allocator;
 use super::demo::Demo;
 use super::dev::{DevOptions, EphemeralDir};
 use super::dev_banner::Banner;
@@ -254,6 +255,7 @@ async fn run_until_asked(
         }
     };
     supervisor::serving(&running.addresses());
+    allocator::purge_when_scarce(running.memory_bytes());
     // The watchdog task runs until the runtime ends: closing many logs may take longer than the watchdog's timeout.
     let _watchdog = supervisor::watchdog();
     let demo = announce(&running);

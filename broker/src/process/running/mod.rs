@@ -77,6 +77,11 @@ impl Running {
         self.http_address
     }
 
+    /// Returns the memory of the machine or container, in bytes.
+    pub(super) fn memory_bytes(&self) -> usize {
+        self.node.broker.platform().memory_bytes
+    }
+
     /// Waits until an essential part of the broker fails.
     pub(super) async fn failed(&self) -> StartError {
         self.node.failed().await
