@@ -350,7 +350,10 @@ impl SharedResources {
         let logins = Accounts::new(LOGINS_BYTES, Arc::clone(metrics));
         // Serve as many connections at a time as there are threads. With a lower limit, a few connections stalled on page
         // faults in a memory map would block all the others.
-        let scheduler = FairScheduler::new(Handle::current().metrics().num_workers());
+        let threads = Handle::current().metrics().num_workers();
+        // Beside others, a tenant can still use all processors of a small machine, and most of a large one.
+        let processors = std::thread::available_parallelism().map_or(1, usize::from);
+        let scheduler = FairScheduler::new(threads, processors.max(2).min(threads - threads / 8));
         let accept_delay = at_once();
         Self {
             settings: Arc::clone(settings),

@@ -4,6 +4,8 @@
 //! turns for each turn of a single-connection tenant. To prevent that, an event does not wake the connection task. It puts the connection
 //! into the queue of its tenant. Tasks are woken from these queues: one from each in turn, a few at a time.
 //!
+//! While tenants compete, each gets only a share of the slots. A newcomer then finds a free slot at once, and few threads before it.
+//!
 //! ```text
 //!            an event                its turn                    its task is polled
 //!   Idle ─────────────► Waiting ───────────────► Running ◄─────────────────────────► Notified
@@ -19,9 +21,11 @@ use std::ops::Bound::{Excluded, Unbounded};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::task::{Context, Poll, Wake, Waker};
+use std::time::Duration;
 
 use futures::task::AtomicWaker;
 use parking_lot::Mutex;
+use tokio::runtime::Handle;
 
 use crate::api::Origin;
 use crate::scheduling::blocking::{Slot, in_slot};
@@ -42,48 +46,124 @@ impl From<&Origin> for Tenant {
     }
 }
 
+impl Tenant {
+    fn owns(&self, origin: &Origin) -> bool {
+        match (self, origin.user.get().or_else(|| origin.tls_principal.get())) {
+            (Self::Principal(own), Some(known)) => own == known,
+            (Self::Address(own), None) => *own == origin.address,
+            _ => false,
+        }
+    }
+}
+
+/// The interval of the reviews. A turn that lasts for two of them no longer counts for its tenant's share, since it may be stuck on a disk.
+const REVIEW_INTERVAL: Duration = Duration::from_millis(100);
+
+/// The number of reviews for which the shares apply after two tenants have competed.
+const SHARED_REVIEWS: u32 = 10;
+
 /// The queues of all tenants. All connections share one scheduler.
 #[derive(Debug)]
-pub(crate) struct FairScheduler(Mutex<State>);
+pub(crate) struct FairScheduler {
+    state: Mutex<State>,
+    /// Runs the reviews.
+    runtime: Option<Handle>,
+}
 
 #[derive(Debug)]
 struct State {
-    /// The number of free slots. Connections have to wait only while it is 0.
+    /// The number of free slots.
     free: usize,
+    /// The number of slots that one tenant may use while it competes with others.
+    share: usize,
+    /// The shares apply until this is 0.
+    reviews_left: u32,
+    turns: Vec<Turn>,
     waiting: BTreeMap<Tenant, VecDeque<Arc<Member>>>,
     /// The tenant that had the last turn.
     last: Option<Tenant>,
 }
 
+/// A turn in progress that counts for its tenant's share.
+#[derive(Debug)]
+struct Turn {
+    member: Arc<Member>,
+    is_reviewed: bool,
+}
+
 impl FairScheduler {
-    /// Returns a scheduler that serves this many connections at once.
-    pub(crate) fn new(served_max: usize) -> Arc<Self> {
-        let (waiting, last) = (BTreeMap::new(), None);
-        Arc::new(Self(Mutex::new(State { free: served_max, waiting, last })))
+    /// Returns a scheduler that serves this many connections at once. A tenant gets only `share` of them while others have work too.
+    pub(crate) fn new(served_max: usize, share: usize) -> Arc<Self> {
+        let state = State {
+            free: served_max,
+            share: if share < served_max { share } else { usize::MAX },
+            reviews_left: 0,
+            turns: Vec::new(),
+            waiting: BTreeMap::new(),
+            last: None,
+        };
+        Arc::new(Self { state: Mutex::new(state), runtime: Handle::try_current().ok() })
     }
 
     /// Serves a connection that has work, or queues it until its turn.
-    fn enter(&self, member: Arc<Member>) {
-        let mut state = self.0.lock();
-        if state.free == 0 {
-            return state.queue(member);
+    fn enter(self: &Arc<Self>, member: Arc<Member>) {
+        let mut state = self.state.lock();
+        let (mut is_at_share, mut needs_reviews) = (false, false);
+        if state.turns.len() >= state.share {
+            let tenant = Tenant::from(&member.origin);
+            if state.turns_of(&tenant) < state.turns.len() {
+                needs_reviews = std::mem::replace(&mut state.reviews_left, SHARED_REVIEWS) == 0;
+            }
+            is_at_share = state.is_at_share(&tenant);
         }
-        if member.status.begin_turn() {
-            state.free -= 1;
+        if state.free == 0 || is_at_share {
+            state.queue(member);
+            drop(state);
+        } else if state.begin_turn(&member) {
             drop(state);
             member.task.wake();
+        } else {
+            drop(state);
+        }
+        if needs_reviews && let Some(runtime) = &self.runtime {
+            runtime.spawn(Arc::clone(self).run_reviews());
         }
     }
 
     /// Ends a turn. If the connection has `more` to do, it waits for the next one.
-    fn leave(&self, more: Option<Arc<Member>>) {
-        let mut state = self.0.lock();
+    fn leave(&self, member: &Member, more: Option<Arc<Member>>) {
+        let mut state = self.state.lock();
+        state.free += 1;
+        state.turns.retain(|turn| !std::ptr::eq(&*turn.member, member));
         more.into_iter().for_each(|member| state.queue(member));
         let next = state.next();
         drop(state);
         if let Some(next) = next {
             next.task.wake();
         }
+    }
+
+    async fn run_reviews(self: Arc<Self>) {
+        loop {
+            tokio::time::sleep(REVIEW_INTERVAL).await;
+            if !self.review() {
+                return;
+            }
+        }
+    }
+
+    /// Stops counting the long turns, and fills the slots that this opens. Returns whether the shares still apply.
+    fn review(&self) -> bool {
+        let mut state = self.state.lock();
+        state.reviews_left -= 1;
+        state.turns.retain_mut(|turn| !std::mem::replace(&mut turn.is_reviewed, true));
+        let begun: Vec<_> = std::iter::from_fn(|| state.next()).collect();
+        let is_shared = state.reviews_left > 0;
+        drop(state);
+        for member in begun {
+            member.task.wake();
+        }
+        is_shared
     }
 }
 
@@ -92,27 +172,45 @@ impl State {
         self.waiting.entry(Tenant::from(&member.origin)).or_default().push_back(member);
     }
 
-    /// Passes a free slot on to the next tenant with a waiting connection, or keeps it free.
+    fn turns_of(&self, tenant: &Tenant) -> usize {
+        self.turns.iter().filter(|turn| tenant.owns(&turn.member.origin)).count()
+    }
+
+    fn is_at_share(&self, tenant: &Tenant) -> bool {
+        self.reviews_left > 0 && self.turns_of(tenant) >= self.share
+    }
+
+    /// Gives a free slot to a connection, unless it has ended.
+    fn begin_turn(&mut self, member: &Arc<Member>) -> bool {
+        let has_begun = member.status.begin_turn();
+        if has_begun {
+            self.free -= 1;
+            self.turns.push(Turn { member: Arc::clone(member), is_reviewed: false });
+        }
+        has_begun
+    }
+
+    /// Gives a free slot to the next tenant that has a waiting connection and is below its share.
     fn next(&mut self) -> Option<Arc<Member>> {
-        loop {
-            let after = self.last.take().map_or(Unbounded, Excluded);
-            let next = self.waiting.range((after, Unbounded)).next();
-            let Some((tenant, _)) = next.or_else(|| self.waiting.first_key_value()) else {
-                self.free += 1;
-                return None;
-            };
-            let tenant = tenant.clone();
+        while self.free > 0 && !self.waiting.is_empty() {
+            let after = self.last.as_ref().map_or(Unbounded, Excluded);
+            let later = self.waiting.range::<Tenant, _>((after, Unbounded));
+            let mut tenants = later.chain(&self.waiting).map(|(tenant, _)| tenant);
+            let tenant = tenants.find(|tenant| !self.is_at_share(tenant))?.clone();
             let queue = self.waiting.get_mut(&tenant).expect("just seen");
             let member = queue.pop_front();
             if queue.is_empty() {
                 self.waiting.remove(&tenant);
             }
             self.last = Some(tenant);
-            // A connection that has ended meanwhile needs no turn.
-            if let Some(member) = member.filter(|member| member.status.begin_turn()) {
+            if let Some(member) = member.filter(|member| self.begin_turn(member)) {
                 return Some(member);
             }
         }
+        if self.free > 0 {
+            self.last = None;
+        }
+        None
     }
 }
 
@@ -133,7 +231,7 @@ impl fmt::Debug for Member {
 
 impl Slot for Member {
     fn release(&self) {
-        self.scheduler.leave(None);
+        self.scheduler.leave(self, None);
     }
 }
 
@@ -230,7 +328,7 @@ impl SchedulerHandle {
         let (done, has_slot) = in_slot(slot, || turn(&mut Context::from_waker(&self.waker)));
         let more = self.member.status.end_turn().then(|| Arc::clone(&self.member));
         match more {
-            _ if has_slot => self.member.scheduler.leave(more),
+            _ if has_slot => self.member.scheduler.leave(&self.member, more),
             Some(member) => self.member.scheduler.enter(member),
             None => {}
         }
@@ -242,7 +340,7 @@ impl Drop for SchedulerHandle {
     fn drop(&mut self) {
         let before = self.member.status.0.swap(CLOSED, Ordering::AcqRel);
         if [RUNNING, NOTIFIED].contains(&before) {
-            self.member.scheduler.leave(None);
+            self.member.scheduler.leave(&self.member, None);
         }
     }
 }
@@ -282,7 +380,11 @@ mod tests {
     impl Fixture {
         /// Returns connections that all have something to do, in this order.
         fn new(served_max: usize, users: &[&str]) -> Self {
-            let scheduler = FairScheduler::new(served_max);
+            Self::with_share(served_max, served_max, users)
+        }
+
+        fn with_share(served_max: usize, share: usize, users: &[&str]) -> Self {
+            let scheduler = FairScheduler::new(served_max, share);
             let mut fixture =
                 Self(users.iter().map(|user| (queue(&scheduler, user), Arc::default())).collect());
             // Each is polled once before it has something to do, like a real task.
@@ -338,6 +440,34 @@ mod tests {
     }
 
     #[test]
+    fn a_tenant_has_all_slots_while_it_is_alone_and_only_its_share_beside_others() {
+        let mut fixture = Fixture::with_share(3, 1, &["eve", "eve", "eve", "eve", "ada"]);
+        assert_eq!(fixture.woken(), [0, 1, 2]);
+        assert!(fixture.turn(0, true));
+        assert_eq!(fixture.woken(), [4]);
+        assert!(fixture.turn(4, false) && fixture.turn(1, true));
+        assert!(fixture.woken().is_empty(), "Eve still has a turn in progress");
+        fixture.0[4].0.begin();
+        assert_eq!(fixture.woken(), [4], "Ada finds a free slot");
+        assert!(fixture.turn(4, false) && fixture.turn(2, true));
+        assert_eq!(fixture.woken(), [3]);
+    }
+
+    #[test]
+    fn a_stuck_turn_does_not_stop_its_tenant_and_the_shares_end_without_competition() {
+        let mut fixture = Fixture::with_share(4, 1, &["eve", "ada", "eve", "eve", "eve"]);
+        let scheduler = Arc::clone(&fixture.0[0].0.member.scheduler);
+        assert_eq!(fixture.woken(), [0, 1]);
+        assert!(fixture.turn(1, false));
+        assert!(scheduler.review() && fixture.woken().is_empty());
+        assert!(scheduler.review());
+        assert_eq!(fixture.woken(), [2]);
+        scheduler.state.lock().reviews_left = 1;
+        assert!(!scheduler.review());
+        assert_eq!(fixture.woken(), [3, 4]);
+    }
+
+    #[test]
     fn closed_connections_free_their_slots() {
         let mut fixture = Fixture::new(1, &["ada", "bob", "eve"]);
         let scheduler = Arc::clone(&fixture.0[0].0.member.scheduler);
@@ -345,7 +475,7 @@ mod tests {
         drop(fixture.0.remove(0));
         assert_eq!(fixture.woken(), [0], "it is Eve's turn: Ada and Bob have left");
         drop(fixture);
-        let state = scheduler.0.lock();
+        let state = scheduler.state.lock();
         assert_eq!((state.free, state.waiting.len()), (1, 0));
     }
 
@@ -381,7 +511,7 @@ mod tests {
     /// No event may be lost between threads.
     #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
     async fn every_event_is_handled() {
-        let scheduler = FairScheduler::new(2);
+        let scheduler = FairScheduler::new(3, 1);
         let tasks = (0..8).map(|number| {
             let queue = queue(&scheduler, ["ada", "bob"][number % 2]);
             let (events, mut received) = tokio::sync::mpsc::unbounded_channel();

@@ -85,7 +85,7 @@ fn serve_at_cost_of(
         user: PrincipalCell::default(),
         tls_principal: PrincipalCell::default(),
     };
-    let queue = SchedulerHandle::new(&FairScheduler::new(1), origin);
+    let queue = SchedulerHandle::new(&FairScheduler::new(1, 1), origin);
     let (shutdown, stopping) = watch::channel(false);
     let connection =
         Connection::new(server, Box::new(requests), limits, permit, logins, Arc::default());
