@@ -60,7 +60,10 @@ fn a_broker_with_512_mb_survives_the_hostile_tenant_and_serves_another_without_e
 
     assert_eq!(broker.ended(), None, "the broker has ended\n{}", broker.output_tail());
     let written = written.expect("the other tenant gets no error").expect("the attack ends");
-    println!("{written} records; at most {} MiB resident", peak_bytes(broker.pid()) >> 20);
+    let peak_mib = peak_bytes(broker.pid()) >> 20;
+    println!("{written} records; at most {peak_mib} MiB resident");
+    // Near the limit, the kernel evicts the broker's code, and every tenant waits for seconds.
+    assert!(peak_mib < 420, "{peak_mib} MiB were resident");
     let response = RawClient::log_in(ports.logins, "ada", "hers").call(12, &fetch("orders", 0));
     let partition = &response.responses[0].partitions[0];
     assert_eq!((partition.log_start_offset, partition.high_watermark), (0, written));
