@@ -85,7 +85,7 @@ async fn a_window_stops_growing_when_its_tenant_has_no_room() {
     wait::until_async("the limit", LIMIT, is_stopped).await.expect("it is reached");
 }
 
-/// Regression test: letters that waited for the quota of their topic held their records, and nobody paid for them.
+/// Regression test: dead letters kept their records in memory while they waited for a quota, and no account was charged.
 #[tokio::test]
 async fn a_tenant_pays_for_a_dead_letter_that_waits_for_its_topic() {
     let queue = Queue::start(&[("errors.deadletterqueue.copy.record.enable", "true")]).await;
