@@ -127,7 +127,12 @@ impl Window {
         }
         let mut left = demand.records;
         for batch in batches {
-            if left <= 0 || self.held >= self.settings.locks_max || !self.observe(at, batch) {
+            if left <= 0 || self.held >= self.settings.locks_max {
+                return acquired;
+            }
+            // A batch may be shown in parts. A full window must deliver those that it knows, or it never has room for the rest.
+            let is_observed = self.observe(at, batch);
+            if !is_observed && !self.knows_part_of(batch) {
                 return acquired;
             }
             at = batch.offsets.end;
@@ -159,8 +164,15 @@ impl Window {
                     return acquired;
                 }
             }
+            if !is_observed {
+                return acquired;
+            }
         }
         acquired
+    }
+
+    fn knows_part_of(&self, batch: &Batch) -> bool {
+        batch.is_delivered && self.waiting.as_ref().is_some_and(|it| it.known > batch.offsets.start)
     }
 
     /// Takes note of a batch, and of the gap between `from` and the batch. Returns `false` if it cannot.

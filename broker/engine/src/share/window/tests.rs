@@ -114,6 +114,25 @@ fn one_slow_record_does_not_stall_the_others() {
 }
 
 #[test]
+fn a_full_window_delivers_the_part_of_a_batch_that_it_knows() {
+    let settings =
+        QueueSettings { has_key_order: true, waiting_max: 10, ..QueueSettings::default() };
+    let mut window = Window::load(settings, Instant::default(), (0, true), &[]);
+    let demand = Demand { member: "a".into(), records: 5, is_exact: true, has_others: false };
+    let mut fetch = |shown: Range<i64>| {
+        let facts = |offset| RecordFacts { offset, timestamp: 0, wanted_at: None, key: None };
+        let offsets = 0..shown.end;
+        let batch =
+            Batch { offsets, is_delivered: true, records: Some(shown.map(facts).collect()) };
+        let from = window.wanted().expect("it has a record to deliver");
+        window.acquire(&demand, (Instant::default(), Some(TimestampMs(0))), from, &[batch])
+    };
+    assert_eq!(fetch(0..10), [Acquired { offsets: 0..5, count: 1 }]);
+    assert_eq!(fetch(10..20), [Acquired { offsets: 5..10, count: 1 }]);
+    assert_eq!(window.needs_records_from(), Some(10), "it takes no further records");
+}
+
+#[test]
 fn acknowledgements_apply_as_a_whole_and_only_to_their_holder() {
     let mut queue = Queue::new(QueueSettings::default(), 20);
     assert_eq!(queue.fetch("a", 1, false).len(), 10, "a whole batch");
