@@ -3,10 +3,13 @@
 //! The allocator keeps freed memory for a second, because reusing it avoids page faults. Under a flood of large requests, that is more
 //! than the accounts hold, and a small container has no room for it (docs/decisions/accounts.md).
 
+use std::path::Path;
 use std::time::Duration;
 use std::{fs, thread};
 
 use mimalloc as _;
+
+const STATUS: &str = "/proc/self/status";
 
 /// The interval between two checks while memory is plentiful.
 const CALM_INTERVAL: Duration = Duration::from_millis(250);
@@ -25,8 +28,9 @@ unsafe extern "C" {
 #[expect(clippy::disallowed_methods, reason = "it must run even if all other threads are busy")]
 pub(super) fn purge_when_scarce(memory_bytes: usize) {
     let purge = move || {
-        while let Some(bytes) = anonymous_bytes() {
-            let is_scarce = bytes > memory_bytes / 4;
+        while Path::new(STATUS).exists() {
+            // The read fails while the process has no file descriptor left, which must not end the thread.
+            let is_scarce = anonymous_bytes().is_some_and(|bytes| bytes > memory_bytes / 4);
             if is_scarce {
                 mi_collect(true);
             }
@@ -40,7 +44,7 @@ pub(super) fn purge_when_scarce(memory_bytes: usize) {
 
 /// Returns the resident memory that no file backs.
 fn anonymous_bytes() -> Option<usize> {
-    let status = fs::read_to_string("/proc/self/status").ok()?;
+    let status = fs::read_to_string(STATUS).ok()?;
     let line = status.lines().find_map(|line| line.strip_prefix("RssAnon:"))?;
     line.split_whitespace().next()?.parse::<usize>().ok()?.checked_mul(1024)
 }
