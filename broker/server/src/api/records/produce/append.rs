@@ -92,15 +92,7 @@ impl ProduceContext {
             if code.is_retriable() {
                 partition.defer(&[batch], now);
             }
-            let is_full = code == ErrorCode::KafkaStorageError
-                && !broker.partitions.dirs[hosted.log_dir()].space.has_space();
-            let message = is_full.then(|| {
-                format!(
-                    "the disk of broker {} is full (storage.min.free.bytes), or has no inodes left",
-                    broker.node_id
-                )
-            });
-            return Err(Refused { message, ..code.into() });
+            return Err(self.explain_full_disk(&hosted, code));
         }
         let new_producer = self.admit_producer(&hosted, &partition, &batch)?;
         let produced = hosted.write(|| partition.produce(vec![batch], now, origin, all));
@@ -112,24 +104,9 @@ impl ProduceContext {
             );
         }
         drop(partition);
-        // A disk that fails takes all partitions of its log dir offline, including this one.
-        let Produced { appended, awaited, wants_sync } = produced.map_err(|error| match error {
-            ProduceError::NotEnoughReplicas => ErrorCode::NotEnoughReplicas,
-            ProduceError::Append(error) => {
-                let code = broker.partitions.append_failed(&hosted, &error);
-                if code == ErrorCode::MessageTooLarge {
-                    hosted.metrics.bytes_rejected.add(bytes);
-                }
-                code
-            }
-        })?;
-        hosted.metrics.bytes_in.add(bytes);
-        hosted.traffic.bytes_in.add(bytes);
-        hosted.metrics.records_in.add(records);
-        self.note_write(&hosted, bytes as usize);
-        if self.version < PRODUCE_BATCHES_SINCE {
-            hosted.metrics.produce_conversions.add(records);
-        }
+        let Produced { appended, awaited, wants_sync } =
+            produced.map_err(|error| self.note_failure(&hosted, error, bytes))?;
+        self.note_append(&hosted, bytes, records);
         if wants_sync && !awaited.is_some_and(|awaited| awaited.needs_sync) {
             broker.partitions.flush_queue.note(&hosted);
         }
@@ -137,6 +114,20 @@ impl ProduceContext {
             pending.push(hosted, awaited, place);
         }
         Ok(appended)
+    }
+
+    /// Adds a message to an error if a full disk has caused it.
+    fn explain_full_disk(&self, hosted: &HostedPartition, code: ErrorCode) -> Refused {
+        let broker = &self.broker;
+        let is_full = code == ErrorCode::KafkaStorageError
+            && !broker.partitions.dirs[hosted.log_dir()].space.has_space();
+        let message = is_full.then(|| {
+            format!(
+                "the disk of broker {} is full (storage.min.free.bytes), or has no inodes left",
+                broker.node_id
+            )
+        });
+        Refused { message, ..code.into() }
     }
 
     /// Returns the batch's producer if it is new to the partition. Fails if the tenant cannot pay for its state.
@@ -161,6 +152,31 @@ impl ProduceContext {
         }
         let message = "the client's producer ids have used up its part of client.memory.max.bytes; reuse producers, or raise the limit";
         Err(Refused { message: Some(message.into()), ..ErrorCode::KafkaStorageError.into() })
+    }
+
+    /// Records a failed append, and returns its error code.
+    fn note_failure(&self, hosted: &HostedPartition, error: ProduceError, bytes: u64) -> ErrorCode {
+        match error {
+            ProduceError::NotEnoughReplicas => ErrorCode::NotEnoughReplicas,
+            ProduceError::Append(error) => {
+                // A disk that fails takes all partitions of its log dir offline, including this one.
+                let code = self.broker.partitions.append_failed(hosted, &error);
+                if code == ErrorCode::MessageTooLarge {
+                    hosted.metrics.bytes_rejected.add(bytes);
+                }
+                code
+            }
+        }
+    }
+
+    fn note_append(&self, hosted: &HostedPartition, bytes: u64, records: u64) {
+        hosted.metrics.bytes_in.add(bytes);
+        hosted.traffic.bytes_in.add(bytes);
+        hosted.metrics.records_in.add(records);
+        self.note_write(hosted, bytes as usize);
+        if self.version < PRODUCE_BATCHES_SINCE {
+            hosted.metrics.produce_conversions.add(records);
+        }
     }
 
     fn note_write(&self, hosted: &HostedPartition, bytes: usize) {
