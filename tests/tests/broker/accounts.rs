@@ -114,7 +114,18 @@ fn as_follower(mut client: RawClient) -> RawClient {
     client
 }
 
-/// These responses took 271 MB for one connection.
+/// Regression: the broker read all these requests, and their responses took 271 MB for one connection.
+#[tokio::test]
+async fn large_queries_behind_a_waiting_fetch_are_not_all_read() {
+    let it = Fixture::start(1, &[("client.memory.max.bytes", "67108864")]).await;
+    let mut stream = it.blocked_connection(1);
+    stream.set_write_timeout(Some(Duration::from_secs(3))).expect("a write timeout");
+    let request = frame(9, &large_metadata());
+    let sent = (0..255).take_while(|_| stream.write_all(&request).is_ok()).count();
+    // The tenant has room for 32 of them, and the kernel buffers some more.
+    assert!(sent < 128, "the broker has read {sent} requests of a megabyte");
+}
+
 #[tokio::test]
 async fn responses_behind_a_waiting_fetch_stop_at_the_room_of_their_tenant() {
     let it = Fixture::start(1, &[]).await;
@@ -361,7 +372,7 @@ async fn an_unsent_response_does_not_keep_a_deleted_segment() {
     let it = Fixture::start(6, &settings).await;
     let mut stream = it.blocked_connection(6);
     stream.write_all(&frame(11, &fetch(0))).expect("the request is sent");
-    let is_queued = || it.metric("sapwood_account_bytes{holding=\"responses\"}") > 0.0;
+    let is_queued = || it.metric("sapwood_topic_bytes_out_total{topic=\"logs\"}") > 0.0;
     wait::until("the read", LIMIT, || is_queued().then_some(())).expect("a queued response");
 
     let partitions = vec![DeleteRecordsPartition::default().with_offset(5)];
