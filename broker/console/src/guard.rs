@@ -25,7 +25,7 @@ use server::access::LoginThrottle;
 use server::access::audit::{ANONYMOUS, Client, Interface};
 use server::access::auth::{Requester, is_password};
 use server::access::permissions::Permissions;
-use server::scheduling::Tenant;
+use server::scheduling::{Origin, Tenant};
 
 use super::exposure::BYPASS;
 use super::state::Console;
@@ -34,6 +34,8 @@ use super::state::Console;
 #[derive(Debug)]
 pub(crate) struct Visitor {
     address: SocketAddr,
+    /// The connection takes its turns as the first user that logs in on it.
+    origin: Origin,
     /// The user of its last request. Every request has the password, but only a change of this user is audited as a login.
     user: Mutex<Option<String>>,
     is_admitted: AtomicBool,
@@ -41,7 +43,18 @@ pub(crate) struct Visitor {
 
 impl Visitor {
     pub(crate) fn new(address: SocketAddr) -> Arc<Self> {
-        Arc::new(Self { address, user: Mutex::default(), is_admitted: AtomicBool::new(false) })
+        let origin = Origin::new(address.ip());
+        Arc::new(Self {
+            address,
+            origin,
+            user: Mutex::default(),
+            is_admitted: AtomicBool::new(false),
+        })
+    }
+
+    /// Returns its identity for the broker's scheduler.
+    pub(crate) fn origin(&self) -> Origin {
+        self.origin.clone()
     }
 
     /// Returns whether one of its requests has passed [`require_login`].
@@ -216,6 +229,7 @@ async fn log_in(
     let principal = format!("User:{user}");
     if from.user.lock().replace(user.to_owned()).as_deref() != Some(user) {
         access.record_login(&client(&principal), "HTTP", true);
+        from.origin.user.get_or_init(|| principal.as_str().into());
     }
     Ok(Permissions::new(broker, || client(&principal)))
 }

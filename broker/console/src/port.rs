@@ -15,7 +15,7 @@ use platform::{restart_after_panics, watch};
 use server::access::auth::PrincipalCell;
 use server::net::port::Port;
 use server::net::tls::ServerTls;
-use server::scheduling::Tenant;
+use server::scheduling::{FairScheduler, Origin, Tenant};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::task::JoinHandle;
 use tracing::{debug, warn};
@@ -103,7 +103,7 @@ pub(crate) fn spawn_until_stopped(
 async fn accept(Bound { port, tls, routes }: &Bound, console: Console) {
     let mut open = Vec::new();
     let stopped = console.stopping.clone();
-    let router = routes(console);
+    let router = routes(console.clone());
     loop {
         let (stream, from) = port.accept().await;
         // If this fails, a client that does not read keeps its connection.
@@ -112,12 +112,13 @@ async fn accept(Bound { port, tls, routes }: &Bound, console: Console) {
         let visitor = Visitor::new(from);
         let service =
             TowerToHyperService::new(router.clone().layer(Extension(Arc::clone(&visitor))));
+        let turns = console.broker().map(|it| (Arc::clone(it.scheduler()), visitor.origin()));
         make_room(&mut open);
         let task = match tls {
-            None => spawn_until_stopped(stopped.clone(), serve(stream, service)),
+            None => spawn_until_stopped(stopped.clone(), serve(stream, service, turns)),
             Some(tls) => {
                 let stream = tls.secure(stream, PrincipalCell::default());
-                spawn_until_stopped(stopped.clone(), serve(stream, service))
+                spawn_until_stopped(stopped.clone(), serve(stream, service, turns))
             }
         };
         open.push((visitor, task));
@@ -147,9 +148,11 @@ fn make_room(open: &mut Vec<(Arc<Visitor>, JoinHandle<()>)>) {
     }
 }
 
+/// Serves a connection. Once the broker has started, it takes `turns` with the connections of Kafka's clients.
 async fn serve(
     stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     service: TowerToHyperService<axum::Router>,
+    turns: Option<(Arc<FairScheduler>, Origin)>,
 ) {
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())
@@ -158,7 +161,11 @@ async fn serve(
         // Otherwise hyper may copy a response, and so release its charge before it is sent.
         .writev(true)
         .serve_connection(TokioIo::new(stream), service);
-    if let Err(error) = connection.await {
+    let served = match turns {
+        Some((scheduler, origin)) => scheduler.serve(origin, connection).await,
+        None => connection.await,
+    };
+    if let Err(error) = served {
         debug!(%error, "an HTTP connection failed");
     }
 }

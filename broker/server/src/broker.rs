@@ -26,7 +26,7 @@ use crate::peers::clock_check::ClockCheck;
 use crate::peers::reports::Reporter;
 use crate::queues::Shares;
 use crate::replication::Replication;
-use crate::scheduling::{Accounts, StoredState};
+use crate::scheduling::{Accounts, FairScheduler, StoredState};
 use crate::telemetry::Metrics;
 
 /// A running broker, as shared by all its tasks.
@@ -45,6 +45,7 @@ pub struct Broker {
     pub(crate) stored_state: Arc<StoredState>,
     /// The memory for the requests of other nodes, which clients cannot use up.
     pub(crate) reserve: Arc<Accounts>,
+    pub(crate) scheduler: Arc<FairScheduler>,
     pub(crate) peers: Arc<Peers>,
     pub(crate) partitions: Arc<Partitions>,
     pub(crate) access: Arc<Access>,
@@ -136,6 +137,11 @@ impl Broker {
     /// Returns the memory budget, and the accounts of the tenants.
     pub fn accounts(&self) -> &Arc<Accounts> {
         &self.accounts
+    }
+
+    /// Returns the scheduler in which the connections of all clients take turns.
+    pub fn scheduler(&self) -> &Arc<FairScheduler> {
+        &self.scheduler
     }
 
     /// Returns the counters and histograms.

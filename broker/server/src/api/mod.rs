@@ -41,7 +41,7 @@ pub(crate) use self::records::resources::RecordResources;
 pub(crate) use self::broker_handle::BrokerHandle;
 pub(crate) use self::call::RawResponse;
 pub(crate) use self::node_login::log_in_node;
-pub(crate) use self::peer::{ClientConnection, Origin};
+pub(crate) use self::peer::ClientConnection;
 pub(crate) use self::pipeline::Dispatcher;
 
 /// The imports that all API files share.

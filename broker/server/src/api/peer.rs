@@ -1,6 +1,6 @@
 //! The peer of a connection, and the listener that it is connected to.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -16,18 +16,8 @@ use crate::access::clients::{Activity, ActivityGuard};
 use crate::access::permissions::Permissions;
 use crate::access::refusals::FailedLogin;
 use crate::queues::sessions::SessionGuard;
-use crate::scheduling::{Account, Tenant};
+use crate::scheduling::{Account, Origin, Tenant};
 use crate::telemetry::SoftwareGuard;
-
-/// The address and the identity of a client.
-#[derive(Debug)]
-pub(crate) struct Origin {
-    pub(crate) address: IpAddr,
-    /// The principal that SASL has authenticated.
-    pub(crate) user: PrincipalCell,
-    /// The principal of the certificate.
-    pub(crate) tls_principal: PrincipalCell,
-}
 
 /// The type of node that a listener provides access to (KIP-919).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

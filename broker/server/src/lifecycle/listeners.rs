@@ -13,7 +13,6 @@ use engine::metadata::Endpoint;
 use platform::{Clock, Tasks, watch};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpListener;
-use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 use tracing::warn;
 
@@ -30,10 +29,9 @@ use crate::net::controllers::{ControllerHandler, NodeAdmission};
 use crate::net::listener::{self, AcceptDelay, Connections, HandlerFactory, Shared, SocketOptions};
 use crate::net::permit::{ConnectionCounts, ConnectionLimits, slots_in_memory};
 use crate::net::provider;
-use crate::net::scheduler::FairScheduler;
 use crate::net::tls::ServerTls;
-use crate::scheduling::Accounts;
 use crate::scheduling::throttle::Throttle;
+use crate::scheduling::{Accounts, FairScheduler};
 use crate::telemetry::Metrics;
 
 /// The budget of the clients that have not logged in, in bytes. Most logins are too small to be charged.
@@ -308,12 +306,12 @@ impl SharedResources {
     /// Returns the resources for clients. The caller lifts the connection rate limit for a separate inter-broker listener.
     fn of_clients(broker: &Arc<Broker>) -> Self {
         let resources = Self::new(&broker.settings, &broker.metrics, broker.platform.memory_bytes);
-        let broker = Arc::clone(broker);
+        let (scheduler, broker) = (Arc::clone(&broker.scheduler), Arc::clone(broker));
         let delay = move |from| {
             let now = broker.platform.clock.instant();
             broker.access.quotas.connection_delay(&broker.image(), &broker.config(), from, now)
         };
-        Self { accept_delay: Arc::new(delay), ..resources }
+        Self { scheduler, accept_delay: Arc::new(delay), ..resources }
     }
 
     fn new(settings: &Arc<ArcSwap<Settings>>, metrics: &Arc<Metrics>, memory_bytes: usize) -> Self {
@@ -348,12 +346,7 @@ impl SharedResources {
             request: network.connection_stall_timeout,
         };
         let logins = Accounts::new(LOGINS_BYTES, Arc::clone(metrics));
-        // Serve as many connections at a time as there are threads. With a lower limit, a few connections stalled on page
-        // faults in a memory map would block all the others.
-        let threads = Handle::current().metrics().num_workers();
-        // Beside others, a tenant can still use all processors of a small machine, and most of a large one.
-        let processors = std::thread::available_parallelism().map_or(1, usize::from);
-        let scheduler = FairScheduler::new(threads, processors.max(2).min(threads - threads / 8));
+        let scheduler = FairScheduler::for_runtime();
         let accept_delay = at_once();
         Self {
             settings: Arc::clone(settings),

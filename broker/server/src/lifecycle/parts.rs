@@ -21,7 +21,7 @@ use crate::logs::{self, Partitions};
 use crate::peers::Peers;
 use crate::queues::Shares;
 use crate::replication::Replication;
-use crate::scheduling::{Accounts, StoredState, Unpacking};
+use crate::scheduling::{Accounts, FairScheduler, StoredState, Unpacking};
 use crate::telemetry::Metrics;
 
 /// The least memory for other nodes, in bytes. They get half as much as the clients otherwise.
@@ -93,6 +93,7 @@ impl Parts {
             controller,
             accounts,
             stored_state,
+            scheduler: FairScheduler::for_runtime(),
             reserve: Accounts::new(RESERVE_BYTES_MIN.max(budget / 2), Arc::clone(&metrics)),
             peers,
             partitions,

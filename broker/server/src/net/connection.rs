@@ -44,7 +44,6 @@ use super::query::Query;
 pub(crate) use super::requests::RequestHandler;
 use platform::watch;
 
-use super::scheduler::SchedulerHandle;
 use crate::api::RawResponse;
 use crate::api::cost::{self, Growth};
 use crate::scheduling::Account;
@@ -150,22 +149,16 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
     }
 
     /// Serves the client until the connection ends, and returns the reason.
-    pub(crate) async fn serve(
-        mut self,
-        queue: SchedulerHandle,
-        mut shutdown: watch::Receiver<bool>,
-    ) -> Closed {
+    pub(crate) async fn serve(mut self, mut shutdown: watch::Receiver<bool>) -> Closed {
         let stopping = shutdown.wait_for(|stop| *stop);
         let mut stopping = pin!(stopping);
-        let mut turn = |cx: &mut Context<'_>| {
+        let turn = |cx: &mut Context<'_>| {
             if self.refusal.is_none() && stopping.as_mut().poll(cx).is_ready() {
                 self.refusal = Some(Closed::Shutdown);
             }
             self.poll_drive(cx)
         };
-        queue.begin();
-        let closed = poll_fn(|cx| queue.poll_turn(cx, &mut turn));
-        let closed = closed.await;
+        let closed = poll_fn(turn).await;
         if let Closed::Handshake(why) = &closed {
             self.requests.audit_failed_handshake(why);
         }

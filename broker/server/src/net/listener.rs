@@ -2,6 +2,7 @@
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,11 +14,10 @@ use tracing::{debug, info, warn};
 
 use super::connection::{Closed, Connection, Limits, RequestHandler};
 use super::permit::ConnectionCounts;
-use super::scheduler::{FairScheduler, SchedulerHandle};
 use super::tls::ServerTls;
 use crate::access::auth::{ListenerAuth, PrincipalCell};
 use crate::api::ClientConnection;
-use crate::scheduling::{Accounts, Tenant};
+use crate::scheduling::{Accounts, FairScheduler, Tenant};
 use crate::telemetry::choices::RefuseReason;
 use crate::telemetry::{Choice, ListenerMetrics};
 
@@ -162,7 +162,7 @@ pub(crate) fn spawn_connection<S>(
         None => peer,
         Some(auth) => peer.requiring_login(Arc::clone(auth)),
     };
-    let queue = SchedulerHandle::new(&shared.scheduler, peer.origin());
+    let (scheduler, origin) = (Arc::clone(&shared.scheduler), peer.origin());
     let requests = (shared.handlers)(peer);
     let metrics = Arc::clone(&shared.metrics);
     let logins = shared.logins.of(&Tenant::Address(address.ip()));
@@ -176,7 +176,7 @@ pub(crate) fn spawn_connection<S>(
         }
         let connection =
             Connection::new(stream, requests, limits, permit, logins, Arc::clone(&metrics));
-        let closed = connection.serve(queue, shutdown).await;
+        let closed = scheduler.serve(origin, pin!(connection.serve(shutdown))).await;
         drop(open);
         metrics.connections_closed.of(closed.reason()).increment();
         report(address, &closed);

@@ -3,7 +3,7 @@
 //! `listener` accepts connections, `permit` counts them, `connection` reads requests and writes responses,
 //! `controllers` responds to other controllers, `provider` reads the keys of token issuers, `outbox` holds
 //! unsent responses, `holdings` charges a connection's memory to its tenant, `query` keeps a request whose response may not fit,
-//! `arrival` times a large request, `scheduler` shares the threads fairly among clients.
+//! `arrival` times a large request.
 
 mod arrival;
 mod closed;
@@ -22,6 +22,5 @@ pub(crate) mod provider;
 mod query;
 mod reloaded;
 mod requests;
-pub(crate) mod scheduler;
 pub mod tls;
 pub mod tls_error;

@@ -2,6 +2,7 @@
 
 mod accounts;
 pub(crate) mod blocking;
+mod fair_scheduler;
 mod stored_state;
 mod tenant;
 pub(crate) mod throttle;
@@ -11,6 +12,7 @@ pub(crate) mod work_queue;
 
 pub(crate) use self::accounts::QueryPermit;
 pub use self::accounts::{Account, Accounts, Charge};
+pub use self::fair_scheduler::{FairScheduler, Origin};
 pub(crate) use self::stored_state::StoredState;
 pub use self::tenant::{ANONYMOUS, Tenant};
 pub(crate) use self::unpacking::Unpacking;

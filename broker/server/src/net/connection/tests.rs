@@ -8,11 +8,8 @@ use tokio::io::{AsyncWriteExt, DuplexStream};
 use tokio::sync::oneshot;
 
 use super::*;
-use crate::access::auth::PrincipalCell;
-use crate::api::Origin;
 use crate::net::permit::{ConnectionCounts, ConnectionLimits};
-use crate::net::scheduler::FairScheduler;
-use crate::scheduling::{Accounts, Tenant};
+use crate::scheduling::{Accounts, FairScheduler, Origin, Tenant};
 use crate::telemetry::choices::Holding;
 
 /// Echoes each request. The first byte of the request selects how the response is delivered.
@@ -80,16 +77,13 @@ fn serve_at_cost_of(
         memory: usize::MAX,
     });
     let permit = counts.enter(IpAddr::V4(Ipv4Addr::LOCALHOST)).expect("a slot is free");
-    let origin = Origin {
-        address: Ipv4Addr::LOCALHOST.into(),
-        user: PrincipalCell::default(),
-        tls_principal: PrincipalCell::default(),
-    };
-    let queue = SchedulerHandle::new(&FairScheduler::new(1, 1), origin);
+    let origin = Origin::new(Ipv4Addr::LOCALHOST.into());
     let (shutdown, stopping) = watch::channel(false);
     let connection =
         Connection::new(server, Box::new(requests), limits, permit, logins, Arc::default());
-    let closed = tokio::spawn(connection.serve(queue, stopping));
+    let closed = tokio::spawn(async move {
+        FairScheduler::for_runtime().serve(origin, connection.serve(stopping)).await
+    });
     Served { client, closed, _shutdown: shutdown }
 }
 

@@ -16,10 +16,12 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
+use std::future::poll_fn;
 use std::net::IpAddr;
 use std::ops::Bound::{Excluded, Unbounded};
-use std::sync::Arc;
+use std::pin::pin;
 use std::sync::atomic::{AtomicU8, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll, Wake, Waker};
 use std::time::Duration;
 
@@ -27,32 +29,28 @@ use futures::task::AtomicWaker;
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
 
-use crate::api::Origin;
-use crate::scheduling::blocking::{Slot, in_slot};
+use super::Tenant;
+use super::blocking::{Slot, in_slot};
 
-/// The owner of a connection.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Tenant {
-    /// A client that has authenticated.
-    Principal(Arc<str>),
-    /// Any other client, which is only known by its address.
-    Address(IpAddr),
+/// The address and the identity of a client. The cells are set when it authenticates.
+#[derive(Clone, Debug)]
+pub struct Origin {
+    /// The client's address.
+    pub address: IpAddr,
+    /// The principal that has logged in.
+    pub user: Arc<OnceLock<Arc<str>>>,
+    /// The principal of the certificate.
+    pub tls_principal: Arc<OnceLock<Arc<str>>>,
 }
 
-impl From<&Origin> for Tenant {
-    fn from(origin: &Origin) -> Self {
-        let known = origin.user.get().or_else(|| origin.tls_principal.get());
-        known.map_or(Self::Address(origin.address), |known| Self::Principal(Arc::clone(known)))
+impl Origin {
+    /// Returns the origin of a client that has not authenticated yet.
+    pub fn new(address: IpAddr) -> Self {
+        Self { address, user: Arc::default(), tls_principal: Arc::default() }
     }
-}
 
-impl Tenant {
-    fn owns(&self, origin: &Origin) -> bool {
-        match (self, origin.user.get().or_else(|| origin.tls_principal.get())) {
-            (Self::Principal(own), Some(known)) => own == known,
-            (Self::Address(own), None) => *own == origin.address,
-            _ => false,
-        }
+    fn tenant(&self) -> Tenant {
+        Tenant::of(self.user.get().or_else(|| self.tls_principal.get()), self.address)
     }
 }
 
@@ -64,7 +62,7 @@ const SHARED_REVIEWS: u32 = 10;
 
 /// The queues of all tenants. All connections share one scheduler.
 #[derive(Debug)]
-pub(crate) struct FairScheduler {
+pub struct FairScheduler {
     state: Mutex<State>,
     /// Runs the reviews.
     runtime: Option<Handle>,
@@ -88,12 +86,23 @@ struct State {
 #[derive(Debug)]
 struct Turn {
     member: Arc<Member>,
+    tenant: Tenant,
     is_reviewed: bool,
 }
 
 impl FairScheduler {
+    /// Returns a scheduler for the threads of the current runtime.
+    pub(crate) fn for_runtime() -> Arc<Self> {
+        // Serve as many connections at a time as there are threads. With a lower limit, a few connections stalled on page
+        // faults in a memory map would block all the others.
+        let threads = Handle::current().metrics().num_workers();
+        // Beside others, a tenant can still use all processors of a small machine, and most of a large one.
+        let processors = std::thread::available_parallelism().map_or(1, usize::from);
+        Self::new(threads, processors.max(2).min(threads - threads / 8))
+    }
+
     /// Returns a scheduler that serves this many connections at once. A tenant gets only `share` of them while others have work too.
-    pub(crate) fn new(served_max: usize, share: usize) -> Arc<Self> {
+    fn new(served_max: usize, share: usize) -> Arc<Self> {
         let state = State {
             free: served_max,
             share: if share < served_max { share } else { usize::MAX },
@@ -105,12 +114,23 @@ impl FairScheduler {
         Arc::new(Self { state: Mutex::new(state), runtime: Handle::try_current().ok() })
     }
 
+    /// Runs the future that serves a connection. Each poll is one turn, so it should be short.
+    pub async fn serve<T>(
+        self: &Arc<Self>,
+        origin: Origin,
+        connection: impl Future<Output = T>,
+    ) -> T {
+        let (handle, mut connection) = (SchedulerHandle::new(self, origin), pin!(connection));
+        handle.begin();
+        poll_fn(|cx| handle.poll_turn(cx, |cx| connection.as_mut().poll(cx))).await
+    }
+
     /// Serves a connection that has work, or queues it until its turn.
     fn enter(self: &Arc<Self>, member: Arc<Member>) {
         let mut state = self.state.lock();
         let (mut is_at_share, mut needs_reviews) = (false, false);
         if state.turns.len() >= state.share {
-            let tenant = Tenant::from(&member.origin);
+            let tenant = member.origin.tenant();
             if state.turns_of(&tenant) < state.turns.len() {
                 needs_reviews = std::mem::replace(&mut state.reviews_left, SHARED_REVIEWS) == 0;
             }
@@ -169,11 +189,11 @@ impl FairScheduler {
 
 impl State {
     fn queue(&mut self, member: Arc<Member>) {
-        self.waiting.entry(Tenant::from(&member.origin)).or_default().push_back(member);
+        self.waiting.entry(member.origin.tenant()).or_default().push_back(member);
     }
 
     fn turns_of(&self, tenant: &Tenant) -> usize {
-        self.turns.iter().filter(|turn| tenant.owns(&turn.member.origin)).count()
+        self.turns.iter().filter(|turn| turn.tenant == *tenant).count()
     }
 
     fn is_at_share(&self, tenant: &Tenant) -> bool {
@@ -185,7 +205,8 @@ impl State {
         let has_begun = member.status.begin_turn();
         if has_begun {
             self.free -= 1;
-            self.turns.push(Turn { member: Arc::clone(member), is_reviewed: false });
+            let tenant = member.origin.tenant();
+            self.turns.push(Turn { member: Arc::clone(member), tenant, is_reviewed: false });
         }
         has_begun
     }
@@ -296,26 +317,26 @@ impl Status {
 
 /// A connection's handle to the scheduler.
 #[derive(Debug)]
-pub(crate) struct SchedulerHandle {
+struct SchedulerHandle {
     member: Arc<Member>,
     waker: Waker,
 }
 
 impl SchedulerHandle {
-    pub(crate) fn new(scheduler: &Arc<FairScheduler>, origin: Origin) -> Self {
+    fn new(scheduler: &Arc<FairScheduler>, origin: Origin) -> Self {
         let (status, task) = (Status(AtomicU8::new(IDLE)), AtomicWaker::new());
         let member = Arc::new(Member { scheduler: Arc::clone(scheduler), origin, status, task });
         Self { waker: Arc::clone(&member).into(), member }
     }
 
     /// Requests the first turn, because no event has woken the task yet.
-    pub(crate) fn begin(&self) {
+    fn begin(&self) {
         self.waker.wake_by_ref();
     }
 
     /// Polls the connection if it is its turn. Events then wake it through the scheduler. Must not be
     /// called again after it has returned `Ready`.
-    pub(crate) fn poll_turn<T>(
+    fn poll_turn<T>(
         &self,
         cx: &mut Context<'_>,
         turn: impl FnOnce(&mut Context<'_>) -> Poll<T>,
@@ -347,14 +368,11 @@ impl Drop for SchedulerHandle {
 
 #[cfg(test)]
 mod tests {
-    use std::future::poll_fn;
     use std::net::Ipv4Addr;
-    use std::sync::OnceLock;
     use std::sync::atomic::{AtomicBool, AtomicUsize};
     use std::task::ready;
 
     use super::*;
-    use crate::access::auth::PrincipalCell;
 
     /// Counts its wake-ups.
     #[derive(Default)]
@@ -368,11 +386,7 @@ mod tests {
 
     fn queue(scheduler: &Arc<FairScheduler>, user: &str) -> SchedulerHandle {
         let user = Arc::new(OnceLock::from(Arc::from(user)));
-        let address = Ipv4Addr::LOCALHOST.into();
-        SchedulerHandle::new(
-            scheduler,
-            Origin { address, user, tls_principal: PrincipalCell::default() },
-        )
+        SchedulerHandle::new(scheduler, Origin { user, ..Origin::new(Ipv4Addr::LOCALHOST.into()) })
     }
 
     struct Fixture(Vec<(SchedulerHandle, Arc<Task>)>);
@@ -481,16 +495,12 @@ mod tests {
 
     #[test]
     fn unauthenticated_clients_are_separated_by_address() {
-        let from = |last| Origin {
-            address: Ipv4Addr::new(10, 0, 0, last).into(),
-            user: PrincipalCell::default(),
-            tls_principal: PrincipalCell::default(),
-        };
-        let tenant = |last| Tenant::from(&from(last));
+        let from = |last| Origin::new(Ipv4Addr::new(10, 0, 0, last).into());
+        let tenant = |last| from(last).tenant();
         assert!(tenant(1) != tenant(2) && tenant(1) == tenant(1));
         let known = from(1);
         known.tls_principal.set("User:CN=ada".into()).expect("empty");
-        assert_eq!(Tenant::from(&known), Tenant::Principal("User:CN=ada".into()));
+        assert_eq!(known.tenant(), Tenant::Principal("User:CN=ada".into()));
     }
 
     #[test]
