@@ -176,7 +176,11 @@ pub fn decompress(
     let mut input = reader(codec, data).map_err(failed)?.take((limit as u64).saturating_add(1));
     let mut out = Vec::with_capacity(data.len().saturating_mul(3).min(limit).min(1 << 20));
     input.by_ref().take(GROWN_LEN_MAX).read_to_end(&mut out).map_err(failed)?;
-    let len = out.len() as u64 + io::copy(&mut input, &mut io::sink()).map_err(failed)?;
+    let mut len = out.len() as u64;
+    // A read after the end would begin another frame of lz4, which Java and the validation ignore.
+    if len == GROWN_LEN_MAX {
+        len += io::copy(&mut input, &mut io::sink()).map_err(failed)?;
+    }
     drop(input);
     if len > limit as u64 {
         return Err(CompressionError::TooLarge { codec, limit });
@@ -428,6 +432,17 @@ mod tests {
         let unpacked = Vec::from(unpacked);
         assert_eq!(unpacked.capacity(), data.len());
         assert!(unpacked.eq(&data));
+    }
+
+    /// Regression: the broker accepted such a batch, and its cleaner then took it for damage.
+    #[test]
+    fn data_after_the_first_lz4_frame_is_ignored() {
+        let frame = compress(Compression::Lz4, None, b"records").expect("it compresses");
+        for rest in [frame.as_slice(), [0; 8].as_slice()] {
+            let packed = Bytes::from([frame.as_slice(), rest].concat());
+            let unpacked = decompress(Compression::Lz4, &packed, 1000);
+            assert_eq!(unpacked, Ok(Bytes::from_static(b"records")));
+        }
     }
 
     #[test]
