@@ -162,6 +162,41 @@ fn a_tenant_pays_for_the_subscriptions_of_consumers() {
     Tenants::start().exhaust(join, 100);
 }
 
+/// Adds ever smaller members to one group, until the tenant has less than 6 kB of room.
+fn use_up_room(client: &mut RawClient) {
+    for names in [1_000, 100, 10] {
+        let is_refused = |number: usize| {
+            let request = member("")
+                .with_group_id(text("filler").into())
+                .with_member_id(text(&format!("{names}-{number}")))
+                .with_subscribed_topic_regex(None)
+                .with_subscribed_topic_names(Some(
+                    long_names().take(names).map(Into::into).collect(),
+                ));
+            client.call(1, &request).error_code == ErrorCode::CoordinatorLoadInProgress.code()
+        };
+        assert!((0..1_000).any(is_refused), "the members have a limit");
+    }
+}
+
+#[test]
+fn a_removed_member_is_told_so_although_its_tenant_has_no_room() {
+    let mut tenants = Tenants::start();
+    await_success(&mut tenants.eve, commit, 0);
+    use_up_room(&mut tenants.eve);
+    let unknown = ErrorCode::UnknownMemberId.code();
+    let consumer = member("").with_group_id(group(1).into()).with_member_epoch(1);
+    assert_eq!(tenants.eve.call(1, &consumer).error_code, unknown);
+    let sharer = ShareGroupHeartbeatRequest {
+        group_id: group(2),
+        member_id: text("member"),
+        member_epoch: 1,
+        rack_id: None,
+        subscribed_topic_names: None,
+    };
+    assert_eq!(tenants.eve.call(1, &sharer).error_code, unknown);
+}
+
 #[test]
 fn a_tenant_pays_for_the_members_of_share_groups() {
     let join: Create = |client, number| {

@@ -2,7 +2,7 @@
 //!
 //! Measuring a group visits all of it. So the host does that rarely, and meanwhile adds the growth that each request may cause.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use protocol::StrBytes;
 use protocol::coordinator::RecordValue;
@@ -72,6 +72,9 @@ impl Coordinator {
     pub fn growth(&self, request: &Request) -> usize {
         let Some(id) = request.group() else { return 0 };
         let stored = self.stored.group(id);
+        let consumers = stored.and_then(|group| group.consumer.as_ref()).map(|it| &it.members);
+        let sharers = stored.and_then(StoredGroup::share).map(|it| &it.members);
+        let streamers = stored.and_then(StoredGroup::streams).map(|it| &it.members);
         let bytes = match request {
             Request::JoinGroup(join) => self.growth_by_join(join),
             Request::SyncGroup(sync) => growth_by_sync(stored, sync),
@@ -79,9 +82,17 @@ impl Coordinator {
             Request::StageOffsets(staged) => {
                 self.growth_by_commit(&staged.commit, Some(staged.producer.id))
             }
-            Request::ConsumerHeartbeat(it) if it.epoch >= 0 => growth_by_consumer(stored, it),
-            Request::ShareHeartbeat(it) if it.epoch >= 0 => growth_by_share(stored, it),
-            Request::StreamsHeartbeat(it) if it.request.member_epoch >= 0 => {
+            Request::ConsumerHeartbeat(it)
+                if joins_or_stays(it.epoch, &it.member_id, consumers) =>
+            {
+                growth_by_consumer(stored, it)
+            }
+            Request::ShareHeartbeat(it) if joins_or_stays(it.epoch, &it.caller.member, sharers) => {
+                growth_by_share(stored, it)
+            }
+            Request::StreamsHeartbeat(it)
+                if joins_or_stays(it.request.member_epoch, &it.caller.member, streamers) =>
+            {
                 growth_by_streams(stored, it) + self.growth_by_task_offsets(it)
             }
             Request::ShareAdmin(ShareAdmin { action: ShareAction::Reset(wanted), .. }) => {
@@ -152,6 +163,12 @@ impl Coordinator {
             }
         }
     }
+}
+
+/// Returns whether a heartbeat can add to its group. That of a removed member cannot, and must reach the group: only its error makes
+/// the member give up its partitions.
+fn joins_or_stays<M>(epoch: i32, id: &MemberId, members: Option<&BTreeMap<MemberId, M>>) -> bool {
+    epoch == 0 || (epoch > 0 && members.is_some_and(|members| members.contains_key(id)))
 }
 
 fn growth_by_sync(stored: Option<&StoredGroup>, sync: &SyncGroup) -> usize {
