@@ -198,6 +198,19 @@ fn a_removed_member_is_told_so_although_its_tenant_has_no_room() {
 }
 
 #[test]
+fn a_member_stays_if_a_new_topic_of_its_pattern_finds_no_room() {
+    let mut tenants = Tenants::start();
+    await_success(&mut tenants.eve, commit, 0);
+    let join = member("pattern").with_subscribed_topic_regex(Some(text("logs.*")));
+    let joined = tenants.eve.call(1, &join);
+    assert_eq!(joined.error_code, 0);
+    use_up_room(&mut tenants.eve);
+    tenants.run("topic create logs-new -p 100");
+    let heartbeat = join.with_member_epoch(joined.member_epoch).with_subscribed_topic_regex(None);
+    assert_eq!(tenants.eve.call(1, &heartbeat).error_code, 0);
+}
+
+#[test]
 fn a_tenant_pays_for_the_members_of_share_groups() {
     let join: Create = |client, number| {
         let request = ShareGroupHeartbeatRequest {

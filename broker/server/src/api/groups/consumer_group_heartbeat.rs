@@ -87,7 +87,13 @@ async fn retry_with_pattern(
     let matched = resolve_pattern(pattern, &heartbeat.image, permissions)?;
     let heartbeat =
         ConsumerHeartbeat { epoch: first_reply.epoch, matched: Some(matched), ..heartbeat };
-    let reply = broker.call_group(tenant, heartbeat).await?;
+    let reply = match broker.call_group(tenant, heartbeat).await {
+        // The new topics find no room. The member keeps its old ones, and its next heartbeat tries again.
+        Err(refused) if refused.code == ErrorCode::CoordinatorLoadInProgress => {
+            return Ok(first_reply.clone());
+        }
+        reply => reply?,
+    };
     let assigned = reply.assigned.or_else(|| first_reply.assigned.clone());
     Ok(ConsumerHeartbeatReply { assigned, ..reply })
 }
