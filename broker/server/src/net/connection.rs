@@ -508,7 +508,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             None => Ok(idle_at),
             Some(due) if due > now => Ok(idle_at.min(due)),
             Some(_) if !self.requests.is_authenticated() => Err(Closed::AuthenticationTimeout),
-            Some(_) if self.is_paused && self.outbox.is_empty() => {
+            // The broker holds the request up: it has no room, or it is a query that waits for its turn.
+            Some(_) if (self.is_paused || self.delayed.is_some()) && self.outbox.is_empty() => {
                 Ok(idle_at.min(now + self.limits.request))
             }
             Some(_) if self.permit.is_contended() || self.withholds_memory() => {

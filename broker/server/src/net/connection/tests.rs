@@ -183,6 +183,21 @@ async fn a_request_may_wait_for_the_broker_while_its_tenant_has_no_room() {
     served.receives(&oversized("w")).await;
 }
 
+/// A query that had arrived in pieces still counted as half-sent while it waited for an earlier request.
+#[tokio::test(start_paused = true)]
+async fn a_complete_query_may_wait_for_its_turn_while_slots_are_scarce() {
+    let (tell, awaited) = oneshot::channel();
+    let mut served = serve(ROOMY, 1, vec![awaited]);
+    served.send(&["w"]).await;
+    // The request is the API key of Metadata.
+    served.client.write_all(&[0, 0, 0, 2, 0]).await.expect("the broker is reading");
+    tokio::time::sleep(SHORT).await;
+    served.client.write_all(&[3]).await.expect("the broker is reading");
+    tokio::time::sleep(STALL * 5).await;
+    tell.send(()).expect("the request is waiting");
+    served.receives("w\0\x03").await;
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_trickle_does_not_keep_the_overdraft_from_others() {
     let account = account();
