@@ -21,6 +21,8 @@ pub struct Batch {
     pub is_delivered: bool,
     /// Its records, if the window [needs them](Window::needs_records_from).
     pub records: Option<Vec<RecordFacts>>,
+    /// The offset before which `records` omits them. From there on, a missing record is one that compaction has removed.
+    pub records_from: i64,
 }
 
 /// The facts about a record that decide when it is delivered.
@@ -178,9 +180,10 @@ impl Window {
     /// Takes note of a batch, and of the gap between `from` and the batch. Returns `false` if it cannot.
     fn observe(&mut self, from: i64, batch: &Batch) -> bool {
         let Range { start, end } = batch.offsets;
-        // The records are missing if the settings have changed since the read began.
+        // Records are missing if the settings have changed since the read began.
         let is_refused = |it: &Waiting| {
-            it.known < end && (it.len() >= self.settings.waiting_max || batch.records.is_none())
+            let lacks_records = batch.records.is_none() || batch.records_from > it.known.max(start);
+            it.known < end && (it.len() >= self.settings.waiting_max || lacks_records)
         };
         if self.waiting.as_ref().is_some_and(is_refused) || (end > self.end && !self.has_room()) {
             return false;

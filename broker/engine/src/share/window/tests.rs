@@ -52,6 +52,7 @@ impl Queue {
             offsets: start..start + 10,
             is_delivered: true,
             records: Some((start..start + 10).map(facts).collect()),
+            records_from: start,
         };
         let batches = Vec::from_iter((from / 10 * 10..self.log_end).step_by(10).map(batch));
         let acquired = self.window.acquire(
@@ -122,14 +123,36 @@ fn a_full_window_delivers_the_part_of_a_batch_that_it_knows() {
     let mut fetch = |shown: Range<i64>| {
         let facts = |offset| RecordFacts { offset, timestamp: 0, wanted_at: None, key: None };
         let offsets = 0..shown.end;
-        let batch =
-            Batch { offsets, is_delivered: true, records: Some(shown.map(facts).collect()) };
+        let batch = Batch {
+            offsets,
+            is_delivered: true,
+            records_from: shown.start,
+            records: Some(shown.map(facts).collect()),
+        };
         let from = window.wanted().expect("it has a record to deliver");
         window.acquire(&demand, (Instant::default(), Some(TimestampMs(0))), from, &[batch])
     };
     assert_eq!(fetch(0..10), [Acquired { offsets: 0..5, count: 1 }]);
     assert_eq!(fetch(10..20), [Acquired { offsets: 5..10, count: 1 }]);
     assert_eq!(window.needs_records_from(), Some(10), "it takes no further records");
+}
+
+/// A fetch omits the records that the window knew when it began. New settings make the window forget them.
+#[test]
+fn a_window_skips_compacted_records_but_not_omitted_ones() {
+    let settings = QueueSettings { has_key_order: true, ..QueueSettings::default() };
+    let mut window = Window::load(settings, Instant::default(), (0, true), &[]);
+    let demand = Demand { member: "a".into(), records: 10, is_exact: true, has_others: false };
+    let mut fetch = |records_from| {
+        let facts = |offset| RecordFacts { offset, timestamp: 0, wanted_at: None, key: None };
+        let records = Some((5..10).map(facts).collect());
+        let batch = Batch { offsets: 0..10, is_delivered: true, records, records_from };
+        let acquired =
+            window.acquire(&demand, (Instant::default(), Some(TimestampMs(0))), 0, &[batch]);
+        (acquired, window.needs_records_from())
+    };
+    assert_eq!(fetch(5), (Vec::new(), Some(0)));
+    assert_eq!(fetch(0), (vec![Acquired { offsets: 5..10, count: 1 }], Some(10)));
 }
 
 #[test]

@@ -312,11 +312,6 @@ impl Acquisition {
             let span = batches.last().map_or(1, |last| last.offsets.end - batches[0].offsets.start);
             state.record_bytes = chunk.bytes.len() / span.max(1) as usize + 1;
             let Some(window) = &mut state.window else { return (Vec::new(), None) };
-            // After a change of settings, the window reads its records again. It would take those that were left out for deleted ones.
-            let needed = window.needs_records_from();
-            if needed.zip(turn.open_from).is_some_and(|(needed, opened)| needed < opened) {
-                return (Vec::new(), window.wanted());
-            }
             let (acquired, next) =
                 (window.acquire(&demand, time, turn.from, &batches), window.wanted());
             if !acquired.is_empty() && state.next_round() == seat.round {

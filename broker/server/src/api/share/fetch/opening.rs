@@ -46,7 +46,12 @@ pub(super) async fn describe(
                     && (it.first_offset..it.marker_offset).contains(&header.base_offset)
             });
         let is_delivered = !(header.is_control() || is_aborted || header.record_count == 0);
-        Batch { offsets: offsets(batch), is_delivered, records: (!is_delivered).then(Vec::new) }
+        Batch {
+            offsets: offsets(batch),
+            is_delivered,
+            records: (!is_delivered).then(Vec::new),
+            records_from: header.base_offset.get(),
+        }
     };
     let described: Vec<_> = chunk.batches.iter().map(plain).collect();
     let Some((from, settings)) =
@@ -79,6 +84,7 @@ fn add_records(
             break;
         }
         if it.is_delivered && it.offsets.end > from {
+            it.records_from = from;
             let (records, end) = (it.records.insert(Vec::new()), &mut it.offsets.end);
             let visit = |record: Preview<'_>| match record.offset.get() {
                 offset if offset < from => {}
@@ -202,7 +208,8 @@ mod tests {
         }
         let batches = [huge.build(Offset::ZERO).expect("it has records")];
         let part = |from| {
-            let plain = Batch { offsets: 0..count, is_delivered: true, records: None };
+            let plain =
+                Batch { offsets: 0..count, is_delivered: true, records: None, records_from: 0 };
             let facts = |record: Preview<'_>| RecordFacts {
                 offset: record.offset.get(),
                 timestamp: 0,
@@ -212,6 +219,7 @@ mod tests {
             let opened =
                 add_records(&batches, vec![plain], from, None, facts).expect("it is valid");
             let records = opened[0].records.as_ref().expect("it is opened");
+            assert_eq!(opened[0].records_from, from);
             (records[0].offset, records.len(), opened[0].offsets.end)
         };
         let middle = RECORDS_MAX as i64;
