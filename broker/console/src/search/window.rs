@@ -141,7 +141,12 @@ impl Reader {
                     window = sifted;
                     fetched = rest;
                 }
-                (sifted, _) => return Ok(sifted),
+                (mut sifted, rest) => {
+                    drop(rest);
+                    // A quota or an unreachable leader can delay the next fetch.
+                    sifted.workspace.shrink(sifted.match_bytes);
+                    return Ok(sifted);
+                }
             }
         }
     }

@@ -1,7 +1,8 @@
 //! A workspace: the memory in which a window decompresses and matches records. It is charged before it is used.
 //!
 //! The size of a batch is unknown until it has been decompressed. So a window first allows a small size, and pauses before a larger batch.
-//! It then waits for the broker's only large workspace. No workspace waits for a visitor, so one that does not read holds none.
+//! It then waits for the broker's only large workspace. It keeps that only for the records of one fetch, and never while it waits for
+//! a visitor or a broker.
 
 use client::consumer::Peek;
 use server::scheduling::Charge;
@@ -32,6 +33,12 @@ impl Workspace {
         if self.large.is_none() {
             self.large = Some(LARGE.take(user).await);
         }
+    }
+
+    /// Lets other windows have the turn for large batches.
+    pub(super) fn shrink(&mut self, match_bytes: usize) {
+        self.large = None;
+        self.end_job(match_bytes);
     }
 
     /// Charges a job that reads this many bytes and one more batch, and copies its matches. Limits the batches of its fetch accordingly.
