@@ -51,6 +51,9 @@ impl DelegatingKey {
 }
 
 impl Grant {
+    /// Precedes a grant on its way to the controller if it replaces the stored one even for an unchanged value. It is never stored.
+    pub const TAKEOVER: &str = "self ";
+
     /// Returns whether this key stores a grant.
     pub fn is_key(key: &str) -> bool {
         DelegatingKey::ALL.iter().any(|it| it.grant == key)

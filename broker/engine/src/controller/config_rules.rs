@@ -22,9 +22,9 @@ pub trait ConfigRules: fmt::Debug + Send + Sync {
     /// Checks whether `values`, each valid on its own, are consistent as the whole configuration of `resource`.
     fn check(&self, resource: &ConfigResource, values: &ConfigValues) -> Result<(), ApiError>;
 
-    /// Returns a key that keeps its value in `held` if a request sets `key` to `value`, whatever else the request says.
-    fn pinned_by(&self, _held: &ConfigValues, _key: &str, _value: &str) -> Option<&'static str> {
-        None
+    /// Returns the keys that keep their values in `held`, although a request sets these keys and values.
+    fn pinned_by(&self, _held: &ConfigValues, _set: &[(&str, &str)]) -> Vec<&'static str> {
+        Vec::new()
     }
 
     /// Returns the settings of a topic that the controller needs.

@@ -68,10 +68,9 @@ impl Controller {
         check_exists(resource, draft)?;
         let before = held(resource, draft);
         let wanted: BTreeSet<Arc<str>> = values.iter().map(|(key, _)| key.clone()).collect();
-        let pinned: BTreeSet<&str> = values
-            .iter()
-            .filter_map(|(key, value)| self.rules.pinned_by(&before, key, value.as_deref()?))
-            .collect();
+        let given = values.iter().filter_map(|(key, value)| Some((&**key, value.as_deref()?)));
+        let pinned: BTreeSet<&str> =
+            self.rules.pinned_by(&before, &Vec::from_iter(given)).into_iter().collect();
         let is_pinned = |key: &str| pinned.contains(key);
         for key in before.keys().filter(|key| !wanted.contains(*key) && !is_pinned(key)) {
             set(resource, key, None, draft);
@@ -111,11 +110,12 @@ impl Controller {
         check_exists(resource, draft)?;
         let before = held(resource, draft);
         let duplicates = Duplicates::among(changes.iter().map(|change| &change.key));
-        let pinned: BTreeSet<&str> = changes
+        let given = changes
             .iter()
             .filter(|change| change.operation == ConfigOperation::Set)
-            .filter_map(|it| self.rules.pinned_by(&before, &it.key, it.value.as_deref()?))
-            .collect();
+            .filter_map(|change| Some((&*change.key, change.value.as_deref()?)));
+        let pinned: BTreeSet<&str> =
+            self.rules.pinned_by(&before, &Vec::from_iter(given)).into_iter().collect();
         for change in changes {
             duplicates.check(&change.key, || format!("configuration key {}", change.key))?;
             if change.value.is_none() && change.operation != ConfigOperation::Delete {

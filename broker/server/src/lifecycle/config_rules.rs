@@ -37,7 +37,8 @@ impl ConfigRules for Rows {
         let ConfigChange { key, operation, value } = change;
         if target == Target::Group && Grant::is_key(key) {
             // A broker has added it: the handlers refuse or replace the values of clients.
-            return Ok(value.clone());
+            let grant = value.as_deref().map(|it| it.strip_prefix(Grant::TAKEOVER).unwrap_or(it));
+            return Ok(grant.map(Arc::from));
         }
         alter::apply(settings.layers(), target, key, *operation, current, value.as_deref())
             .map(|value| value.map(Arc::from))
@@ -54,10 +55,17 @@ impl ConfigRules for Rows {
     }
 
     /// Writing an unchanged value leaves its grant alone, because tools send back the values that they have read.
-    fn pinned_by(&self, held: &ConfigValues, key: &str, value: &str) -> Option<&'static str> {
-        let key = DelegatingKey::ALL.into_iter().find(|it| it.name == key)?;
-        let is_unchanged = key.is_same(held.get(key.name)?, value);
-        (is_unchanged && held.contains_key(key.grant)).then_some(key.grant)
+    fn pinned_by(&self, held: &ConfigValues, set: &[(&str, &str)]) -> Vec<&'static str> {
+        let new = |key: &str| set.iter().find(|it| it.0 == key).map(|it| it.1);
+        let is_pinned = |key: &DelegatingKey| {
+            let is_unchanged = held
+                .get(key.name)
+                .zip(new(key.name))
+                .is_some_and(|(old, new)| key.is_same(old, new));
+            let is_taken_over = new(key.grant).is_some_and(|it| it.starts_with(Grant::TAKEOVER));
+            is_unchanged && held.contains_key(key.grant) && !is_taken_over
+        };
+        DelegatingKey::ALL.into_iter().filter(is_pinned).map(|key| key.grant).collect()
     }
 
     fn topic(&self, values: &ConfigValues) -> TopicRules {

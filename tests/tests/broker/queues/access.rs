@@ -173,6 +173,21 @@ fn set_as(user: &mut Worker, key: &str, value: &str) -> ErrorCode {
     code(user.client.call(1, &request).responses[0].error_code)
 }
 
+/// Replaces all settings of the group as the operator, with the legacy AlterConfigs.
+fn replace_settings(queue: &Queue, settings: &[(&str, &str)]) -> ErrorCode {
+    let configs = settings.iter().map(|&(key, value)| {
+        alter_configs_request::AlterableConfig::default()
+            .with_name(text(key))
+            .with_value(Some(text(value)))
+    });
+    let group = alter_configs_request::AlterConfigsResource::default()
+        .with_resource_type(32)
+        .with_resource_name(text(GROUP))
+        .with_configs(configs.collect());
+    let request = AlterConfigsRequest::default().with_resources(vec![group]);
+    code(RawClient::connect(queue.broker.address()).call(2, &request).responses[0].error_code)
+}
+
 /// Rejects the only record of the queue.
 fn reject_one(queue: &Queue) -> Worker {
     let mut worker = queue.join("worker");
@@ -225,18 +240,7 @@ async fn writing_an_unchanged_value_does_not_take_its_grant_over() {
     assert_eq!(set_as(&mut ada, name.0, LETTERS), ErrorCode::None);
     assert_eq!(set_as(&mut ada, copy.0, "TRUE"), ErrorCode::None);
     let all = [name, copy, ("share.auto.offset.reset", "earliest")];
-    let configs = all.map(|(key, value)| {
-        alter_configs_request::AlterableConfig::default()
-            .with_name(text(key))
-            .with_value(Some(text(value)))
-    });
-    let group = alter_configs_request::AlterConfigsResource::default()
-        .with_resource_type(32)
-        .with_resource_name(text(GROUP))
-        .with_configs(configs.into());
-    let request = AlterConfigsRequest::default().with_resources(vec![group]);
-    let response = RawClient::connect(queue.broker.address()).call(2, &request);
-    assert_eq!(code(response.responses[0].error_code), ErrorCode::None);
+    assert_eq!(replace_settings(&queue, &all), ErrorCode::None);
     queue.set(&all).await.expect("it is allowed");
     queue.write(1);
     let _worker = reject_one(&queue);
@@ -244,6 +248,27 @@ async fn writing_an_unchanged_value_does_not_take_its_grant_over() {
     queue.set(&[(TOPIC_GRANT, "self")]).await.expect("it is allowed");
     await_refusal(&queue, "copy.record.enable lacks the permission").await;
     queue.set(&[("sapwood.grant.dead.letter.copy", "self")]).await.expect("it is allowed");
+    assert_eq!(queue.dead_letters(1).await[0].value.as_deref(), Some(&b"job"[..]));
+}
+
+/// Regression test: such a request was refused for a duplicate key, so the legacy AlterConfigs could not take a grant over.
+#[tokio::test]
+async fn one_request_can_repeat_a_setting_and_take_its_grant_over() {
+    let (queue, mut ada) = guarded(|_| {}).await;
+    queue.create_dead_letter_topic().await;
+    queue.run("acl create --allow ada --operation alter-configs --group workers");
+    queue.run("acl create --allow ada --operation write --topic dlq.jobs");
+    let name = ("errors.deadletterqueue.topic.name", LETTERS);
+    let copy = ("errors.deadletterqueue.copy.record.enable", "true");
+    for (key, value) in [name, copy] {
+        assert_eq!(set_as(&mut ada, key, value), ErrorCode::None);
+    }
+    let all = [name, copy, ("share.auto.offset.reset", "earliest"), (TOPIC_GRANT, "self")];
+    assert_eq!(replace_settings(&queue, &all), ErrorCode::None);
+    queue.write(1);
+    let _worker = reject_one(&queue);
+    await_refusal(&queue, "copy.record.enable lacks the permission").await;
+    queue.set(&[copy, ("sapwood.grant.dead.letter.copy", "self")]).await.expect("it is allowed");
     assert_eq!(queue.dead_letters(1).await[0].value.as_deref(), Some(&b"job"[..]));
 }
 

@@ -30,33 +30,34 @@ pub(super) fn is_grant(resource: &ConfigResource, key: &str) -> bool {
 }
 
 /// Returns the changes that store the user with the keys that a request sets, and forget it for those that it deletes. `changed` has
-/// each key of the request, with its value unless it is deleted. The controller ignores the grant for a value that stays the same.
+/// each key of the request, with its value unless it is deleted. The controller ignores the grant for a value that stays the same,
+/// unless the request takes it over.
 pub(super) fn grants<'a>(
     permissions: &Permissions,
     resource: &ConfigResource,
     changed: impl Iterator<Item = (&'a str, Option<&'a str>)>,
 ) -> Result<Vec<ConfigChange>, ApiError> {
-    let mut changes = Vec::new();
-    for (key, value) in changed.filter(|_| resource.kind == ResourceKind::Group) {
+    let changed = Vec::from_iter(changed.filter(|_| resource.kind == ResourceKind::Group));
+    for &(key, value) in &changed {
         if Grant::is_key(key) && (value != Some(SELF) || permissions.grant().is_none()) {
             let message = format!(
                 "Configuration {key} is maintained by the broker. With an authorizer, you can set it to {SELF}."
             );
             return Err(ApiError::new(ErrorCode::InvalidConfig, message));
         }
-        let delegating =
-            DelegatingKey::ALL.into_iter().find(|it| [it.name, it.grant].contains(&key));
-        if let Some(delegating) = delegating
-            && let Some(grant) = permissions.grant()
-        {
-            changes.push(ConfigChange {
-                key: delegating.grant.into(),
-                operation: value.map_or(ConfigOperation::Delete, |_| ConfigOperation::Set),
-                value: value.map(|_| Arc::from(grant.to_string())),
-            });
-        }
     }
-    Ok(changes)
+    let Some(grant) = permissions.grant() else { return Ok(Vec::new()) };
+    let find = |key: &str| changed.iter().find(|it| it.0 == key).map(|it| it.1);
+    let change = |key: DelegatingKey| {
+        let (operation, value) = match (find(key.name), find(key.grant)) {
+            (None, None) => return None,
+            (Some(None), _) => (ConfigOperation::Delete, None),
+            (_, Some(_)) => (ConfigOperation::Set, Some(format!("{}{grant}", Grant::TAKEOVER))),
+            (_, None) => (ConfigOperation::Set, Some(grant.to_string())),
+        };
+        Some(ConfigChange { key: key.grant.into(), operation, value: value.map(Arc::from) })
+    };
+    Ok(DelegatingKey::ALL.into_iter().filter_map(change).collect())
 }
 
 /// Checks the keys that a request sets for a resource.
