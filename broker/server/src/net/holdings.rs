@@ -4,12 +4,11 @@
 //! never depend on later ones, so pipelining cannot deadlock. Only a connection with nothing in progress queues for room, and may overdraw.
 
 use std::task::Context;
-use std::time::Duration;
 
 use tokio::time::Instant;
 
 use super::requests::RequestHandler;
-use crate::scheduling::{Account, Charge};
+use crate::scheduling::{Account, Charge, OVERDRAFT_TURN};
 use crate::telemetry::choices::Holding;
 
 /// The bytes of requests, and of responses, that a connection may hold without a charge.
@@ -23,9 +22,6 @@ const LARGE_RESPONSE: usize = 256 << 10;
 
 /// Charges are multiples of this, so that small requests rarely change the counters that all connections share.
 const STEP: usize = 32 << 10;
-
-/// The time for which an overdraft may keep another tenant waiting. Clients give up after 30 seconds, and lose their place.
-const OVERDRAFT_TURN: Duration = Duration::from_secs(10);
 
 /// The charges of a connection.
 #[derive(Debug)]

@@ -30,6 +30,7 @@ use super::partition::{SharePartition, State};
 use crate::Broker;
 use crate::coordinators::share_calls;
 use crate::peers::Lane;
+use crate::scheduling::OverdraftLimit;
 use crate::telemetry::choices::Holding;
 
 /// The first delay after a failure. It doubles up to [`BACKOFF_MAX`]. New metadata ends it at once.
@@ -136,8 +137,10 @@ async fn write(
         grantors.may_copy(&share.hosted.id.topic)?;
     }
     let bytes_max = prepare_topic(broker, &grantors, &name).await?;
-    let (batch, count) =
+    let prepared =
         prepare_batch(broker, share, letters, settings.copies_dead_letters, bytes_max).await?;
+    // Yielding to another tenant is no failure, so it never drops a letter.
+    let Some((batch, count)) = prepared else { return Ok(0) };
     // A quota can delay the write. Without room, the tenant's other letters wait for it, so that such batches cannot add up.
     let _turn = (share.account().room_for_records() == 0).then_some(turn);
     produce(broker, &name, share.key.partition, batch).await?;
@@ -145,26 +148,33 @@ async fn write(
     Ok(count)
 }
 
-/// Returns a batch with the first letters, and their number. The batch is charged until it is dropped.
+/// Returns a batch with the first letters, and their number. The batch is charged until it is dropped. Returns `None` if
+/// the reservation has kept the overdraft from another tenant for too long.
 async fn prepare_batch(
     broker: &Broker,
     share: &Arc<SharePartition>,
     letters: &[Letter],
     copies: bool,
     bytes_max: usize,
-) -> Result<(bytes::Bytes, usize), String> {
+) -> Result<Option<(bytes::Bytes, usize)>, String> {
     let account = share.account();
     let first = letters[0].0;
     let mut reserved = account.charge(Holding::Requests, 0);
     let originals = if copies {
         let offsets = letters.iter().map(|letter| letter.0).collect();
-        Originals::read(broker, share, offsets, &mut reserved).await?
+        let bytes = Originals::bytes_to_read(broker, share);
+        poll_fn(|cx| reserved.poll_resize(bytes, cx)).await;
+        let limit = OverdraftLimit::of(&reserved);
+        let read = Box::pin(Originals::read(broker, share, offsets, &mut reserved));
+        let Some(originals) = limit.run(read).await else { return Ok(None) };
+        originals?
     } else {
         Originals::NONE
     };
     let letters = letters[..letters.partition_point(|letter| letter.0 < originals.end)].to_vec();
     let needed = originals.bytes + bytes_max.min(originals.bytes + BYTES_MAX);
     poll_fn(|cx| reserved.poll_resize(needed, cx)).await;
+    let limit = OverdraftLimit::of(&reserved);
     let source = Arc::clone(share);
     let now = broker.date();
     let build = move || {
@@ -179,8 +189,9 @@ async fn prepare_batch(
         let charge = reserved.account().charge(Holding::Requests, batch.len());
         Some((charge.attach(batch), count))
     };
-    let built = broker.records.decompressions.run(account.tenant(), build).await;
-    built.ok_or_else(|| format!("offset {first} cannot be read"))
+    let job = Box::pin(broker.records.decompressions.run(account.tenant(), build));
+    let Some(built) = limit.run(job).await else { return Ok(None) };
+    built.map(Some).ok_or_else(|| format!("offset {first} cannot be read"))
 }
 
 /// Checks that the topic takes dead letters, and returns the maximum size of its batches. Creates it if that is allowed.

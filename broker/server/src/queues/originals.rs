@@ -1,7 +1,5 @@
 //! The records that dead letters copy. Their memory is reserved before they are read, and again before they are decompressed.
 
-use std::future::poll_fn;
-
 use protocol::Isolation;
 use protocol::batch::{Compression, Record, RecordBatch};
 use protocol::ids::Offset;
@@ -30,7 +28,14 @@ impl Originals {
     /// The originals of letters that copy nothing.
     pub(super) const NONE: Self = Self { batches: Vec::new(), end: i64::MAX, bytes: 0 };
 
-    /// Reads the records at the first of these offsets, which ascend. `charge` grows to the size of the read.
+    /// Returns the memory to reserve for a read.
+    pub(super) fn bytes_to_read(broker: &Broker, share: &SharePartition) -> usize {
+        let topic = &share.hosted.id.topic;
+        let largest = broker.partitions.resolve_topic(&broker.image(), topic).max_message_bytes;
+        largest.clamp(READ_BYTES_MAX, OPENED_BYTES_MAX)
+    }
+
+    /// Reads the records at the first of these offsets, which ascend. `charge` is the reservation, and gets the size of the read.
     pub(super) async fn read(
         broker: &Broker,
         share: &SharePartition,
@@ -38,9 +43,6 @@ impl Originals {
         charge: &mut Charge,
     ) -> Result<Self, String> {
         let tenant = charge.account().tenant().clone();
-        let topic = &share.hosted.id.topic;
-        let largest = broker.partitions.resolve_topic(&broker.image(), topic).max_message_bytes;
-        poll_fn(|cx| charge.poll_resize(largest.clamp(READ_BYTES_MAX, OPENED_BYTES_MAX), cx)).await;
         let first = Offset(offsets[0]);
         let from = (&share.hosted, first);
         let isolation = Isolation::ReadUncommitted;

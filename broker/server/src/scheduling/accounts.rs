@@ -5,6 +5,7 @@
 //! tenant therefore gets half of the budget, `n` greedy ones get `1 / (n + 1)` each, and the same amount stays free for the others. When
 //! the budget is short, the largest holder is the first that must wait, or give something up.
 
+mod overdraft;
 mod shortage;
 
 use std::collections::BTreeMap;
@@ -16,7 +17,9 @@ use std::task::{Context, Poll, Waker};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::time::Instant;
 
+pub(crate) use self::overdraft::{OVERDRAFT_TURN, OverdraftLimit};
 use self::shortage::Warnings;
 use super::Tenant;
 use crate::telemetry::choices::Holding;
@@ -91,6 +94,8 @@ struct Queue {
     waiters: BTreeMap<u64, Waiter>,
     /// The ticket of the one charge that may exceed the limit of its account.
     overdraft: Option<u64>,
+    /// The time at which a charge has last begun to overdraw.
+    overdrawn_at: Option<Instant>,
 }
 
 #[derive(Debug)]
@@ -168,6 +173,10 @@ impl Accounts {
 }
 
 impl Queue {
+    fn has_other_tenant(&self, account: &Account) -> bool {
+        self.waiters.values().any(|waiter| waiter.account.tenant() != account.tenant())
+    }
+
     /// Gives a free overdraft to the oldest waiter, but a larger one lets some others pass. A tenant goes to the back with all its charges
     /// when its overdraft ends, so tenants take turns. Deciding here keeps a newcomer from taking it first.
     fn grant_overdraft(&mut self) {
@@ -306,8 +315,7 @@ impl Charge {
 
     /// Returns whether it holds bytes while a charge of another tenant waits.
     pub(crate) fn blocks_other_tenants(&self) -> bool {
-        let is_other = |waiter: &Waiter| waiter.account.tenant() != self.account.tenant();
-        self.bytes > 0 && self.account.0.accounts.queue.lock().waiters.values().any(is_other)
+        self.bytes > 0 && self.account.0.accounts.queue.lock().has_other_tenant(&self.account)
     }
 
     /// Returns whether the tenant's other charges for the same purpose exceed the most that any tenant may hold.
@@ -380,6 +388,7 @@ impl Charge {
         let is_granted = queue.overdraft == Some(ticket);
         if is_granted {
             queue.waiters.remove(&ticket);
+            queue.overdrawn_at = Some(Instant::now());
             self.overdrawn_from = Some(self.bytes);
         }
         accounts.has_waiters.store(!queue.waiters.is_empty(), SeqCst);

@@ -10,8 +10,8 @@ pub(crate) mod turns;
 mod unpacking;
 pub(crate) mod work_queue;
 
-pub(crate) use self::accounts::QueryPermit;
 pub use self::accounts::{Account, Accounts, Charge};
+pub(crate) use self::accounts::{OVERDRAFT_TURN, OverdraftLimit, QueryPermit};
 pub use self::fair_scheduler::{FairScheduler, Origin};
 pub(crate) use self::stored_state::StoredState;
 pub use self::tenant::{ANONYMOUS, Tenant};

@@ -95,6 +95,22 @@ fn one_charge_overdraws_until_it_has_repaid_everything() {
     assert!(second.grows_to(2000));
 }
 
+#[tokio::test(start_paused = true)]
+async fn slow_work_loses_its_overdraft_only_if_another_tenant_waits() {
+    for (waiting, is_finished) in [(0, true), (1, false)] {
+        let (_, users) = accounts();
+        let [mut slow, mut waiter] = [&users[0], &users[waiting]].map(Task::of);
+        assert!(slow.grows_to(2000) && !waiter.grows_to(2000));
+        let limit = OverdraftLimit::of(&slow.0);
+        let work = async move {
+            tokio::time::sleep(2 * OVERDRAFT_TURN).await;
+            drop(slow);
+        };
+        assert_eq!(limit.run(work).await.is_some(), is_finished);
+        assert!(waiter.grows_to(2000));
+    }
+}
+
 #[test]
 fn another_tenant_overdraws_next_and_a_cancelled_waiter_passes_its_turn_on() {
     let (_, [ada, bob]) = accounts();
