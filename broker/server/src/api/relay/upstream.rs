@@ -132,7 +132,7 @@ impl Relay {
         Ok((lease, connection))
     }
 
-    /// Opens a connection. If the source turns it away but keeps others, it has probably reached a limit, so some of those make room.
+    /// Opens a connection. If the source turns it away but keeps others, it has probably reached a limit, so some of those make room, once.
     async fn open(
         &self,
         source: &LinkSource,
@@ -140,35 +140,40 @@ impl Relay {
         options: &ConnectionOptions,
     ) -> Result<Connection, Error> {
         let cluster = source.cluster.options();
-        let mut pauses = RETRY_PAUSES_MS.into_iter();
-        loop {
-            let error =
-                match Connection::connect(&*cluster.platform.connector, address, options).await {
-                    Err(
-                        error @ (Error::Unreachable { .. }
-                        | Error::Disconnected { .. }
-                        | Error::TimedOut { .. }),
-                    ) => error,
-                    other => return other,
-                };
-            let count = self.broker.links.switching.upstreams.shed(address);
-            if count == 0 {
-                return Err(error);
-            }
-            source.report_recurring("connections", || {
-                format!(
-                    "the source accepted no new connection while {count} were open for forwarded clients, so some were closed ({error}). \
-                     If it limits connections, raise max.connections and max.connections.per.ip there, or list this cluster's brokers in \
-                     max.connections.per.ip.overrides"
-                )
-            });
-            // After a timeout the client retries, because a switch may be waiting for this request.
-            match pauses.next() {
-                Some(pause) if !matches!(error, Error::TimedOut { .. }) => {
-                    sleep(Duration::from_millis(pause)).await;
-                }
-                _ => return Err(error),
-            }
+        let connect = || Connection::connect(&*cluster.platform.connector, address, options);
+        let mut error = match connect().await {
+            Err(error) if may_be_limit(&error) => error,
+            other => return other,
+        };
+        let count = self.broker.links.switching.upstreams.shed(address);
+        if count == 0 {
+            return Err(error);
         }
+        source.report_recurring("connections", || {
+            format!(
+                "the source accepted no new connection while {count} were open for forwarded clients, so some were closed ({error}). \
+                 It may be overloaded. If it limits connections, raise max.connections and max.connections.per.ip there, or list this \
+                 cluster's brokers in max.connections.per.ip.overrides"
+            )
+        });
+        for pause in RETRY_PAUSES_MS {
+            // After a timeout the client retries, because a switch may be waiting for this request.
+            if matches!(error, Error::TimedOut { .. }) {
+                break;
+            }
+            sleep(Duration::from_millis(pause)).await;
+            error = match connect().await {
+                Err(error) if may_be_limit(&error) => error,
+                other => return other,
+            };
+        }
+        Err(error)
     }
+}
+
+/// Returns whether a limit on connections can cause this error. At `max.connections` Kafka stops accepting, which ends in a timeout. At
+/// `max.connections.per.ip` it closes the connection, and a TLS handshake reports that as unreachable.
+fn may_be_limit(error: &Error) -> bool {
+    matches!(error, Error::Unreachable { .. } | Error::Disconnected { .. } | Error::TimedOut { .. })
+        && !error.is_about_certificate()
 }
