@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
 use client::cluster::TopicSelection;
 use engine::metadata::{Image, QuotaKey};
 use futures::future::join_all;
@@ -25,6 +24,7 @@ use super::{Relay, Relayed, message_sets, versions, while_running};
 use crate::Broker;
 use crate::api::meter::{Meter, Payer};
 use crate::api::prelude::*;
+use crate::api::records::produce;
 use crate::link::sources::LinkSource;
 use crate::link::switching::SHARED_QUOTA;
 
@@ -116,7 +116,9 @@ impl Relay {
         while !has_roles(&self.broker, &request, &image) && Instant::now() < deadline {
             sleep(ROLE_POLL_INTERVAL).await;
         }
-        while_running(self.here(request), pass).map(move |mut response| {
+        let local =
+            self.with_call(|call| produce::handle_charged(&call, request, Meter::of(&call)));
+        while_running(local, pass).map(move |mut response| {
             response.responses.extend(merged(results));
             response
         })
@@ -129,8 +131,8 @@ impl Relay {
         request.refuse(&Rejection::new(self.head.version, code, &why))
     }
 
-    /// Charges the records that will be forwarded to the client's quotas, and returns how long they must wait behind earlier ones. Returns
-    /// `None`, and charges nothing, if that is too long.
+    /// Charges all records to the client's quotas, because a switch can still change where they go. Returns how long the forwarded ones
+    /// must wait behind earlier ones. Returns `None`, and charges nothing, if that is too long.
     ///
     /// A pause after the response would let each connection send one request first, at the cost of the link's quota at the source.
     fn charge(&self, request: &ProduceRequest) -> Option<Duration> {
@@ -141,7 +143,7 @@ impl Relay {
         let all = request.topic_data.iter();
         let forwarded =
             all.filter(|data| state_of(data, &image).is_some_and(LinkState::is_forwarded));
-        let topics = forwarded.clone().filter_map(|data| find(data, &image));
+        let topics = forwarded.filter_map(|data| find(data, &image));
         let waits =
             topics.map(|topic| meter.time_until_allowed(QuotaKey::Produced, topic.name.as_str()));
         let wait = waits.max().unwrap_or_default();
@@ -150,11 +152,7 @@ impl Relay {
             meter.pause_at_least(wait.saturating_sub(QUOTA_WAIT_MAX));
             return None;
         }
-        let sizes = forwarded.map(|topic| {
-            let records = topic.partition_data.iter().filter_map(|data| data.records.as_ref());
-            (&*topic.name.0, topic.topic_id, records.map(Bytes::len).sum())
-        });
-        meter.charge_topics(QuotaKey::Produced, sizes);
+        produce::charge(&meter, request);
         Some(wait)
     }
 

@@ -75,12 +75,34 @@ impl Api for ProduceRequest {
 
     fn handle(call: Call<'_>, request: Self) -> Stage<ProduceResponse> {
         let meter = Meter::of(&call);
-        let stage = produce(&call, request, meter.as_ref());
-        let Some(meter) = meter else { return stage };
-        // The connection may have begun to pause by the time that the response is complete.
-        let pause = meter.throttle_time();
-        stage.map(move |response| response.with_throttle_time_ms(pause.max(meter.throttle_time())))
+        if let Some(meter) = &meter {
+            charge(meter, &request);
+        }
+        handle_charged(&call, request, meter)
     }
+}
+
+/// Charges the records of a request to the quotas of its client and its topics.
+pub(in crate::api) fn charge(meter: &Meter, request: &ProduceRequest) {
+    let topics = request.topic_data.iter().map(|topic| {
+        let records = topic.partition_data.iter();
+        let records = records.filter_map(|partition| partition.records.as_ref());
+        (&*topic.name.0, topic.topic_id, records.map(Bytes::len).sum())
+    });
+    meter.charge_topics(QuotaKey::Produced, topics);
+}
+
+/// Handles a request whose records have been [charged](charge).
+pub(in crate::api) fn handle_charged(
+    call: &Call<'_>,
+    request: ProduceRequest,
+    meter: Option<Meter>,
+) -> Stage<ProduceResponse> {
+    let stage = produce(call, request, meter.as_ref());
+    let Some(meter) = meter else { return stage };
+    // The connection may have begun to pause by the time that the response is complete.
+    let pause = meter.throttle_time();
+    stage.map(move |response| response.with_throttle_time_ms(pause.max(meter.throttle_time())))
 }
 
 fn produce(
@@ -88,14 +110,6 @@ fn produce(
     request: ProduceRequest,
     meter: Option<&Meter>,
 ) -> Stage<ProduceResponse> {
-    if let Some(meter) = meter {
-        let topics = request.topic_data.iter().map(|topic| {
-            let records = topic.partition_data.iter();
-            let records = records.filter_map(|partition| partition.records.as_ref());
-            (&*topic.name.0, topic.topic_id, records.map(Bytes::len).sum())
-        });
-        meter.charge_topics(QuotaKey::Produced, topics);
-    }
     let acks = Acks::from_code(request.acks);
     let context = ProduceContext {
         broker: Arc::clone(call.broker),
