@@ -385,3 +385,14 @@ async fn an_unsent_response_does_not_keep_a_deleted_segment() {
     };
     wait::until("the segment to be unmapped", LIMIT, is_unmapped).expect("nothing keeps it");
 }
+
+#[tokio::test]
+async fn clients_of_another_listener_cannot_take_the_slots_of_followers() {
+    let it = Fixture::start(0, &[("max.connections", "20")]).await;
+    let _clients = [(); 21].map(|()| TcpStream::connect(it.sasl).expect("a connection"));
+    let refused = "sapwood_connections_refused_total{listener=\"SASL_PLAINTEXT\",reason=\"total\"}";
+    let is_full = || it.metric(refused) > 0.0;
+    wait::until("a refusal", LIMIT, || is_full().then_some(())).expect("the slots run out");
+    let mut follower = as_follower(RawClient::connect(it.broker.address()));
+    assert_eq!(follower.call(9, &MetadataRequest::default().with_topics(None)).topics.len(), 1);
+}

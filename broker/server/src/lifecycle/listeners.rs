@@ -123,11 +123,12 @@ pub fn serve_clients(
     let clock = broker.platform.clock;
     let (own, others): (Vec<_>, Vec<_>) =
         bound.into_iter().partition(|bound| bound.listener.name == config.cluster.inter_broker);
-    // If clients have no listener of their own, brokers share the connection rate limit with clients.
+    // If clients have no listener of their own, brokers share all limits with them.
+    let is_inter_broker = !others.is_empty();
     let accept_delay =
-        if others.is_empty() { Arc::clone(&resources.accept_delay) } else { at_once() };
+        if is_inter_broker { at_once() } else { Arc::clone(&resources.accept_delay) };
     let mut listeners = serve(&resources, &handlers, others, shutdown, tasks, clock);
-    let resources = SharedResources { accept_delay, ..resources };
+    let resources = SharedResources { accept_delay, is_inter_broker, ..resources };
     listeners.extend(serve(&resources, &handlers, own, shutdown, tasks, clock));
     listeners
 }
@@ -300,6 +301,7 @@ struct SharedResources {
     counts: Arc<ConnectionCounts>,
     /// The rate limit for new client connections.
     accept_delay: AcceptDelay,
+    is_inter_broker: bool,
 }
 
 impl SharedResources {
@@ -356,6 +358,7 @@ impl SharedResources {
             scheduler,
             counts,
             accept_delay,
+            is_inter_broker: false,
         }
     }
 
@@ -371,6 +374,7 @@ impl SharedResources {
             limits: self.limits,
             logins: Arc::clone(&self.logins),
             scheduler: Arc::clone(&self.scheduler),
+            is_inter_broker: self.is_inter_broker,
             counts: Arc::clone(&self.counts),
             accept_delay: Arc::clone(&self.accept_delay),
             connections_max: Arc::new(|| None),

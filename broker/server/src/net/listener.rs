@@ -44,6 +44,8 @@ pub(crate) struct Shared {
     /// The budget of the clients that have not logged in.
     pub(crate) logins: Arc<Accounts>,
     pub(crate) scheduler: Arc<FairScheduler>,
+    /// True for the inter-broker listener, if clients have another one.
+    pub(crate) is_inter_broker: bool,
     pub(crate) counts: Arc<ConnectionCounts>,
     pub(crate) accept_delay: AcceptDelay,
     /// Returns the listener's own `max.connections`, which can change at run time.
@@ -148,7 +150,11 @@ pub(crate) fn spawn_connection<S>(
         Some(most) if connections.count() >= most => Err(RefuseReason::Total),
         _ => (shared.accept_delay)(address.ip()).ok_or(RefuseReason::Rate),
     };
-    let entered = delay.and_then(|delay| Ok((delay, shared.counts.enter(address.ip())?)));
+    let enter = || match shared.is_inter_broker {
+        true => shared.counts.enter_inter_broker(address.ip()),
+        false => shared.counts.enter(address.ip()),
+    };
+    let entered = delay.and_then(|delay| Ok((delay, enter()?)));
     let (delay, permit) = match entered {
         Ok(entered) => entered,
         Err(reason) => {

@@ -52,7 +52,25 @@ impl ConnectionCounts {
 
     /// Admits a connection from `ip`, or returns the limit that it would exceed.
     pub(super) fn enter(self: &Arc<Self>, ip: IpAddr) -> Result<ConnectionPermit, RefuseReason> {
+        self.enter_within((self.limits)(ip), ip)
+    }
+
+    /// Like [`Self::enter`], but with an eighth more slots, which the clients of other listeners cannot take.
+    pub(super) fn enter_inter_broker(
+        self: &Arc<Self>,
+        ip: IpAddr,
+    ) -> Result<ConnectionPermit, RefuseReason> {
         let limits = (self.limits)(ip);
+        let [total, memory] =
+            [limits.total, limits.memory].map(|it| it.saturating_add(it.div_ceil(8)));
+        self.enter_within(ConnectionLimits { total, memory, ..limits }, ip)
+    }
+
+    fn enter_within(
+        self: &Arc<Self>,
+        limits: ConnectionLimits,
+        ip: IpAddr,
+    ) -> Result<ConnectionPermit, RefuseReason> {
         let mut counts = self.counts.lock();
         if counts.total >= limits.total.min(limits.memory) {
             return Err(RefuseReason::Total);
