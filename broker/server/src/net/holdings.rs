@@ -36,6 +36,8 @@ pub(super) struct Holdings {
     overdrawn_at: Option<Instant>,
     /// True from a review until the responses have been sent.
     is_lingering: bool,
+    /// The time since which the unsent responses exceed [`LARGE_RESPONSE`].
+    large_since: Option<Instant>,
 }
 
 impl Holdings {
@@ -47,6 +49,7 @@ impl Holdings {
             is_queued: false,
             overdrawn_at: None,
             is_lingering: false,
+            large_since: None,
         }
     }
 
@@ -111,6 +114,8 @@ impl Holdings {
 
     fn resize(&mut self, requests: usize, responses: usize, payer: &dyn RequestHandler) {
         self.is_lingering &= responses > LINGERING_ALLOWANCE;
+        self.large_since =
+            (responses > LARGE_RESPONSE).then(|| self.large_since.unwrap_or_else(Instant::now));
         let unsent =
             if self.is_lingering { charged(responses).max(responses) } else { charged(responses) };
         let set = |charge: &mut Option<Charge>, holding, bytes: usize| match bytes {
@@ -174,10 +179,10 @@ impl Holdings {
         self.requests.as_ref().is_some_and(Charge::blocks_other_tenants)
     }
 
-    /// Returns whether the connection holds a large response, although the others of its tenant have used up all room. A first batch or
-    /// a JoinGroup can cause that.
-    pub(super) fn has_surplus_response(&self) -> bool {
-        self.responses.as_ref().is_some_and(|it| it.bytes() > LARGE_RESPONSE && it.is_surplus())
+    /// Returns the time since which the connection holds a large response, if the others of its tenant have used up all room. A first
+    /// batch or a JoinGroup can cause that.
+    pub(super) fn surplus_response_since(&self) -> Option<Instant> {
+        self.large_since.filter(|_| self.responses.as_ref().is_some_and(Charge::is_surplus))
     }
 
     /// Returns whether the connection holds responses beyond its tenant's room.

@@ -12,7 +12,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         if is_held_up && let Some(arrival) = &mut self.arrival {
             arrival.excuse(now);
         }
-        if self.is_stalled(now) {
+        let surplus_due = self.memory.surplus_response_since().map(|since| since + REVIEW_INTERVAL);
+        if self.is_stalled(now) || surplus_due.is_some_and(|due| due <= now) {
             self.memory.account(&*self.requests).report_closing(now);
             return Err(Closed::Stalled);
         }
@@ -25,6 +26,11 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         }
         if self.has_oversized_buffer() && self.memory.keeps_other_tenants_waiting() {
             self.shrink_buffer();
+        }
+        if surplus_due.is_some() {
+            // The response gets its whole second, but the tenant has no room for a copy.
+            self.review_at = surplus_due;
+            return Ok(());
         }
         self.in_flight.detach();
         self.outbox.detach();
@@ -41,7 +47,6 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         };
         has_had_its_turn
             || self.stalled_since().is_some_and(|since| since + self.limits.request <= now)
-            || self.memory.has_surplus_response()
     }
 
     /// Returns whether the beginning of a small request keeps the buffer of a large one.

@@ -372,3 +372,20 @@ async fn half_sent_requests_and_unread_responses_within_the_allowance_are_charge
     assert!(account.held(Holding::Requests) >= 64_000);
     assert!(account.held(Holding::Responses) >= 30_000);
 }
+
+/// The review that an earlier request had planned closed the connection, however young the response was.
+#[tokio::test(start_paused = true)]
+async fn a_surplus_response_has_a_whole_second_to_be_sent() {
+    for (unread_for, is_closed) in [(REVIEW_INTERVAL / 2, false), (REVIEW_INTERVAL + SHORT, true)] {
+        let account = account();
+        let (tell, awaited) = oneshot::channel();
+        let echo = Echo { awaited: vec![awaited] };
+        let mut served = serve_at_cost_of(account.clone(), echo, ROOMY, 100);
+        served.send(&[&oversized("w")]).await;
+        tokio::time::sleep(REVIEW_INTERVAL * 3 / 4).await;
+        let _others = account.charge(Holding::Responses, 600_000);
+        tell.send(()).expect("the request is waiting");
+        tokio::time::sleep(unread_for).await;
+        assert_eq!(served.closed.is_finished(), is_closed);
+    }
+}
