@@ -13,7 +13,7 @@ use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use protocol::messages::metadata_request::MetadataRequestTopic;
 use protocol::messages::{
     DeleteRecordsRequest, DescribeConfigsRequest, FetchRequest, FindCoordinatorRequest,
-    MetadataRequest, TopicName,
+    MetadataRequest, SaslHandshakeRequest, TopicName,
 };
 use protocol::{ErrorCode, StrBytes};
 use sapwood_tests::fixtures::acls::AUTHORIZER;
@@ -395,4 +395,27 @@ async fn clients_of_another_listener_cannot_take_the_slots_of_followers() {
     wait::until("a refusal", LIMIT, || is_full().then_some(())).expect("the slots run out");
     let mut follower = as_follower(RawClient::connect(it.broker.address()));
     assert_eq!(follower.call(9, &MetadataRequest::default().with_topics(None)).topics.len(), 1);
+}
+
+/// The response was charged to the small budget of the clients that have not logged in.
+#[tokio::test]
+async fn a_user_pays_for_a_response_that_completes_while_it_reauthenticates() {
+    let settings = [("message.max.bytes", "9000000"), ("connections.max.reauth.ms", "3600000")];
+    let it = Fixture::start(0, &settings).await;
+    let waiting = fetch(0).with_min_bytes(1).with_max_wait_ms(3_600_000);
+    let handshake =
+        SaslHandshakeRequest::default().with_mechanism(StrBytes::from_static_str("PLAIN"));
+    let mut stream = it.ada().into_stream();
+    let requests = [frame(11, &waiting), frame(1, &handshake)].concat();
+    stream.write_all(&requests).expect("the requests are sent");
+
+    let mut other = RawClient::connect(it.broker.address());
+    let written = other.call(9, &one_record_of(LOGS, &vec![b'x'; 8_000_000], 30_000));
+    assert_eq!(written.responses[0].partition_responses[0].error_code, 0);
+    assert_eq!(stream.peek(&mut [0]).expect("a response"), 1);
+    let listed = wait::until("the holder", LIMIT, || {
+        let clients = other.call(0, &ListClients {}).content?;
+        clients.into_iter().find(|it| it.principal == "User:ada" && it.held_bytes() > 1 << 20)
+    });
+    listed.expect("it is listed");
 }

@@ -228,7 +228,9 @@ impl ClientConnection {
     /// Returns the account that pays for what the client keeps alive.
     pub(crate) fn account(&self, broker: &Broker) -> Account {
         if !self.login.is_accepted() {
-            return broker.accounts.of(&self.tenant());
+            // A client that reauthenticates keeps its account.
+            let known = self.account.get().cloned();
+            return known.unwrap_or_else(|| broker.accounts.of(&self.tenant()));
         }
         let open = || {
             let accounts = if self.is_node(broker) { &broker.reserve } else { &broker.accounts };
@@ -281,6 +283,11 @@ impl ClientConnection {
             // A client that authenticates again keeps its principal.
             self.user.get_or_init(|| Arc::clone(&session.principal));
         }
+    }
+
+    /// Returns whether it has completed its first login, or needs none. This stays true while it reauthenticates.
+    pub(crate) fn has_logged_in(&self) -> bool {
+        self.login.is_accepted() || self.user.get().is_some()
     }
 
     /// Returns whether it is authenticated, by SASL or a certificate.

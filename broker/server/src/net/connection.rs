@@ -398,7 +398,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             self.buffer_bytes = buffer_bytes;
             any = true;
             self.has_sent_request = true;
-            let is_login = !self.requests.is_authenticated();
+            let is_first_login =
+                !self.requests.is_authenticated() && self.requests.account().is_none();
             let query = (growth != Growth::Bounded).then(|| request.clone());
             let response = self.requests.dispatch(request);
             let cost = cost.max(self.requests.take_cost());
@@ -406,7 +407,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             if self.requests.is_authenticated() {
                 self.request_due = None;
                 self.frames.set_limits(self.limits.frames(true));
-                if is_login {
+                if is_first_login {
                     self.memory.change_payer();
                 }
             }

@@ -112,7 +112,7 @@ impl RequestHandler for ControllerHandler {
     }
 
     fn account(&self) -> Option<Account> {
-        self.peer.login.is_accepted().then(|| self.admission.reserve.of(&self.peer.tenant()))
+        self.peer.has_logged_in().then(|| self.admission.reserve.of(&self.peer.tenant()))
     }
 
     fn take_cost(&mut self) -> usize {

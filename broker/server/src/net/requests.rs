@@ -53,7 +53,7 @@ impl RequestHandler for (Dispatcher, ClientConnection) {
     }
 
     fn account(&self) -> Option<Account> {
-        self.is_authenticated().then(|| self.0.account(&self.1))
+        self.1.has_logged_in().then(|| self.0.account(&self.1))
     }
 
     fn take_cost(&mut self) -> usize {
