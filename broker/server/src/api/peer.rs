@@ -240,8 +240,11 @@ impl ClientConnection {
     }
 
     /// Notes that the peer says that it is another node. It then pays from the reserve, if it has the listener and the permission of one.
-    pub(super) fn claim_node(&mut self) {
-        if !std::mem::replace(&mut self.claims_node, true) {
+    /// Each claim checks that again, because this broker may learn of the ACL after the first.
+    pub(super) fn claim_node(&mut self, broker: &Broker) {
+        self.claims_node = true;
+        let pays_as_client = self.account.get().is_some_and(|it| !it.belongs_to(&broker.reserve));
+        if pays_as_client && self.is_node(broker) {
             self.account.take();
         }
     }

@@ -141,7 +141,7 @@ impl Dispatcher {
         };
         let client_id = head.client_id.as_deref().unwrap_or_default();
         if row.key == ApiKey::ApiVersions && client_id.starts_with(CLIENT_ID_PREFIX) {
-            peer.claim_node();
+            peer.claim_node(&self.broker);
         }
         let permissions =
             Permissions::new(&self.broker, || peer.client(client_id, Interface::Api(row.key)));

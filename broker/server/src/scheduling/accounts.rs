@@ -195,6 +195,11 @@ impl Queue {
 }
 
 impl Account {
+    /// Returns whether it shares the budget of `accounts`.
+    pub(crate) fn belongs_to(&self, accounts: &Arc<Accounts>) -> bool {
+        Arc::ptr_eq(&self.0.accounts, accounts)
+    }
+
     /// Returns its owner.
     pub fn tenant(&self) -> &Tenant {
         &self.0.tenant

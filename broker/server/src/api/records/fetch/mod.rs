@@ -92,7 +92,7 @@ impl Api for FetchRequest {
         let mut readable = Readable::new(&call.permissions, reader);
         let is_consumer = matches!(reader, Reader::Consumer(_));
         if !is_consumer {
-            call.peer.claim_node();
+            call.peer.claim_node(call.broker);
         }
         let account = call.peer.account(call.broker);
         let mut session = session_request(request, version, reader, call.peer.principal());
