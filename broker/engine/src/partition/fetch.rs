@@ -137,7 +137,10 @@ impl FetchPass {
             Ok(Fetched { plan, diverging, preferred_replica, .. }) => {
                 self.may_wait = true;
                 self.bytes += plan.as_ref().map_or(0, ReadPlan::bytes_len);
-                self.is_urgent |= preferred_replica.is_some()
+                // The partition has records, but its next batch does not fit behind those of others.
+                let is_full = self.bytes > 0 && plan.as_ref().is_some_and(|it| it.bytes_len() == 0);
+                self.is_urgent |= is_full
+                    || preferred_replica.is_some()
                     || diverging.is_some()
                     || plan.as_ref().is_some_and(ReadPlan::is_cut);
             }

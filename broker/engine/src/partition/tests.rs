@@ -115,6 +115,19 @@ fn a_reader_does_not_wait_if_that_would_not_help() {
     assert!(pass(1, 1).is_enough(), "no partition could wake the reader");
 }
 
+#[test]
+fn a_reader_does_not_wait_if_the_batch_of_a_later_partition_does_not_fit() {
+    let partition = led(1);
+    let visit = |pass: &mut FetchPass| {
+        let fetched = pass.visit(&wanted(0), |fetch| partition.fetch(fetch)).expect("the leader");
+        fetched.plan.map_or(0, |plan| plan.bytes_len())
+    };
+    let batch = visit(&mut pass(1, 1));
+    let mut pass = pass(batch + 1, batch + 1);
+    assert_eq!((visit(&mut pass), pass.is_enough()), (batch, false));
+    assert_eq!((visit(&mut pass), pass.is_enough()), (0, true));
+}
+
 /// Regression: the high watermark stayed beyond the log end, and the process panicked.
 #[test]
 fn truncation_lowers_the_high_watermark() {
