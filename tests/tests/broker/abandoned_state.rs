@@ -19,8 +19,8 @@ use protocol::messages::produce_request::{PartitionProduceData, TopicProduceData
 use protocol::messages::share::ShareGroupHeartbeatRequest;
 use protocol::messages::{
     AddPartitionsToTxnRequest, DeleteGroupsRequest, DeleteTopicsRequest, FindCoordinatorRequest,
-    IncrementalAlterConfigsRequest, InitProducerIdRequest, JoinGroupRequest, OffsetCommitRequest,
-    ProduceRequest,
+    IncrementalAlterConfigsRequest, InitProducerIdRequest, InitProducerIdResponse,
+    JoinGroupRequest, OffsetCommitRequest, ProduceRequest,
 };
 use protocol::{ErrorCode, StrBytes, codec};
 use sapwood_tests::fixtures::logins::add_logins;
@@ -110,13 +110,17 @@ fn long_names() -> impl Iterator<Item = StrBytes> {
 
 /// Commits offsets with 200 kB of metadata.
 fn commit(client: &mut RawClient, number: usize) -> i16 {
+    commit_in(client, number, "logs", &"x".repeat(4_000))
+}
+
+fn commit_in(client: &mut RawClient, number: usize, topic: &str, metadata: &str) -> i16 {
     let offset = |index| {
         OffsetCommitRequestPartition::default()
             .with_partition_index(index)
-            .with_committed_metadata(Some(text(&"x".repeat(4_000))))
+            .with_committed_metadata(Some(text(metadata)))
     };
     let topic = OffsetCommitRequestTopic::default()
-        .with_name(text("logs").into())
+        .with_name(text(topic).into())
         .with_partitions((0..PARTITIONS).map(offset).collect());
     let request = OffsetCommitRequest::default()
         .with_group_id(group(number).into())
@@ -162,7 +166,7 @@ fn a_tenant_pays_for_the_subscriptions_of_consumers() {
     Tenants::start().exhaust(join, 100);
 }
 
-/// Adds ever smaller members to one group, until the tenant has less than 6 kB of room.
+/// Adds ever smaller members to one group, until the tenant has less than 6 kB of its margin.
 fn use_up_room(client: &mut RawClient) {
     for names in [1_000, 100, 10] {
         let is_refused = |number: usize| {
@@ -288,31 +292,60 @@ fn a_tenant_pays_for_the_states_of_share_partitions() {
     Tenants::start().exhaust(join, 200);
 }
 
+fn init_producer(client: &mut RawClient, number: usize) -> InitProducerIdResponse {
+    let request = InitProducerIdRequest::default()
+        .with_transactional_id(Some(text(&format!("id-{number}")).into()))
+        .with_transaction_timeout_ms(900_000);
+    client.call(4, &request)
+}
+
+/// Begins a transaction in 300 partitions of the topic `wide`.
+fn begin_transaction(client: &mut RawClient, number: usize) -> i16 {
+    let producer = init_producer(client, number);
+    if producer.error_code != 0 {
+        return producer.error_code;
+    }
+    let topic = AddPartitionsToTxnTopic::default()
+        .with_name(text("wide").into())
+        .with_partitions((0..300).collect());
+    let request = AddPartitionsToTxnRequest::default()
+        .with_v3_and_below_transactional_id(text(&format!("id-{number}")).into())
+        .with_v3_and_below_producer_id(producer.producer_id)
+        .with_v3_and_below_producer_epoch(producer.producer_epoch)
+        .with_v3_and_below_topics(vec![topic]);
+    let response = client.call(3, &request);
+    response.results_by_topic_v3_and_below[0].results_by_partition[0].partition_error_code
+}
+
 #[test]
 fn a_tenant_pays_for_the_partitions_of_open_transactions() {
-    let begin: Create = |client, number| {
-        let id = text(&format!("id-{number}"));
-        let init = InitProducerIdRequest::default()
-            .with_transactional_id(Some(id.clone().into()))
-            .with_transaction_timeout_ms(900_000);
-        let producer = client.call(4, &init);
-        if producer.error_code != 0 {
-            return producer.error_code;
-        }
-        let topic = AddPartitionsToTxnTopic::default()
-            .with_name(text("wide").into())
-            .with_partitions((0..300).collect());
-        let request = AddPartitionsToTxnRequest::default()
-            .with_v3_and_below_transactional_id(id.into())
-            .with_v3_and_below_producer_id(producer.producer_id)
-            .with_v3_and_below_producer_epoch(producer.producer_epoch)
-            .with_v3_and_below_topics(vec![topic]);
-        let response = client.call(3, &request);
-        response.results_by_topic_v3_and_below[0].results_by_partition[0].partition_error_code
-    };
     let mut tenants = Tenants::start();
     tenants.run("topic create wide -p 300");
-    tenants.exhaust(begin, 600);
+    tenants.exhaust(begin_transaction, 600);
+}
+
+#[test]
+fn existing_groups_and_transactional_ids_keep_working_when_new_ones_are_refused() {
+    let mut tenants = Tenants::start();
+    await_success(&mut tenants.eve, commit, 0);
+    await_success(&mut tenants.eve, |client, number| init_producer(client, number).error_code, 0);
+    let join = member("static").with_instance_id(Some(text("instance")));
+    assert_eq!(tenants.eve.call(1, &join).error_code, 0);
+    tenants.run("topic create wide -p 300");
+    tenants.exhaust(commit, 100);
+    use_up_room(&mut tenants.ada);
+
+    let eve = &mut tenants.eve;
+    let no_room = ErrorCode::CoordinatorLoadInProgress.code();
+    assert_eq!(eve.call(1, &member("new")).error_code, no_room);
+    assert_eq!(init_producer(eve, 1).error_code, no_room);
+
+    assert_eq!(commit_in(eve, 0, "wide", ""), 0, "the first offsets in a topic");
+    assert_eq!(commit_in(eve, 0, "wide", "longer"), 0, "longer metadata");
+    assert_eq!(begin_transaction(eve, 0), 0);
+    assert_eq!(eve.call(1, &join.clone().with_member_epoch(-2)).error_code, 0);
+    let restarted = join.with_member_id(text("restarted"));
+    assert_eq!(eve.call(1, &restarted).error_code, 0, "a new id, and a new topic of its pattern");
 }
 
 /// Sends one batch of an invented producer to the first partitions of a topic. Returns the first error code.

@@ -237,10 +237,23 @@ impl Account {
     /// Returns whether the tenant may keep this many more bytes beyond a request. Such state gets half of its room, so that its requests
     /// can still pass. No tenant's requests and responses count, so a burst costs nobody a session or a group.
     pub fn can_keep(&self, more: usize) -> bool {
+        let (kept, free) = self.kept_and_free(more);
+        kept <= free / 2
+    }
+
+    /// Like [`Self::can_keep`], but up to two thirds of the room. Only groups and transactional ids that exist may use this margin, so
+    /// they keep working when other state has filled the room, or another tenant has shrunk it.
+    pub(super) fn can_keep_in_margin(&self, more: usize) -> bool {
+        let (kept, free) = self.kept_and_free(more);
+        kept <= 2 * free / 3
+    }
+
+    /// Returns the tenant's lasting state, and the part of the budget that nobody keeps, if it kept this many more bytes.
+    fn kept_and_free(&self, more: usize) -> (usize, usize) {
         let lasting = Holding::ALL.iter().filter(|holding| holding.is_lasting());
         let kept = lasting.map(|holding| self.held(*holding)).fold(more, usize::saturating_add);
         let accounts = &self.0.accounts;
-        kept <= accounts.left_by(&accounts.kept).saturating_sub(more) / 2
+        (kept, accounts.left_by(&accounts.kept).saturating_sub(more))
     }
 
     /// Like [`Self::can_keep`], but a quarter of the holding's size must remain. State that can wait, or is only a cache, then cannot

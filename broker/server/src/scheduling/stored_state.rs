@@ -15,7 +15,7 @@ use crate::telemetry::choices::Holding;
 /// The owner of inherited state. No client has this name, because a principal begins with its type.
 const HEIR: &str = "(inherited)";
 /// One account takes at most half of the budget from the others, and inherited state can be larger. So this fraction of it also counts as
-/// each tenant's own, which stops the growth at about two thirds of the budget.
+/// each tenant's own, which stops new state at about two thirds of the budget, and all growth at four fifths.
 const INHERITED_DIVISOR: usize = 4;
 /// The limit on that surcharge, as a multiple of the tenant's own state. It leaves a small tenant about 1% of the budget.
 const SURCHARGE_FACTOR: usize = 16;
@@ -61,9 +61,9 @@ impl StoredState {
         self.note(account, fits)
     }
 
-    /// Returns whether a tenant may add to state that exists.
+    /// Returns whether a tenant may add to a group or an id that exists. Its ordinary work, such as a rebalance, needs that.
     pub(crate) fn admits_growth(&self, account: &Account, holding: Holding, more: usize) -> bool {
-        let fits = account.can_keep(self.with_surcharge(account, holding, more));
+        let fits = account.can_keep_in_margin(self.with_surcharge(account, holding, more));
         self.note(account, fits)
     }
 

@@ -72,6 +72,14 @@ fn windows_leave_room_for_the_groups_of_their_tenant() {
 }
 
 #[test]
+fn a_tenant_without_room_has_a_limited_margin() {
+    let (_, [ada, _]) = accounts();
+    let _sessions = ada.charge(Holding::Sessions, 400);
+    assert!(!ada.can_keep(1));
+    assert!(ada.can_keep_in_margin(80) && !ada.can_keep_in_margin(81));
+}
+
+#[test]
 fn an_account_is_closed_with_its_last_charge() {
     let (accounts, [ada, bob]) = accounts();
     let bytes = ada.charge(Holding::Responses, 100).attach(Bytes::from_static(b"x"));
