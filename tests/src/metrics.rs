@@ -122,7 +122,9 @@ impl MetricsFixture {
         fixture.write_and_read().await?;
         fixture.request_unknown_partition().await?;
         fixture.exceed_connection_limit()?;
-        fixture.await_retention().await?;
+        // The broker deletes segments and measures topics periodically.
+        fixture.await_sample("sapwood_segments_deleted_total").await?;
+        fixture.await_sample("sapwood_quota_used").await?;
         Ok(fixture)
     }
 
@@ -165,11 +167,12 @@ impl MetricsFixture {
         Ok(())
     }
 
-    async fn await_retention(&self) -> Result<()> {
-        let deleted = async || {
+    /// Waits until a metric is above zero.
+    async fn await_sample(&self, metric: &str) -> Result<()> {
+        let is_counted = async || {
             let samples = Samples::of(self.http).unwrap_or_default();
-            samples.get("sapwood_segments_deleted_total").is_some_and(|count| count > 0.0)
+            samples.of_metric(metric).any(|(_, value)| value > 0.0)
         };
-        Ok(wait::until_async("old segments to be deleted", LIMIT, deleted).await?)
+        Ok(wait::until_async(metric, LIMIT, is_counted).await?)
     }
 }
