@@ -177,7 +177,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
                 // A client that never stops sending must not escape the review.
                 return self.poll_timer(cx);
             }
-            let is_full = self.collect_responses(cx);
+            let is_full = !self.in_flight.is_empty() && self.collect_responses(cx);
             let unsent = self.outbox.len();
             let flushed = self.outbox.poll_flush(&mut self.stream, cx);
             let sent = unsent - self.outbox.len();
@@ -343,7 +343,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
 
     /// Reads once, and dispatches every request that is now complete. `Ready(Ok)` means that it made progress, and more may be possible.
     fn poll_receive(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), Closed>> {
-        if self.dispatch_received(cx)? {
+        let has_input = self.delayed.is_some() || self.frames.buffered() > 0;
+        if has_input && self.dispatch_received(cx)? {
             return Poll::Ready(Ok(()));
         }
         if self.delayed.is_some() || !self.poll_buffer(cx) {
@@ -420,6 +421,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
                 }
                 (RawResponse::Nothing, None) => {}
                 (RawResponse::Close(why), None) => return Err(Closed::Refused(why)),
+                (RawResponse::Ready(chunks), None) if self.in_flight.is_empty() => {
+                    chunks.into_iter().for_each(|chunk| self.outbox.push(chunk));
+                }
                 (response, None) => self.in_flight.push(response, cost),
             }
             self.settle();
