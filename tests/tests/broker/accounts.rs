@@ -368,21 +368,28 @@ async fn one_tenant_cannot_keep_all_fetch_sessions() {
 /// Each unsent response kept its deleted segment mapped, so a tenant could fill the disk beyond its quota.
 #[tokio::test]
 async fn an_unsent_response_does_not_keep_a_deleted_segment() {
-    let settings = [("log.segment.bytes", "1048576"), ("log.segment.delete.delay.ms", "0")];
-    let it = Fixture::start(6, &settings).await;
-    let mut stream = it.blocked_connection(6);
+    const APPENDS: i64 = 300;
+    let it = Fixture::start(0, &[("log.segment.delete.delay.ms", "0")]).await;
+    let is_mapped = || {
+        let maps = std::fs::read_to_string(format!("/proc/{}/maps", it.broker.pid()));
+        maps.expect("the maps").contains("logs-0/00000000000000000000.log")
+    };
+    // The broker maps a segment only after many appends.
+    let (mut ada, record) = (it.ada(), one_record_of(LOGS, &[b'x'; 2000], 30_000).with_acks(1));
+    for _ in 0..APPENDS {
+        assert_eq!(ada.call(9, &record).responses[0].partition_responses[0].error_code, 0);
+    }
+    assert!(is_mapped());
+    let mut stream = it.blocked_connection(APPENDS);
     stream.write_all(&frame(11, &fetch(0))).expect("the request is sent");
     let is_queued = || it.metric("sapwood_topic_bytes_out_total{topic=\"logs\"}") > 0.0;
     wait::until("the read", LIMIT, || is_queued().then_some(())).expect("a queued response");
 
-    let partitions = vec![DeleteRecordsPartition::default().with_offset(5)];
+    let partitions = vec![DeleteRecordsPartition::default().with_offset(APPENDS)];
     let topic = DeleteRecordsTopic::default().with_name(logs()).with_partitions(partitions);
     let request = DeleteRecordsRequest::default().with_timeout_ms(30_000).with_topics(vec![topic]);
-    assert_eq!(it.ada().call(1, &request).topics[0].partitions[0].error_code, 0);
-    let is_unmapped = || {
-        let maps = std::fs::read_to_string(format!("/proc/{}/maps", it.broker.pid())).ok()?;
-        (!maps.contains("logs-0/00000000000000000000.log")).then_some(())
-    };
+    assert_eq!(ada.call(1, &request).topics[0].partitions[0].error_code, 0);
+    let is_unmapped = || (!is_mapped()).then_some(());
     wait::until("the segment to be unmapped", LIMIT, is_unmapped).expect("nothing keeps it");
 }
 
