@@ -188,7 +188,7 @@ impl Sapwood {
         self.child.kill();
     }
 
-    /// Restarts it after it has stopped, on the same directory and port.
+    /// Restarts it on the same directory and port. Kills it first if it still runs.
     pub fn restart(&mut self) -> Result<()> {
         self.restart_alone()?;
         self.await_serving()
@@ -213,6 +213,8 @@ impl Sapwood {
 
     /// Like [`Sapwood::restart`], but does not wait: a broker that cannot reach a controller never becomes ready.
     pub fn restart_alone(&mut self) -> Result<()> {
+        // The old process must release its ports before the new one binds them.
+        self.kill();
         let release = self.release.as_deref();
         self.child = Self::launched(&self.properties, &self.environment, release)?;
         Ok(())
