@@ -97,7 +97,7 @@ fn abandoned_state_stays_within_the_budget() {
 }
 
 #[test]
-#[ignore = "slow: sends every list and every pair of lists at every limit"]
+#[ignore = "slow: an hour; sends every list and every pair of lists at every limit"]
 fn no_request_at_its_limit_exceeds_the_budget() {
     sweep(|sweep, attacks| {
         for limit in LIMITS {
