@@ -218,8 +218,8 @@ async fn log_in(
             access.record_failed_login(&client(ANONYMOUS), "HTTP", "Basic", Some(user));
         })
     };
-    // Checking a password hashes it, which takes a millisecond.
-    let verify = || platform.workers.block_in_place_if(true, verify);
+    // The hash takes a millisecond of the connection's turn. Handing the thread's tasks over for each request would start a hundred
+    // threads, and the allocator keeps megabytes for each.
     let attempt = access.logins.attempt((address, Some(user)), platform.clock.instant(), verify);
     let Some((verified, delay)) = attempt else {
         return Err((StatusCode::TOO_MANY_REQUESTS, LoginThrottle::TOO_MANY).into_response());

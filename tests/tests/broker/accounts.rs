@@ -1,6 +1,6 @@
 //! Tenants pay for the requests, responses and sessions that they keep alive.
 
-use std::io::Write;
+use std::io::{Read, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 use std::time::Duration;
 
@@ -267,6 +267,29 @@ async fn a_large_request_for_tails_is_refused_without_the_permission_of_a_node()
     let refused = it.ada().call(0, &DescribeTails { partitions });
     assert_eq!(refused.error_code, ErrorCode::ClusterAuthorizationFailed.code());
     assert!(refused.content.is_none());
+}
+
+/// Each login to the console moved a thread's tasks to a new thread. A hundred threads then kept 300 MB that had been freed.
+#[tokio::test]
+async fn logins_to_the_console_start_no_threads() {
+    let it = Fixture::start(1, &[GUARDED[0], ("super.users", "User:ANONYMOUS;User:ada")]).await;
+    let tasks = format!("/proc/{}/task", it.broker.pid());
+    let threads = || std::fs::read_dir(&tasks).expect("the threads").count();
+    let before = threads();
+    // The credentials are `ada:secret`.
+    let head = "GET /clients HTTP/1.1\r\nauthorization: Basic YWRhOnNlY3JldA==\r\n";
+    let requests = format!("{head}\r\n").repeat(50) + head + "connection: close\r\n\r\n";
+    let mut streams = [(); 100].map(|()| TcpStream::connect(it.http).expect("a connection"));
+    for stream in &mut streams {
+        stream.write_all(requests.as_bytes()).expect("the requests are sent");
+    }
+    for stream in &mut streams {
+        let mut pages = String::new();
+        stream.read_to_string(&mut pages).expect("the responses");
+        assert!(pages.starts_with("HTTP/1.1 ") && !pages.contains("HTTP/1.1 401"));
+    }
+    let after = threads();
+    assert!(after < before + 10, "{before} threads have become {after}");
 }
 
 /// Each connection decoded its two million ids before any limit or permission was checked.
