@@ -83,12 +83,13 @@ def table(results, brokers):
 def table_of_cases(results, brokers):
     """Formats one row per case and broker, for figures that are named "case: figure"."""
     names = [name.split(": ", 1) for broker in brokers for name in results[broker]]
-    cases, figures = (list(dict.fromkeys(column)) for column in zip(*names))
+    cases, figures = (list(dict.fromkeys(name[column] for name in names)) for column in (0, 1))
     rows = [["case", "broker", *figures], ["---"] * (len(figures) + 2)]
     for case in cases:
         for broker in brokers:
-            cells = (results[broker].get(f"{case}: {figure}") for figure in figures)
-            rows.append([case, broker, *(summary(values) if values else "" for values in cells)])
+            cells = [results[broker].get(f"{case}: {figure}") for figure in figures]
+            if any(cells):
+                rows.append([case, broker, *(summary(values) if values else "" for values in cells)])
     return markdown(rows)
 
 

@@ -55,7 +55,8 @@ class Reader:
     """Reads the fields of a response in order."""
 
     def __init__(self, rest):
-        self.rest = rest
+        # A view, so that reading a field does not copy the rest.
+        self.rest = memoryview(rest)
 
     def take(self, form):
         size = struct.calcsize(form)
@@ -73,7 +74,7 @@ class Reader:
 
     def bytes(self, size):
         value, self.rest = self.rest[: max(size, 0)], self.rest[max(size, 0) :]
-        return value
+        return value.tobytes()
 
     def text(self):
         return self.bytes(self.int16()).decode()
@@ -172,13 +173,13 @@ def produce(connection, topic, partitions, batch):
         produce(connection, topic, again, batch)
 
 
-def batch(value):
-    """Encodes a batch with one record and no key."""
+def batch(value, now=1_700_000_000_000, producer=-1):
+    """Encodes a batch with one record and no key. With a producer id, it is the first batch of that producer."""
     varint = lambda number: _varint(number << 1 if number >= 0 else (-number << 1) - 1)
     record = b"\0" + varint(0) + varint(0) + varint(-1) + varint(len(value)) + value + varint(0)
     record = varint(len(record)) + record
-    now = 1_700_000_000_000
-    body = struct.pack(">hiqqqhii", 0, 0, now, now, -1, -1, -1, 1) + record
+    epoch = sequence = -1 if producer < 0 else 0
+    body = struct.pack(">hiqqqhii", 0, 0, now, now, producer, epoch, sequence, 1) + record
     return struct.pack(">qiibI", 0, len(body) + 9, -1, 2, _crc32c(body)) + body
 
 

@@ -1,4 +1,4 @@
-"""Each module here is a suite of bench/compare, and its docstring is the help. It defines:
+"""Each module or package here is a suite of bench/compare, and its docstring is the help. It defines:
 
     BROKERS       the brokers that it measures by default
     PARTS         functions by name; each takes a `Trial`, and returns its figures by name

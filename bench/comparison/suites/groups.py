@@ -53,6 +53,7 @@ class Member:
     def __init__(self, port, group, number):
         self.connection = wire.connect(port)
         self.group = group
+        self.error = 0
         self.id, self.epoch, self.places, self.beat, self.lives = f"member-{number}", 0, {}, 0.0, True
 
     def live(self):
@@ -72,10 +73,10 @@ class Member:
         body += struct.pack(">i", 60_000 if joins else -1) + topics + b"\0\0" + count(len(self.places)) + held + b"\0"
         answer = wire.ask(self.connection, CONSUMER_GROUP_HEARTBEAT, 1, body)
         answer.int8(), answer.int32()
-        error, why = answer.int16(), answer.bytes(length(answer))
-        if error in (14, 15, 16):
+        self.error, why = answer.int16(), answer.bytes(length(answer))
+        if self.error in (14, 15, 16):
             return False
-        wire.check(error, f"stay in the group: {why.decode()}")
+        wire.check(self.error, f"stay in the group: {why.decode()}")
         answer.bytes(length(answer))
         self.epoch, _ = answer.int32(), answer.int32()
         if answer.int8() < 0:

@@ -34,6 +34,7 @@ suites!(
     disk,
     flames,
     groups,
+    growth,
     hostile,
     pipelines,
     queues,

@@ -1,0 +1,34 @@
+"""The growth of costs with a broker's state: topics, partitions, groups, segments, connections and more.
+
+Each part grows one dimension to three sizes, each four times the last, and runs its probes at each size. The exponent
+is the slope of log cost over log size: 0 for a constant cost, 1 for a linear one. A cost of zero has no exponent.
+
+CPU time is that of all brokers, without their idle cost. Bytes are those of read and write calls, so they include some
+network traffic, and no mapped files. Memory is the resident memory beyond that of the empty broker; for Kafka, it shows
+how much of its heap the JVM has touched. Kafka is warm for requests, but not for changes and starts.
+
+To add a dimension, derive a class from `Dimension`, and list it below.
+"""
+
+from .clients import Acls, Connections, ProducerIds
+from .clusters import Brokers, Partitions
+from .coordinators import Groups, Members, ShareGroups
+from .logs import DeletedTopics, LogDirs, Segments, Topics
+
+BROKERS = ["sapwood", "kafka"]
+HAS_CASES = True
+ROUNDS = 1
+PARTS = {
+    "topics": Topics.measure,
+    "partitions": Partitions.measure,
+    "groups": Groups.measure,
+    "members": Members.measure,
+    "acls": Acls.measure,
+    "log-dirs": LogDirs.measure,
+    "segments": Segments.measure,
+    "connections": Connections.measure,
+    "producer-ids": ProducerIds.measure,
+    "share-groups": ShareGroups.measure,
+    "deleted-topics": DeletedTopics.measure,
+    "brokers": Brokers.measure,
+}

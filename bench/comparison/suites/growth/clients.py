@@ -1,0 +1,52 @@
+"""The dimensions of a broker's clients."""
+
+from ... import wire
+from . import probes, requests
+from .dimension import BUSY, Dimension
+
+
+class Acls(Dimension):
+    """The entries of other users on the busy topic."""
+
+    unit = "ACL entries"
+    smallest = 600, 2
+    settings = {
+        "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        # The client is no super user, because that would skip the entries.
+        "allow.everyone.if.no.acl.found": "true",
+    }
+    probes = [probes.produce, probes.metadata]
+
+    def open(self):
+        super().open()
+        requests.allow(self.connection, BUSY, ["ANONYMOUS"])
+
+    def add(self, numbers):
+        for chunk in requests.chunks(numbers):
+            requests.allow(self.connection, BUSY, [f"other-{number}" for number in chunk])
+
+
+class Connections(Dimension):
+    """Connections that have sent one request."""
+
+    unit = "connections"
+    smallest = 500, 2
+    settings = {"connections.max.idle.ms": 3_600_000, "max.connections": 100_000}
+    probes = [probes.idle, probes.memory, probes.produce]
+
+    def add(self, numbers):
+        for _ in numbers:
+            requests.metadata(self.trial.cleanup.enter_context(wire.connect(self.broker.port)), BUSY)
+
+
+class ProducerIds(Dimension):
+    """Idempotent producers that have written one record to the busy topic."""
+
+    unit = "producer ids"
+    smallest = 4000, 2
+    probes = [probes.idle, probes.memory, probes.produce, probes.start]
+
+    def add(self, numbers):
+        for chunk in requests.chunks(numbers):
+            ids = requests.patiently(lambda: requests.new_producer_ids(self.connection, len(chunk)))
+            requests.produce(self.connection, BUSY, [wire.batch(b"x", producer=one) for one in ids])

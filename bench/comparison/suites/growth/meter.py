@@ -1,0 +1,82 @@
+"""The CPU time, I/O and memory of a set of brokers."""
+
+import pathlib
+import time
+from statistics import median
+from typing import NamedTuple
+
+from ...options import fixed
+
+# Brokers are calm once they use no more than this share of a processor beyond their idle cost.
+CALM_SHARE = 0.05
+
+
+class Usage(NamedTuple):
+    """Seconds on the wall clock and on the processors, and the bytes of read and write calls."""
+
+    seconds: float
+    cpu: float
+    read: float
+    written: float
+
+    def minus(self, other):
+        return Usage(*(ours - theirs for ours, theirs in zip(self, other)))
+
+    def times(self, factor):
+        return Usage(*(value * factor for value in self))
+
+
+def typical(usages):
+    """Returns the median of each field, which leaves out the periodic tasks that hit a single sample."""
+    return Usage(*map(median, zip(*usages)))
+
+
+def cpu_clock(pid):
+    """Returns Linux's id of a process's CPU clock, as `clock_getcpuclockid` does. It counts nanoseconds, also of ended threads."""
+    return ~pid << 3 | 2
+
+
+class Meter:
+    """Measures the sum over `nodes`. `idle` is their usage in a second without work."""
+
+    def __init__(self, nodes):
+        self.nodes = nodes
+        self.idle = Usage(1, 0, 0, 0)
+
+    def total(self):
+        """Returns the usage since the processes have started."""
+        cpu = read = written = 0
+        for node in self.nodes:
+            node.check_alive()
+            cpu += time.clock_gettime(cpu_clock(node.process.pid))
+            io = dict(line.split(": ") for line in pathlib.Path(f"/proc/{node.process.pid}/io").read_text().splitlines())
+            read += int(io["rchar"])
+            written += int(io["wchar"])
+        return Usage(time.monotonic(), cpu, read, written)
+
+    def resident(self):
+        return sum(node.resident() for node in self.nodes)
+
+    def rate(self, seconds):
+        """Waits, and returns the usage per second."""
+        before = self.total()
+        time.sleep(seconds)
+        used = self.total().minus(before)
+        return used.times(1 / used.seconds)
+
+    def cost_since(self, before):
+        """Returns the usage since an earlier total, without the idle cost."""
+        used = self.total().minus(before)
+        return used.minus(self.idle.times(used.seconds))
+
+    def await_calm(self, limit=120):
+        """Waits for the work that goes on after a response, but no longer than `limit` seconds."""
+        end = time.monotonic() + fixed(limit, 0)
+        while self.rate(fixed(0.2, 0.02)).cpu > self.idle.cpu + CALM_SHARE and time.monotonic() < end:
+            pass
+
+    def calibrate(self):
+        """Measures the idle cost. Each sample is as long as the wait of a follower's fetch."""
+        # The idle cost may have grown by more than a calm broker's share, so this wait is short.
+        self.await_calm(15)
+        self.idle = typical(self.rate(fixed(0.5, 0.02)) for _ in range(3))
