@@ -37,7 +37,7 @@ class Dimension:
         if probes.start in self.probes:
             # A restarted broker has another footprint than a new one, so all sizes must have a restarted one.
             self.restart()
-        self.meter.calibrate()
+        self.meter.await_calm(15)
         self.empty_resident = self.meter.resident()
 
     @classmethod
@@ -51,7 +51,6 @@ class Dimension:
         for size in sizes:
             state.add(range(state.size, size))
             state.size = size
-            state.meter.calibrate()
             for probe in cls.probes:
                 for name, cost in probe(state).items():
                     costs.setdefault(name, []).append(max(cost, 0))

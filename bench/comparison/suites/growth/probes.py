@@ -10,6 +10,8 @@ from .meter import typical
 
 def idle(state):
     """Measures brokers without work. A full run waits long enough to include the tasks that run every 30 seconds."""
+    # The flushes and deletions that follow the growth are not idle work.
+    time.sleep(scaled(30, 0))
     rate = state.meter.rate(scaled(30, 0.2))
     return {"idle, CPU ms/s": rate.cpu * 1e3, "idle, KB/s read": rate.read / 1e3}
 
@@ -31,6 +33,7 @@ def request(name, send):
 
     def probe(state):
         warm_up(state.broker, lambda: repeat(state, fixed(1, 0)))
+        state.meter.calibrate()
         cost = typical(repeat(state, fixed(0.3, 0.02)) for _ in range(fixed(5, 1)))
         return {f"{name}, CPU us": cost.cpu * 1e6}
 
@@ -47,6 +50,7 @@ def change(name, make, times=5):
         return state.meter.cost_since(before)
 
     def probe(state):
+        state.meter.calibrate()
         cost = typical(once(state) for _ in range(fixed(times, 1)))
         return {f"{name}, CPU ms": cost.cpu * 1e3, f"{name}, KB written": cost.written / 1e3}
 
@@ -69,6 +73,7 @@ def scrape(state):
 
 def start(state):
     """Measures a start after a clean stop, until the broker takes records and is calm. List it last: it leaves a cold broker."""
+    state.meter.calibrate()
     state.restart()
     state.meter.await_calm()
     used = state.meter.total()
