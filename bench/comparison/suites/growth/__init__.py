@@ -1,12 +1,13 @@
 """The growth of costs with a broker's state: topics, partitions, groups, segments, connections and more.
 
 Each part grows one dimension to three sizes, each four times the last, and runs its probes at each size. The exponent
-is the slope of log cost over log size: 0 for a constant cost, 1 for a linear one. A cost that vanishes in the idle
-cost shows as 0, and has no exponent.
+is the slope of log cost over log size: 0 for a constant cost, 1 for a linear one. A cost that vanishes in the idle cost
+shows as 0, and has no exponent.
 
-CPU time is that of all brokers, without their idle cost. Bytes are those of read and write calls, so they include some
-network traffic, and no mapped files. Memory is the resident memory beyond that of the empty broker; for Kafka, it shows
-how much of its heap the JVM has touched. Kafka is warm for requests, but not for changes and starts.
+CPU time is that of all brokers; for a request or a change, it is without their idle cost. Kafka is warm for requests,
+but not for changes and starts. Bytes are those of read and write calls, so they include some network traffic, and no
+mapped files. Memory is the resident memory beyond that of the empty broker, divided by the size, so fixed costs inflate
+it at the small sizes. For Kafka, it only shows how much of its heap the JVM has touched.
 
 To add a dimension, derive a class from `Dimension`, and list it below.
 """
