@@ -139,7 +139,7 @@ async fn write(
     let bytes_max = prepare_topic(broker, &grantors, &name).await?;
     let prepared =
         prepare_batch(broker, share, letters, settings.copies_dead_letters, bytes_max).await?;
-    // Yielding to another tenant is no failure, so it never drops a letter.
+    // Yielding to another tenant does not count as a failure, so it never drops a letter.
     let Some((batch, count)) = prepared else { return Ok(0) };
     // A quota can delay the write. Without room, the tenant's other letters wait for it, so that such batches cannot add up.
     let _turn = (share.account().room_for_records() == 0).then_some(turn);

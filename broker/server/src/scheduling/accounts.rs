@@ -248,7 +248,7 @@ impl Account {
         kept <= 2 * free / 3
     }
 
-    /// Returns the tenant's lasting state, and the part of the budget that nobody keeps, if it kept this many more bytes.
+    /// Returns the bytes of the tenant's lasting state and those left in the budget, after adding `more` to that state.
     fn kept_and_free(&self, more: usize) -> (usize, usize) {
         let lasting = Holding::ALL.iter().filter(|holding| holding.is_lasting());
         let kept = lasting.map(|holding| self.held(*holding)).fold(more, usize::saturating_add);
