@@ -19,6 +19,7 @@ mod crash;
 mod dev;
 mod docs;
 mod dumps;
+mod fetch_sessions;
 mod graphite;
 mod group_protocols;
 mod health;

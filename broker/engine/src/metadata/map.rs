@@ -285,7 +285,8 @@ impl<K, V> Default for ChunkedMap<K, V> {
 /// Maps are equal if they have the same entries, regardless of how the entries are divided into chunks.
 impl<K: Ord + Clone, V: Clone + PartialEq> PartialEq for ChunkedMap<K, V> {
     fn eq(&self, other: &Self) -> bool {
-        self.len == other.len && self.changes(other, V::eq).is_empty()
+        Arc::ptr_eq(&self.chunks, &other.chunks)
+            || (self.len == other.len && self.changes(other, V::eq).is_empty())
     }
 }
 

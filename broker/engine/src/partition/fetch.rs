@@ -2,8 +2,8 @@
 //!
 //! A fetch names many partitions, and the minimum size of a response. Each pass ([`FetchPass`]) visits them in the reader's
 //! order and divides the allowed bytes among them; [`Partition::fetch`] plans the read of one partition. If a pass finds too
-//! little, the reader waits on its partitions ([`Partition::park_reader`]) and retries when one of them
-//! advances. It is answered at once if waiting would not help:
+//! little, the reader waits on its partitions ([`Partition::park_reader`]), or in its fetch session, and retries when one
+//! of them advances. It is answered at once if waiting would not help:
 //!
 //! | the pass found | the reader does not wait because |
 //! |---|---|
@@ -70,6 +70,14 @@ impl FetchLimits {
     fn takes_records(&self, wanted: &PartitionRequest) -> bool {
         self.bytes_max.min(wanted.bytes_max) > 0 || matches!(self.reader, Reader::Consumer(_))
     }
+
+    /// Returns whether a partition with these offsets has records that the reader wants, whether or not they fit into this fetch.
+    pub fn wants_records(&self, wanted: &PartitionRequest, offsets: &Offsets) -> bool {
+        match self.reader {
+            Reader::Consumer(isolation) => wanted.from < offsets.visible(isolation),
+            Reader::Replica { .. } => wanted.from < offsets.end && wanted.bytes_max > 0,
+        }
+    }
 }
 
 /// The read of one partition.
@@ -112,12 +120,25 @@ pub struct FetchPass {
     may_wait: bool,
     /// True if the reader should be answered at once.
     is_urgent: bool,
+    /// True if a batch has not fitted into the rest of the response.
+    has_overflowed: bool,
 }
 
 impl FetchPass {
     /// Creates a pass that has not visited any partition yet.
     pub fn new(limits: FetchLimits) -> Self {
-        Self { limits, bytes: 0, may_wait: false, is_urgent: false }
+        Self { limits, bytes: 0, may_wait: false, is_urgent: false, has_overflowed: false }
+    }
+
+    /// Notes that the reader also has partitions that the pass does not visit. They can wake it.
+    pub fn note_unvisited(&mut self) {
+        self.may_wait = true;
+    }
+
+    /// Returns whether the response can take the records of another partition.
+    pub fn has_room(&self) -> bool {
+        let takes_first = self.bytes == 0 && matches!(self.limits.reader, Reader::Consumer(_));
+        !self.has_overflowed && (self.bytes < self.limits.bytes_max || takes_first)
     }
 
     /// Visits the next partition, and calls `fetch` to plan the read.
@@ -139,6 +160,7 @@ impl FetchPass {
                 self.bytes += plan.as_ref().map_or(0, ReadPlan::bytes_len);
                 // The partition has records, but its next batch does not fit behind those of others.
                 let is_full = self.bytes > 0 && plan.as_ref().is_some_and(|it| it.bytes_len() == 0);
+                self.has_overflowed |= is_full && left < wanted.bytes_max;
                 self.is_urgent |= is_full
                     || preferred_replica.is_some()
                     || diverging.is_some()

@@ -56,6 +56,8 @@ pub struct Replicas {
     /// The ISR that the leader has proposed, while the response is outstanding.
     proposed: Option<Vec<NodeId>>,
     followers: BTreeMap<NodeId, Follower>,
+    /// The number of times that a follower has reported something new.
+    reports: u64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -91,6 +93,7 @@ impl Replicas {
             partition_epoch,
             proposed: None,
             followers: BTreeMap::new(),
+            reports: 0,
         };
         replicas.watch_assigned(now);
         replicas
@@ -137,6 +140,11 @@ impl Replicas {
         self.partition_epoch
     }
 
+    /// Returns a number that changes whenever a follower reports something new.
+    pub(super) fn reports(&self) -> u64 {
+        self.reports
+    }
+
     /// Updates the progress of a follower, given the leader's log end offset. Returns false if it is not an assigned replica.
     pub fn update_progress(
         &mut self,
@@ -151,8 +159,15 @@ impl Replicas {
             // A delayed request from the broker's previous process.
             return true;
         }
+        if (Some(broker_epoch), progress) != (follower.broker_epoch, follower.progress) {
+            self.reports += 1;
+        }
         if Some(broker_epoch) > follower.broker_epoch {
             (follower.broker_epoch, follower.mark) = (Some(broker_epoch), None);
+        }
+        if follower.mark.is_some_and(|(mark, _)| follower.has_synced_up_to(mark)) {
+            // It had everything at its last report, and a fetch session reports again only when the partition changes.
+            follower.caught_up = follower.caught_up.max(now);
         }
         follower.progress = progress;
         match follower.mark.filter(|(mark, _)| follower.has_synced_up_to(*mark)) {
@@ -166,7 +181,10 @@ impl Replicas {
 
     /// Notes whether a follower asks for no records.
     pub(super) fn set_paused(&mut self, id: NodeId, is_paused: bool) {
-        self.followers.entry(id).and_modify(|follower| follower.is_paused = is_paused);
+        if let Some(follower) = self.followers.get_mut(&id).filter(|it| it.is_paused != is_paused) {
+            follower.is_paused = is_paused;
+            self.reports += 1;
+        }
     }
 
     pub(super) fn is_paused(&self, id: NodeId) -> bool {
@@ -432,6 +450,16 @@ mod tests {
         let more = LeaderPosition { end: Offset(100), ..position(99, 99) };
         assert_eq!(replicas.proposal(at(1_010), LAG_MAX, &more, ALL), None, "it lags only now");
         assert_eq!(replicas.proposal(at(1_030), LAG_MAX, &more, ALL), Some(nodes(&[1])));
+    }
+
+    #[test]
+    fn a_follower_that_has_waited_for_records_lags_only_from_their_arrival() {
+        let mut replicas = three(&[1, 2]);
+        replicas.update_progress(NodeId(2), 0, both(98), Offset(98), at(1));
+        replicas.update_progress(NodeId(2), 0, both(98), Offset(99), at(20));
+        replicas.update_progress(NodeId(2), 0, both(98), Offset(99), at(40));
+        let mut proposal = |now| replicas.proposal(at(now), LAG_MAX, &position(98, 98), ALL);
+        assert_eq!((proposal(50), proposal(51)), (None, Some(nodes(&[1]))));
     }
 
     #[test]

@@ -1,10 +1,11 @@
 //! The permissions of a client. Every authorization decision is made here, so every one reaches the audit log.
 
 use std::fmt;
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use config::Grant;
-use engine::metadata::Image;
+use engine::metadata::{Acls, Image};
 use protocol::ErrorCode;
 use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
 use protocol::ids::TopicId;
@@ -61,6 +62,12 @@ impl Permissions {
     pub(crate) fn grant(&self) -> Option<Grant> {
         let (_, _, Requester { principal, host }) = self.authorizer()?;
         Some(Grant { principal: principal.into(), address: host })
+    }
+
+    /// Returns everything besides the principal that the decisions depend on. `None` without an authorizer.
+    pub(crate) fn basis(&self) -> Option<(Acls, IpAddr)> {
+        let (_, image, requester) = self.authorizer()?;
+        Some((image.acls().clone(), requester.host))
     }
 
     /// Checks an operation that the client has asked for, and records the result.

@@ -17,6 +17,7 @@ use super::dirs::LogDirId;
 use super::dirs::monitor::{DiskMonitor, Monitors, Patience};
 use super::producer_charges::ProducerCharges;
 pub use super::registry::{HostedTopic, Registry, Topics};
+use super::subscribers::Subscribers;
 use super::traffic::TrafficMeter;
 use crate::scheduling::throttle::Backlog;
 use crate::telemetry::TopicMetrics;
@@ -41,6 +42,7 @@ pub struct HostedPartition {
     /// The offsets that it still has to copy, while a reassignment is adding it.
     pub(crate) backlog: Backlog,
     partition: Mutex<Partition>,
+    pub(crate) subscribers: Subscribers,
     flush: AtomicU8,
     /// True if it is scheduled for a sync that no request waits for.
     lazy_sync: AtomicBool,
@@ -56,12 +58,15 @@ pub struct HostedPartition {
     monitors: Monitors,
 }
 
-/// A locked partition.
+/// A locked partition. Dropping it tells the subscribers about the changes.
 #[derive(Debug)]
 pub struct PartitionGuard<'a> {
     partition: MutexGuard<'a, Partition>,
     /// The flag that a panic sets. `None` if the thread was already unwinding.
     poisoned: Option<&'a AtomicBool>,
+    subscribers: &'a Subscribers,
+    /// True if the partition has been borrowed mutably.
+    may_have_changed: bool,
 }
 
 impl Deref for PartitionGuard<'_> {
@@ -74,6 +79,7 @@ impl Deref for PartitionGuard<'_> {
 
 impl DerefMut for PartitionGuard<'_> {
     fn deref_mut(&mut self) -> &mut Partition {
+        self.may_have_changed = true;
         &mut self.partition
     }
 }
@@ -82,6 +88,9 @@ impl Drop for PartitionGuard<'_> {
     fn drop(&mut self) {
         if let Some(poisoned) = self.poisoned.filter(|_| panicking()) {
             poisoned.store(true, Ordering::Relaxed);
+            self.subscribers.release_all();
+        } else if self.may_have_changed {
+            self.subscribers.publish(&self.partition);
         }
     }
 }
@@ -113,6 +122,7 @@ impl HostedPartition {
             traffic: TrafficMeter::default(),
             backlog: Backlog::default(),
             partition: Mutex::new(partition),
+            subscribers: Subscribers::default(),
             flush: AtomicU8::new(flush_state::IDLE),
             lazy_sync: AtomicBool::new(false),
             syncing: Arc::default(),
@@ -174,10 +184,17 @@ impl HostedPartition {
     fn lock_with(&self, patience: Patience) -> Result<PartitionGuard<'_>, ErrorCode> {
         match self.monitor().lock(&self.partition, patience) {
             _ if self.is_retired() => Err(ErrorCode::UnknownTopicOrPartition),
-            Some(partition) if !self.is_poisoned() => {
-                Ok(PartitionGuard { partition, poisoned: (!panicking()).then_some(&self.poisoned) })
+            Some(partition) if !self.is_poisoned() => Ok(PartitionGuard {
+                partition,
+                poisoned: (!panicking()).then_some(&self.poisoned),
+                subscribers: &self.subscribers,
+                may_have_changed: false,
+            }),
+            _ => {
+                // A hung disk also keeps the role from changing, so the subscribers would never look for the next leader.
+                self.subscribers.release_all();
+                Err(ErrorCode::KafkaStorageError)
             }
-            _ => Err(ErrorCode::KafkaStorageError),
         }
     }
 
@@ -225,6 +242,7 @@ impl HostedPartition {
         if let Some(mut partition) = partition.filter(|_| !self.is_poisoned()) {
             partition.go_offline(ErrorCode::UnknownTopicOrPartition);
         }
+        self.subscribers.release_all();
     }
 
     /// Marks the partition for a sync. Returns whether the caller must add it to the flush queue.

@@ -28,7 +28,7 @@ counted! {
     bytes_rejected: Counter = "sapwood_topic_bytes_rejected_total", jmx("kafka_server_brokertopicmetrics_bytesrejected_total");
     /// Produce requests, counted once per partition.
     produce_requests: Counter = "sapwood_topic_produce_requests_total", jmx("kafka_server_brokertopicmetrics_totalproducerequests_total");
-    /// Fetch requests from consumers, counted once per partition. Unlike in Kafka, requests from followers are not counted.
+    /// Fetch requests from consumers, counted once per partition. Unlike in Kafka, requests from followers and the idle partitions of a fetch session are not counted.
     fetch_requests: Counter = "sapwood_topic_fetch_requests_total", jmx("kafka_server_brokertopicmetrics_totalfetchrequests_total");
     /// Produce requests that failed, counted once per partition.
     failed_produce_requests: Counter = "sapwood_topic_failed_produce_requests_total", jmx("kafka_server_brokertopicmetrics_failedproducerequests_total");
@@ -117,6 +117,8 @@ counted! {
     flush_failures: Counter = "sapwood_flush_failures_total";
     /// Small appends that needed a sync of their own, usually because the journal was full or the limit of open files was too low.
     journal_misses: Counter = "sapwood_journal_misses_total";
+    /// The number of times that a fetch has looked at a partition. A fetch session does not look at idle partitions.
+    fetch_visits: Sharded = "sapwood_fetch_partition_visits_total";
     /// Reads from memory.
     resident_reads: Sharded = "sapwood_reads_resident_total";
     /// Reads from disk.

@@ -6,9 +6,10 @@
 //!
 //! Session ids are random, and a session belongs to the principal that created it. For everyone else it does not exist.
 
-use std::collections::HashSet;
+mod session;
+
 use std::sync::Arc;
-use std::task::Waker;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use engine::machine::Instant;
@@ -18,16 +19,17 @@ use indexmap::IndexMap;
 use parking_lot::Mutex;
 use platform::Random;
 use protocol::ErrorCode;
-use protocol::ids::{PartitionIndex, TopicName};
+use protocol::ids::PartitionIndex;
 
-use crate::scheduling::{Account, Charge};
-use crate::telemetry::choices::Holding;
+pub(crate) use self::session::{PassId, Report, SentState, Session, Terms};
+use crate::logs::ready_list::ReadyList;
+use crate::scheduling::Account;
 
 /// The idle time after which a session ends. Kafka may evict one after the same time.
 const IDLE_MAX: Duration = Duration::from_secs(120);
 
-/// The maximum number of partitions in a session. Each request may add some, so there would be no limit otherwise.
-const PARTITIONS_MAX: usize = 120_000;
+/// The number of separately locked parts of the cache.
+const SHARDS: usize = 64;
 
 /// The epoch of a fetch that wants no session, or ends its session.
 const EPOCH_FINAL: i32 = -1;
@@ -39,116 +41,6 @@ pub(crate) type TopicKey = TopicRef<Arc<str>>;
 
 /// A partition within a session.
 pub(crate) type Key = (TopicKey, PartitionIndex);
-
-/// The last state of a partition that was sent to the client. An incremental response repeats it only when it changes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct SentState {
-    pub(crate) high_watermark: i64,
-    /// Only sent to followers.
-    pub(crate) all_synced: i64,
-    pub(crate) log_start_offset: i64,
-    pub(crate) error_code: i16,
-}
-
-/// The partitions of one session.
-#[derive(Debug)]
-pub(crate) struct Session {
-    /// The epoch that the next incremental fetch must have.
-    next_epoch: i32,
-    used_at: Instant,
-    partitions: IndexMap<Key, (PartitionRequest, Option<SentState>)>,
-    /// The index at which the next fetch starts to read, so that a busy partition cannot starve those after it.
-    first: usize,
-    /// The number of times that partitions were added after the session was created.
-    additions: u64,
-    /// The waker of a parked fetch, which would otherwise not notice newly added partitions.
-    parked: Option<Waker>,
-}
-
-impl Session {
-    /// Returns the partitions in the order in which this fetch reads them.
-    pub(crate) fn wanted(&self) -> Vec<(Key, PartitionRequest)> {
-        let ordered =
-            self.partitions.iter().skip(self.first).chain(self.partitions.iter().take(self.first));
-        ordered.map(|(key, (wanted, _))| (key.clone(), *wanted)).collect()
-    }
-
-    /// Records the partition state that is sent to the client. Returns whether an incremental response must include it.
-    pub(crate) fn record_sent(
-        &mut self,
-        key: &Key,
-        sent_state: SentState,
-        has_records: bool,
-    ) -> bool {
-        let Some((index, _, (wanted, last))) = self.partitions.get_full_mut(key) else {
-            return true;
-        };
-        // Resend the log start offset to a follower that has missed it. Such a follower either asks for deleted records, and would do so
-        // forever, or its log still starts earlier, which may hold up a DeleteRecords request.
-        let first = wanted.start.map_or(wanted.from, |start| start.min(wanted.from));
-        let is_behind = first.get() < sent_state.log_start_offset;
-        let must_send =
-            has_records || sent_state.error_code != 0 || is_behind || *last != Some(sent_state);
-        *last = Some(sent_state);
-        if has_records {
-            self.first = index + 1;
-        }
-        must_send
-    }
-
-    /// Returns the number of additions, for [`Session::park`].
-    pub(crate) fn additions(&self) -> u64 {
-        self.additions
-    }
-
-    /// Wakes a waiting fetch once partitions are added, that is, once the number of additions exceeds `seen`. This may have happened
-    /// already, since the next request is read before this fetch starts to wait.
-    pub(crate) fn park(&mut self, seen: u64, waker: Waker) {
-        match self.additions == seen {
-            true => self.parked = Some(waker),
-            false => waker.wake(),
-        }
-    }
-
-    /// Returns its memory, assuming the longest names.
-    fn bytes(&self) -> usize {
-        let entry = size_of::<(Key, PartitionRequest, Option<SentState>, [usize; 3])>();
-        let is_by_name = matches!(self.partitions.first(), Some(((TopicKey::Name(_), _), _)));
-        let name = if is_by_name { TopicName::LENGTH_MAX } else { 0 };
-        size_of::<(Self, Slot)>() + self.partitions.capacity() * (entry + name)
-    }
-
-    fn replace(
-        &mut self,
-        wanted: impl IntoIterator<Item = (Key, PartitionRequest)>,
-        forgotten: &[Key],
-    ) {
-        let known = self.partitions.len();
-        for (key, wanted) in wanted {
-            self.partitions
-                .entry(key)
-                .and_modify(|(known, sent_state)| {
-                    // Resend the state in a new leader epoch: a follower ignores responses to fetches from an earlier one.
-                    *sent_state =
-                        sent_state.take().filter(|_| known.leader_epoch == wanted.leader_epoch);
-                    *known = wanted;
-                })
-                .or_insert((wanted, None));
-        }
-        if self.partitions.len() > known {
-            self.additions += 1;
-            self.parked.take().into_iter().for_each(Waker::wake);
-        }
-        if !forgotten.is_empty() {
-            // Remove them in one pass: each separate removal would shift all later partitions.
-            let forgotten: HashSet<&Key> = forgotten.iter().collect();
-            self.partitions.retain(|key, _| !forgotten.contains(key));
-        }
-        if self.first >= self.partitions.len() {
-            self.first = 0;
-        }
-    }
-}
 
 /// The session of a fetch, and how it determines the response.
 #[derive(Debug)]
@@ -162,13 +54,11 @@ pub(crate) enum Opened {
 }
 
 impl Opened {
-    /// Returns the number of partitions that the fetch reads.
+    /// Returns the number of partitions that the fetch may read.
     pub(crate) fn partitions(&self) -> usize {
         match self {
             Self::Sessionless(wanted) => wanted.len(),
-            Self::Created(_, session) | Self::Continued(_, session) => {
-                session.lock().partitions.len()
-            }
+            Self::Created(_, session) | Self::Continued(_, session) => session.lock().partitions(),
         }
     }
 }
@@ -189,34 +79,47 @@ pub(crate) struct SessionRequest {
     pub(crate) is_replica: bool,
 }
 
-/// All fetch sessions of the broker.
+/// All fetch sessions of the broker. A shard is never locked while a session is locked or dropped, since both can take long.
 #[derive(Debug)]
 pub(crate) struct Sessions {
     ids: Random,
-    slots: Mutex<IndexMap<i32, Slot>>,
+    /// The number of ready lists so far.
+    lists: AtomicU64,
+    shards: Vec<Shard>,
 }
 
+type Shard = Mutex<IndexMap<i32, Cached>>;
+
 #[derive(Debug)]
-struct Slot {
+struct Cached {
     principal: Arc<str>,
     is_replica: bool,
+    account: Account,
+    used_at: Instant,
     session: Arc<Mutex<Session>>,
-    charge: Charge,
 }
 
 impl Sessions {
     /// Creates an empty cache.
     pub(crate) fn new(ids: Random) -> Self {
-        Self { ids, slots: Mutex::default() }
+        let shards = std::iter::repeat_with(Shard::default).take(SHARDS).collect();
+        Self { ids, lists: AtomicU64::new(0), shards }
     }
 
     /// Ends the idle sessions, and those that their tenants can no longer keep.
     pub(crate) fn sweep(&self, now: Instant) {
-        let mut slots = self.slots.lock();
-        slots.retain(|_, slot| {
-            now.since(slot.session.lock().used_at) < IDLE_MAX && slot.charge.account().can_keep(0)
-        });
-        slots.shrink_to_fit();
+        let is_over = |it: &Cached| now.since(it.used_at) >= IDLE_MAX || !it.account.can_keep(0);
+        for shard in &self.shards {
+            let ids: Vec<i32> = shard.lock().keys().copied().collect();
+            // One at a time, because each one that ends makes room for the others of its tenant.
+            for id in ids {
+                let must_end = shard.lock().get(&id).is_some_and(is_over);
+                if must_end {
+                    self.end(id);
+                }
+            }
+            shard.lock().shrink_to_fit();
+        }
     }
 
     /// Finds, creates or ends the session that a fetch names.
@@ -224,86 +127,93 @@ impl Sessions {
         &self,
         now: Instant,
         account: &Account,
-        opening: SessionRequest,
+        request: SessionRequest,
     ) -> Result<Opened, ErrorCode> {
-        let SessionRequest {
-            id, epoch, wanted, forgotten, principal, may_keep, is_replica, ..
-        } = opening;
-        let mut slots = self.slots.lock();
-        let own = slots
-            .get(&id)
-            .filter(|slot| slot.principal == principal && slot.is_replica == is_replica);
-        let own = own.map(|slot| Arc::clone(&slot.session));
-        if epoch == EPOCH_FINAL || epoch == EPOCH_INITIAL {
-            if own.is_some() {
-                slots.swap_remove(&id);
+        let id = request.id;
+        if request.epoch == EPOCH_FINAL || request.epoch == EPOCH_INITIAL {
+            if id != 0 && self.find(now, &request).is_some() {
+                self.end(id);
             }
-            let wants_session = epoch == EPOCH_INITIAL && may_keep && !wanted.is_empty();
-            if !wants_session {
-                return Ok(Opened::Sessionless(wanted));
-            }
-            let session = Session::new(now, wanted.clone());
-            let charge = account.try_keep(Holding::Sessions, session.bytes());
-            let Some(charge) = charge else { return Ok(Opened::Sessionless(wanted)) };
-            let mut ids = std::iter::repeat_with(|| (self.ids.seed() >> 33) as i32);
-            let id = ids.find(|id| *id != 0 && !slots.contains_key(id)).expect("the ids never end");
-            let session = Arc::new(Mutex::new(session));
-            slots.insert(id, Slot { principal, is_replica, session: Arc::clone(&session), charge });
-            return Ok(Opened::Created(id, session));
+            let created = self.create(now, account, &request);
+            return Ok(created.unwrap_or(Opened::Sessionless(request.wanted)));
         }
-        drop(slots);
-        let session = own.ok_or(ErrorCode::FetchSessionIdNotFound)?;
-        let mut known = session.lock();
-        if known.next_epoch != epoch {
-            return Err(ErrorCode::InvalidFetchSessionEpoch);
-        }
-        // A response has either names or ids, so it could not identify the partitions that the other kind of request has added.
-        let is_by_id = known.partitions.first().map(|(key, _)| matches!(key.0, TopicKey::Id(_)));
-        if is_by_id.is_some_and(|is_by_id| is_by_id != opening.uses_topic_ids) {
-            return Err(ErrorCode::FetchSessionTopicIdError);
-        }
-        known.next_epoch = next_epoch(epoch);
-        known.used_at = now;
-        let before = known.bytes();
-        known.replace(wanted, &forgotten);
-        let bytes = known.bytes();
-        let is_too_large = known.partitions.len() > PARTITIONS_MAX;
-        drop(known);
-        let is_paid = bytes == before
-            || self.slots.lock().get_mut(&id).is_some_and(|slot| slot.charge.try_resize(bytes));
-        if is_too_large || !may_keep || !is_paid {
-            self.slots.lock().swap_remove(&id);
+        let session = self.find(now, &request).ok_or(ErrorCode::FetchSessionIdNotFound)?;
+        let is_kept = session.lock().update(request)?;
+        if !is_kept {
+            self.end(id);
             return Err(ErrorCode::FetchSessionIdNotFound);
         }
         Ok(Opened::Continued(id, session))
     }
 
+    fn shard(&self, id: i32) -> &Shard {
+        &self.shards[id.unsigned_abs() as usize % SHARDS]
+    }
+
+    /// Returns the session that a request names, if the client owns it, and notes its use.
+    fn find(&self, now: Instant, request: &SessionRequest) -> Option<Arc<Mutex<Session>>> {
+        let mut shard = self.shard(request.id).lock();
+        let own = shard.get_mut(&request.id).filter(|it| {
+            it.principal == request.principal && it.is_replica == request.is_replica
+        })?;
+        own.used_at = now;
+        Some(Arc::clone(&own.session))
+    }
+
+    /// Creates a session, if the client wants one and may have it.
+    fn create(&self, now: Instant, account: &Account, request: &SessionRequest) -> Option<Opened> {
+        if request.epoch != EPOCH_INITIAL || !request.may_keep || request.wanted.is_empty() {
+            return None;
+        }
+        let ready = ReadyList::new(self.lists.fetch_add(1, Ordering::Relaxed));
+        let session = Arc::new(Mutex::new(Session::new(&request.wanted, ready, account)?));
+        let cached = Cached {
+            principal: Arc::clone(&request.principal),
+            is_replica: request.is_replica,
+            account: account.clone(),
+            used_at: now,
+            session: Arc::clone(&session),
+        };
+        loop {
+            let id = (self.ids.seed() >> 33) as i32;
+            let mut shard = self.shard(id).lock();
+            if id != 0 && !shard.contains_key(&id) {
+                shard.insert(id, cached);
+                return Some(Opened::Created(id, session));
+            }
+        }
+    }
+
+    fn end(&self, id: i32) {
+        let ended = self.shard(id).lock().swap_remove(&id);
+        drop(ended);
+    }
+
     #[cfg(test)]
     fn len(&self) -> usize {
-        self.slots.lock().len()
+        self.shards.iter().map(|shard| shard.lock().len()).sum()
     }
-}
-
-impl Session {
-    fn new(now: Instant, wanted: Vec<(Key, PartitionRequest)>) -> Self {
-        let partitions = wanted.into_iter().map(|(key, wanted)| (key, (wanted, None))).collect();
-        Self { next_epoch: 1, used_at: now, partitions, first: 0, additions: 0, parked: None }
-    }
-}
-
-/// Returns the next epoch. It wraps to 1, since 0 creates a session.
-fn next_epoch(epoch: i32) -> i32 {
-    if epoch == i32::MAX { 1 } else { epoch + 1 }
 }
 
 #[cfg(test)]
 mod tests {
+    use engine::partition::{Isolation, Reader};
     use futures::FutureExt;
     use protocol::ids::{LeaderEpoch, Offset};
 
+    use super::session::PARTITIONS_MAX;
     use super::*;
-    use crate::logs::signal::Signal;
     use crate::scheduling::{Accounts, Tenant};
+    use crate::telemetry::choices::Holding;
+
+    const STATE: SentState = SentState {
+        high_watermark: 1,
+        last_stable_offset: 1,
+        all_synced: 1,
+        log_start_offset: 0,
+        error_code: 0,
+    };
+    const IDLE: Report = Report { state: STATE, has_news: false, is_wanted: false };
 
     fn account(budget: usize) -> Account {
         Accounts::new(budget, Arc::default()).of(&Tenant::Principal("User:ada".into()))
@@ -355,6 +265,24 @@ mod tests {
         }
     }
 
+    /// Returns the partitions that a pass reads, if the response has room for all or for none.
+    fn pass(session: &Mutex<Session>, has_room: bool) -> (Vec<(Key, PartitionRequest)>, PassId) {
+        let terms = Terms {
+            reader: Reader::Consumer(Isolation::ReadUncommitted),
+            followers_serve: false,
+            rack_peers: Vec::new(),
+            redirects_clients: false,
+            permissions: None,
+            links: None,
+        };
+        let mut read = Vec::new();
+        let id = session.lock().pass(terms, has_room, |key, wanted, _| {
+            read.push((key.clone(), *wanted));
+            has_room
+        });
+        (read, id)
+    }
+
     #[test]
     fn an_incremental_fetch_changes_adds_and_forgets_partitions() {
         let sessions = Sessions::new(Random::seeded(1));
@@ -364,7 +292,7 @@ mod tests {
         else {
             panic!("the session is known");
         };
-        assert_eq!(session.lock().wanted(), [wanted(0, 6), wanted(2, 0)]);
+        assert_eq!(pass(&session, true).0, [wanted(0, 6), wanted(2, 0)]);
     }
 
     /// A new partition had to wait for a parked fetch that did not include it, which delayed its replication by half a second.
@@ -372,21 +300,18 @@ mod tests {
     fn a_waiting_fetch_wakes_for_partitions_that_were_added_before_it_parked() {
         let sessions = Sessions::new(Random::seeded(1));
         let (id, session) = create(&sessions, Instant::default());
-        let seen = session.lock().additions();
+        let ready = session.lock().ready();
+        let seen = pass(&session, true).1.wakes;
         let added =
             sessions.open(Instant::default(), &ada(), opening(id, 1, vec![wanted(2, 0)], vec![]));
         added.expect("the session is known");
-        let signal = Signal::after(1);
-        session.lock().park(seen, signal.waker());
-        assert!(signal.fired().now_or_never().is_some());
+        assert!(ready.woken(seen).now_or_never().is_some());
 
-        let seen = session.lock().additions();
-        let signal = Signal::after(1);
-        session.lock().park(seen, signal.waker());
+        let seen = pass(&session, true).1.wakes;
         let moved =
             sessions.open(Instant::default(), &ada(), opening(id, 2, vec![wanted(2, 9)], vec![]));
         moved.expect("the session is known");
-        assert!(signal.fired().now_or_never().is_none(), "no partition was added");
+        assert!(ready.woken(seen).now_or_never().is_none(), "no partition was added");
     }
 
     #[test]
@@ -443,29 +368,50 @@ mod tests {
     fn the_next_fetch_starts_after_the_last_partition_read() {
         let sessions = Sessions::new(Random::seeded(1));
         let (_, session) = create(&sessions, Instant::default());
-        let sent_state =
-            SentState { high_watermark: 1, all_synced: 1, log_start_offset: 0, error_code: 0 };
-        let mut session = session.lock();
-        assert!(session.record_sent(&wanted(0, 0).0, sent_state, true));
-        assert_eq!(session.wanted(), [wanted(1, 7), wanted(0, 5)]);
-        assert!(
-            !session.record_sent(&wanted(0, 0).0, sent_state, false),
-            "unchanged state is not repeated"
-        );
+        let (key, served) = (wanted(0, 0).0, Report { has_news: true, ..IDLE });
+        let (_, id) = pass(&session, true);
+        assert!(session.lock().record_sent(&key, id, served));
+        session.lock().rotate(&key);
+        let (read, id) = pass(&session, true);
+        assert_eq!(read, [wanted(1, 7), wanted(0, 5)]);
+        assert!(!session.lock().record_sent(&key, id, IDLE), "unchanged state is not repeated");
+    }
+
+    #[test]
+    fn a_pass_skips_idle_partitions_and_reads_the_backlog_only_with_room() {
+        let sessions = Sessions::new(Random::seeded(1));
+        let (_, session) = create(&sessions, Instant::default());
+        let (_, id) = pass(&session, true);
+        session.lock().record_sent(&wanted(0, 0).0, id, IDLE);
+        session.lock().record_sent(&wanted(1, 0).0, id, Report { is_wanted: true, ..IDLE });
+        assert!(pass(&session, false).0.is_empty());
+        assert_eq!(pass(&session, true).0, [wanted(1, 7)]);
+    }
+
+    #[test]
+    fn the_response_to_an_overtaken_fetch_leaves_its_partitions_due() {
+        let sessions = Sessions::new(Random::seeded(1));
+        let (_, session) = create(&sessions, Instant::default());
+        let ((_, earlier), (_, later)) = (pass(&session, true), pass(&session, true));
+        session.lock().record_sent(&wanted(0, 0).0, earlier, IDLE);
+        session.lock().record_sent(&wanted(1, 0).0, later, IDLE);
+        assert_eq!(pass(&session, true).0, [wanted(0, 5)]);
     }
 
     /// A follower ignores the response to a fetch with an earlier leader epoch. Without a resend, its high watermark would stay stale.
     #[test]
     fn a_partition_is_repeated_in_a_new_leader_epoch() {
-        let sent_state =
-            SentState { high_watermark: 1, all_synced: 1, log_start_offset: 0, error_code: 0 };
+        let sessions = Sessions::new(Random::seeded(1));
+        let (id, session) = create(&sessions, Instant::default());
         let (key, before) = wanted(0, 5);
-        let mut session = Session::new(Instant::default(), vec![(key.clone(), before)]);
-        assert!(session.record_sent(&key, sent_state, false));
-        session.replace(
-            [(key.clone(), PartitionRequest { leader_epoch: LeaderEpoch(1), ..before })],
-            &[],
-        );
-        assert!(session.record_sent(&key, sent_state, false));
+        let is_sent = || {
+            let (_, id) = pass(&session, true);
+            session.lock().record_sent(&key, id, IDLE)
+        };
+        assert!(is_sent());
+        let after = (key.clone(), PartitionRequest { leader_epoch: LeaderEpoch(1), ..before });
+        let named = sessions.open(Instant::default(), &ada(), opening(id, 1, vec![after], vec![]));
+        named.expect("the session is known");
+        assert!(is_sent());
     }
 }

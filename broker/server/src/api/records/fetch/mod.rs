@@ -1,9 +1,9 @@
 //! Fetch (key 1): reads record batches from partitions.
 //!
-//! The handler opens the fetch session and reads each partition once. It responds immediately if all of the data is in the page cache, and
-//! it has either `min_bytes` of data or something urgent to report, such as an error. Otherwise, the fetch continues concurrently with
-//! later requests. Segments that are not cached are read on the blocking pool, and a fetch that found too little data waits on its
-//! partitions until the high watermark advances or `max_wait_ms` expires.
+//! The handler opens the fetch session and reads each partition once, apart from those that are idle in the session. It responds
+//! immediately if all of the data is in the page cache, and it has either `min_bytes` of data or something urgent to report, such as an
+//! error. Otherwise, the fetch continues concurrently with later requests. Segments that are not cached are read on the blocking pool,
+//! and a fetch that found too little data waits until a partition advances or `max_wait_ms` expires.
 //!
 //! Records are sent as slices of the log's memory map, without a copy in user space. Only consumers from before Kafka 0.11
 //! need a [`conversion`].
@@ -16,6 +16,7 @@ mod reader;
 mod request;
 mod response;
 mod results;
+mod waiting;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -24,11 +25,11 @@ use std::time::Duration;
 use bytes::Bytes;
 use engine::metadata::{Image, QuotaKey};
 use engine::partition::{
-    self, FetchLimits, FetchPass, Fetched, PartitionRequest, Reader, WaiterId,
+    self, FetchLimits, FetchPass, Fetched, Interest, PartitionRequest, Reader,
 };
 use protocol::acl::CLUSTER_NAME;
 use protocol::batch::message_set::Format;
-use protocol::ids::NodeId;
+use protocol::ids::{NodeId, TopicId};
 use protocol::messages::{FetchRequest, FetchResponse};
 use storage::log::ReadPlan;
 
@@ -37,13 +38,14 @@ use self::reader::{rack_peers, reader};
 use self::request::{is_valid, limits, session_request};
 use self::response::Responder;
 use self::results::{PartitionResult, Records};
+use super::fetch_sessions::{Key, PassId, Terms};
 use super::leader_hints;
 use crate::Broker;
 use crate::access::clients::Activity;
 use crate::api::meter::{Meter, Payer};
 use crate::api::prelude::*;
 use crate::logs::hosted::{HostedPartition, Partition, Topics};
-use crate::logs::signal::Signal;
+use crate::logs::ready_list::Subscription;
 use crate::scheduling::Account;
 
 /// Fetches with at most this many partitions are not deduplicated: reading a partition twice is cheaper than the check.
@@ -169,12 +171,24 @@ struct FetchContext {
 /// The result of one pass over the partitions.
 struct Attempt {
     results: Vec<PartitionResult>,
-    /// The session's count of partition additions when the pass ran. It reveals whether partitions have been added since.
-    additions: u64,
+    /// Identifies the pass in the session, if there is one.
+    pass: PassId,
     /// True if there is enough data for a response.
     is_enough: bool,
     /// The time after which a quota that has withheld records allows more.
     resumes_in: Option<Duration>,
+}
+
+/// An attempt in progress.
+struct Visits<'a> {
+    topics: &'a Topics,
+    image: &'a Image,
+    pass: FetchPass,
+    results: Vec<PartitionResult>,
+    /// The time for which quotas withhold the records of each topic.
+    pauses: BTreeMap<TopicId, Duration>,
+    /// True if the client has lost a permission. The fetch then ends without records of that topic, and the next one gets the error.
+    has_revoked: bool,
 }
 
 impl FetchContext {
@@ -204,7 +218,8 @@ impl FetchContext {
         while !attempt.is_enough && has_time {
             let is_released = attempt.release_records();
             has_time = self.wait_for_more(&attempt, deadline).await;
-            if has_time || is_released {
+            // A session also collects changes that do not wake it.
+            if has_time || is_released || self.responder.session().is_some() {
                 attempt = self.attempt();
             }
         }
@@ -212,42 +227,97 @@ impl FetchContext {
         attempt
     }
 
-    /// Plans a read of every requested partition, in the session's order.
+    /// Plans a read of every requested partition or, in a session, of those that may have something to report.
     fn attempt(&mut self) -> Attempt {
         let (topics, image) = (self.broker.partitions.registry.topics(), self.broker.image());
-        let mut pass = FetchPass::new(self.affordable_limits());
-        let (wanted, additions) = self.responder.wanted();
-        let mut pauses = BTreeMap::new();
-        // The fetch then ends without records of that topic, and the next one gets the error.
-        let mut has_revoked = false;
-        let results = wanted.into_iter().map(|(key, wanted)| {
-            let hosted = self
-                .readable
-                .check(&key.0)
-                .and_then(|()| self.broker.partitions.find(&topics, key.0.as_ref(), key.1))
-                .and_then(|hosted| self.check_current(&image, hosted, &wanted).map(|()| hosted));
-            let is_revoked =
-                hosted.is_ok_and(|hosted| self.readable.is_revoked(&image, &hosted.id.topic));
-            has_revoked |= is_revoked;
-            let is_withheld = is_revoked
-                || self.meter.as_ref().zip(hosted.ok()).is_some_and(|(meter, hosted)| {
-                    !pauses
-                        .entry(hosted.topic_id)
-                        .or_insert_with(|| meter.withholds(&hosted.id.topic))
-                        .is_zero()
-                });
-            let outcome =
-                self.read(&topics, hosted, (&wanted, is_withheld), &mut pass).map(Box::new);
-            PartitionResult { key, outcome }
-        });
-        let results = results.collect();
-        let resumes_in = pauses.into_values().filter(|pause| !pause.is_zero()).min();
+        let mut visits = Visits {
+            topics: &topics,
+            image: &image,
+            pass: FetchPass::new(self.affordable_limits()),
+            results: Vec::new(),
+            pauses: BTreeMap::new(),
+            has_revoked: false,
+        };
+        let pass_id = match self.responder.session().cloned() {
+            Some(session) => {
+                let (terms, has_room) = (self.terms(&image), visits.pass.has_room());
+                let mut session = session.lock();
+                if session.partitions() > 0 {
+                    visits.pass.note_unvisited();
+                }
+                session.pass(terms, has_room, |key, wanted, subscription| {
+                    self.visit(&mut visits, (key.clone(), wanted), Some(subscription));
+                    visits.pass.has_room()
+                })
+            }
+            None => {
+                let all = self.responder.wanted_mut().to_vec();
+                visits.results.reserve_exact(all.len());
+                for (key, wanted) in all {
+                    self.visit(&mut visits, (key, &wanted), None);
+                }
+                PassId::default()
+            }
+        };
+        let Visits { pass, results, pauses, has_revoked, .. } = visits;
+        self.broker.metrics.totals.fetch_visits.add(results.len() as u64);
         Attempt {
             results,
-            additions,
+            pass: pass_id,
             is_enough: self.wait.is_zero() || has_revoked || pass.is_enough(),
-            resumes_in,
+            resumes_in: pauses.into_values().filter(|pause| !pause.is_zero()).min(),
         }
+    }
+
+    /// Returns everything outside a partition that [`Self::visit`] depends on. Quotas and throttles do not count: they only withhold
+    /// records, and a partition with records is not idle.
+    fn terms(&self, image: &Image) -> Terms {
+        let FetchLimits { reader, followers_serve, .. } = self.limits;
+        let has_links = matches!(reader, Reader::Consumer(_)) && !image.links().is_empty();
+        Terms {
+            reader,
+            followers_serve,
+            rack_peers: self.rack_peers.clone(),
+            redirects_clients: self.redirects_clients,
+            permissions: self.readable.basis(),
+            links: has_links.then(|| image.links().clone()),
+        }
+    }
+
+    /// Returns the changes after which a session must read a partition again.
+    fn interests(&self) -> &'static [Interest] {
+        match self.limits.reader {
+            Reader::Replica { .. } => &[Interest::Appended, Interest::Any],
+            Reader::Consumer(_) if self.rack_peers.is_empty() => &[Interest::Visible],
+            // A redirect depends on the progress of the followers.
+            Reader::Consumer(_) => &[Interest::Visible, Interest::Any],
+        }
+    }
+
+    /// Authorizes, finds and reads one partition.
+    fn visit(
+        &mut self,
+        visits: &mut Visits<'_>,
+        (key, wanted): (Key, &PartitionRequest),
+        subscription: Option<Subscription<'_>>,
+    ) {
+        let (topics, image) = (visits.topics, visits.image);
+        let hosted = self
+            .readable
+            .check(&key.0)
+            .and_then(|()| self.broker.partitions.find(topics, key.0.as_ref(), key.1))
+            .and_then(|hosted| self.check_current(image, hosted, wanted).map(|()| hosted));
+        let is_revoked =
+            hosted.is_ok_and(|hosted| self.readable.is_revoked(image, &hosted.id.topic));
+        visits.has_revoked |= is_revoked;
+        let is_withheld = is_revoked
+            || self.meter.as_ref().zip(hosted.ok()).is_some_and(|(meter, hosted)| {
+                let pause = visits.pauses.entry(hosted.topic_id);
+                !pause.or_insert_with(|| meter.withholds(&hosted.id.topic)).is_zero()
+            });
+        let outcome =
+            self.read(topics, hosted, (wanted, is_withheld), subscription, &mut visits.pass);
+        visits.results.push(PartitionResult { key, outcome: outcome.map(Box::new) });
     }
 
     /// Keeps consumers from mistaking a copy that a link has stopped for its original. Until the link is joined, they can still read the
@@ -273,6 +343,7 @@ impl FetchContext {
         topics: &Topics,
         hosted: Result<&Arc<HostedPartition>, ErrorCode>,
         (wanted, is_withheld): (&PartitionRequest, bool),
+        subscription: Option<Subscription<'_>>,
         pass: &mut FetchPass,
     ) -> Result<Records, ErrorCode> {
         let throttled_follower =
@@ -285,6 +356,9 @@ impl FetchContext {
                 && partition.update_follower(id, broker_epoch, wanted, now())?
             {
                 self.broker.replication.candidates.note(hosted?);
+            }
+            if let Some(subscription) = subscription {
+                subscription.renew(hosted?, &partition, self.interests());
             }
             if self.redirects_clients && partition.has_others_in_sync() {
                 return Err(ErrorCode::NotLeaderOrFollower);
@@ -309,6 +383,7 @@ impl FetchContext {
             hosted: Arc::clone(hosted?),
             from: wanted.from,
             offsets,
+            is_wanted: self.limits.wants_records(wanted, &offsets),
             diverging,
             is_sync_awaited,
             preferred_replica,
@@ -351,37 +426,10 @@ impl FetchContext {
         Ok(fetched)
     }
 
-    /// Waits until a partition advances or the session gets more partitions. Returns `false` if the time is up.
-    async fn wait_for_more(&self, attempt: &Attempt, deadline: tokio::time::Instant) -> bool {
-        let signal = Signal::after(1);
-        let mut parked = Parked::default();
-        self.responder.park(attempt.additions, signal.waker());
-        for Records { hosted, offsets, .. } in
-            attempt.results.iter().filter_map(|result| result.outcome.as_deref().ok())
-        {
-            let (reader, waker) = (self.limits.reader, signal.waker());
-            let place = hosted
-                .lock_briefly()
-                .map(|mut partition| partition.park_reader(reader, offsets, waker));
-            match place {
-                Ok(Some(id)) => parked.0.push((Arc::clone(hosted), id)),
-                Ok(None) => break,
-                // The partition has gone offline in the meantime. The next pass reports the error to the client.
-                Err(_) => signal.count_down(),
-            }
-        }
-        let resumes = attempt
-            .resumes_in
-            .map(|pause| tokio::time::Instant::now() + pause)
-            .filter(|at| *at < deadline);
-        tokio::time::timeout_at(resumes.unwrap_or(deadline), signal.fired()).await.is_ok()
-            || resumes.is_some()
-    }
-
     fn respond(&mut self, mut attempt: Attempt) -> FetchResponse {
         self.load_aborted(&mut attempt);
         self.count(&attempt);
-        let mut response = self.responder.respond(self.limits.reader, attempt.results);
+        let mut response = self.responder.respond(self.limits.reader, attempt);
         leader_hints::in_fetch(&self.broker, &self.listener, self.version, &mut response);
         response
     }
@@ -391,19 +439,4 @@ impl FetchContext {
 fn fetch_nothing(partition: &Partition, fetch: &partition::Fetch) -> Result<Fetched, ErrorCode> {
     let wanted = PartitionRequest { bytes_max: 0, ..fetch.wanted };
     partition.fetch(&partition::Fetch { wanted, at_least_one: false, ..*fetch })
-}
-
-/// The partitions that a fetch is parked on. Dropping this unparks the fetch, either when the wait
-/// ends or when the client disconnects and the fetch is no longer polled.
-#[derive(Default)]
-struct Parked(Vec<(Arc<HostedPartition>, WaiterId)>);
-
-impl Drop for Parked {
-    fn drop(&mut self) {
-        for (hosted, id) in self.0.drain(..) {
-            if let Ok(mut partition) = hosted.lock_briefly() {
-                partition.leave(id);
-            }
-        }
-    }
 }

@@ -1,8 +1,9 @@
 //! The topics that a fetch may read.
 
 use std::collections::HashMap;
+use std::net::IpAddr;
 
-use engine::metadata::Image;
+use engine::metadata::{Acls, Image};
 use engine::partition::Reader;
 use protocol::ErrorCode;
 use protocol::acl::{Operation, ResourceType};
@@ -33,6 +34,11 @@ impl Readable {
             TopicKey::Id(id) => permissions.require_topic(Operation::Read, "", id.0),
         });
         checked.map_err(Denial::code)
+    }
+
+    /// Returns the state that the checks depend on. While it stays the same, a session need not check its idle topics again.
+    pub(super) fn basis(&self) -> Option<(Acls, IpAddr)> {
+        self.permissions.as_ref()?.basis()
     }
 
     /// Returns whether the client has lost the permission for a topic since its request arrived.

@@ -1,7 +1,6 @@
 //! The response to a fetch: all requested partitions or, within a fetch session, only those that have changed.
 
 use std::sync::Arc;
-use std::task::Waker;
 
 use bytes::Bytes;
 use engine::partition::{Isolation, PartitionRequest, Reader};
@@ -13,9 +12,10 @@ use protocol::messages::{BrokerId, FetchResponse, ProducerId, TopicName};
 use protocol::{ErrorCode, replication};
 use uuid::Uuid;
 
+use super::Attempt;
 use super::results::{PartitionResult, Records};
 use crate::api::convert::wire;
-use crate::api::records::fetch_sessions::{Key, Opened, SentState, Session, TopicKey};
+use crate::api::records::fetch_sessions::{Key, Opened, Report, SentState, Session, TopicKey};
 
 /// Returns the size of each topic's records, with the topic's name and id.
 pub(super) fn sizes(response: &FetchResponse) -> impl Iterator<Item = (&str, Uuid, usize)> {
@@ -38,14 +38,10 @@ impl Responder {
         Self { version, opened }
     }
 
-    /// Returns the partitions to read, in order, and the number of times that partitions have been added to the session so far.
-    pub(super) fn wanted(&self) -> (Vec<(Key, PartitionRequest)>, u64) {
+    pub(super) fn session(&self) -> Option<&Arc<Mutex<Session>>> {
         match &self.opened {
-            Opened::Sessionless(wanted) => (wanted.clone(), 0),
-            Opened::Created(_, session) | Opened::Continued(_, session) => {
-                let session = session.lock();
-                (session.wanted(), session.additions())
-            }
+            Opened::Sessionless(_) => None,
+            Opened::Created(_, session) | Opened::Continued(_, session) => Some(session),
         }
     }
 
@@ -57,25 +53,25 @@ impl Responder {
         }
     }
 
-    /// Registers a waker that fires when partitions are added to the session. `seen` is the number of additions that the caller has seen.
-    pub(super) fn park(&self, seen: u64, waker: Waker) {
-        if let Opened::Created(_, session) | Opened::Continued(_, session) = &self.opened {
-            session.lock().park(seen, waker);
-        }
-    }
-
     /// Builds the response.
-    pub(super) fn respond(&self, reader: Reader, results: Vec<PartitionResult>) -> FetchResponse {
-        let (session_id, session, incremental): (i32, Option<&Arc<Mutex<Session>>>, bool) =
-            match &self.opened {
-                Opened::Sessionless(_) => (0, None, false),
-                Opened::Created(id, session) => (*id, Some(session), false),
-                Opened::Continued(id, session) => (*id, Some(session), true),
-            };
-        let mut session = session.map(|session| session.lock());
+    pub(super) fn respond(&self, reader: Reader, attempt: Attempt) -> FetchResponse {
+        let Attempt { results, pass, .. } = attempt;
+        let (session_id, incremental) = match &self.opened {
+            Opened::Sessionless(_) => (0, false),
+            Opened::Created(id, _) => (*id, false),
+            Opened::Continued(id, _) => (*id, true),
+        };
+        let mut session = self.session().map(|session| session.lock());
+        if let Some(session) = &mut session
+            && let Some(served) = last_served(&results)
+        {
+            session.rotate(served);
+        }
         let mut topics: Vec<(TopicKey, FetchableTopicResponse)> = Vec::new();
         let mut results = results.into_iter();
-        while let Some(PartitionResult { key, outcome }) = results.next() {
+        while let Some(result) = results.next() {
+            let is_wanted = result.is_wanted();
+            let PartitionResult { key, outcome } = result;
             let mut data = partition(reader, key.1.get(), outcome);
             // Older clients do not know this error, and would not retry.
             if self.version < 6 && data.error_code == ErrorCode::KafkaStorageError.code() {
@@ -83,9 +79,13 @@ impl Responder {
             }
             let diverges = data.diverging_epoch.epoch >= 0;
             let has_news = has_records(&data) || diverges || data.preferred_read_replica.0 >= 0;
-            let must_send = session
-                .as_mut()
-                .is_none_or(|session| session.record_sent(&key, sent_state(&data), has_news));
+            let must_send = session.as_mut().is_none_or(|session| {
+                session.record_sent(
+                    &key,
+                    pass,
+                    Report { state: sent_state(&data), has_news, is_wanted },
+                )
+            });
             if !must_send && incremental {
                 continue;
             }
@@ -107,6 +107,13 @@ impl Responder {
         let session_id = if self.version >= 7 { session_id } else { 0 };
         FetchResponse::default().with_session_id(session_id).with_responses(responses)
     }
+}
+
+/// Returns the last partition that gets records before one is left out. That one comes first in the next fetch, where any batch fits.
+fn last_served(results: &[PartitionResult]) -> Option<&Key> {
+    let from_first = results.iter().skip_while(|result| !result.has_records());
+    let in_a_row = from_first.take_while(|result| result.has_records() || !result.is_wanted());
+    in_a_row.filter(|result| result.has_records()).last().map(|result| &result.key)
 }
 
 /// Returns the response for a top-level error.
@@ -181,6 +188,7 @@ fn for_follower(data: PartitionData, records: &Records) -> PartitionData {
 fn sent_state(data: &PartitionData) -> SentState {
     SentState {
         high_watermark: data.high_watermark,
+        last_stable_offset: data.last_stable_offset,
         all_synced: replication::all_synced(data).get(),
         log_start_offset: data.log_start_offset,
         error_code: data.error_code,

@@ -28,6 +28,8 @@ pub(super) struct Records {
     /// The requested offset.
     pub(super) from: Offset,
     pub(super) offsets: Offsets,
+    /// True if the partition has records that the reader wants, even if they are withheld or do not fit.
+    pub(super) is_wanted: bool,
     pub(super) diverging: Option<(LeaderEpoch, Offset)>,
     /// True if a follower should flush the records to disk at once.
     pub(super) is_sync_awaited: bool,
@@ -44,6 +46,14 @@ pub(super) struct Records {
 impl PartitionResult {
     pub(super) fn is_resident(&self) -> bool {
         self.outcome.as_ref().map_or(true, |records| records.cold.is_none())
+    }
+
+    pub(super) fn has_records(&self) -> bool {
+        self.outcome.as_ref().is_ok_and(|records| !records.bytes.is_empty())
+    }
+
+    pub(super) fn is_wanted(&self) -> bool {
+        self.outcome.as_ref().is_ok_and(|records| records.is_wanted)
     }
 }
 

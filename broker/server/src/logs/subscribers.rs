@@ -1,0 +1,171 @@
+//! The subscribers of a partition: the fetch sessions that do not read it again until it changes.
+//!
+//! No code that changes a partition has to report that. The partition's guard compares the [`Outline`] whenever it has been borrowed
+//! mutably. A partition that is retired, poisoned or stuck on its disk cannot be compared, and releases all subscribers.
+//!
+//! A subscription ends with the first change, so a session that nobody uses costs a busy partition one step.
+//!
+//! The order of the locks is: session, partition, subscribers, ready list.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use engine::partition::{Interest, Outline};
+use parking_lot::Mutex;
+
+use super::hosted::Partition;
+use super::ready_list::ReadyList;
+
+/// The subscribers of one partition. They have their own lock, which no disk can block.
+#[derive(Debug, Default)]
+pub(crate) struct Subscribers(Mutex<State>);
+
+#[derive(Debug, Default)]
+struct State {
+    /// The outline that the subscribers know. It is outdated while there are none.
+    outline: Option<Outline>,
+    lists: BTreeMap<Ticket, Arc<ReadyList>>,
+}
+
+/// Identifies a subscription.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Ticket {
+    interest: Interest,
+    list: u64,
+    /// A session has far fewer partitions than this type can count.
+    slot: u32,
+}
+
+impl Subscribers {
+    /// Subscribes a slot of a list. It does not hear of the changes that the caller has made under this lock of the partition.
+    pub(super) fn add(
+        &self,
+        locked: &Partition,
+        (list, slot): (&Arc<ReadyList>, usize),
+        interests: &[Interest],
+    ) {
+        let mut state = self.0.lock();
+        // A fetch changes only the progress of its follower, and what follows from that.
+        state.lists.remove(&Ticket::new(Interest::Any, list, slot));
+        state.publish(locked);
+        for interest in interests {
+            let ticket = Ticket::new(*interest, list, slot);
+            state.lists.entry(ticket).or_insert_with(|| Arc::clone(list));
+        }
+    }
+
+    pub(super) fn remove(&self, list: &ReadyList, slot: usize) {
+        let mut state = self.0.lock();
+        for interest in Interest::ALL {
+            state.lists.remove(&Ticket::new(interest, list, slot));
+        }
+    }
+
+    /// Releases the subscribers that are interested in the changes since the last call.
+    pub(super) fn publish(&self, locked: &Partition) {
+        let mut state = self.0.lock();
+        if !state.lists.is_empty() {
+            state.publish(locked);
+        }
+    }
+
+    /// Releases all subscribers, because the partition cannot be read.
+    pub(super) fn release_all(&self) {
+        self.0.lock().release(|_| true);
+    }
+}
+
+impl State {
+    fn publish(&mut self, locked: &Partition) {
+        let outline = locked.outline();
+        if let Some(before) = self.outline.replace(outline).filter(|before| *before != outline) {
+            self.release(|interest| outline.has_changed(&before, interest));
+        }
+    }
+
+    fn release(&mut self, is_met: impl Fn(Interest) -> bool) {
+        for interest in Interest::ALL.into_iter().filter(|interest| is_met(*interest)) {
+            while let Some((slot, list)) = self.pop(interest) {
+                list.push(slot);
+                // The other changes bring no records. They go with the next response.
+                if interest != Interest::Any {
+                    list.wake();
+                }
+            }
+        }
+    }
+
+    fn pop(&mut self, interest: Interest) -> Option<(usize, Arc<ReadyList>)> {
+        let first = self.lists.range(Ticket { interest, list: 0, slot: 0 }..).next();
+        let ticket = first.map(|(ticket, _)| *ticket).filter(|it| it.interest == interest)?;
+        Some((ticket.slot as usize, self.lists.remove(&ticket)?))
+    }
+}
+
+impl Ticket {
+    fn new(interest: Interest, list: &ReadyList, slot: usize) -> Self {
+        Self { interest, list: list.number, slot: slot as u32 }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::panic::{AssertUnwindSafe, catch_unwind};
+
+    use protocol::ErrorCode;
+    use tempfile::TempDir;
+
+    use super::*;
+    use crate::logs::hosted::HostedPartition;
+    use crate::logs::hosted::tests::hosted;
+
+    /// Returns the slots that a change puts on a list, and the number of wakes.
+    fn after(change: impl FnOnce(&Arc<HostedPartition>, &ReadyList)) -> (Vec<usize>, u64) {
+        let dir = TempDir::new().expect("a directory");
+        let (hosted, list) = (hosted(&dir), ReadyList::new(1));
+        let locked = hosted.lock().expect("the lock is free");
+        hosted.subscribers.add(&locked, (&list, 7), &[Interest::Visible]);
+        drop(locked);
+        change(&hosted, &list);
+        let changes = list.take();
+        (changes.slots, changes.wakes)
+    }
+
+    fn fail(hosted: &HostedPartition) {
+        hosted.lock().expect("the lock is free").go_offline(ErrorCode::KafkaStorageError);
+    }
+
+    #[test]
+    fn a_partition_that_goes_out_of_service_releases_its_subscribers() {
+        assert_eq!(after(|hosted, _| fail(hosted)), (vec![7], 1));
+        assert_eq!(after(|hosted, _| hosted.retire()), (vec![7], 1));
+        let poisoned = after(|hosted, _| {
+            let panics = || {
+                let _locked = hosted.lock();
+                panic!("a bug under the lock");
+            };
+            assert!(catch_unwind(AssertUnwindSafe(panics)).is_err());
+        });
+        assert_eq!(poisoned, (vec![7], 1));
+    }
+
+    #[test]
+    fn a_partition_whose_lock_is_stuck_releases_its_subscribers() {
+        let stuck = after(|hosted, _| {
+            let _locked = hosted.lock();
+            assert!(hosted.try_lock().is_none());
+        });
+        assert_eq!(stuck, (vec![7], 1));
+    }
+
+    #[test]
+    fn a_list_hears_nothing_without_a_change_or_after_it_has_unsubscribed() {
+        let unchanged = after(|hosted, _| hosted.lock().expect("the lock is free").settle());
+        assert_eq!(unchanged, (vec![], 0));
+        let unsubscribed = after(|hosted, list| {
+            list.unsubscribe(7, &Arc::downgrade(hosted));
+            fail(hosted);
+        });
+        assert_eq!(unsubscribed, (vec![], 0));
+    }
+}
