@@ -9,9 +9,9 @@ use protocol::messages::fetch_response::PartitionData;
 use protocol::messages::{FetchRequest, TopicName};
 use sapwood_tests::fixtures::acls::AUTHORIZER;
 use sapwood_tests::fixtures::logins::add_logins;
-use sapwood_tests::fixtures::replicas::{LOGS, create, nodes};
+use sapwood_tests::fixtures::replicas::{LOGS, create, nodes, until};
 use sapwood_tests::metrics::Samples;
-use sapwood_tests::process::{Cluster, Properties, Sapwood, free_port, run_sapwood, wait};
+use sapwood_tests::process::{Cluster, Properties, Sapwood, free_port, run_sapwood, signal, wait};
 use sapwood_tests::raw_client::{RawClient, one_record_of};
 use sapwood_tests::raw_producer::RawProducer;
 use sapwood_tests::test_client::{TestClient, partition};
@@ -146,6 +146,37 @@ async fn a_replicated_record_costs_few_visits_beside_idle_partitions() {
     (0..RECORDS).for_each(|_| write(leader, 0, b"x"));
     let visits = (metric(leader, VISITS) - before) / f64::from(RECORDS);
     assert!(visits < 40.0, "{visits} visits for each record");
+}
+
+#[tokio::test]
+async fn the_isr_of_an_idle_partition_is_not_checked_until_it_gets_a_record() {
+    const CHECKS: &str = "sapwood_isr_checks_total";
+    let cluster = Cluster::start_with(3, |_, properties| {
+        with_metrics(properties);
+        // The follower must leave for its lag, and not because it is fenced.
+        properties
+            .set("replica.lag.time.max.ms", "2000")
+            .set("broker.session.timeout.ms", "600000");
+    });
+    let cluster = cluster.expect("three brokers");
+    let (leader, client) = (&cluster.brokers[0], TestClient::to(cluster.brokers[0].address()));
+    let logs = create(&client, IDLE as usize + 1, &[1, 2, 3], 2).await;
+    let are_skipped = wait::until("checks without the idle partitions", LIMIT, || {
+        let before = metric(leader, CHECKS);
+        // The busy partition counts at most twice in each period.
+        let checks = wait::until("two periodic checks", LIMIT, || {
+            write(leader, 0, b"x");
+            Some(metric(leader, CHECKS) - before).filter(|checks| *checks >= 5.0)
+        });
+        (checks.expect("a busy partition is checked") < f64::from(IDLE)).then_some(())
+    });
+    are_skipped.expect("idle partitions rest");
+
+    signal::freeze(cluster.brokers[2].pid());
+    // The record is acknowledged only once the follower has left the ISR.
+    write(leader, 1, b"x");
+    signal::thaw(cluster.brokers[2].pid());
+    until(&client, &logs, |_, in_sync| in_sync.len() == 3).await;
 }
 
 #[test]

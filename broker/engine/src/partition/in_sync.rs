@@ -108,6 +108,14 @@ impl<W: Waiter> Partition<W> {
         Some(IsrProposal { epoch, partition_epoch, in_sync, joining, is_in_doubt: false })
     }
 
+    /// Returns whether [`Self::propose`] need not be called until the [outline](Self::outline) or a broker changes.
+    pub fn rest(&mut self) -> bool {
+        match (self.position(), &mut self.role) {
+            (Some(position), Role::Leader(leader)) => leader.replicas.rest(&position),
+            _ => true,
+        }
+    }
+
     /// Handles the rejection of a proposal. May remove its joining replicas, as the module documentation explains.
     pub fn proposal_rejected(
         &mut self,

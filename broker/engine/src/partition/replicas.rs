@@ -58,6 +58,8 @@ pub struct Replicas {
     followers: BTreeMap<NodeId, Follower>,
     /// The number of times that a follower has reported something new.
     reports: u64,
+    /// True from a successful [`Self::rest`] until the next [`Self::proposal`].
+    is_resting: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -94,6 +96,7 @@ impl Replicas {
             proposed: None,
             followers: BTreeMap::new(),
             reports: 0,
+            is_resting: false,
         };
         replicas.watch_assigned(now);
         replicas
@@ -242,7 +245,7 @@ impl Replicas {
     }
 
     /// Returns the ISR to propose, or `None` if it would not change or a proposal is pending. Must be called at least
-    /// twice per `lag_max`, because only this call notices that a follower is still caught up.
+    /// twice per `lag_max`, because only this call notices that a follower is still caught up, unless the replicas [rest](Self::rest).
     ///
     /// `serves` returns whether the metadata allows a broker in the ISR, given the broker epoch of its last fetch, if any. A replica
     /// whose broker is gone leaves at once. The controller would reject the whole proposal if it added an ineligible broker.
@@ -253,8 +256,13 @@ impl Replicas {
         position: &LeaderPosition,
         serves: impl Fn(NodeId, Option<i64>) -> bool,
     ) -> Option<Vec<NodeId>> {
-        let complete = self.followers.values_mut().filter(|one| one.has_synced_up_to(position.end));
-        complete.for_each(|follower| follower.caught_up = now);
+        let has_rested = std::mem::take(&mut self.is_resting);
+        for (id, follower) in &mut self.followers {
+            if follower.has_synced_up_to(position.end) || (has_rested && self.in_sync.contains(id))
+            {
+                follower.caught_up = now;
+            }
+        }
         if self.proposed.is_some() {
             return None;
         }
@@ -269,6 +277,18 @@ impl Replicas {
         let same = proposal.len() == self.in_sync.len()
             && proposal.iter().all(|id| self.in_sync.contains(id));
         (!same).then_some(proposal)
+    }
+
+    /// Returns whether time alone cannot change the ISR: its members have everything, and no other replica is about to join.
+    ///
+    /// If so, [`Self::proposal`] need not be called until the partition or a broker changes. The members count as caught up until then.
+    pub fn rest(&mut self, position: &LeaderPosition) -> bool {
+        let is_settled = |(id, follower): (&NodeId, &Follower)| match self.in_sync.contains(id) {
+            true => follower.has_synced_up_to(position.end),
+            false => !follower.may_join(position),
+        };
+        self.is_resting = self.proposed.is_none() && self.followers.iter().all(is_settled);
+        self.is_resting
     }
 
     /// Returns the replicas in `proposed` that are not in the ISR yet, each with the broker epoch of its last fetch.
@@ -450,6 +470,24 @@ mod tests {
         let more = LeaderPosition { end: Offset(100), ..position(99, 99) };
         assert_eq!(replicas.proposal(at(1_010), LAG_MAX, &more, ALL), None, "it lags only now");
         assert_eq!(replicas.proposal(at(1_030), LAG_MAX, &more, ALL), Some(nodes(&[1])));
+    }
+
+    #[test]
+    fn the_lag_of_a_follower_begins_when_the_replicas_stop_resting() {
+        let mut replicas = three(&[1, 2]);
+        assert!(!replicas.rest(&position(99, 99)), "2 lacks records");
+        replicas.update_progress(NodeId(2), 0, both(99), Offset(99), at(1));
+        assert!(replicas.rest(&position(99, 99)));
+        let more = LeaderPosition { end: Offset(100), ..position(99, 99) };
+        let proposal = |now| replicas.proposal(at(now), LAG_MAX, &more, ALL);
+        assert_eq!([1_000, 1_030, 1_031].map(proposal), [None, None, Some(nodes(&[1]))]);
+    }
+
+    #[test]
+    fn the_replicas_do_not_rest_while_one_is_about_to_join() {
+        let mut replicas = three(&[1]);
+        replicas.update_progress(NodeId(2), 0, both(99), Offset(99), at(1));
+        assert!(!replicas.rest(&position(99, 99)));
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! The subscribers of a partition: the fetch sessions that do not read it again until it changes.
+//! The subscribers of a partition: the fetch sessions, and the check of its ISR, which do not look at it again until it changes.
 //!
 //! No code that changes a partition has to report that. The partition's guard compares the [`Outline`] whenever it has been borrowed
 //! mutably. A partition that is retired, poisoned or stuck on its disk cannot be compared, and releases all subscribers.
@@ -9,6 +9,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::task::Waker;
 
 use engine::partition::{Interest, Outline};
 use parking_lot::Mutex;
@@ -25,6 +26,8 @@ struct State {
     /// The outline that the subscribers know. It is outdated while there are none.
     outline: Option<Outline>,
     lists: BTreeMap<Ticket, Arc<ReadyList>>,
+    /// Woken by any change.
+    alarm: Option<Waker>,
 }
 
 /// Identifies a subscription.
@@ -54,6 +57,13 @@ impl Subscribers {
         }
     }
 
+    /// Wakes `alarm` at the next change, instead of an earlier alarm.
+    pub(crate) fn set_alarm(&self, locked: &Partition, alarm: Waker) {
+        let mut state = self.0.lock();
+        state.publish(locked);
+        state.alarm = Some(alarm);
+    }
+
     pub(super) fn remove(&self, list: &ReadyList, slot: usize) {
         let mut state = self.0.lock();
         for interest in Interest::ALL {
@@ -64,7 +74,7 @@ impl Subscribers {
     /// Releases the subscribers that are interested in the changes since the last call.
     pub(super) fn publish(&self, locked: &Partition) {
         let mut state = self.0.lock();
-        if !state.lists.is_empty() {
+        if !state.lists.is_empty() || state.alarm.is_some() {
             state.publish(locked);
         }
     }
@@ -84,6 +94,7 @@ impl State {
     }
 
     fn release(&mut self, is_met: impl Fn(Interest) -> bool) {
+        self.alarm.take().into_iter().for_each(Waker::wake);
         for interest in Interest::ALL.into_iter().filter(|interest| is_met(*interest)) {
             while let Some((slot, list)) = self.pop(interest) {
                 list.push(slot);

@@ -1,7 +1,8 @@
-//! ISR candidates: partitions that this broker leads and whose ISR may need to expand, because a
-//! follower has caught up or the metadata has changed.
+//! ISR candidates: partitions that this broker leads and whose ISR may need to change, because a
+//! follower has caught up, the metadata has changed, or the partition is no longer idle.
 
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
+use std::task::{Wake, Waker};
 
 use parking_lot::Mutex;
 use tokio::sync::Notify;
@@ -25,6 +26,12 @@ impl Candidates {
         self.notify.notify_one();
     }
 
+    /// Returns a waker that notes a partition.
+    pub(super) fn alarm(self: &Arc<Self>, hosted: &Arc<HostedPartition>) -> Waker {
+        let alarm = Alarm { candidates: Arc::downgrade(self), hosted: Arc::downgrade(hosted) };
+        Waker::from(Arc::new(alarm))
+    }
+
     /// Waits until there are candidates, and takes them.
     pub(crate) async fn next(&self) -> Vec<Arc<HostedPartition>> {
         loop {
@@ -33,6 +40,20 @@ impl Candidates {
             if !noted.is_empty() {
                 return noted;
             }
+        }
+    }
+}
+
+/// The partition owns its alarm, so the references are weak.
+struct Alarm {
+    candidates: Weak<Candidates>,
+    hosted: Weak<HostedPartition>,
+}
+
+impl Wake for Alarm {
+    fn wake(self: Arc<Self>) {
+        if let Some((candidates, hosted)) = self.candidates.upgrade().zip(self.hosted.upgrade()) {
+            candidates.note(&hosted);
         }
     }
 }

@@ -4,20 +4,24 @@
 //! partition does not report its progress again. The leader proposes to remove a follower as soon as the metadata shows that its broker is
 //! fenced, stopping or restarted, and checks for lagging followers twice per `replica.lag.time.max.ms`. If the controller's
 //! response is lost, the leader repeats the proposal until it gets a response, because the high watermark depends on the outcome.
+//!
+//! The periodic check covers only active partitions. One whose in-sync replicas have everything *rests*: no follower can lag behind it,
+//! whether it fetches or not. Its next change makes it a candidate again.
 
-use std::sync::Arc;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use engine::controller::{AlterPartition, ApiError, IsrChange, SubmitError};
-use engine::metadata::Image;
+use engine::metadata::{Diff, Image, Partition, TopicDiff};
 use engine::partition::{IsrProposal, ProposalStatus};
 use protocol::ErrorCode;
-use protocol::ids::NodeId;
+use protocol::ids::{NodeId, TopicId};
 use tokio::time::{MissedTickBehavior, interval, sleep};
 use tracing::{debug, info};
 
 use crate::Broker;
-use crate::logs::hosted::HostedPartition;
+use crate::logs::hosted::{HostedPartition, Key};
 
 /// The timeout of a request to the controller.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
@@ -43,26 +47,42 @@ pub(super) async fn run(broker: Arc<Broker>) {
     let mut report = interval(REPORT_INTERVAL);
     report.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut retries = Retries::default();
+    // The partitions for the next periodic check. A deleted one must not keep its files until then.
+    let mut active: BTreeMap<Key, Weak<HostedPartition>> = BTreeMap::new();
+    let mut behind = TopicsBehind::default();
     loop {
-        let mut candidates = tokio::select! {
+        let (mut candidates, is_periodic) = tokio::select! {
             biased;
-            noted = broker.replication.candidates.next() => noted,
-            _ = lag_check.tick() => broker.partitions.registry.partitions(),
-            () = sleep(RETRY_BACKOFF), if !retries.is_empty() => Vec::new(),
-            _ = report.tick() => {
-                let image = broker.image();
-                broker.partitions.following.report_again(|hosted| is_out_of_sync(hosted, broker.node_id, &image));
-                Vec::new()
+            _ = lag_check.tick() => {
+                let due = std::mem::take(&mut active);
+                (due.values().filter_map(Weak::upgrade).collect::<Vec<_>>(), true)
             }
+            _ = report.tick() => {
+                behind.report(&broker);
+                (Vec::new(), false)
+            }
+            noted = broker.replication.candidates.next() => (noted, false),
+            () = sleep(RETRY_BACKOFF), if !retries.is_empty() => (Vec::new(), false),
         };
         let Retries { mut open, refused } = std::mem::take(&mut retries);
         candidates.extend(refused);
+        broker.metrics.totals.isr_checks.add(candidates.len() as u64);
         let (now, image) = (broker.platform.clock.instant(), broker.image());
         let mut blocked = Vec::new();
         for hosted in candidates {
             let is_internal = hosted.id.topic.is_internal();
             let serves = |id, epoch| image.brokers().check_in_sync(id, epoch, is_internal).is_ok();
-            let proposal = hosted.lock_briefly().map(|mut it| it.propose(now, lag_max, serves));
+            let proposal = hosted.lock_briefly().map(|mut held| {
+                let proposal = held.propose(now, lag_max, serves);
+                // Only the periodic check lets it rest, or each record of a busy partition would wake this task.
+                if !(is_periodic && held.rest()) {
+                    active.insert(hosted.key(), Arc::downgrade(&hosted));
+                } else if held.has_others_in_sync() {
+                    let alarm = broker.replication.candidates.alarm(&hosted);
+                    hosted.subscribers.set_alarm(&held, alarm);
+                }
+                proposal
+            });
             match proposal {
                 Ok(Some(proposal)) => open.push(Proposed { hosted, proposal }),
                 Err(_) if is_blocked(&hosted) => blocked.push(hosted),
@@ -86,6 +106,36 @@ fn is_blocked(hosted: &HostedPartition) -> bool {
 fn is_out_of_sync(hosted: &HostedPartition, me: NodeId, image: &Image) -> bool {
     let partition = image.partition(&hosted.id.topic, hosted.id.partition);
     partition.is_some_and(|partition| !partition.isr.contains(&me))
+}
+
+/// The topics in which a replica on this broker is outside the ISR. Usually there are none, and no partition needs a look.
+#[derive(Default)]
+struct TopicsBehind {
+    /// The image that `topics` reflects.
+    image: Arc<Image>,
+    topics: BTreeSet<TopicId>,
+}
+
+impl TopicsBehind {
+    /// Lets the replicas outside the ISR report their progress again.
+    fn report(&mut self, broker: &Broker) {
+        let (image, me) = (broker.image(), broker.node_id);
+        let is_behind = |it: &Arc<Partition>| it.replicas.contains(&me) && !it.isr.contains(&me);
+        for diff in Diff::between(&self.image, &image).topics {
+            let (TopicDiff::Added { id, .. }
+            | TopicDiff::Removed { id, .. }
+            | TopicDiff::Changed { id, .. }) = diff;
+            if image.topics().by_id(id).is_some_and(|it| it.partitions.iter().any(is_behind)) {
+                self.topics.insert(id);
+            } else {
+                self.topics.remove(&id);
+            }
+        }
+        if !self.topics.is_empty() {
+            broker.partitions.following.report_again(|hosted| is_out_of_sync(hosted, me, &image));
+        }
+        self.image = image;
+    }
 }
 
 /// The proposals to try again.

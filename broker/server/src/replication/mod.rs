@@ -40,8 +40,8 @@ use crate::scheduling::throttle::Throttles;
 /// The state that request handlers share with the replication tasks.
 #[derive(Debug, Default)]
 pub struct Replication {
-    /// The partitions whose ISR may have to grow.
-    pub(crate) candidates: Candidates,
+    /// The partitions whose ISR may have to change.
+    pub(crate) candidates: Arc<Candidates>,
     /// Throttles replication while partitions are reassigned.
     pub(crate) throttles: Throttles,
     /// True once all replicas on this broker have been in sync since its start.

@@ -151,6 +151,8 @@ counted! {
     isr_shrinks: Counter = "sapwood_isr_shrinks_total", jmx("kafka_server_replicamanager_isrshrinks_total");
     /// The number of times that a partition led by this broker gained an in-sync replica.
     isr_expands: Counter = "sapwood_isr_expands_total", jmx("kafka_server_replicamanager_isrexpands_total");
+    /// The number of times that this broker has checked whether the ISR of a partition must change. It does not check idle partitions.
+    isr_checks: Counter = "sapwood_isr_checks_total";
     /// Unclean elections that this broker won: it was neither in sync nor an eligible leader replica (KIP-966), so records may be lost.
     unclean_elections: Counter = "sapwood_unclean_elections_total", jmx("kafka_controller_controllerstats_uncleanleaderelections_total");
     /// Rebalances of consumer groups: the number of generations that have begun.
