@@ -123,7 +123,7 @@ async fn accept(Bound { port, tls, routes }: &Bound, console: Console) {
         };
         open.push((visitor, task));
         // Yield, because an aborted task closes its socket only when the runtime next schedules it.
-        tokio::task::yield_now().await;
+        platform::wakes::yield_now().await;
     }
 }
 

@@ -50,7 +50,7 @@ async fn take_turns(
     next: Next,
 ) -> Response {
     let turn = BEGINNING.take_as(&from.tenant()).await;
-    tokio::task::yield_now().await;
+    platform::wakes::yield_now().await;
     drop(turn);
     next.run(request).await
 }

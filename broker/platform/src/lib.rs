@@ -10,6 +10,7 @@ mod clock;
 mod memory;
 mod random;
 mod tasks;
+pub mod wakes;
 pub mod watch;
 mod workers;
 

@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::task::{JoinError, JoinHandle};
 
-use super::watch;
+use super::{wakes, watch};
 
 /// The delay before a task restarts, so that one that always panics does not flood the log.
 const RESTART_DELAY: Duration = Duration::from_secs(5);
@@ -79,7 +79,7 @@ impl Tasks {
         name: &'static str,
         work: impl Future<Output = ()> + Send + 'static,
     ) -> BoxFuture<'static, ()> {
-        let work = self.add(name, OnPanic::Stop).run(Box::pin(work));
+        let work = wakes::noted(self.add(name, OnPanic::Stop).run(Box::pin(work)));
         let failed = self.failed.clone();
         Box::pin(async move {
             if AssertUnwindSafe(work).catch_unwind().await.is_err() {
@@ -148,7 +148,7 @@ pub async fn restart_after_panics<F: Future<Output = ()>>(
     name: &'static str,
     mut start: impl FnMut() -> F,
 ) {
-    while AssertUnwindSafe(start()).catch_unwind().await.is_err() {
+    while AssertUnwindSafe(wakes::noted(start())).catch_unwind().await.is_err() {
         RESTARTS.fetch_add(1, Ordering::Relaxed);
         tracing::error!(
             task = name,

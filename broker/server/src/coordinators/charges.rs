@@ -97,7 +97,7 @@ impl Charges {
                     }
                 }
             }
-            tokio::task::yield_now().await;
+            platform::wakes::yield_now().await;
         }
     }
 

@@ -31,7 +31,7 @@ async fn drive(broker: Arc<Broker>) {
             // A driver that panics closes its share-partition, and the next fetch loads it again.
             Some(_) = drivers.join_next() => {}
             new = broker.shares.take_new() => for share in new {
-                drivers.spawn(driver::run(Arc::clone(&broker), share));
+                drivers.spawn(platform::wakes::noted(driver::run(Arc::clone(&broker), share)));
             },
         }
     }

@@ -27,6 +27,7 @@ use std::time::Duration;
 
 use futures::task::AtomicWaker;
 use parking_lot::Mutex;
+use platform::wakes;
 use tokio::runtime::Handle;
 
 use super::Tenant;
@@ -141,7 +142,7 @@ impl FairScheduler {
             drop(state);
         } else if state.begin_turn(&member) {
             drop(state);
-            member.task.wake();
+            member.wake_task();
         } else {
             drop(state);
         }
@@ -159,7 +160,7 @@ impl FairScheduler {
         let next = state.next();
         drop(state);
         if let Some(next) = next {
-            next.task.wake();
+            next.wake_task();
         }
     }
 
@@ -181,7 +182,7 @@ impl FairScheduler {
         let is_shared = state.reviews_left > 0;
         drop(state);
         for member in begun {
-            member.task.wake();
+            member.wake_task();
         }
         is_shared
     }
@@ -242,6 +243,13 @@ struct Member {
     status: Status,
     /// The connection's task, which is woken when its turn comes.
     task: AtomicWaker,
+}
+
+impl Member {
+    fn wake_task(&self) {
+        wakes::note();
+        self.task.wake();
+    }
 }
 
 impl fmt::Debug for Member {
@@ -347,6 +355,7 @@ impl SchedulerHandle {
         }
         let slot = Arc::clone(&self.member);
         let (done, has_slot) = in_slot(slot, || turn(&mut Context::from_waker(&self.waker)));
+        wakes::wake_if_deferred(&self.waker);
         let more = self.member.status.end_turn().then(|| Arc::clone(&self.member));
         match more {
             _ if has_slot => self.member.scheduler.leave(&self.member, more),

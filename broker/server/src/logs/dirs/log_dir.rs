@@ -1,4 +1,4 @@
-//! A log dir, with everything that the broker keeps for it. Nothing here is shared with another dir, so a hung disk delays only its own work.
+//! A log dir, with everything that the broker keeps for it. No other dir waits for anything here, so a hung disk delays only its own work.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -58,21 +58,26 @@ pub struct LogDir {
 }
 
 impl LogDir {
-    /// Reads the journal and the checkpoints.
+    /// Reads the journal and the checkpoints. `first` is the first log dir, unless this is.
     pub(super) fn open(
         id: LogDirId,
         store: dir::LogDir,
         platform: &Platform,
         config: &BrokerConfig,
+        first: Option<&Self>,
     ) -> Result<Self, dir::OpenError> {
         let log_dirs = config.cluster.log_dirs.len();
         let threads = tokio::runtime::Handle::current().metrics().num_workers();
         let session = config.node.broker_session_timeout;
+        let monitor = match first {
+            Some(first) => first.monitor.sibling(),
+            None => DiskMonitor::new(log_dirs, session, threads),
+        };
         Ok(Self {
             id,
             space: DiskSpace::new(store.disk(), store.path()),
             journal: journals::open(platform, &store, log_dirs)?,
-            monitor: Arc::new(DiskMonitor::new(log_dirs, session, threads)),
+            monitor: Arc::new(monitor),
             syncs: Arc::default(),
             cold_reads: WorkQueue::with_width(&platform.workers, COLD_READS_MAX),
             removals: Removals::default(),

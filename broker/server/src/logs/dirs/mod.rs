@@ -105,7 +105,8 @@ impl LogDirs {
                 fresh_directory_id: DirectoryId::from_random(random.uuid().as_u128()),
             };
             let store = dir::LogDir::open(disk, path, &owner)?;
-            dirs.push(LogDir::open(LogDirId(dirs.len()), store, platform, config)?);
+            let opened = LogDir::open(LogDirId(dirs.len()), store, platform, config, dirs.first())?;
+            dirs.push(opened);
         }
         let all = Vec::from_iter(dirs.iter().map(|dir| &dir.store));
         for log_dir in dir::check_siblings(&all, has_metadata, &config.log.log_dirs_lost)? {

@@ -4,12 +4,16 @@
 //! these threads has been in the same [disk call](DiskCalls) for the broker session timeout. The time between calls never counts: a
 //! request could prolong a computation, or the wait for a lock or a thread, and so make a healthy disk look hung.
 //!
-//! The threads read no clock. A call is timed from the moment at which it is first seen, and the disk watchdog looks twice a second.
+//! The threads read no clock. A call is timed from the moment at which it is first seen, and the disk watchdog looks at least twice a
+//! second.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::time::Duration;
 
 use parking_lot::{Mutex, MutexGuard};
+use platform::wakes;
 use storage::disk::DiskCalls;
 use tokio::time::Instant;
 
@@ -21,6 +25,8 @@ const INLINE_WAIT: Duration = Duration::from_millis(10);
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 /// The number of network threads that appends cannot block.
 const SPARE_THREADS: usize = 2;
+/// The age of a call from which its disk is stalled: it may be about to hang.
+const STALL: Duration = Duration::from_millis(250);
 
 /// The time for which a thread waits for a lock whose holder may be stuck on a disk.
 #[derive(Clone, Copy, Debug)]
@@ -41,11 +47,31 @@ pub(crate) type Monitors = Arc<[Arc<DiskMonitor>]>;
 /// The operations in progress on a log dir.
 #[derive(Debug)]
 pub(crate) struct DiskMonitor {
-    operations: Mutex<Operations>,
+    /// One for each network thread, so that appends rarely share a lock.
+    shards: Box<[Shard]>,
+    /// True if the last look has found a stalled call. Until then, a request need not look itself.
+    is_stalled: AtomicBool,
+    /// True in a simulation, which has no watchdog to notice a stall.
+    is_simulated: AtomicBool,
     timeout: Duration,
-    /// The number of concurrent appends that may run without stepping aside.
-    inline_max: usize,
+    inline: Arc<InlineWrites>,
 }
+
+/// Its alignment keeps it on its own cache lines.
+#[derive(Debug, Default)]
+#[repr(align(128))]
+struct Shard(Mutex<Operations>);
+
+/// The writes that run without stepping aside. All log dirs share their limit, because several disks may hang at once.
+#[derive(Debug)]
+struct InlineWrites {
+    running: AtomicUsize,
+    max: usize,
+    has_several_dirs: bool,
+}
+
+/// A write that counts as running until this is dropped.
+struct InlineWrite<'a>(&'a InlineWrites);
 
 #[derive(Debug, Default)]
 struct Operations {
@@ -67,16 +93,32 @@ struct Watched {
 pub(crate) struct Operation<'a> {
     all: &'a Mutex<Operations>,
     id: u64,
-    /// The number of older operations when it began.
-    older: usize,
 }
 
 impl DiskMonitor {
-    /// Creates the monitor of one of `log_dirs` dirs, on a broker with this many network threads.
+    /// Creates the monitor of the first of `log_dirs` dirs, on a broker with this many network threads.
     pub(crate) fn new(log_dirs: usize, timeout: Duration, threads: usize) -> Self {
-        // A blocked thread also holds the last task that it has woken, which may serve another log dir.
-        let inline_max = if log_dirs == 1 { threads.saturating_sub(SPARE_THREADS) } else { 0 };
-        Self { operations: Mutex::default(), timeout, inline_max }
+        let has_several_dirs = log_dirs > 1;
+        // The healthy dirs keep half of the threads.
+        let spare = if has_several_dirs { SPARE_THREADS.max(threads / 2) } else { SPARE_THREADS };
+        let max = threads.saturating_sub(spare);
+        let inline = InlineWrites { running: AtomicUsize::new(0), max, has_several_dirs };
+        Self::with(threads, timeout, Arc::new(inline))
+    }
+
+    /// Creates the monitor of another dir of the same broker.
+    pub(super) fn sibling(&self) -> Self {
+        Self::with(self.shards.len(), self.timeout, Arc::clone(&self.inline))
+    }
+
+    fn with(shards: usize, timeout: Duration, inline: Arc<InlineWrites>) -> Self {
+        Self {
+            shards: (0..shards).map(|_| Shard::default()).collect(),
+            is_stalled: AtomicBool::new(false),
+            is_simulated: AtomicBool::new(false),
+            timeout,
+            inline,
+        }
     }
 
     /// Starts timing the disk calls of this thread. Code outside `logs` can only time an append, with [`Self::write`].
@@ -86,30 +128,39 @@ impl DiskMonitor {
 
     /// Starts timing a wait that stands for a disk call in a simulation.
     pub(super) fn begin_simulated(&self) -> Operation<'_> {
+        self.is_simulated.store(true, Relaxed);
         self.add(None, Some((0, Instant::now())))
     }
 
     fn add(&self, calls: Option<DiskCalls>, seen: Option<(u64, Instant)>) -> Operation<'_> {
-        let mut operations = self.operations.lock();
+        let Shard(all) = &self.shards[thread_number() % self.shards.len()];
+        let mut operations = all.lock();
         let id = operations.next_id;
-        let older = operations.watched.len();
         operations.next_id += 1;
         operations.watched.push(Watched { id, calls, seen });
-        Operation { all: &self.operations, id, older }
+        Operation { all, id }
     }
 
     /// Returns whether an operation is in progress.
     pub(crate) fn is_busy(&self) -> bool {
-        !self.operations.lock().watched.is_empty()
+        self.shards.iter().any(|shard| !shard.0.lock().watched.is_empty())
     }
 
     /// Looks at the calls in progress, and returns the age of the oldest.
     pub(super) fn look(&self) -> Option<Duration> {
-        self.operations.lock().watched.iter_mut().filter_map(Watched::look).max()
+        let look =
+            |shard: &Shard| shard.0.lock().watched.iter_mut().filter_map(Watched::look).max();
+        let oldest = self.shards.iter().filter_map(look).max();
+        self.is_stalled.store(oldest.is_some_and(|age| age >= STALL), Relaxed);
+        oldest
     }
 
     pub(crate) fn is_hung(&self) -> bool {
-        self.is_stuck_for(self.timeout)
+        self.may_be_stuck() && self.is_stuck_for(self.timeout)
+    }
+
+    fn may_be_stuck(&self) -> bool {
+        self.is_stalled.load(Relaxed) || self.is_simulated.load(Relaxed)
     }
 
     fn is_stuck_for(&self, time: Duration) -> bool {
@@ -118,8 +169,9 @@ impl DiskMonitor {
 
     /// Runs a write to the page cache, which blocks only if the disk is stuck.
     pub(crate) fn write<T>(&self, write: impl FnOnce() -> T) -> T {
-        let operation = self.begin();
-        if operation.older < self.inline_max { write() } else { step_aside(write) }
+        let _operation = self.begin();
+        let inline = if self.may_be_stuck() { None } else { self.inline.begin() };
+        if inline.is_some() { write() } else { step_aside(write) }
     }
 
     /// Takes a lock that is held during such writes. Returns `None` once the wait is too long, or the disk has been stuck for that long.
@@ -135,7 +187,7 @@ impl DiskMonitor {
             Patience::Endless => Duration::MAX,
         };
         let guard = mutex.try_lock();
-        if guard.is_some() || self.is_stuck_for(limit) {
+        if guard.is_some() || (self.may_be_stuck() && self.is_stuck_for(limit)) {
             return guard;
         }
         mutex.try_lock_for(INLINE_WAIT).or_else(|| {
@@ -144,6 +196,34 @@ impl DiskMonitor {
                 (0_u64..).take_while(|_| began.elapsed() < limit && !self.is_stuck_for(limit));
             step_aside(|| attempts.into_iter().find_map(|_| mutex.try_lock_for(CHECK_INTERVAL)))
         })
+    }
+}
+
+/// Returns a number that no other thread has.
+fn thread_number() -> usize {
+    static NEXT: AtomicUsize = AtomicUsize::new(0);
+    thread_local! {
+        static OWN: usize = NEXT.fetch_add(1, Relaxed);
+    }
+    OWN.with(|number| *number)
+}
+
+impl InlineWrites {
+    /// Prepares this thread to block, unless too many others may be blocked already.
+    fn begin(&self) -> Option<InlineWrite<'_>> {
+        let one_more = |running: usize| (running < self.max).then_some(running + 1);
+        self.running.fetch_update(Relaxed, Relaxed, one_more).ok()?;
+        if self.has_several_dirs {
+            // The last task that this thread has woken may serve another log dir.
+            wakes::vacate_slot();
+        }
+        Some(InlineWrite(self))
+    }
+}
+
+impl Drop for InlineWrite<'_> {
+    fn drop(&mut self) {
+        self.0.running.fetch_sub(1, Relaxed);
     }
 }
 
@@ -163,6 +243,9 @@ impl Drop for Operation<'_> {
         self.all.lock().watched.retain(|watched| watched.id != self.id);
     }
 }
+
+#[cfg(test)]
+mod isolation_tests;
 
 #[cfg(test)]
 mod tests {

@@ -19,6 +19,8 @@ const PAUSE: Duration = Duration::from_secs(2);
 const PROBE_FILE: &str = ".pulse";
 /// The interval at which a network thread is woken during disk operations.
 const WAKE_INTERVAL: Duration = Duration::from_millis(500);
+/// The same interval with several log dirs. Requests for the healthy ones may wait this long when a disk begins to hang.
+const WAKE_INTERVAL_OF_SEVERAL: Duration = Duration::from_millis(100);
 
 /// Runs until the log dir fails.
 pub(in crate::logs) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId) {
@@ -55,14 +57,17 @@ pub(crate) fn start_watchdog(partitions: &Partitions, tasks: &Tasks) -> io::Resu
     }
     let monitors = Arc::downgrade(&partitions.dirs.monitors());
     let network = Handle::current();
+    let interval = if partitions.dirs.len() > 1 { WAKE_INTERVAL_OF_SEVERAL } else { WAKE_INTERVAL };
     let watch = async move {
         while let Some(all) = monitors.upgrade() {
-            for monitor in all.iter().filter(|it| it.is_busy()) {
+            for monitor in all.iter() {
                 monitor.look();
+            }
+            if all.iter().any(|monitor| monitor.is_busy()) {
                 network.spawn(async {});
             }
             drop(all);
-            sleep(WAKE_INTERVAL).await;
+            sleep(interval).await;
         }
     };
     let task = tasks.guard("the disk watchdog", watch);

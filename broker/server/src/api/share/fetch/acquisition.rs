@@ -323,7 +323,7 @@ impl Acquisition {
         share.changed.send_replace(());
         if acquired.is_empty() && next.is_some_and(|next| next != turn.from) {
             self.bell.0.notify_one();
-            tokio::task::yield_now().await;
+            platform::wakes::yield_now().await;
         }
         Ok(acquired)
     }

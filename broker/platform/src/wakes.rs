@@ -1,0 +1,89 @@
+//! Wakes: keeps a thread that blocks without warning from taking other tasks with it (docs/decisions/partial-failures.md).
+//!
+//! tokio's threads steal tasks from each other's queues. But each thread also keeps tasks in two places that no other can reach:
+//!
+//! - Its *LIFO slot* has the last task that it has woken. [`vacate_slot`] moves that task to the queue.
+//! - Its list of deferred wakes has the tasks that have yielded, or used up their budget. [`yield_now`] and [`wake_if_deferred`] give
+//!   these a second way to be woken.
+
+use std::cell::Cell;
+use std::future::poll_fn;
+use std::sync::Arc;
+use std::task::{Context, Wake, Waker};
+use std::time::Duration;
+
+use futures::task::AtomicWaker;
+use tokio::runtime::{Handle, RuntimeFlavor};
+use tokio::task::{self, Id, JoinHandle};
+
+/// The longest time that a task which has yielded waits for its thread.
+const YIELD_MAX: Duration = Duration::from_millis(100);
+
+thread_local! {
+    /// The empty task that this thread has put into its slot, unless it has woken another since.
+    static PLACEHOLDER: Cell<Option<Placeholder>> = const { Cell::new(None) };
+}
+
+struct Placeholder {
+    task: JoinHandle<()>,
+    /// The task that has spawned it.
+    parent: Option<Id>,
+}
+
+/// Lets other threads run the task that this thread has last woken, by putting an empty task in its place.
+///
+/// Displacing a task wakes another thread, which costs more than an append. So one placeholder serves a series of calls, until a wake is
+/// [noted](note).
+pub fn vacate_slot() {
+    let parent = task::try_id();
+    let known = PLACEHOLDER.take().filter(|it| it.parent == parent && !it.task.is_finished());
+    PLACEHOLDER.set(known.or_else(|| {
+        let runtime = Handle::try_current().ok()?;
+        let has_slots = runtime.runtime_flavor() == RuntimeFlavor::MultiThread;
+        has_slots.then(|| Placeholder { task: runtime.spawn(async {}), parent })
+    }));
+}
+
+/// Notes that this thread wakes a task, which takes the place of the placeholder.
+pub fn note() {
+    // A thread that is ending may have lost the cell already.
+    drop(PLACEHOLDER.try_with(Cell::take));
+}
+
+/// Wraps the future of a task, so that each of its wakes is [noted](note), and none is only deferred.
+pub fn noted<F: Future>(work: F) -> impl Future<Output = F::Output> {
+    let mut work = Box::pin(work);
+    let noting = Arc::new(NotingWaker(AtomicWaker::new()));
+    let waker = Waker::from(Arc::clone(&noting));
+    poll_fn(move |cx| {
+        noting.0.register(cx.waker());
+        let poll = work.as_mut().poll(&mut Context::from_waker(&waker));
+        wake_if_deferred(&waker);
+        poll
+    })
+}
+
+struct NotingWaker(AtomicWaker);
+
+impl Wake for NotingWaker {
+    fn wake(self: Arc<Self>) {
+        self.wake_by_ref();
+    }
+
+    fn wake_by_ref(self: &Arc<Self>) {
+        note();
+        self.0.wake();
+    }
+}
+
+/// Wakes the current task after a poll that has used up its budget. tokio would wake it only after running other tasks on this thread.
+pub fn wake_if_deferred(waker: &Waker) {
+    if !task::coop::has_budget_remaining() {
+        waker.wake_by_ref();
+    }
+}
+
+/// Like tokio's `yield_now`, but also returns if another task blocks this thread meanwhile.
+pub async fn yield_now() {
+    let _ = tokio::time::timeout(YIELD_MAX, task::yield_now()).await;
+}
