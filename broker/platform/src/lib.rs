@@ -9,6 +9,7 @@ mod cached;
 mod clock;
 mod memory;
 mod random;
+mod shared_mutex;
 mod tasks;
 pub mod wakes;
 pub mod watch;
@@ -17,6 +18,7 @@ mod workers;
 pub use self::cached::Cached;
 pub use self::clock::Clock;
 pub use self::random::Random;
+pub use self::shared_mutex::{SharedMutex, shared_locks_taken};
 pub use self::tasks::{OnPanic, Task, Tasks, pass_on, restart_after_panics, task_restarts};
 pub use self::workers::Workers;
 

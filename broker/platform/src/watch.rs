@@ -6,9 +6,13 @@
 use std::collections::BTreeMap;
 use std::future::poll_fn;
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::SeqCst;
 use std::task::{Context, Poll, Waker};
 
-use parking_lot::{Mutex, RwLock, RwLockReadGuard};
+use parking_lot::{RwLock, RwLockReadGuard};
+
+use super::shared_mutex::{self, SharedMutex};
 
 /// Changes the value. Clones share the channel.
 #[derive(Debug)]
@@ -21,6 +25,8 @@ pub struct Receiver<T> {
     id: u64,
     /// The version of the last value that it has seen.
     seen: u64,
+    /// The waker that it has last registered, and the round in which it did so.
+    registered: Option<(Waker, u64)>,
 }
 
 /// All senders are gone, and the last value has been seen.
@@ -32,7 +38,9 @@ pub struct Closed;
 struct Channel<T> {
     /// Must be locked before `state` if both are needed.
     value: RwLock<T>,
-    state: Mutex<State>,
+    state: SharedMutex<State>,
+    /// The number of times that the waiting receivers were woken. It changes only while `state` is locked.
+    round: AtomicU64,
 }
 
 #[derive(Debug, Default)]
@@ -61,20 +69,27 @@ impl<T> Channel<T> {
         state.receivers += 1;
         state.next_id += 1;
         let seen = seen.unwrap_or(state.version);
-        Receiver { channel: Arc::clone(self), id: state.next_id, seen }
+        Receiver { channel: Arc::clone(self), id: state.next_id, seen, registered: None }
     }
 
     /// Returns the value. A thread may hold several of these guards.
     fn read(&self) -> RwLockReadGuard<'_, T> {
+        shared_mutex::count();
         self.value.read_recursive()
+    }
+
+    /// Takes the wakers of the waiting receivers. The caller uses them once it has released its locks.
+    fn end_round(&self, state: &mut State) -> BTreeMap<u64, Waker> {
+        self.round.fetch_add(1, SeqCst);
+        std::mem::take(&mut state.waiting)
     }
 }
 
 impl<T> Sender<T> {
     /// Creates a channel without receivers.
     pub fn new(value: T) -> Self {
-        let state = State { senders: 1, ..State::default() };
-        Self(Arc::new(Channel { value: RwLock::new(value), state: Mutex::new(state) }))
+        let state = SharedMutex::new(State { senders: 1, ..State::default() });
+        Self(Arc::new(Channel { value: RwLock::new(value), state, round: AtomicU64::new(0) }))
     }
 
     /// Creates a receiver. The current value counts as seen.
@@ -113,7 +128,7 @@ impl<T> Sender<T> {
         }
         let mut state = self.0.state.lock();
         state.version += 1;
-        let waiting = std::mem::take(&mut state.waiting);
+        let waiting = self.0.end_round(&mut state);
         drop(state);
         drop(value);
         waiting.into_values().for_each(Waker::wake);
@@ -165,6 +180,13 @@ impl<T> Receiver<T> {
     }
 
     fn poll_changed(&mut self, context: &Context<'_>) -> Poll<Result<(), Closed>> {
+        // Each turn of each connection polls for the shutdown, so a repeated poll takes no lock.
+        if let Some((waker, round)) = &self.registered
+            && *round == self.channel.round.load(SeqCst)
+            && waker.will_wake(context.waker())
+        {
+            return Poll::Pending;
+        }
         let mut state = self.channel.state.lock();
         if state.version != self.seen {
             self.seen = state.version;
@@ -174,6 +196,7 @@ impl<T> Receiver<T> {
             return Poll::Ready(Err(Closed));
         }
         state.waiting.insert(self.id, context.waker().clone());
+        self.registered = Some((context.waker().clone(), self.channel.round.load(SeqCst)));
         Poll::Pending
     }
 }
@@ -196,7 +219,7 @@ impl<T> Drop for Sender<T> {
         let mut state = self.0.state.lock();
         state.senders -= 1;
         if state.senders == 0 {
-            let waiting = std::mem::take(&mut state.waiting);
+            let waiting = self.0.end_round(&mut state);
             drop(state);
             waiting.into_values().for_each(Waker::wake);
         }
@@ -224,6 +247,8 @@ impl<T> Drop for Receiver<T> {
 
 #[cfg(test)]
 mod tests {
+    use parking_lot::Mutex;
+
     use super::*;
 
     #[tokio::test]

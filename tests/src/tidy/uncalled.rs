@@ -12,8 +12,8 @@ use super::source::Source;
 /// Code that also has callers outside this workspace's programs: the client library, and the simulated disk and test helpers.
 const FOR_OTHERS: &[&str] = &["client/src/", "storage/src/disk/mem/", "tests/src/"];
 
-/// The functions with which tests select the disk code that the product uses on macOS, and make a task panic.
-const TEST_HOOKS: &[&str] = &["into_portable", "inject_panic"];
+/// The functions with which tests select the disk code that the product uses on macOS, make a task panic, and count locks.
+const TEST_HOOKS: &[&str] = &["into_portable", "inject_panic", "shared_locks_taken"];
 
 /// Finds public functions that no program of the workspace calls.
 pub fn findings(sources: &[Source]) -> Vec<Finding> {

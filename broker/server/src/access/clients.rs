@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use engine::machine::Instant;
 use parking_lot::Mutex;
+use platform::SharedMutex;
 use protocol::extension::{ClientActivity, ClientError, ClientName, TopicActivity};
 use protocol::ids::{TopicId, TopicName};
 use protocol::{ApiKey, ErrorCode};
@@ -33,7 +34,7 @@ pub(super) const OTHERS: &str = "(others)";
 
 /// The clients of this broker.
 #[derive(Debug, Default)]
-pub(crate) struct Clients(Mutex<Table>);
+pub(crate) struct Clients(SharedMutex<Table>);
 
 #[derive(Debug, Default)]
 struct Table {

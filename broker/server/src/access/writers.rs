@@ -10,7 +10,7 @@ use std::time::Duration;
 use client::health::{SILENCE_REPORTED_MS_MAX, is_steady};
 use engine::machine::Instant;
 use engine::metadata::{Image, Topic};
-use parking_lot::Mutex;
+use platform::SharedMutex;
 use protocol::extension::{ClientName, TopicWrites, Writer};
 use protocol::ids::TopicId;
 
@@ -27,7 +27,7 @@ const KEPT_FOR: Duration = Duration::from_secs(600);
 
 /// The writers of the topics that this broker leads, or has led.
 #[derive(Debug, Default)]
-pub(crate) struct Writers(Mutex<BTreeMap<TopicId, Written>>);
+pub(crate) struct Writers(SharedMutex<BTreeMap<TopicId, Written>>);
 
 /// The writes to one topic.
 #[derive(Clone, Debug)]

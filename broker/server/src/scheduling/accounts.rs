@@ -15,7 +15,7 @@ use std::sync::{Arc, Weak};
 use std::task::{Context, Poll, Waker};
 
 use bytes::Bytes;
-use parking_lot::Mutex;
+use platform::SharedMutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;
 
@@ -42,8 +42,8 @@ pub struct Accounts {
     used: AtomicUsize,
     /// The same sum without requests and responses.
     kept: AtomicUsize,
-    open: Mutex<BTreeMap<Tenant, Weak<Balance>>>,
-    queue: Mutex<Queue>,
+    open: SharedMutex<BTreeMap<Tenant, Weak<Balance>>>,
+    queue: SharedMutex<Queue>,
     /// False if the queue is empty, which spares its lock.
     has_waiters: AtomicBool,
     warnings: Warnings,
@@ -112,8 +112,8 @@ impl Accounts {
             budget: budget.min(usize::MAX / 4),
             used: AtomicUsize::new(0),
             kept: AtomicUsize::new(0),
-            open: Mutex::default(),
-            queue: Mutex::default(),
+            open: SharedMutex::default(),
+            queue: SharedMutex::default(),
             has_waiters: AtomicBool::new(false),
             warnings: Warnings::default(),
             metrics,

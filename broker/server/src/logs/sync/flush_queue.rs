@@ -5,8 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use engine::metadata::{EntityName, Image, QuotaEntity};
-use parking_lot::Mutex;
-use platform::watch;
+use platform::{SharedMutex, watch};
 use protocol::disk_saturation::DiskSaturation;
 use tokio::sync::{Notify, Semaphore};
 use tokio::time::{Instant, timeout};
@@ -26,7 +25,7 @@ pub(crate) struct FlushQueue {
     queues: Vec<Arc<DirQueue>>,
     wakes: Arc<WakeQueue>,
     /// The partitions with appends that no request waits for. They are still synced soon.
-    noted: Mutex<Vec<Arc<HostedPartition>>>,
+    noted: SharedMutex<Vec<Arc<HostedPartition>>>,
     is_closed: watch::Sender<bool>,
 }
 
@@ -39,7 +38,7 @@ pub(crate) struct DirQueue {
     flushes: Lane,
     /// Wakes the checkpointer, because the journal has new entries or the queue is closed.
     pub(super) checkpoints_wanted: Notify,
-    saturation: Mutex<Saturation>,
+    saturation: SharedMutex<Saturation>,
 }
 
 /// A partition that waits for a sync.
@@ -51,14 +50,14 @@ pub(crate) struct SyncRequest {
 
 #[derive(Debug)]
 struct Lane {
-    waiting: Mutex<Turns<SyncRequest>>,
+    waiting: SharedMutex<Turns<SyncRequest>>,
     /// Has one permit for each request. Closed with the queue.
     count: Semaphore,
 }
 
 impl Default for Lane {
     fn default() -> Self {
-        Self { waiting: Mutex::default(), count: Semaphore::new(0) }
+        Self { waiting: SharedMutex::default(), count: Semaphore::new(0) }
     }
 }
 
@@ -84,7 +83,7 @@ impl Lane {
 impl FlushQueue {
     /// Combines the queues of all log dirs. Their flushers pass the tasks that they wake to `wakes`.
     pub(crate) fn new(queues: Vec<Arc<DirQueue>>, wakes: Arc<WakeQueue>) -> Self {
-        Self { queues, wakes, noted: Mutex::default(), is_closed: watch::Sender::new(false) }
+        Self { queues, wakes, noted: SharedMutex::default(), is_closed: watch::Sender::new(false) }
     }
 
     /// Requests a sync of everything that the partition contains now. Call it after all appends of a request, so that they share one.

@@ -9,14 +9,14 @@ use std::io;
 use std::os::fd::OwnedFd;
 use std::task::Waker;
 
-use parking_lot::Mutex;
+use platform::SharedMutex;
 use tokio::io::AsyncReadExt;
 use tokio::net::unix::pipe;
 
 /// The flushers' end of the queue.
 #[derive(Debug)]
 pub(crate) struct WakeQueue {
-    due: Mutex<Vec<Waker>>,
+    due: SharedMutex<Vec<Waker>>,
     /// A raw descriptor, because tokio's sender does not write until its driver has polled the pipe
     /// once. `None` if there is only one thread, in which case tasks are woken at once.
     sender: Option<OwnedFd>,
@@ -31,12 +31,12 @@ impl WakeQueue {
     pub(crate) fn new() -> io::Result<(Self, WakeReceiver)> {
         let (sender, receiver) = pipe::pipe()?;
         let sender = Some(sender.into_nonblocking_fd()?);
-        Ok((Self { due: Mutex::default(), sender }, WakeReceiver(receiver)))
+        Ok((Self { due: SharedMutex::default(), sender }, WakeReceiver(receiver)))
     }
 
     /// Returns a queue for a simulation, whose flushers are tasks on the same thread.
     pub(crate) fn at_once() -> Self {
-        Self { due: Mutex::default(), sender: None }
+        Self { due: SharedMutex::default(), sender: None }
     }
 
     /// Asks the runtime to wake these tasks.
