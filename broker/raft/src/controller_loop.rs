@@ -105,6 +105,7 @@ impl ControllerLoop {
         let host = RaftHost {
             node: options.node_id,
             images: parts.state_machine.images(),
+            latest: parts.state_machine.latest(),
             inbox,
             transport: Arc::clone(&deps.transport),
             quorum: quorum_seen,

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
+use arc_swap::{ArcSwap, Guard};
 use client::boxed;
 use engine::controller::{Reply, Request, SubmitError, TypedRequest};
 use engine::metadata::Image;
@@ -25,6 +26,7 @@ use super::receiver::LocalMember;
 pub struct RaftHost {
     pub(crate) node: NodeId,
     pub(crate) images: watch::Receiver<Arc<Image>>,
+    pub(crate) latest: Arc<ArcSwap<Image>>,
     pub(crate) inbox: ControllerInbox,
     pub(crate) transport: Arc<dyn Transport>,
     pub(crate) quorum: watch::Receiver<QuorumInfo>,
@@ -147,7 +149,12 @@ impl RaftHost {
 
     /// Returns this node's current copy of the committed image.
     pub fn image(&self) -> Arc<Image> {
-        self.images.borrow().clone()
+        self.latest.load_full()
+    }
+
+    /// Like [`Self::image`], but leaves alone the reference count that all threads share. For a brief look in a frequent request.
+    pub fn peek_image(&self) -> Guard<Arc<Image>> {
+        self.latest.load()
     }
 
     /// Returns the number of log entries that are in the image. It never decreases.

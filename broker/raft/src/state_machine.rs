@@ -4,6 +4,7 @@ use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use arc_swap::ArcSwap;
 use engine::controller;
 use engine::metadata::{Image, codec, framing};
 use futures::{Stream, TryStreamExt};
@@ -28,6 +29,8 @@ pub(crate) struct StateMachine {
     /// The controller's options, which list the features that this release supports.
     known: Arc<controller::Options>,
     images: Arc<watch::Sender<Arc<Image>>>,
+    /// The value of `images`, for readers that must take no lock.
+    latest: Arc<ArcSwap<Image>>,
     /// The first entry that is not in the published image.
     next: Arc<AtomicU64>,
     /// The size of the records applied since the last snapshot.
@@ -44,14 +47,15 @@ impl StateMachine {
     ) -> Self {
         let applied = saved.unwrap_or_default();
         let next = applied.next();
-        let (images, _) = watch::channel(Arc::new(applied.image.clone()));
+        let image = Arc::new(applied.image.clone());
         Self {
             applied: Arc::new(Mutex::new(applied)),
             snapshots,
             writer,
             workers: deps.platform.workers.clone(),
             known: Arc::clone(&deps.controller),
-            images: Arc::new(images),
+            images: Arc::new(watch::Sender::new(Arc::clone(&image))),
+            latest: Arc::new(ArcSwap::new(image)),
             next: Arc::new(AtomicU64::new(next)),
             unsaved: Arc::default(),
         }
@@ -60,6 +64,11 @@ impl StateMachine {
     /// Returns a receiver of the published images.
     pub(crate) fn images(&self) -> watch::Receiver<Arc<Image>> {
         self.images.subscribe()
+    }
+
+    /// Returns the cell that always has the published image.
+    pub(crate) fn latest(&self) -> Arc<ArcSwap<Image>> {
+        Arc::clone(&self.latest)
     }
 
     /// Returns the size of the records applied since the last snapshot.
@@ -80,7 +89,12 @@ impl StateMachine {
 
     fn publish(&self, applied: &AppliedState) {
         self.next.store(applied.next(), Ordering::Release);
-        self.images.send_replace(Arc::new(applied.image.clone()));
+        let image = Arc::new(applied.image.clone());
+        // Both change under the channel's lock, so a reader of one never finds an older image in the other.
+        self.images.send_modify(|published| {
+            self.latest.store(Arc::clone(&image));
+            *published = image;
+        });
     }
 
     fn apply_one(&self, applied: &mut AppliedState, entry: Entry) -> Result<(), codec::CodecError> {

@@ -78,10 +78,10 @@ pub(super) struct Meter {
 impl Meter {
     /// Returns the meter for a client, or `None` if there are no quotas at all.
     pub(super) fn of(call: &Call<'_>) -> Option<Self> {
-        let image = call.broker.image();
+        let image = call.broker.controller.peek_image();
         (!image.quotas().is_empty()).then(|| Self {
             broker: Arc::clone(call.broker),
-            image,
+            image: Arc::clone(&image),
             principal: call.peer.principal(),
             client: call.client_id().to_owned(),
             is_broker: is_broker(call),

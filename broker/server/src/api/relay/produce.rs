@@ -40,7 +40,7 @@ impl Relayed for ProduceRequest {
         if request.transactional_id.is_some() && versions::is_outdated(&call) {
             return Stage::Close(Failure::RENEGOTIATE.into());
         }
-        let (broker, image) = (call.broker, call.broker.image());
+        let (broker, image) = (call.broker, call.broker.controller.peek_image());
         let is_unaffected = |image: &Arc<Image>| {
             !has_state(&request, image, |state| state != LinkState::Copying)
                 && !is_source_transaction(broker, &request, image)
