@@ -192,6 +192,11 @@ impl ClockCheck {
         matches!(*self.state.lock(), State::Alone(last) if self.has_jumped(last, now))
     }
 
+    /// Returns whether [`Self::correct`] may change a time: a majority of clocks has agreed since the start.
+    pub(crate) fn may_correct(&self) -> bool {
+        self.majority_began_ms.load(Ordering::Relaxed) != NO_MAJORITY
+    }
+
     /// Returns the time, with the majority's wall clock if our clock is wrong. A clock that seems to be ahead
     /// is corrected only once a comparison confirms this. The machine may merely have been suspended, which stops the monotonic clock.
     pub(crate) fn correct(&self, now: Now) -> Now {

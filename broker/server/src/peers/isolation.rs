@@ -13,69 +13,98 @@
 //! be a leader, so this broker counts as the only one left rather than as cut off.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
+use arc_swap::ArcSwap;
 use engine::machine::Instant;
 use engine::partition::Silence;
-use parking_lot::Mutex;
 use protocol::ids::NodeId;
 
 /// The number of session timeouts in a cycle. During the first one, clients are redirected to other brokers.
 const CYCLE_SESSIONS: u128 = 4;
 
+/// Every fetch and every `acks=all` request consults it, so it has no lock.
 #[derive(Debug, Default)]
-pub(crate) struct IsolationDetector(Mutex<LastContact>);
+pub(crate) struct IsolationDetector(ArcSwap<LastContact>);
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct LastContact {
     /// The time of the first heartbeat that no controller has answered; `None` if the last one was answered.
     unanswered_since: Option<Instant>,
     /// The send time of the last heartbeat that found this broker unfenced; `None` if it sends no heartbeats.
     confirmed_at: Option<Instant>,
-    /// The time at which each replica last fetched from this broker.
-    fetched_at: BTreeMap<NodeId, Instant>,
+    /// The time at which each replica last fetched from this broker, in nanoseconds.
+    fetched_at: BTreeMap<NodeId, Arc<AtomicU64>>,
     /// The time at which all other brokers last refused connections.
     alone_at: Instant,
 }
 
+impl LastContact {
+    /// Returns each replica with the time of its last fetch.
+    fn fetches(&self) -> impl Iterator<Item = (NodeId, Instant)> {
+        let instant = |nanos| Instant(Duration::from_nanos(nanos));
+        self.fetched_at.iter().map(move |(replica, at)| (*replica, instant(at.load(Relaxed))))
+    }
+}
+
 impl IsolationDetector {
+    fn change(&self, change: impl Fn(&mut LastContact)) {
+        self.0.rcu(|heard| {
+            let mut next = LastContact::clone(heard);
+            change(&mut next);
+            next
+        });
+    }
+
     /// Records whether the heartbeat sent at this time was answered.
     pub(crate) fn tried(&self, sent: Instant, is_answered: bool) {
-        let unanswered_since = &mut self.0.lock().unanswered_since;
-        *unanswered_since = if is_answered { None } else { unanswered_since.or(Some(sent)) };
+        self.change(|heard| {
+            heard.unanswered_since =
+                if is_answered { None } else { heard.unanswered_since.or(Some(sent)) };
+        });
     }
 
     /// Records the send time of a heartbeat that found this broker unfenced, or `None` if no other node could fence it.
     pub(crate) fn confirm(&self, sent: Option<Instant>) {
-        self.0.lock().confirmed_at = sent;
+        self.change(|heard| heard.confirmed_at = sent);
     }
 
     /// Returns whether the session may have expired. A process that was paused notices this before any heartbeat has failed.
     pub(crate) fn may_be_fenced(&self, now: Instant, session: Duration) -> bool {
-        let heard = self.0.lock();
+        let heard = self.0.load();
         heard.confirmed_at.or(heard.unanswered_since).is_some_and(|at| now >= at.after(session))
     }
 
     /// Records that a replica has fetched.
     pub(crate) fn fetched(&self, replica: NodeId, now: Instant) {
-        self.0.lock().fetched_at.insert(replica, now);
+        let nanos = now.0.as_nanos() as u64;
+        match self.0.load().fetched_at.get(&replica) {
+            Some(at) => at.store(nanos, Relaxed),
+            None => self.change(|heard| {
+                heard.fetched_at.insert(replica, Arc::new(AtomicU64::new(nanos)));
+            }),
+        }
     }
 
     /// Records that all other brokers refuse connections.
     pub(crate) fn note_alone(&self, now: Instant) {
-        self.0.lock().alone_at = now;
+        self.change(|heard| heard.alone_at = now);
     }
 
     /// Returns whether no controller has answered for the duration of `session`.
     pub(crate) fn is_unanswered(&self, now: Instant, session: Duration) -> bool {
-        self.0.lock().unanswered_since.is_some_and(|since| now >= since.after(session))
+        self.0.load().unanswered_since.is_some_and(|since| now >= since.after(session))
     }
 
     /// Returns how long this broker has been cut off, excluding the session timeout that the controllers wait before they fence it.
     pub(crate) fn lost_for(&self, now: Instant, session: Duration) -> Option<Duration> {
-        let heard = self.0.lock();
-        let fetched_at = heard.fetched_at.values().copied().max().unwrap_or_default();
-        let lost = heard.unanswered_since?.max(fetched_at).max(heard.alone_at).after(session);
+        let heard = self.0.load();
+        let unanswered_since = heard.unanswered_since?;
+        let fetched_at = heard.fetches().map(|(_, at)| at).max().unwrap_or_default();
+        let lost = unanswered_since.max(fetched_at).max(heard.alone_at).after(session);
         (now >= lost).then(|| now.since(lost))
     }
 
@@ -94,10 +123,10 @@ impl IsolationDetector {
     ) -> Silence {
         let is_cut_off = self.lost_for(now, session).is_some();
         let is_silent = |last: &Instant| now >= last.after(silence_max);
-        let heard = self.0.lock();
-        let silent = heard.fetched_at.iter().filter(|(_, fetched_at)| is_silent(fetched_at));
+        let heard = self.0.load();
+        let silent = heard.fetches().filter(|(_, fetched_at)| is_silent(fetched_at));
         Silence {
-            replicas: silent.map(|(id, _)| *id).collect(),
+            replicas: silent.map(|(id, _)| id).collect(),
             controllers: heard.unanswered_since.as_ref().is_some_and(is_silent),
             is_cut_off,
             began: Instant(now.0.saturating_sub(silence_max)),

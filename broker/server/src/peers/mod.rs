@@ -116,7 +116,11 @@ impl Peers {
 
     /// Returns the timestamp for new records, corrected if this node's clock is wrong.
     pub(crate) fn date(&self) -> TimestampMs {
-        self.clock_check.correct(self.clock.now()).wall
+        match self.clock_check.may_correct() {
+            true => self.clock_check.correct(self.clock.now()).wall,
+            // This spares each append a reading of the monotonic clock.
+            false => self.clock.wall(),
+        }
     }
 
     /// Like [`Self::date`], but returns `None` while the wall clock cannot be trusted.
