@@ -473,7 +473,7 @@ mod tests {
             clock_check: Arc::default(),
             flush_queue: Arc::new(FlushQueue::new(
                 vec![Arc::default()],
-                Arc::new(WakeQueue::at_once()),
+                vec![Arc::new(WakeQueue::at_once())],
             )),
             metrics: Arc::default(),
             state: Mutex::new(State { term, reply_senders: BTreeMap::new(), watched: None }),

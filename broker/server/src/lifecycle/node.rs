@@ -135,7 +135,8 @@ impl OpenedNode {
             None => NOT_REGISTERED,
         };
 
-        let wakes = wake_queue(&platform, &tasks)?;
+        let wakes = logs.ids().map(|_| wake_queue(&platform, &tasks));
+        let wakes = wakes.collect::<std::io::Result<Vec<_>>>()?;
         let cluster_id = cluster_id.into();
         let sources = LinkSources::new(Arc::clone(&platform.connector));
         let connector = connector("other brokers", config.cluster.to_brokers(), &platform)?;

@@ -36,7 +36,8 @@ pub(super) struct Parts {
     pub(super) metrics: Arc<Metrics>,
     /// The broker epoch that the controller gave this process.
     pub(super) epoch: i64,
-    pub(super) wakes: Arc<WakeQueue>,
+    /// One for each log dir.
+    pub(super) wakes: Vec<Arc<WakeQueue>>,
     pub(super) sources: LinkSources,
 }
 

@@ -113,7 +113,7 @@ pub(crate) struct Events {
 
 impl Partitions {
     /// Starts with an empty registry.
-    pub(crate) fn new(services: Services, dirs: LogDirs, wakes: Arc<WakeQueue>) -> Self {
+    pub(crate) fn new(services: Services, dirs: LogDirs, wakes: Vec<Arc<WakeQueue>>) -> Self {
         let queues = dirs.iter().map(|dir| Arc::clone(&dir.syncs)).collect();
         Self {
             services,

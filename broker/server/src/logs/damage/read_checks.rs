@@ -2,8 +2,9 @@
 //!
 //! Fetches normally do not touch the records. Every read is checked for a gap at its start, but checksums only within a budget.
 
-use std::sync::Arc;
-use std::time::Duration;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicU64, AtomicUsize};
+use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use indexmap::IndexMap;
@@ -37,8 +38,11 @@ pub(crate) enum Scrutiny {
 /// The budget, and the suspicious reads that wait for the scrubber.
 #[derive(Debug, Default)]
 pub(crate) struct ReadChecks {
-    /// The start of the current second, and the bytes that were verified in it.
-    spent: Mutex<Option<(Instant, usize)>>,
+    /// The time of the first read, from which the seconds are counted.
+    began: OnceLock<Instant>,
+    second: AtomicU64,
+    /// The bytes that were verified in that second.
+    spent: AtomicUsize,
     suspicions: Mutex<IndexMap<Key, Suspicion>>,
     raised: Notify,
 }
@@ -87,11 +91,13 @@ impl ReadChecks {
     }
 
     fn spend(&self, bytes: usize) -> bool {
-        let mut spent = self.spent.lock();
-        spent.take_if(|(since, _)| since.elapsed() >= Duration::from_secs(1));
-        let (_, spent) = spent.get_or_insert_with(|| (Instant::now(), 0));
-        *spent += bytes;
-        *spent - bytes < BYTES_PER_SECOND
+        let second = self.began.get_or_init(Instant::now).elapsed().as_secs();
+        // All fetches share these counters, so the loads come first: most fetches then change neither.
+        if self.second.load(Relaxed) < second && self.second.fetch_max(second, Relaxed) < second {
+            self.spent.store(0, Relaxed);
+        }
+        self.spent.load(Relaxed) < BYTES_PER_SECOND
+            && self.spent.fetch_add(bytes, Relaxed) < BYTES_PER_SECOND
     }
 
     /// Asks the scrubber to inspect the segment with this offset, unless it has found a flaw that it cannot repair.

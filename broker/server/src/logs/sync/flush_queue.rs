@@ -12,6 +12,7 @@ use tokio::time::{Instant, timeout};
 
 use super::saturation::Saturation;
 use super::wake_queue::WakeQueue;
+use crate::logs::dirs::LogDirId;
 use crate::logs::hosted::HostedPartition;
 use crate::scheduling::turns::{Turn, Turns};
 
@@ -23,7 +24,8 @@ const LAZY_SYNC: Duration = Duration::from_millis(500);
 pub(crate) struct FlushQueue {
     /// By log dir.
     queues: Vec<Arc<DirQueue>>,
-    wakes: Arc<WakeQueue>,
+    /// By log dir.
+    wakes: Vec<Arc<WakeQueue>>,
     /// The partitions with appends that no request waits for. They are still synced soon.
     noted: SharedMutex<Vec<Arc<HostedPartition>>>,
     is_closed: watch::Sender<bool>,
@@ -82,7 +84,7 @@ impl Lane {
 
 impl FlushQueue {
     /// Combines the queues of all log dirs. Their flushers pass the tasks that they wake to `wakes`.
-    pub(crate) fn new(queues: Vec<Arc<DirQueue>>, wakes: Arc<WakeQueue>) -> Self {
+    pub(crate) fn new(queues: Vec<Arc<DirQueue>>, wakes: Vec<Arc<WakeQueue>>) -> Self {
         Self { queues, wakes, noted: SharedMutex::default(), is_closed: watch::Sender::new(false) }
     }
 
@@ -113,9 +115,9 @@ impl FlushQueue {
         }
     }
 
-    /// Returns the queue through which flushers wake tasks.
-    pub(crate) fn wakes(&self) -> &WakeQueue {
-        &self.wakes
+    /// Returns the queue through which the flushers of a log dir wake tasks.
+    pub(crate) fn wakes(&self, log_dir: LogDirId) -> &WakeQueue {
+        &self.wakes[log_dir.index()]
     }
 
     /// Lets the flushers end. The logs sync the rest when they are closed.

@@ -161,7 +161,7 @@ impl Flusher {
             followers.extend(following.map(|it| (it.leader, Arc::clone(&request.hosted))));
             self.queue().finish(request);
         }
-        self.queue().wakes().hand_over(released);
+        self.queue().wakes(self.log_dir).hand_over(released);
         for (leader, hosted) in followers {
             self.partitions.following.has_synced(leader, &hosted);
         }
@@ -235,7 +235,7 @@ impl Flusher {
         let released = partition.flushed(flushed);
         let following = partition.following();
         drop(partition);
-        self.queue().wakes().hand_over(released);
+        self.queue().wakes(self.log_dir).hand_over(released);
         if let Some(Following { leader, .. }) = following {
             self.partitions.following.has_synced(leader, hosted);
         }
