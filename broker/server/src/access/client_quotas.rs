@@ -5,6 +5,7 @@
 //! Creating or deleting partitions and opening connections cannot be undone, so these are refused if the client is too far over its quota.
 
 use std::collections::BTreeMap;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -36,9 +37,12 @@ pub(crate) const CONNECTION_DELAY_MAX: Duration = Duration::from_secs(10);
 /// The number of tracked clients above which idle ones are evicted.
 const SWEEP_FROM: usize = 10_000;
 
+/// The number of tables over which the entities are spread, so that requests rarely share a lock.
+const SHARDS: usize = 32;
+
 #[derive(Debug, Default)]
 pub(crate) struct ClientQuotas {
-    tracked: Mutex<Tracked>,
+    tracked: [Mutex<Tracked>; SHARDS],
     /// Limits all new connections together.
     connections: Throttle,
     /// The bytes on this broker's disks, for each entity with a storage quota.
@@ -91,7 +95,7 @@ struct Tracked {
 impl Tracked {
     /// Evicts idle clients whenever the number of clients has doubled, so that the average cost per request is constant.
     fn sweep(&mut self, now: Instant) {
-        if self.throttles.len() >= SWEEP_FROM.max(2 * self.kept) {
+        if self.throttles.len() >= (SWEEP_FROM / SHARDS).max(2 * self.kept) {
             // Another thread may be about to charge a throttle that it holds.
             let is_needed =
                 |one: &Arc<Shared>| Arc::strong_count(one) > 1 || !one.throttle.is_idle(now);
@@ -132,12 +136,12 @@ impl ClientQuotas {
 
     /// Returns the recent use of all quotas that limit a rate.
     pub(super) fn usage(&self) -> Vec<(QuotaKey, QuotaEntity, Usage)> {
-        self.tracked
-            .lock()
-            .throttles
-            .iter()
-            .map(|((key, entity), it)| (*key, entity.clone(), *it.usage.lock()))
-            .collect()
+        let mut all = BTreeMap::new();
+        for shard in &self.tracked {
+            let tracked = shard.lock();
+            all.extend(tracked.throttles.iter().map(|(of, it)| (of.clone(), *it.usage.lock())));
+        }
+        all.into_iter().map(|((key, entity), usage)| (key, entity, usage)).collect()
     }
 
     /// Admits the creation or deletion of partitions. The `Err` value is the time to wait before a retry.
@@ -153,7 +157,8 @@ impl ClientQuotas {
 
     fn throttle(&self, key: QuotaKey, quota: AppliedQuota, now: Instant) -> (Arc<Shared>, f64) {
         let (quota, sharing) = quota;
-        let mut tracked = self.tracked.lock();
+        let hash = BuildHasherDefault::<DefaultHasher>::default().hash_one(&sharing);
+        let mut tracked = self.tracked[hash as usize % SHARDS].lock();
         tracked.sweep(now);
         let rate = match key {
             // The quota is a percentage of a processor; the rate is in microseconds per second.
@@ -255,6 +260,6 @@ mod tests {
             }
         }
         assert_eq!(charge("greedy", 0, 3 * SWEEP_FROM as u64), PRODUCER_PAUSE_MAX);
-        assert!(clients.tracked.lock().throttles.len() <= SWEEP_FROM);
+        assert!(clients.usage().len() <= SWEEP_FROM);
     }
 }
