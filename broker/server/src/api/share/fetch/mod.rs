@@ -76,7 +76,7 @@ impl Api for ShareFetchRequest {
         }
         // A response is only polled once its client has read the earlier ones. That must not hold up the other members in a queue.
         let mut task = JoinSet::new();
-        task.spawn(fetch);
+        task.spawn(platform::wakes::noted(fetch));
         Stage::waiting(async move {
             task.join_next().await.expect("it has a task").expect("a fetch does not panic")
         })
