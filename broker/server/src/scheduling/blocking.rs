@@ -16,10 +16,12 @@ thread_local! {
     static SLOT: Cell<Option<Arc<dyn Slot>>> = const { Cell::new(None) };
 }
 
-/// Serves a connection in its slot. Also returns whether the connection still has the slot.
-pub(crate) fn in_slot<T>(slot: Arc<dyn Slot>, turn: impl FnOnce() -> T) -> (T, bool) {
+/// Serves a connection in its slot.
+pub(crate) fn in_slot<T>(slot: Arc<dyn Slot>, turn: impl FnOnce() -> T) -> T {
     SLOT.set(Some(slot));
-    (turn(), SLOT.take().is_some())
+    let done = turn();
+    SLOT.set(None);
+    done
 }
 
 /// Runs `work` on the current thread, after the thread's slot and its other tasks have moved to other threads.

@@ -6,6 +6,8 @@
 //!
 //! While tenants compete, each gets only a share of the slots. A newcomer then finds a free slot at once, and few threads before it.
 //!
+//! While no connection waits and no tenants compete, a turn takes no lock unless a whole share of the slots is in use.
+//!
 //! ```text
 //!            an event                its turn                    its task is polled
 //!   Idle ─────────────► Waiting ───────────────► Running ◄─────────────────────────► Notified
@@ -20,18 +22,19 @@ use std::future::poll_fn;
 use std::net::IpAddr;
 use std::ops::Bound::{Excluded, Unbounded};
 use std::pin::pin;
-use std::sync::atomic::{AtomicU8, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU8, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll, Wake, Waker};
 use std::time::Duration;
 
 use futures::task::AtomicWaker;
-use parking_lot::Mutex;
-use platform::wakes;
+use parking_lot::MutexGuard;
+use platform::{SharedMutex, wakes};
 use tokio::runtime::Handle;
 
 use super::Tenant;
 use super::blocking::{Slot, in_slot};
+use super::slots::{Slots, Tag};
 
 /// The address and the identity of a client. The cells are set when it authenticates.
 #[derive(Clone, Debug)]
@@ -61,34 +64,35 @@ const REVIEW_INTERVAL: Duration = Duration::from_millis(100);
 /// The number of reviews for which the shares apply after two tenants have competed.
 const SHARED_REVIEWS: u32 = 10;
 
+/// The slot of a connection that has none.
+const NO_SLOT: usize = usize::MAX;
+
 /// The queues of all tenants. All connections share one scheduler.
 #[derive(Debug)]
 pub struct FairScheduler {
-    state: Mutex<State>,
+    slots: Slots,
+    /// The number of slots that one tenant may use while it competes with others.
+    share: usize,
+    /// True while a connection waits or the shares apply. Turns then begin only under the lock.
+    ///
+    /// A thread that queues a connection sets this and then looks for a slot. One that frees a slot does so before it reads this. So at
+    /// least one of them notices the other.
+    is_contended: AtomicBool,
+    state: SharedMutex<State>,
+    /// The number of connections so far.
+    members: AtomicUsize,
     /// Runs the reviews.
     runtime: Option<Handle>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct State {
-    /// The number of free slots.
-    free: usize,
-    /// The number of slots that one tenant may use while it competes with others.
-    share: usize,
     /// The shares apply until this is 0.
     reviews_left: u32,
-    turns: Vec<Turn>,
+    /// No queue is empty.
     waiting: BTreeMap<Tenant, VecDeque<Arc<Member>>>,
     /// The tenant that had the last turn.
     last: Option<Tenant>,
-}
-
-/// A turn in progress that counts for its tenant's share.
-#[derive(Debug)]
-struct Turn {
-    member: Arc<Member>,
-    tenant: Tenant,
-    is_reviewed: bool,
 }
 
 impl FairScheduler {
@@ -104,15 +108,14 @@ impl FairScheduler {
 
     /// Returns a scheduler that serves this many connections at once. A tenant gets only `share` of them while others have work too.
     fn new(served_max: usize, share: usize) -> Arc<Self> {
-        let state = State {
-            free: served_max,
+        Arc::new(Self {
+            slots: Slots::new(served_max),
             share: if share < served_max { share } else { usize::MAX },
-            reviews_left: 0,
-            turns: Vec::new(),
-            waiting: BTreeMap::new(),
-            last: None,
-        };
-        Arc::new(Self { state: Mutex::new(state), runtime: Handle::try_current().ok() })
+            is_contended: AtomicBool::new(false),
+            state: SharedMutex::default(),
+            members: AtomicUsize::new(0),
+            runtime: Handle::try_current().ok(),
+        })
     }
 
     /// Runs the future that serves a connection. Each poll is one turn, so it should be short.
@@ -127,40 +130,55 @@ impl FairScheduler {
     }
 
     /// Serves a connection that has work, or queues it until its turn.
-    fn enter(self: &Arc<Self>, member: Arc<Member>) {
-        let mut state = self.state.lock();
-        let (mut is_at_share, mut needs_reviews) = (false, false);
-        if state.turns.len() >= state.share {
-            let tenant = member.origin.tenant();
-            if state.turns_of(&tenant) < state.turns.len() {
-                needs_reviews = std::mem::replace(&mut state.reviews_left, SHARED_REVIEWS) == 0;
-            }
-            is_at_share = state.is_at_share(&tenant);
-        }
-        if state.free == 0 || is_at_share {
-            state.queue(member);
-            drop(state);
-        } else if state.begin_turn(&member) {
-            drop(state);
+    fn enter(self: &Arc<Self>, member: &Arc<Member>) {
+        if self.is_contended.load(Ordering::SeqCst) || !member.take_slot(self.share) {
+            self.enter_with_lock(member);
+        } else if member.status.begin_turn() {
             member.wake_task();
         } else {
-            drop(state);
+            member.release();
         }
+    }
+
+    fn enter_with_lock(self: &Arc<Self>, member: &Arc<Member>) {
+        let mut state = self.state.lock();
+        let (own, others) = self.slots.turns(member.tag());
+        let competes = others > 0 && own + others >= self.share;
+        let needs_reviews =
+            competes && std::mem::replace(&mut state.reviews_left, SHARED_REVIEWS) == 0;
+        let is_first = state.waiting.is_empty() && !self.is_at_share(&state, member);
+        let begun = if is_first && member.take_slot(usize::MAX) {
+            member.begin_turn().then(|| Arc::clone(member))
+        } else {
+            state.waiting.entry(member.origin.tenant()).or_default().push_back(Arc::clone(member));
+            self.is_contended.store(true, Ordering::SeqCst);
+            self.next(&mut state)
+        };
+        self.unlock(state, begun);
         if needs_reviews && let Some(runtime) = &self.runtime {
+            wakes::note();
             runtime.spawn(Arc::clone(self).run_reviews());
         }
     }
 
-    /// Ends a turn. If the connection has `more` to do, it waits for the next one.
-    fn leave(&self, member: &Member, more: Option<Arc<Member>>) {
-        let mut state = self.state.lock();
-        state.free += 1;
-        state.turns.retain(|turn| !std::ptr::eq(&*turn.member, member));
-        more.into_iter().for_each(|member| state.queue(member));
-        let next = state.next();
+    /// Passes a slot that has just been freed to a waiting connection.
+    fn pass_on(&self) {
+        if self.is_contended.load(Ordering::SeqCst) {
+            let mut state = self.state.lock();
+            let begun = self.next(&mut state);
+            self.unlock(state, begun);
+        }
+    }
+
+    /// Releases the lock, and then wakes the connections whose turns have begun under it.
+    fn unlock(&self, state: MutexGuard<'_, State>, begun: impl IntoIterator<Item = Arc<Member>>) {
+        let is_contended = state.reviews_left > 0 || !state.waiting.is_empty();
+        if self.is_contended.load(Ordering::Relaxed) != is_contended {
+            self.is_contended.store(is_contended, Ordering::SeqCst);
+        }
         drop(state);
-        if let Some(next) = next {
-            next.wake_task();
+        for member in begun {
+            member.wake_task();
         }
     }
 
@@ -177,60 +195,42 @@ impl FairScheduler {
     fn review(&self) -> bool {
         let mut state = self.state.lock();
         state.reviews_left -= 1;
-        state.turns.retain_mut(|turn| !std::mem::replace(&mut turn.is_reviewed, true));
-        let begun: Vec<_> = std::iter::from_fn(|| state.next()).collect();
+        self.slots.review();
+        let begun: Vec<_> = std::iter::from_fn(|| self.next(&mut state)).collect();
         let is_shared = state.reviews_left > 0;
-        drop(state);
-        for member in begun {
-            member.wake_task();
-        }
+        self.unlock(state, begun);
         is_shared
     }
-}
 
-impl State {
-    fn queue(&mut self, member: Arc<Member>) {
-        self.waiting.entry(member.origin.tenant()).or_default().push_back(member);
-    }
-
-    fn turns_of(&self, tenant: &Tenant) -> usize {
-        self.turns.iter().filter(|turn| turn.tenant == *tenant).count()
-    }
-
-    fn is_at_share(&self, tenant: &Tenant) -> bool {
-        self.reviews_left > 0 && self.turns_of(tenant) >= self.share
-    }
-
-    /// Gives a free slot to a connection, unless it has ended.
-    fn begin_turn(&mut self, member: &Arc<Member>) -> bool {
-        let has_begun = member.status.begin_turn();
-        if has_begun {
-            self.free -= 1;
-            let tenant = member.origin.tenant();
-            self.turns.push(Turn { member: Arc::clone(member), tenant, is_reviewed: false });
-        }
-        has_begun
+    /// Returns whether the tenant of a connection may have no more slots.
+    fn is_at_share(&self, state: &State, member: &Member) -> bool {
+        state.reviews_left > 0 && self.slots.turns(member.tag()).0 >= self.share
     }
 
     /// Gives a free slot to the next tenant that has a waiting connection and is below its share.
-    fn next(&mut self) -> Option<Arc<Member>> {
-        while self.free > 0 && !self.waiting.is_empty() {
-            let after = self.last.as_ref().map_or(Unbounded, Excluded);
-            let later = self.waiting.range::<Tenant, _>((after, Unbounded));
-            let mut tenants = later.chain(&self.waiting).map(|(tenant, _)| tenant);
-            let tenant = tenants.find(|tenant| !self.is_at_share(tenant))?.clone();
-            let queue = self.waiting.get_mut(&tenant).expect("just seen");
-            let member = queue.pop_front();
-            if queue.is_empty() {
-                self.waiting.remove(&tenant);
+    fn next(&self, state: &mut State) -> Option<Arc<Member>> {
+        while self.slots.has_free() {
+            if state.waiting.is_empty() {
+                state.last = None;
+                break;
             }
-            self.last = Some(tenant);
-            if let Some(member) = member.filter(|member| self.begin_turn(member)) {
+            let after = state.last.as_ref().map_or(Unbounded, Excluded);
+            let later = state.waiting.range::<Tenant, _>((after, Unbounded));
+            let mut queues = later.chain(&state.waiting);
+            let (tenant, queue) = queues.find(|(_, queue)| !self.is_at_share(state, &queue[0]))?;
+            if !queue[0].take_slot(usize::MAX) {
+                break;
+            }
+            let tenant = tenant.clone();
+            let queue = state.waiting.get_mut(&tenant).expect("just seen");
+            let member = queue.pop_front().expect("no queue is empty");
+            if queue.is_empty() {
+                state.waiting.remove(&tenant);
+            }
+            state.last = Some(tenant);
+            if member.begin_turn() {
                 return Some(member);
             }
-        }
-        if self.free > 0 {
-            self.last = None;
         }
         None
     }
@@ -240,12 +240,49 @@ impl State {
 struct Member {
     scheduler: Arc<FairScheduler>,
     origin: Origin,
+    /// The tags of its tenant: as an address, as the subject of a certificate, and as a user.
+    tags: [OnceLock<Tag>; 3],
+    /// Its position among all connections so far.
+    number: usize,
+    /// The index of its slot, or [`NO_SLOT`].
+    slot: AtomicUsize,
     status: Status,
     /// The connection's task, which is woken when its turn comes.
     task: AtomicWaker,
 }
 
 impl Member {
+    fn tag(&self) -> Tag {
+        let Origin { user, tls_principal, .. } = &self.origin;
+        let kind =
+            if user.get().is_some() { 2 } else { usize::from(tls_principal.get().is_some()) };
+        *self.tags[kind].get_or_init(|| Tag::of(&self.origin.tenant()))
+    }
+
+    /// Takes one of the first `among` slots. Returns `false` if none of them is free.
+    fn take_slot(&self, among: usize) -> bool {
+        let slot = self.scheduler.slots.take(self.tag(), among, self.number);
+        slot.inspect(|slot| self.slot.store(*slot, Ordering::Release)).is_some()
+    }
+
+    /// Frees its slot, without passing it on. Returns `false` if it had none.
+    fn free_slot(&self) -> bool {
+        let slot = self.slot.swap(NO_SLOT, Ordering::AcqRel);
+        if slot != NO_SLOT {
+            self.scheduler.slots.free(slot);
+        }
+        slot != NO_SLOT
+    }
+
+    /// Begins a turn in the slot that it has taken. If the connection has ended, frees the slot instead and returns `false`.
+    fn begin_turn(&self) -> bool {
+        let has_begun = self.status.begin_turn();
+        if !has_begun {
+            self.free_slot();
+        }
+        has_begun
+    }
+
     fn wake_task(&self) {
         wakes::note();
         self.task.wake();
@@ -260,21 +297,20 @@ impl fmt::Debug for Member {
 
 impl Slot for Member {
     fn release(&self) {
-        self.scheduler.leave(self, None);
+        if self.free_slot() {
+            self.scheduler.pass_on();
+        }
     }
 }
 
 impl Wake for Member {
     fn wake(self: Arc<Self>) {
-        if self.status.notify() {
-            let scheduler = Arc::clone(&self.scheduler);
-            scheduler.enter(self);
-        }
+        self.wake_by_ref();
     }
 
     fn wake_by_ref(self: &Arc<Self>) {
         if self.status.notify() {
-            self.scheduler.enter(Arc::clone(self));
+            self.scheduler.enter(self);
         }
     }
 }
@@ -291,13 +327,13 @@ const CLOSED: u8 = 4;
 
 impl Status {
     fn transition(&self, from: u8, to: u8) -> bool {
-        self.0.compare_exchange(from, to, Ordering::AcqRel, Ordering::Acquire).is_ok()
+        self.0.compare_exchange(from, to, Ordering::SeqCst, Ordering::SeqCst).is_ok()
     }
 
     /// Records that there is something to do. Returns whether the connection must now wait for its turn.
     fn notify(&self) -> bool {
         loop {
-            match self.0.load(Ordering::Acquire) {
+            match self.0.load(Ordering::SeqCst) {
                 IDLE if self.transition(IDLE, WAITING) => return true,
                 RUNNING if self.transition(RUNNING, NOTIFIED) => return false,
                 IDLE | RUNNING => {}
@@ -314,7 +350,7 @@ impl Status {
     /// Returns whether it is the connection's turn. If so, all events up to now are handled in this turn. The order of the
     /// two checks matters: in the other order an event between them would be missed, and nothing would wake the task again.
     fn is_running(&self) -> bool {
-        self.0.load(Ordering::Acquire) == RUNNING || self.transition(NOTIFIED, RUNNING)
+        self.0.load(Ordering::SeqCst) == RUNNING || self.transition(NOTIFIED, RUNNING)
     }
 
     /// Ends the turn. Returns whether there is more to do.
@@ -332,8 +368,15 @@ struct SchedulerHandle {
 
 impl SchedulerHandle {
     fn new(scheduler: &Arc<FairScheduler>, origin: Origin) -> Self {
-        let (status, task) = (Status(AtomicU8::new(IDLE)), AtomicWaker::new());
-        let member = Arc::new(Member { scheduler: Arc::clone(scheduler), origin, status, task });
+        let member = Arc::new(Member {
+            scheduler: Arc::clone(scheduler),
+            origin,
+            tags: Default::default(),
+            number: scheduler.members.fetch_add(1, Ordering::Relaxed),
+            slot: AtomicUsize::new(NO_SLOT),
+            status: Status(AtomicU8::new(IDLE)),
+            task: AtomicWaker::new(),
+        });
         Self { waker: Arc::clone(&member).into(), member }
     }
 
@@ -354,13 +397,14 @@ impl SchedulerHandle {
             return Poll::Pending;
         }
         let slot = Arc::clone(&self.member);
-        let (done, has_slot) = in_slot(slot, || turn(&mut Context::from_waker(&self.waker)));
+        let done = in_slot(slot, || turn(&mut Context::from_waker(&self.waker)));
         wakes::wake_if_deferred(&self.waker);
-        let more = self.member.status.end_turn().then(|| Arc::clone(&self.member));
-        match more {
-            _ if has_slot => self.member.scheduler.leave(&self.member, more),
-            Some(member) => self.member.scheduler.enter(member),
-            None => {}
+        // The slot goes first, because an event may give an idle connection its next one at any moment.
+        let had_slot = self.member.free_slot();
+        if self.member.status.end_turn() {
+            self.member.scheduler.enter(&self.member);
+        } else if had_slot {
+            self.member.scheduler.pass_on();
         }
         done
     }
@@ -370,195 +414,10 @@ impl Drop for SchedulerHandle {
     fn drop(&mut self) {
         let before = self.member.status.0.swap(CLOSED, Ordering::AcqRel);
         if [RUNNING, NOTIFIED].contains(&before) {
-            self.member.scheduler.leave(&self.member, None);
+            self.member.release();
         }
     }
 }
 
 #[cfg(test)]
-mod tests {
-    use std::net::Ipv4Addr;
-    use std::sync::atomic::{AtomicBool, AtomicUsize};
-    use std::task::ready;
-
-    use super::*;
-
-    /// Counts its wake-ups.
-    #[derive(Default)]
-    struct Task(AtomicUsize);
-
-    impl Wake for Task {
-        fn wake(self: Arc<Self>) {
-            self.0.fetch_add(1, Ordering::Relaxed);
-        }
-    }
-
-    fn queue(scheduler: &Arc<FairScheduler>, user: &str) -> SchedulerHandle {
-        let user = Arc::new(OnceLock::from(Arc::from(user)));
-        SchedulerHandle::new(scheduler, Origin { user, ..Origin::new(Ipv4Addr::LOCALHOST.into()) })
-    }
-
-    struct Fixture(Vec<(SchedulerHandle, Arc<Task>)>);
-
-    impl Fixture {
-        /// Returns connections that all have something to do, in this order.
-        fn new(served_max: usize, users: &[&str]) -> Self {
-            Self::with_share(served_max, served_max, users)
-        }
-
-        fn with_share(served_max: usize, share: usize, users: &[&str]) -> Self {
-            let scheduler = FairScheduler::new(served_max, share);
-            let mut fixture =
-                Self(users.iter().map(|user| (queue(&scheduler, user), Arc::default())).collect());
-            // Each is polled once before it has something to do, like a real task.
-            (0..users.len()).for_each(|number| assert!(!fixture.turn(number, false)));
-            fixture.0.iter().for_each(|(queue, _)| queue.begin());
-            fixture
-        }
-
-        /// Polls a connection, which may have more to do after its turn. Returns whether it got a turn.
-        fn turn(&mut self, number: usize, has_more: bool) -> bool {
-            let (queue, task) = &self.0[number];
-            let waker = Arc::clone(task).into();
-            let turn = |cx: &mut Context<'_>| {
-                if has_more {
-                    cx.waker().wake_by_ref();
-                }
-                Poll::Ready(())
-            };
-            queue.poll_turn(&mut Context::from_waker(&waker), turn).is_ready()
-        }
-
-        /// Returns the connections that were woken since the last call.
-        fn woken(&self) -> Vec<usize> {
-            let woken = |number: &usize| self.0[*number].1.0.swap(0, Ordering::Relaxed) > 0;
-            (0..self.0.len()).filter(woken).collect()
-        }
-    }
-
-    #[test]
-    fn no_connection_waits_while_slots_are_free() {
-        let mut fixture = Fixture::new(2, &["ada", "ada", "ada"]);
-        assert_eq!(fixture.woken(), [0, 1]);
-        assert!(fixture.turn(0, false));
-        assert_eq!(fixture.woken(), [2]);
-        assert!(fixture.turn(1, false) && fixture.turn(2, false));
-        assert!(fixture.woken().is_empty());
-        fixture.0[0].0.begin();
-        assert_eq!(fixture.woken(), [0], "slots are free again");
-    }
-
-    #[test]
-    fn tenants_get_equal_turns_regardless_of_their_number_of_connections() {
-        let users = ["ada", "ada", "ada", "bob", "eve"];
-        let mut fixture = Fixture::new(1, &users);
-        let turns = (0..7).map(|_| {
-            let woken = fixture.woken();
-            assert!(woken.len() == 1 && fixture.turn(woken[0], true));
-            users[woken[0]]
-        });
-        let turns: Vec<_> = turns.collect();
-        // The first connection did not wait in a queue, so its turn does not count for its tenant.
-        assert_eq!(turns, ["ada", "ada", "bob", "eve", "ada", "bob", "eve"]);
-    }
-
-    #[test]
-    fn a_tenant_has_all_slots_while_it_is_alone_and_only_its_share_beside_others() {
-        let mut fixture = Fixture::with_share(3, 1, &["eve", "eve", "eve", "eve", "ada"]);
-        assert_eq!(fixture.woken(), [0, 1, 2]);
-        assert!(fixture.turn(0, true));
-        assert_eq!(fixture.woken(), [4]);
-        assert!(fixture.turn(4, false) && fixture.turn(1, true));
-        assert!(fixture.woken().is_empty(), "Eve still has a turn in progress");
-        fixture.0[4].0.begin();
-        assert_eq!(fixture.woken(), [4], "Ada finds a free slot");
-        assert!(fixture.turn(4, false) && fixture.turn(2, true));
-        assert_eq!(fixture.woken(), [3]);
-    }
-
-    #[test]
-    fn a_stuck_turn_does_not_stop_its_tenant_and_the_shares_end_without_competition() {
-        let mut fixture = Fixture::with_share(4, 1, &["eve", "ada", "eve", "eve", "eve"]);
-        let scheduler = Arc::clone(&fixture.0[0].0.member.scheduler);
-        assert_eq!(fixture.woken(), [0, 1]);
-        assert!(fixture.turn(1, false));
-        assert!(scheduler.review() && fixture.woken().is_empty());
-        assert!(scheduler.review());
-        assert_eq!(fixture.woken(), [2]);
-        scheduler.state.lock().reviews_left = 1;
-        assert!(!scheduler.review());
-        assert_eq!(fixture.woken(), [3, 4]);
-    }
-
-    #[test]
-    fn closed_connections_free_their_slots() {
-        let mut fixture = Fixture::new(1, &["ada", "bob", "eve"]);
-        let scheduler = Arc::clone(&fixture.0[0].0.member.scheduler);
-        drop(fixture.0.remove(1));
-        drop(fixture.0.remove(0));
-        assert_eq!(fixture.woken(), [0], "it is Eve's turn: Ada and Bob have left");
-        drop(fixture);
-        let state = scheduler.state.lock();
-        assert_eq!((state.free, state.waiting.len()), (1, 0));
-    }
-
-    #[test]
-    fn unauthenticated_clients_are_separated_by_address() {
-        let from = |last| Origin::new(Ipv4Addr::new(10, 0, 0, last).into());
-        let tenant = |last| from(last).tenant();
-        assert!(tenant(1) != tenant(2) && tenant(1) == tenant(1));
-        let known = from(1);
-        known.tls_principal.set("User:CN=ada".into()).expect("empty");
-        assert_eq!(known.tenant(), Tenant::Principal("User:CN=ada".into()));
-    }
-
-    #[test]
-    fn an_event_during_the_check_of_a_turn_does_not_end_it() {
-        let (status, is_over) = (Status(AtomicU8::new(RUNNING)), AtomicBool::new(false));
-        std::thread::scope(|scope| {
-            scope.spawn(|| {
-                while !is_over.load(Ordering::Relaxed) {
-                    status.notify();
-                }
-            });
-            let is_always_served = (0..1_000_000).all(|_| status.is_running());
-            is_over.store(true, Ordering::Relaxed);
-            assert!(is_always_served);
-        });
-    }
-
-    /// No event may be lost between threads.
-    #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
-    async fn every_event_is_handled() {
-        let scheduler = FairScheduler::new(3, 1);
-        let tasks = (0..8).map(|number| {
-            let queue = queue(&scheduler, ["ada", "bob"][number % 2]);
-            let (events, mut received) = tokio::sync::mpsc::unbounded_channel();
-            let sender = tokio::spawn(async move {
-                for event in 0..2_000 {
-                    events.send(event).expect("it is received");
-                    if event % 3 == 0 {
-                        tokio::task::yield_now().await;
-                    }
-                }
-            });
-            tokio::spawn(async move {
-                queue.begin();
-                let mut seen = 0;
-                let mut turn = |cx: &mut Context<'_>| {
-                    while let Some(event) = ready!(received.poll_recv(cx)) {
-                        assert_eq!(event, seen);
-                        seen += 1;
-                    }
-                    Poll::Ready(())
-                };
-                poll_fn(|cx| queue.poll_turn(cx, &mut turn)).await;
-                sender.await.expect("it ends");
-                seen
-            })
-        });
-        for task in tasks.collect::<Vec<_>>() {
-            assert_eq!(task.await.expect("it ends"), 2_000);
-        }
-    }
-}
+mod tests;

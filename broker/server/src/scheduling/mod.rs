@@ -3,6 +3,7 @@
 mod accounts;
 pub(crate) mod blocking;
 mod fair_scheduler;
+mod slots;
 mod stored_state;
 mod tenant;
 pub(crate) mod throttle;
