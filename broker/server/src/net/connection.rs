@@ -536,4 +536,6 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
 }
 
 #[cfg(test)]
+mod shared_locks;
+#[cfg(test)]
 pub(crate) mod tests;
