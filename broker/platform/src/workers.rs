@@ -93,26 +93,31 @@ impl Workers {
         std::thread::Builder::new().name(name.to_owned()).spawn(work).map(drop)
     }
 
-    /// Runs `work` for each item, on several threads, and returns the results in any order.
+    /// Runs `work` for each item, on several threads, and returns the results in the order of the items.
     pub fn each<I: Sync, T: Send>(
         &self,
         items: &[I],
         threads: usize,
         work: impl Fn(&I) -> T + Sync,
     ) -> Vec<T> {
-        if self.are_simulated() {
+        let threads = threads.min(items.len());
+        if self.are_simulated() || threads <= 1 {
             return items.iter().map(work).collect();
         }
         // Each thread takes the next item when it is free, so that a slow item does not delay the remaining items.
         let next = AtomicUsize::new(0);
-        let take = || items.get(next.fetch_add(1, Ordering::Relaxed));
-        let share = || std::iter::from_fn(take).map(&work).collect::<Vec<_>>();
-        std::thread::scope(|scope| {
-            let threads: Vec<_> =
-                (0..threads.min(items.len())).map(|_| scope.spawn(share)).collect();
+        let work_on_next = || {
+            let index = next.fetch_add(1, Ordering::Relaxed);
+            items.get(index).map(|item| (index, work(item)))
+        };
+        let share = || std::iter::from_fn(work_on_next).collect::<Vec<_>>();
+        let mut results: Vec<_> = std::thread::scope(|scope| {
+            let threads: Vec<_> = (0..threads).map(|_| scope.spawn(share)).collect();
             let done = threads.into_iter().map(|thread| thread.join().expect("it does not panic"));
             done.flatten().collect()
-        })
+        });
+        results.sort_unstable_by_key(|(index, _)| *index);
+        results.into_iter().map(|(_, result)| result).collect()
     }
 }
 

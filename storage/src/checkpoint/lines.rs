@@ -60,6 +60,9 @@ pub enum Malformed {
     /// The last line was cut short.
     #[error("the last line does not end with a line feed: the file is truncated")]
     Torn,
+    /// A block of an appendable file is damaged, and no crash explains that.
+    #[error("a block of offsets does not match its checksum: the file is damaged")]
+    Block,
 }
 
 /// Returns whether this first line has a format version from a later release. Any other unknown version means that the file is damaged.

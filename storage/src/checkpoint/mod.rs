@@ -3,13 +3,14 @@
 //! A log dir has Kafka's four offset checkpoints, text files with one offset per partition ([`Checkpoint`]). Each partition's directory has
 //! `leader-epoch-checkpoint` ([`crate::log::epoch`]) and `partition.metadata` ([`partition_metadata`]).
 //!
-//! [`replace`] is the only way to write them. It writes a temporary file next to the old one, syncs it, renames it over the old one, and
+//! Only a large offset checkpoint is [`appendable`]. All others are written by [`replace`]. It writes a temporary file next to the old one, syncs it, renames it over the old one, and
 //! syncs the directory. Without the last step the rename may be lost (measured: the old content reappears after a power cut). The new
 //! content is durable when `replace` returns.
 //!
 //! A checkpoint may be outdated but never wrong, since it is written after the state that it describes. Readers can continue without
 //! an offset checkpoint or a leader epoch checkpoint; see `FORMAT.md`.
 
+pub mod appendable;
 pub mod lines;
 pub mod offsets;
 pub mod partition_metadata;

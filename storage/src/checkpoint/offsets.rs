@@ -13,7 +13,7 @@ use std::path::Path;
 use protocol::ids::{Offset, PartitionIndex, TopicName, TopicPartition};
 
 use super::lines::{self, Malformed};
-use super::{ReadError, read_if_exists, replace};
+use super::{ReadError, appendable, read_if_exists, replace};
 use crate::disk::AnyDisk;
 
 /// One offset for each partition.
@@ -75,20 +75,28 @@ pub fn to_text(offsets: &Offsets) -> String {
     )
 }
 
-/// Parses the content of a checkpoint file. If a partition is listed twice, the later line wins, as in Kafka.
+/// Parses the content of a checkpoint file, in either format. If a partition is listed twice, the later line wins, as in Kafka.
 ///
 /// # Errors
 /// [`Malformed`], even if only one line is invalid: the damage is probably not limited to that line.
 pub fn parse(content: &[u8]) -> Result<Offsets, Malformed> {
+    if let Some(blocks) = content.strip_prefix(appendable::HEAD.as_bytes()) {
+        return appendable::parse(blocks).map(|(offsets, _)| offsets);
+    }
     let expected = "a topic, a partition and an offset";
     let entries = lines::parse(content, expected, |fields| {
-        let topic = TopicName::new(fields.next()?).ok()?;
-        let partition = fields.next()?.parse().ok().filter(|partition| *partition >= 0)?;
+        let partition = parse_partition(fields)?;
         let offset = fields.next()?.parse().ok().filter(|offset| *offset >= 0)?;
-        let partition = TopicPartition { topic, partition: PartitionIndex(partition) };
         Some((partition, Offset(offset)))
     })?;
     Ok(entries.into_iter().collect())
+}
+
+/// Parses the first two fields of a line.
+pub(super) fn parse_partition(fields: &mut dyn Iterator<Item = &str>) -> Option<TopicPartition> {
+    let topic = TopicName::new(fields.next()?).ok()?;
+    let partition = fields.next()?.parse().ok().filter(|partition| *partition >= 0)?;
+    Some(TopicPartition { topic, partition: PartitionIndex(partition) })
 }
 
 #[cfg(test)]

@@ -27,6 +27,7 @@
 
 mod adoption;
 mod apache_kafka;
+mod checkpoint_file;
 mod clean_shutdown;
 mod folder;
 mod foreign;
@@ -49,6 +50,7 @@ use uuid::Uuid;
 
 pub use self::adoption::{KafkaDir, Stage, adopt};
 pub use self::apache_kafka::{KEPT_METADATA_DIR, METADATA_DIR};
+pub use self::checkpoint_file::CheckpointFile;
 pub use self::clean_shutdown::LastShutdown;
 pub use self::folder::Folder;
 pub use self::foreign::{DEV_CLUSTERS_DIR, refuse_foreign};
@@ -164,6 +166,7 @@ impl LogDir {
         let lock = lock(disk, path)?;
         let identity = identify(disk, path, owner)?;
         refuse_later_checkpoints(disk, path)?;
+        checkpoint_file::sync_appended(disk, path).map_err(failed("sync its checkpoints"))?;
         let last_shutdown = LastShutdown::consume(disk, path)
             .map_err(failed("consume its clean shutdown marker"))?;
         let last_shutdown = identity.journal_salt.map_or(last_shutdown, |_| LastShutdown::Unclean);

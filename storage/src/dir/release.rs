@@ -5,7 +5,7 @@
 //! | 1. create an empty segment at the offset of Kafka's snapshot | the dirs are Sapwood's; Kafka does not start without the snapshot |
 //! | 2. write the snapshot under a pending name | neither program starts; [`finish_release`] continues |
 //! | 3. move Sapwood's metadata log and [`KEPT_METADATA_DIR`] into subdirectories | the same |
-//! | 4. remove Sapwood's files from each dir | the same |
+//! | 4. convert the checkpoints of each dir, and remove Sapwood's files | the same |
 //! | 5. rename the snapshot | the dirs are Kafka's |
 //!
 //! The old logs stay inside the directory of the metadata log, because Kafka takes every directory beside it for a partition.
@@ -18,6 +18,7 @@ use protocol::ids::Offset;
 use super::apache_kafka::{
     BOOTSTRAP_FILE, KEPT_METADATA_DIR, METADATA_DIR, RELEASE_SUFFIX, names_in,
 };
+use super::checkpoint_file::convert_for_kafka;
 use super::last_process::LAST_PROCESS_FILE_NAME;
 use super::{SIBLINGS_FILE_NAME, generations};
 use crate::checkpoint::replace;
@@ -80,6 +81,7 @@ pub fn finish_release(disk: &AnyDisk, home: &Path, dirs: &[PathBuf], name: &str)
     if_exists(disk.rename(&home.join(BOOTSTRAP_FILE), &ours.join(BOOTSTRAP_FILE)))?;
     disk.sync_dir(&ours)?;
     disk.sync_dir(&dir)?;
+    dirs.iter().try_for_each(|log_dir| convert_for_kafka(disk, log_dir))?;
     remove_own_files(disk, dirs)?;
     disk.rename(&dir.join(pending), &dir.join(name))?;
     disk.sync_dir(&dir)

@@ -41,5 +41,5 @@ fn read(disk: &MemDisk, dir: &Path, checkpoint: Checkpoint) -> Offsets {
     let mut text = saved.to_bytes();
     // The last page of the file is padded with zeros.
     text.retain(|byte| *byte != 0);
-    parse(&text).expect("a checkpoint is replaced atomically")
+    parse(&text).expect("a crash never damages a checkpoint")
 }

@@ -152,6 +152,11 @@ impl<W: Waiter> Partition<W> {
         self.park(Watch::Deleted, deletion.start, waiter)
     }
 
+    /// Returns the offsets that the checkpoints store: the log start, the recovery point and the high watermark.
+    pub fn checkpointed_offsets(&self) -> [Offset; 3] {
+        [self.log.start_offset(), self.log.flushed_offset(), self.high_watermark]
+    }
+
     /// Returns whether the current log start is not in a checkpoint yet.
     pub fn has_unwritten_start(&self) -> bool {
         self.log.start_offset() > self.start_on_disk

@@ -188,7 +188,7 @@ impl Reconciler {
     /// Adds open logs to the registry, all at once.
     pub(super) fn add_to_registry(&self, hosted: &[(Arc<HostedPartition>, Arc<TopicConfig>)]) {
         let Partitions { dirs, registry, events, .. } = &*self.broker.partitions;
-        // A checkpoint must always see a log as either hosted or unopened. For an unopened log, it keeps the previous offsets.
+        // A sweep of the checkpoints must see a log as either hosted or unopened, or it would remove its offsets.
         let unopened = || {
             hosted.iter().map(|(hosted, _)| hosted).filter(|hosted| dirs.is_unopened(&hosted.id))
         };

@@ -1,4 +1,8 @@
-//! Writes the checkpoints with the offsets of every partition, so that a restart reads only the records after them.
+//! Writes the checkpoints with the offsets of the partitions, so that a restart reads only the records after them.
+//!
+//! Only the first and the last checkpoint of a process visit every partition. The others visit [those that have changed](super::by_dir).
+
+use std::sync::Arc;
 
 use engine::partition::Following;
 use protocol::ids::Offset;
@@ -6,69 +10,71 @@ use tracing::warn;
 
 use super::Partitions;
 use super::dirs::LogDirId;
-use super::dirs::checkpoint_offsets::CheckpointOffsets;
 use super::hosted::HostedPartition;
+
+/// The number of logs that are closed in parallel, so that the file system merges their syncs.
+const CLOSERS: usize = 16;
+
+/// Closes a log. Returns whether the next start may trust it.
+fn close(hosted: &Arc<HostedPartition>) -> bool {
+    let is_trusted = hosted.doubt().is_none();
+    let Ok(mut partition) = hosted.lock_blocking() else { return false };
+    let closed = partition.close();
+    if let Err(error) = &closed {
+        warn!(partition = %hosted.id, %error, "cannot close a log cleanly");
+    }
+    is_trusted && closed.is_ok()
+}
 
 impl Partitions {
     /// Closes every log. Returns whether all of them were closed cleanly.
     pub(crate) fn close_logs(&self) -> bool {
-        let mut all_closed = true;
-        for hosted in self.registry.partitions() {
-            // The next start must not trust this replica either.
-            all_closed &= hosted.doubt().is_none();
-            match hosted.lock_blocking().map(|mut partition| partition.close()) {
-                Ok(Ok(_)) => {}
-                Ok(Err(error)) => {
-                    warn!(partition = %hosted.id, %error, "cannot close a log cleanly");
-                    all_closed = false;
-                }
-                Err(_) => all_closed = false,
-            }
-        }
+        let workers = &self.services.platform.workers;
+        let mut all_closed =
+            !workers.each(&self.registry.partitions(), CLOSERS, close).contains(&false);
         // The next start keeps such a replica if it has been assigned to this broker again.
         for hosted in std::mem::take(&mut *self.retired.lock()).values() {
             all_closed &= hosted.doubt().is_none()
                 && hosted.close_retired().is_some_and(|(_, is_intact)| is_intact);
         }
-        all_closed &= self.write_checkpoints();
+        for log_dir in self.dirs.ids() {
+            all_closed &= self.checkpoint(log_dir, true);
+        }
         self.dirs.outdate_copies();
         all_closed
     }
 
-    /// Writes the checkpoints of all log dirs, even if one of them fails. Returns whether all were written.
-    fn write_checkpoints(&self) -> bool {
-        self.dirs.ids().filter(|log_dir| !self.write_checkpoints_in(*log_dir)).count() == 0
-    }
-
-    /// Writes the checkpoints of one log dir. Returns `false` if the write failed.
+    /// Writes the changes to the checkpoints of one log dir. Returns `false` if the write failed.
     pub(crate) fn write_checkpoints_in(&self, log_dir: LogDirId) -> bool {
         self.checkpoint(log_dir, false)
     }
 
-    /// Like [`Self::write_checkpoints_in`], but may skip the files whose offsets have not changed.
-    pub(crate) fn checkpoint(&self, log_dir: LogDirId, only_changes: bool) -> bool {
+    fn checkpoint(&self, log_dir: LogDirId, is_last: bool) -> bool {
         // One at a time, so that older offsets do not overwrite newer ones.
         let guard = self.dirs[log_dir].lock_checkpoints();
-        let mut points = CheckpointOffsets::default();
+        let mut due = self.by_dir.take_changed(log_dir);
+        if is_last || !guard.is_swept() {
+            due.extend(self.registry.partitions_in(log_dir));
+            let live = due.iter().filter(|it| !it.is_retired()).map(|it| it.id.clone());
+            guard.sweep(&live.chain(self.dirs.unopened()).collect());
+        }
+        if is_last {
+            guard.stop_appending();
+        }
         let mut moved = Vec::new();
-        let mut kept = self.dirs.unopened();
-        for hosted in self.registry.partitions_in(log_dir) {
-            let Ok(partition) = hosted.lock_blocking() else {
-                kept.extend((!hosted.is_retired()).then(|| hosted.id.clone()));
-                continue;
-            };
-            let offsets = partition.offsets();
-            points.note(&hosted.id, &offsets);
+        for hosted in &due {
+            // A partition that is out of service keeps its previous offsets.
+            let Ok(partition) = hosted.lock_blocking() else { continue };
+            let offsets = partition.take_checkpoint();
+            guard.note(&hosted.id, &offsets);
             if partition.has_unwritten_start() {
-                drop(partition);
                 moved.push((hosted, offsets.start));
             }
         }
-        let stays_empty = points.recovery.is_empty() && !self.dirs[log_dir].lists_any();
-        if stays_empty || self.dirs[log_dir].has_failed() {
+        if self.dirs[log_dir].has_failed() {
             return true;
         }
-        if let Err(error) = guard.write(points, &kept, only_changes) {
+        if let Err(error) = guard.save() {
             warn!(%error, "cannot write the checkpoints of a log dir");
             return false;
         }

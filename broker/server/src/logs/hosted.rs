@@ -1,8 +1,8 @@
 //! A hosted partition: a `Partition` with its lock.
 
 use std::ops::{Deref, DerefMut};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicUsize, Ordering};
+use std::sync::{Arc, Weak};
 use std::task::Waker;
 use std::thread::panicking;
 
@@ -10,8 +10,9 @@ use engine::coordinator::DiskWatch;
 use engine::partition::{self, Doubt};
 use parking_lot::{Mutex, MutexGuard};
 use protocol::ErrorCode;
-use protocol::ids::{PartitionIndex, TopicId, TopicPartition};
+use protocol::ids::{Offset, PartitionIndex, TopicId, TopicPartition};
 
+use super::by_dir::ByDir;
 use super::damage::read_checks::Scrutiny;
 use super::dirs::LogDirId;
 use super::dirs::monitor::{DiskMonitor, Monitors, Patience};
@@ -56,6 +57,10 @@ pub struct HostedPartition {
     pub(crate) scrutiny: Mutex<Scrutiny>,
     pub(crate) producer_charges: Mutex<ProducerCharges>,
     monitors: Monitors,
+    pub(super) by_dir: Arc<ByDir>,
+    /// True if it is on the list for the next checkpoint of its log dir. It changes only under the partition's lock.
+    awaits_checkpoint: AtomicBool,
+    this: Weak<Self>,
 }
 
 /// A locked partition. Dropping it tells the subscribers about the changes.
@@ -64,9 +69,19 @@ pub struct PartitionGuard<'a> {
     partition: MutexGuard<'a, Partition>,
     /// The flag that a panic sets. `None` if the thread was already unwinding.
     poisoned: Option<&'a AtomicBool>,
-    subscribers: &'a Subscribers,
+    hosted: &'a HostedPartition,
     /// True if the partition has been borrowed mutably.
     may_have_changed: bool,
+    /// The offsets for the checkpoints, when it was locked. They cannot change without a guard, so no change goes unnoticed.
+    checkpointed: [Offset; 3],
+}
+
+impl PartitionGuard<'_> {
+    /// Returns the offsets for a checkpoint. Their next change puts the partition on the list again.
+    pub(super) fn take_checkpoint(&self) -> partition::Offsets {
+        self.hosted.awaits_checkpoint.store(false, Ordering::Relaxed);
+        self.partition.offsets()
+    }
 }
 
 impl Deref for PartitionGuard<'_> {
@@ -88,9 +103,15 @@ impl Drop for PartitionGuard<'_> {
     fn drop(&mut self) {
         if let Some(poisoned) = self.poisoned.filter(|_| panicking()) {
             poisoned.store(true, Ordering::Relaxed);
-            self.subscribers.release_all();
+            self.hosted.subscribers.release_all();
         } else if self.may_have_changed {
-            self.subscribers.publish(&self.partition);
+            self.hosted.subscribers.publish(&self.partition);
+        }
+        // A log start offset stays due until a checkpoint has succeeded.
+        let is_due = self.partition.checkpointed_offsets() != self.checkpointed
+            || self.partition.has_unwritten_start();
+        if is_due && !self.hosted.awaits_checkpoint.load(Ordering::Relaxed) {
+            self.hosted.await_checkpoint();
         }
     }
 }
@@ -113,8 +134,9 @@ impl HostedPartition {
         log_dir: LogDirId,
         metrics: Arc<TopicMetrics>,
         monitors: Monitors,
+        by_dir: &Arc<ByDir>,
     ) -> Arc<Self> {
-        Arc::new(Self {
+        let hosted = Arc::new_cyclic(|this| Self {
             id: partition.id().clone(),
             topic_id: partition.topic_id(),
             log_dir: AtomicUsize::new(log_dir.index()),
@@ -132,7 +154,19 @@ impl HostedPartition {
             scrutiny: Mutex::default(),
             producer_charges: Mutex::default(),
             monitors,
-        })
+            by_dir: Arc::clone(by_dir),
+            awaits_checkpoint: AtomicBool::new(false),
+            this: Weak::clone(this),
+        });
+        by_dir.counts()[log_dir.index()] += 1;
+        hosted.await_checkpoint();
+        hosted
+    }
+
+    /// Puts the partition on the list for the next checkpoint of its log dir.
+    fn await_checkpoint(&self) {
+        self.awaits_checkpoint.store(true, Ordering::Relaxed);
+        self.by_dir.note_changed(self.log_dir(), Weak::clone(&self.this));
     }
 
     pub(crate) fn key(&self) -> Key {
@@ -151,7 +185,14 @@ impl HostedPartition {
 
     /// Records that the log has moved. The caller holds the partition's lock, and the checkpoint locks of both dirs.
     pub(crate) fn set_log_dir(&self, log_dir: LogDirId) {
-        self.log_dir.store(log_dir.index(), Ordering::Release);
+        let mut counts = self.by_dir.counts();
+        let source = self.log_dir.swap(log_dir.index(), Ordering::AcqRel);
+        if !self.is_retired() {
+            counts[source] -= 1;
+            counts[log_dir.index()] += 1;
+        }
+        drop(counts);
+        self.await_checkpoint();
     }
 
     /// Waits for a sync of the log's own files, and prevents any other until the guard is dropped. The journal continues.
@@ -185,9 +226,10 @@ impl HostedPartition {
         match self.monitor().lock(&self.partition, patience) {
             _ if self.is_retired() => Err(ErrorCode::UnknownTopicOrPartition),
             Some(partition) if !self.is_poisoned() => Ok(PartitionGuard {
+                checkpointed: partition.checkpointed_offsets(),
                 partition,
                 poisoned: (!panicking()).then_some(&self.poisoned),
-                subscribers: &self.subscribers,
+                hosted: self,
                 may_have_changed: false,
             }),
             _ => {
@@ -218,7 +260,11 @@ impl HostedPartition {
 
     /// Takes the partition out of service for good, because its directory is about to be renamed. Never waits for the disk.
     pub(crate) fn retire(&self) {
-        self.retired.store(true, Ordering::Relaxed);
+        let mut counts = self.by_dir.counts();
+        if !self.retired.swap(true, Ordering::Relaxed) {
+            counts[self.log_dir().index()] -= 1;
+        }
+        drop(counts);
         self.release_waiters(Patience::Brief);
         *self.producer_charges.lock() = ProducerCharges::default();
     }
@@ -330,7 +376,7 @@ pub(crate) mod tests {
     pub(crate) fn host(partition: Partition) -> Arc<HostedPartition> {
         let metrics = Metrics::default().topics.of(&partition.id().topic);
         let monitor = Arc::new(DiskMonitor::new(1, std::time::Duration::MAX, 8));
-        HostedPartition::new(partition, LogDirId(0), metrics, Arc::new([monitor]))
+        HostedPartition::new(partition, LogDirId(0), metrics, Arc::new([monitor]), &ByDir::new(1))
     }
 
     /// A log dir went offline when a topic was deleted during the first sync of one of its logs:

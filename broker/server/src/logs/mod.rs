@@ -10,6 +10,7 @@
 //!
 //! This module does not depend on requests, coordinators or links. It reaches the rest of the node only through its `Services`.
 
+mod by_dir;
 mod checkpoints;
 pub(crate) mod damage;
 pub(crate) mod descriptors;
@@ -49,6 +50,7 @@ use storage::log::Lost;
 use tokio::sync::Notify;
 use tokio::task::JoinError;
 
+use self::by_dir::ByDir;
 use self::damage::conditions::PendingFolder;
 use self::damage::read_checks::ReadChecks;
 use self::dirs::moves::Moves;
@@ -69,6 +71,7 @@ use crate::telemetry::Metrics;
 pub struct Partitions {
     services: Services,
     pub(crate) registry: Registry,
+    pub(crate) by_dir: Arc<ByDir>,
     pub(crate) dirs: LogDirs,
     /// True while partitions may still be opened, created and removed. Locked during such a change, so that a shutdown
     /// cannot run at the same time.
@@ -118,6 +121,7 @@ impl Partitions {
         Self {
             services,
             registry: Registry::default(),
+            by_dir: ByDir::new(dirs.len()),
             dirs,
             may_change: RwLock::new(true),
             pending_folders: Mutex::default(),
@@ -205,7 +209,7 @@ impl Partitions {
     /// Prepares an open partition for the registry.
     pub(crate) fn host(&self, partition: Partition, log_dir: LogDirId) -> Arc<HostedPartition> {
         let metrics = self.services.metrics.topics.of(&partition.id().topic);
-        HostedPartition::new(partition, log_dir, metrics, self.dirs.monitors())
+        HostedPartition::new(partition, log_dir, metrics, self.dirs.monitors(), &self.by_dir)
     }
 
     /// Lets retention run within a second, because records or settings have changed what it may delete.

@@ -71,7 +71,7 @@ pub(super) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId) {
             }).await,
             _ = high_watermarks.tick(), if partitions.image().brokers().len() > 1 => {
                 partitions.round(move |partitions| {
-                    partitions.checkpoint(log_dir, true);
+                    partitions.write_checkpoints_in(log_dir);
                 }).await;
                 high_watermarks.reset();
             }

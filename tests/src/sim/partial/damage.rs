@@ -14,6 +14,7 @@ use protocol::ids::{NodeId, Offset, TopicPartition};
 use rand::RngExt;
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
+use storage::checkpoint::appendable;
 use storage::disk::{Disk, DiskFile, MemDisk, OpenMode, read_file};
 use storage::journal;
 use tokio::time::sleep;
@@ -211,7 +212,10 @@ fn damage(
     let content = harmed(files[path].clone(), older.get(path), harm, &mut stage.rng);
     // A broker refuses a log dir whose checkpoint seems to come from a later release. The operator then removes that file.
     let is_checkpoint = path.to_string_lossy().ends_with("offset-checkpoint");
-    let content = content.filter(|it| !(is_checkpoint && matches!(it[..], [b'1'..=b'9', ..])));
+    let seems_later = |content: &[u8]| {
+        matches!(content, [b'1'..=b'9', ..]) && !content.starts_with(appendable::HEAD.as_bytes())
+    };
+    let content = content.filter(|it| !(is_checkpoint && seems_later(it)));
     stage.note(format!("{} is damaged", path.display()));
     let shrinks = content.as_ref().is_some_and(|content| content.len() < files[path].len());
     replace(stage.world.disk(VICTIM), path, content)?;

@@ -90,8 +90,8 @@ pub(super) const FAULTS: &[Planted] = &[
     Planted {
         fault: "a recreated log uses the checkpoints of its predecessor",
         by: By::Cluster,
-        file: "broker/server/src/logs/dirs/mod.rs",
-        place: "«self[id].lock_checkpoints().forget(partition)?;»",
+        file: "broker/server/src/logs/dirs/checkpoint_offsets.rs",
+        place: "«self.set(checkpoint, id, None);»",
         wrong: "",
     },
     Planted {

@@ -1,78 +1,92 @@
 //! The offsets of partitions in the checkpoints of one log dir.
 
-use protocol::ids::{Offset, TopicPartition};
-use storage::checkpoint::{Checkpoint, Offsets};
+use std::collections::BTreeSet;
 
-#[derive(Clone, Debug, Default)]
-pub(crate) struct CheckpointOffsets {
-    pub(crate) recovery: Offsets,
-    pub(crate) start: Offsets,
-    pub(crate) high_watermark: Offsets,
-    pub(crate) cleaner: Offsets,
+use protocol::ids::{Offset, TopicPartition};
+use storage::checkpoint::appendable::Changes;
+use storage::checkpoint::{Checkpoint, Offsets};
+use storage::dir::TrashedLog;
+
+/// The offsets, and their changes that no file has received yet. Both are in the order of [`Checkpoint::ALL`].
+#[derive(Debug)]
+pub(super) struct CheckpointOffsets {
+    offsets: [Offsets; 4],
+    changes: [Changes; 4],
+    /// False while the dir has had no log, and so needs no checkpoints.
+    pub(super) is_used: bool,
 }
 
 impl CheckpointOffsets {
-    pub(super) fn of(&mut self, checkpoint: Checkpoint) -> &mut Offsets {
-        match checkpoint {
-            Checkpoint::RecoveryPoint => &mut self.recovery,
-            Checkpoint::LogStart => &mut self.start,
-            Checkpoint::HighWatermark => &mut self.high_watermark,
-            Checkpoint::Cleaner => &mut self.cleaner,
-        }
+    pub(super) fn new(offsets: [Offsets; 4]) -> Self {
+        let is_used = !offsets[Checkpoint::RecoveryPoint as usize].is_empty();
+        Self { offsets, changes: Default::default(), is_used }
     }
 
-    /// Copies the offsets of a partition from `others`. Offsets that `self` already has are kept.
-    pub(crate) fn take_over(&mut self, id: &TopicPartition, others: &mut Self) {
-        for checkpoint in Checkpoint::ALL {
-            if let Some(offset) = others.of(checkpoint).get(id) {
-                self.of(checkpoint).entry(id.clone()).or_insert(*offset);
-            }
-        }
+    pub(super) fn of(&self, checkpoint: Checkpoint) -> &Offsets {
+        &self.offsets[checkpoint as usize]
     }
 
-    /// Lowers the offsets of a partition whose log ends at `end`. Returns the checkpoints that have changed.
-    pub(crate) fn lower(&mut self, id: &TopicPartition, end: Offset) -> Vec<Checkpoint> {
-        let mut lower = |checkpoint: &Checkpoint| {
-            let point = self.of(*checkpoint).get_mut(id).filter(|point| **point > end);
-            point.map(|point| *point = end).is_some()
+    pub(super) fn get(&self, checkpoint: Checkpoint, id: &TopicPartition) -> Option<Offset> {
+        self.of(checkpoint).get(id).copied()
+    }
+
+    /// Sets or removes one offset. Every change comes through here.
+    pub(super) fn set(&mut self, kind: Checkpoint, id: &TopicPartition, offset: Option<Offset>) {
+        let offsets = &mut self.offsets[kind as usize];
+        let before = match offset {
+            Some(offset) => offsets.insert(id.clone(), offset),
+            None => offsets.remove(id),
         };
-        Checkpoint::ALL.into_iter().filter(|checkpoint| lower(checkpoint)).collect()
+        if before != offset {
+            self.changes[kind as usize].insert(id.clone(), offset);
+            self.is_used = true;
+        }
     }
 
-    /// Removes a partition. Returns the checkpoints that contained it.
-    pub(crate) fn forget(&mut self, id: &TopicPartition) -> Vec<Checkpoint> {
-        let all = Checkpoint::ALL.into_iter();
-        all.filter(|checkpoint| self.of(*checkpoint).remove(id).is_some()).collect()
+    pub(super) fn take_changes(&mut self, checkpoint: Checkpoint) -> Changes {
+        std::mem::take(&mut self.changes[checkpoint as usize])
     }
 
-    /// Records the offsets of a log that leaves the trash. Returns the checkpoints that may have changed.
-    pub(crate) fn restore(
-        &mut self,
-        id: &TopicPartition,
-        log: &storage::dir::TrashedLog,
-    ) -> Vec<Checkpoint> {
-        let mut changed = self.forget(id);
-        self.recovery.insert(id.clone(), log.end);
-        self.high_watermark.insert(id.clone(), log.high_watermark);
-        self.start.extend((log.start > Offset::ZERO).then(|| (id.clone(), log.start)));
-        changed.extend([
-            Checkpoint::LogStart,
-            Checkpoint::RecoveryPoint,
-            Checkpoint::HighWatermark,
-        ]);
-        changed
+    /// Lowers the offsets of a partition whose log ends at `end`.
+    pub(super) fn lower(&mut self, id: &TopicPartition, end: Offset) {
+        for checkpoint in Checkpoint::ALL {
+            let lowered = self.get(checkpoint, id).map(|point| point.min(end));
+            self.set(checkpoint, id, lowered);
+        }
+    }
+
+    /// Removes a partition.
+    pub(super) fn forget(&mut self, id: &TopicPartition) {
+        for checkpoint in Checkpoint::ALL {
+            self.set(checkpoint, id, None);
+        }
+    }
+
+    /// Removes all partitions except these.
+    pub(super) fn keep_only(&mut self, kept: &BTreeSet<TopicPartition>) {
+        let listed = self.offsets.iter().flat_map(|offsets| offsets.keys());
+        let others: Vec<_> = listed.filter(|id| !kept.contains(*id)).cloned().collect();
+        others.iter().for_each(|id| self.forget(id));
+    }
+
+    /// Records the offsets of a log that leaves the trash.
+    pub(super) fn restore(&mut self, id: &TopicPartition, log: &TrashedLog) {
+        self.forget(id);
+        self.set_log(id, log.start, log.end, log.high_watermark);
     }
 
     /// Records the offsets of a partition.
-    pub(crate) fn note(&mut self, id: &TopicPartition, offsets: &engine::partition::Offsets) {
+    pub(super) fn note(&mut self, id: &TopicPartition, offsets: &engine::partition::Offsets) {
         debug_assert!(
             offsets.flushed.max(offsets.high_watermark) <= offsets.end,
             "a checkpoint of {id} lies beyond the log end: {offsets:?}"
         );
-        self.recovery.insert(id.clone(), offsets.flushed);
-        self.high_watermark.insert(id.clone(), offsets.high_watermark);
-        if offsets.start > Offset::ZERO {
-            self.start.insert(id.clone(), offsets.start);
-        }
+        self.set_log(id, offsets.start, offsets.flushed, offsets.high_watermark);
+    }
+
+    fn set_log(&mut self, id: &TopicPartition, start: Offset, flushed: Offset, visible: Offset) {
+        self.set(Checkpoint::LogStart, id, (start > Offset::ZERO).then_some(start));
+        self.set(Checkpoint::RecoveryPoint, id, Some(flushed));
+        self.set(Checkpoint::HighWatermark, id, Some(visible));
     }
 }

@@ -2,11 +2,13 @@
 
 use std::collections::BTreeSet;
 use std::io;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::{Mutex, MutexGuard};
+use platform::Platform;
 use protocol::ids::{Offset, TopicPartition};
 use storage::checkpoint::{Checkpoint, Offsets, start_checksum};
-use storage::dir;
+use storage::dir::{self, CheckpointFile, TrashedLog};
 use tokio::sync::Notify;
 
 use super::checkpoint_offsets::CheckpointOffsets;
@@ -22,6 +24,9 @@ const ORDER: [Checkpoint; 4] = [
     Checkpoint::Cleaner,
 ];
 
+/// The number of partitions up to which a checkpoint is replaced for each change: it fills about one page.
+const SMALL_MAX: usize = 128;
+
 /// The state of a log dir's checkpoints.
 #[derive(Debug)]
 pub(super) struct Checkpoints {
@@ -30,8 +35,10 @@ pub(super) struct Checkpoints {
     /// Their offsets, or those about to be written. Only the holder of a [`CheckpointGuard`] changes and writes them. This mutex is
     /// never held during a disk write, because other threads lock it while they hold a partition's lock.
     points: Mutex<CheckpointOffsets>,
-    /// The checkpoints whose files may differ from `points`, because a write has failed. Only the holder of `write_lock` uses them.
-    unsaved: Mutex<BTreeSet<Checkpoint>>,
+    /// Their files, in [`ORDER`]. Only the holder of `write_lock` uses them.
+    files: Mutex<[CheckpointFile; 4]>,
+    /// True once this process has removed the offsets of the logs that were gone when it started.
+    is_swept: AtomicBool,
     /// Notified when they should be written early.
     wanted: Notify,
     /// True if the log start offsets matched their checksum at startup. `None` if Kafka or an earlier release has written them.
@@ -40,25 +47,30 @@ pub(super) struct Checkpoints {
 
 impl Checkpoints {
     /// Reads the files. One that is unreadable counts as empty.
-    pub(super) fn read(dir: &dir::LogDir) -> Self {
-        let read = |checkpoint| {
+    pub(super) fn read(dir: &dir::LogDir, platform: &Platform) -> Self {
+        let read = |checkpoint: Checkpoint| {
             dir.read(checkpoint).unwrap_or_else(|error| {
                 tracing::warn!(log_dir = %dir.path().display(), %error, "cannot read a checkpoint; reading the logs instead");
                 Offsets::new()
             })
         };
-        let points = CheckpointOffsets {
-            recovery: read(Checkpoint::RecoveryPoint),
-            start: read(Checkpoint::LogStart),
-            high_watermark: read(Checkpoint::HighWatermark),
-            cleaner: read(Checkpoint::Cleaner),
-        };
-        let are_starts_intact = start_checksum::matches(dir.disk(), dir.path(), &points.start);
-        let unsaved = (are_starts_intact != Some(true)).then_some(Checkpoint::LogStart);
+        let mut points = CheckpointOffsets::new(Checkpoint::ALL.map(read));
+        let starts = points.of(Checkpoint::LogStart);
+        let are_starts_intact = start_checksum::matches(dir.disk(), dir.path(), starts);
+        // A simulation has few partitions, and must meet both formats.
+        let small_max = if platform.workers.are_simulated() { 1 } else { SMALL_MAX };
+        let mut files = ORDER.map(|checkpoint| CheckpointFile::open(dir, checkpoint, small_max));
+        for file in &mut files {
+            points.is_used |= file.is_outdated();
+            if file.checkpoint() == Checkpoint::LogStart && are_starts_intact != Some(true) {
+                file.outdate();
+            }
+        }
         Self {
             write_lock: Mutex::new(()),
             points: Mutex::new(points),
-            unsaved: Mutex::new(unsaved.into_iter().collect()),
+            files: Mutex::new(files),
+            is_swept: AtomicBool::new(false),
             wanted: Notify::new(),
             are_starts_intact,
         }
@@ -76,8 +88,8 @@ impl CheckpointGuard<'_> {
     /// Lowers any checkpointed offsets of a log that lie beyond its `end`. This must happen before the next append, or new
     /// records would count as durable.
     pub(crate) fn lower(&self, id: &TopicPartition, end: Offset) -> io::Result<()> {
-        let changed = self.dir.points().lower(id, end);
-        self.save(changed)
+        self.dir.points().lower(id, end);
+        self.save()
     }
 
     /// Adds a log that is about to move here from another dir.
@@ -87,56 +99,63 @@ impl CheckpointGuard<'_> {
         id: &TopicPartition,
         offsets: &engine::partition::Offsets,
     ) -> io::Result<()> {
-        let cleaner_point = source.dir.points().cleaner.get(id).copied();
-        let mut points = self.dir.points();
-        let mut changed = points.forget(id);
-        points.note(id, offsets);
-        points.cleaner.extend(cleaner_point.map(|point| (id.clone(), point)));
-        changed.extend(ORDER.into_iter().filter(|kind| points.of(*kind).contains_key(id)));
-        drop(points);
-        self.save(changed)
+        let cleaner_point = source.dir.points().get(Checkpoint::Cleaner, id);
+        self.dir.points().set(Checkpoint::Cleaner, id, cleaner_point);
+        self.note(id, offsets);
+        self.save()
+    }
+
+    /// Adds a log that is about to leave the trash.
+    pub(super) fn restore(&self, id: &TopicPartition, log: &TrashedLog) -> io::Result<()> {
+        self.dir.points().restore(id, log);
+        self.save()
     }
 
     /// Removes a log, because it has left the dir or a new log is about to take its name.
     pub(crate) fn forget(&self, id: &TopicPartition) -> io::Result<()> {
-        let changed = self.dir.points().forget(id);
-        self.save(changed)
+        self.note_gone(id);
+        self.save()
     }
 
-    /// Replaces all checkpoints except the cleaner's. The `kept` partitions keep their previous offsets.
-    pub(crate) fn write(
-        &self,
-        mut points: CheckpointOffsets,
-        kept: &[TopicPartition],
-        only_changes: bool,
-    ) -> io::Result<()> {
-        let mut known = self.dir.points();
-        for id in kept {
-            points.take_over(id, &mut known);
+    /// Removes a log with the next save.
+    pub(crate) fn note_gone(&self, id: &TopicPartition) {
+        self.dir.points().forget(id);
+    }
+
+    /// Records the offsets of a log for the next save.
+    pub(crate) fn note(&self, id: &TopicPartition, offsets: &engine::partition::Offsets) {
+        self.dir.points().note(id, offsets);
+    }
+
+    /// Returns whether this process has called [`Self::sweep`].
+    pub(crate) fn is_swept(&self) -> bool {
+        self.dir.checkpoints.is_swept.load(Ordering::Relaxed)
+    }
+
+    /// Removes all logs except the `kept` ones, and makes the next save replace the files. The cleaner's may not be needed at all.
+    pub(crate) fn sweep(&self, kept: &BTreeSet<TopicPartition>) {
+        self.dir.points().keep_only(kept);
+        let mut files = self.dir.checkpoints.files.lock();
+        let needed = files.iter_mut().filter(|file| file.checkpoint() != Checkpoint::Cleaner);
+        needed.for_each(CheckpointFile::outdate);
+        self.dir.checkpoints.is_swept.store(true, Ordering::Relaxed);
+    }
+
+    /// Makes every later save leave the files in Kafka's format.
+    pub(crate) fn stop_appending(&self) {
+        self.dir.checkpoints.files.lock().iter_mut().for_each(CheckpointFile::stop_appending);
+    }
+
+    /// Writes the changes, including those that an earlier call has failed to write.
+    pub(crate) fn save(&self) -> io::Result<()> {
+        if !self.dir.points().is_used {
+            return Ok(());
         }
-        points.cleaner = std::mem::take(&mut known.cleaner);
-        let due = ORDER.into_iter().filter(|kind| *kind != Checkpoint::Cleaner);
-        let due = due.filter(|kind| !only_changes || points.of(*kind) != known.of(*kind));
-        let due: Vec<_> = due.collect();
-        *known = points;
-        drop(known);
-        self.save(due)
-    }
-
-    /// Writes the checkpoints that have changed, and those that an earlier call has failed to write.
-    pub(super) fn save(&self, changed: impl IntoIterator<Item = Checkpoint>) -> io::Result<()> {
-        let LogDir { store, checkpoints, .. } = self.dir;
-        let mut unsaved = checkpoints.unsaved.lock();
-        unsaved.extend(changed);
-        for checkpoint in ORDER {
-            if unsaved.contains(&checkpoint) {
-                let offsets = self.dir.points().of(checkpoint).clone();
-                if checkpoint == Checkpoint::LogStart {
-                    start_checksum::write(store.disk(), store.path(), &offsets)?;
-                }
-                store.write(checkpoint, &offsets)?;
-                unsaved.remove(&checkpoint);
-            }
+        let mut files = self.dir.checkpoints.files.lock();
+        for file in files.iter_mut() {
+            let checkpoint = file.checkpoint();
+            let changes = self.dir.points().take_changes(checkpoint);
+            file.save(&self.dir.store, &changes, || self.dir.points().of(checkpoint).clone())?;
         }
         Ok(())
     }
@@ -165,42 +184,37 @@ impl LogDir {
 
     /// Returns the high watermark of a partition, as of the last checkpoint.
     pub(crate) fn high_watermark(&self, id: &TopicPartition) -> Offset {
-        self.points().high_watermark.get(id).copied().unwrap_or(Offset::ZERO)
+        self.points().get(Checkpoint::HighWatermark, id).unwrap_or(Offset::ZERO)
     }
 
     /// Returns whether the checkpoints list a partition.
     pub(crate) fn lists(&self, id: &TopicPartition) -> bool {
-        self.points().recovery.contains_key(id)
-    }
-
-    /// Returns whether the checkpoints list any partition.
-    pub(crate) fn lists_any(&self) -> bool {
-        !self.points().recovery.is_empty()
+        self.points().get(Checkpoint::RecoveryPoint, id).is_some()
     }
 
     /// Adds hosted logs to the checkpoint of recovery points. Blocks.
     pub(crate) fn list(&self, partitions: &[&TopicPartition]) -> io::Result<()> {
         let guard = self.lock_checkpoints();
-        for partition in partitions {
-            self.points().recovery.entry((*partition).clone()).or_default();
+        for partition in partitions.iter().filter(|partition| !self.lists(partition)) {
+            self.points().set(Checkpoint::RecoveryPoint, partition, Some(Offset::ZERO));
         }
-        guard.save([Checkpoint::RecoveryPoint])
+        guard.save()
     }
 
     /// Returns the offset up to which a log is clean, as far as it is known.
     pub(crate) fn cleaner_point(&self, id: &TopicPartition) -> Offset {
-        self.points().cleaner.get(id).copied().unwrap_or(Offset::ZERO)
+        self.points().get(Checkpoint::Cleaner, id).unwrap_or(Offset::ZERO)
     }
 
     /// Records that a log is clean up to `point`. Must be called under the log's lock, so that the point cannot apply to
     /// a later log with the same name. The point becomes durable with the next call to [`Self::write_cleaner_points`].
     pub(crate) fn note_cleaner_point(&self, id: &TopicPartition, point: Offset) {
-        self.points().cleaner.insert(id.clone(), point);
+        self.points().set(Checkpoint::Cleaner, id, Some(point));
     }
 
     /// Writes the cleaner's checkpoint.
     pub(crate) fn write_cleaner_points(&self) -> io::Result<()> {
-        self.lock_checkpoints().save([Checkpoint::Cleaner])
+        self.lock_checkpoints().save()
     }
 
     pub(super) fn points(&self) -> MutexGuard<'_, CheckpointOffsets> {

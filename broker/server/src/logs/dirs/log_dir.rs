@@ -82,7 +82,7 @@ impl LogDir {
             cold_reads: WorkQueue::with_width(&platform.workers, COLD_READS_MAX),
             removals: Removals::default(),
             over_quota: ArcSwap::default(),
-            checkpoints: Checkpoints::read(&store),
+            checkpoints: Checkpoints::read(&store, platform),
             freshness: Freshness::Current,
             store,
         })

@@ -1,6 +1,6 @@
 //! The log dirs of this broker, and the logs in them.
 
-pub(super) mod checkpoint_offsets;
+mod checkpoint_offsets;
 mod checkpoints;
 mod growth;
 mod journals;
@@ -24,7 +24,7 @@ use config::BrokerConfig;
 use parking_lot::Mutex;
 use platform::{Platform, Random};
 use protocol::ids::{Offset, TimestampMs, TopicId, TopicPartition};
-use storage::checkpoint::Offsets;
+use storage::checkpoint::Checkpoint;
 use storage::dir::{
     self, ClusterId, DirectoryId, Folder, Generations, Move, Owner, Retire, TrashedLog,
 };
@@ -215,17 +215,14 @@ impl LogDirs {
         now: TimestampMs,
     ) -> Result<Log, OpenError> {
         let dir = &self[found.log_dir];
-        let offset =
-            |offsets: &Offsets| offsets.get(&found.partition).copied().unwrap_or(Offset::ZERO);
-        let points = dir.points();
+        let offset = |kind| dir.points().get(kind, &found.partition).unwrap_or(Offset::ZERO);
         let opening = Opening {
             topic_id: None,
             clean_shutdown: dir.store.last_shutdown().is_clean(),
-            recovery_point: offset(&points.recovery),
-            log_start_offset: offset(&points.start),
+            recovery_point: offset(Checkpoint::RecoveryPoint),
+            log_start_offset: offset(Checkpoint::LogStart),
             now,
         };
-        drop(points);
         let opened = self.open_log(dir, config, opening, &found.partition).and_then(|mut log| {
             // Either the oldest segments are missing, or the checkpoint is damaged, or a crash has interrupted a deletion.
             let explained = dir

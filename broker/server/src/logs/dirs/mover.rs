@@ -15,7 +15,8 @@ use tokio::time::sleep;
 use tracing::{error, info, warn};
 
 use super::LogDirId;
-use super::moves::{PendingMove, Progress};
+use super::checkpoints::CheckpointGuard;
+use super::moves::{MoveGuard, PendingMove, Progress};
 use crate::logs::Partitions;
 use crate::logs::hosted::{Partition, PartitionGuard};
 use crate::scheduling::throttle::Backlog;
@@ -181,8 +182,24 @@ impl Job {
         }
         // While these locks are held, the log is not truncated and no new log start offset is acknowledged.
         let [source, target] = partitions.dirs.lock_both_checkpoints([self.source, pending.target]);
+        let switched = self.switch_locked(&guard, [&source, &target]);
+        if pending.hosted.log_dir() != pending.target && !partitions.dirs.is_unopened(id) {
+            target.note_gone(id);
+        }
+        switched
+    }
+
+    /// Adds the log to the checkpoints of the target, copies the rest, and renames the directories.
+    fn switch_locked(
+        &mut self,
+        guard: &MoveGuard<'_>,
+        [source, target]: [&CheckpointGuard<'_>; 2],
+    ) -> io::Result<Option<Folder>> {
+        let partitions = Arc::clone(&self.partitions);
+        let pending = Arc::clone(&self.pending);
+        let id = &pending.hosted.id;
         let offsets = lock(&partitions, &pending)?.offsets();
-        target.copy_from(&source, id, &offsets)?;
+        target.copy_from(source, id, &offsets)?;
         self.step(4 * STEP_BYTES_MAX)?;
         let mut partition = lock(&partitions, &pending)?;
         if self.copy.missing_bytes(&partition.log().copy_source())? > STEP_BYTES_MAX {

@@ -111,10 +111,9 @@ impl LogDirs {
         (config, now): (LogConfig, TimestampMs),
     ) -> Result<Log, OpenError> {
         let dir = &self[*log_dir];
-        // Held throughout, because a regular checkpoint would drop the offsets of a log that is neither hosted nor unopened.
+        // Held throughout, because a sweep of the checkpoints would drop the offsets of a log that is neither hosted nor unopened.
         let guard = dir.lock_checkpoints();
-        let changed = dir.points().restore(partition, log);
-        guard.save(changed)?;
+        guard.restore(partition, log)?;
         match self.begun(partition) {
             None => dir.store.restore(log, partition)?,
             Some(number) if number == *log_dir && dir.store.trashed_files(log).is_err() => {}
