@@ -66,7 +66,7 @@ fn hosted(broker: &Broker, image: &Image, page: &mut Page) {
         leaders += 1;
         let Some(known) = known else { continue };
         let topics = broker.registry().topics();
-        let min_isr = topics.by_id(hosted.topic_id).map_or(1, |it| it.config.min_insync_replicas);
+        let min_isr = topics.by_id(hosted.topic_id).map_or(1, |it| it.config().min_insync_replicas);
         let replicas = replicas_of(known);
         let is_under = replicas.is_under_min_isr(min_isr);
         let is_at = replicas.is_at_min_isr(min_isr);

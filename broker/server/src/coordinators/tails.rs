@@ -86,7 +86,7 @@ impl Broker {
             let hosted = topic.partition(PartitionIndex(wanted.partition))?;
             let offsets =
                 self.partitions.observe(hosted).filter(|it| it.leader().is_ok())?.offsets();
-            let tail = |offset: &i64| self.tail(hosted, &topic.config, Offset(*offset));
+            let tail = |offset: &i64| self.tail(hosted, &topic.config(), Offset(*offset));
             Some(PartitionTails {
                 topic: wanted.topic.clone(),
                 partition: wanted.partition,

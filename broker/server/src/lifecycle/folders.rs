@@ -4,11 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use config::TopicConfig;
 use engine::metadata::Image;
 use engine::partition::Doubt;
 use engine::reconcile::{LocalPartition, LocalTopic, Origin, Role};
-use protocol::ids::{LeaderEpoch, Offset, TopicId, TopicPartition};
+use protocol::ids::{LeaderEpoch, Offset, TopicId, TopicName, TopicPartition};
 use storage::dir::Retire;
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
@@ -180,25 +179,26 @@ impl Reconciler {
             let partition = Partition::new(id, topic_id, log);
             let partition = partition
                 .with_high_watermark(restored.map_or(Offset::ZERO, |log| log.high_watermark));
-            created.push((self.host(image, partition, log_dir, doubt), config));
+            created.push(self.host(image, partition, log_dir, doubt));
         }
-        self.add_to_registry(&created);
+        self.add_to_registry(image, &created);
     }
 
     /// Adds open logs to the registry, all at once.
-    pub(super) fn add_to_registry(&self, hosted: &[(Arc<HostedPartition>, Arc<TopicConfig>)]) {
+    pub(super) fn add_to_registry(&self, image: &Image, hosted: &[Arc<HostedPartition>]) {
         let Partitions { dirs, registry, events, .. } = &*self.broker.partitions;
         // A sweep of the checkpoints must see a log as either hosted or unopened, or it would remove its offsets.
-        let unopened = || {
-            hosted.iter().map(|(hosted, _)| hosted).filter(|hosted| dirs.is_unopened(&hosted.id))
-        };
+        let unopened = || hosted.iter().filter(|hosted| dirs.is_unopened(&hosted.id));
         let ids: BTreeSet<_> = unopened().map(|hosted| hosted.log_dir()).collect();
         let _guards: Vec<_> = ids.into_iter().map(|id| dirs[id].lock_checkpoints()).collect();
         if !hosted.is_empty() {
-            registry.add(hosted);
+            registry.add(hosted, |name| {
+                let values = image.configs().of_topic(name);
+                values.map(|_| self.broker.partitions.resolve_topic(image, name))
+            });
         }
         unopened().for_each(|hosted| dirs.forget_unopened(&hosted.id));
-        if hosted.iter().any(|(hosted, _)| hosted.doubt().is_some()) {
+        if hosted.iter().any(|hosted| hosted.doubt().is_some()) {
             events.doubt_began.notify_one();
         }
     }
@@ -213,6 +213,14 @@ impl Reconciler {
         }
     }
 
+    /// Returns the state of a topic that has a log. The first log has been opened with the configuration in `image`.
+    pub(super) fn local_topic(&mut self, image: &Image, name: &TopicName) -> &mut LocalTopic {
+        self.local.topics.entry(name.clone()).or_insert_with(|| LocalTopic {
+            config: image.configs().of_topic(name).cloned().unwrap_or_default(),
+            ..LocalTopic::default()
+        })
+    }
+
     fn host(
         &mut self,
         image: &Image,
@@ -222,10 +230,7 @@ impl Reconciler {
     ) -> Arc<HostedPartition> {
         let (id, topic_id) = (partition.id().clone(), partition.topic_id());
         self.folders.unlisted.insert(id.clone());
-        let topic = self.local.topics.entry(id.topic.clone()).or_insert_with(|| LocalTopic {
-            config: image.configs().of_topic(&id.topic).cloned().unwrap_or_default(),
-            ..LocalTopic::default()
-        });
+        let topic = self.local_topic(image, &id.topic);
         let (role, origin) = (Role::Idle { epoch: LeaderEpoch::NONE }, Origin::Assigned);
         topic.partitions.insert(id.partition, LocalPartition { topic_id, role, origin });
         let partitions = &self.broker.partitions;

@@ -95,7 +95,7 @@ impl Reconciler {
             let role = Role::Idle { epoch: LeaderEpoch::NONE };
             let is_wanted = image.topic(&partition.topic).is_some_and(|topic| topic.id == topic_id);
             let origin = if is_wanted { Origin::Assigned } else { Origin::Found };
-            let topic = self.local.topics.entry(partition.topic.clone()).or_default();
+            let topic = self.local_topic(image, &partition.topic);
             let local = LocalPartition { topic_id, role, origin };
             topic.partitions.entry(partition.partition).or_insert(local);
             let Some(log) = log else { continue };
@@ -110,7 +110,6 @@ impl Reconciler {
             if !self.broker.partitions.dirs[log_dir].lists(&partition) {
                 self.folders.unlisted.insert(partition.clone());
             }
-            let config = self.broker.partitions.resolve_topic(image, &partition.topic);
             let dirs = &self.broker.partitions.dirs;
             let was_closed = dirs[log_dir].store.last_shutdown().is_clean();
             let doubt = match was_closed && log.suspect_from().is_none() {
@@ -121,9 +120,9 @@ impl Reconciler {
             let opened = opened.with_high_watermark(high_watermark);
             let opened = self.broker.partitions.host(opened, log_dir);
             self.broker.partitions.set_doubt(&opened, doubt);
-            hosted.push((opened, config));
+            hosted.push(opened);
         }
-        self.add_to_registry(&hosted);
+        self.add_to_registry(image, &hosted);
     }
 
     /// Sets aside the damaged logs on which their partitions no longer depend. The next plan creates them anew.

@@ -42,6 +42,8 @@ pub(super) struct Reconciler {
     pub(super) restoration: Restoration,
     /// The earliest time at which to retry the logs that could not be opened.
     pub(super) open_again_at: Instant,
+    /// True if the last change of the broker's settings has not reached every log.
+    pub(super) is_half_configured: bool,
 }
 
 /// The reason for a pass.
@@ -64,6 +66,7 @@ impl Reconciler {
             folders: Folders::default(),
             restoration: Restoration::default(),
             open_again_at: Instant::default(),
+            is_half_configured: false,
         };
         reconciler.open_logs(&reconciler.broker.image(), &found.logs);
         let dirs = &reconciler.broker.partitions.dirs;
@@ -227,8 +230,8 @@ impl Reconciler {
             Action::SetAside { partition, topic_id } => {
                 self.remove(image, partition, *topic_id, Retire::Stray)
             }
-            Action::ConfigureBroker { all, own } => self.configure_broker(all, own)?,
-            Action::Configure { topic, values } => self.configure_topic(topic, values)?,
+            Action::ConfigureBroker { all, own } => self.configure_broker(image, all, own)?,
+            Action::Configure { topic, values } => self.configure_topic(image, topic, values)?,
             Action::Create { partition, topic_id } => self.create(image, partition, *topic_id),
             Action::Suspend { partition, epoch } => {
                 let hosted = self.hosted(partition)?;

@@ -2,29 +2,44 @@
 
 use std::sync::Arc;
 
-use engine::metadata::ConfigValues;
+use config::TopicConfig;
+use engine::metadata::{ConfigValues, Image};
 use protocol::ids::TopicName;
 use tracing::warn;
 
 use super::reconciler::{Reconciler, lock};
-use crate::logs::topic::log_config;
+use crate::logs::topic::{LogSettings, log_config};
 
 impl Reconciler {
+    /// Visits the topics without overrides only if the settings of their logs change, and the others only if any default does.
     pub(super) fn configure_broker(
         &mut self,
+        image: &Image,
         all: &Arc<ConfigValues>,
         own: &Arc<ConfigValues>,
     ) -> Result<(), String> {
         for problem in self.broker.set_dynamic_config(all, own) {
             warn!("{problem}");
         }
-        let image = self.broker.image();
-        let topics: Vec<_> = self.local.topics.keys().cloned().collect();
+        let new = Arc::new(self.broker.settings().topic(&ConfigValues::new()));
+        let old = self.broker.partitions.registry.swap_defaults(Arc::clone(&new));
+        if may_delete_more(&old, &new) {
+            self.broker.partitions.want_retention();
+        }
+        let topics: Vec<TopicName> =
+            if self.is_half_configured || LogSettings::of(&old) != LogSettings::of(&new) {
+                self.local.topics.keys().cloned().collect()
+            } else if old != new {
+                image.configs().iter().filter_map(|(resource, _)| resource.as_topic()).collect()
+            } else {
+                Vec::new()
+            };
         let mut configured = Ok(());
         for topic in topics {
             let values = image.configs().of_topic(&topic).cloned().unwrap_or_default();
-            configured = self.configure_topic(&topic, &values).and(configured);
+            configured = self.configure_topic(image, &topic, &values).and(configured);
         }
+        self.is_half_configured = configured.is_err();
         configured?;
         self.local.all_brokers_config = Arc::clone(all);
         self.local.broker_config = Arc::clone(own);
@@ -33,17 +48,16 @@ impl Reconciler {
 
     pub(super) fn configure_topic(
         &mut self,
+        image: &Image,
         name: &TopicName,
         values: &Arc<ConfigValues>,
     ) -> Result<(), String> {
-        let config = Arc::new(self.broker.settings().topic(&**values));
-        let image = self.broker.image();
         let topic = self.broker.partitions.registry.topics().by_name(name).cloned();
         if let Some(topic) = topic {
-            self.broker.partitions.registry.configure(topic.id, &config);
-            let [old, new] =
-                [&topic.config, &config].map(|it| self.broker.partitions.policy(name, it));
-            if old != new {
+            let config = Arc::new(self.broker.settings().topic(&**values));
+            let own = (!values.is_empty()).then(|| Arc::clone(&config));
+            self.broker.partitions.registry.configure(topic.id, own);
+            if may_delete_more(&topic.config(), &config) {
                 self.broker.partitions.want_retention();
             }
             let mut configured = Ok(());
@@ -51,7 +65,7 @@ impl Reconciler {
                 match lock(hosted) {
                     Ok(mut partition) => {
                         let (old, new) =
-                            (partition.log().config(), log_config(&config, &hosted.id, &image));
+                            (partition.log().config(), log_config(&config, &hosted.id, image));
                         if old.write_caching && !new.write_caching {
                             // Pending acknowledgements now wait for a sync that they have not requested.
                             self.broker.partitions.flush_queue.note(hosted);
@@ -72,4 +86,14 @@ impl Reconciler {
         }
         Ok(())
     }
+}
+
+/// Returns whether retention may delete records under the `new` configuration that it has kept under the `old` one.
+fn may_delete_more(old: &TopicConfig, new: &TopicConfig) -> bool {
+    let limit = |value: i64| u64::try_from(value).unwrap_or(u64::MAX);
+    limit(new.retention_ms) < limit(old.retention_ms)
+        || limit(new.retention_bytes) < limit(old.retention_bytes)
+        || new.retention_topic_bytes != old.retention_topic_bytes
+        || new.retention_min_ms != old.retention_min_ms
+        || new.cleanup_policy.delete != old.cleanup_policy.delete
 }

@@ -89,7 +89,7 @@ async fn report(
         let (registry, mut reported) = (broker.partitions.registry.topics(), Vec::new());
         for topic in topics.iter().filter_map(|(id, _)| registry.by_id(*id)) {
             let (replicas_min, hosted) =
-                (topic.config.min_insync_replicas, topic.partitions.iter());
+                (topic.config().min_insync_replicas, topic.partitions.iter());
             let of = |hosted: &Arc<HostedPartition>| {
                 progress(broker, hosted, replicas_min, drained.is_some())
             };

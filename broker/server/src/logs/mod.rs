@@ -118,9 +118,10 @@ impl Partitions {
     /// Starts with an empty registry.
     pub(crate) fn new(services: Services, dirs: LogDirs, wakes: Vec<Arc<WakeQueue>>) -> Self {
         let queues = dirs.iter().map(|dir| Arc::clone(&dir.syncs)).collect();
+        let defaults = services.settings.load().topic(&ConfigValues::new());
         Self {
             services,
-            registry: Registry::default(),
+            registry: Registry::new(defaults),
             by_dir: ByDir::new(dirs.len()),
             dirs,
             may_change: RwLock::new(true),

@@ -73,7 +73,7 @@ pub(crate) fn check(
 ) -> Result<(), ErrorCode> {
     let topics = partitions.registry.topics();
     let is_compacted =
-        topics.by_id(hosted.topic_id).is_none_or(|it| it.config.cleanup_policy.compact);
+        topics.by_id(hosted.topic_id).is_none_or(|it| it.config().cleanup_policy.compact);
     let passes =
         bytes.is_empty() || partitions.read_checks.pass(hosted, (from, bytes), is_compacted);
     if passes || !has_source(partitions, hosted) {

@@ -2,8 +2,9 @@
 
 use std::sync::Arc;
 
-use arc_swap::ArcSwap;
+use arc_swap::{ArcSwap, Guard};
 use config::TopicConfig;
+use engine::metadata::ChunkedMap;
 use indexmap::IndexMap;
 use platform::watch;
 use protocol::ids::{PartitionIndex, TopicId, TopicName, TopicPartition};
@@ -12,13 +13,15 @@ use super::dirs::LogDirId;
 use super::hosted::HostedPartition;
 use crate::telemetry::TopicMetrics;
 
+/// The current configuration of one topic, or of all topics without overrides.
+type ConfigCell = Arc<ArcSwap<TopicConfig>>;
+
 /// The partitions of one topic that are on this broker.
 #[derive(Clone, Debug)]
 pub struct HostedTopic {
     pub(crate) name: TopicName,
     pub(crate) id: TopicId,
-    /// Its current configuration.
-    pub config: Arc<TopicConfig>,
+    config: ConfigCell,
     pub(crate) metrics: Arc<TopicMetrics>,
     /// By partition index; `None` if it is on another broker, or not open yet.
     pub(crate) partitions: Vec<Option<Arc<HostedPartition>>>,
@@ -26,11 +29,11 @@ pub struct HostedTopic {
 
 impl HostedTopic {
     /// Returns the topic of a partition, without any partitions yet.
-    fn of(hosted: &HostedPartition, config: &Arc<TopicConfig>) -> Self {
+    fn of(hosted: &HostedPartition, config: ConfigCell) -> Self {
         Self {
             name: hosted.id.topic.clone(),
             id: hosted.topic_id,
-            config: Arc::clone(config),
+            config,
             metrics: Arc::clone(&hosted.metrics),
             partitions: Vec::new(),
         }
@@ -45,6 +48,11 @@ impl HostedTopic {
         self.partitions[index] = Some(Arc::clone(hosted));
     }
 
+    /// Returns its current configuration.
+    pub fn config(&self) -> Guard<Arc<TopicConfig>> {
+        self.config.load()
+    }
+
     /// Returns the partition, if this broker hosts it.
     pub fn partition(&self, index: PartitionIndex) -> Option<&Arc<HostedPartition>> {
         self.partitions.get(usize::try_from(index.get()).ok()?)?.as_ref()
@@ -52,18 +60,20 @@ impl HostedTopic {
 }
 
 /// All partitions on this broker, which can be read without a lock.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct Registry {
     topics: ArcSwap<Topics>,
+    /// The topics without overrides share this, so that a change of the broker's values need not visit them.
+    defaults: ConfigCell,
     /// Incremented after each pass of the reconciler, so that tasks can wait for a topic.
     pub(crate) changed: watch::Sender<u64>,
 }
 
-/// A snapshot of the registry. The order of its maps depends only on the events that led to it, as simulations require.
+/// A snapshot of the registry. It shares everything that has not changed with the previous one.
 #[derive(Clone, Debug, Default)]
 pub struct Topics {
-    by_name: IndexMap<TopicName, Arc<HostedTopic>>,
-    by_id: IndexMap<TopicId, Arc<HostedTopic>>,
+    by_name: ChunkedMap<TopicName, Arc<HostedTopic>>,
+    by_id: ChunkedMap<TopicId, Arc<HostedTopic>>,
 }
 
 impl Topics {
@@ -84,8 +94,14 @@ impl Topics {
 }
 
 impl Registry {
+    /// Returns an empty registry. `defaults` is the configuration of a topic without overrides.
+    pub(super) fn new(defaults: TopicConfig) -> Self {
+        let defaults = Arc::new(ArcSwap::from_pointee(defaults));
+        Self { topics: ArcSwap::default(), defaults, changed: watch::Sender::new(0) }
+    }
+
     /// Returns the current snapshot. A request takes it once and keeps it.
-    pub fn topics(&self) -> arc_swap::Guard<Arc<Topics>> {
+    pub fn topics(&self) -> Guard<Arc<Topics>> {
         self.topics.load()
     }
 
@@ -101,19 +117,34 @@ impl Registry {
         partitions
     }
 
-    /// Adds partitions that are now open, all at once, each with its topic's configuration.
-    pub(crate) fn add(&self, opened: &[(Arc<HostedPartition>, Arc<TopicConfig>)]) {
-        self.change(|topics| topics.add(opened));
+    /// Adds partitions that are now open, all at once. `own` returns the configuration of a topic that has overrides.
+    pub(crate) fn add(
+        &self,
+        opened: &[Arc<HostedPartition>],
+        own: impl Fn(&TopicName) -> Option<Arc<TopicConfig>>,
+    ) {
+        self.change(|topics| topics.add(opened, |name| self.cell(own(name))));
     }
 
-    /// Changes a topic's configuration.
-    pub(crate) fn configure(&self, id: TopicId, config: &Arc<TopicConfig>) {
+    /// Changes a topic's configuration. With `None`, the topic follows the defaults.
+    pub(crate) fn configure(&self, id: TopicId, own: Option<Arc<TopicConfig>>) {
+        let config = self.cell(own);
         self.change(|topics| {
             if let Some(known) = topics.by_id.get(&id) {
-                let config = Arc::clone(config);
-                topics.put(Arc::new(HostedTopic { config, ..HostedTopic::clone(known) }));
+                let topic =
+                    HostedTopic { config: Arc::clone(&config), ..HostedTopic::clone(known) };
+                topics.put(Arc::new(topic));
             }
         });
+    }
+
+    /// Changes the configuration of all topics without overrides, and returns the previous one.
+    pub(crate) fn swap_defaults(&self, defaults: Arc<TopicConfig>) -> Arc<TopicConfig> {
+        self.defaults.swap(defaults)
+    }
+
+    fn cell(&self, own: Option<Arc<TopicConfig>>) -> ConfigCell {
+        own.map_or_else(|| Arc::clone(&self.defaults), |own| Arc::new(ArcSwap::new(own)))
     }
 
     /// Removes retired partitions, all at once.
@@ -133,31 +164,35 @@ impl Registry {
 }
 
 impl Topics {
-    fn add(&mut self, opened: &[(Arc<HostedPartition>, Arc<TopicConfig>)]) {
+    fn add(&mut self, opened: &[Arc<HostedPartition>], config: impl Fn(&TopicName) -> ConfigCell) {
         // Each topic is copied once, however many partitions are added to it.
         let mut changed: IndexMap<TopicId, HostedTopic> = IndexMap::new();
-        for (hosted, config) in opened {
+        for hosted in opened {
             let topic = changed.entry(hosted.topic_id).or_insert_with(|| {
-                let known = self.by_id.get(&hosted.topic_id);
-                known.map_or_else(|| HostedTopic::of(hosted, config), |known| (**known).clone())
+                let config = config(&hosted.id.topic);
+                match self.by_id.get(&hosted.topic_id) {
+                    Some(known) => HostedTopic { config, ..HostedTopic::clone(known) },
+                    None => HostedTopic::of(hosted, config),
+                }
             });
-            topic.config = Arc::clone(config);
             topic.put(hosted);
         }
         changed.into_values().for_each(|topic| self.put(Arc::new(topic)));
     }
 
     fn remove(&mut self, id: &TopicPartition, topic_id: TopicId) {
-        let Some(known) = self.by_id.swap_remove(&topic_id) else { return };
+        let Some(known) = self.by_id.remove(&topic_id) else { return };
         // A new topic with the same name has another id, and stays.
         if self.by_name.get(&id.topic).is_some_and(|topic| topic.id == topic_id) {
-            self.by_name.swap_remove(&id.topic);
+            self.by_name.remove(&id.topic);
         }
         let mut rest = Arc::unwrap_or_clone(known);
         rest.partitions[id.partition.get().unsigned_abs() as usize] = None;
         if rest.partitions.iter().rev().any(Option::is_some) {
             let rest = Arc::new(rest);
-            self.by_name.entry(id.topic.clone()).or_insert_with(|| Arc::clone(&rest));
+            if self.by_name.get(&id.topic).is_none() {
+                self.by_name.insert(id.topic.clone(), Arc::clone(&rest));
+            }
             self.by_id.insert(topic_id, rest);
         }
     }
@@ -165,5 +200,34 @@ impl Topics {
     fn put(&mut self, topic: Arc<HostedTopic>) {
         self.by_name.insert(topic.name.clone(), Arc::clone(&topic));
         self.by_id.insert(topic.id, topic);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tempfile::TempDir;
+
+    use super::*;
+    use crate::logs::hosted::tests::hosted;
+
+    #[test]
+    fn new_defaults_reach_a_topic_without_overrides_without_a_new_snapshot() {
+        let dir = TempDir::new().expect("a directory");
+        let registry = Registry::new(TopicConfig::default());
+        registry.add(&[hosted(&dir)], |_| None);
+        let keeping =
+            |retention_ms| Arc::new(TopicConfig { retention_ms, ..TopicConfig::default() });
+        let retention = || registry.topics().by_name("brief").map(|it| it.config().retention_ms);
+
+        let snapshot = registry.topics.load_full();
+        registry.swap_defaults(keeping(1));
+        assert_eq!(retention(), Some(1));
+        assert!(Arc::ptr_eq(&snapshot, &registry.topics.load_full()));
+
+        registry.configure(TopicId::ZERO, Some(keeping(2)));
+        registry.swap_defaults(keeping(3));
+        assert_eq!(retention(), Some(2));
+        registry.configure(TopicId::ZERO, None);
+        assert_eq!(retention(), Some(3));
     }
 }

@@ -41,39 +41,63 @@ pub(crate) fn produce_rules(
 /// The size below which a budget does not shrink segments.
 pub(crate) const BUDGET_SEGMENT_BYTES_MIN: usize = 1 << 20;
 
+/// The part of a topic's configuration on which its logs depend.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct LogSettings {
+    /// The configuration of a log, with the largest jitter and before the budget applies.
+    common: LogConfig,
+    budget: Option<usize>,
+}
+
+impl LogSettings {
+    pub(crate) fn of(topic: &TopicConfig) -> Self {
+        // A record is not compacted until its segment has been rolled.
+        let segment_ms = match topic.cleanup_policy.compact {
+            true => topic.segment_ms.min(topic.max_compaction_lag_ms),
+            false => topic.segment_ms,
+        };
+        let common = LogConfig {
+            segment_bytes: size(topic.segment_bytes),
+            segment_ms,
+            // Without this cap, the roll time could be negative, and every record would start a new segment.
+            roll_jitter_ms: topic.segment_jitter_ms.min(segment_ms),
+            index_interval_bytes: size(topic.index_interval_bytes),
+            segment_index_bytes: size(topic.segment_index_bytes),
+            max_message_bytes: size(topic.max_message_bytes),
+            write_caching: topic.write_caching,
+            flush_messages: topic.flush_messages,
+            flush_ms: topic.flush_ms,
+            file_delete_delay_ms: topic.file_delete_delay_ms,
+            timestamp_type: timestamp_type(topic),
+            compact: topic.cleanup_policy.compact,
+        };
+        let budget = usize::try_from(topic.retention_topic_bytes).ok();
+        Self { common, budget: budget.filter(|_| topic.cleanup_policy.delete) }
+    }
+}
+
 /// Returns the configuration for the log of a partition.
 pub(crate) fn log_config(topic: &TopicConfig, id: &TopicPartition, image: &Image) -> LogConfig {
-    let size = |bytes: usize| u32::try_from(bytes).expect("Kafka's limit fits in 31 bits");
-    // A record is not compacted until its segment has been rolled.
-    let segment_ms = match topic.cleanup_policy.compact {
-        true => topic.segment_ms.min(topic.max_compaction_lag_ms),
-        false => topic.segment_ms,
-    };
+    let LogSettings { common, budget } = LogSettings::of(topic);
     let partitions = image.topic(&id.topic).map_or(1, |known| known.partitions.len().max(1));
-    let budget = usize::try_from(topic.retention_topic_bytes)
-        .ok()
-        .filter(|_| topic.cleanup_policy.delete && !id.topic.is_internal());
+    let budget = budget.filter(|_| !id.topic.is_internal());
     // A batch must fit into a segment.
-    let least = BUDGET_SEGMENT_BYTES_MIN.max(topic.max_message_bytes);
+    let least = BUDGET_SEGMENT_BYTES_MIN.max(common.max_message_bytes as usize);
     let share = budget.map_or(usize::MAX, |budget| (budget / 10 / partitions).max(least));
     // The snapshot of a share-partition is one record.
     let snapshot = if *id.topic == *TopicName::SHARE_GROUP_STATE { BATCH_BYTES_MAX } else { 0 };
     LogConfig {
-        segment_bytes: size(topic.segment_bytes.min(share).max(snapshot)),
-        segment_ms,
-        // Without this cap, the roll time could be negative, and every record would start a new segment.
-        roll_jitter_ms: jitter(topic.segment_jitter_ms.min(segment_ms), id),
-        index_interval_bytes: size(topic.index_interval_bytes),
-        segment_index_bytes: size(topic.segment_index_bytes),
-        max_message_bytes: size(topic.max_message_bytes.max(snapshot)),
+        segment_bytes: size(share.min(common.segment_bytes as usize).max(snapshot)),
+        roll_jitter_ms: jitter(common.roll_jitter_ms, id),
+        max_message_bytes: common.max_message_bytes.max(size(snapshot)),
         // Internal topics are always synced, since the broker itself depends on them.
-        write_caching: topic.write_caching && !id.topic.is_internal(),
-        flush_messages: topic.flush_messages,
-        flush_ms: topic.flush_ms,
-        file_delete_delay_ms: topic.file_delete_delay_ms,
-        timestamp_type: timestamp_type(topic),
-        compact: topic.cleanup_policy.compact,
+        write_caching: common.write_caching && !id.topic.is_internal(),
+        ..common
     }
+}
+
+fn size(bytes: usize) -> u32 {
+    u32::try_from(bytes).expect("Kafka's limit fits in 31 bits")
 }
 
 /// Returns a fraction of `max_ms` that differs between partitions, and stays the same after a restart.

@@ -207,7 +207,8 @@ impl Fetcher {
         }
         let (config, topics) = (self.broker.config(), partitions.registry.topics());
         let (limits, throttles) = (&config.replication, &replication.throttles);
-        let listed = &topics.by_id(hosted.topic_id)?.config.follower_replication_throttled_replicas;
+        let topic_config = topics.by_id(hosted.topic_id)?.config();
+        let listed = &topic_config.follower_replication_throttled_replicas;
         let is_added = known.reassignment.adding.contains(node_id);
         let mut bytes = copied.map_or(0, |copied| copied.bytes);
         let (throttle, rate) = match limits.follower_replication_throttled_rate {

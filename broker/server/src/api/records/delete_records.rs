@@ -159,8 +159,8 @@ fn delete(
     let topics = broker.partitions.registry.topics();
     let topic = TopicRef::Name(topic);
     let hosted = broker.partitions.find(&topics, topic, index)?;
-    let config = &topics.topic(topic).ok_or(ErrorCode::UnknownTopicOrPartition)?.config;
-    let circumstances = broker.partitions.circumstances(hosted, config);
+    let config = topics.topic(topic).ok_or(ErrorCode::UnknownTopicOrPartition)?.config();
+    let circumstances = broker.partitions.circumstances(hosted, &config);
     let mut partition = hosted.lock()?;
     let before = if before == Offset(-1) { partition.offsets().high_watermark } else { before };
     let reason = Reason::Request(before);

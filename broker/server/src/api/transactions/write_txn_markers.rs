@@ -130,8 +130,8 @@ fn append(
         // The topic was recreated, and this broker or the coordinator does not know that yet.
         return Err(ErrorCode::UnknownTopicOrPartition);
     }
-    let config = topics.by_id(hosted.topic_id).map(|topic| Arc::clone(&topic.config));
-    let min_insync_replicas = config.map_or(1, |config| config.min_insync_replicas);
+    let min_insync_replicas =
+        topics.by_id(hosted.topic_id).map_or(1, |it| it.config().min_insync_replicas);
     let (producer, now) = (producer(marker.producer_id, marker.producer_epoch), broker.date());
     let batch = end(marker).batch(producer.id, producer.epoch, now, LeaderEpoch(0), Offset::ZERO);
     let (silence, waiter) = (broker.peers.silence(), pending.waker());

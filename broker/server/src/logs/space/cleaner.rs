@@ -155,13 +155,13 @@ impl Cleaner<'_> {
             return None;
         }
         let topics = self.partitions.registry.topics();
-        let compacted = topics.all().filter(|topic| topic.config.cleanup_policy.compact);
+        let compacted = topics.all().filter(|topic| topic.config().cleanup_policy.compact);
         let image = self.partitions.image();
         let mut jobs: Vec<Job> = compacted
             // A link compares the batches of both clusters, and cannot copy a gap back.
             .filter(|topic| image.links().topic(topic.id).is_none())
             .flat_map(|topic| topic.partitions.iter().flatten().map(move |hosted| (topic, hosted)))
-            .filter_map(|(topic, hosted)| self.job(hosted, &topic.config))
+            .filter_map(|(topic, hosted)| self.job(hosted, &topic.config()))
             .collect();
         let dirty_range: Vec<DirtyRange> = jobs.iter().map(|job| job.dirty_range).collect();
         let job = jobs.swap_remove(schedule::choose(&dirty_range)?);

@@ -80,10 +80,10 @@ impl Partitions {
         is_wanted: impl Fn(Policy) -> bool,
     ) -> Vec<(Arc<HostedPartition>, Arc<TopicConfig>)> {
         let topics = self.registry.topics();
-        let wanted = topics.all().filter(|it| is_wanted(self.policy(&it.name, &it.config)));
+        let wanted = topics.all().filter(|it| is_wanted(self.policy(&it.name, &it.config())));
         let partitions = wanted.flat_map(|topic| {
             let hosted = topic.partitions.iter().flatten();
-            hosted.map(|hosted| (Arc::clone(hosted), Arc::clone(&topic.config)))
+            hosted.map(|hosted| (Arc::clone(hosted), Arc::clone(&topic.config())))
         });
         partitions.collect()
     }

@@ -81,7 +81,7 @@ impl Partitions {
         let topics = self.registry.topics();
         for topic in topics.all() {
             for hosted in topic.partitions.iter().flatten().filter(|it| it.log_dir() == log_dir) {
-                match self.retain(hosted, &topic.config) {
+                match self.retain(hosted, &topic.config()) {
                     Ok(Some(removal)) => {
                         self.dirs[log_dir].removals.note(now, &hosted.id.topic, removal)
                     }

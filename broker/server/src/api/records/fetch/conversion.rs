@@ -63,7 +63,7 @@ impl FetchContext {
         fetch: &Fetch,
     ) -> Result<Fetched, ErrorCode> {
         let topic = topics.by_id(hosted.topic_id);
-        if topic.is_some_and(|topic| !topic.config.message_downconversion_enable) {
+        if topic.is_some_and(|topic| !topic.config().message_downconversion_enable) {
             return Err(ErrorCode::UnsupportedVersion);
         }
         // Older consumers treat an empty result as the end of the partition, even if the next batch is only too large for them.

@@ -403,7 +403,7 @@ impl FetchContext {
         if self.broker.config().replication.leader_replication_throttled_rate == i64::MAX {
             return None;
         }
-        let config = &topics.by_id(hosted.topic_id)?.config;
+        let config = topics.by_id(hosted.topic_id)?.config();
         let these = &config.leader_replication_throttled_replicas;
         these.has(hosted.id.partition, self.broker.node_id).then_some(follower)
     }

@@ -26,7 +26,7 @@ impl ProduceContext {
         let AcceptedTopic { name, id, hosted, partitions } = topic;
         let partitions = partitions.into_iter().enumerate().map(|(place, (index, accepted))| {
             let min_insync_replicas =
-                hosted.as_ref().map_or(1, |one| one.config.min_insync_replicas);
+                hosted.as_ref().map_or(1, |one| one.config().min_insync_replicas);
             let appended = accepted.and_then(|accepted| {
                 self.append_records(accepted, min_insync_replicas, pending, (topic_place, place))
             });

@@ -240,7 +240,7 @@ impl ProduceContext {
         self.writer.check(&topic.name)?;
         let hosted = Arc::clone(topic.partition(index).ok_or_else(missing)?);
         let unpacking = self.broker.records.unpacking;
-        let rules = produce_rules(&topic.config, self.version, self.broker.date(), unpacking);
+        let rules = produce_rules(&topic.config(), self.version, self.broker.date(), unpacking);
         let bytes = data.records.unwrap_or_default();
         let records = Records::validate_inline(bytes, rules, unpacked_left)?;
         if self.transaction.is_none() && records.transaction().is_some() {
