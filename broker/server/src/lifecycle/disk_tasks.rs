@@ -15,6 +15,9 @@ use crate::logs::dirs::LogDirId;
 use crate::logs::dirs::TrashedCopy;
 use crate::logs::hosted::HostedPartition;
 
+/// The number of logs that one batch creates in parallel, so that the file system merges their syncs.
+const PARALLEL_CREATIONS: usize = 8;
+
 /// One step for one partition.
 #[derive(Debug)]
 pub(super) enum DiskTask {
@@ -47,6 +50,11 @@ impl DiskTask {
     pub(super) fn is_removal(&self) -> bool {
         matches!(self, Self::Remove(..) | Self::Trash(_))
     }
+
+    /// Returns whether the task brings a log into its log dir.
+    pub(super) fn adds_a_log(&self) -> bool {
+        matches!(self, Self::Create(..) | Self::Restore(..))
+    }
 }
 
 /// A task that has ended.
@@ -54,6 +62,8 @@ impl DiskTask {
 pub(super) struct Finished {
     pub(super) id: TopicPartition,
     pub(super) task: DiskTask,
+    /// The log dir for which it was queued.
+    pub(super) queued_in: LogDirId,
     /// The new log and its dir, if the task has created one.
     pub(super) outcome: io::Result<Option<(LogDirId, Log)>>,
 }
@@ -92,28 +102,30 @@ fn perform(
     let unlisted = tasks.iter().filter(|(_, task)| matches!(task, DiskTask::List));
     let unlisted: Vec<_> = unlisted.map(|(id, _)| id).collect();
     let unlisted = (!unlisted.is_empty()).then(|| dirs[log_dir].list(&unlisted).err()).flatten();
-    let finish = |(id, task)| {
-        let outcome = match (&task, &unlisted) {
-            (DiskTask::Create(topic_id, config), _) => {
-                let now = broker.platform.clock.wall();
-                let created = dirs.create(&id, *topic_id, *config, now, log_dir);
-                created.map(Some).map_err(io::Error::other)
-            }
-            (DiskTask::Restore(copy, config), _) => {
-                let restored = dirs.restore(copy, &id, (*config, broker.platform.clock.wall()));
-                restored.map(|log| Some((copy.log_dir, log))).map_err(io::Error::other)
-            }
-            (DiskTask::Trash(trashing), _) => trash(broker, log_dir, &id, trashing).map(|()| None),
-            (DiskTask::List, Some(error)) => Err(io::Error::other(error.to_string())),
-            (DiskTask::List, None) => Ok(None),
-            (DiskTask::Remove(hosted, how), _) => {
-                let log_dir = hosted.as_ref().map_or(log_dir, |hosted| settle(broker, hosted));
-                remove(broker, log_dir, &id, *how).map(|()| None)
-            }
-        };
-        Finished { id, task, outcome }
-    };
-    tasks.into_iter().map(finish).collect()
+    let creations = tasks.iter().filter(|(_, task)| matches!(task, DiskTask::Create(..)));
+    let threads = creations.count().min(PARALLEL_CREATIONS);
+    let outcomes = broker.platform.workers.each(&tasks, threads, |(id, task)| match task {
+        DiskTask::Create(topic_id, config) => {
+            let now = broker.platform.clock.wall();
+            let created = dirs.create(id, *topic_id, *config, now, log_dir);
+            created.map(Some).map_err(io::Error::other)
+        }
+        DiskTask::Restore(copy, config) => {
+            let restored = dirs.restore(copy, id, (*config, broker.platform.clock.wall()));
+            restored.map(|log| Some((copy.log_dir, log))).map_err(io::Error::other)
+        }
+        DiskTask::Trash(trashing) => trash(broker, log_dir, id, trashing).map(|()| None),
+        DiskTask::List => match &unlisted {
+            Some(error) => Err(io::Error::other(error.to_string())),
+            None => Ok(None),
+        },
+        DiskTask::Remove(hosted, how) => {
+            let log_dir = hosted.as_ref().map_or(log_dir, |hosted| settle(broker, hosted));
+            remove(broker, log_dir, id, *how).map(|()| None)
+        }
+    });
+    let finish = |((id, task), outcome)| Finished { id, task, queued_in: log_dir, outcome };
+    tasks.into_iter().zip(outcomes).map(finish).collect()
 }
 
 /// Waits until nothing uses a retired partition, and returns the dir in which it has ended up.

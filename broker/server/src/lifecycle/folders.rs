@@ -22,7 +22,7 @@ use crate::logs::dirs::LogDirId;
 use crate::logs::hosted::{HostedPartition, Partition};
 use crate::logs::topic::log_config;
 
-/// The number of threads that may create directories in one log dir. One more removes them.
+/// The number of batches that may create directories in one log dir at once. One more removes them.
 const CREATORS: usize = 4;
 
 /// A log dir, and whether the tasks are removals. Creations do not wait for those.
@@ -41,8 +41,17 @@ pub(super) struct Folders {
     pub(super) unlisted: BTreeSet<TopicPartition>,
     /// The partitions that this pass has retired.
     pub(super) retired: Vec<Arc<HostedPartition>>,
-    /// The number of partitions in each log dir, if this pass has needed it.
-    loads: Vec<usize>,
+    /// The partitions whose tasks have ended in this pass.
+    ended: Vec<TopicPartition>,
+    /// The number of logs that tasks are creating or restoring in each log dir.
+    arriving: BTreeMap<LogDirId, usize>,
+}
+
+impl Folders {
+    fn end(&mut self, id: &TopicPartition) {
+        self.busy.remove(id);
+        self.ended.push(id.clone());
+    }
 }
 
 impl Reconciler {
@@ -51,27 +60,30 @@ impl Reconciler {
         let has_failed = pending.get(id).is_some_and(|folder| folder.has_failed);
         pending.insert(id.clone(), PendingFolder { log_dir, has_failed });
         self.folders.busy.insert(id.clone());
+        *self.folders.arriving.entry(log_dir).or_default() += usize::from(task.adds_a_log());
         let lane = (log_dir, task.is_removal());
         self.folders.queued.entry(lane).or_default().push((id.clone(), task));
     }
 
     /// Starts the tasks of a pass.
     pub(super) fn start_tasks(&mut self) {
-        let Folders { busy, queued, running, threads, loads, .. } = &mut self.folders;
+        let Folders { busy, queued, running, threads, ended, .. } = &mut self.folders;
         for (lane @ (log_dir, removes), tasks) in std::mem::take(queued) {
             let count = if removes { 1 } else { CREATORS };
             let threads = threads.entry(lane).or_insert_with(|| Arc::new(Semaphore::new(count)));
             let place = (log_dir, Arc::clone(threads));
             running.spawn(disk_tasks::run(Arc::clone(&self.broker), place, tasks));
         }
-        loads.clear();
-        self.broker.partitions.pending_folders.lock().retain(|id, _| busy.contains(id));
+        let mut pending = self.broker.partitions.pending_folders.lock();
+        for id in std::mem::take(ended).iter().filter(|id| !busy.contains(*id)) {
+            pending.remove(id);
+        }
     }
 
     /// Repeats the failed removals and restorations. The next plan contains the other failed tasks, if they are still needed.
     pub(super) fn retry_tasks(&mut self) {
         for (id, task) in std::mem::take(&mut self.folders.failed) {
-            self.folders.busy.remove(&id);
+            self.folders.end(&id);
             let folder = self.broker.partitions.pending_folders.lock().get(&id).copied();
             if let Some(folder) =
                 folder.filter(|_| task.is_removal() || matches!(task, DiskTask::Restore(..)))
@@ -87,21 +99,12 @@ impl Reconciler {
         if self.restore(image, id, topic_id) {
             return;
         }
-        let (partitions, loads) = (&self.broker.partitions, &mut self.folders.loads);
-        if loads.is_empty() {
-            loads.resize(partitions.dirs.len(), 0);
-            let mut dirs = partitions.dirs.unopened_dirs();
-            dirs.extend(partitions.registry.partitions().iter().map(|hosted| hosted.log_dir()));
-            let pending = partitions.pending_folders.lock();
-            let new = pending.iter().filter(|(id, _)| {
-                let local = self.local.topics.get(&id.topic);
-                let is_open = local.is_some_and(|it| it.partitions.contains_key(&id.partition));
-                !is_open && image.topic(&id.topic).is_some()
-            });
-            dirs.into_iter()
-                .chain(new.map(|(_, it)| it.log_dir))
-                .for_each(|dir| loads[dir.index()] += 1);
+        let partitions = &self.broker.partitions;
+        let mut loads = partitions.by_dir.counts().to_vec();
+        for (dir, count) in &self.folders.arriving {
+            loads[dir.index()] += count;
         }
+        partitions.dirs.unopened_dirs().iter().for_each(|dir| loads[dir.index()] += 1);
         let requested = partitions.moves.take_preference(id);
         let rank = |&dir: &LogDirId| {
             let is_other = requested != Some(dir);
@@ -113,7 +116,6 @@ impl Reconciler {
             )
         };
         let log_dir = partitions.dirs.ids().min_by_key(rank).expect("a broker has a log dir");
-        loads[log_dir.index()] += 1;
         let config = log_config(&self.broker.partitions.resolve_topic(image, &id.topic), id, image);
         self.queue(id, log_dir, DiskTask::Create(topic_id, config));
     }
@@ -151,12 +153,13 @@ impl Reconciler {
     /// Records the results of tasks, and adds all new partitions to the registry at once.
     pub(super) fn finish_tasks(&mut self, image: &Image, finished: Vec<Finished>) {
         let mut created = Vec::new();
-        for Finished { id, task, outcome } in finished {
+        for Finished { id, task, queued_in, outcome } in finished {
+            *self.folders.arriving.entry(queued_in).or_default() -= usize::from(task.adds_a_log());
             let Ok(log) = outcome.inspect_err(|error| self.note_failure(&id, error)) else {
                 self.folders.failed.push((id, task));
                 continue;
             };
-            self.folders.busy.remove(&id);
+            self.folders.end(&id);
             self.folders.unlisted.remove(&id);
             let (topic_id, restored) = match task {
                 DiskTask::Create(topic_id, _) => (topic_id, None),

@@ -15,7 +15,7 @@ use engine::partition::Leadership;
 use engine::reconcile::{self, Action, CoordinatorKind, Local, Origin, Role};
 use platform::pass_on;
 use protocol::ErrorCode;
-use protocol::ids::{PartitionIndex, TopicId, TopicPartition};
+use protocol::ids::{PartitionIndex, TopicId, TopicName, TopicPartition};
 use storage::dir::Retire;
 use tokio::task::JoinError;
 use tracing::error;
@@ -48,7 +48,7 @@ pub(super) struct Reconciler {
 
 /// The reason for a pass.
 enum Cause {
-    /// The metadata has changed, or these tasks have ended.
+    /// The metadata has changed, or doubts or these tasks have ended.
     Progress(Vec<Finished>),
     /// Everything must be checked.
     Review,
@@ -105,7 +105,7 @@ impl Reconciler {
                 biased;
                 _ = retry.tick(), if had_failures => Cause::Review,
                 Some(finished) = self.folders.running.join_next() => Cause::Progress(finished?),
-                () = broker.partitions.events.doubt_ended.notified() => Cause::Review,
+                () = broker.partitions.events.doubt_ended.notified() => Cause::Progress(Vec::new()),
                 changed = images.changed() => match changed {
                     Ok(()) => Cause::Progress(Vec::new()),
                     Err(_) => return Ok(()),
@@ -151,6 +151,8 @@ impl Reconciler {
     fn plan(&mut self, image: &Image, mut diff: Diff, cause: Cause) -> Vec<Action> {
         let is_review = matches!(cause, Cause::Review) || !self.failures.is_empty();
         let resized = self.resized(image, &diff);
+        let trusted = std::mem::take(&mut *self.broker.partitions.events.trusted.lock());
+        diff.topics.extend(trusted.iter().map(|id| revisit(&id.topic, id.partition)));
         match cause {
             Cause::Review => self.retry_tasks(),
             Cause::Progress(finished) => {
@@ -160,15 +162,8 @@ impl Reconciler {
                         DiskTask::Trash(trashing) => image.topics().by_id(trashing.topic_id),
                         _ => None,
                     };
-                    diff.topics.extend(
-                        renamed.map(|topic| &topic.name).into_iter().chain([&id.topic]).map(
-                            |name| TopicDiff::Changed {
-                                name: name.clone(),
-                                id: TopicId::ZERO,
-                                partitions: vec![id.partition],
-                            },
-                        ),
-                    );
+                    let names = renamed.map(|topic| &topic.name).into_iter().chain([&id.topic]);
+                    diff.topics.extend(names.map(|name| revisit(name, id.partition)));
                 }
                 self.finish_tasks(image, finished);
             }
@@ -357,6 +352,11 @@ impl Reconciler {
             topics.by_name(&id.topic).and_then(|topic| topic.partition(id.partition)).cloned();
         hosted.ok_or_else(|| format!("the log of {id} is not open"))
     }
+}
+
+/// Returns a change that makes the plan look at a partition again.
+fn revisit(topic: &TopicName, partition: PartitionIndex) -> TopicDiff {
+    TopicDiff::Changed { name: topic.clone(), id: TopicId::ZERO, partitions: vec![partition] }
 }
 
 /// Locks a partition, unless its disk hangs.

@@ -110,6 +110,8 @@ pub(crate) struct Events {
     pub(crate) conditions_changed: Notify,
     pub(crate) doubt_began: Notify,
     pub(crate) doubt_ended: Notify,
+    /// The replicas whose doubt has ended since the last pass of the reconciler.
+    pub(crate) trusted: Mutex<Vec<TopicPartition>>,
     /// Incremented when retention should run before its next interval.
     retention_wanted: watch::Sender<u64>,
 }

@@ -21,11 +21,15 @@ pub(crate) struct PendingFolder {
 impl Partitions {
     /// Begins or ends the doubt about a replica.
     pub(crate) fn set_doubt(&self, hosted: &HostedPartition, doubt: Option<Doubt>) {
-        *hosted.doubt.lock() = doubt;
+        let before = std::mem::replace(&mut *hosted.doubt.lock(), doubt);
         self.events.conditions_changed.notify_one();
         match doubt {
             Some(_) => self.events.doubt_began.notify_one(),
-            None => self.events.doubt_ended.notify_one(),
+            None if before.is_some() => {
+                self.events.trusted.lock().push(hosted.id.clone());
+                self.events.doubt_ended.notify_one();
+            }
+            None => {}
         }
     }
 
