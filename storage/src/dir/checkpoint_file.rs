@@ -228,7 +228,7 @@ mod tests {
     fn a_change_costs_its_own_size_on_average() {
         let mut fixture = Fixture::new();
         let mut written = 0;
-        for index in 0..1000 {
+        for index in 0..1000_i32 {
             let before = fixture.content();
             fixture.set(index % 150, (index % 7 > 0).then_some(index.into())).expect("no fault");
             fixture.assert_intact();
@@ -260,7 +260,6 @@ mod tests {
     fn the_save_after_a_failed_one_includes_its_changes() {
         for fault in [Fault::Write, Fault::Sync] {
             let mut fixture = Fixture::new();
-            // The first write and sync are those of the checksum.
             fixture.disk.inject(fault, 2);
             fixture.set(1, Some(9)).expect_err("the fault");
             fixture.disk.clear_faults();

@@ -56,8 +56,9 @@ impl Reconciler {
         if let Some(topic) = topic {
             let config = Arc::new(self.broker.settings().topic(&**values));
             let own = (!values.is_empty()).then(|| Arc::clone(&config));
-            self.broker.partitions.registry.configure(topic.id, own);
-            if may_delete_more(&topic.config(), &config) {
+            let is_stricter = may_delete_more(&topic.config(), &config);
+            self.broker.partitions.registry.configure(&topic, own);
+            if is_stricter {
                 self.broker.partitions.want_retention();
             }
             let mut configured = Ok(());

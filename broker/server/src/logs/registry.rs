@@ -126,16 +126,17 @@ impl Registry {
         self.change(|topics| topics.add(opened, |name| self.cell(own(name))));
     }
 
-    /// Changes a topic's configuration. With `None`, the topic follows the defaults.
-    pub(crate) fn configure(&self, id: TopicId, own: Option<Arc<TopicConfig>>) {
-        let config = self.cell(own);
-        self.change(|topics| {
-            if let Some(known) = topics.by_id.get(&id) {
-                let topic =
-                    HostedTopic { config: Arc::clone(&config), ..HostedTopic::clone(known) };
-                topics.put(Arc::new(topic));
+    /// Changes the configuration of a topic in the current snapshot. With `None`, the topic follows the defaults.
+    pub(crate) fn configure(&self, topic: &HostedTopic, own: Option<Arc<TopicConfig>>) {
+        let follows_defaults = Arc::ptr_eq(&topic.config, &self.defaults);
+        match own {
+            None if follows_defaults => {}
+            Some(own) if !follows_defaults => topic.config.store(own),
+            own => {
+                let changed = Arc::new(HostedTopic { config: self.cell(own), ..topic.clone() });
+                self.change(|topics| topics.put(Arc::clone(&changed)));
             }
-        });
+        }
     }
 
     /// Changes the configuration of all topics without overrides, and returns the previous one.
@@ -224,10 +225,11 @@ mod tests {
         assert_eq!(retention(), Some(1));
         assert!(Arc::ptr_eq(&snapshot, &registry.topics.load_full()));
 
-        registry.configure(TopicId::ZERO, Some(keeping(2)));
+        let topic = || Arc::clone(registry.topics().by_name("brief").expect("it is hosted"));
+        registry.configure(&topic(), Some(keeping(2)));
         registry.swap_defaults(keeping(3));
         assert_eq!(retention(), Some(2));
-        registry.configure(TopicId::ZERO, None);
+        registry.configure(&topic(), None);
         assert_eq!(retention(), Some(3));
     }
 }
