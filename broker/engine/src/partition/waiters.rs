@@ -81,6 +81,10 @@ impl<W: Waiter> Waiters<W> {
         {
             released.extend(self.parked.remove(&id));
         }
+        if !released.is_empty() && self.parked.is_empty() {
+            // An emptied map keeps a node of half a kilobyte, in every partition that has ever had a request.
+            self.parked = BTreeMap::new();
+        }
         released
     }
 
