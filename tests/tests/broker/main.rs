@@ -29,6 +29,7 @@ mod kafka_scripts;
 mod kafka_server;
 mod log_files;
 mod logs;
+mod many_topics;
 mod metrics;
 mod moving_groups;
 mod pipelines;
