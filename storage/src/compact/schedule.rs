@@ -33,6 +33,16 @@ pub struct Policy {
     pub lag_ms_max: i64,
 }
 
+impl Policy {
+    /// Returns the times at which a segment becomes old enough, and overdue.
+    fn turns(&self, segment: &Segment) -> impl Iterator<Item = TimestampMs> + use<> {
+        let after = |time: TimestampMs, ms: i64| TimestampMs(time.get().saturating_add(ms));
+        let old = (self.lag_ms_min > 0).then(|| after(segment.largest_timestamp, self.lag_ms_min));
+        let overdue = self.lag_ms_max.checked_add(1).map(|ms| after(segment.first_timestamp, ms));
+        old.into_iter().chain(overdue)
+    }
+}
+
 /// The dirty part of a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DirtyRange {
@@ -46,6 +56,8 @@ pub struct DirtyRange {
     pub dirty_bytes: u64,
     /// True if a record has waited longer than `max.compaction.lag.ms`.
     pub overdue: bool,
+    /// The next time at which a segment becomes old enough, or overdue.
+    pub changes_at: Option<TimestampMs>,
 }
 
 impl DirtyRange {
@@ -73,6 +85,7 @@ impl DirtyRange {
         let stable = segments.iter().find(|s| s.end > last_stable).map_or(end, |s| s.base);
         let up_to = young.min(stable).max(from);
         let dirty = |segment: &&Segment| segment.end > from && segment.base < up_to;
+        let turns = segments.iter().filter(|s| s.end > from).flat_map(|s| policy.turns(s));
         Self {
             from,
             up_to,
@@ -82,6 +95,7 @@ impl DirtyRange {
                 .iter()
                 .filter(dirty)
                 .any(|s| waited(s.first_timestamp) > policy.lag_ms_max),
+            changes_at: turns.filter(|at| *at > now).min(),
         }
     }
 
@@ -167,6 +181,22 @@ mod tests {
         assert_eq!(dirty_range(10, 5, 9000, &POLICY).dirty_bytes, 0);
         let slow = Policy { lag_ms_min: 1500, ..POLICY };
         assert_eq!(dirty_range(10, 40, 4000, &slow).up_to, Offset(20), "2999 is 1001 ms old");
+    }
+
+    #[test]
+    fn the_dirty_part_stays_the_same_until_the_time_that_it_names() {
+        assert_eq!(dirty_range(10, 40, 0, &POLICY).changes_at, None);
+        let timed = Policy { lag_ms_min: 1500, lag_ms_max: 4200, ..POLICY };
+        let mut changes = 0;
+        for now in 0..9000 {
+            let [this, next] = [now, now + 1].map(|now| dirty_range(10, 40, now, &timed));
+            if this.changes_at == Some(TimestampMs(now + 1)) {
+                changes += 1;
+            } else {
+                assert_eq!(this, next, "at {now}");
+            }
+        }
+        assert_eq!(changes, 6, "two for each dirty segment");
     }
 
     #[test]

@@ -176,6 +176,11 @@ impl Log {
         Ok(old && self.roll_if_there_is_room()?)
     }
 
+    /// Returns the time before which [`Self::roll_if_due`] does nothing, or `None` if it waits for a record.
+    pub fn next_roll(&self) -> Option<TimestampMs> {
+        self.active_since.map(|since| self.config.young_until(since))
+    }
+
     /// Rolls if the disk has room for a new segment. Otherwise the active one stays, and the next check tries again.
     pub fn roll_if_there_is_room(&mut self) -> Result<bool, AppendError> {
         if self.active.size() == 0 || self.is_failed() {

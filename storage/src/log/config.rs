@@ -78,6 +78,11 @@ impl LogConfig {
 
     /// Returns whether a segment that began at `began` is old enough to be rolled.
     pub(super) fn is_old(&self, began: TimestampMs, now: TimestampMs) -> bool {
-        now.get().saturating_sub(began.get()) > self.segment_ms.saturating_sub(self.roll_jitter_ms)
+        now > self.young_until(began)
+    }
+
+    /// Returns the last time at which such a segment is too young for that.
+    pub(super) fn young_until(&self, began: TimestampMs) -> TimestampMs {
+        TimestampMs(began.get().saturating_add(self.segment_ms.saturating_sub(self.roll_jitter_ms)))
     }
 }

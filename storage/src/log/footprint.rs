@@ -28,7 +28,7 @@ const BATCH_BYTES_MIN: u64 = 68;
 impl Log {
     /// Returns the space that the log takes on disk.
     pub fn footprint(&self) -> Footprint {
-        let sealed: u64 = self.sealed.iter().map(|sealed| self.space_of(sealed)).sum();
+        let sealed = self.sealed.space(|sealed| self.space_of(sealed));
         Footprint {
             needed_bytes: sealed + self.with_indexes(self.active.size()),
             preallocated_bytes: self.active.surplus(),

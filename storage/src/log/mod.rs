@@ -55,11 +55,11 @@ mod replay;
 mod retention;
 mod salvage;
 mod scan;
+mod sealed;
 mod suspect;
 mod timestamps;
 mod truncate;
 
-use std::collections::VecDeque;
 use std::fmt;
 use std::ops::Range;
 use std::path::Path;
@@ -93,6 +93,7 @@ pub use recover::{Cut, Lost, Recovery};
 pub use relocate::{CopySource, CopyStep, LogCopy, RelocateError};
 pub use repair::{Damage, Inspection, SegmentRepair, SegmentRepairError, SegmentSnapshot};
 pub use retention::{Removal, Retained};
+use sealed::SealedList;
 pub use timestamps::{FoundTimestamp, TimestampSearch};
 pub use truncate::TruncateError;
 
@@ -102,8 +103,7 @@ pub struct Log {
     dir: Arc<Path>,
     config: LogConfig,
     offsets: LogOffsets,
-    /// All segments except the active one, by ascending base.
-    sealed: VecDeque<Sealed>,
+    sealed: SealedList,
     active: Writer,
     epochs: EpochCache,
     producers: Producers,
@@ -119,6 +119,10 @@ pub struct Log {
     suspect: Option<Offset>,
     /// The index of the sealed segment that [`Log::cool`] visited last.
     cooled: usize,
+    /// True if a segment was handed to a reader since the last call of [`Log::cool`].
+    was_read: AtomicBool,
+    /// The number of further calls of [`Log::cool`] after which a quiet log has released everything.
+    coolings_left: usize,
     /// Set when a sync or a write fails; never cleared.
     failed: Arc<AtomicBool>,
 }
@@ -215,6 +219,7 @@ impl Log {
     /// Changes the configuration. This affects the next append.
     pub fn set_config(&mut self, config: LogConfig) {
         self.config = config;
+        self.sealed.forget_sums();
         self.active.set_limits(config.limits());
     }
 
@@ -230,7 +235,7 @@ impl Log {
 
     /// Returns the size of the record batches in all segments.
     pub fn size_bytes(&self) -> u64 {
-        self.sealed.iter().map(|sealed| sealed.size).sum::<u64>() + self.active.size()
+        self.sealed.bytes() + self.active.size()
     }
 
     /// Returns the records that had been on disk, but were missing when the log was opened.
@@ -258,7 +263,12 @@ impl Log {
     /// was appended to since the last call. The other segments release their indexes, which the next search reads again.
     pub fn cool(&mut self) {
         let synced = self.offsets.flushed == self.offsets.end;
-        self.active.cool(synced);
+        let is_cold = self.active.cool(synced);
+        // A reader may load its indexes after this call, so another full turn must follow.
+        self.coolings_left = match std::mem::take(self.was_read.get_mut()) || !is_cold {
+            true => self.sealed.len() / COOLED_AT_ONCE + 1,
+            false => self.coolings_left.saturating_sub(1),
+        };
         for _ in 0..self.sealed.len().min(COOLED_AT_ONCE) {
             self.cooled = (self.cooled + 1) % self.sealed.len();
             let Some(Sealed { segment, .. }) = self.sealed.get(self.cooled) else { continue };
@@ -268,18 +278,25 @@ impl Log {
         }
     }
 
+    /// Returns whether a log that has not changed since [`Log::cool`] needs another call.
+    pub fn is_warm(&self) -> bool {
+        self.coolings_left > 0 || self.was_read.load(Ordering::Relaxed)
+    }
+
     /// Releases preallocated space, for use when the disk or a quota is nearly full. This blocks, but does not sync.
     pub fn release_preallocated(&mut self) -> std::io::Result<()> {
         if self.is_failed() { Ok(()) } else { self.active.trim() }
     }
 
     fn view(&self, sealed: &Sealed, end: Offset) -> View {
+        self.was_read.store(true, Ordering::Relaxed);
         let interval = u64::from(self.config.index_interval_bytes);
         View { segment: sealed.segment.clone(), size: sealed.size, end, interval, recent: None }
     }
 
     /// Returns the segment that may hold `offset`, and all later segments.
     fn views_from(&self, offset: Offset) -> impl Iterator<Item = View> + '_ {
+        self.was_read.store(true, Ordering::Relaxed);
         let after = self.sealed.partition_point(|sealed| sealed.segment.base() <= offset);
         let first = match self.active.base() <= offset {
             true => self.sealed.len(),

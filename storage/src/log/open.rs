@@ -183,7 +183,7 @@ impl Loader<'_> {
                 next_id: self.fresh.map(|fresh| listing.id.unwrap_or(fresh).next()),
                 durable_end: Some((active.base(), active.size())),
             },
-            sealed,
+            sealed: super::SealedList::new(sealed),
             active,
             epochs,
             producers: Producers::new(start.min(end)),
@@ -193,6 +193,8 @@ impl Loader<'_> {
             beyond_repair: Vec::new(),
             suspect: listing.suspects.iter().copied().chain(report.suspect).min(),
             cooled: 0,
+            was_read: true.into(),
+            coolings_left: 0,
             failed: Arc::default(),
         };
         log.epochs.truncate_from_end(end);

@@ -114,7 +114,7 @@ impl Log {
         self.dir = dir.into();
         // The id's file stays with the original.
         self.journaling.id = None;
-        for sealed in &mut self.sealed {
+        for sealed in self.sealed.iter_mut() {
             sealed.segment = sealed.segment.relocated(&self.dir);
             sealed.segment.sealed(sealed.size);
         }

@@ -156,6 +156,13 @@ impl Producers {
         before - self.producers.len()
     }
 
+    /// Returns the time at which the next producer expires. Those with an open transaction do not.
+    pub fn next_expiry(&self, expiration_ms: i64) -> Option<TimestampMs> {
+        let idle = self.producers.values().filter(|state| state.open_since.is_none());
+        let touched = idle.map(|state| state.touched).min()?;
+        Some(TimestampMs(touched.get().saturating_add(expiration_ms)))
+    }
+
     /// Forgets up to `count` producers without an open transaction, in the order of their last offsets.
     fn forget_oldest(&mut self, count: usize) {
         let idle = self.producers.iter().filter(|(_, state)| state.open_since.is_none());

@@ -309,15 +309,17 @@ impl Writer {
         self.file = None;
     }
 
-    /// Releases everything that an idle segment does not need. Unsynced data is kept.
-    pub(crate) fn cool(&mut self, synced: bool) {
+    /// Releases everything that an idle segment does not need. Unsynced data is kept. Returns whether it did.
+    pub(crate) fn cool(&mut self, synced: bool) -> bool {
         let busy = std::mem::take(&mut self.appends) > 0;
-        if !busy && synced {
+        let is_idle = !busy && synced;
+        if is_idle {
             self.step = STEP_MIN;
             self.recent = VecDeque::new();
             (self.file, self.map) = (None, None);
             self.segment.cool();
         }
+        is_idle
     }
 
     /// Keeps an unsynced file open.
