@@ -14,9 +14,9 @@ use std::ops::Range;
 use std::time::Duration;
 
 use protocol::ErrorCode;
-use protocol::ids::{LeaderEpoch, NodeId, Offset};
+use protocol::ids::{LeaderEpoch, NodeId, Offset, TimestampMs};
 
-use super::retention::{Circumstances, Facts, Reason, Standing, deletable};
+use super::retention::{Circumstances, Facts, Reason, Standing, deletable, next_deletion};
 use super::{Partition, Role, TruncationError, Waiter, WaiterId, Watch};
 use crate::machine::Instant;
 
@@ -43,7 +43,16 @@ pub struct Deletion {
 impl<W: Waiter> Partition<W> {
     /// Returns the log start offset that a reason allows, or the error for a client. Blocks if it needs the ages of segments.
     pub fn deletable(&self, reason: Reason, broker: &Circumstances) -> Result<Offset, ErrorCode> {
-        let facts = Facts {
+        deletable(reason, &self.facts(broker), || self.log.segment_ages())
+    }
+
+    /// Returns a time before which retention has nothing to delete, unless the partition or its settings change. Blocks likewise.
+    pub fn next_deletion(&self, broker: &Circumstances) -> Option<TimestampMs> {
+        next_deletion(&self.facts(broker), || self.log.segment_ages())
+    }
+
+    fn facts(&self, broker: &Circumstances) -> Facts {
+        Facts {
             broker: *broker,
             standing: match self.leader() {
                 Ok(_) if self.is_linked() => Standing::Linked,
@@ -53,8 +62,7 @@ impl<W: Waiter> Partition<W> {
             is_damaged: self.log.suspect_from().is_some(),
             offsets: self.offsets(),
             bytes: self.log.size_bytes(),
-        };
-        deletable(reason, &facts, || self.log.segment_ages())
+        }
     }
 
     /// Deletes the records that a reason allows, and returns their offsets. Their files stay until the log is told to delete them.

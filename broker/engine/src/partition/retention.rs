@@ -88,6 +88,13 @@ pub(super) struct Facts {
     pub(super) bytes: u64,
 }
 
+impl Facts {
+    /// Returns the size beyond `retention.bytes`, if the log has reached that limit.
+    fn excess_bytes(&self) -> Option<u64> {
+        self.bytes.checked_sub(self.broker.policy.retention_bytes? as u64)
+    }
+}
+
 /// Returns the log start offset that `reason` allows. `segments` lists the segments, oldest first, and is read only as far as needed.
 ///
 /// # Errors
@@ -98,7 +105,7 @@ pub(super) fn deletable<S: Iterator<Item = SegmentAge>>(
     facts: &Facts,
     segments: impl Fn() -> S,
 ) -> Result<Offset, ErrorCode> {
-    let Facts { broker, standing, is_damaged, offsets, bytes } = *facts;
+    let Facts { broker, standing, is_damaged, offsets, .. } = *facts;
     let Circumstances { policy, date, is_undeleted, is_space_short, lacks_room } = broker;
     let Offsets { start, last_stable, high_watermark, end, .. } = offsets;
     let older_than = |ms: i64| end_of_older(segments(), start, date?.get().saturating_sub(ms));
@@ -124,7 +131,7 @@ pub(super) fn deletable<S: Iterator<Item = SegmentAge>>(
         (Reason::Age, _) if is_undeleted && !is_space_short => None,
         (Reason::Age, _) => policy.retention_ms.and_then(older_than),
         (Reason::Size, _) => {
-            let excess = policy.retention_bytes.and_then(|most| bytes.checked_sub(most as u64));
+            let excess = facts.excess_bytes();
             excess.and_then(|excess| end_within(segments(), excess)).and_then(keeping_young)
         }
         (Reason::Budget(wanted), _) if policy.budget_bytes.is_some() => {
@@ -136,6 +143,28 @@ pub(super) fn deletable<S: Iterator<Item = SegmentAge>>(
         (Reason::Budget(_) | Reason::Pressure(_), _) => None,
     };
     Ok(allowed.map_or(start, |allowed| allowed.clamp(start, high_watermark)))
+}
+
+/// Returns a time before which neither age nor size deletes anything, unless the log or its settings change. `None` stands for never. A
+/// time in the past means that the deletion waits for something else, such as a trusted clock.
+pub(super) fn next_deletion<S: Iterator<Item = SegmentAge>>(
+    facts: &Facts,
+    segments: impl Fn() -> S,
+) -> Option<TimestampMs> {
+    let (policy, Offsets { start, end, .. }) = (facts.broker.policy, facts.offsets);
+    let excess = facts.excess_bytes();
+    let is_limited = policy.deletes && (policy.retention_ms.is_some() || excess.is_some());
+    if facts.standing != Standing::Original || !is_limited || start == end {
+        return None;
+    }
+    let Some(youngest) = segments().find(|it| it.end > start).and_then(|it| it.youngest) else {
+        return Some(TimestampMs(0));
+    };
+    let is_too_large = excess.and_then(|excess| end_within(segments(), excess)) > Some(start);
+    let after = |ms: i64| TimestampMs(youngest.get().saturating_add(ms));
+    let by_size =
+        is_too_large.then(|| policy.min_ms.filter(|ms| *ms > 0).map_or(TimestampMs(0), after));
+    policy.retention_ms.map(after).into_iter().chain(by_size).min()
 }
 
 /// Returns the end of the leading segments whose records all predate `time`. A segment of unknown age goes with the next one.
@@ -258,6 +287,23 @@ mod tests {
             assert!(age.max(pressure) <= 0 || broker.date.is_some(), "{facts:?}");
             let young_from = broker.policy.min_ms.map_or(100, |ms| 200 - ms);
             assert!(size.max(budget).max(pressure) <= young_from, "{facts:?}");
+        }
+    }
+
+    #[test]
+    fn neither_age_nor_size_deletes_before_the_next_deletion() {
+        assert_eq!(next_deletion(&willing(), segments), Some(TimestampMs(11)));
+        for (fact, change, _) in TABLE {
+            for retention_bytes in [None, Some(35), Some(95)] {
+                let mut facts = willing();
+                facts.broker.policy.retention_bytes = retention_bytes;
+                change(&mut facts);
+                for now in 0..next_deletion(&facts, segments).map_or(1000, TimestampMs::get) {
+                    facts.broker.date = Some(TimestampMs(now));
+                    let most = decide(Reason::Age, &facts).max(decide(Reason::Size, &facts));
+                    assert!(most <= 0, "{fact}, with {retention_bytes:?} at {now}");
+                }
+            }
         }
     }
 
