@@ -3,13 +3,15 @@
 //! The allocator keeps freed memory for a second, because reusing it avoids page faults. Under a flood of large requests, that is more
 //! than the accounts hold, and a small container has no room for it (docs/decisions/accounts.md).
 
-use std::path::Path;
+use std::fs::File;
+use std::os::unix::fs::FileExt;
+use std::thread;
 use std::time::Duration;
-use std::{fs, thread};
 
 use mimalloc as _;
 
-const STATUS: &str = "/proc/self/status";
+/// The memory of this process, in pages: its size, the resident part, and the part of that which files back.
+const STATM: &str = "/proc/self/statm";
 
 /// The interval between two checks while memory is plentiful.
 const CALM_INTERVAL: Duration = Duration::from_millis(250);
@@ -23,14 +25,15 @@ unsafe extern "C" {
     safe fn mi_collect(force: bool);
 }
 
-/// Starts a thread that purges freed memory whenever the process has more than a quarter of `memory_bytes`. It ends at once on a system
+/// Starts a thread that purges freed memory whenever the process has more than a quarter of `memory_bytes`. It does nothing on a system
 /// without `/proc`.
 #[expect(clippy::disallowed_methods, reason = "it must run even if all other threads are busy")]
 pub(super) fn purge_when_scarce(memory_bytes: usize) {
+    // The file stays open, because the process may have no descriptor left when memory is scarce.
+    let Ok(statm) = File::open(STATM) else { return };
     let purge = move || {
-        while Path::new(STATUS).exists() {
-            // The read fails while the process has no file descriptor left, which must not end the thread.
-            let is_scarce = anonymous_bytes().is_some_and(|bytes| bytes > memory_bytes / 4);
+        loop {
+            let is_scarce = anonymous_bytes(&statm).is_some_and(|bytes| bytes > memory_bytes / 4);
             if is_scarce {
                 mi_collect(true);
             }
@@ -43,8 +46,25 @@ pub(super) fn purge_when_scarce(memory_bytes: usize) {
 }
 
 /// Returns the resident memory that no file backs.
-fn anonymous_bytes() -> Option<usize> {
-    let status = fs::read_to_string(STATUS).ok()?;
-    let line = status.lines().find_map(|line| line.strip_prefix("RssAnon:"))?;
-    line.split_whitespace().next()?.parse::<usize>().ok()?.checked_mul(1024)
+fn anonymous_bytes(statm: &File) -> Option<usize> {
+    let mut line = [0; 160];
+    let len = statm.read_at(&mut line, 0).ok()?;
+    let mut pages = std::str::from_utf8(&line[..len]).ok()?.split_whitespace().skip(1);
+    let resident: usize = pages.next()?.parse().ok()?;
+    let backed: usize = pages.next()?.parse().ok()?;
+    resident.checked_sub(backed)?.checked_mul(rustix::param::page_size())
+}
+
+#[cfg(test)]
+#[cfg(target_os = "linux")]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_read_of_the_open_file_sees_the_current_memory() {
+        let statm = File::open(STATM).expect("the file");
+        assert!(anonymous_bytes(&statm).is_some());
+        let held = std::hint::black_box(vec![1_u8; 64 << 20]);
+        assert!(anonymous_bytes(&statm) >= Some(held.len()));
+    }
 }
