@@ -27,14 +27,20 @@ const DEBOUNCE: Duration = Duration::from_millis(50);
 /// Elects leaders where the topic allows it and no in-sync or eligible replica is alive. Runs until it is aborted.
 pub(super) async fn run(broker: Arc<Broker>) {
     let mut images = broker.controller.subscribe();
+    let mut must_recheck = true;
     loop {
-        if let Ok(Err(_)) = timeout(RECHECK_INTERVAL, images.changed()).await {
+        let changed = match must_recheck {
+            true => timeout(RECHECK_INTERVAL, images.changed()).await.unwrap_or(Ok(())),
+            false => images.changed().await,
+        };
+        if changed.is_err() {
             return;
         }
         tokio::time::sleep(DEBOUNCE).await;
         let image = images.borrow_and_update().clone();
-        let leaderless = leaderless(&image).filter(|of| is_responsible(&broker, &image, of));
-        let leaderless: Vec<TopicPartition> = leaderless.collect();
+        let mut leaderless: Vec<TopicPartition> = leaderless(&image).collect();
+        must_recheck = !leaderless.is_empty();
+        leaderless.retain(|of| is_responsible(&broker, &image, of));
         if leaderless.is_empty() {
             continue;
         }
