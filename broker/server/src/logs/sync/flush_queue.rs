@@ -8,7 +8,7 @@ use engine::metadata::{EntityName, Image, QuotaEntity};
 use platform::{SharedMutex, watch};
 use protocol::disk_saturation::DiskSaturation;
 use tokio::sync::{Notify, Semaphore};
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::saturation::Saturation;
 use super::wake_queue::WakeQueue;
@@ -28,6 +28,8 @@ pub(crate) struct FlushQueue {
     wakes: Vec<Arc<WakeQueue>>,
     /// The partitions with appends that no request waits for. They are still synced soon.
     noted: SharedMutex<Vec<Arc<HostedPartition>>>,
+    /// Notified when the first of them is noted.
+    first_noted: Notify,
     is_closed: watch::Sender<bool>,
 }
 
@@ -85,7 +87,13 @@ impl Lane {
 impl FlushQueue {
     /// Combines the queues of all log dirs. Their flushers pass the tasks that they wake to `wakes`.
     pub(crate) fn new(queues: Vec<Arc<DirQueue>>, wakes: Vec<Arc<WakeQueue>>) -> Self {
-        Self { queues, wakes, noted: SharedMutex::default(), is_closed: watch::Sender::new(false) }
+        Self {
+            queues,
+            wakes,
+            noted: SharedMutex::default(),
+            first_noted: Notify::new(),
+            is_closed: watch::Sender::new(false),
+        }
     }
 
     /// Requests a sync of everything that the partition contains now. Call it after all appends of a request, so that they share one.
@@ -98,20 +106,26 @@ impl FlushQueue {
     /// Schedules a lazy sync for an append that no request waits for.
     pub(crate) fn note(&self, hosted: &Arc<HostedPartition>) {
         if hosted.note_lazy_sync() {
-            self.noted.lock().push(Arc::clone(hosted));
+            let mut noted = self.noted.lock();
+            if noted.is_empty() {
+                self.first_noted.notify_one();
+            }
+            noted.push(Arc::clone(hosted));
         }
     }
 
-    /// Requests the lazy syncs at their interval, until it is aborted.
+    /// Requests the lazy syncs at their interval while there are any, until it is aborted.
     pub(crate) async fn run_lazy_syncs(self: Arc<Self>) {
-        let mut interval = tokio::time::interval(LAZY_SYNC);
+        let began = Instant::now();
         loop {
-            interval.tick().await;
             let noted = std::mem::take(&mut *self.noted.lock());
             for hosted in noted {
                 hosted.clear_lazy_sync();
                 self.enqueue(&hosted);
             }
+            self.first_noted.notified().await;
+            let phase = began.elapsed().as_millis() % LAZY_SYNC.as_millis();
+            sleep(LAZY_SYNC - Duration::from_millis(phase as u64)).await;
         }
     }
 
