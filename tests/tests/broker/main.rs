@@ -24,6 +24,7 @@ mod graphite;
 mod group_protocols;
 mod health;
 mod hostile;
+mod idle;
 mod images;
 mod kafka_scripts;
 mod kafka_server;

@@ -131,7 +131,7 @@ impl ClientQuotas {
 
     /// Returns whether this broker stores at least `times` as much as a storage quota allows.
     pub(crate) fn is_full(&self, (quota, entity): &AppliedQuota, times: f64) -> bool {
-        self.stored.load().get(entity).is_some_and(|bytes| *bytes as f64 >= times * quota.limit())
+        self.stored.of(entity).is_some_and(|bytes| bytes as f64 >= times * quota.limit())
     }
 
     /// Returns the recent use of all quotas that limit a rate.

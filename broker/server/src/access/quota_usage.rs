@@ -8,6 +8,7 @@ use engine::metadata::{EntityName, Quota, QuotaEntity, QuotaKey, Quotas};
 use protocol::extension::QuotaUsage;
 
 use crate::Broker;
+use crate::logs::StorageLedger;
 
 /// The maximum number of quotas that are reported. A default quota applies to as many entities as clients invent.
 const REPORTED_MAX: usize = 500;
@@ -17,24 +18,24 @@ const STORAGE_CHECK: Duration = Duration::from_millis(500);
 
 /// Measures the topics that have a storage quota, until it is aborted.
 pub(super) async fn run(broker: Arc<Broker>) {
-    loop {
-        tokio::time::sleep(STORAGE_CHECK).await;
-        if broker.image().quotas().has_any(QuotaKey::Storage) {
-            broker
-                .blocking(|broker| broker.measure_storage())
-                .await
-                .unwrap_or_else(platform::pass_on);
+    let mut images = broker.controller.subscribe();
+    while images.wait_for(|image| image.quotas().has_any(QuotaKey::Storage)).await.is_ok() {
+        let mut next = Some(StorageLedger::default());
+        while let Some(mut ledger) = next {
+            tokio::time::sleep(STORAGE_CHECK).await;
+            let measure = move |broker: &Arc<Broker>| {
+                broker.partitions.check_storage_quotas(&mut ledger, &broker.access.quotas.stored);
+                ledger.has_quotas().then_some(ledger)
+            };
+            next = broker.blocking(measure).await.unwrap_or_else(|failure| {
+                platform::pass_on(failure);
+                None
+            });
         }
     }
 }
 
 impl Broker {
-    /// Adds up the logs on this broker for each storage quota. Blocks.
-    fn measure_storage(&self) {
-        let stored = self.partitions.check_storage_quotas();
-        self.access.quotas.stored.store(Arc::new(stored));
-    }
-
     /// Returns the use of the quotas on this broker, starting with those that are closest to their limits.
     pub fn quota_usage(&self) -> Vec<QuotaUsage> {
         let image = self.image();
@@ -46,7 +47,7 @@ impl Broker {
                 *partitions.entry(entity).or_default() += topic.partitions.len() as u64;
             }
         }
-        let stored = BTreeMap::clone(&self.access.quotas.stored.load());
+        let stored = self.access.quotas.stored.all();
         let amounts = [(QuotaKey::Storage, stored), (QuotaKey::Partitions, partitions)].into_iter();
         let amounts = amounts.flat_map(|(key, used)| {
             used.into_iter().map(move |(entity, used)| (key, entity, used as f64, 0))

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use config::TopicConfig;
+use config::{BrokerConfig, TopicConfig};
 use engine::metadata::{ConfigValues, Image};
 use protocol::ids::TopicName;
 use tracing::warn;
@@ -18,11 +18,17 @@ impl Reconciler {
         all: &Arc<ConfigValues>,
         own: &Arc<ConfigValues>,
     ) -> Result<(), String> {
+        let before = Arc::clone(self.broker.settings().broker());
         for problem in self.broker.set_dynamic_config(all, own) {
             warn!("{problem}");
         }
         let new = Arc::new(self.broker.settings().topic(&ConfigValues::new()));
         let old = self.broker.partitions.registry.swap_defaults(Arc::clone(&new));
+        if may_hasten_chores(&old, &new)
+            || differs_beyond_retention(&before, self.broker.settings().broker())
+        {
+            self.broker.partitions.review_all();
+        }
         if may_delete_more(&old, &new) {
             self.broker.partitions.want_retention();
         }
@@ -56,9 +62,12 @@ impl Reconciler {
         if let Some(topic) = topic {
             let config = Arc::new(self.broker.settings().topic(&**values));
             let own = (!values.is_empty()).then(|| Arc::clone(&config));
-            let is_stricter = may_delete_more(&topic.config(), &config);
+            let previous = Arc::clone(&topic.config());
             self.broker.partitions.registry.configure(&topic, own);
-            if is_stricter {
+            if may_hasten_chores(&previous, &config) {
+                topic.partitions.iter().flatten().for_each(|hosted| hosted.review());
+            }
+            if may_delete_more(&previous, &config) {
                 self.broker.partitions.want_retention();
             }
             let mut configured = Ok(());
@@ -71,7 +80,9 @@ impl Reconciler {
                             // Pending acknowledgements now wait for a sync that they have not requested.
                             self.broker.partitions.flush_queue.note(hosted);
                         }
-                        partition.log_mut().set_config(new);
+                        if *old != new {
+                            partition.log_mut().set_config(new);
+                        }
                     }
                     Err(why) if !hosted.is_poisoned() && !hosted.is_retired() => {
                         configured = Err(why)
@@ -87,6 +98,21 @@ impl Reconciler {
         }
         Ok(())
     }
+}
+
+/// Returns whether a periodic task may be due earlier under the `new` configuration. Only a longer retention is known to be harmless.
+fn may_hasten_chores(old: &TopicConfig, new: &TopicConfig) -> bool {
+    let mut rest = new.clone();
+    (rest.retention_ms, rest.retention_bytes) = (old.retention_ms, old.retention_bytes);
+    rest != *old || may_delete_more(old, new)
+}
+
+/// Returns whether any setting differs, other than the limits of retention that topics inherit.
+fn differs_beyond_retention(old: &BrokerConfig, new: &BrokerConfig) -> bool {
+    let mut rest = new.clone();
+    rest.log.retention_ms = old.log.retention_ms;
+    rest.log.retention_bytes = old.log.retention_bytes;
+    rest != *old
 }
 
 /// Returns whether retention may delete records under the `new` configuration that it has kept under the `old` one.

@@ -12,12 +12,14 @@ use parking_lot::{Mutex, MutexGuard};
 use protocol::ErrorCode;
 use protocol::ids::{Offset, PartitionIndex, TopicId, TopicPartition};
 
+use super::agenda::{Agendas, Chore, Enrolment};
 use super::by_dir::ByDir;
 use super::damage::read_checks::Scrutiny;
 use super::dirs::LogDirId;
 use super::dirs::monitor::{DiskMonitor, Monitors, Patience};
 use super::producer_charges::ProducerCharges;
 pub use super::registry::{HostedTopic, Registry, Topics};
+use super::space::cleaner::Oversized;
 use super::subscribers::Subscribers;
 use super::traffic::TrafficMeter;
 use crate::scheduling::throttle::Backlog;
@@ -56,24 +58,34 @@ pub struct HostedPartition {
     pub(super) doubt: Mutex<Option<Doubt>>,
     pub(crate) scrutiny: Mutex<Scrutiny>,
     pub(crate) producer_charges: Mutex<ProducerCharges>,
+    pub(super) oversized: Oversized,
+    pub(super) enrolment: Enrolment,
     monitors: Monitors,
     pub(super) by_dir: Arc<ByDir>,
     /// True if it is on the list for the next checkpoint of its log dir. It changes only under the partition's lock.
     awaits_checkpoint: AtomicBool,
-    this: Weak<Self>,
 }
 
-/// A locked partition. Dropping it tells the subscribers about the changes.
+/// A locked partition. Dropping it reports the changes: to the subscribers, the agenda and the checkpoints.
 #[derive(Debug)]
 pub struct PartitionGuard<'a> {
     partition: MutexGuard<'a, Partition>,
     /// The flag that a panic sets. `None` if the thread was already unwinding.
     poisoned: Option<&'a AtomicBool>,
     hosted: &'a HostedPartition,
-    /// True if the partition has been borrowed mutably.
-    may_have_changed: bool,
+    access: Access,
     /// The offsets for the checkpoints, when it was locked. They cannot change without a guard, so no change goes unnoticed.
     checkpointed: [Offset; 3],
+}
+
+/// The strongest use that a guard has had.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Access {
+    Read,
+    /// A periodic task has borrowed the partition mutably.
+    Chore,
+    /// Other code has borrowed it mutably.
+    Write,
 }
 
 impl PartitionGuard<'_> {
@@ -81,6 +93,13 @@ impl PartitionGuard<'_> {
     pub(super) fn take_checkpoint(&self) -> partition::Offsets {
         self.hosted.awaits_checkpoint.store(false, Ordering::Relaxed);
         self.partition.offsets()
+    }
+
+    /// Returns the partition for a periodic task, whose visit must not cause the next one. Only the
+    /// agenda misses its changes, so the task calls [`HostedPartition::note_change`] itself.
+    pub(super) fn unnoticed(&mut self) -> &mut Partition {
+        self.access = self.access.max(Access::Chore);
+        &mut self.partition
     }
 }
 
@@ -94,7 +113,7 @@ impl Deref for PartitionGuard<'_> {
 
 impl DerefMut for PartitionGuard<'_> {
     fn deref_mut(&mut self) -> &mut Partition {
-        self.may_have_changed = true;
+        self.access = Access::Write;
         &mut self.partition
     }
 }
@@ -104,8 +123,16 @@ impl Drop for PartitionGuard<'_> {
         if let Some(poisoned) = self.poisoned.filter(|_| panicking()) {
             poisoned.store(true, Ordering::Relaxed);
             self.hosted.subscribers.release_all();
-        } else if self.may_have_changed {
+            self.hosted.review();
+            return;
+        }
+        if self.access != Access::Read {
             self.hosted.subscribers.publish(&self.partition);
+        }
+        if self.access == Access::Write {
+            self.hosted.note_change();
+        } else if self.partition.log().is_warm() {
+            self.hosted.note_for(Chore::Cooling);
         }
         // A log start offset stays due until a checkpoint has succeeded.
         let is_due = self.partition.checkpointed_offsets() != self.checkpointed
@@ -135,8 +162,9 @@ impl HostedPartition {
         metrics: Arc<TopicMetrics>,
         monitors: Monitors,
         by_dir: &Arc<ByDir>,
+        agendas: &Arc<Agendas>,
     ) -> Arc<Self> {
-        let hosted = Arc::new_cyclic(|this| Self {
+        let hosted = Arc::new_cyclic(|hosted| Self {
             id: partition.id().clone(),
             topic_id: partition.topic_id(),
             log_dir: AtomicUsize::new(log_dir.index()),
@@ -153,20 +181,22 @@ impl HostedPartition {
             doubt: Mutex::default(),
             scrutiny: Mutex::default(),
             producer_charges: Mutex::default(),
+            oversized: Oversized::default(),
+            enrolment: agendas.enrol(hosted),
             monitors,
             by_dir: Arc::clone(by_dir),
             awaits_checkpoint: AtomicBool::new(false),
-            this: Weak::clone(this),
         });
         by_dir.counts()[log_dir.index()] += 1;
         hosted.await_checkpoint();
+        hosted.review();
         hosted
     }
 
     /// Puts the partition on the list for the next checkpoint of its log dir.
     fn await_checkpoint(&self) {
         self.awaits_checkpoint.store(true, Ordering::Relaxed);
-        self.by_dir.note_changed(self.log_dir(), Weak::clone(&self.this));
+        self.by_dir.note_changed(self.log_dir(), Weak::clone(&self.enrolment.hosted));
     }
 
     pub(crate) fn key(&self) -> Key {
@@ -193,6 +223,7 @@ impl HostedPartition {
         }
         drop(counts);
         self.await_checkpoint();
+        self.review();
     }
 
     /// Waits for a sync of the log's own files, and prevents any other until the guard is dropped. The journal continues.
@@ -230,7 +261,7 @@ impl HostedPartition {
                 partition,
                 poisoned: (!panicking()).then_some(&self.poisoned),
                 hosted: self,
-                may_have_changed: false,
+                access: Access::Read,
             }),
             _ => {
                 // A hung disk also keeps the role from changing, so the subscribers would never look for the next leader.
@@ -376,7 +407,15 @@ pub(crate) mod tests {
     pub(crate) fn host(partition: Partition) -> Arc<HostedPartition> {
         let metrics = Metrics::default().topics.of(&partition.id().topic);
         let monitor = Arc::new(DiskMonitor::new(1, std::time::Duration::MAX, 8));
-        HostedPartition::new(partition, LogDirId(0), metrics, Arc::new([monitor]), &ByDir::new(1))
+        let (by_dir, agendas) = (ByDir::new(1), Agendas::new(1));
+        HostedPartition::new(
+            partition,
+            LogDirId(0),
+            metrics,
+            Arc::new([monitor]),
+            &by_dir,
+            &agendas,
+        )
     }
 
     /// A log dir went offline when a topic was deleted during the first sync of one of its logs:

@@ -4,12 +4,14 @@
 //! |---|---|
 //! | [`hosted`] | one partition with its lock, and the registry in which requests find it |
 //! | [`dirs`] | the log dirs: their checkpoints, free space and health, and the moves between them |
+//! | `agenda` | the partitions that each periodic task must visit |
 //! | `sync` | making appends durable |
 //! | `space` | everything that deletes records: retention, budgets, disk pressure, the trash and compaction |
 //! | `damage` | finding and repairing damage, and the conditions that the controller hears of |
 //!
 //! This module does not depend on requests, coordinators or links. It reaches the rest of the node only through its `Services`.
 
+mod agenda;
 mod by_dir;
 mod checkpoints;
 pub(crate) mod damage;
@@ -23,6 +25,7 @@ pub(crate) mod producer_charges;
 pub(crate) mod reads;
 pub(crate) mod ready_list;
 mod registry;
+mod revision;
 pub(crate) mod signal;
 mod space;
 pub(crate) mod subscribers;
@@ -44,12 +47,13 @@ use engine::partition::AppendError;
 use parking_lot::{Mutex, RwLock};
 use platform::{Platform, Tasks, watch};
 use protocol::ErrorCode;
-use protocol::ids::{NodeId, TopicName, TopicPartition};
+use protocol::ids::{NodeId, TopicId, TopicName, TopicPartition};
 use raft::RaftHost;
 use storage::log::Lost;
 use tokio::sync::Notify;
 use tokio::task::JoinError;
 
+use self::agenda::Agendas;
 use self::by_dir::ByDir;
 use self::damage::conditions::PendingFolder;
 use self::damage::read_checks::ReadChecks;
@@ -58,8 +62,9 @@ use self::dirs::{LogDirId, LogDirs};
 use self::following::Following;
 use self::hosted::{HostedPartition, Partition, PartitionGuard, Registry};
 use self::notices::Notices;
-pub(crate) use self::space::StoredBytes;
+use self::revision::Revision;
 use self::space::cleaner::Compactions;
+pub(crate) use self::space::{StorageLedger, StoredBytes};
 use self::sync::flush_queue::FlushQueue;
 use self::sync::wake_queue::WakeQueue;
 use crate::peers::Peers;
@@ -73,6 +78,9 @@ pub struct Partitions {
     pub(crate) registry: Registry,
     pub(crate) by_dir: Arc<ByDir>,
     pub(crate) dirs: LogDirs,
+    agendas: Arc<Agendas>,
+    /// The hosted topics that may lose records early, as of a revision.
+    expendable: Mutex<(Revision, Vec<TopicId>)>,
     /// True while partitions may still be opened, created and removed. Locked during such a change, so that a shutdown
     /// cannot run at the same time.
     pub(crate) may_change: RwLock<bool>,
@@ -112,6 +120,8 @@ pub(crate) struct Events {
     pub(crate) doubt_ended: Notify,
     /// The replicas whose doubt has ended since the last pass of the reconciler.
     pub(crate) trusted: Mutex<Vec<TopicPartition>>,
+    /// A partition has joined the `undeleted` ones.
+    undeleted_waits: Notify,
     /// Incremented when retention should run before its next interval.
     retention_wanted: watch::Sender<u64>,
 }
@@ -125,6 +135,8 @@ impl Partitions {
             services,
             registry: Registry::new(defaults),
             by_dir: ByDir::new(dirs.len()),
+            agendas: Agendas::new(dirs.len()),
+            expendable: Mutex::default(),
             dirs,
             may_change: RwLock::new(true),
             pending_folders: Mutex::default(),
@@ -147,6 +159,7 @@ impl Partitions {
             tasks.restarted("the probe of a disk", self, move |it| dirs::probe::run(it, log_dir));
         }
         tasks.restarted("the lazy syncs", &self.flush_queue, FlushQueue::run_lazy_syncs);
+        tasks.restarted("the reviews of partitions", self, agenda::run_reviews);
         tasks.restarted("the mover", self, dirs::mover::run);
         space::start(self, tasks, stored);
         damage::scrubber::start(self, tasks);
@@ -212,7 +225,8 @@ impl Partitions {
     /// Prepares an open partition for the registry.
     pub(crate) fn host(&self, partition: Partition, log_dir: LogDirId) -> Arc<HostedPartition> {
         let metrics = self.services.metrics.topics.of(&partition.id().topic);
-        HostedPartition::new(partition, log_dir, metrics, self.dirs.monitors(), &self.by_dir)
+        let monitors = self.dirs.monitors();
+        HostedPartition::new(partition, log_dir, metrics, monitors, &self.by_dir, &self.agendas)
     }
 
     /// Lets retention run within a second, because records or settings have changed what it may delete.

@@ -103,6 +103,11 @@ impl ProducerCharges {
         self.inherited.get_or_insert_with(|| stored.inherit(HOLDING, 0)).resize(bytes);
     }
 
+    /// Returns whether a refusal has yet to expire.
+    pub(super) fn has_refusal(&self) -> bool {
+        self.owners.iter().any(|owner| owner.refusal.is_some())
+    }
+
     fn owned(&self) -> usize {
         self.owners.iter().map(|owner| owner.ids.len()).sum()
     }

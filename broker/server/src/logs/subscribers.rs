@@ -161,6 +161,15 @@ mod tests {
     }
 
     #[test]
+    fn a_change_by_a_periodic_task_releases_the_subscribers() {
+        let changed = after(|hosted, _| {
+            let mut locked = hosted.lock().expect("the lock is free");
+            locked.unnoticed().go_offline(ErrorCode::KafkaStorageError);
+        });
+        assert_eq!(changed, (vec![7], 1));
+    }
+
+    #[test]
     fn a_partition_whose_lock_is_stuck_releases_its_subscribers() {
         let stuck = after(|hosted, _| {
             let _locked = hosted.lock();

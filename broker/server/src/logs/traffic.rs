@@ -30,6 +30,8 @@ struct Window {
     next: Reading,
     /// True if the partition had no records when this broker became its leader, so that no earlier traffic is missing.
     is_new: bool,
+    /// True if the last expiry has found no traffic since the start.
+    is_quiet: bool,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -43,15 +45,25 @@ impl TrafficMeter {
     /// Starts over, because this broker has become the leader.
     pub(crate) fn restart(&self, now: Instant, is_new: bool) {
         let start = self.read(now);
-        *self.window.lock() = Window { start, next: start, is_new };
+        *self.window.lock() = Window { start, next: start, is_new, is_quiet: false };
     }
 
-    /// Forgets old traffic. Must be called several times per period.
-    pub(crate) fn expire(&self, now: Instant) {
+    /// Forgets old traffic. Returns the time until the next call, or `None` if only new traffic needs one.
+    pub(crate) fn expire(&self, now: Instant) -> Option<Duration> {
         let mut window = self.window.lock();
-        if now.since(window.next.at) >= PERIOD {
-            (window.start, window.next) = (window.next, self.read(now));
+        if window.is_quiet {
+            // A long silence must not dilute the traffic that has ended it.
+            window.start.at = window.start.at.max(Instant(now.0.saturating_sub(PERIOD)));
+            window.next = window.start;
         }
+        let current = self.read(now);
+        if now.since(window.next.at) >= PERIOD {
+            (window.start, window.next) = (window.next, current);
+        }
+        let start = window.start;
+        window.is_quiet =
+            (start.bytes_in, start.bytes_out) == (current.bytes_in, current.bytes_out);
+        (!window.is_quiet).then(|| window.next.at.after(PERIOD).since(now))
     }
 
     /// Returns the average rates, unless it is too early to tell.
@@ -90,5 +102,16 @@ mod tests {
             [109, 110, 400, 699, 700].map(written),
             [None, Some(600), Some(20), Some(10), Some(0)]
         );
+    }
+
+    #[test]
+    fn a_quiet_meter_needs_no_calls_and_its_silence_does_not_dilute_new_traffic() {
+        let meter = TrafficMeter::default();
+        let at = |seconds| Instant(Duration::from_secs(seconds));
+        assert_eq!(meter.expire(at(30)), None);
+        meter.bytes_in.add(6_000);
+        assert_eq!(meter.expire(at(90_000)), Some(PERIOD));
+        assert_eq!(meter.rates(at(90_000)).map(|rates| rates.bytes_in), Some(20));
+        assert_eq!(meter.expire(at(90_300)), None);
     }
 }

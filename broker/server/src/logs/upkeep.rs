@@ -3,14 +3,16 @@
 //! It deletes old segments, writes the checkpoints for the next start, and monitors free space. It also syncs records that no
 //! producer waits for, so that a power failure loses at most a minute of them with `write.caching`.
 //!
-//! Each log dir has its own loop, so that a hung disk does not delay the others.
+//! Each log dir has its own loop, so that a hung disk does not delay the others. The [agenda](super::agenda) chooses the logs.
 
 use std::sync::Arc;
 use std::time::Duration;
 
+use protocol::ids::TimestampMs;
 use storage::producer::Limits as ProducerLimits;
 
 use super::Partitions;
+use super::agenda::Chore;
 use super::dirs::LogDirId;
 use super::space::SPACE_CHECK;
 use super::space::retention::manage_space;
@@ -86,22 +88,31 @@ impl Partitions {
     /// Releases the memory and files that quiet logs do not need, and forgets expired producers and old traffic.
     fn cool_logs(&self, log_dir: LogDirId) {
         let now = self.services.platform.clock.now();
-        let expiration_ms = match self.services.peers.clock_check.is_trusted(now) {
-            true => i64::from(self.config().log.producer_id_expiration_ms),
-            false => i64::MAX,
+        let expiration_ms = i64::from(self.config().log.producer_id_expiration_ms);
+        let is_trusted = self.services.peers.clock_check.is_trusted(now);
+        let limits = ProducerLimits {
+            expiration_ms: if is_trusted { expiration_ms } else { i64::MAX },
+            producers_max: PRODUCERS_MAX,
         };
-        let limits = ProducerLimits { expiration_ms, producers_max: PRODUCERS_MAX };
-        for hosted in self.registry.partitions_in(log_dir) {
-            hosted.traffic.expire(now.instant);
-            if let Ok(mut partition) = hosted.lock() {
-                let forgotten = partition.log_mut().producers_mut().forget(now.wall, &limits);
-                hosted.producer_charges.lock().settle(
-                    &self.services.stored_state,
-                    partition.log().producers(),
-                    forgotten > 0,
-                    now.instant,
-                );
-                partition.log_mut().cool();
+        let after = |wait: Duration| TimestampMs(now.wall.get() + wait.as_millis() as i64);
+        for visit in self.visits(Chore::Cooling, log_dir) {
+            let hosted = &visit.hosted;
+            let traffic_expiry = hosted.traffic.expire(now.instant).map(after);
+            let Ok(mut partition) = hosted.lock() else { continue };
+            let mut log = partition.unnoticed().log_mut();
+            let has_forgotten = log.producers_mut().forget(now.wall, &limits) > 0;
+            // A log that is still warm returns to the agenda when it is unlocked.
+            log.cool();
+            // Cooling may have found indexes to save.
+            if has_forgotten || !log.is_flushed() {
+                hosted.note_change();
+            }
+            let producers = log.producers();
+            let mut charges = hosted.producer_charges.lock();
+            charges.settle(&self.services.stored_state, producers, has_forgotten, now.instant);
+            if !charges.has_refusal() {
+                let expiry = producers.next_expiry(expiration_ms);
+                visit.end(expiry.into_iter().chain(traffic_expiry).min());
             }
         }
     }
@@ -109,7 +120,8 @@ impl Partitions {
     /// Requests a sync of everything that is still unsynced: with `write.caching`, this includes acknowledged records.
     /// Otherwise a restart would read all of it again, and the files of full segments would stay open.
     fn sync_remaining(&self, log_dir: LogDirId) {
-        for hosted in self.registry.partitions_in(log_dir) {
+        for visit in self.visits(Chore::Sync, log_dir) {
+            let hosted = &visit.hosted;
             let Ok(partition) = hosted.lock() else { continue };
             // A closed log rejects appends like a failed log, but that is not a failure.
             let has_failed = partition.is_in_service() && partition.log().is_failed();
@@ -120,15 +132,21 @@ impl Partitions {
                 let why = std::io::Error::other("a write to one of its logs failed");
                 self.fail_log_dir(hosted.log_dir(), "append", &why);
             } else if is_left {
-                self.flush_queue.enqueue(&hosted);
+                self.flush_queue.enqueue(hosted);
+            } else {
+                visit.end(None);
             }
         }
     }
 
     /// Records the size of the logs in a log dir, from which their growth is estimated.
     fn measure_logs(&self, log_dir: LogDirId) {
+        let (space, now) = (&self.dirs[log_dir].space, self.services.platform.clock.wall());
+        if !space.wants_size(now) {
+            return;
+        }
         let hosted = self.registry.partitions_in(log_dir);
         let sizes = hosted.into_iter().filter_map(|one| Some(one.lock().ok()?.log().size_bytes()));
-        self.dirs[log_dir].space.record_size(self.services.platform.clock.wall(), sizes.sum());
+        space.record_size(now, sizes.sum());
     }
 }

@@ -133,6 +133,8 @@ counted! {
     topics_purged_early: Counter = "sapwood_topics_purged_early_total";
     /// Segments deleted by retention.
     segments_deleted: Counter = "sapwood_segments_deleted_total";
+    /// Visits to partitions by periodic tasks, such as retention and the cleaner. They skip idle partitions.
+    partition_visits: Counter = "sapwood_partition_visits_total";
     /// Segments that were found damaged on disk. A segment counts again in each round of verification until it is repaired.
     damaged_segments: Counter = "sapwood_damaged_segments_total";
     /// Damaged segments that were restored from another replica.

@@ -1,10 +1,13 @@
 //! The conditions of this broker's replicas: the one place that decides which of them cannot serve, whatever the cause.
 
+use std::sync::Arc;
+
 use engine::controller::Condition;
 use engine::partition::Doubt;
 use protocol::ids::TopicPartition;
 
 use crate::logs::Partitions;
+use crate::logs::agenda::Chore;
 use crate::logs::dirs::LogDir;
 use crate::logs::dirs::LogDirId;
 use crate::logs::hosted::HostedPartition;
@@ -22,6 +25,7 @@ impl Partitions {
     /// Begins or ends the doubt about a replica.
     pub(crate) fn set_doubt(&self, hosted: &HostedPartition, doubt: Option<Doubt>) {
         let before = std::mem::replace(&mut *hosted.doubt.lock(), doubt);
+        hosted.review_for(Chore::Condition);
         self.events.conditions_changed.notify_one();
         match doubt {
             Some(_) => self.events.doubt_began.notify_one(),
@@ -45,9 +49,11 @@ impl Partitions {
             }
             None => dirs[hosted.log_dir().index()],
         };
-        let topics = self.registry.topics();
-        let hosted = topics.all().flat_map(|topic| topic.partitions.iter().flatten());
-        let open = hosted.map(|hosted| (hosted.key(), condition(hosted)));
+        let hosted = match dirs.iter().all(|dir| *dir == Condition::Healthy) {
+            true => self.troubled_partitions(),
+            false => self.registry.partitions(),
+        };
+        let open = hosted.iter().map(|hosted| (hosted.key(), condition(hosted)));
 
         let pending = self.pending_folders.lock();
         // A log that is leaving the trash has not failed. If it left the ISR, the other replicas would not compare their logs with it.
@@ -69,6 +75,18 @@ impl Partitions {
         };
         let unhealthy = open.filter(|(_, condition)| *condition != Condition::Healthy);
         unhealthy.chain(closed.into_iter().filter_map(failed)).collect()
+    }
+
+    /// Returns the partitions that are in doubt or poisoned. They stay on the agenda until that ends.
+    fn troubled_partitions(&self) -> Vec<Arc<HostedPartition>> {
+        let mut troubled = Vec::new();
+        for visit in self.all_visits(Chore::Condition) {
+            match visit.hosted.doubt().is_some() || visit.hosted.is_poisoned() {
+                true => troubled.push(Arc::clone(&visit.hosted)),
+                false => visit.end(None),
+            }
+        }
+        troubled
     }
 }
 

@@ -35,12 +35,18 @@ struct Sample {
 }
 
 impl Growth {
+    /// Returns whether the last sample is old enough for another one, or the clock was set back.
+    pub(super) fn wants_sample(&self, at: TimestampMs) -> bool {
+        self.samples.back().is_none_or(|last| at < last.at || last.age_ms(at) >= MINUTE_MS)
+    }
+
     /// Records the size of the logs. If the clock was set back, the estimate starts over.
     pub(super) fn record(&mut self, at: TimestampMs, bytes: u64) {
-        match self.samples.back() {
-            Some(last) if at < last.at => self.samples.clear(),
-            Some(last) if last.age_ms(at) < MINUTE_MS => return,
-            _ => {}
+        if !self.wants_sample(at) {
+            return;
+        }
+        if self.samples.back().is_some_and(|last| at < last.at) {
+            self.samples.clear();
         }
         self.samples.retain(|sample| sample.age_ms(at) <= DAY_MS);
         let peak_bytes = self.samples.iter().map(|sample| sample.bytes).fold(bytes, u64::max);

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use arc_swap::ArcSwap;
 use config::BrokerConfig;
 use engine::controller::Condition;
+use parking_lot::Mutex;
 use platform::Platform;
 use protocol::disk_saturation::DiskSaturation;
 use protocol::ids::TopicName;
@@ -48,6 +49,8 @@ pub struct LogDir {
     pub(crate) syncs: Arc<DirQueue>,
     /// Reads records that are not in memory.
     pub(crate) cold_reads: WorkQueue,
+    /// Held during a pass of retention. A disk under pressure must see its result before it deletes anything early.
+    pub(crate) retention: Mutex<()>,
     /// The files of deleted segments.
     pub(crate) removals: Removals,
     /// The topics that must give up their spare space, because it exceeds a storage quota. The upkeep takes them.
@@ -80,6 +83,7 @@ impl LogDir {
             monitor: Arc::new(monitor),
             syncs: Arc::default(),
             cold_reads: WorkQueue::with_width(&platform.workers, COLD_READS_MAX),
+            retention: Mutex::default(),
             removals: Removals::default(),
             over_quota: ArcSwap::default(),
             checkpoints: Checkpoints::read(&store, platform),

@@ -47,6 +47,11 @@ impl DiskSpace {
         }
     }
 
+    /// Returns whether the estimate of the growth needs a new size.
+    pub(crate) fn wants_size(&self, at: TimestampMs) -> bool {
+        self.growth.lock().wants_sample(at)
+    }
+
     /// Records the total size of the logs in the dir, just after retention has run.
     pub(crate) fn record_size(&self, at: TimestampMs, bytes: u64) {
         self.growth.lock().record(at, bytes);

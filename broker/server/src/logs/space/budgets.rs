@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use engine::metadata::{Image, Topic};
+use engine::metadata::{ConfigValues, Image, Topic};
 use engine::partition::budget::{Excess, oldest_segments};
 use futures::future::join_all;
 use protocol::extension::{DescribeSegments, Extension, NewStart, PartitionSegments, TrimToBudget};
@@ -14,6 +14,7 @@ use protocol::ids::{NodeId, TopicId};
 use tokio::time::{sleep, timeout};
 
 use crate::logs::Partitions;
+use crate::logs::revision::Revision;
 
 /// The interval between two rounds.
 const INTERVAL: Duration = Duration::from_secs(10);
@@ -21,13 +22,28 @@ const INTERVAL: Duration = Duration::from_secs(10);
 /// The time that another broker may take to respond.
 const RESPONSE_WAIT: Duration = Duration::from_secs(2);
 
+/// The `retention.topic.bytes` of the topics that have one.
+type Budgets = BTreeMap<TopicId, i64>;
+
 /// Runs until it is aborted.
 pub(super) async fn run(partitions: Arc<Partitions>) {
+    // The budgets, unless they must be collected again.
+    let mut budgets: Option<Budgets> = None;
+    let mut revision = Revision::default();
     loop {
         sleep(INTERVAL).await;
+        if revision.advance(&partitions) {
+            budgets = None;
+        }
         let image = partitions.image();
-        if is_planner(&partitions, &image) {
-            enforce_budgets(&partitions, &image).await;
+        if !is_planner(&partitions, &image) {
+            continue;
+        }
+        if budgets.is_none() {
+            budgets = partitions.blocking(|partitions| collect_budgets(partitions)).await.ok();
+        }
+        if let Some(budgets) = budgets.as_ref().filter(|budgets| !budgets.is_empty()) {
+            enforce_budgets(&partitions, &image, budgets).await;
         }
     }
 }
@@ -51,16 +67,20 @@ pub(super) async fn call<E: Extension>(
     timeout(RESPONSE_WAIT, response).await.ok()?.ok()?.content
 }
 
-async fn enforce_budgets(partitions: &Arc<Partitions>, image: &Arc<Image>) {
-    let known = Arc::clone(image);
-    let budgets = partitions.blocking(move |partitions| {
-        let budget = |topic: &Arc<Topic>| {
-            let config = partitions.resolve_topic(&known, &topic.name);
-            Some((topic.id, partitions.policy(&topic.name, &config).budget_bytes?))
+fn collect_budgets(partitions: &Partitions) -> Budgets {
+    let image = partitions.image();
+    let defaults = Arc::new(partitions.services.settings.load().topic(&ConfigValues::new()));
+    let budget = |topic: &Arc<Topic>| {
+        let config = match image.configs().of_topic(&topic.name) {
+            Some(_) => partitions.resolve_topic(&image, &topic.name),
+            None => Arc::clone(&defaults),
         };
-        known.topics().iter().filter_map(budget).collect::<BTreeMap<_, _>>()
-    });
-    let Some(budgets) = budgets.await.ok().filter(|budgets| !budgets.is_empty()) else { return };
+        Some((topic.id, partitions.policy(&topic.name, &config).budget_bytes?))
+    };
+    image.topics().iter().filter_map(budget).collect()
+}
+
+async fn enforce_budgets(partitions: &Arc<Partitions>, image: &Image, budgets: &Budgets) {
     let ids: Vec<_> = image.brokers().active().map(|one| one.id).collect();
     let responses = join_all(ids.iter().map(|id| {
         call(partitions, *id, DescribeSegments {}, |partitions, _| partitions.describe_segments())

@@ -13,7 +13,7 @@
 //! have a tombstone whose older values would stay, or a value whose tombstone would go.
 
 use std::cell::Cell;
-use std::collections::{HashMap, HashSet};
+use std::collections::HashSet;
 use std::io::{self, ErrorKind};
 use std::ops::ControlFlow;
 use std::sync::Arc;
@@ -28,11 +28,12 @@ use protocol::ids::Offset;
 use storage::compact::schedule::{self, DirtyRange, Policy};
 use storage::compact::{CompactError, Pace, Rules, Swap};
 use storage::disk::has_run_out;
-use storage::log::Compaction;
+use storage::log::{Compaction, Log};
 use tokio::task::JoinSet;
 use tracing::{error, info, warn};
 
 use crate::logs::Partitions;
+use crate::logs::agenda::{Chore, Visit};
 use crate::logs::hosted::HostedPartition;
 use crate::logs::hosted::Key;
 use crate::scheduling::Unpacking;
@@ -51,8 +52,33 @@ pub(crate) struct Compactions {
     taken: Mutex<HashSet<Key>>,
     /// The logs in which a round has found damage.
     damaged: Mutex<HashSet<Key>>,
-    /// The logs with a batch that is too large, and their start offsets. The batch may be gone once that offset changes.
-    oversized: Mutex<HashMap<Key, Offset>>,
+}
+
+/// The mark of a log with a batch that is too large. It lapses once that batch may be gone.
+#[derive(Debug, Default)]
+pub(in crate::logs) struct Oversized(Mutex<Option<Cuts>>);
+
+/// The removals of records from both ends of a log so far.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Cuts {
+    start_offset: Offset,
+    truncations: u64,
+}
+
+impl Cuts {
+    fn of(log: &Log) -> Self {
+        Self { start_offset: log.start_offset(), truncations: log.truncations() }
+    }
+}
+
+impl Oversized {
+    fn mark(&self, cuts: Cuts) {
+        *self.0.lock() = Some(cuts);
+    }
+
+    fn applies_to(&self, log: &Log) -> bool {
+        *self.0.lock() == Some(Cuts::of(log))
+    }
 }
 
 /// A guard that prevents the compaction of a log until it is dropped.
@@ -79,9 +105,8 @@ struct Job {
     hosted: Arc<HostedPartition>,
     config: Arc<TopicConfig>,
     compaction: Compaction,
-    /// The number of truncations of the log, at the start of the round.
-    truncations: u64,
-    start_offset: Offset,
+    /// As of the start of the round.
+    cuts: Cuts,
     dirty_range: DirtyRange,
 }
 
@@ -154,15 +179,18 @@ impl Cleaner<'_> {
         {
             return None;
         }
-        let topics = self.partitions.registry.topics();
-        let compacted = topics.all().filter(|topic| topic.config().cleanup_policy.compact);
         let image = self.partitions.image();
-        let mut jobs: Vec<Job> = compacted
+        let mut jobs = Vec::new();
+        for visit in self.partitions.all_visits(Chore::Compaction) {
+            if !visit.config.cleanup_policy.compact {
+                visit.dismiss();
+                continue;
+            }
             // A link compares the batches of both clusters, and cannot copy a gap back.
-            .filter(|topic| image.links().topic(topic.id).is_none())
-            .flat_map(|topic| topic.partitions.iter().flatten().map(move |hosted| (topic, hosted)))
-            .filter_map(|(topic, hosted)| self.job(hosted, &topic.config()))
-            .collect();
+            if image.links().topic(visit.hosted.topic_id).is_none() {
+                jobs.extend(self.job(&visit));
+            }
+        }
         let dirty_range: Vec<DirtyRange> = jobs.iter().map(|job| job.dirty_range).collect();
         let job = jobs.swap_remove(schedule::choose(&dirty_range)?);
         // The log may have been reserved since it was examined.
@@ -170,21 +198,23 @@ impl Cleaner<'_> {
         is_free.then_some(job)
     }
 
-    fn job(&self, hosted: &Arc<HostedPartition>, config: &Arc<TopicConfig>) -> Option<Job> {
+    /// Examines a log. It stays on the agenda unless only a change or a known time can make it need a round.
+    fn job(&self, visit: &Visit) -> Option<Job> {
+        let (hosted, config) = (&visit.hosted, &visit.config);
         if self.partitions.compactions.taken.lock().contains(&hosted.key())
             || self.partitions.compactions.damaged.lock().contains(&hosted.key())
         {
             return None;
         }
-        let (compaction, truncations, start_offset) = {
-            let partition =
-                hosted.lock_briefly().ok().filter(|partition| partition.is_in_service())?;
+        let (compaction, cuts) = {
+            let partition = hosted.lock_briefly().ok()?;
             let log = partition.log();
-            (log.compaction(partition.compactable()), log.truncations(), log.start_offset())
+            if !partition.is_in_service() || hosted.oversized.applies_to(log) {
+                visit.end(None);
+                return None;
+            }
+            (log.compaction(partition.compactable()), Cuts::of(log))
         };
-        if self.partitions.compactions.oversized.lock().get(&hosted.key()) == Some(&start_offset) {
-            return None;
-        }
         let policy = policy(config);
         let point = self.partitions.dirs[hosted.log_dir()].cleaner_point(&hosted.id);
         match compaction.dirty_range(point, self.partitions.services.platform.clock.wall(), &policy)
@@ -193,11 +223,13 @@ impl Cleaner<'_> {
                 hosted: Arc::clone(hosted),
                 config: Arc::clone(config),
                 compaction,
-                truncations,
-                start_offset,
+                cuts,
                 dirty_range,
             }),
-            Ok(_) => None,
+            Ok(dirty_range) => {
+                visit.end(dirty_range.changes_at);
+                None
+            }
             // Retention has deleted the segment in the meantime.
             Err(error) if error.kind() == ErrorKind::NotFound => None,
             Err(error) => {
@@ -251,7 +283,7 @@ impl Cleaner<'_> {
     fn put_in_place(&self, job: &Job, swap: &Swap) -> ControlFlow<()> {
         let hosted = &job.hosted;
         let Ok(mut partition) = hosted.lock() else { return ControlFlow::Break(()) };
-        let was_cut = partition.log().truncations() != job.truncations;
+        let was_cut = partition.log().truncations() != job.cuts.truncations;
         if was_cut || !partition.is_in_service() || self.partitions.compactions.is_stopping() {
             return ControlFlow::Break(());
         }
@@ -305,7 +337,7 @@ impl Cleaner<'_> {
                     partition = %hosted.id, limit,
                     "a batch decompresses to more bytes than the limit, so its log is served but not compacted; delete the records up to that batch, or raise client.memory.max.bytes (the limit is half of it, and at most 256 MiB)"
                 );
-                self.partitions.compactions.oversized.lock().insert(hosted.key(), job.start_offset);
+                hosted.oversized.mark(job.cuts);
                 Outcome::Postponed
             }
             Err(CompactError::Batch(error)) => {
@@ -452,6 +484,20 @@ mod tests {
         let flushed = partition.unflushed().expect("there is something to sync").run();
         drop(partition.flushed(flushed.expect("it is synced")));
         host(partition)
+    }
+
+    /// Regression: a replica was never compacted again, although a truncation had removed the batch.
+    #[test]
+    fn the_mark_of_an_oversized_batch_lapses_with_a_truncation() {
+        let dir = TempDir::new().expect("a directory");
+        let hosted = written(&dir.path().join("settings-0"));
+        let mut partition = hosted.lock().expect("the lock is not poisoned");
+        hosted.oversized.mark(Cuts::of(partition.log()));
+        assert!(hosted.oversized.applies_to(partition.log()));
+        partition.go_offline(protocol::ErrorCode::NotLeaderOrFollower);
+        partition.truncate(Offset(2), |_| Ok(())).expect("it is truncated");
+        assert_eq!(partition.log().start_offset(), Offset::ZERO);
+        assert!(!hosted.oversized.applies_to(partition.log()));
     }
 
     /// Regression test: the log dir went offline when a compacted topic was deleted and recreated during a round. The new log's file

@@ -12,32 +12,29 @@ mod quotas;
 mod reclaim;
 pub(super) mod removals;
 pub(super) mod retention;
+mod stored;
 mod trash;
 mod undeleted;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use arc_swap::ArcSwap;
-use engine::metadata::QuotaEntity;
 use platform::Tasks;
 
+pub(crate) use self::quotas::StorageLedger;
+pub(crate) use self::stored::StoredBytes;
 use super::Partitions;
 
 /// The interval at which the free space is checked.
 pub(super) const SPACE_CHECK: Duration = Duration::from_secs(1);
-
-/// The bytes that live topics take on this broker, for each storage quota.
-pub(crate) type StoredBytes = Arc<ArcSwap<BTreeMap<QuotaEntity, u64>>>;
 
 /// Starts the tasks. Retention is a part of the [upkeep](super::upkeep) of each log dir.
 pub(super) fn start(partitions: &Arc<Partitions>, tasks: &Tasks, stored: &StoredBytes) {
     for log_dir in partitions.dirs.ids() {
         tasks.restarted("the relief of a disk", partitions, move |it| pressure::run(it, log_dir));
     }
-    let stored = Arc::clone(stored);
-    tasks.restarted("the trash", partitions, move |it| trash::run(it, Arc::clone(&stored)));
+    let stored = stored.clone();
+    tasks.restarted("the trash", partitions, move |it| trash::run(it, stored.clone()));
     tasks.restarted("the settling of undeleted partitions", partitions, undeleted::run);
     tasks.restarted("the budgets", partitions, budgets::run);
     if partitions.config().log.cleaner_enable {

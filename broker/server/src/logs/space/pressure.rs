@@ -18,6 +18,7 @@ use super::budgets::call;
 use super::deletion::segment_size;
 use super::{SPACE_CHECK, trash};
 use crate::logs::Partitions;
+use crate::logs::agenda::Chore;
 use crate::logs::dirs::LogDirId;
 use crate::logs::topic::BUDGET_SEGMENT_BYTES_MIN;
 
@@ -31,7 +32,7 @@ type Starts = Vec<(NodeId, NewStart)>;
 pub(super) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId) {
     let partitions = &partitions;
     let dir = &partitions.dirs[log_dir];
-    let mut swept = 0;
+    let mut eraser = trash::Eraser::default();
     let measure = || {
         let percent_max = partitions.config().log.dir_usage_max_percent.unsigned_abs().into();
         dir.monitor.write(|| dir.space.measure_pressure(percent_max, partitions.free_bytes_min()))
@@ -41,9 +42,9 @@ pub(super) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId) {
         if dir.has_failed() {
             return;
         }
-        trash::erase(partitions, log_dir, &mut swept).await;
+        eraser.erase(partitions, log_dir).await;
         let is_due = round % PRESSURE_ROUNDS == 0 || dir.space.is_squeezed();
-        if is_due {
+        if is_due && partitions.agendas.has_listed(Chore::Rolling, log_dir) {
             partitions.round(move |partitions| partitions.roll_expendable(log_dir)).await;
         }
         let has_begun = !dir.space.is_under_pressure();
@@ -131,16 +132,18 @@ async fn ask_leaders(partitions: &Arc<Partitions>, starts: Starts) -> Starts {
 impl Partitions {
     /// Keeps the active segments of topics with `retention.min.ms` small, because only a whole segment grows old. Blocks.
     fn roll_expendable(&self, log_dir: LogDirId) {
-        for (hosted, _) in self.partitions_with(|policy| policy.min_ms.is_some()) {
-            let Some(Ok(mut partition)) =
-                (hosted.log_dir() == log_dir).then(|| hosted.lock_briefly())
-            else {
+        for visit in self.visits(Chore::Rolling, log_dir) {
+            if self.policy(&visit.hosted.id.topic, &visit.config).min_ms.is_none() {
+                visit.dismiss();
                 continue;
-            };
-            let mut log = partition.log_mut();
+            }
+            let Ok(mut partition) = visit.hosted.lock_briefly() else { continue };
+            let log = partition.log();
             if log.active_bytes() >= (log.size_bytes() / 10).max(BUDGET_SEGMENT_BYTES_MIN as u64) {
                 // A failure fences the log, which the upkeep reports.
-                drop(log.roll_if_there_is_room());
+                drop(partition.log_mut().roll_if_there_is_room());
+            } else {
+                visit.end(None);
             }
         }
     }

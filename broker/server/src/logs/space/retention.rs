@@ -1,17 +1,22 @@
 //! Retention: deletes old segments. It runs at its interval, after a trim or a change of configuration, and every second while a disk
-//! of the cluster is full, because only a leader can let its followers delete records.
+//! of the cluster is full, because only a leader can let its followers delete records. It visits only the logs that have changed, or whose
+//! deadline has come.
 
 use std::sync::Arc;
 
 use config::TopicConfig;
 use engine::partition::Reason;
-use protocol::ids::TopicName;
-use storage::log::{AppendError, Removal};
+use protocol::ids::TimestampMs;
+use storage::log::{AppendError, Log, Removal};
 use tracing::{info, warn};
 
 use crate::logs::Partitions;
+use crate::logs::agenda::Chore;
 use crate::logs::dirs::LogDirId;
-use crate::logs::hosted::HostedPartition;
+use crate::logs::hosted::{HostedPartition, Partition};
+
+/// A deadline that has always passed.
+const NEXT_PASS: TimestampMs = TimestampMs(i64::MIN);
 
 /// Checks the free space, and frees as much as possible if a disk is full. `is_wanted` requests retention in any case.
 pub(in crate::logs) async fn manage_space(
@@ -42,7 +47,10 @@ pub(in crate::logs) async fn manage_space(
     if !over_quota.is_empty() {
         let topics = Arc::clone(&over_quota);
         let release = move |partitions: &Partitions| {
-            partitions.release_preallocated(log_dir, |topic| topics.contains(topic));
+            let hosted = partitions.registry.topics();
+            let chosen = topics.iter().filter_map(|name| hosted.by_name(name));
+            let chosen = chosen.flat_map(|topic| topic.partitions.iter().flatten());
+            chosen.filter(|it| it.log_dir() == log_dir).for_each(|it| release_preallocated(it));
         };
         partitions.round(release).await;
     }
@@ -60,35 +68,28 @@ pub(in crate::logs) async fn manage_space(
 impl Partitions {
     /// Releases preallocated space, because other logs need it when a disk runs low.
     pub(super) fn give_back_space(&self, log_dir: LogDirId) {
-        self.release_preallocated(log_dir, |_| true);
-    }
-
-    fn release_preallocated(&self, log_dir: LogDirId, is_chosen: impl Fn(&TopicName) -> bool) {
-        for hosted in self.registry.partitions_in(log_dir) {
-            if !is_chosen(&hosted.id.topic) {
-                continue;
-            }
-            let Ok(mut partition) = hosted.lock() else { continue };
-            if let Err(error) = partition.log_mut().release_preallocated() {
-                warn!(partition = %hosted.id, %error, "cannot release preallocated space");
-            }
-        }
+        self.registry.partitions_in(log_dir).iter().for_each(|it| release_preallocated(it));
     }
 
     /// Deletes the old segments of a log dir. Their files stay until [`Self::remove_files`].
     pub(in crate::logs) fn delete_old_segments(&self, log_dir: LogDirId) {
-        let now = self.services.platform.clock.instant();
-        let topics = self.registry.topics();
-        for topic in topics.all() {
-            for hosted in topic.partitions.iter().flatten().filter(|it| it.log_dir() == log_dir) {
-                match self.retain(hosted, &topic.config()) {
-                    Ok(Some(removal)) => {
-                        self.dirs[log_dir].removals.note(now, &hosted.id.topic, removal)
-                    }
-                    Ok(None) => {}
-                    Err(error) => {
-                        warn!(partition = %hosted.id, %error, "cannot delete old segments")
-                    }
+        let _pass = self.dirs[log_dir].retention.lock();
+        let state = |log: &Log| {
+            (log.start_offset(), log.size_bytes(), log.active_bytes(), log.is_flushed())
+        };
+        for visit in self.visits(Chore::Retention, log_dir) {
+            let hosted = &visit.hosted;
+            let Ok(mut partition) = hosted.lock_blocking() else { continue };
+            if self.dirs[hosted.log_dir()].has_failed() {
+                continue;
+            }
+            let before = state(partition.log());
+            match self.retain(hosted, partition.unnoticed(), &visit.config) {
+                Ok(deadline) if state(partition.log()) == before => visit.end(deadline),
+                Ok(_) => hosted.note_change(),
+                Err(error) => {
+                    warn!(partition = %hosted.id, %error, "cannot delete old segments");
+                    hosted.note_change();
                 }
             }
         }
@@ -102,23 +103,22 @@ impl Partitions {
     }
 
     /// Applies the topic's retention if this is the original of a partition, and deletes the segments before the log start.
+    ///
+    /// Returns the time at which there may be more to do, even if the partition does not change.
     fn retain(
         &self,
         hosted: &HostedPartition,
+        partition: &mut Partition,
         config: &TopicConfig,
-    ) -> Result<Option<Removal>, AppendError> {
-        let Ok(mut partition) = hosted.lock_blocking() else { return Ok(None) };
-        if self.dirs[hosted.log_dir()].has_failed() {
-            return Ok(None);
-        }
+    ) -> Result<Option<TimestampMs>, AppendError> {
         let circumstances = self.circumstances(hosted, config);
         for reason in [Reason::Age, Reason::Size] {
             // A copy refuses both.
-            _ = self.delete_records((hosted, &mut partition), reason, &circumstances);
+            _ = self.delete_records((hosted, &mut *partition), reason, &circumstances);
         }
         if partition.log().suspect_from().is_some() {
             // Its files are the evidence of the damage.
-            return Ok(None);
+            return Ok(Some(NEXT_PASS));
         }
         partition.log_mut().roll_if_due(self.services.platform.clock.wall())?;
         let retained = partition.log_mut().delete_before_start()?;
@@ -133,6 +133,23 @@ impl Partitions {
             let start = partition.offsets().start.get();
             info!(partition = %hosted.id, segments, bytes, start, "deleted old segments");
         }
-        Ok(retained.removal)
+        if let Some(removal) = retained.removal {
+            let now = self.services.platform.clock.instant();
+            self.dirs[hosted.log_dir()].removals.note(now, &hosted.id.topic, removal);
+        }
+        let log = partition.log();
+        // A disk without room for a new segment keeps the active one.
+        let awaits_roll = log.start_offset() == log.end_offset() && log.active_bytes() > 0;
+        if awaits_roll || partition.has_unwritten_start() {
+            return Ok(Some(NEXT_PASS));
+        }
+        Ok(partition.next_deletion(&circumstances).into_iter().chain(log.next_roll()).min())
+    }
+}
+
+fn release_preallocated(hosted: &HostedPartition) {
+    let Ok(mut partition) = hosted.lock() else { return };
+    if let Err(error) = partition.log_mut().release_preallocated() {
+        warn!(partition = %hosted.id, %error, "cannot release preallocated space");
     }
 }

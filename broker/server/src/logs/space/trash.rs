@@ -9,7 +9,7 @@ use std::time::Duration;
 use engine::controller::{DeletedTopic, DropCopies, PurgeTopics, RedateDeletions, SettleTopics};
 use engine::machine::Instant;
 use engine::metadata::eviction::{self, Holding};
-use engine::metadata::{Image, QuotaKey};
+use engine::metadata::{Image, QuotaEntity, QuotaKey};
 use protocol::ids::{TimestampMs, TopicId};
 use tokio::time::sleep;
 use tracing::{info, warn};
@@ -18,6 +18,7 @@ use super::StoredBytes;
 use super::budgets::is_planner;
 use super::quotas::trashed_bytes;
 use crate::logs::dirs::LogDirId;
+use crate::logs::revision::Revision;
 use crate::logs::{Partitions, Services};
 use crate::peers::clock_check::SKEW_MAX;
 
@@ -46,6 +47,12 @@ struct Ages {
 }
 
 impl Ages {
+    /// Notes the new ones of `current`, and forgets the ones that have ended.
+    fn follow(&mut self, now: Instant, current: impl Iterator<Item = Deletion>) {
+        let first_seen = |it| (it, self.first_seen.get(&it).copied().unwrap_or(now));
+        self.first_seen = current.map(first_seen).collect();
+    }
+
     /// Returns those of `current` that this process has known for at least `age`, and forgets the ones that have ended.
     fn older_than(
         &mut self,
@@ -53,8 +60,7 @@ impl Ages {
         current: impl Iterator<Item = Deletion>,
         age: Duration,
     ) -> Vec<Deletion> {
-        let first_seen = |it| (it, self.first_seen.get(&it).copied().unwrap_or(now));
-        self.first_seen = current.map(first_seen).collect();
+        self.follow(now, current);
         let old = self.first_seen.iter().filter(|(_, since)| now.since(**since) >= age);
         old.map(|(it, _)| *it).collect()
     }
@@ -68,48 +74,72 @@ struct Expiry {
     inherited: BTreeSet<Deletion>,
     /// The instant since which the wall clock has been trusted.
     trusted_since: Option<Instant>,
+    deletions: Vec<DatedDeletion>,
+    /// The first one to expire by its age, the first to expire by its date, and the one whose date is the most too early.
+    firsts: Vec<DatedDeletion>,
 }
 
 impl Expiry {
     fn new(deletions: &[DatedDeletion]) -> Self {
-        let inherited = deletions.iter().map(|(deletion, _)| *deletion).collect();
-        Self { ages: Ages::default(), inherited, trusted_since: None }
+        Self {
+            ages: Ages::default(),
+            inherited: deletions.iter().map(|(deletion, _)| *deletion).collect(),
+            trusted_since: None,
+            deletions: Vec::new(),
+            firsts: Vec::new(),
+        }
+    }
+
+    /// Notes the current deletions.
+    fn follow(&mut self, deletions: Vec<DatedDeletion>, now: Instant) {
+        self.ages.follow(now, deletions.iter().map(|(it, _)| *it));
+        let seen_ms = |it: &Deletion| self.ages.first_seen[it].0.as_millis() as i64;
+        let inherited = deletions.iter().filter(|(it, _)| self.inherited.contains(it));
+        let witnessed = deletions.iter().filter(|(it, _)| !self.inherited.contains(it));
+        let firsts = [
+            deletions.iter().min_by_key(|(it, _)| seen_ms(it)),
+            inherited.min_by_key(|(_, at)| *at),
+            witnessed.min_by_key(|(it, at)| at.get().saturating_sub(seen_ms(it))),
+        ];
+        self.firsts = firsts.into_iter().flatten().copied().collect();
+        self.deletions = deletions;
     }
 
     /// Returns the deletions that are at least `delay` old. `date` is `None` while the wall clock cannot be trusted.
     fn expired(
         &mut self,
-        deletions: &[DatedDeletion],
         now: Instant,
         date: Option<TimestampMs>,
         delay: Duration,
     ) -> Vec<Deletion> {
-        let timed = self.ages.older_than(now, deletions.iter().map(|(it, _)| *it), delay);
         self.trusted_since = date.and(self.trusted_since.or(Some(now)));
         let is_corrected =
             self.trusted_since.is_some_and(|since| now.since(since) >= CORRECTION_WAIT);
-        let Some(date) = date.filter(|_| is_corrected) else { return timed };
-        let latest = date.get().saturating_sub(delay.as_millis() as i64);
-        let dated =
-            deletions.iter().filter(|(it, at)| self.inherited.contains(it) && at.get() <= latest);
-        dated.map(|(it, _)| *it).chain(timed).collect()
+        let date = date.filter(|_| is_corrected);
+        let latest = date.map(|date| date.get().saturating_sub(delay.as_millis() as i64));
+        self.select(|(deletion, at)| {
+            let is_dated = self.inherited.contains(&deletion) && Some(at.get()) <= latest;
+            let age = now.since(self.ages.first_seen[&deletion]);
+            (is_dated || age >= delay).then_some(deletion)
+        })
     }
 
     /// Returns the deletions that this process has seen happen, and whose dates are too early. Each comes with the right one.
-    fn misdated(
-        &self,
-        deletions: &[DatedDeletion],
-        now: Instant,
-        date: TimestampMs,
-    ) -> Vec<DatedDeletion> {
-        let witnessed = deletions.iter().filter(|(it, _)| !self.inherited.contains(it));
-        let corrected = witnessed.filter_map(|&(deletion, at)| {
-            let right =
-                date.get() - now.since(*self.ages.first_seen.get(&deletion)?).as_millis() as i64;
-            (right - at.get() > SKEW_MAX.as_millis() as i64)
+    fn misdated(&self, now: Instant, date: TimestampMs) -> Vec<DatedDeletion> {
+        self.select(|(deletion, at)| {
+            let right = date.get() - now.since(self.ages.first_seen[&deletion]).as_millis() as i64;
+            let is_early = right - at.get() > SKEW_MAX.as_millis() as i64;
+            (is_early && !self.inherited.contains(&deletion))
                 .then_some((deletion, TimestampMs(right)))
-        });
-        corrected.collect()
+        })
+    }
+
+    /// Returns the results of `choose`. It looks at all deletions only if it has chosen one of the first.
+    fn select<T>(&self, choose: impl Fn(DatedDeletion) -> Option<T>) -> Vec<T> {
+        if self.firsts.iter().all(|first| choose(*first).is_none()) {
+            return Vec::new();
+        }
+        self.deletions.iter().copied().filter_map(choose).collect()
     }
 }
 
@@ -130,14 +160,22 @@ pub(super) async fn run(partitions: Arc<Partitions>, stored: StoredBytes) {
     let Services { platform, peers, controller, .. } = &partitions.services;
     let mut expiry = Expiry::new(&deletions(&partitions.image()));
     let mut undeleted = Ages::default();
+    let mut revision = Revision::default();
+    let mut must_limit = false;
+    // The count of changes to the stored bytes at which the trash was within all storage quotas.
+    let mut fitted_at = None;
     loop {
         sleep(INTERVAL).await;
+        let has_news = revision.advance(partitions);
         let image = partitions.image();
         let config = partitions.config();
         let now = platform.clock.instant();
         let delay = Duration::from_millis(config.topics.topic_delete_delay_ms.unsigned_abs());
-        let deletions = deletions(&image);
-        let expired = expiry.expired(&deletions, now, peers.trusted_date(), delay);
+        if has_news {
+            expiry.follow(deletions(&image), now);
+            (must_limit, fitted_at) = (true, None);
+        }
+        let expired = expiry.expired(now, peers.trusted_date(), delay);
         let settling = SETTLING.max(2 * config.transactions.transaction_max_timeout);
         let settled = undeleted.older_than(now, unsettled(&image), settling);
         if is_planner(partitions, &image) {
@@ -148,42 +186,55 @@ pub(super) async fn run(partitions: Arc<Partitions>, stored: StoredBytes) {
                 let request = SettleTopics { topics: settled };
                 drop(controller.submit_within(request, CONTROLLER_WAIT).await);
             }
-            limit_partitions(partitions).await;
+            must_limit = must_limit && limit_partitions(partitions).await;
         }
         // A clock that is in doubt may be the wrong one, unless it is the only one.
         let now = platform.clock.now();
         if peers.clock_check.wrong_by(now).is_none() {
-            let misdated = expiry.misdated(&deletions, now.instant, peers.date());
+            let misdated = expiry.misdated(now.instant, peers.date());
             if !misdated.is_empty() {
                 let request = RedateDeletions { topics: misdated };
                 drop(controller.submit_within(request, CONTROLLER_WAIT).await);
             }
         }
-        let image = partitions.image();
-        let stored = stored.load_full();
-        if image.quotas().has_any(QuotaKey::Storage) {
-            let holdings = partitions.holdings(&image, trashed_bytes);
-            let used = |entity: &_| stored.get(entity).copied().unwrap_or(0);
-            let beyond = eviction::beyond_quotas(&image, QuotaKey::Storage, &holdings, used);
-            drop_copies(partitions, &beyond, "its tenant has reached its storage quota").await;
+        let changes = Some(stored.changes());
+        if fitted_at != changes && !limit_storage(partitions, &stored).await {
+            fitted_at = changes;
         }
     }
 }
 
-/// Keeps the partitions in the trash within the quotas of their tenants, and within the limit for all.
-async fn limit_partitions(partitions: &Partitions) {
+/// Keeps the trash within the storage quotas. Returns whether it has exceeded one.
+async fn limit_storage(partitions: &Partitions, stored: &StoredBytes) -> bool {
+    let image = partitions.image();
+    if !image.quotas().has_any(QuotaKey::Storage) {
+        return false;
+    }
+    let holdings = partitions.holdings(&image, trashed_bytes);
+    let used = |entity: &QuotaEntity| stored.of(entity).unwrap_or(0);
+    let beyond = eviction::beyond_quotas(&image, QuotaKey::Storage, &holdings, used);
+    drop_copies(partitions, &beyond, "its tenant has reached its storage quota").await;
+    !beyond.is_empty()
+}
+
+/// Keeps the partitions in the trash within the quotas of their tenants, and within the limit for all. Returns whether they have exceeded
+/// either.
+async fn limit_partitions(partitions: &Partitions) -> bool {
     let beyond = keys(&eviction::beyond_partition_quotas(&partitions.image()));
+    let exceeds_quota = !beyond.is_empty();
     report(
         partitions,
         purge(partitions, beyond).await,
         "its tenant has reached its quota of partitions",
     );
     let beyond = keys(&eviction::beyond_capacity(&partitions.image()));
+    let exceeds_capacity = !beyond.is_empty();
     report(
         partitions,
         purge(partitions, beyond).await,
         "the trash is full, and its tenant holds the most",
     );
+    exceeds_quota || exceeds_capacity
 }
 
 fn keys(holdings: &[Holding<'_>]) -> Vec<Deletion> {
@@ -227,22 +278,37 @@ fn report(partitions: &Partitions, topics: Vec<DeletedTopic>, why: &str) {
     }
 }
 
-/// Erases the files that a log dir still has of purged topics. `swept` is the last purge for which its strays were searched.
-pub(super) async fn erase(partitions: &Arc<Partitions>, log_dir: LogDirId, swept: &mut u64) {
-    let needless = partitions.needless_trash(log_dir);
-    let image = partitions.image();
-    let has_news = std::mem::replace(swept, image.trash().last_purge()) != *swept;
-    if needless.is_empty() && !has_news {
-        return;
-    }
-    let erase = move |partitions: &Partitions| {
-        let dirs = &partitions.dirs;
-        let erased = needless.iter().try_for_each(|copy| dirs.erase(log_dir, copy.log.key()));
-        if let Err(error) = erased.and(dirs.erase_strays(log_dir, image.trash())) {
-            warn!(log_dir = %dirs[log_dir].store.path().display(), %error, "cannot remove the files of a purged topic");
+/// Erases the files that a log dir still has of purged topics.
+#[derive(Debug, Default)]
+pub(super) struct Eraser {
+    revision: Revision,
+    /// The last purge for which the strays were searched.
+    swept: u64,
+    /// True if the last call has found logs, which it may have failed to erase.
+    has_found: bool,
+}
+
+impl Eraser {
+    pub(super) async fn erase(&mut self, partitions: &Arc<Partitions>, log_dir: LogDirId) {
+        if !self.revision.advance(partitions) && !self.has_found {
+            return;
         }
-    };
-    partitions.round(erase).await;
+        let needless = partitions.needless_trash(log_dir);
+        self.has_found = !needless.is_empty();
+        let image = partitions.image();
+        let has_news = std::mem::replace(&mut self.swept, image.trash().last_purge()) != self.swept;
+        if needless.is_empty() && !has_news {
+            return;
+        }
+        let erase = move |partitions: &Partitions| {
+            let dirs = &partitions.dirs;
+            let erased = needless.iter().try_for_each(|copy| dirs.erase(log_dir, copy.log.key()));
+            if let Err(error) = erased.and(dirs.erase_strays(log_dir, image.trash())) {
+                warn!(log_dir = %dirs[log_dir].store.path().display(), %error, "cannot remove the files of a purged topic");
+            }
+        };
+        partitions.round(erase).await;
+    }
 }
 
 #[cfg(test)]
@@ -261,28 +327,48 @@ mod tests {
         let mut witness = Expiry::new(&[]);
         let mut starting = Expiry::new(&misdated);
         let start = Instant::default();
-        assert_eq!(witness.expired(&misdated, start, Some(TODAY), DELAY), []);
-        assert_eq!(starting.expired(&misdated, start, Some(TODAY), DELAY), []);
+        witness.follow(misdated.to_vec(), start);
+        starting.follow(misdated.to_vec(), start);
+        assert_eq!(witness.expired(start, Some(TODAY), DELAY), []);
+        assert_eq!(starting.expired(start, Some(TODAY), DELAY), []);
 
         // The witness needs a round, and another if the controller does not respond.
         let late = start.after(2 * (INTERVAL + CONTROLLER_WAIT));
-        assert_eq!(starting.expired(&misdated, late, Some(TODAY), DELAY), []);
-        let corrected = witness.misdated(&misdated, start, TODAY);
+        assert_eq!(starting.expired(late, Some(TODAY), DELAY), []);
+        let corrected = witness.misdated(start, TODAY);
         assert_eq!(corrected, [(DELETION, TODAY)]);
         let after_the_wait = start.after(CORRECTION_WAIT);
-        assert_eq!(starting.expired(&corrected, after_the_wait, Some(TODAY), DELAY), []);
+        starting.follow(corrected, after_the_wait);
+        assert_eq!(starting.expired(after_the_wait, Some(TODAY), DELAY), []);
     }
 
     #[test]
     fn an_inherited_deletion_expires_by_its_date_once_the_clock_has_been_trusted_for_a_while() {
         let old = [(DELETION, LAST_WEEK)];
         let mut expiry = Expiry::new(&old);
+        expiry.follow(old.to_vec(), Instant::default());
         let mut expired =
-            |waits: u32, date| expiry.expired(&old, Instant(waits * CORRECTION_WAIT), date, DELAY);
+            |waits: u32, date| expiry.expired(Instant(waits * CORRECTION_WAIT), date, DELAY);
         assert_eq!(expired(0, Some(TODAY)), []);
         // A doubt starts the wait again.
         assert_eq!(expired(1, None), []);
         assert_eq!(expired(2, Some(TODAY)), []);
         assert_eq!(expired(3, Some(TODAY)), [DELETION]);
+    }
+
+    #[test]
+    fn a_round_without_an_expiry_looks_at_no_more_than_three_deletions() {
+        let dated = |ms| ((TopicId::ZERO, TimestampMs(ms)), TimestampMs(ms));
+        let all = Vec::from_iter((0..1000).map(dated));
+        let mut expiry = Expiry::new(&all[..500]);
+        expiry.follow(all[..700].to_vec(), Instant::default());
+        expiry.follow(all, Instant(INTERVAL));
+        let steps = std::cell::Cell::new(0);
+        expiry.select(|_| {
+            steps.set(steps.get() + 1);
+            None::<()>
+        });
+        assert_eq!(steps.get(), 3);
+        assert_eq!(expiry.expired(Instant(DELAY), None, DELAY).len(), 700);
     }
 }

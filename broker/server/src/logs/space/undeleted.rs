@@ -14,10 +14,11 @@ const INTERVAL: Duration = Duration::from_millis(500);
 /// Ends the old transactions as their outcomes become known, until it is aborted.
 pub(super) async fn run(partitions: Arc<Partitions>) {
     loop {
-        tokio::time::sleep(INTERVAL).await;
-        if !partitions.undeleted.lock().is_empty() {
+        while !partitions.undeleted.lock().is_empty() {
+            tokio::time::sleep(INTERVAL).await;
             partitions.round(Partitions::revisit_undeleted).await;
         }
+        partitions.events.undeleted_waits.notified().await;
     }
 }
 
@@ -43,6 +44,7 @@ impl Partitions {
         // A full disk may take the marker later. A failed one has fenced the log, which the upkeep reports.
         if !are_ended.unwrap_or(false) {
             self.undeleted.lock().insert(hosted.id.clone(), Arc::clone(hosted));
+            self.events.undeleted_waits.notify_one();
         }
     }
 

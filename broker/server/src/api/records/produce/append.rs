@@ -150,6 +150,8 @@ impl ProduceContext {
         if charges.admit(&self.broker.stored_state, &self.account.tenant, first, now) {
             return Ok(Some(producer));
         }
+        // The refusal must expire, even if nothing is ever appended.
+        hosted.note_change();
         let message = "the client's producer ids have used up its part of client.memory.max.bytes; reuse producers, or raise the limit";
         Err(Refused { message: Some(message.into()), ..ErrorCode::KafkaStorageError.into() })
     }
