@@ -42,6 +42,8 @@ pub struct Platform {
     pub connector: Arc<dyn Connector>,
     /// The memory of the machine or container, in bytes.
     pub memory_bytes: usize,
+    /// The number of processors that the process may use.
+    pub processors: usize,
 }
 
 impl Platform {
@@ -54,6 +56,7 @@ impl Platform {
             disk: AnyDisk::OS,
             connector: Arc::new(Tcp),
             memory_bytes: memory::of_process(),
+            processors: std::thread::available_parallelism().map_or(1, usize::from),
         }
     }
 }

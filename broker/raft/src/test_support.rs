@@ -33,6 +33,7 @@ pub(crate) fn deps_with(delay: Arc<AtomicU64>) -> Deps {
         disk: AnyDisk::OS,
         connector: Arc::new(client::platform::Tcp),
         memory_bytes: 1 << 30,
+        processors: 2,
     };
     let transport = Arc::new(NoTransport);
     Deps { controller: Arc::new(options), rules: Arc::new(AnyConfig), platform, transport }

@@ -164,6 +164,7 @@ impl Process {
             disk: disk.any(),
             connector: Arc::new(self.world.network.ways_of(&self.host)),
             memory_bytes: 1 << 30,
+            processors: 2,
         }
     }
 

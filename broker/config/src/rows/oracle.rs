@@ -22,6 +22,7 @@ const OTHER_DEFAULTS: &[(&str, &str)] = &[
     ("listener.security.protocol.map", "the same pairs in another order"),
     ("log.dir", "Kafka's is a temporary directory"),
     ("metric.reporters", "there is no JMX"),
+    ("num.replica.fetchers", "the default here depends on the machine and on the cluster"),
     ("socket.listen.backlog.size", "Kafka's is too low if many clients reconnect after a restart"),
     ("socket.receive.buffer.bytes", "Kafka's slows down fast connections"),
     ("socket.send.buffer.bytes", "Kafka's slows down fast connections"),

@@ -51,8 +51,6 @@ pub(super) const NO_TASK_DELAY: &str = "background tasks run as soon as there is
 pub(crate) const NO_TIERS: &str = "tiered storage is not implemented: all segments are local";
 pub(super) const NO_TXN: &str = "two-phase commits (KIP-939) are not implemented yet";
 pub(crate) const ONE_ASSIGNOR: &str = "this type of group has only its default assignor";
-pub(super) const ONE_FETCHER: &str =
-    "a follower uses one connection to each leader for all partitions of a log dir";
 pub(super) const PATTERNS: &str =
     "patterns are matched again as soon as topics are created or deleted";
 pub(super) const PLAIN_COUNTERS: &str =

@@ -1,8 +1,7 @@
 //! Replication.
 
 use super::reasons::{
-    IMMEDIATE_ELECTION, KERNEL_BUFFERS, NO_FETCH_MINIMUM, NO_PURGATORY, NO_TIERS, ONE_FETCHER,
-    QUORUM_TIMES,
+    IMMEDIATE_ELECTION, KERNEL_BUFFERS, NO_FETCH_MINIMUM, NO_PURGATORY, NO_TIERS, QUORUM_TIMES,
 };
 use crate::balance::BalanceMode;
 use crate::check::{Check, at_least};
@@ -18,6 +17,10 @@ section! {
 
     /// The time after which a follower that has not caught up with the leader is removed from the in-sync replicas, in milliseconds.
     replica_lag_time_max: Ms<i64> = "replica.lag.time.max.ms", "30000", at_least(1), READ_ONLY;
+    /// The maximum number of fetchers for each leader and log directory. Each has its own connection, and starts when it gets a
+    /// partition. Values above 64 count as 64. If it is not set, all leaders and log directories share one fetcher for every two
+    /// processors and 256 MiB of memory, and each gets from 1 to 8. Kafka's default is 1.
+    num_replica_fetchers: Option<Count<i32>> = "num.replica.fetchers", null, at_least(1), CLUSTER_WIDE;
     /// The maximum time that a follower's fetch request waits at the leader for new records, in milliseconds.
     replica_fetch_wait_max: MinimumMs = "replica.fetch.wait.max.ms", "500", Check::Any, READ_ONLY;
     /// The maximum size of the records that a follower fetches from one partition per request, in bytes.
@@ -67,8 +70,6 @@ section! {
     high_watermark_checkpoint_interval_ms: i64 = "replica.high.watermark.checkpoint.interval.ms", "5000", Check::Any, READ_ONLY;
 
     no_effect {
-        /// The number of connections for fetching from each leader.
-        "num.replica.fetchers": Int = "1", at_least(1), CLUSTER_WIDE, ONE_FETCHER;
         /// The minimum size of a fetch response to a follower, in bytes, unless `replica.fetch.wait.max.ms` has passed.
         "replica.fetch.min.bytes": Int = "1", Check::Any, READ_ONLY, NO_FETCH_MINIMUM;
         /// The size of the receive buffer of a follower's connection, in bytes.

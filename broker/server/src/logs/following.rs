@@ -1,12 +1,12 @@
 //! The partitions that this broker follows, by leader and log dir, so that a hung disk stops only its own fetchers.
 //!
-//! A fetcher for each pair ([`replication`](crate::replication)) replicates them. This module tells it what has changed
-//! since it last asked: which partitions were added or removed, and which have synced more records than they have reported.
+//! Each pair has one or more [`Source`]s, and a fetcher ([`replication`](crate::replication)) replicates each of them. This module tells it
+//! what has changed since it last asked: which partitions were added or removed, and which have synced more records than they have reported.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use indexmap::{IndexMap, IndexSet};
+use indexmap::IndexMap;
 use parking_lot::Mutex;
 use platform::watch;
 use protocol::ids::NodeId;
@@ -15,16 +15,32 @@ use tokio::sync::Notify;
 use super::dirs::LogDirId;
 use super::hosted::{HostedPartition, Key};
 
-type Sources = BTreeMap<(NodeId, LogDirId), Arc<Source>>;
-
 #[derive(Debug, Default)]
 pub(crate) struct Following {
-    sources: Mutex<Sources>,
-    /// The number of entries in `sources`. It never decreases.
-    count: watch::Sender<usize>,
+    placement: Mutex<Placement>,
+    /// All sources, in the order of their creation. None is ever removed.
+    sources: watch::Sender<Vec<Arc<Source>>>,
 }
 
-/// A leader, and the partitions that are copied from it to one log dir.
+#[derive(Debug, Default)]
+struct Placement {
+    /// The number of sources of a pair that get partitions. It counts as 1 until it is set.
+    fetchers: usize,
+    pairs: BTreeMap<(NodeId, LogDirId), Pair>,
+    /// The source of each followed partition.
+    placed: BTreeMap<Key, Arc<Source>>,
+}
+
+/// The sources of one leader and log dir. They get new partitions in turn: a hash of the index could put all partitions that a leader has
+/// of a topic on one source, because their indexes are evenly spaced.
+#[derive(Debug, Default)]
+struct Pair {
+    sources: Vec<Arc<Source>>,
+    /// The number of the source that gets the next partition.
+    next: usize,
+}
+
+/// The partitions that one fetcher copies from a leader to a log dir.
 #[derive(Debug)]
 pub(crate) struct Source {
     pub(crate) leader: NodeId,
@@ -36,139 +52,143 @@ pub(crate) struct Source {
 #[derive(Debug, Default)]
 struct State {
     followed: IndexMap<Key, Arc<HostedPartition>>,
-    /// The partitions that have changes to report to their leader.
-    changed: IndexSet<Key>,
-    /// The partitions that are no longer copied.
-    gone: Vec<Key>,
-}
-
-/// The changes that a fetcher reports to its leader.
-#[derive(Debug, Default)]
-pub(crate) struct FetchChanges {
-    pub(crate) changed: Vec<Arc<HostedPartition>>,
-    pub(crate) gone: Vec<Key>,
+    /// The partitions that have changes to report to their leader, or are no longer followed.
+    changed: BTreeSet<Key>,
 }
 
 impl Following {
     /// Starts to replicate a partition from this leader.
     pub(crate) fn follow(&self, leader: NodeId, hosted: &Arc<HostedPartition>) {
-        self.place(&mut self.sources.lock(), leader, hosted);
+        self.place(&mut self.placement.lock(), leader, hosted);
     }
 
     /// Reports a followed partition again, after it has moved to another log dir, or has become or ceased to be suspect.
     pub(crate) fn refresh(&self, hosted: &Arc<HostedPartition>) {
-        let mut sources = self.sources.lock();
-        let source = sources.values().find(|source| source.partition(hosted.key()).is_some());
-        if let Some(leader) = source.map(|source| source.leader) {
-            self.place(&mut sources, leader, hosted);
+        let mut placement = self.placement.lock();
+        if let Some(leader) = placement.placed.get(&hosted.key()).map(|source| source.leader) {
+            self.place(&mut placement, leader, hosted);
         }
     }
 
-    fn place(&self, sources: &mut Sources, leader: NodeId, hosted: &Arc<HostedPartition>) {
-        let pair = (leader, hosted.log_dir());
-        let others = sources.iter().filter(|(other, _)| **other != pair);
-        others.for_each(|(_, source)| source.forget(hosted));
-        sources.entry(pair).or_insert_with(|| Arc::new(Source::new(pair))).follow(hosted);
-        let count = sources.len();
-        self.count.send_if_modified(|known| std::mem::replace(known, count) != count);
-    }
-
-    /// Stops replicating a partition.
-    pub(crate) fn forget(&self, hosted: &HostedPartition) {
-        self.sources.lock().values().for_each(|source| source.forget(hosted));
-    }
-
-    /// Records that a partition has synced more records than it has reported to its leader.
-    pub(crate) fn has_synced(&self, leader: NodeId, hosted: &HostedPartition) {
-        if let Some(source) = self.sources.lock().get(&(leader, hosted.log_dir())) {
-            source.note(hosted.key());
-            source.notify.notify_one();
+    /// Sets the number of fetchers for each leader and log dir. If it changes, the partitions are spread anew.
+    pub(crate) fn set_fetchers(&self, fetchers: usize) {
+        let mut placement = self.placement.lock();
+        if std::mem::replace(&mut placement.fetchers, fetchers).max(1) == fetchers {
+            return;
         }
-    }
-
-    /// Reports the matching partitions to their leaders again.
-    pub(crate) fn report_again(&self, predicate: impl Fn(&HostedPartition) -> bool) {
-        for source in self.sources() {
-            let mut state = source.state.lock();
-            let State { followed, changed, .. } = &mut *state;
-            let before = changed.len();
-            changed.extend(followed.iter().filter(|(_, one)| predicate(one)).map(|(key, _)| *key));
-            if changed.len() > before {
-                source.notify.notify_one();
+        for (key, source) in placement.placed.clone() {
+            if let Some(hosted) = source.partition(key) {
+                self.assign(&mut placement, source.leader, &hosted);
             }
         }
     }
 
-    /// Returns all leaders.
-    pub(crate) fn sources(&self) -> Vec<Arc<Source>> {
-        self.sources.lock().values().cloned().collect()
+    /// Leaves a partition with its source, unless its leader or its log dir has changed.
+    fn place(&self, placement: &mut Placement, leader: NodeId, hosted: &Arc<HostedPartition>) {
+        let pair = (leader, hosted.log_dir());
+        match placement.placed.get(&hosted.key()) {
+            Some(source) if (source.leader, source.log_dir) == pair => source.follow(hosted),
+            _ => self.assign(placement, leader, hosted),
+        }
     }
 
-    /// Returns a receiver that is notified when a leader is added.
-    pub(crate) fn subscribe(&self) -> watch::Receiver<usize> {
-        self.count.subscribe()
+    /// Gives a partition to the source whose turn it is. It leaves its old one first, so that two fetchers never have it at once.
+    fn assign(&self, placement: &mut Placement, leader: NodeId, hosted: &Arc<HostedPartition>) {
+        let (key, log_dir) = (hosted.key(), hosted.log_dir());
+        let pair = placement.pairs.entry((leader, log_dir)).or_default();
+        let number = if pair.next < placement.fetchers { pair.next } else { 0 };
+        pair.next = number + 1;
+        if number == pair.sources.len() {
+            let source = Arc::new(Source::new(leader, log_dir));
+            self.sources.send_modify(|all| all.push(Arc::clone(&source)));
+            pair.sources.push(source);
+        }
+        let source = &pair.sources[number];
+        let old = placement.placed.insert(key, Arc::clone(source));
+        if let Some(old) = old.filter(|old| !Arc::ptr_eq(old, source)) {
+            old.forget(key);
+        }
+        source.follow(hosted);
+    }
+
+    /// Stops replicating a partition.
+    pub(crate) fn forget(&self, hosted: &HostedPartition) {
+        let mut placement = self.placement.lock();
+        if let Some(source) = placement.placed.remove(&hosted.key()) {
+            source.forget(hosted.key());
+        }
+    }
+
+    /// Records that a partition has synced more records than it has reported to its leader.
+    pub(crate) fn has_synced(&self, leader: NodeId, hosted: &HostedPartition) {
+        if let Some(source) = self.source_of(hosted.key()).filter(|it| it.leader == leader) {
+            source.report(hosted.key());
+        }
+    }
+
+    /// Reports a partition to its leader again, if it is followed.
+    pub(crate) fn report_again(&self, key: Key) {
+        if let Some(source) = self.source_of(key) {
+            source.report(key);
+        }
+    }
+
+    fn source_of(&self, key: Key) -> Option<Arc<Source>> {
+        self.placement.lock().placed.get(&key).cloned()
+    }
+
+    /// Returns a receiver of all sources. New ones are added at the end.
+    pub(crate) fn subscribe(&self) -> watch::Receiver<Vec<Arc<Source>>> {
+        self.sources.subscribe()
     }
 }
 
 impl Source {
-    fn new((leader, log_dir): (NodeId, LogDirId)) -> Self {
+    fn new(leader: NodeId, log_dir: LogDirId) -> Self {
         Self { leader, log_dir, state: Mutex::default(), notify: Notify::new() }
     }
 
     fn follow(&self, hosted: &Arc<HostedPartition>) {
-        let mut state = self.state.lock();
-        state.followed.insert(hosted.key(), Arc::clone(hosted));
-        state.changed.insert(hosted.key());
-        drop(state);
-        self.notify.notify_one();
+        self.state.lock().followed.insert(hosted.key(), Arc::clone(hosted));
+        self.report(hosted.key());
     }
 
-    fn forget(&self, hosted: &HostedPartition) {
-        let mut state = self.state.lock();
-        let key = hosted.key();
-        if state.followed.swap_remove(&key).is_some() {
-            state.changed.swap_remove(&key);
-            state.gone.push(key);
-            drop(state);
-            self.notify.notify_one();
-        }
+    fn forget(&self, key: Key) {
+        self.state.lock().followed.swap_remove(&key);
+        self.report(key);
+    }
+
+    /// Reports a partition to the leader at once.
+    pub(crate) fn report(&self, key: Key) {
+        self.note(key);
+        self.notify.notify_one();
     }
 
     /// Reports a partition to the leader with the next fetch.
     pub(crate) fn note(&self, key: Key) {
-        let mut state = self.state.lock();
-        if state.followed.contains_key(&key) {
-            state.changed.insert(key);
-        }
+        self.state.lock().changed.insert(key);
     }
 
     /// Reports all partitions to the leader with the next fetch.
     pub(crate) fn note_all(&self) {
         let mut state = self.state.lock();
-        let State { followed, changed, .. } = &mut *state;
+        let State { followed, changed } = &mut *state;
         changed.extend(followed.keys().copied());
     }
 
-    /// Returns a partition that is copied from this leader.
+    /// Returns a partition that is copied from this source.
     pub(crate) fn partition(&self, key: Key) -> Option<Arc<HostedPartition>> {
         self.state.lock().followed.get(&key).cloned()
     }
 
-    /// Takes the changes that are to be reported.
-    pub(crate) fn take_changes(&self) -> FetchChanges {
+    /// Takes the partitions that are to be reported. Those that are no longer followed come with `None`.
+    pub(crate) fn take_changes(&self) -> Vec<(Key, Option<Arc<HostedPartition>>)> {
         let mut state = self.state.lock();
-        let State { followed, changed, gone } = &mut *state;
-        let changed = changed.drain(..).filter_map(|key| followed.get(&key).cloned());
-        FetchChanges { changed: changed.collect(), gone: std::mem::take(gone) }
+        let changed = std::mem::take(&mut state.changed);
+        changed.into_iter().map(|key| (key, state.followed.get(&key).cloned())).collect()
     }
 
-    /// Reports all partitions again, because the leader has lost the fetch session or has not received anything yet.
-    pub(crate) fn begin_again(&self) {
-        self.note_all();
-        self.state.lock().gone.clear();
-    }
-
-    /// Returns whether no partition is copied from this leader.
+    /// Returns whether no partition is copied from this source.
     pub(crate) fn is_empty(&self) -> bool {
         self.state.lock().followed.is_empty()
     }

@@ -1,4 +1,4 @@
-//! A fetcher: copies all partitions that this broker follows from one leader to one log dir, over one connection.
+//! A fetcher: copies its share of the partitions that this broker follows from one leader to one log dir, over one connection.
 //!
 //! A long fetch is always in flight; the leader answers it when there are new records. A short fetch, which requests no
 //! records and does not wait, tells the leader about a completed sync or a newly followed partition. Both share a session
@@ -9,12 +9,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use engine::controller::Condition;
-use engine::partition::{LeaderOffsets, Truncation};
+use engine::partition::{LeaderOffsets, Truncation, TruncationError};
 use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId};
 use protocol::messages::FetchResponse;
 use protocol::messages::fetch_response::PartitionData;
 use protocol::{ErrorCode, replication};
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 use tracing::{debug, info, warn};
 
 use super::session::{FetchKind, Session};
@@ -47,18 +47,20 @@ struct Copied {
     lag: u64,
 }
 
-/// The task that copies all partitions that this broker follows from one leader.
+/// The task that copies the partitions of one source.
 pub(super) struct Fetcher {
     broker: Arc<Broker>,
     source: Arc<Source>,
+    /// The id of its latest session, or 0.
+    session_id: i32,
 }
 
 impl Fetcher {
     pub(super) fn new(broker: Arc<Broker>, source: Arc<Source>) -> Self {
-        Self { broker, source }
+        Self { broker, source, session_id: 0 }
     }
 
-    pub(super) async fn run(self) {
+    pub(super) async fn run(mut self) {
         let mut is_logged = false;
         let mut backoff = BACKOFF_MIN;
         loop {
@@ -97,20 +99,20 @@ impl Fetcher {
 
     /// Copies until no partition is left to follow, or until an error.
     async fn run_session(
-        &self,
+        &mut self,
         is_logged: &mut bool,
         backoff: &mut Duration,
     ) -> Result<(), PeerError> {
         let connection = self.broker.peers.connect(self.source.leader, "fetcher").await?;
-        self.source.begin_again();
-        let mut session = Session::new(connection);
-        let first = session.send(&self.broker, &self.source, FetchKind::First).await?.await?;
-        if session.fetched.is_empty() {
+        let mut session = Session::new(connection, self.session_id);
+        let first = session.open(&self.broker, &self.source).await?;
+        if session.is_empty() {
             // A leader creates no session for a fetch without partitions.
             return Ok(());
         }
         session.id = first.session_id;
         self.handle_response(&mut session, 0, first).await?;
+        self.session_id = session.id;
         (*is_logged, *backoff) = (false, BACKOFF_MIN);
         self.broker.peers.recently_failed.found(self.source.leader);
         session.enqueue(&self.broker, &self.source, FetchKind::Long).await?;
@@ -121,33 +123,46 @@ impl Fetcher {
                 (number, kind, response) = session.next_response() => {
                     self.handle_response(&mut session, number, response?).await?;
                     if kind == FetchKind::Long {
+                        self.rest_if_empty(&mut session).await;
                         session.enqueue(&self.broker, &self.source, FetchKind::Long).await?;
                     }
                 }
                 () = self.source.urgent_change(), if session.in_flight.len() < IN_FLIGHT_MAX => {
                     session.enqueue(&self.broker, &self.source, FetchKind::Short).await?;
                 }
-                () = until(resume_at) => {
-                    let key = session.resume().expect("a paused partition is due");
-                    let hosted = self.source.partition(key);
-                    match hosted.and_then(|hosted| self.held_back(&hosted, None)) {
-                        Some(until) => session.postpone(key, until),
-                        None => {
-                            self.source.note(key);
-                            session.enqueue(&self.broker, &self.source, FetchKind::Short).await?;
-                        }
-                    }
-                }
+                () = until(resume_at) => self.resume(&mut session),
             }
         }
         Ok(())
+    }
+
+    /// Waits in place of the leader, which answers at once if all partitions are paused.
+    async fn rest_if_empty(&self, session: &mut Session) {
+        if session.is_empty() {
+            let wait = self.broker.config().replication.replica_fetch_wait_max;
+            let end = Instant::now() + wait;
+            let end = session.next_resumes_at().map_or(end, |at| at.min(end));
+            let _ = timeout_at(end, self.source.urgent_change()).await;
+            self.resume(session);
+        }
+    }
+
+    /// Resumes the partitions whose pause has ended, unless they are still throttled. They all share one fetch.
+    fn resume(&self, session: &mut Session) {
+        let now = Instant::now();
+        for key in session.take_due(now) {
+            match self.source.partition(key).and_then(|hosted| self.held_back(&hosted, None)) {
+                Some(wait) => session.postpone(key, now + wait),
+                None => self.source.report(key),
+            }
+        }
     }
 
     /// Handles the response to the fetch with this number.
     async fn handle_response(
         &self,
         session: &mut Session,
-        number: i32,
+        number: u64,
         response: FetchResponse,
     ) -> Result<(), PeerError> {
         match ErrorCode::from_code(response.error_code) {
@@ -155,22 +170,23 @@ impl Fetcher {
             code => return Err(PeerError::Refused(code.unwrap_or(ErrorCode::UnknownServerError))),
         }
         let mut awaited = Vec::new();
+        // Pauses begin at the same time, so that they end together.
+        let now = Instant::now();
         for topic in response.responses {
             for data in topic.partitions {
                 let key = (TopicId(topic.topic_id), PartitionIndex(data.partition_index));
                 // A response to a fetch from an earlier leadership may lack records.
-                let fetched =
-                    session.fetched.get(&key).filter(|fetched| fetched.since <= number).copied();
-                let (Some(hosted), Some(fetched)) = (self.source.partition(key), fetched) else {
+                let epoch = session.epoch_in(number, key);
+                let (Some(hosted), Some(epoch)) = (self.source.partition(key), epoch) else {
                     continue;
                 };
                 if data.diverging_epoch.epoch >= 0 {
                     session.ignore_pending(key);
                 }
                 let errors = session.errors.remove(&key).unwrap_or(0).saturating_add(1);
-                match self.copy(&hosted, fetched.epoch, data, &mut awaited).await {
+                match self.copy(&hosted, epoch, data, &mut awaited).await {
                     Ok(None) => {}
-                    Ok(Some(until)) => session.pause(key, until),
+                    Ok(Some(wait)) => session.pause(key, now + wait),
                     Err(why) => {
                         let (partition, leader) = (&hosted.id, self.source.leader);
                         match errors == ERRORS_TOLERATED {
@@ -180,7 +196,7 @@ impl Fetcher {
                             false => debug!(%partition, %leader, why, "cannot replicate"),
                         }
                         session.errors.insert(key, errors);
-                        session.pause(key, Instant::now() + PAUSE);
+                        session.pause(key, now + PAUSE);
                     }
                 }
             }
@@ -189,11 +205,10 @@ impl Fetcher {
         Ok(())
     }
 
-    /// Counts records against the throttle. If the partition is throttled, returns the time at which to resume it.
-    fn held_back(&self, hosted: &HostedPartition, copied: Option<Copied>) -> Option<Instant> {
+    /// Counts records against the throttle. If the partition is throttled, returns the length of its pause.
+    fn held_back(&self, hosted: &HostedPartition, copied: Option<Copied>) -> Option<Duration> {
         let wait = self.throttled_for(hosted, copied)?.min(RECHECK_INTERVAL);
-        let clock = self.broker.platform.clock;
-        (!wait.is_zero()).then(|| clock.deadline(clock.instant().after(wait)))
+        (!wait.is_zero()).then_some(wait)
     }
 
     /// Counts records against the replica's throttle, if it has one, and returns how long it must wait. A replica that is not in sync is
@@ -233,14 +248,14 @@ impl Fetcher {
     }
 
     /// Handles the response for one partition, and adds it to `awaited` if the leader waits for its sync. If the partition must pause,
-    /// returns the time at which to resume it.
+    /// returns for how long.
     async fn copy(
         &self,
         hosted: &Arc<HostedPartition>,
         epoch: LeaderEpoch,
         data: PartitionData,
         awaited: &mut Vec<Arc<HostedPartition>>,
-    ) -> Result<Option<Instant>, String> {
+    ) -> Result<Option<Duration>, String> {
         if data.error_code != 0 {
             Err(format!("the leader responded with {:?}", ErrorCode::from_code(data.error_code)))?;
         }
@@ -261,7 +276,7 @@ impl Fetcher {
         if let Some(truncation) = truncation {
             return self.truncate(hosted, epoch, truncation).await.map(|()| None);
         }
-        let (bytes, now, mut resume_at) = (records.len(), self.broker.date(), None);
+        let (bytes, now, mut pause) = (records.len(), self.broker.date(), None);
         let mut partition = lock()?;
         let start = partition.log().start_offset();
         let copied = hosted.write(|| partition.append_copied(epoch, records, leader, now));
@@ -282,8 +297,8 @@ impl Fetcher {
         if bytes > 0 {
             self.count(hosted, bytes as u64);
             let (offsets, lag) = (distance(end, new_end), distance(new_end, leader.high_watermark));
-            resume_at = self.held_back(hosted, Some(Copied { bytes, offsets, lag }));
-            if resume_at.is_none() {
+            pause = self.held_back(hosted, Some(Copied { bytes, offsets, lag }));
+            if pause.is_none() {
                 self.source.note(hosted.key());
             }
             match is_awaited {
@@ -292,7 +307,7 @@ impl Fetcher {
                 false => {}
             }
         }
-        Ok(resume_at)
+        Ok(pause)
     }
 
     fn count(&self, hosted: &HostedPartition, bytes: u64) {
@@ -310,7 +325,12 @@ impl Fetcher {
         epoch: LeaderEpoch,
         truncation: Truncation,
     ) -> Result<(), String> {
+        let (source, key) = (Arc::clone(&self.source), hosted.key());
         let truncating = self.broker.partitions.truncate_log(hosted, move |partition, lower| {
+            // Another fetcher may have taken the partition over in the same epoch, and have reported new records since.
+            source
+                .partition(key)
+                .ok_or(TruncationError::NotFollowing(ErrorCode::NotLeaderOrFollower))?;
             partition.truncate_to_leader(epoch, truncation, lower)
         });
         match truncating.await {

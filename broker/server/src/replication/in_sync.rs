@@ -8,15 +8,13 @@
 //! The periodic check covers only active partitions. One whose in-sync replicas have everything *rests*: no follower can lag behind it,
 //! whether it fetches or not. Its next change makes it a candidate again.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use engine::controller::{AlterPartition, ApiError, IsrChange, SubmitError};
-use engine::metadata::{Diff, Image, Partition, TopicDiff};
 use engine::partition::{IsrProposal, ProposalStatus};
 use protocol::ErrorCode;
-use protocol::ids::{NodeId, TopicId};
 use tokio::time::{MissedTickBehavior, interval, sleep};
 use tracing::{debug, info};
 
@@ -29,10 +27,6 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// The delay before the leader repeats an unanswered proposal, or makes a new one after a rejection.
 const RETRY_BACKOFF: Duration = Duration::from_millis(500);
 
-/// The interval at which followers outside the ISR report their progress again. A leader needs a new report after a
-/// follower has left the ISR, and the follower of an idle partition would otherwise never send one.
-const REPORT_INTERVAL: Duration = Duration::from_secs(3);
-
 /// A proposal in flight.
 struct Proposed {
     hosted: Arc<HostedPartition>,
@@ -44,22 +38,15 @@ pub(super) async fn run(broker: Arc<Broker>) {
     let lag_max = broker.config().replication.replica_lag_time_max;
     let mut lag_check = interval((lag_max / 2).max(Duration::from_millis(1)));
     lag_check.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let mut report = interval(REPORT_INTERVAL);
-    report.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut retries = Retries::default();
     // The partitions for the next periodic check. A deleted one must not keep its files until then.
     let mut active: BTreeMap<Key, Weak<HostedPartition>> = BTreeMap::new();
-    let mut behind = TopicsBehind::default();
     loop {
         let (mut candidates, is_periodic) = tokio::select! {
             biased;
             _ = lag_check.tick() => {
                 let due = std::mem::take(&mut active);
                 (due.values().filter_map(Weak::upgrade).collect::<Vec<_>>(), true)
-            }
-            _ = report.tick() => {
-                behind.report(&broker);
-                (Vec::new(), false)
             }
             noted = broker.replication.candidates.next() => (noted, false),
             () = sleep(RETRY_BACKOFF), if !retries.is_empty() => (Vec::new(), false),
@@ -101,41 +88,6 @@ pub(super) async fn run(broker: Arc<Broker>) {
 /// Returns whether a partition could not be locked only because its disk is stuck.
 fn is_blocked(hosted: &HostedPartition) -> bool {
     !hosted.is_retired() && !hosted.is_poisoned()
-}
-
-fn is_out_of_sync(hosted: &HostedPartition, me: NodeId, image: &Image) -> bool {
-    let partition = image.partition(&hosted.id.topic, hosted.id.partition);
-    partition.is_some_and(|partition| !partition.isr.contains(&me))
-}
-
-/// The topics in which a replica on this broker is outside the ISR. Usually there are none, and no partition needs a look.
-#[derive(Default)]
-struct TopicsBehind {
-    /// The image that `topics` reflects.
-    image: Arc<Image>,
-    topics: BTreeSet<TopicId>,
-}
-
-impl TopicsBehind {
-    /// Lets the replicas outside the ISR report their progress again.
-    fn report(&mut self, broker: &Broker) {
-        let (image, me) = (broker.image(), broker.node_id);
-        let is_behind = |it: &Arc<Partition>| it.replicas.contains(&me) && !it.isr.contains(&me);
-        for diff in Diff::between(&self.image, &image).topics {
-            let (TopicDiff::Added { id, .. }
-            | TopicDiff::Removed { id, .. }
-            | TopicDiff::Changed { id, .. }) = diff;
-            if image.topics().by_id(id).is_some_and(|it| it.partitions.iter().any(is_behind)) {
-                self.topics.insert(id);
-            } else {
-                self.topics.remove(&id);
-            }
-        }
-        if !self.topics.is_empty() {
-            broker.partitions.following.report_again(|hosted| is_out_of_sync(hosted, me, &image));
-        }
-        self.image = image;
-    }
 }
 
 /// The proposals to try again.

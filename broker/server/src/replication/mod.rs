@@ -9,7 +9,7 @@
 //! ```
 //!
 //! [`partition`](engine::partition) decides what a leader concludes from its followers' fetches, and what a follower
-//! does with a response. This module has the tasks that act on these decisions: one [`fetcher`] per leader and log dir, and [`in_sync`].
+//! does with a response. This module has the tasks that act on these decisions: the [`fetchers`] of each leader and log dir, and [`in_sync`].
 //! [`unclean`] elects the best available leader when no in-sync or eligible replica is alive. [`balancer`] moves replicas if
 //! `cluster.balance=auto`. [`comparison`] checks replicas after a crash or damage.
 
@@ -17,23 +17,22 @@ mod balancer;
 pub(crate) mod candidates;
 mod comparison;
 mod fetcher;
+mod fetchers;
 mod in_sync;
 pub(crate) mod leaderless;
+mod out_of_sync;
 mod session;
 mod unclean;
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use engine::metadata::{Image, Partition};
-use platform::{Tasks, restart_after_panics};
+use platform::Tasks;
 use protocol::ids::NodeId;
-use tokio::task::JoinSet;
 
 use self::candidates::Candidates;
 pub(crate) use self::comparison::Comparer;
-use self::fetcher::Fetcher;
 use crate::Broker;
 use crate::scheduling::throttle::Throttles;
 
@@ -73,24 +72,5 @@ pub(crate) fn start(broker: &Arc<Broker>, tasks: &Tasks) {
     tasks.vital("the comparison of replicas", Comparer::new(broker).run());
     tasks.vital("the election of unclean leaders", unclean::run(Arc::clone(broker)));
     tasks.vital("the balancer", balancer::run(Arc::clone(broker)));
-    tasks.vital("replication", run_fetchers(Arc::clone(broker)));
-}
-
-/// Starts a fetcher for each new leader. Runs until it is aborted, which also aborts them.
-async fn run_fetchers(broker: Arc<Broker>) {
-    let mut fetchers = JoinSet::new();
-    let mut count = broker.partitions.following.subscribe();
-    let mut fetched = BTreeSet::new();
-    loop {
-        let sources = broker.partitions.following.sources().into_iter();
-        for source in sources.filter(|source| fetched.insert((source.leader, source.log_dir))) {
-            let broker = Arc::clone(&broker);
-            let fetch = move || Fetcher::new(Arc::clone(&broker), Arc::clone(&source)).run();
-            // Otherwise a record that makes the fetcher panic would stop every follower.
-            fetchers.spawn(restart_after_panics("a fetcher", fetch));
-        }
-        if count.changed().await.is_err() {
-            return;
-        }
-    }
+    tasks.vital("replication", fetchers::run(Arc::clone(broker)));
 }

@@ -1,29 +1,35 @@
 //! A fetch session with one leader, over one connection.
 
-use std::collections::{BTreeSet, HashMap, HashSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
 use std::time::Duration;
 
 use client::Error;
 use client::connection::Connection;
 use engine::partition::PartitionRequest;
 use futures::future::BoxFuture;
-use indexmap::IndexMap;
-use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId};
+use protocol::ids::{LeaderEpoch, Offset, PartitionIndex};
 use protocol::messages::fetch_request::{FetchPartition, FetchTopic, ForgottenTopic, ReplicaState};
 use protocol::messages::{BrokerId, FetchRequest, FetchResponse};
 use protocol::replication;
 use tokio::time::Instant;
 
 use crate::Broker;
-use crate::logs::following::{FetchChanges, Source};
-use crate::logs::hosted::Key;
+use crate::logs::following::Source;
+use crate::logs::hosted::{HostedPartition, Key};
 use crate::peers::PeerError;
 
 /// The version of Fetch that followers send. It includes their broker epoch (KIP-903).
 const VERSION: i16 = 18;
 
+/// The maximum number of partitions that one fetch adds, changes or removes. Even if each has its own topic, the request stays well within
+/// the items and the memory that a leader allows.
+const PARTITIONS_MAX: usize = 20_000;
+
+/// A partition with its new request, or with `None` if it leaves the session.
+type Change = (Key, Option<PartitionRequest>);
+
 /// The kind of a fetch.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum FetchKind {
     /// Starts the session, and is answered at once.
     First,
@@ -35,18 +41,17 @@ pub(super) enum FetchKind {
 
 /// A fetch in flight.
 pub(super) struct InFlight {
-    /// The session epoch.
-    number: i32,
+    number: u64,
     kind: FetchKind,
     response: BoxFuture<'static, Result<FetchResponse, Error>>,
 }
 
 /// The leader epoch under which a partition is fetched.
 #[derive(Clone, Copy)]
-pub(super) struct FetchedEpoch {
-    pub(super) epoch: LeaderEpoch,
-    /// The number of the first fetch with this epoch, or of the first fetch after a truncation.
-    pub(super) since: i32,
+struct FetchedEpoch {
+    epoch: LeaderEpoch,
+    /// The number of the first fetch with this epoch, or of the first fetch after a truncation. `None` until that fetch is sent.
+    since: Option<u64>,
 }
 
 /// A follower's fetch session with one leader, and its connection.
@@ -54,8 +59,8 @@ pub(super) struct Session {
     connection: Connection,
     pub(super) id: i32,
     /// The number of the next fetch.
-    next: i32,
-    pub(super) fetched: HashMap<Key, FetchedEpoch>,
+    next: u64,
+    fetched: HashMap<Key, FetchedEpoch>,
     /// The fetches in flight, in the order of their responses.
     pub(super) in_flight: VecDeque<InFlight>,
     /// The paused partitions, each with the time at which it resumes.
@@ -75,10 +80,11 @@ impl Session {
         self.connection.is_spent()
     }
 
-    pub(super) fn new(connection: Connection) -> Self {
+    /// Creates a session. Its first fetch ends the session with the id `previous`, which the leader would otherwise keep for minutes.
+    pub(super) fn new(connection: Connection, previous: i32) -> Self {
         Self {
             connection,
-            id: 0,
+            id: previous,
             next: 0,
             fetched: HashMap::new(),
             in_flight: VecDeque::new(),
@@ -90,8 +96,19 @@ impl Session {
         }
     }
 
+    /// Returns whether the leader's side of the session has no partitions.
+    pub(super) fn is_empty(&self) -> bool {
+        self.fetched.is_empty() && self.forgotten.is_empty()
+    }
+
+    /// Returns the leader epoch of a partition in the response to this fetch, or `None` if that part of the response is outdated.
+    pub(super) fn epoch_in(&self, number: u64, key: Key) -> Option<LeaderEpoch> {
+        let fetched = self.fetched.get(&key)?;
+        (fetched.since? <= number).then_some(fetched.epoch)
+    }
+
     /// Waits for the next response. Returns it with the number and the kind of its fetch.
-    pub(super) async fn next_response(&mut self) -> (i32, FetchKind, Result<FetchResponse, Error>) {
+    pub(super) async fn next_response(&mut self) -> (u64, FetchKind, Result<FetchResponse, Error>) {
         let first = self.in_flight.front_mut().expect("a long fetch is always in flight");
         let response = (&mut first.response).await;
         let (number, kind) = (first.number, first.kind);
@@ -101,7 +118,7 @@ impl Session {
 
     /// Ignores this partition in the responses to all fetches in flight, because those fetches were sent before its log was truncated.
     pub(super) fn ignore_pending(&mut self, key: Key) {
-        self.fetched.entry(key).and_modify(|fetched| fetched.since = self.next);
+        self.fetched.entry(key).and_modify(|fetched| fetched.since = None);
     }
 
     /// Removes a partition from the session until the given time.
@@ -123,32 +140,52 @@ impl Session {
         self.paused.first().map(|(at, _)| *at)
     }
 
-    /// Removes and returns the next partition to resume.
-    pub(super) fn resume(&mut self) -> Option<Key> {
-        let (_, key) = self.paused.pop_first()?;
-        self.paused_keys.remove(&key);
-        Some(key)
+    /// Removes and returns the paused partitions whose time has come.
+    pub(super) fn take_due(&mut self, now: Instant) -> Vec<Key> {
+        let mut due = Vec::new();
+        while let Some((at, key)) = self.paused.first().copied()
+            && at <= now
+        {
+            self.paused.pop_first();
+            self.paused_keys.remove(&key);
+            due.push(key);
+        }
+        due
     }
 
-    /// Sends a fetch. [`Self::next_response`] returns its response later.
+    /// Sends the first fetch, and returns its response. The partitions that do not fit into it follow with the next one.
+    pub(super) async fn open(
+        &mut self,
+        broker: &Broker,
+        source: &Source,
+    ) -> Result<FetchResponse, PeerError> {
+        source.note_all();
+        let mut changes = self.take_changes(broker, source);
+        for (key, _) in changes.split_off(changes.len().min(PARTITIONS_MAX)) {
+            source.note(key);
+        }
+        let response = self.send(broker, FetchKind::First, &changes).await?;
+        Ok(response.await?)
+    }
+
+    /// Sends a fetch, after short ones with the changes that do not fit into it. [`Self::next_response`] returns the responses later.
     pub(super) async fn enqueue(
         &mut self,
         broker: &Broker,
         source: &Source,
         kind: FetchKind,
     ) -> Result<(), PeerError> {
-        let number = self.next;
-        let response = Box::pin(self.send(broker, source, kind).await?);
-        self.in_flight.push_back(InFlight { number, kind, response });
+        let changes = self.take_changes(broker, source);
+        for (kind, some) in fetches(kind, &changes) {
+            let number = self.next;
+            let response = Box::pin(self.send(broker, kind, some).await?);
+            self.in_flight.push_back(InFlight { number, kind, response });
+        }
         Ok(())
     }
 
-    /// Returns the partitions that have changed, with their requests, and those that leave the session.
-    fn take_changes(
-        &mut self,
-        broker: &Broker,
-        source: &Source,
-    ) -> (IndexMap<Key, PartitionRequest>, Vec<Key>) {
+    /// Returns the partitions that have changed or leave the session, sorted by topic.
+    fn take_changes(&mut self, broker: &Broker, source: &Source) -> Vec<Change> {
         let space = &broker.partitions.dirs[source.log_dir].space;
         let is_squeezed = space.is_squeezed();
         let has_space = (space.has_space(), is_squeezed);
@@ -156,55 +193,67 @@ impl Session {
             source.note_all();
         }
         let bytes_max = broker.config().replication.replica_fetch_max_bytes.max(1);
-        let FetchChanges { changed, mut gone } = source.take_changes();
-        let mut wanted = IndexMap::new();
-        for hosted in changed.iter().filter(|hosted| !self.paused_keys.contains(&hosted.key())) {
+        let request_of = |hosted: &HostedPartition| {
             // A follower on a full disk still needs the log start offset, which lets it free space.
             // A move onto a disk under pressure would push out the records of other topics.
             let is_paused =
                 is_squeezed && broker.partitions.is_adding_replica(&hosted.id, broker.node_id);
             let bytes_max =
                 if broker.partitions.may_copy(hosted) && !is_paused { bytes_max } else { 0 };
-            match hosted.lock_blocking().ok().and_then(|held| held.wants(bytes_max)) {
-                Some(wants) => wanted.extend([(hosted.key(), wants)]),
+            hosted.lock_blocking().ok().and_then(|held| held.wants(bytes_max))
+        };
+        // A partition that was paused and has already resumed stays in the session.
+        let mut changes: BTreeMap<Key, Option<PartitionRequest>> =
+            self.forgotten.drain(..).map(|key| (key, None)).collect();
+        for (key, hosted) in source.take_changes() {
+            let request = match hosted {
+                Some(_) if self.paused_keys.contains(&key) => continue,
+                Some(hosted) => request_of(&hosted),
                 None => {
-                    gone.extend(Some(hosted.key()).filter(|key| self.fetched.contains_key(key)))
+                    self.errors.remove(&key);
+                    None
                 }
+            };
+            if request.is_some() || self.fetched.remove(&key).is_some() {
+                changes.insert(key, request);
             }
         }
-        gone.append(&mut self.forgotten);
-        // A partition that was removed and then added again must stay in the session.
-        gone.retain(|key| !wanted.contains_key(key));
-        for key in &gone {
-            self.fetched.remove(key);
-        }
-        (wanted, gone)
+        changes.into_iter().collect()
     }
 
-    /// Sends a fetch with all changes, and returns a future for its response.
-    pub(super) async fn send(
+    /// Records that the next fetch names a partition with this leader epoch.
+    fn note_fetched(&mut self, key: Key, epoch: LeaderEpoch) {
+        if self.epoch_in(self.next, key) != Some(epoch) {
+            self.fetched.insert(key, FetchedEpoch { epoch, since: Some(self.next) });
+        }
+    }
+
+    /// Sends a fetch with these changes, and returns a future for its response.
+    async fn send(
         &mut self,
         broker: &Broker,
-        source: &Source,
         kind: FetchKind,
+        changes: &[Change],
     ) -> Result<impl Future<Output = Result<FetchResponse, Error>> + Send + use<>, PeerError> {
         let config = broker.config();
         let limits = &config.replication;
-        let (changed, gone) = self.take_changes(broker, source);
-        let mut wanted: IndexMap<TopicId, Vec<FetchPartition>> = IndexMap::new();
-        for (key, wants) in changed {
-            let epoch = wants.leader_epoch;
-            if self.fetched.get(&key).is_none_or(|fetched| fetched.epoch != epoch) {
-                self.fetched.insert(key, FetchedEpoch { epoch, since: self.next });
+        let mut topics: Vec<FetchTopic> = Vec::new();
+        let mut forgotten = Vec::new();
+        for &((topic, index), request) in changes {
+            let Some(request) = request else {
+                let gone = ForgottenTopic::default().with_topic_id(topic.0);
+                forgotten.push(gone.with_partitions(vec![index.get()]));
+                continue;
+            };
+            self.note_fetched((topic, index), request.leader_epoch);
+            let wanted = partition(index, &request);
+            match topics.last_mut() {
+                Some(last) if last.topic_id == topic.0 => last.partitions.push(wanted),
+                _ => topics.push(
+                    FetchTopic::default().with_topic_id(topic.0).with_partitions(vec![wanted]),
+                ),
             }
-            wanted.entry(key.0).or_default().push(partition(key.1, &wants));
         }
-        let topics = wanted.into_iter().map(|(topic, partitions)| {
-            FetchTopic::default().with_topic_id(topic.0).with_partitions(partitions)
-        });
-        let forgotten = gone.into_iter().map(|(topic, partition)| {
-            ForgottenTopic::default().with_topic_id(topic.0).with_partitions(vec![partition.get()])
-        });
         let wait = if kind == FetchKind::Long {
             limits.replica_fetch_wait_max.max(Duration::from_millis(1))
         } else {
@@ -224,12 +273,29 @@ impl Session {
             .with_min_bytes(1)
             .with_max_bytes(i32::try_from(bytes).unwrap_or(i32::MAX))
             .with_session_id(self.id)
-            .with_session_epoch(self.next)
-            .with_topics(topics.collect())
-            .with_forgotten_topics_data(forgotten.collect());
-        self.next = if self.next == i32::MAX { 1 } else { self.next + 1 };
+            .with_session_epoch(session_epoch(self.next))
+            .with_topics(topics)
+            .with_forgotten_topics_data(forgotten);
+        self.next += 1;
         Ok(self.connection.send(&request, VERSION, wait).await?)
     }
+}
+
+/// Divides changes among fetches. A long fetch comes last, because the leader must know every offset before it reads records. A short one
+/// without changes is left out.
+fn fetches(kind: FetchKind, changes: &[Change]) -> Vec<(FetchKind, &[Change])> {
+    let mut fetches: Vec<_> =
+        changes.chunks(PARTITIONS_MAX).map(|some| (FetchKind::Short, some)).collect();
+    if kind == FetchKind::Long {
+        let last = fetches.pop().map_or(changes, |(_, some)| some);
+        fetches.push((kind, last));
+    }
+    fetches
+}
+
+/// Returns the session epoch of the fetch with this number. It wraps to 1, since 0 creates a session.
+fn session_epoch(number: u64) -> i32 {
+    number.checked_sub(1).map_or(0, |earlier| (earlier % i32::MAX as u64) as i32 + 1)
 }
 
 fn partition(index: PartitionIndex, wants: &PartitionRequest) -> FetchPartition {
@@ -241,4 +307,31 @@ fn partition(index: PartitionIndex, wants: &PartitionRequest) -> FetchPartition 
         .with_log_start_offset(wants.start.map_or(-1, Offset::get))
         .with_partition_max_bytes(i32::try_from(wants.bytes_max).unwrap_or(i32::MAX));
     replication::with_on_disk(partition, wants.start_on_disk, wants.synced)
+}
+
+#[cfg(test)]
+mod tests {
+    use protocol::ids::TopicId;
+
+    use super::FetchKind::{Long, Short};
+    use super::*;
+
+    #[test]
+    fn changes_take_few_fetches_of_a_limited_size_and_the_long_one_comes_last() {
+        let sizes = |kind: FetchKind, count: usize| -> Vec<(FetchKind, usize)> {
+            let changes: Vec<Change> = vec![((TopicId::ZERO, PartitionIndex(0)), None); count];
+            fetches(kind, &changes).into_iter().map(|(kind, some)| (kind, some.len())).collect()
+        };
+        assert_eq!(sizes(Long, 0), [(Long, 0)]);
+        assert_eq!(sizes(Long, 17_000), [(Long, 17_000)]);
+        assert_eq!(sizes(Long, 50_000), [(Short, 20_000), (Short, 20_000), (Long, 10_000)]);
+        assert_eq!(sizes(Short, 20_001), [(Short, 20_000), (Short, 1)]);
+        assert!(sizes(Short, 0).is_empty());
+    }
+
+    #[test]
+    fn the_session_epoch_wraps_to_one() {
+        let last = i32::MAX as u64;
+        assert_eq!([0, 1, 2, last, last + 1].map(session_epoch), [0, 1, 2, i32::MAX, 1]);
+    }
 }

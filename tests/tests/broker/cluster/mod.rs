@@ -2,6 +2,7 @@
 
 mod console;
 mod deletions;
+mod fetchers;
 mod group_features;
 mod guard_rails;
 mod links;
