@@ -41,9 +41,11 @@ pub(in crate::sim) enum Action {
     ChangeMinimum,
     /// Moves replicas between the log dirs of a broker, sometimes slowly.
     MoveDisks,
+    /// Changes `num.replica.fetchers` of all brokers.
+    ChangeFetchers,
 }
 
-/// The actions that need only one log dir.
+/// The actions that a plan draws from. It adds the others by itself.
 pub(in crate::sim) const ACTIONS: &[Action] = &[
     Action::Reassign,
     Action::Bounce,
@@ -149,6 +151,12 @@ impl Operator {
             }
             Action::Trim => self.trim().await,
             Action::MoveDisks => self.move_disks().await,
+            Action::ChangeFetchers => {
+                let fetchers = self.rng.random_range(1..=4_u32).to_string();
+                self.note(&format!("sets num.replica.fetchers={fetchers}"));
+                let change = ("num.replica.fetchers".to_owned(), ConfigChange::Set(fetchers));
+                let _ = self.admin.alter_configs(&Resource::Broker(None), &[change], false).await;
+            }
             Action::ChangeMinimum => {
                 let topic =
                     self.partitions.choose(&mut self.rng).expect("not empty").topic.to_string();
