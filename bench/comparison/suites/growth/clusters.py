@@ -1,10 +1,32 @@
 """The dimensions of a cluster."""
 
+from ... import leaders
 from ...brokers import BROKERS
 from ...loads import new_name
 from ...machine import free_port
 from . import probes, requests
 from .dimension import BUSY, RECORD, Dimension
+from .meter import Meter
+
+
+def failover(state):
+    """Measures the other brokers after the active controller is killed, until they are calm. List it last: it leaves a cold broker."""
+    failure = leaders.Failover(state.cluster, state.topics)
+    meter = Meter(failure.survivors)
+    meter.calibrate()
+    before = meter.total()
+    failure.victim.kill()
+    failure.await_leaders()
+    failure.await_shrunk()
+    meter.await_calm()
+    cost = meter.cost_since(before)
+    failure.victim.start()
+    failure.await_whole()
+    # The next size must find the leaders evenly spread.
+    leaders.elect_preferred(failure.survivors[0])
+    state.meter.await_calm()
+    state.connect(state.cluster.leader(BUSY))
+    return {"a failover, CPU ms": cost.cpu * 1e3}
 
 
 class Partitions(Dimension):
@@ -16,9 +38,11 @@ class Partitions(Dimension):
         probes.idle,
         probes.memory,
         probes.request("one acks=all record", lambda state: requests.produce(state.connection, BUSY, [RECORD], acks=-1)),
+        failover,
     ]
 
     def open(self):
+        self.topics = []
         self.cluster = self.trial.cluster()
         self.nodes += map(self.configured, self.cluster.nodes)
         self.cluster.start()
@@ -32,6 +56,7 @@ class Partitions(Dimension):
     def create(self, topic, partitions):
         self.cluster.create(topic, {}, partitions)
         self.cluster.await_whole(topic)
+        self.topics.append(topic)
 
 
 class Brokers(Dimension):
