@@ -28,10 +28,12 @@ macro_rules! suites {
 
 suites!(
     accounting,
+    capacity,
     clusters,
     cold,
     commands,
     disk,
+    distance,
     flames,
     groups,
     growth,
