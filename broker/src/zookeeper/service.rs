@@ -109,7 +109,8 @@ impl Service {
         let entry =
             AclEntry { principal: ANY_USER.into(), host: ANY.into(), operation, permission };
         let image = self.broker.image();
-        let exists = image.acls().applicable_to(resource, LOG_TOPIC).any(|other| *other == entry);
+        let exists =
+            image.acls().applicable_to(resource, LOG_TOPIC).any(|(_, held)| held.contains(&entry));
         if exists || self.broker.authorizer().is_none() {
             return Ok(());
         }

@@ -90,8 +90,20 @@ impl<K: Ord + Clone, V: Clone> ChunkedMap<K, V> {
         K: Borrow<Q>,
     {
         let (first, at) = self.find(key).unwrap_or_else(|place| place);
-        let chunks = self.chunks.iter().skip(first).enumerate();
-        chunks.flat_map(move |(nth, chunk)| {
+        self.iter_at(first, at)
+    }
+
+    /// Returns the entries for which `compare` returns `Equal`. It must return `Less` for all keys before them, and `Greater` for the rest.
+    pub fn range(&self, compare: impl Fn(&K) -> Ordering) -> impl Iterator<Item = (&K, &V)> {
+        let is_before = |entry: &(K, V)| compare(&entry.0).is_lt();
+        let first = self.chunks.partition_point(|chunk| chunk.last().is_some_and(is_before));
+        let at = self.chunks.get(first).map_or(0, |chunk| chunk.partition_point(is_before));
+        self.iter_at(first, at).take_while(move |&(key, _)| compare(key).is_eq())
+    }
+
+    /// Returns the entries starting at position `at` of the chunk `first`.
+    fn iter_at(&self, first: usize, at: usize) -> impl Iterator<Item = (&K, &V)> {
+        self.chunks[first..].iter().enumerate().flat_map(move |(nth, chunk)| {
             let from = if nth == 0 { at } else { 0 };
             chunk[from..].iter().map(|(key, value)| (key, value))
         })
@@ -126,6 +138,9 @@ impl<K: Ord + Clone, V: Clone> ChunkedMap<K, V> {
         old: &'a Self,
         same: impl Fn(&V, &V) -> bool,
     ) -> Vec<Change<'a, K, V>> {
+        if Arc::ptr_eq(&self.chunks, &old.chunks) {
+            return Vec::new();
+        }
         let (mut before, mut after) = (Cursor::new(old), Cursor::new(self));
         let mut changes = Vec::new();
         loop {
@@ -213,6 +228,16 @@ impl<K: Ord + Clone, V: Clone + Default + PartialEq> ChunkedMap<K, Arc<V>> {
         if *values == V::default() {
             self.remove(key);
         }
+    }
+}
+
+impl<K: Ord + Clone> ChunkedMap<K, ()> {
+    /// Adds a key to this set, or removes it.
+    pub(super) fn set_present(&mut self, key: K, is_present: bool) {
+        match is_present {
+            true => self.insert(key, ()),
+            false => self.remove(&key),
+        };
     }
 }
 
@@ -338,6 +363,8 @@ mod tests {
             prop_assert!(map.iter().eq(model.iter()));
             prop_assert!(kept.0.iter().eq(kept.1.iter()));
             prop_assert!(map.iter_from(&from).eq(model.range(from..)));
+            let block = from / 200;
+            prop_assert!(map.range(|key| (*key / 200).cmp(&block)).eq(model.range(block * 200..block * 200 + 200)));
             prop_assert_eq!(map.last_below(&Bound::Included(from)), model.range(..=from).next_back());
             prop_assert_eq!(map.last_below(&Bound::Excluded(from)), model.range(..from).next_back());
 
@@ -351,6 +378,21 @@ mod tests {
             }
             prop_assert_eq!(rebuilt, model);
         }
+    }
+
+    #[test]
+    fn a_range_compares_few_keys_outside_it() {
+        let mut map = ChunkedMap::default();
+        for key in 0..10_000u32 {
+            map.insert(key, ());
+        }
+        let compared = std::cell::Cell::new(0);
+        let found = map.range(|key| {
+            compared.set(compared.get() + 1);
+            (*key / 2).cmp(&2_500)
+        });
+        assert_eq!(found.count(), 2);
+        assert!(compared.get() <= 30, "{} keys compared", compared.get());
     }
 
     #[test]

@@ -310,7 +310,7 @@ fn settings_that_kafka_lacks_are_omitted_and_listed() {
 fn an_acl_that_an_older_kafka_would_ignore_is_refused() {
     let image = golden().image;
     let (pattern, entries) = image.acls().iter().next().expect("an ACL");
-    let mut entry = entries.first().expect("an entry").clone();
+    let mut entry = entries.iter().next().expect("an entry").clone();
     entry.host = "10.0.0.0/8".into();
     let ranged =
         image.apply(&[AclRecord { pattern: pattern.clone(), entry, is_present: true }.into()]);

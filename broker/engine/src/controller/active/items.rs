@@ -31,8 +31,10 @@ pub(super) fn count(request: &Request, controller: &Controller) -> usize {
         Request::AlterQuotas(it) => it.entities.len(),
         Request::AlterCredentials(it) => it.users.len(),
         Request::CreateAcls(it) => it.entries.len(),
-        // Each filter visits all entries.
-        Request::DeleteAcls(_) => ITEMS_MAX,
+        // A filter without a name may visit all entries.
+        Request::DeleteAcls(it) => {
+            sum(&it.filters, |filter| if filter.name.is_some() { 1 } else { ITEMS_MAX })
+        }
         _ => 1,
     }
 }

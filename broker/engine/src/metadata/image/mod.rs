@@ -10,6 +10,8 @@
 //! entry committed ─► decode ─► image = image.apply(&records) ─► publish Arc<Image> ─► diff, plan, act
 //! ```
 
+#[cfg(test)]
+mod acl_tests;
 mod acls;
 mod brokers;
 mod check;

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 
 use config::Authorization;
 use core::net::IpAddr;
-use engine::metadata::{AclEntry, Acls};
+use engine::metadata::{AclEntry, Acls, ResourcePattern};
 use protocol::acl::{ANY, ANY_USER, CLUSTER_NAME, Operation, Permission, ResourceType};
 
 /// The requester of an operation.
@@ -51,15 +51,15 @@ impl Authorizer {
         }
         let mut has_acl = false;
         let mut is_allowed = false;
-        for entry in acls.applicable_to(resource, name) {
+        for (_, entries) in acls.applicable_to(resource, name) {
             has_acl = true;
-            if !applies_to(entry, requester) {
-                continue;
-            }
-            match entry.permission {
-                Permission::Deny if covers(entry.operation, operation) => return false,
-                Permission::Allow => is_allowed |= allows(entry.operation, operation),
-                Permission::Deny => {}
+            let own = entries.range(Some(requester.principal)).chain(entries.range(Some(ANY_USER)));
+            for entry in own.filter(|entry| covers_host(entry, requester.host)) {
+                match entry.permission {
+                    Permission::Deny if covers(entry.operation, operation) => return false,
+                    Permission::Allow => is_allowed |= allows(entry.operation, operation),
+                    Permission::Deny => {}
+                }
             }
         }
         is_allowed || (!has_acl && self.allows_without_acl)
@@ -88,27 +88,24 @@ impl Authorizer {
         operation: Operation,
         resource: ResourceType,
     ) -> bool {
-        let of_kind = acls.iter().filter(|(pattern, _)| pattern.resource == resource);
-        let mut names = of_kind.filter_map(|(pattern, entries)| {
-            let allow = |entry: &&AclEntry| {
-                entry.permission == Permission::Allow && allows(entry.operation, operation)
-            };
-            entries
-                .iter()
-                .filter(allow)
-                .any(|entry| applies_to(entry, requester))
-                .then_some(&pattern.name)
-        });
-        let is_super = self.super_users.contains(requester.principal);
-        is_super
-            || names.any(|name| self.allows(acls, requester, operation, (resource, name)))
+        let grants = |(pattern, entry): (&ResourcePattern, &AclEntry)| {
+            entry.permission == Permission::Allow
+                && covers_host(entry, requester.host)
+                && self.allows(acls, requester, operation, (resource, &*pattern.name))
+        };
+        let has_grant = |principal: &str| {
+            let mut sufficient = Operation::ALL.iter().filter(|it| allows(**it, operation));
+            sufficient.any(|listed| acls.naming(principal, *listed, resource).any(grants))
+        };
+        self.super_users.contains(requester.principal)
+            || has_grant(requester.principal)
+            || has_grant(ANY_USER)
             || (self.allows_without_acl && self.allows(acls, requester, operation, (resource, ANY)))
     }
 }
 
-fn applies_to(entry: &AclEntry, requester: Requester<'_>) -> bool {
-    (*entry.principal == *requester.principal || *entry.principal == *ANY_USER)
-        && (&*entry.host == ANY || is_within(requester.host, &entry.host))
+fn covers_host(entry: &AclEntry, host: IpAddr) -> bool {
+    &*entry.host == ANY || is_within(host, &entry.host)
 }
 
 /// Returns whether an address matches `range`, which is an address or a CIDR block (KIP-1276).
@@ -144,7 +141,7 @@ fn allows(listed: Operation, wanted: Operation) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use engine::metadata::{AclRecord, Image, ResourcePattern};
+    use engine::metadata::{AclRecord, Image};
     use protocol::acl::ResourceType::Topic;
 
     use super::*;
@@ -239,8 +236,8 @@ mod tests {
             .collect();
         let acls = acls(&rows);
         for name in ["abcd", "a", "abz", "c", "éab", "abcdefg", "", "aba"] {
-            let mut found: Vec<_> =
-                acls.applicable_to(Topic, name).map(|entry| entry.principal.to_string()).collect();
+            let entries = acls.applicable_to(Topic, name).flat_map(|(_, entries)| entries.iter());
+            let mut found: Vec<_> = entries.map(|entry| entry.principal.to_string()).collect();
             found.sort_unstable();
             let mut expected: Vec<_> = names.iter().filter(|one| name.starts_with(**one)).collect();
             expected.sort_unstable();
