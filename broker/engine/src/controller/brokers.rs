@@ -24,7 +24,7 @@ use super::{ApiError, Controller, cordons};
 use crate::machine::Now;
 use crate::metadata::codec::structs;
 use crate::metadata::{
-    Broker, BrokerChangeRecord, BrokerRecord, Endpoint, Image, RemoveBrokerRecord, Topic,
+    Broker, BrokerChangeRecord, BrokerRecord, Endpoint, Image, RemoveBrokerRecord,
 };
 
 /// The registration of a broker's process.
@@ -211,9 +211,7 @@ impl Controller {
         draft: &mut Draft,
     ) -> Result<HeartbeatReply, ApiError> {
         let broker = check_epoch(request.id, request.epoch, draft)?;
-        // Searching all partitions is only worthwhile for a broker that is about to stop.
-        let stopping = broker.shutting_down || request.want_shut_down;
-        let leads = stopping && leads_any(request.id, draft);
+        let leads = leads_any(request.id, draft);
         let next = self.next_status(now, &broker, &request, leads);
         if !next.fenced {
             draft.heard_of(request.id);
@@ -308,8 +306,7 @@ fn change_status(broker: &Broker, next: Status, draft: &mut Draft) {
 }
 
 fn leads_any(id: NodeId, draft: &Draft) -> bool {
-    let leads = |topic: &Topic| topic.partitions.iter().any(|each| each.leader == Some(id));
-    draft.image().topics().iter().any(|topic| leads(topic))
+    draft.image().topics().census().leads_any(id)
 }
 
 /// Returns whether a broker has none of its previous log dirs.

@@ -5,14 +5,13 @@ use protocol::replication::required_in_sync;
 
 use super::draft::Draft;
 use super::eligible::{Next, eligible};
-use crate::metadata::{LeaderChange, Partition, PartitionChangeRecord, Reassignment};
+use crate::metadata::{Anomaly, LeaderChange, Partition, PartitionChangeRecord, Reassignment};
 
 /// Finishes the reassignments of all partitions that are ready, after a change of `min.insync.replicas`.
 pub(super) fn finish_all(draft: &mut Draft) {
     let image = draft.image().clone();
-    for topic in image.topics().iter() {
-        let under_way = topic.numbered().filter(|(_, one)| !one.reassignment.is_none());
-        under_way.for_each(|(index, _)| finish(topic.id, index, draft));
+    for (topic, index, _) in image.topics().with_anomaly(Anomaly::Reassigning) {
+        finish(topic.id, index, draft);
     }
 }
 

@@ -57,8 +57,7 @@ fn alter_one(change: UserChange, draft: &mut Draft) -> Result<(), ApiError> {
     if draft.image().users().get(&user).is_none() {
         // A delegation token would keep a deleted user logged in for up to a week.
         let principal = format!("User:{user}");
-        let owned = draft.image().tokens().iter().filter(|(_, token)| *token.owner == *principal);
-        for id in Vec::from_iter(owned.map(|(id, _)| id.clone())) {
+        for id in Vec::from_iter(draft.image().tokens().owned_by(&principal).cloned()) {
             draft.add(DelegationTokenRecord { id, token: None });
         }
     }

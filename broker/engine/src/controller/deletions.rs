@@ -199,7 +199,7 @@ pub(super) fn restore(request: &RestoreTopic, draft: &mut Draft) -> Result<(), A
             format!("{name} is an internal topic"),
         ));
     }
-    quotas::claim_partitions(&name, trashed.topic.partitions.len(), draft)?;
+    quotas::check_partitions(&name, trashed.topic.partitions.len(), draft)?;
     draft.add(RestoreTopicRecord { id, name, restored_at: request.at });
     change_state(id, draft, |state| state.spares_records = true);
     eligible::review(draft);

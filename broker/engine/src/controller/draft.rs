@@ -7,7 +7,6 @@ use protocol::ids::{NodeId, PartitionIndex, TopicId, TopicName};
 
 use super::completion::is_complete;
 use super::failures::{Condition, Conditions, Key};
-use super::partition_usage::PartitionUsage;
 use super::{ConfigRules, TopicRules};
 use crate::metadata::{ConfigValues, Image, Partition, Record};
 
@@ -20,7 +19,6 @@ pub(super) struct Draft {
     live: BTreeSet<NodeId>,
     unproven: BTreeSet<(TopicId, PartitionIndex)>,
     pub(super) conditions: Conditions,
-    pub(super) usage: PartitionUsage,
 }
 
 impl Draft {
@@ -28,8 +26,7 @@ impl Draft {
     pub(super) fn new(image: &Image, rules: Arc<dyn ConfigRules>, local: Option<NodeId>) -> Self {
         let (live, unproven) = (local.into_iter().collect(), BTreeSet::new());
         let conditions = Conditions::default();
-        let usage = PartitionUsage::new(image);
-        Self { image: image.clone(), records: Vec::new(), rules, live, unproven, conditions, usage }
+        Self { image: image.clone(), records: Vec::new(), rules, live, unproven, conditions }
     }
 
     /// Returns the condition of a replica, or `None` if its broker is gone, fenced or shutting down.
@@ -108,11 +105,9 @@ impl Draft {
         decide: impl FnOnce(&mut Self) -> Result<T, E>,
     ) -> Result<T, E> {
         let (image, length) = (self.image.clone(), self.records.len());
-        let added = self.usage.added.clone();
         let outcome = decide(self);
         if validate_only || outcome.is_err() {
             self.image = image;
-            self.usage.added = added;
             self.records.truncate(length);
         }
         outcome

@@ -11,7 +11,7 @@ use super::leaders::Settled;
 use super::{ApiError, Controller};
 use crate::machine::Instant;
 use crate::metadata::codec::structs;
-use crate::metadata::{Partition, Topic};
+use crate::metadata::{Anomaly, Partition, Topic};
 
 /// A request to elect leaders.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -105,14 +105,9 @@ impl Controller {
             return;
         }
         let image = draft.image().clone();
-        for topic in image.topics().iter() {
-            for (index, partition) in topic.numbered() {
-                let is_led_by_another = partition.leader != partition.replicas.first().copied();
-                if is_led_by_another
-                    && let Ok(settled) = elect_preferred(partition, (topic.id, index), draft)
-                {
-                    draft.add(settled.record(topic.id, index, partition));
-                }
+        for (topic, index, partition) in image.topics().with_anomaly(Anomaly::NotPreferred) {
+            if let Ok(settled) = elect_preferred(partition, (topic.id, index), draft) {
+                draft.add(settled.record(topic.id, index, partition));
             }
         }
     }

@@ -10,7 +10,7 @@ use protocol::ids::{NodeId, TopicName};
 use protocol::replication::required_in_sync;
 
 use super::draft::Draft;
-use crate::metadata::{Partition, PartitionChangeRecord};
+use crate::metadata::{Anomaly, Partition, PartitionChangeRecord};
 
 /// The replicas of a partition after a change.
 #[derive(Clone, Copy, Debug)]
@@ -50,15 +50,13 @@ pub(super) fn eligible(
 /// committed without those replicas.
 pub(super) fn review(draft: &mut Draft) {
     let image = draft.image().clone();
-    for topic in image.topics().iter() {
-        for (index, partition) in topic.numbered().filter(|(_, one)| !one.eligible.is_empty()) {
-            let next = Next::with_isr(partition, &partition.isr);
-            if eligible(&topic.name, partition, next, draft).is_empty() {
-                draft.add(PartitionChangeRecord {
-                    eligible: Some(Arc::default()),
-                    ..partition.next_change(topic.id, index)
-                });
-            }
+    for (topic, index, partition) in image.topics().with_anomaly(Anomaly::HasEligible) {
+        let next = Next::with_isr(partition, &partition.isr);
+        if eligible(&topic.name, partition, next, draft).is_empty() {
+            draft.add(PartitionChangeRecord {
+                eligible: Some(Arc::default()),
+                ..partition.next_change(topic.id, index)
+            });
         }
     }
 }

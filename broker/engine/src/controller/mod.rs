@@ -42,7 +42,6 @@ mod features;
 mod leaders;
 mod link_copies;
 mod links;
-mod partition_usage;
 mod partitions;
 mod placement;
 mod producer_ids;

@@ -131,7 +131,7 @@ impl Controller {
                 placement::place(&wanted, draft.image().brokers(), &self.cordoned(draft))?
             }
         };
-        super::quotas::claim_partitions(&topic.name, assignments.len(), draft)?;
+        super::quotas::check_partitions(&topic.name, assignments.len(), draft)?;
         for (partition, replicas) in (first.get()..).map(PartitionIndex).zip(assignments) {
             draft.add(topics::new_partition(topic.id, partition, &replicas, draft)?);
         }

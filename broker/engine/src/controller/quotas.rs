@@ -94,21 +94,18 @@ pub(super) fn alter_one(change: QuotaChange, draft: &mut Draft) -> Result<(), Ap
     Ok(())
 }
 
-/// Counts `more` partitions toward the quotas of a topic and of its prefix, or fails if they have no room.
-pub(super) fn claim_partitions(
+/// Checks that the quotas of a topic and of its prefix have room for `more` partitions.
+pub(super) fn check_partitions(
     name: &TopicName,
     more: usize,
-    draft: &mut Draft,
+    draft: &Draft,
 ) -> Result<(), ApiError> {
     if name.is_internal() {
         return Ok(());
     }
     let quotas = draft.image().quotas().of_topic(QuotaKey::Partitions, name);
     for (quota, entity) in quotas {
-        let used = match entity.prefix() {
-            Some(_) => draft.usage.of(&entity),
-            None => draft.image().partitions_of(&entity),
-        };
+        let used = draft.image().partitions_of(&entity);
         if (used + more) as f64 > quota.limit() {
             let message = format!(
                 "the quota of {entity} allows {} partitions; it has {used}, and cannot get {more} more",
@@ -117,6 +114,5 @@ pub(super) fn claim_partitions(
             return Err(ApiError::new(ErrorCode::PolicyViolation, message));
         }
     }
-    draft.usage.add(name, more);
     Ok(())
 }

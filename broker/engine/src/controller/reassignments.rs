@@ -26,7 +26,7 @@ use super::eligible::{Next, eligible};
 use super::topics;
 use super::{ApiError, Controller, Duplicates, assignment, cordons};
 use crate::metadata::codec::structs;
-use crate::metadata::{PartitionChangeRecord, Reassignment, TopicRef};
+use crate::metadata::{Anomaly, PartitionChangeRecord, Reassignment, TopicRef};
 
 /// A request to reassign partitions.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -91,8 +91,7 @@ impl Controller {
     ) -> Result<(), ApiError> {
         let outdated = |why| Err(ApiError::new(ErrorCode::ReassignmentInProgress, why));
         let (image, cordoned) = (draft.image().clone(), self.cordoned(draft));
-        let mut partitions = image.topics().iter().flat_map(|topic| &topic.partitions);
-        if partitions.any(|partition| !partition.reassignment.is_none()) {
+        if image.topics().census().has(Anomaly::Reassigning) {
             return outdated("another reassignment is in progress".to_owned());
         }
         draft.attempt(false, |draft| {

@@ -86,7 +86,7 @@ impl Controller {
         if principals.map(|principal| principal.len()).sum::<usize>() > PRINCIPALS_BYTES_MAX {
             return refuse(format!("the token's principals exceed {PRINCIPALS_BYTES_MAX} bytes"));
         }
-        let owned = draft.image().tokens().iter().filter(|(_, other)| other.owner == token.owner);
+        let owned = draft.image().tokens().owned_by(&token.owner);
         let most = self.options.tokens_per_owner_max;
         if owned.count() >= most {
             return refuse(format!("{} already has {most} delegation tokens", token.owner));
@@ -96,9 +96,7 @@ impl Controller {
 
     /// Removes the expired tokens.
     pub(super) fn forget_expired_tokens(&self, now: Now, draft: &mut Draft) {
-        let is_over = |token: &DelegationToken| token.until < now.wall.get();
-        let tokens = self.image.tokens().iter().filter(|(_, token)| is_over(token));
-        for (id, _) in tokens {
+        for id in self.image.tokens().expired_before(now.wall.get()) {
             draft.add(DelegationTokenRecord { id: id.clone(), token: None });
         }
     }

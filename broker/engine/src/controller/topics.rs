@@ -107,7 +107,7 @@ impl Controller {
         let assignments = self.assign(&topic, draft)?;
         let partitions = assignments.len() as i32;
         let replication_factor = assignments.first().map_or(0, |replicas| replicas.len() as i16);
-        quotas::claim_partitions(&name, assignments.len(), draft)?;
+        quotas::check_partitions(&name, assignments.len(), draft)?;
         if draft.image().trash().get(topic.id).is_some() {
             // A link copies a topic with its id.
             draft.add(RemoveTopicRecord { id: topic.id });

@@ -96,12 +96,13 @@ fn tenant(image: &Image, deleted: &TrashedTopic) -> String {
 impl Image {
     /// Returns the number of live partitions that count against the quota of a topic or a prefix.
     pub fn partitions_of(&self, entity: &QuotaEntity) -> usize {
-        let Some(prefix) = entity.prefix() else {
-            let QuotaEntity::Topic(super::EntityName::Name(name)) = entity else { return 0 };
-            return self.topic(name).map_or(0, |topic| topic.partitions.len());
-        };
-        let sharing = self.topics().iter_from(prefix).take_while(|it| it.name.starts_with(prefix));
-        sharing.filter(|topic| !topic.name.is_internal()).map(|topic| topic.partitions.len()).sum()
+        match entity {
+            _ if entity.prefix().is_some() => self.quotas().partitions_of_prefix(entity),
+            QuotaEntity::Topic(super::EntityName::Name(name)) => {
+                self.topic(name).map_or(0, |topic| topic.partitions.len())
+            }
+            _ => 0,
+        }
     }
 }
 

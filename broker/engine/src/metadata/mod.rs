@@ -44,9 +44,9 @@ pub use feature::{
     SHARE_VERSION, STORAGE_VERSION, UnknownFeature,
 };
 pub use image::{
-    Acls, Broker, Brokers, ConfigValues, Configs, Credentials, Entries, History, Image, Links,
-    MissedMarker, Partition, ProducerIds, QuotaValues, Quotas, Restored, Tokens, Topic, Topics,
-    Trash, TrashState, TrashedTopic, Users,
+    Acls, Anomaly, Broker, Brokers, Census, ConfigValues, Configs, Credentials, Entries, History,
+    Image, Links, MissedMarker, Partition, ProducerIds, QuotaValues, Quotas, Restored, Tokens,
+    Topic, Topics, Trash, TrashState, TrashedTopic, Users,
 };
 pub use link::{Link, LinkedItem, LinkedTopic};
 pub use map::{Change, ChunkedMap};

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use engine::controller::UncleanElection;
-use engine::metadata::Image;
+use engine::metadata::{Anomaly, Image};
 use futures::future::join_all;
 use protocol::StrBytes;
 use protocol::ids::{NodeId, PartitionIndex, TopicPartition};
@@ -29,10 +29,8 @@ const VERSION: i16 = 4;
 
 /// Returns the partitions that have no leader.
 pub(crate) fn leaderless(image: &Image) -> impl Iterator<Item = TopicPartition> {
-    image.topics().iter().flat_map(|topic| {
-        let unled = topic.numbered().filter(|(_, partition)| partition.leader.is_none());
-        unled.map(|(partition, _)| TopicPartition { topic: topic.name.clone(), partition })
-    })
+    let unled = image.topics().census().with(Anomaly::Leaderless);
+    unled.map(|(topic, partition)| TopicPartition { topic: topic.clone(), partition })
 }
 
 /// Returns the live replicas of each partition, starting with the one that would lose the fewest records.

@@ -1,6 +1,7 @@
 //! Items: the measure of a request's work, which is known before the work starts.
 
 use crate::controller::{Controller, NewTopic, Request};
+use crate::metadata::Anomaly;
 
 /// The number of items after which a proposal takes no further request. Raft and the heartbeats of brokers wait meanwhile.
 pub(super) const ITEMS_MAX: usize = 10_000;
@@ -8,6 +9,12 @@ pub(super) const ITEMS_MAX: usize = 10_000;
 /// Returns the number of topics, partitions, keys or entries that the controller visits for a client's request.
 pub(super) fn count(request: &Request, controller: &Controller) -> usize {
     let all_partitions = controller.image.topics().partition_count();
+    // A change of settings may affect these partitions.
+    let reviewed = || {
+        let census = controller.image.topics().census();
+        let all = census.with(Anomaly::HasEligible).chain(census.with(Anomaly::Reassigning));
+        all.take(ITEMS_MAX).count()
+    };
     match request {
         Request::CreateTopics(it) => {
             let default = controller.options.partitions_default;
@@ -20,12 +27,15 @@ pub(super) fn count(request: &Request, controller: &Controller) -> usize {
         Request::DeleteTopics(it) => it.topics.len(),
         Request::TrashTopics(it) => it.topics.len(),
         Request::AlterConfigs(it) => {
-            sum(&it.resources, |(_, keys)| keys.len()).saturating_add(all_partitions)
+            sum(&it.resources, |(_, keys)| keys.len()).saturating_add(reviewed())
         }
         Request::IncrementalAlterConfigs(it) => {
-            sum(&it.resources, |(_, keys)| keys.len()).saturating_add(all_partitions)
+            sum(&it.resources, |(_, keys)| keys.len()).saturating_add(reviewed())
         }
-        Request::RestoreTopic(_) => all_partitions,
+        Request::RestoreTopic(it) => {
+            controller.image.partition_count(it.id).unwrap_or(1) + reviewed()
+        }
+        Request::AlterPartition(it) => it.partitions.len(),
         Request::ElectLeaders(it) => it.partitions.as_ref().map_or(all_partitions, Vec::len),
         Request::AlterReassignments(it) => it.partitions.len(),
         Request::AlterQuotas(it) => it.entities.len(),

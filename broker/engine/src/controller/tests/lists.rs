@@ -53,7 +53,7 @@ fn the_quota_of_a_prefix_counts_the_topics_that_a_request_has_created_so_far() {
     harness.controller.apply(&quota.into());
     let mut topics =
         Vec::from_iter((0..6_000).map(|at| harness.new_topic(&format!("team-{at}"), 1, 1)));
-    // This topic is refused after it has claimed its partition.
+    // This topic is refused after its quota was checked.
     topics[0].configs.push(("retention.ms".into(), None));
     let reply = harness.call(CreateTopics { topics, validate_only: false });
     assert_eq!(reply.iter().filter(|outcome| outcome.is_ok()).count(), 4_998);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Image, Partition, Topic};
+use super::{Census, Image, Partition, Topic};
 
 impl Image {
     /// Checks the invariants between the parts of an image. The error names the one that is violated.
@@ -12,11 +12,27 @@ impl Image {
     /// - Eligible replicas are replicas, too, but not in the ISR.
     /// - A leader is in the ISR, and its broker is alive.
     /// - No broker epoch is higher than the last one that was assigned.
+    /// - The census, and the partitions that count toward quotas, agree with a scan.
     pub fn check(&self) -> Result<(), String> {
+        self.check_indexes()?;
         self.topics.iter().try_for_each(|topic| self.check_topic(topic))?;
         let ahead = self.brokers.iter().find(|broker| broker.epoch > self.brokers.last_epoch());
         match ahead {
             Some(broker) => Err(format!("broker {} has an unassigned epoch", broker.id)),
+            None => Ok(()),
+        }
+    }
+
+    fn check_indexes(&self) -> Result<(), String> {
+        let mut census = Census::default();
+        for topic in self.topics.iter() {
+            topic.numbered().for_each(|(index, it)| census.add(&topic.name, index, it));
+        }
+        if census != *self.topics.census() {
+            return Err("the census differs from the partitions".into());
+        }
+        match self.quotas.miscounted(&self.topics) {
+            Some(prefix) => Err(format!("the partitions of the prefix {prefix:?} are miscounted")),
             None => Ok(()),
         }
     }

@@ -73,6 +73,11 @@ impl Configs {
         self.values.iter()
     }
 
+    /// Returns the resources of one kind that have a configuration.
+    pub fn resources(&self, kind: ResourceKind) -> impl Iterator<Item = &ConfigResource> {
+        self.values.range(move |it| it.kind.cmp(&kind)).map(|(resource, _)| resource)
+    }
+
     pub(in crate::metadata) fn map(&self) -> &ChunkedMap<ConfigResource, Arc<ConfigValues>> {
         &self.values
     }

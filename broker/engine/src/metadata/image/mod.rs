@@ -14,8 +14,10 @@
 mod acl_tests;
 mod acls;
 mod brokers;
+mod census;
 mod check;
 mod configs;
+mod counts;
 mod history;
 mod links;
 mod producer_ids;
@@ -30,11 +32,12 @@ use std::sync::Arc;
 use protocol::ids::{NodeId, PartitionIndex, TopicId, TopicPartition};
 
 use super::feature::Features;
-use super::record::{ClusterRecord, FeatureRecord, ProducerIdsRecord, Record};
+use super::record::{ClusterRecord, FeatureRecord, PartitionRecord, ProducerIdsRecord, Record};
 use crate::machine::partition_for;
 
 pub use acls::{Acls, Entries};
 pub use brokers::{Broker, Brokers};
+pub use census::{Anomaly, Census};
 pub use configs::{ConfigValues, Configs};
 pub use history::{History, MissedMarker, TrashState};
 pub use links::Links;
@@ -86,7 +89,7 @@ impl Image {
                 self.topics.add(record);
             }
             Record::RemoveTopic(record) => self.purge_topic(record.id),
-            Record::Partition(record) => self.topics.add_partition(record),
+            Record::Partition(record) => self.add_partition(record),
             Record::PartitionChange(record) => self.topics.change_partition(record),
             Record::Config(record) => self.configs.fold(record),
             Record::Broker(record) => self.brokers.register(record),
@@ -96,7 +99,7 @@ impl Image {
             Record::ProducerIds(record) => self.producer_ids.advance(record.next),
             Record::ScramCredential(record) => self.users.fold(record),
             Record::Acl(record) => self.acls.fold(record),
-            Record::Quota(record) => self.quotas.fold(record),
+            Record::Quota(record) => self.quotas.fold(record, &self.topics),
             Record::DelegationToken(record) => self.tokens.fold(record),
             Record::Link(record) => self.links.fold_link(record),
             Record::LinkedTopic(record) => self.links.fold_topic(record),
@@ -110,8 +113,15 @@ impl Image {
         }
     }
 
+    fn add_partition(&mut self, record: &PartitionRecord) {
+        self.topics.add_partition(record);
+        let topic = self.topics.by_id(record.topic_id).expect("it has just got a partition");
+        self.quotas.count_partitions(&topic.name, 1);
+    }
+
     fn remove_topic(&mut self, id: TopicId) -> Arc<Topic> {
         let topic = self.topics.remove(id);
+        self.quotas.count_partitions(&topic.name, -topic.partitions.len().cast_signed());
         self.configs.forget_topic(&topic.name);
         self.links.forget_topic(id);
         topic

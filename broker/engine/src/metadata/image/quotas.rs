@@ -3,6 +3,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use protocol::ids::TopicName;
+
+use super::Topics;
+use super::counts::Counts;
 use crate::metadata::map::ChunkedMap;
 use crate::metadata::quota::{EntityName, Quota, QuotaClient, QuotaEntity, QuotaKey};
 use crate::metadata::record::{QuotaRecord, Record};
@@ -16,6 +20,10 @@ pub struct Quotas {
     by_entity: ChunkedMap<QuotaEntity, Arc<QuotaValues>>,
     /// The entities that are prefixes of topics, by prefix.
     prefixes: ChunkedMap<Arc<str>, QuotaEntity>,
+    /// The partitions of the topics with each of those prefixes, without internal topics.
+    partitions: Counts<QuotaEntity>,
+    /// The number of entities with each key.
+    keys: Counts<QuotaKey>,
 }
 
 impl Quotas {
@@ -32,6 +40,20 @@ impl Quotas {
     /// Returns all quotas.
     pub fn iter(&self) -> impl Iterator<Item = (&QuotaEntity, &Arc<QuotaValues>)> {
         self.by_entity.iter()
+    }
+
+    /// Returns the quotas of an entity. Those of a user come with the quotas of that user's clients.
+    pub fn within(
+        &self,
+        wanted: &QuotaEntity,
+    ) -> impl Iterator<Item = (&QuotaEntity, &Arc<QuotaValues>)> {
+        self.by_entity.range(move |entity| match (entity, wanted) {
+            (
+                QuotaEntity::Client(it),
+                QuotaEntity::Client(QuotaClient { user, client_id: None }),
+            ) => it.user.cmp(user),
+            _ => QuotaEntity::cmp(entity, wanted),
+        })
     }
 
     /// Returns the quota for a user and client id, and the entity whose clients share it. The most specific quota
@@ -100,24 +122,48 @@ impl Quotas {
 
     /// Returns whether any entity has a quota with this key.
     pub fn has_any(&self, key: QuotaKey) -> bool {
-        self.iter().any(|(_, values)| values.contains_key(&key))
+        self.keys.of(&key) > 0
+    }
+
+    /// Returns the number of partitions that count toward the quotas of a prefix; 0 if it has no quota.
+    pub(in crate::metadata) fn partitions_of_prefix(&self, entity: &QuotaEntity) -> usize {
+        self.partitions.of(entity)
+    }
+
+    /// Notes that a topic has gained or lost partitions.
+    pub(super) fn count_partitions(&mut self, topic: &TopicName, change: isize) {
+        if !topic.is_internal() {
+            for entity in Vec::from_iter(self.prefixes_of(topic).cloned()) {
+                self.partitions.add(&entity, change);
+            }
+        }
+    }
+
+    /// Returns a prefix whose number of partitions differs from a scan of the topics.
+    pub(super) fn miscounted(&self, topics: &Topics) -> Option<&Arc<str>> {
+        let mut prefixes = self.prefixes.iter();
+        let wrong = prefixes.find(|(prefix, it)| self.partitions.of(it) != scan(topics, prefix));
+        wrong.map(|(prefix, _)| prefix)
     }
 
     fn get(&self, key: QuotaKey, entity: &QuotaEntity) -> Option<Quota> {
         self.of(entity)?.get(&key).copied()
     }
 
-    pub(super) fn fold(&mut self, record: &QuotaRecord) {
-        self.by_entity.update(&record.entity, |values| match record.quota {
-            Some(quota) => values.insert(record.key, quota),
-            None => values.remove(&record.key),
+    pub(super) fn fold(&mut self, record: &QuotaRecord, topics: &Topics) {
+        let QuotaRecord { entity, key, quota } = record;
+        let had_quota = self.get(*key, entity).is_some();
+        self.keys.add(key, isize::from(quota.is_some()) - isize::from(had_quota));
+        self.by_entity.update(entity, |values| match quota {
+            Some(quota) => values.insert(*key, *quota),
+            None => values.remove(key),
         });
-        match (record.entity.prefix(), self.of(&record.entity)) {
-            (Some(prefix), Some(_)) => {
-                drop(self.prefixes.insert(prefix.into(), record.entity.clone()))
-            }
-            (Some(prefix), None) => drop(self.prefixes.remove(prefix)),
-            (None, _) => {}
+        let Some(prefix) = entity.prefix() else { return };
+        if self.of(entity).is_none() {
+            self.prefixes.remove(prefix);
+            self.partitions.set(entity, 0);
+        } else if self.prefixes.insert(prefix.into(), entity.clone()).is_none() {
+            self.partitions.set(entity, scan(topics, prefix));
         }
     }
 
@@ -129,6 +175,12 @@ impl Quotas {
             records.extend(values.iter().map(row));
         }
     }
+}
+
+/// Counts the partitions of the topics with a prefix, without internal topics.
+fn scan(topics: &Topics, prefix: &str) -> usize {
+    let sharing = topics.iter_from(prefix).take_while(|it| it.name.starts_with(prefix));
+    sharing.filter(|topic| !topic.name.is_internal()).map(|topic| topic.partitions.len()).sum()
 }
 
 #[cfg(test)]

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicId, TopicName};
 
+use super::census::{Anomaly, Census};
 use crate::metadata::Reassignment;
 use crate::metadata::TopicRef;
 use crate::metadata::map::ChunkedMap;
@@ -21,6 +22,7 @@ pub struct Topics {
     /// The topics with a dot in their names, by their names in metrics.
     dotted: ChunkedMap<(Arc<str>, TopicId), ()>,
     partitions: usize,
+    census: Census,
 }
 
 impl Topics {
@@ -80,6 +82,22 @@ impl Topics {
         self.partitions
     }
 
+    /// Returns the index over all partitions.
+    pub fn census(&self) -> &Census {
+        &self.census
+    }
+
+    /// Returns the partitions with an anomaly, sorted by topic and index. It visits no others.
+    pub fn with_anomaly(
+        &self,
+        anomaly: Anomaly,
+    ) -> impl Iterator<Item = (&Topic, PartitionIndex, &Partition)> {
+        self.census.with(anomaly).filter_map(|(name, index)| {
+            let topic = self.by_name(name)?;
+            Some((&**topic, index, &**topic.partition(index)?))
+        })
+    }
+
     pub(in crate::metadata) fn map(&self) -> &ChunkedMap<TopicName, Arc<Topic>> {
         &self.by_name
     }
@@ -100,34 +118,42 @@ impl Topics {
         let topic = self.by_name.remove(&name).expect("every topic id maps to a topic");
         self.dotted.remove(&(name_in_metrics(name.as_str()), id));
         self.partitions -= topic.partitions.len();
+        topic.numbered().for_each(|(index, partition)| self.census.remove(&name, index, partition));
         topic
     }
 
     pub(super) fn add_partition(&mut self, record: &PartitionRecord) {
-        let topic = self.topic_mut(record.topic_id);
+        let (topic, census) = self.topic_mut(record.topic_id);
         assert_eq!(
             record.partition.get() as usize,
             topic.partitions.len(),
             "partitions of topic {} are added in order",
             topic.name
         );
-        topic.partitions.push(Arc::new(Partition::new(record)));
+        let partition = Partition::new(record);
+        census.add(&topic.name, record.partition, &partition);
+        topic.partitions.push(Arc::new(partition));
         self.partitions += 1;
     }
 
     pub(super) fn change_partition(&mut self, record: &PartitionChangeRecord) {
-        let partition = self.topic_mut(record.topic_id).partition_mut(record.partition);
+        let (topic, census) = self.topic_mut(record.topic_id);
+        let name = topic.name.clone();
+        let partition = topic.partition_mut(record.partition);
+        census.remove(&name, record.partition, partition);
         partition.change(record);
+        census.add(&name, record.partition, partition);
     }
 
     pub(super) fn list(&self, records: &mut Vec<Record>) {
         self.iter().for_each(|topic| topic.list(records));
     }
 
-    fn topic_mut(&mut self, id: TopicId) -> &mut Topic {
+    /// Returns a topic, and the census that must follow its changes.
+    fn topic_mut(&mut self, id: TopicId) -> (&mut Topic, &mut Census) {
         let name = self.names.get(&id).expect("records refer to existing topics");
         let topic = self.by_name.get_mut(name.as_str()).expect("every topic id maps to a topic");
-        Arc::make_mut(topic)
+        (Arc::make_mut(topic), &mut self.census)
     }
 }
 

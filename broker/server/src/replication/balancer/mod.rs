@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use client::admin::SurveyedBroker;
 use config::BalanceMode;
-use engine::metadata::Image;
+use engine::metadata::{Anomaly, Image};
 use protocol::ids::NodeId;
 use protocol::messages::DescribeLogDirsRequest;
 use tokio::time::sleep;
@@ -51,10 +51,10 @@ pub(super) async fn run(broker: Arc<Broker>) {
 
 /// Returns whether all replicas are in sync on live brokers, and no reassignment is in progress.
 fn is_settled(image: &Image) -> bool {
-    image.topics().iter().flat_map(|topic| &topic.partitions).all(|partition| {
-        let is_well = |id: &NodeId| partition.isr.contains(id) && image.brokers().may_lead(*id);
-        partition.reassignment.is_none() && partition.replicas.iter().all(is_well)
-    })
+    let census = image.topics().census();
+    !census.has(Anomaly::Reassigning)
+        && !census.has(Anomaly::UnderReplicated)
+        && census.hosts().all(|id| image.brokers().may_lead(id))
 }
 
 /// Asks a broker for its log dirs. This broker's reserve stands in for that of the other.
