@@ -2,12 +2,12 @@
 //! Sapwood's own clients it adds the end and the traffic of each log, the records that were lost, the growth of each log dir, and the skew
 //! of the broker's clock.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use protocol::clock_skew::ClockSkew;
 use protocol::cordon::with_cordon;
-use protocol::ids::TopicName;
+use protocol::ids::{PartitionIndex, TopicName};
 use protocol::log_end::LogEnd;
 use protocol::log_growth::LogGrowth;
 use protocol::lost_records::LostRecords;
@@ -53,13 +53,10 @@ impl Api for DescribeLogDirsRequest {
 }
 
 fn describe(broker: &Broker, wanted: Option<&[DescribableLogDirTopic]>) -> DescribeLogDirsResponse {
-    let mut hosted = broker.partitions.registry.partitions();
-    if let Some(named) = wanted.map(named) {
-        hosted.retain(|hosted| {
-            let partitions = named.get(hosted.id.topic.as_str());
-            partitions.is_some_and(|some| some.contains(&hosted.id.partition.get()))
-        });
-    }
+    let mut hosted = match wanted {
+        Some(wanted) => find_named(broker, wanted),
+        None => broker.partitions.registry.partitions(),
+    };
     hosted.sort_unstable_by(|a, b| a.id.cmp(&b.id));
     let dirs = broker.partitions.dirs.iter().map(|dir| {
         let path = StrBytes::from_string(dir.path().display().to_string());
@@ -97,13 +94,16 @@ fn describe(broker: &Broker, wanted: Option<&[DescribableLogDirTopic]>) -> Descr
         .with_unknown_tagged_fields(wrong.unwrap_or_default())
 }
 
-/// Returns the partitions that a request names, by topic.
-fn named(topics: &[DescribableLogDirTopic]) -> BTreeMap<&str, BTreeSet<i32>> {
-    let mut named: BTreeMap<&str, BTreeSet<i32>> = BTreeMap::new();
-    for topic in topics {
-        named.entry(topic.topic.as_str()).or_default().extend(&topic.partitions);
+/// Returns the hosted partitions that a request names, each of them once.
+fn find_named(broker: &Broker, wanted: &[DescribableLogDirTopic]) -> Vec<Arc<HostedPartition>> {
+    let topics = broker.partitions.registry.topics();
+    let mut found = BTreeMap::new();
+    for one in wanted {
+        let Some(topic) = topics.by_name(one.topic.as_str()) else { continue };
+        let hosted = one.partitions.iter().filter_map(|at| topic.partition(PartitionIndex(*at)));
+        found.extend(hosted.map(|hosted| (hosted.key(), Arc::clone(hosted))));
     }
-    named
+    found.into_values().collect()
 }
 
 /// Describes a replica.

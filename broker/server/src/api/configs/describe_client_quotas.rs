@@ -1,6 +1,6 @@
 //! DescribeClientQuotas (key 48): lists client quotas (KIP-546).
 
-use engine::metadata::{EntityName, QuotaEntity, QuotaValues};
+use engine::metadata::{EntityName, QuotaClient, QuotaEntity, QuotaValues};
 use protocol::messages::describe_client_quotas_request::ComponentData;
 use protocol::messages::describe_client_quotas_response::{EntityData, EntryData, ValueData};
 use protocol::messages::{DescribeClientQuotasRequest, DescribeClientQuotasResponse};
@@ -28,7 +28,13 @@ impl Api for DescribeClientQuotasRequest {
             return Stage::Ready(response.with_entries(None));
         }
         let image = call.broker.image();
-        let matching = image.quotas().iter().filter(|(entity, _)| matches_filter(&request, entity));
+        let scope = scope(&request);
+        let candidates = match &scope {
+            Some(entity) => Vec::from_iter(image.quotas().within(entity)),
+            None => Vec::from_iter(image.quotas().iter()),
+        };
+        let matching =
+            candidates.into_iter().filter(|(entity, _)| matches_filter(&request, entity));
         let entries = matching.map(|(entity, values)| entry(entity, values)).collect();
         Stage::Ready(response.with_entries(Some(entries)))
     }
@@ -50,6 +56,22 @@ fn fault(component: &ComponentData) -> Option<(ErrorCode, &'static str)> {
     }
     let is_known = QuotaEntity::TYPES.contains(&&*component.entity_type);
     (!is_known).then_some((ErrorCode::UnsupportedVersion, "The filter has an unknown entity type."))
+}
+
+/// Returns the entity within which all matches are, if the filter names one.
+fn scope(request: &DescribeClientQuotasRequest) -> Option<QuotaEntity> {
+    let named = request.components.iter().filter_map(|component| {
+        let name = match component.match_type {
+            EXACT => EntityName::Name(component._match.as_deref()?.into()),
+            DEFAULT => EntityName::Default,
+            _ => return None,
+        };
+        Some((&*component.entity_type, name))
+    });
+    let entity = QuotaEntity::from_parts(named).ok()?;
+    // Unless the filter is strict, a client id also matches the clients of every user.
+    let is_client_id = matches!(entity, QuotaEntity::Client(QuotaClient { user: None, .. }));
+    (!is_client_id || (request.strict && request.components.len() == 1)).then_some(entity)
 }
 
 /// Returns whether the entity matches every component of the filter and, with `strict`, has no other parts.

@@ -51,8 +51,7 @@ fn resources(image: &Image, kind: ConfigResourceKind) -> Vec<ConfigResource> {
             image.brokers().iter().map(|broker| named(broker.id.to_string())).collect()
         }
         Some(kind) => {
-            let set = image.configs().iter().filter(|(resource, _)| resource.kind == kind);
-            set.map(|(resource, _)| named(resource.name.to_string())).collect()
+            image.configs().resources(kind).map(|it| named(it.name.to_string())).collect()
         }
     }
 }

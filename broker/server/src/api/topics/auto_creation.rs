@@ -37,9 +37,13 @@ impl Broker {
     }
 
     /// Waits until this broker hosts the partitions of `names` that it should lead.
-    pub(crate) async fn await_hosted(&self, names: Vec<TopicName>) {
+    pub(crate) async fn await_hosted(&self, mut names: Vec<TopicName>) {
         let mut changed = self.partitions.registry.changed.subscribe();
-        let hosted = changed.wait_for(|_| names.iter().all(|name| self.hosts(name)));
+        let hosted = changed.wait_for(|_| {
+            // Each pass of the reconciler wakes this, so a topic that is ready is not checked again.
+            while names.pop_if(|name| self.hosts(name)).is_some() {}
+            names.is_empty()
+        });
         if tokio::time::timeout(HOSTED_WAIT, hosted).await.is_err() {
             let topics = listed(names.iter());
             warn!(topics, "the partitions of new topics are not open yet");

@@ -1,5 +1,7 @@
 //! DescribeTopicPartitions (key 75): describes topics and their partitions, one page at a time (KIP-966).
 
+use std::collections::BTreeSet;
+
 use engine::metadata::{Image, Topic};
 use protocol::ids::NodeId;
 use protocol::messages::describe_topic_partitions_request::DescribeTopicPartitionsRequest;
@@ -56,24 +58,21 @@ impl Api for DescribeTopicPartitionsRequest {
             let first = usize::try_from(cursor.partition_index).unwrap_or(0);
             (cursor.topic_name.0.to_string(), first)
         });
-        let mut names: Vec<String> = if request.topics.is_empty() {
-            let all = image.topics().iter().map(|topic| topic.name.to_string());
-            all.filter(|name| may_see(name)).collect()
-        } else {
-            request.topics.iter().map(|topic| topic.name.0.to_string()).collect()
-        };
-        names.sort_unstable();
-        names.dedup();
-        if let Some((from, _)) = &cursor {
-            names.retain(|name| name >= from);
+        let from = cursor.as_ref().map_or("", |(from, _)| from.as_str());
+        if request.topics.is_empty() {
+            let all = image.topics().iter_from(from).map(|topic| topic.name.as_str());
+            let visible = all.filter(|name| may_see(name));
+            return Stage::Ready(page(&image, visible, cursor.as_ref(), limit));
         }
-        Stage::Ready(page(&image, &names, cursor.as_ref(), limit))
+        let named = BTreeSet::from_iter(request.topics.iter().map(|topic| topic.name.0.as_str()));
+        let names = named.into_iter().filter(|name| *name >= from);
+        Stage::Ready(page(&image, names, cursor.as_ref(), limit))
     }
 }
 
-fn page(
+fn page<'a>(
     image: &Image,
-    names: &[String],
+    names: impl Iterator<Item = &'a str>,
     cursor: Option<&(String, usize)>,
     limit: usize,
 ) -> DescribeTopicPartitionsResponse {
@@ -81,7 +80,7 @@ fn page(
     let mut topics = Vec::new();
     let mut next = None;
     for name in names {
-        let first = cursor.filter(|(from, _)| from == name).map_or(0, |(_, first)| *first);
+        let first = cursor.filter(|(from, _)| from.as_str() == name).map_or(0, |(_, first)| *first);
         let Some(known) = image.topic(name) else {
             topics.push(unknown(name));
             continue;

@@ -1,9 +1,8 @@
 //! ListPartitionReassignments (key 46): lists the partitions that are being reassigned (KIP-455).
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
-use engine::metadata::{Partition, Topic};
+use engine::metadata::{Anomaly, Topic};
 use protocol::ids::PartitionIndex;
 use protocol::messages::list_partition_reassignments_request::ListPartitionReassignmentsTopics;
 use protocol::messages::list_partition_reassignments_response::{
@@ -32,12 +31,16 @@ impl Api for ListPartitionReassignmentsRequest {
     fn handle(call: Call<'_>, request: Self) -> Stage<ListPartitionReassignmentsResponse> {
         let image = call.broker.image();
         let topics: Vec<OngoingTopicReassignment> = match request.topics {
-            None => image.topics().iter().map(|topic| ongoing(topic, |_| true)).collect(),
+            None => {
+                let moving = Vec::from_iter(image.topics().with_anomaly(Anomaly::Reassigning));
+                let by_topic = moving.chunk_by(|one, next| one.0.id == next.0.id);
+                by_topic.map(|all| ongoing(all[0].0, all.iter().map(|one| one.1))).collect()
+            }
             Some(requested) => {
                 let known = |one: &ListPartitionReassignmentsTopics| {
                     let topic = image.topic(&one.name)?;
                     let asked: BTreeSet<i32> = one.partition_indexes.iter().copied().collect();
-                    Some(ongoing(topic, |index| asked.contains(&index.get())))
+                    Some(ongoing(topic, asked.into_iter().map(PartitionIndex)))
                 };
                 requested.iter().filter_map(known).collect()
             }
@@ -51,11 +54,10 @@ impl Api for ListPartitionReassignmentsRequest {
     }
 }
 
-fn ongoing(topic: &Topic, is_asked: impl Fn(PartitionIndex) -> bool) -> OngoingTopicReassignment {
-    let moving = |(index, partition): &(PartitionIndex, &Arc<Partition>)| {
-        is_asked(*index) && !partition.reassignment.is_none()
-    };
-    let partitions = topic.numbered().filter(moving).map(|(index, partition)| {
+fn ongoing(topic: &Topic, asked: impl Iterator<Item = PartitionIndex>) -> OngoingTopicReassignment {
+    let known = asked.filter_map(|index| Some((index, topic.partition(index)?)));
+    let moving = known.filter(|(_, partition)| !partition.reassignment.is_none());
+    let partitions = moving.map(|(index, partition)| {
         OngoingPartitionReassignment::default()
             .with_partition_index(index.get())
             .with_replicas(node_ids(&partition.replicas))

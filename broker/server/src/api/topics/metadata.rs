@@ -188,12 +188,8 @@ fn note_missing(
 /// Waits until the brokers that are suspected to have failed no longer lead any partition, or until `SUSPICION` has elapsed.
 async fn await_successors(broker: &Broker, suspected: &[NodeId]) {
     let mut images = broker.controller.subscribe();
-    let is_settled = |image: &Arc<Image>| {
-        let leads = |partition: &Arc<Partition>| {
-            partition.leader.is_some_and(|leader| suspected.contains(&leader))
-        };
-        !image.topics().iter().flat_map(|topic| &topic.partitions).any(leads)
-    };
+    let is_settled =
+        |image: &Arc<Image>| !suspected.iter().any(|id| image.topics().census().leads_any(*id));
     drop(timeout(SUSPICION, images.wait_for(is_settled)).await);
 }
 
