@@ -15,10 +15,14 @@ use super::commit::hand_over;
 use super::failure_detector::FailureDetector;
 use super::message::{Message, Submit};
 use super::network::Lane;
+use super::start::ELECTION_MS;
 use super::state_machine::Raft;
 
 /// The number of calls and checks in a session timeout.
 const CHECKS: u32 = 12;
+
+/// The time after a leader's message in which no election can be due.
+const REST: Duration = Duration::from_millis(ELECTION_MS.0 * 3 / 4);
 
 /// The times at which other nodes last reached this one. Clones share their state.
 #[derive(Clone, Debug, Default)]
@@ -28,6 +32,8 @@ pub(crate) struct Contact(Arc<Mutex<Times>>);
 struct Times {
     message: Option<Instant>,
     heartbeat: Option<Instant>,
+    /// The arrival of the last message from a leader that Raft has accepted.
+    leader: Option<Instant>,
 }
 
 impl Contact {
@@ -37,6 +43,18 @@ impl Contact {
         if matches!(message, Message::Submit(Submit { request: Request::Heartbeat(_), .. })) {
             times.heartbeat = now;
         }
+    }
+
+    /// Notes that Raft has accepted a leader's message, which arrived at this time. A deposed leader must not count.
+    pub(crate) fn note_leader(&self, arrived: Instant) {
+        let mut times = self.0.lock();
+        times.leader = times.leader.max(Some(arrived));
+    }
+
+    /// Returns the time for which a follower needs no ticks, since their only use for it is to start an election.
+    pub(crate) fn rest_left(&self) -> Option<Duration> {
+        let arrived = self.0.lock().leader?;
+        REST.checked_sub(arrived.elapsed()).filter(|left| !left.is_zero())
     }
 
     /// Returns whether all nodes, or all of several brokers, have fallen silent. If those brokers are dead, the successor never hears
@@ -49,7 +67,9 @@ impl Contact {
     }
 
     fn reset(&self) {
-        *self.0.lock() = Times { message: Some(Instant::now()), heartbeat: None };
+        let mut times = self.0.lock();
+        times.message = Some(Instant::now());
+        times.heartbeat = None;
     }
 
     /// Calls the leader, or checks that others call this node. Runs for as long as the controller's loop.
@@ -79,5 +99,20 @@ impl Contact {
             }
             sleep(session / CHECKS).await;
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_follower_rests_after_a_message_of_the_leader_but_not_until_an_election_is_due() {
+        let (contact, arrived) = (Contact::default(), Instant::now());
+        assert_eq!(contact.rest_left(), None);
+        contact.note_leader(arrived);
+        sleep(contact.rest_left().expect("it rests")).await;
+        assert_eq!(contact.rest_left(), None);
+        assert!(arrived.elapsed() < Duration::from_millis(ELECTION_MS.0));
     }
 }

@@ -61,6 +61,8 @@ pub(crate) struct ControllerLoop {
     heard: Heard,
     /// True if there are other members, so that heartbeats and elections are needed.
     has_peers: bool,
+    /// True if Raft's timer runs.
+    is_ticking: bool,
     /// True if this node leads and a change of voters is in progress.
     is_changing: bool,
     /// The current commit.
@@ -133,6 +135,7 @@ impl ControllerLoop {
             previous_leader: None,
             heard,
             has_peers: false,
+            is_ticking: false,
             is_changing: false,
             committing: None,
             snapshots: SnapshotSchedule::new(options.snapshot_bytes),
@@ -178,7 +181,8 @@ impl ControllerLoop {
             self.handle_metrics(&seen).await?;
             self.propose();
             self.answer();
-            let wake = self.until_wake();
+            let rest = self.regulate_ticks(seen.state);
+            let wake = self.until_wake().min(rest.unwrap_or(Duration::MAX));
             tokio::select! {
                 biased;
                 // The host was shut down or dropped.
@@ -230,7 +234,6 @@ impl ControllerLoop {
             let timers = self.parts.raft.runtime_config();
             timers.heartbeat(has_peers);
             timers.elect(has_peers);
-            timers.tick(has_peers);
             self.watch_disk();
         }
         let leads = metrics.state == ServerState::Leader;
@@ -250,6 +253,17 @@ impl ControllerLoop {
             }
         }
         self.snapshot_and_purge(metrics).await
+    }
+
+    /// Runs Raft's timer, which ticks twenty times a second, only while it may have work. Returns the time until it may be needed again.
+    fn regulate_ticks(&mut self, state: ServerState) -> Option<Duration> {
+        let follows = matches!(state, ServerState::Follower | ServerState::Learner);
+        let rest = self.parts.contact.rest_left().filter(|_| follows);
+        let is_ticking = self.has_peers && rest.is_none();
+        if std::mem::replace(&mut self.is_ticking, is_ticking) != is_ticking {
+            self.parts.raft.runtime_config().tick(is_ticking);
+        }
+        rest
     }
 
     /// Triggers a snapshot when one is due, and purges the entries that a snapshot covers.

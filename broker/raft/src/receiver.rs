@@ -8,7 +8,7 @@ use engine::machine::Instant;
 use engine::metadata::{Endpoint, Image, KnownFeature};
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use openraft::raft::TransferLeaderRequest;
+use openraft::raft::{AppendEntriesResponse, TransferLeaderRequest};
 use parking_lot::Mutex;
 use platform::{Clock, watch};
 use protocol::ids::NodeId;
@@ -234,7 +234,12 @@ impl Receiver {
             }
             Message::Append(request) => {
                 *self.heard.lock() = Some(self.clock.instant());
-                Response::Appended(raft.append_entries(request).await.map_err(error_text)?)
+                let arrived = tokio::time::Instant::now();
+                let response = raft.append_entries(request).await.map_err(error_text)?;
+                if !matches!(response, AppendEntriesResponse::HigherVote(_)) {
+                    self.contact.note_leader(arrived);
+                }
+                Response::Appended(response)
             }
             Message::SnapshotChunk(chunk) => self.take(chunk).await?,
             Message::Submit(Submit { request, wait_ms }) => {

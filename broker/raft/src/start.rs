@@ -202,7 +202,7 @@ pub(crate) async fn open(
 
 /// The heartbeat interval of a leader, and the range of the election timeout. Both exceed an ordinary disk's sync time.
 const HEARTBEAT_MS: u64 = 250;
-const ELECTION_MS: (u64, u64) = (1_000, 2_000);
+pub(crate) const ELECTION_MS: (u64, u64) = (1_000, 2_000);
 
 fn config() -> Config {
     Config {
