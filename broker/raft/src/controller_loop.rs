@@ -269,7 +269,8 @@ impl ControllerLoop {
     /// Triggers a snapshot when one is due, and purges the entries that a snapshot covers.
     async fn snapshot_and_purge(&mut self, metrics: &Metrics) -> Result<(), String> {
         let trigger = self.parts.raft.trigger();
-        if self.snapshots.is_due(self.parts.state_machine.unsaved_bytes()) {
+        let machine = &self.parts.state_machine;
+        if self.snapshots.is_due(machine.unsaved_bytes(), machine.saved_bytes()) {
             trigger.snapshot().await.map_err(|fatal| fatal.to_string())?;
         }
         let snapshot = metrics.snapshot.map(|last| last.index);

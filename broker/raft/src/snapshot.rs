@@ -21,6 +21,7 @@ use std::fmt;
 use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use engine::metadata::codec::{CodecError, Field, Reader};
 use engine::metadata::{Image, Record, framing};
@@ -147,6 +148,8 @@ pub(crate) struct Snapshots {
     disk: AnyDisk,
     dir: PathBuf,
     saved: Saved,
+    /// The size of the snapshot that was read or written last.
+    bytes: Arc<AtomicU64>,
     /// Locked while a snapshot is written or opened. False once the directory may be in use by another host.
     open: Arc<Mutex<bool>>,
 }
@@ -180,7 +183,8 @@ impl Snapshots {
         dir: &Path,
     ) -> Result<(Self, Option<AppliedState>), SnapshotError> {
         let open = Arc::new(Mutex::new(true));
-        let snapshots = Self { disk, dir: dir.into(), saved: Saved::default(), open };
+        let snapshots =
+            Self { disk, dir: dir.into(), saved: Saved::default(), bytes: Arc::default(), open };
         let names = snapshots.names().map_err(|source| snapshots.error(dir, source))?;
         for name in names.iter().filter(|name| name.ends_with(UNFINISHED)) {
             let path = dir.join(name);
@@ -195,12 +199,18 @@ impl Snapshots {
         let state =
             AppliedState::decode(&bytes).map_err(|why| SnapshotError::Unreadable { path, why })?;
         *snapshots.saved.lock() = Some(state.meta());
+        snapshots.bytes.store(bytes.len() as u64, Ordering::Relaxed);
         Ok((snapshots, Some(state)))
     }
 
     /// Returns the position of the newest snapshot on disk.
     pub(crate) fn saved(&self) -> Saved {
         Arc::clone(&self.saved)
+    }
+
+    /// Returns the size of the last snapshot, or 0 if there is none.
+    pub(crate) fn bytes(&self) -> u64 {
+        self.bytes.load(Ordering::Relaxed)
     }
 
     /// Returns the newest snapshot. It stays readable after it has been replaced.
@@ -234,7 +244,8 @@ impl Snapshots {
         let name = name(meta.last_log_id.as_ref());
         let path = self.dir.join(&name);
         let unfinished = self.dir.join(format!("{name}{UNFINISHED}"));
-        let written = self.write(&unfinished, &state.encode());
+        let bytes = state.encode();
+        let written = self.write(&unfinished, &bytes);
         if let Err(error) = written {
             // The disk may be full, so free the space. The unfinished file is useless.
             let _ = self.disk.remove_file(&unfinished);
@@ -247,6 +258,7 @@ impl Snapshots {
         let snapshots = || names.iter().filter(|other| other.ends_with(SUFFIX));
         if snapshots().all(|other| *other <= name) {
             *self.saved.lock() = Some(meta);
+            self.bytes.store(bytes.len() as u64, Ordering::Relaxed);
         }
         for older in snapshots().filter(|other| **other < name) {
             self.disk.remove_file(&self.dir.join(older))?;

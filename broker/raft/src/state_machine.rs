@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use arc_swap::ArcSwap;
 use engine::controller;
-use engine::metadata::{Image, codec, framing};
+use engine::metadata::{Image, Record, codec, framing};
 use futures::{Stream, TryStreamExt};
 use openraft::storage::{EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
 use openraft::{EntryPayload, OptionalSend};
@@ -76,6 +76,11 @@ impl StateMachine {
         self.unsaved.load(Ordering::Relaxed)
     }
 
+    /// Returns the size of the last snapshot.
+    pub(crate) fn saved_bytes(&self) -> u64 {
+        self.snapshots.bytes()
+    }
+
     /// Waits for a snapshot that is being written, and prevents further snapshots.
     pub(crate) async fn close(&self) {
         let snapshots = self.snapshots.clone();
@@ -101,7 +106,8 @@ impl StateMachine {
         match entry.payload {
             EntryPayload::Blank => {}
             EntryPayload::Normal(batch) => {
-                applied.image = applied.image.apply(&framing::decode(&batch.records)?);
+                let records: Vec<Record> = framing::decode(&batch.records)?;
+                records.iter().for_each(|record| applied.image.fold(record));
                 self.unsaved.fetch_add(batch.records.len() as u64, Ordering::Relaxed);
             }
             EntryPayload::Membership(membership) => {
@@ -129,7 +135,9 @@ impl RaftStateMachine<Types> for StateMachine {
         let entries: Vec<EntryResponder<Types>> = entries.try_collect().await?;
         let mut waiting = Vec::new();
         {
-            let mut applied = self.applied.lock();
+            let mut current = self.applied.lock();
+            // All entries change one copy, so the parts that it shares with the published image are copied once.
+            let mut applied = AppliedState::clone(&current);
             for (entry, responder) in entries {
                 self.apply_one(&mut applied, entry).map_err(io::Error::other)?;
                 waiting.extend(responder);
@@ -138,6 +146,7 @@ impl RaftStateMachine<Types> for StateMachine {
             let features = applied.image.features();
             features.check_known(&self.known.features).map_err(io::Error::other)?;
             self.publish(&applied);
+            *current = applied;
         }
         // The image is published before the requests are answered.
         waiting.into_iter().for_each(|responder| responder.send(()));

@@ -27,6 +27,7 @@ section! {
     /// first one.
     metadata_log_dir: Option<String> = "metadata.log.dir", null, Check::NotEmpty, READ_ONLY;
     /// The amount of new data in the metadata log that triggers a snapshot, in bytes.
+    /// It applies once for each 20 MiB of the last snapshot, rounded up.
     metadata_log_max_record_bytes_between_snapshots: Count<i64> = "metadata.log.max.record.bytes.between.snapshots", "20971520", at_least(1), READ_ONLY;
 
     no_effect {
