@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicIsize, AtomicUsize};
 static HELD: AtomicIsize = AtomicIsize::new(0);
 static PEAK: AtomicIsize = AtomicIsize::new(0);
 static ALLOCATIONS: AtomicUsize = AtomicUsize::new(0);
+static ALLOCATED: AtomicUsize = AtomicUsize::new(0);
 
 thread_local! {
     static IS_COUNTED: Cell<bool> = const { Cell::new(true) };
@@ -45,6 +46,11 @@ pub(crate) fn allocations() -> usize {
     ALLOCATIONS.load(Relaxed)
 }
 
+/// Returns the bytes that were allocated so far, including those that were freed since.
+pub(crate) fn allocated() -> usize {
+    ALLOCATED.load(Relaxed)
+}
+
 struct Counting;
 
 #[global_allocator]
@@ -56,6 +62,7 @@ fn count(bytes: isize) {
     if IS_COUNTED.get() {
         PEAK.fetch_max(HELD.fetch_add(bytes, Relaxed) + bytes, Relaxed);
         ALLOCATIONS.fetch_add(usize::from(bytes > 0), Relaxed);
+        ALLOCATED.fetch_add(bytes.max(0).unsigned_abs(), Relaxed);
     }
 }
 

@@ -3,7 +3,8 @@
 //! each be up to forty times the size of the request.
 //!
 //! [`recipes`] has one recipe for each API: a function that builds the request. The test fails if the broker announces an API without a
-//! recipe, so new APIs cannot be forgotten. [`unauthorized`] uses the same recipes to check what a user without permissions can learn.
+//! recipe, so new APIs cannot be forgotten. [`unauthorized`] uses the same recipes to check what a user without permissions can learn,
+//! and [`many_topics`] to check that a request about one item does not grow with the broker's topics.
 //!
 //! [`tenant`] measures the hostile tenant, whose requests are generated from their schemas, with the allocator in [`heap`].
 
@@ -12,6 +13,7 @@ mod fixture;
 mod footprints;
 mod heap;
 mod items;
+mod many_topics;
 mod prober;
 mod recipes;
 mod siege;

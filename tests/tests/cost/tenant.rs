@@ -289,7 +289,7 @@ fn holdings(ports: Ports) -> Option<BTreeMap<String, f64>> {
     Some(held)
 }
 
-fn settings(properties: &Properties) -> config::Settings {
+pub(super) fn settings(properties: &Properties) -> config::Settings {
     let file = fs::read_to_string(properties.write().expect("a file")).expect("the properties");
     let sources = Sources {
         file: None,
