@@ -12,6 +12,7 @@ it at the small sizes. For Kafka, it only shows how much of its heap the JVM has
 To add a dimension, derive a class from `Dimension`, and list it below.
 """
 
+from .apis import Apis
 from .clients import Acls, Connections, ProducerIds
 from .clusters import Brokers, Partitions
 from .coordinators import Groups, Members, ShareGroups
@@ -22,6 +23,7 @@ HAS_CASES = True
 ROUNDS = 1
 PARTS = {
     "topics": Topics.measure,
+    "apis": Apis.measure,
     "partitions": Partitions.measure,
     "groups": Groups.measure,
     "members": Members.measure,

@@ -3,10 +3,11 @@
 from ... import wire
 from . import probes, requests
 from .dimension import BUSY, Dimension
+from .requests import LITERAL, PREFIXED
 
 
 class Acls(Dimension):
-    """The entries of other users on the busy topic."""
+    """The entries of other users: in equal parts on the busy topic, on its prefix, on `*`, and on other topics and prefixes."""
 
     unit = "ACL entries"
     smallest = 600, 2
@@ -15,15 +16,32 @@ class Acls(Dimension):
         # The client is no super user, because that would skip the entries.
         "allow.everyone.if.no.acl.found": "true",
     }
-    probes = [probes.produce, probes.metadata]
 
     def open(self):
         super().open()
-        requests.allow(self.connection, BUSY, ["ANONYMOUS"])
+        requests.create_acls(self.connection, [requests.acl(BUSY, "ANONYMOUS")])
 
     def add(self, numbers):
         for chunk in requests.chunks(numbers):
-            requests.allow(self.connection, BUSY, [f"other-{number}" for number in chunk])
+            requests.create_acls(self.connection, list(map(self.entry, chunk)))
+
+    def entry(self, number):
+        other = f"other-{number}"
+        patterns = [(BUSY, LITERAL), (BUSY[:2], PREFIXED), ("*", LITERAL), (other, LITERAL), (other, PREFIXED)]
+        topic, pattern = patterns[number % len(patterns)]
+        return requests.acl(topic, other, pattern)
+
+    def create_and_delete(self):
+        entry = requests.acl(BUSY, "visitor")
+        requests.create_acls(self.connection, [entry])
+        requests.delete_acl(self.connection, entry)
+
+    probes = [
+        probes.produce,
+        probes.metadata,
+        probes.request("InitProducerId", lambda state: requests.new_producer_ids(state.connection, 1)),
+        probes.request("create and delete one entry", create_and_delete),
+    ]
 
 
 class Connections(Dimension):

@@ -55,7 +55,13 @@ class Dimension:
                 for name, cost in probe(state).items():
                     costs.setdefault(name, []).append(max(cost, 0))
         heading = f"{' / '.join(f'{size:,}' for size in sizes)} {cls.unit}"
-        return {f"{heading}; {name}: {column}": value for name, row in costs.items() for column, value in columns(sizes, row).items()}
+        rows = cls.select({name: columns(sizes, row) for name, row in costs.items()})
+        return {f"{heading}; {name}: {column}": value for name, row in rows.items() for column, value in row.items()}
+
+    @staticmethod
+    def select(rows):
+        """Returns the rows to report."""
+        return rows
 
     def open(self):
         """Starts the empty broker."""

@@ -7,8 +7,9 @@ from ... import wire
 from ...wire import data, text
 from ..groups import compact, count, length
 
-FETCH, OFFSET_COMMIT, LIST_GROUPS, INIT_PRODUCER_ID, CREATE_ACLS = 1, 8, 16, 22, 30
+FETCH, OFFSET_COMMIT, LIST_GROUPS, INIT_PRODUCER_ID, CREATE_ACLS, DELETE_ACLS = 1, 8, 16, 22, 30, 31
 CREATE_PARTITIONS, INCREMENTAL_ALTER_CONFIGS, SHARE_GROUP_HEARTBEAT, SHARE_FETCH = 37, 44, 76, 78
+LITERAL, PREFIXED = b"\x03", b"\x04"
 # The errors of a partition or a coordinator that is not ready yet.
 NOT_READY = (3, 5, 6, 14, 15, 16, 19, 100)
 PATIENCE_SECONDS = 300
@@ -128,11 +129,22 @@ def set_broker_key(connection, key, value):
     check_results(answer, lambda: (answer.int16(), answer.text(), answer.int8(), answer.text())[0], f"set {key}")
 
 
-def allow(connection, topic, users):
-    """Gives each user all permissions on the topic (CreateAcls v1)."""
-    each = [b"\x02" + text(topic) + b"\x03" + text(f"User:{user}") + text("*") + b"\x02\x03" for user in users]
-    answer = wire.ask(connection, CREATE_ACLS, 1, array(each))
+def acl(topic, user, pattern=LITERAL):
+    """Encodes an entry that gives the user all permissions on the topic."""
+    return b"\x02" + text(topic) + pattern + text(f"User:{user}") + text("*") + b"\x02\x03"
+
+
+def create_acls(connection, entries):
+    """CreateAcls v1."""
+    answer = wire.ask(connection, CREATE_ACLS, 1, array(entries))
     check_results(answer, lambda: (answer.int16(), answer.text())[0], "create an ACL")
+
+
+def delete_acl(connection, entry):
+    """DeleteAcls v1."""
+    answer = wire.ask(connection, DELETE_ACLS, 1, array([entry]))
+    answer.int32(), answer.int32()
+    check(answer.int16(), "delete an ACL")
 
 
 def new_producer_ids(connection, number):
