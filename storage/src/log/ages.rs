@@ -11,9 +11,10 @@ use protocol::ids::{Offset, TimestampMs};
 
 use super::Log;
 use super::aborted::AbortedSearch;
+use super::catalog::Segments;
 use crate::disk::{AnyDisk, Disk, has_run_out};
 use crate::segment::name::{FileKind, FileName, FileState};
-use crate::segment::{Access, PositionedHeader, Segment, View};
+use crate::segment::{Segment, View};
 
 /// The number of offsets within which a search for the first unread record skips aborted ones. This limits its cost.
 const ABORTED_OFFSETS_MAX: i64 = 10_000;
@@ -47,7 +48,7 @@ pub struct Unread {
 /// A search for the first unread record. It reads only batch headers.
 #[derive(Debug)]
 pub struct UnreadSearch {
-    views: Vec<View>,
+    segments: Segments,
     aborted: AbortedSearch,
     from: Offset,
     up_to: Offset,
@@ -99,15 +100,15 @@ impl Log {
         let from = from.max(self.offsets.start);
         let largest = self.active.largest().map(|largest| largest.timestamp);
         let aborted = self.aborted_from(from);
-        UnreadSearch { views: self.views_from(from).collect(), aborted, from, up_to, largest }
+        UnreadSearch { segments: self.segments_for(from), aborted, from, up_to, largest }
     }
 }
 
 impl UnreadSearch {
     /// Runs the search. This blocks. Returns `None` if there is no such record.
     pub fn run(&self) -> io::Result<Option<Unread>> {
-        let Some((index, header)) = self.first_unaborted()? else { return Ok(None) };
-        let (view, later) = (&self.views[index], &self.views[index + 1..]);
+        let Some((number, header)) = self.first_unaborted()? else { return Ok(None) };
+        let view = self.segments.view(number);
         let is_first =
             header.base_offset >= self.from && header.timestamp_type() == TimestampType::CreateTime;
         let timestamp = if is_first {
@@ -115,15 +116,15 @@ impl UnreadSearch {
         } else {
             header.max_timestamp
         };
-        let youngest = match later {
-            [] => or_write_time(self.largest, &view.segment)?,
-            _ => youngest(view)?,
+        let youngest = match number == self.segments.newest() {
+            true => or_write_time(self.largest, &view.segment)?,
+            false => youngest(&view)?,
         };
         Ok(Some(Unread {
             offset: header.base_offset.max(self.from),
             timestamp: if timestamp.get() < 0 { youngest } else { timestamp },
             youngest,
-            later_bytes: later.iter().map(|view| view.size).sum(),
+            later_bytes: self.segments.bytes_after(number),
         }))
     }
 
@@ -148,19 +149,19 @@ impl UnreadSearch {
         })
     }
 
-    /// Returns the first wanted batch of records in the range, after the index of its segment.
+    /// Returns the first wanted batch of records in the range, after the number of its segment.
     fn first_batch(
         &self,
         is_wanted: impl Fn(&BatchHeader) -> bool,
     ) -> io::Result<Option<(usize, BatchHeader)>> {
-        let is_unread = |it: &PositionedHeader| {
-            it.header.last_offset() >= self.from && !it.header.is_control() && is_wanted(&it.header)
-        };
-        for (index, view) in self.views.iter().enumerate().filter(|_| self.from < self.up_to) {
-            let Some(first) = view.locate(self.from, Access::Blocking)? else { continue };
-            if let Some(batch) = view.first_from(first.position, Access::Blocking, is_unread)? {
+        if self.from >= self.up_to {
+            return Ok(None);
+        }
+        let is_unread = |header: &BatchHeader| !header.is_control() && is_wanted(header);
+        for number in self.segments.number_of(self.from)..=self.segments.newest() {
+            if let Some(batch) = self.segments.view(number).peek(self.from, is_unread)? {
                 let is_in_range = batch.header.base_offset < self.up_to;
-                return Ok(is_in_range.then_some((index, batch.header)));
+                return Ok(is_in_range.then_some((number, batch.header)));
             }
         }
         Ok(None)
@@ -186,12 +187,7 @@ fn youngest(view: &View) -> io::Result<TimestampMs> {
     if view.size == 0 {
         return Ok(TimestampMs(0));
     }
-    let was_known = view.segment.known_largest().is_some();
     let largest = view.largest()?.map(|largest| largest.timestamp);
-    if !was_known {
-        // A pass over a large log must not keep all of its indexes in memory.
-        view.segment.cool_indexes();
-    }
     or_write_time(largest, &view.segment)
 }
 

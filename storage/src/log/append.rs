@@ -151,8 +151,8 @@ impl Log {
             batch.verify_crc()?;
             let header = *batch.header();
             let (found, epoch) = (header.base_offset, header.partition_leader_epoch);
-            let is_first = stamped.is_empty() && self.size_bytes() == 0;
-            let follows = found >= end || (is_first && header.next_offset() > end);
+            let is_first = || stamped.is_empty() && self.size_bytes() == 0;
+            let follows = found >= end || (is_first() && header.next_offset() > end);
             if !follows || epoch < latest {
                 return Err(AppendError::OutOfOrder { found, epoch, end, latest });
             }
@@ -288,6 +288,7 @@ impl Log {
         let segment = Segment::new(&self.files, &self.dir, base, 0, 0);
         let made = segment.create();
         made.map_err(|error| self.space_error(error))?;
+        segment.note_nothing_aborted();
         let next = self.active.successor(segment);
         let mut full: Writer = std::mem::replace(&mut self.active, next);
         let file = full.seal();

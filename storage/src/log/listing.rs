@@ -1,6 +1,6 @@
 //! A partition's directory: its files are listed and cleaned up when a log is opened.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
@@ -30,6 +30,8 @@ pub(super) struct Listing {
     pub(super) time_indexes: BTreeMap<Offset, u64>,
     pub(super) snapshots: Vec<Offset>,
     snapshot_lengths: BTreeMap<Offset, u64>,
+    /// The segments that have a transaction index, or its checksum.
+    with_txn_files: BTreeSet<Offset>,
     /// The transaction indexes and their checksums whose segment does not exist.
     pub(super) orphaned_txn_files: Vec<FileName>,
     /// The kinds of files that an interrupted compaction was about to swap in.
@@ -81,6 +83,7 @@ impl Listing {
                     listing.snapshot_lengths.insert(name.base, len().unwrap_or(0));
                 }
                 (FileState::Live, FileKind::TransactionIndex | FileKind::TransactionChecksum) => {
+                    listing.with_txn_files.insert(name.base);
                     listing.orphaned_txn_files.push(name);
                 }
                 (FileState::Deleted | FileState::Cleaned, _) => listing.leftovers.push(entry.name),
@@ -113,6 +116,9 @@ impl Listing {
             let times = entries(&self.time_indexes, base, TimeEntry::LEN);
             let segment = Segment::existing(files, dir, *base, *len, offsets, times);
             segment.set_snapshot_bytes(self.snapshot_lengths.get(base).copied().unwrap_or(0));
+            if !self.with_txn_files.contains(base) {
+                segment.note_nothing_aborted();
+            }
             FoundSegment { segment, len: *len }
         };
         self.logs.iter().map(segment).collect()

@@ -32,6 +32,7 @@
 mod aborted;
 mod ages;
 mod append;
+mod catalog;
 mod close;
 mod compact;
 mod config;
@@ -128,7 +129,7 @@ pub struct Log {
 }
 
 /// A segment that is no longer written to.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Sealed {
     segment: Arc<Segment>,
     /// The size of its data.
@@ -260,7 +261,7 @@ impl Log {
     }
 
     /// Releases resources that can be restored on demand. Call this periodically. The active segment keeps its map, file and memory if it
-    /// was appended to since the last call. The other segments release their indexes, which the next search reads again.
+    /// was appended to since the last call. The other segments release their index entries, which later searches find in the files.
     pub fn cool(&mut self) {
         let synced = self.offsets.flushed == self.offsets.end;
         let is_cold = self.active.cool(synced);

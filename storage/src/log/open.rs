@@ -4,7 +4,6 @@
 //! shutdown, [`recover`](super::recover) determines the log's content. In both cases the directory is cleaned up first. Every step can be
 //! repeated, so after a crash at any point, startup can simply run again.
 
-use std::collections::VecDeque;
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
@@ -18,7 +17,7 @@ use super::journaling::Journaling;
 use super::listing::{FoundSegment, Listing, prepare};
 use super::open_error::OpenError;
 use super::recover::{Lost, Recovered, Recovery};
-use super::{Log, LogConfig, LogOffsets, Sealed, Unsynced};
+use super::{Log, LogConfig, LogOffsets, Unsynced};
 use crate::checkpoint::{Malformed, lines};
 use crate::disk::{
     AnyDisk, Disk, OpenMode, WriteFileError, has_run_out, if_exists, read_exact_at, read_file,
@@ -307,6 +306,3 @@ fn last_entry<E: Entry>(
         },
     }
 }
-
-/// All segments except the active one.
-pub(super) type SealedSegments = VecDeque<Sealed>;

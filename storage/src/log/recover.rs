@@ -14,14 +14,16 @@
 //! data is synced before the log is opened: if only the process crashed, it may exist only in the page cache. Where the disk allows it, the
 //! cached pages are dropped before the scan, because a page whose sync failed looks fine in the cache but is not on the disk.
 
+use std::collections::VecDeque;
+
 use protocol::ids::{LeaderEpoch, Offset, TimestampMs};
 
 use super::epoch::{EpochCache, EpochStart};
 use super::listing::FoundSegment;
-use super::open::{Loader, SealedSegments};
+use super::open::Loader;
 use super::open_error::OpenError;
 use super::scan::{End, Rules, Scan};
-use super::{salvage, suspect};
+use super::{Sealed, salvage, suspect};
 use crate::disk::{Disk, DiskFile};
 use crate::segment::index::OffsetEntry;
 use crate::segment::name::FileKind;
@@ -67,7 +69,7 @@ pub struct Cut {
 /// The parts of a recovered log.
 #[derive(Debug)]
 pub(super) struct Recovered {
-    pub(super) sealed: SealedSegments,
+    pub(super) sealed: VecDeque<Sealed>,
     pub(super) active: Writer,
     pub(super) end: Offset,
     pub(super) epochs: EpochCache,

@@ -44,6 +44,7 @@ impl Log {
 
     /// Rebuilds the transaction index of the segment with this base offset from the batches. This blocks.
     pub fn rebuild_aborted(&mut self, base: Offset) -> Result<(), OpenError> {
+        self.sealed.drop_catalog();
         let now = TimestampMs::default();
         let mut producers = self.load_snapshot(&self.snapshots()?, base, now)?;
         let from = producers.end();
@@ -91,6 +92,7 @@ impl Log {
     /// Applies the batches after the last known producer state, and corrects the indexes of aborted transactions. Index entries before that
     /// point are already correct, since the snapshot was written after them.
     fn replay_producers(&mut self, now: TimestampMs) -> Result<(), OpenError> {
+        self.sealed.drop_catalog();
         let from = self.producers.end();
         let views: Vec<_> = self.views_from(from).collect();
         let mut has_changed = false;

@@ -1,22 +1,24 @@
-//! The sealed segments of a log, with sums that stay known until the list changes.
+//! The sealed segments of a log, with sums and a catalog that stay known until the list changes.
 
 use std::collections::VecDeque;
 use std::ops::{Deref, DerefMut};
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
 use super::Sealed;
+use super::catalog::Catalog;
 
-/// All segments except the active one, by ascending base. Any mutable access forgets the sums.
+/// All segments except the active one, by ascending base. Any mutable access forgets what was derived from them.
 #[derive(Debug)]
 pub(super) struct SealedList {
     segments: VecDeque<Sealed>,
     bytes: OnceLock<u64>,
     space: OnceLock<u64>,
+    catalog: OnceLock<Arc<Catalog>>,
 }
 
 impl SealedList {
     pub(super) fn new(segments: VecDeque<Sealed>) -> Self {
-        Self { segments, bytes: OnceLock::new(), space: OnceLock::new() }
+        Self { segments, bytes: OnceLock::new(), space: OnceLock::new(), catalog: OnceLock::new() }
     }
 
     /// Returns the size of their data.
@@ -27,6 +29,15 @@ impl SealedList {
     /// Returns the space that their files take. Call [`Self::forget_sums`] when `space_of` changes.
     pub(super) fn space(&self, space_of: impl Fn(&Sealed) -> u64) -> u64 {
         *self.space.get_or_init(|| self.segments.iter().map(space_of).sum())
+    }
+
+    pub(super) fn catalog(&self) -> Arc<Catalog> {
+        Arc::clone(self.catalog.get_or_init(|| Arc::new(Catalog::new(&self.segments))))
+    }
+
+    /// Drops the catalog. Call this before the transaction index of a sealed segment is replaced.
+    pub(super) fn drop_catalog(&mut self) {
+        self.catalog.take();
     }
 
     pub(super) fn forget_sums(&mut self) {
@@ -45,6 +56,7 @@ impl Deref for SealedList {
 impl DerefMut for SealedList {
     fn deref_mut(&mut self) -> &mut VecDeque<Sealed> {
         self.forget_sums();
+        self.drop_catalog();
         &mut self.segments
     }
 }
@@ -53,7 +65,6 @@ impl DerefMut for SealedList {
 mod tests {
     use std::cell::Cell;
     use std::path::Path;
-    use std::sync::Arc;
 
     use protocol::ids::Offset;
 

@@ -6,6 +6,7 @@ use protocol::batch::{BatchError, Preview};
 use protocol::ids::{LeaderEpoch, Offset, TimestampMs};
 
 use super::Log;
+use super::catalog::Segments;
 use crate::segment::{Access, PositionedHeader, View, Walk};
 
 /// A record found by its timestamp.
@@ -22,7 +23,7 @@ pub struct FoundTimestamp {
 /// A search that may have to read indexes and batches.
 #[derive(Debug)]
 pub struct TimestampSearch {
-    views: Vec<View>,
+    segments: Segments,
     start: Offset,
     wanted: Wanted,
 }
@@ -46,7 +47,7 @@ impl Log {
 
     fn search(&self, wanted: Wanted) -> TimestampSearch {
         let start = self.offsets.start;
-        TimestampSearch { views: self.views_from(start).collect(), start, wanted }
+        TimestampSearch { segments: self.segments_for(start), start, wanted }
     }
 }
 
@@ -60,8 +61,10 @@ impl TimestampSearch {
                 None => return Ok(None),
             },
         };
-        for view in &self.views {
-            if let Some(found) = self.search(view, timestamp)? {
+        let first =
+            self.segments.first_reaching(timestamp).max(self.segments.number_of(self.start));
+        for number in first..=self.segments.newest() {
+            if let Some(found) = self.search(&self.segments.view(number), timestamp)? {
                 return Ok(Some(found));
             }
         }
@@ -69,9 +72,16 @@ impl TimestampSearch {
     }
 
     fn largest(&self) -> io::Result<Option<TimestampMs>> {
+        let segments = &self.segments;
+        // The youngest record of a segment that begins before the log may have been deleted.
+        let is_whole = |number: &usize| segments.view(*number).segment.base() >= self.start;
+        let candidates = match segments.youngest_sealed().filter(is_whole) {
+            Some(youngest) => youngest..youngest + 1,
+            None => segments.number_of(self.start)..segments.newest(),
+        };
         let mut largest = None;
-        for view in &self.views {
-            largest = largest.max(self.largest_in(view)?);
+        for number in candidates.chain([segments.newest()]) {
+            largest = largest.max(self.largest_in(&segments.view(number))?);
         }
         Ok(largest)
     }

@@ -5,14 +5,16 @@
 //! Readers refuse a file that contradicts its [checksum](super::txn_checksum).
 
 use std::io::{self, IoSlice};
+use std::ops::Range;
 use std::sync::Arc;
 
 use protocol::ids::Offset;
 
 use super::name::FileKind;
+use super::txn_blocks::TxnBlocks;
 use super::txn_checksum::TxnChecksum;
-use super::txn_index::{AbortedTransaction, TxnIndex};
-use super::{Segment, Surplus};
+use super::txn_index::{AbortedTransaction, Search, TxnIndex};
+use super::{Access, Segment, Surplus};
 use crate::checkpoint::read_if_exists;
 use crate::disk::{Disk, DiskFile, OpenMode, WriteFileError, if_exists, write_file};
 use crate::lock;
@@ -23,39 +25,109 @@ pub(super) struct Aborted {
     /// The valid length of the file; `None` until it has been determined.
     saved: Option<u64>,
     unsaved: Vec<AbortedTransaction>,
-    /// All entries, loaded on first use.
-    known: Option<Arc<TxnIndex>>,
+    known: Known,
 }
 
+/// The entries of the index, saved or not, as far as readers know them.
+#[derive(Clone, Debug, Default)]
+enum Known {
+    /// The next reader must read and verify the file.
+    #[default]
+    Unread,
+    /// There are none.
+    Nothing,
+    /// They are in memory, because they are few, or because the segment is being written.
+    Whole(Arc<TxnIndex>),
+    /// They are all in the file, which was verified.
+    Blocks(Arc<TxnBlocks>),
+}
+
+/// The maximum number of entries that a sealed or idle segment keeps in memory.
+const ENTRIES_KEPT: usize = 16;
+
 impl Segment {
+    /// Notes that the segment has neither an index nor its checksum, which saves readers the look for them.
+    pub(crate) fn note_nothing_aborted(&self) {
+        lock(&self.aborted).known = Known::Nothing;
+    }
+
+    /// Returns `false` if the segment is known to have no abort marker.
+    pub(crate) fn may_have_aborts(&self) -> bool {
+        !matches!(lock(&self.aborted).known, Known::Nothing)
+    }
+
     /// Adds a transaction whose marker was appended to this segment.
     pub(crate) fn note_aborted(&self, transaction: AbortedTransaction) {
         let mut aborted = lock(&self.aborted);
         aborted.unsaved.push(transaction);
-        if let Some(known) = &mut aborted.known {
-            Arc::make_mut(known).push(transaction);
+        match &mut aborted.known {
+            Known::Whole(index) => Arc::make_mut(index).push(transaction),
+            other => *other = Known::Unread,
         }
     }
 
-    /// Returns all transactions that were aborted in this segment, including those that the file lacks. The first call blocks.
+    /// Like [`TxnIndex::collect`], for all transactions that were aborted in this segment, including those that the file lacks.
     ///
     /// # Errors
     /// [`NotFound`](io::ErrorKind::NotFound) if the segment is no longer part of the log. The reader must then start again.
     /// [`InvalidData`](io::ErrorKind::InvalidData) if the file is damaged.
-    pub(crate) fn aborted(&self) -> io::Result<Arc<TxnIndex>> {
-        if let Some(known) = &lock(&self.aborted).known {
-            return Ok(Arc::clone(known));
+    pub(crate) fn collect_aborted(
+        &self,
+        offsets: &Range<Offset>,
+        access: Access,
+        into: &mut Vec<AbortedTransaction>,
+    ) -> io::Result<Search> {
+        let known = lock(&self.aborted).known.clone();
+        let searched = match known {
+            Known::Unread => None,
+            Known::Nothing => Some(Search::Continue),
+            Known::Whole(index) => Some(index.collect(offsets.start, offsets.end, into)),
+            Known::Blocks(blocks) => blocks.collect(offsets, access, into),
+        };
+        match (searched, access) {
+            (Some(search), _) => Ok(search),
+            (None, Access::Resident) => Err(io::ErrorKind::WouldBlock.into()),
+            (None, Access::Blocking) => {
+                Ok(self.load_aborted()?.collect(offsets.start, offsets.end, into))
+            }
         }
+    }
+
+    /// Reads and verifies the whole file. This blocks.
+    fn load_aborted(&self) -> io::Result<Arc<TxnIndex>> {
         let surplus = lock(&self.surplus);
         let content = self.aborted_file(*surplus)?;
-        let mut aborted = lock(&self.aborted);
         let (mut index, _) = TxnIndex::read(self.base, &content);
+        let mut aborted = lock(&self.aborted);
         let last = index.entries().last().map(|last| last.marker_offset);
         let unsaved = aborted.unsaved.iter().filter(|one| Some(one.marker_offset) > last);
         unsaved.for_each(|one| index.push(*one));
-        let known = Arc::new(index);
-        aborted.known = Some(Arc::clone(&known));
-        Ok(known)
+        let index = Arc::new(index);
+        aborted.known = match index.entries() {
+            [] => Known::Nothing,
+            _ => Known::Whole(Arc::clone(&index)),
+        };
+        drop(aborted);
+        if !matches!(*surplus, Surplus::Growing) {
+            self.cool_aborted();
+        }
+        Ok(index)
+    }
+
+    /// Releases the memory of the entries, if the file has them all.
+    pub(super) fn cool_aborted(&self) {
+        let mut aborted = lock(&self.aborted);
+        aborted.unsaved.shrink_to_fit();
+        let blocks = match &aborted.known {
+            Known::Whole(index)
+                if index.entries().len() > ENTRIES_KEPT && aborted.unsaved.is_empty() =>
+            {
+                let file = self.files.slot(self.path(FileKind::TransactionIndex));
+                TxnBlocks::new(file, self.base, index.entries())
+            }
+            _ => return,
+        };
+        aborted.known = Known::Blocks(Arc::new(blocks));
     }
 
     /// Writes and syncs the entries that the file lacks. Returns whether there were any; if so, the caller must sync the directory. This
@@ -124,7 +196,7 @@ impl Segment {
         TxnChecksum::extend(self, index.map_or(0, |index| index.len));
     }
 
-    /// Like [`Segment::aborted`], but blocks, reads the file again, and fails if it is damaged: a rewritten segment must keep all entries.
+    /// Returns all entries. It blocks, reads the file again, and fails if it is damaged: a rewritten segment must keep all entries.
     pub(crate) fn read_aborted(&self) -> io::Result<TxnIndex> {
         let surplus = lock(&self.surplus);
         let mut content = self.aborted_file(*surplus)?;

@@ -16,17 +16,19 @@
 //!
 //! # Indexes
 //!
-//! Correctness does not depend on the offset and time indexes. Their files are created when the first entries are saved, checked when
+//! Correctness does not depend on the offset and time indexes. Their files are created when the first entries are saved, checked where
 //! they are read, and rebuilt from the batches if they are missing or wrong. Only a clean shutdown syncs one of them, the newest time index.
 //! The index of [aborted transactions](txn_index) is trusted, and therefore synced.
 
 mod aborted;
 mod batches;
 pub mod index;
+mod index_file;
 mod indexer;
 pub mod name;
 pub mod sparse;
 pub mod time_index;
+mod txn_blocks;
 mod txn_checksum;
 pub mod txn_index;
 mod view;
@@ -48,6 +50,7 @@ use crate::lock;
 use aborted::Aborted;
 pub use batches::{Batches, Piece};
 use index::OffsetEntry;
+use index_file::Limit;
 pub(crate) use indexer::{Indexer, larger, may_follow};
 use name::FileKind;
 use sparse::{Entry, Floor, Sparse, read_entries, rewrite, rewrite_or_remove, write_entries};
@@ -135,6 +138,11 @@ impl Segment {
         let copy = Self::new(&self.files, dir, self.base, 0, 0);
         *copy.offsets() = self.offsets().clone();
         *copy.times() = self.times().clone();
+        copy.offsets().close();
+        copy.times().close();
+        if !self.may_have_aborts() {
+            copy.note_nothing_aborted();
+        }
         *lock(&copy.largest) = self.known_largest();
         copy.set_snapshot_bytes(self.snapshot_bytes());
         self.written.get().into_iter().for_each(|time| copy.note_write(time));
@@ -277,36 +285,19 @@ impl Segment {
         file.map_or(Ok(()), |file| file.sync())
     }
 
-    /// Reads the offset index from its file, for a segment with `size` bytes of data. If entries are missing, the index is rebuilt. This
-    /// blocks.
-    pub(crate) fn load_offsets(
-        self: &Arc<Self>,
-        size: u64,
-        interval: u64,
-    ) -> Result<(), WalkError> {
-        let saved = self.offsets().saved_len();
-        let path = self.path(FileKind::OffsetIndex);
-        // The active segment and its index may have grown since the reader determined the size.
-        let end = self.sealed_size().unwrap_or(u64::MAX);
-        let valid = |entry: &OffsetEntry| entry.position < end;
-        let entries = read_entries(self.disk(), &path, self.base, saved, valid)?;
-        if entries.len() < saved {
-            return self.rebuild(size, interval);
+    /// Returns the last entry of an index that is within the limit.
+    fn floor<E: Entry>(
+        &self,
+        (index, kind): (&Mutex<Sparse<E>>, FileKind),
+        limit: Limit<E>,
+        access: Access,
+    ) -> Result<Option<E>, WalkError> {
+        let slot = || self.files.slot(self.path(kind));
+        let floor = lock(index).floor(|entry| limit.admits(entry), slot);
+        match floor {
+            Floor::Known(found) => Ok(found),
+            Floor::InFile(file, count) => file.floor(limit, count, access),
         }
-        self.offsets().install(entries);
-        Ok(())
-    }
-
-    /// Reads the time index from its file or rebuilds it, as [`Segment::load_offsets`] does. This blocks.
-    pub(crate) fn load_times(self: &Arc<Self>, size: u64, interval: u64) -> Result<(), WalkError> {
-        let saved = self.times().saved_len();
-        let path = self.path(FileKind::TimeIndex);
-        let entries = read_entries(self.disk(), &path, self.base, saved, |_| true)?;
-        if entries.len() < saved {
-            return self.rebuild(size, interval);
-        }
-        self.times().install(entries);
-        Ok(())
     }
 
     /// Rebuilds both indexes from the batch headers. This blocks, and reads the whole segment.
@@ -356,6 +347,7 @@ impl Segment {
 
     /// Releases the index entries that are saved. Returns the number of unsaved ones.
     pub(crate) fn cool_indexes(&self) -> usize {
+        self.cool_aborted();
         let (mut offsets, mut times) = (self.offsets(), self.times());
         offsets.cool();
         times.cool();
@@ -391,15 +383,6 @@ fn all_entries<E: Entry>(
     let complete = entries.len() == saved;
     entries.extend(lock(index).unsaved_entries().iter().filter(|_| complete));
     Ok(entries)
-}
-
-impl<E> From<Floor<E>> for Option<E> {
-    fn from(floor: Floor<E>) -> Self {
-        match floor {
-            Floor::At(entry) => Some(entry),
-            Floor::Start | Floor::NotLoaded => None,
-        }
-    }
 }
 
 impl fmt::Debug for Segment {

@@ -2,7 +2,7 @@
 //!
 //! The newest entries are kept in memory and written a page at a time, because a system call per entry would cost more than the append
 //! itself. Correctness does not depend on the file: entries must ascend, so missing or torn ones are detected and rebuilt from the segment.
-//! The file is read only when a search needs entries that are not in memory; until then, the index costs nothing.
+//! Older entries are [searched in the file](super::index_file); until a search needs them, the index costs nothing.
 
 use std::fmt;
 use std::io::{self, IoSlice};
@@ -12,7 +12,9 @@ use std::sync::Mutex;
 
 use protocol::ids::Offset;
 
+use super::index_file::IndexFile;
 use crate::disk::{AnyDisk, Disk, DiskFile, OpenMode, has_run_out, if_exists, read_file};
+use crate::files::Slot;
 use crate::lock;
 
 /// One entry of an index file.
@@ -28,14 +30,12 @@ pub trait Entry: Copy + fmt::Debug + PartialEq {
 }
 
 /// The result of a search for the last entry that is not above a limit.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Floor<E> {
-    /// The entry.
-    At(E),
-    /// There is no such entry: start at the beginning of the segment.
-    Start,
-    /// The entry is in the file, which has not been read yet: call [`Sparse::install`] with the file's entries.
-    NotLoaded,
+#[derive(Debug)]
+pub(super) enum Floor<E> {
+    /// The entry, or `None` if the search must start at the beginning of the segment.
+    Known(Option<E>),
+    /// The entry is among this number of entries at the start of the file.
+    InFile(Arc<IndexFile<E>>, usize),
 }
 
 /// An index of one segment. The file has `saved` entries; `tail` holds the last entries, saved or not.
@@ -47,8 +47,8 @@ pub(crate) struct Sparse<E> {
     /// The number of the first entry in `tail`; `tail_start ≤ saved ≤ tail_start + tail.len()`.
     tail_start: usize,
     tail: Vec<E>,
-    /// The file's first entries, loaded when a search first needs them.
-    loaded: Option<Arc<Vec<E>>>,
+    /// The file, once a search has needed it.
+    file: Option<Arc<IndexFile<E>>>,
     /// True if this process has written to the file.
     is_written: bool,
 }
@@ -59,7 +59,7 @@ const TAIL_KEPT: usize = 512;
 impl<E: Entry> Sparse<E> {
     /// Creates an index whose file has `saved` entries.
     pub(crate) fn new(base: Offset, saved: usize) -> Self {
-        Self { base, saved, tail_start: saved, tail: Vec::new(), loaded: None, is_written: false }
+        Self { base, saved, tail_start: saved, tail: Vec::new(), file: None, is_written: false }
     }
 
     /// Returns the number of entries.
@@ -103,27 +103,24 @@ impl<E: Entry> Sparse<E> {
         self.tail.push(entry);
     }
 
-    /// Returns the last entry for which `holds` is true. It must be true for a prefix of all entries.
-    pub(crate) fn floor(&self, holds: impl Fn(&E) -> bool) -> Floor<E> {
-        let search = |entries: &[E]| {
-            let at = entries.partition_point(&holds).checked_sub(1)?;
-            entries.get(at).copied()
-        };
-        if let Some(found) = search(&self.tail) {
-            return Floor::At(found);
+    /// Returns the last entry for which `holds` is true. It must be true for a prefix of all entries. `slot` creates a slot for the file.
+    pub(super) fn floor(
+        &mut self,
+        holds: impl Fn(&E) -> bool,
+        slot: impl FnOnce() -> Arc<Slot>,
+    ) -> Floor<E> {
+        let found = self.tail[..self.tail.partition_point(holds)].last().copied();
+        if found.is_some() || self.tail_start == 0 {
+            return Floor::Known(found);
         }
-        match &self.loaded {
-            _ if self.tail_start == 0 => Floor::Start,
-            Some(loaded) if loaded.len() >= self.tail_start => {
-                search(loaded).map_or(Floor::Start, Floor::At)
-            }
-            _ => Floor::NotLoaded,
-        }
+        let base = self.base;
+        let file = self.file.get_or_insert_with(|| Arc::new(IndexFile::new(slot(), base)));
+        Floor::InFile(Arc::clone(file), self.tail_start)
     }
 
-    /// Adds the entries that were read from the file. They must have been checked.
-    pub(crate) fn install(&mut self, entries: Vec<E>) {
-        self.loaded = Some(Arc::new(entries));
+    /// Closes the file. The next search opens it again.
+    pub(super) fn close(&mut self) {
+        self.file = None;
     }
 
     /// Replaces all entries. None of the file's entries are trusted any more.
@@ -133,7 +130,7 @@ impl<E: Entry> Sparse<E> {
 
     /// Releases the memory of all entries that are also in the file.
     pub(crate) fn cool(&mut self) {
-        self.loaded = None;
+        self.close();
         self.forget_saved(0);
         self.tail.shrink_to_fit();
     }

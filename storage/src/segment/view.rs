@@ -1,11 +1,14 @@
 //! A view: the part of a segment that one reader may see, with searches by offset and by timestamp.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
+use protocol::batch::BatchHeader;
 use protocol::ids::{Offset, TimestampMs};
 
 use super::index::OffsetEntry;
-use super::sparse::Floor;
+use super::index_file::Limit;
+use super::name::FileKind;
+use super::sparse::{Entry, Sparse};
 use super::time_index::TimeEntry;
 use super::{Access, PositionedHeader, Segment, Walk, WalkError, larger};
 use crate::lock;
@@ -37,11 +40,26 @@ impl View {
         offset: Offset,
         access: Access,
     ) -> Result<Option<PositionedHeader>, WalkError> {
+        self.first_in(self.walk_to(offset, access)?, |batch| batch.header.last_offset() >= offset)
+    }
+
+    /// Like [`Self::locate`], but skips the batches that are not `wanted`, and reads as little as it can. This blocks.
+    pub(crate) fn peek(
+        &self,
+        offset: Offset,
+        wanted: impl Fn(&BatchHeader) -> bool,
+    ) -> Result<Option<PositionedHeader>, WalkError> {
+        let walk = self.walk_to(offset, Access::Blocking)?.short();
+        self.first_in(walk, |batch| batch.header.last_offset() >= offset && wanted(&batch.header))
+    }
+
+    /// Returns a walk that begins with the batch that holds `offset`, or shortly before it.
+    fn walk_to(&self, offset: Offset, access: Access) -> Result<Walk<'_>, WalkError> {
         let from = match self.recent {
             Some(position) => position,
             None => self.indexed_position(offset, access)?,
         };
-        self.first_from(from, access, |batch| batch.header.last_offset() >= offset)
+        Ok(Walk::new(&self.segment, from, self.size, access))
     }
 
     /// Returns the position at which the index lets a search for `offset` begin.
@@ -50,7 +68,10 @@ impl View {
         offset: Offset,
         access: Access,
     ) -> Result<u64, WalkError> {
-        self.floor(access, |segment| segment.offsets().floor(|entry| entry.last_offset <= offset))
+        self.position(
+            Limit::<OffsetEntry> { key: |entry| entry.last_offset.get(), max: offset.get() },
+            access,
+        )
     }
 
     /// Returns the first batch at or after `position` for which `wanted` is true. Fails if damage would make a reader skip records.
@@ -60,8 +81,15 @@ impl View {
         access: Access,
         wanted: impl Fn(&PositionedHeader) -> bool,
     ) -> Result<Option<PositionedHeader>, WalkError> {
-        let mut walk = Walk::new(&self.segment, position, self.size, access);
-        let (mut position, mut next) = (position, self.segment.base());
+        self.first_in(Walk::new(&self.segment, position, self.size, access), wanted)
+    }
+
+    fn first_in(
+        &self,
+        mut walk: Walk<'_>,
+        wanted: impl Fn(&PositionedHeader) -> bool,
+    ) -> Result<Option<PositionedHeader>, WalkError> {
+        let (mut position, mut next) = (walk.position(), self.segment.base());
         while position < self.size {
             let fits = |it: &PositionedHeader| (next..self.end).contains(&it.header.last_offset());
             let batch = walk.next()?.filter(fits).ok_or(WalkError::Misplaced(position))?;
@@ -84,8 +112,10 @@ impl View {
         if limit >= self.size {
             return Ok(self.size);
         }
-        let floor =
-            self.floor(access, |segment| segment.offsets().floor(|entry| entry.position <= limit))?;
+        let floor = self.position(
+            Limit::<OffsetEntry> { key: |entry| entry.position as i64, max: limit as i64 },
+            access,
+        )?;
         let mut end = first.end().max(floor);
         let mut walk = Walk::new(&self.segment, end, self.size, access);
         while end < limit {
@@ -118,6 +148,8 @@ impl View {
             largest = larger(largest, &batch);
         }
         *lock(&self.segment.largest) = largest;
+        // A pass over a large log must not keep all of its index files open.
+        self.segment.cool_indexes();
         Ok(largest)
     }
 
@@ -126,35 +158,33 @@ impl View {
         &self,
         limit: Option<TimestampMs>,
     ) -> Result<Option<TimeEntry>, WalkError> {
-        let search = || {
-            let times = self.segment.times();
-            times.floor(|entry| limit.is_none_or(|limit| entry.timestamp < limit))
-        };
-        let found = match search() {
-            Floor::NotLoaded => {
-                self.segment.load_times(self.size, self.interval)?;
-                search()
-            }
-            found => found,
-        };
-        Ok(found.into())
+        let max = limit.map_or(i64::MAX, |limit| limit.get().saturating_sub(1));
+        let limit = Limit::<TimeEntry> { key: |entry| entry.timestamp.get(), max };
+        let found = self.floor((&self.segment.times, FileKind::TimeIndex), limit, Access::Blocking);
+        // Searches by time are too rare to keep a file open for them.
+        self.segment.times().close();
+        found
     }
 
-    /// Returns the position that an index search finds, and loads the index if necessary.
-    fn floor(
+    /// Returns the position that a search of the offset index finds.
+    fn position(&self, limit: Limit<OffsetEntry>, access: Access) -> Result<u64, WalkError> {
+        let found = self.floor((&self.segment.offsets, FileKind::OffsetIndex), limit, access)?;
+        Ok(found.map(|entry| entry.position).filter(|position| *position < self.size).unwrap_or(0))
+    }
+
+    /// Searches an index. A search that may block rebuilds the indexes if it meets damage.
+    fn floor<E: Entry>(
         &self,
+        index: (&Mutex<Sparse<E>>, FileKind),
+        limit: Limit<E>,
         access: Access,
-        search: impl Fn(&Segment) -> Floor<OffsetEntry>,
-    ) -> Result<u64, WalkError> {
-        match (search(&self.segment), access) {
-            (Floor::At(entry), _) if entry.position < self.size => Ok(entry.position),
-            (Floor::At(_) | Floor::Start, _) => Ok(0),
-            (Floor::NotLoaded, Access::Resident) => Err(WalkError::NotResident),
-            (Floor::NotLoaded, Access::Blocking) => {
-                self.segment.load_offsets(self.size, self.interval)?;
-                let found: Option<OffsetEntry> = search(&self.segment).into();
-                Ok(found.map_or(0, |entry| entry.position))
+    ) -> Result<Option<E>, WalkError> {
+        match self.segment.floor(index, limit, access) {
+            Err(WalkError::WrongIndex) if access == Access::Blocking => {
+                self.segment.rebuild(self.size, self.interval)?;
+                self.segment.floor(index, limit, access)
             }
+            found => found,
         }
     }
 }

@@ -9,6 +9,7 @@ use protocol::batch::{BatchError, BatchHeader, HEADER_LEN, RecordBatch};
 use super::Segment;
 use super::index::{OffsetEntry, relative};
 use crate::disk::{DiskFile, DiskMap};
+use crate::files::Slot;
 
 /// The mode of a file access: with or without waiting for the device.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -17,6 +18,24 @@ pub(crate) enum Access {
     Resident,
     /// Waits for the device if necessary.
     Blocking,
+}
+
+impl Access {
+    /// Reads until `into` is full or the file ends, and returns the number of bytes read.
+    pub(super) fn read(
+        self,
+        slot: &Arc<Slot>,
+        into: &mut [u8],
+        at: u64,
+    ) -> Result<usize, WalkError> {
+        match self {
+            Self::Blocking => Ok(slot.file()?.read_at(into, at)?),
+            Self::Resident => {
+                let file = slot.file_if_open().ok_or(WalkError::NotResident)?;
+                file.read_resident_at(into, at)?.ok_or(WalkError::NotResident)
+            }
+        }
+    }
 }
 
 /// The header of a batch, and its position.
@@ -61,14 +80,38 @@ pub(crate) struct Walk<'a> {
     access: Access,
     chunk: Bytes,
     chunk_at: u64,
+    /// The number of further reads that are only [`SMALL_CHUNK`] long.
+    small_reads: usize,
 }
 
 /// The number of bytes to read at once.
 const CHUNK: u64 = 16 * 1024;
+/// The number of bytes to read at once at the start of a [short](Walk::short) walk.
+const SMALL_CHUNK: u64 = 512;
+/// The number of such reads. They cover the usual distance between two index entries.
+const SMALL_READS: usize = 12;
 
 impl<'a> Walk<'a> {
     pub(crate) fn new(segment: &'a Arc<Segment>, from: u64, size: u64, access: Access) -> Self {
-        Self { segment, position: from, size, access, chunk: Bytes::new(), chunk_at: from }
+        Self {
+            segment,
+            position: from,
+            size,
+            access,
+            chunk: Bytes::new(),
+            chunk_at: from,
+            small_reads: 0,
+        }
+    }
+
+    /// Makes a walk that is likely to end soon read fewer bytes, with more calls.
+    pub(super) fn short(self) -> Self {
+        Self { small_reads: SMALL_READS, ..self }
+    }
+
+    /// Returns the position of the next batch.
+    pub(super) fn position(&self) -> u64 {
+        self.position
     }
 
     /// Returns the next batch, or `None` at the end of the data.
@@ -101,7 +144,9 @@ impl<'a> Walk<'a> {
         let inside = position >= self.chunk_at
             && position + wanted <= self.chunk_at + self.chunk.len() as u64;
         if !inside {
-            let end = (position + CHUNK).min(self.size);
+            let len = if self.small_reads > 0 { SMALL_CHUNK } else { CHUNK };
+            self.small_reads = self.small_reads.saturating_sub(1);
+            let end = (position + len).min(self.size);
             self.chunk = self.segment.bytes(position, end, self.access)?;
             self.chunk_at = position;
         }
@@ -131,13 +176,7 @@ impl Segment {
             }
         }
         let mut bytes = vec![0; usize::try_from(end - start).map_err(io::Error::other)?];
-        let read = match access {
-            Access::Blocking => self.log().file()?.read_at(&mut bytes, start)?,
-            Access::Resident => {
-                let file = self.log().file_if_open().ok_or(WalkError::NotResident)?;
-                file.read_resident_at(&mut bytes, start)?.ok_or(WalkError::NotResident)?
-            }
-        };
+        let read = access.read(self.log(), &mut bytes, start)?;
         bytes.truncate(read);
         Ok(bytes.into())
     }

@@ -13,6 +13,7 @@ mod fixture;
 mod footprints;
 mod heap;
 mod items;
+mod lookups;
 mod many_topics;
 mod prober;
 mod recipes;

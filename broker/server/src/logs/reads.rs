@@ -8,7 +8,7 @@ use engine::partition::{Fetch, PartitionRequest, Reader};
 use protocol::batch::{RecordBatch, batches};
 use protocol::ids::{LeaderEpoch, Offset};
 use protocol::{ErrorCode, Isolation};
-use storage::log::ReadPlan;
+use storage::log::{AbortedSearch, ReadPlan};
 use storage::segment::txn_index::AbortedTransaction;
 use tokio::time::timeout;
 
@@ -83,6 +83,16 @@ pub(crate) fn check(
     }
 }
 
+/// Returns the aborted transactions before `end`. The thread's other tasks move on if it must wait for the disk.
+pub(crate) fn aborted(
+    partitions: &Partitions,
+    search: &AbortedSearch,
+    end: Offset,
+) -> io::Result<Vec<AbortedTransaction>> {
+    let workers = &partitions.services.platform.workers;
+    search.try_resident(end).map_or_else(|| workers.block_in_place_if(true, || search.run(end)), Ok)
+}
+
 /// Reads at least one batch of a partition that this broker leads, unless there is none at that offset.
 pub(crate) async fn read(
     partitions: &Partitions,
@@ -127,7 +137,7 @@ pub(crate) async fn read(
     check(partitions, (hosted, from), &bytes)?;
     let batches: Vec<_> = batches(bytes.clone()).map_while(Result::ok).collect();
     let search = search.zip(batches.last().map(|batch| batch.header().next_offset()));
-    match search.map_or(Ok(Vec::new()), |(search, end)| search.run(end)) {
+    match search.map_or(Ok(Vec::new()), |(search, end)| aborted(partitions, &search, end)) {
         Ok(aborted) => Ok(Chunk { bytes, batches, aborted }),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(Chunk::default()),
         Err(error) => {

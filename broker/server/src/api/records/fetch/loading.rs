@@ -69,7 +69,7 @@ impl FetchContext {
     pub(super) fn load_aborted(&self, attempt: &mut Attempt) {
         for result in &mut attempt.results {
             if let Ok(records) = &mut result.outcome
-                && let Err(error) = records.find_aborted()
+                && let Err(error) = records.find_aborted(&self.broker.partitions)
             {
                 tracing::error!(partition = %records.hosted.id, %error, "cannot read the aborted transactions");
                 self.broker.partitions.read_checks.insist(&records.hosted, Some(records.from));

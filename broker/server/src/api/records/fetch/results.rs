@@ -13,6 +13,7 @@ use storage::segment::txn_index::AbortedTransaction;
 
 use crate::api::records::fetch_sessions::Key;
 use crate::logs::hosted::HostedPartition;
+use crate::logs::{Partitions, reads};
 use crate::scheduling::Charge;
 
 /// The result for one partition.
@@ -60,11 +61,11 @@ impl PartitionResult {
 impl Records {
     /// Finds the aborted transactions among the records, if the reader needs them. If their segment is
     /// gone, the records are dropped too, and the next fetch finds what has replaced it.
-    pub(super) fn find_aborted(&mut self) -> io::Result<()> {
+    pub(super) fn find_aborted(&mut self, partitions: &Partitions) -> io::Result<()> {
         let Some(search) = &self.aborted_search else { return Ok(()) };
         let headers = batches(self.bytes.clone()).map_while(Result::ok);
         let end = headers.last().map(|batch| batch.header().next_offset());
-        match end.map_or(Ok(Vec::new()), |end| search.run(end)) {
+        match end.map_or(Ok(Vec::new()), |end| reads::aborted(partitions, search, end)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => self.bytes = Bytes::new(),
             found => self.aborted = found?,
         }
