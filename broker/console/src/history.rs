@@ -4,7 +4,7 @@
 //! [`SAMPLES_PER_POINT`] samples is a point of the chart. A topic has points from its first traffic until it has been idle for
 //! an hour. At most [`TOPICS_MAX`] topics have points.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -29,6 +29,18 @@ pub(crate) struct Counts {
     pub(crate) bytes_out: u64,
     /// Only counted for the whole broker.
     pub(crate) requests: u64,
+}
+
+impl Counts {
+    /// Returns this sum after one of its parts has changed.
+    fn with_change(self, before: Self, after: Self) -> Self {
+        Self {
+            records_in: self.records_in - before.records_in + after.records_in,
+            bytes_in: self.bytes_in - before.bytes_in + after.bytes_in,
+            bytes_out: self.bytes_out - before.bytes_out + after.bytes_out,
+            requests: self.requests - before.requests + after.requests,
+        }
+    }
 }
 
 /// The counters of [`Counts`], converted to rates per second.
@@ -143,20 +155,30 @@ impl Track {
 pub(crate) struct History {
     all: Track,
     topics: BTreeMap<Arc<str>, Track>,
+    /// The sum of the topics' last counts.
+    sum: Counts,
+    /// The topics whose counts have changed in the last sample.
+    moving: BTreeSet<Arc<str>>,
+    /// The topics that have a chart, or whose counts have changed since the last point.
+    to_draw: BTreeSet<Arc<str>>,
     samples: u32,
     since_drawn: f32,
 }
 
 impl History {
-    /// Adds a sample, taken `seconds` after the last one.
-    pub(crate) fn sample(&mut self, seconds: f32, all: Counts, topics: &[(Arc<str>, Counts)]) {
-        self.all.sample(all, seconds);
-        let is_there: BTreeMap<&str, Counts> =
-            topics.iter().map(|(name, counts)| (&**name, *counts)).collect();
-        self.topics.retain(|name, _| is_there.contains_key(&**name));
+    /// Adds a sample, taken `seconds` after the last one. `unnamed` has the counts that belong to no topic. `topics` has those of
+    /// the [moving](Self::moving_topics) topics and of all that have changed, or `None` for a deleted one.
+    pub(crate) fn sample(
+        &mut self,
+        seconds: f32,
+        unnamed: Counts,
+        topics: &[(Arc<str>, Option<Counts>)],
+    ) {
+        self.moving.clear();
         for (name, counts) in topics {
             self.sample_topic(name, *counts, seconds);
         }
+        self.all.sample(self.sum.with_change(Counts::default(), unnamed), seconds);
         self.samples += 1;
         self.since_drawn += seconds;
         if self.samples == SAMPLES_PER_POINT {
@@ -166,18 +188,31 @@ impl History {
         }
     }
 
-    fn sample_topic(&mut self, name: &Arc<str>, counts: Counts, seconds: f32) {
+    fn sample_topic(&mut self, name: &Arc<str>, counts: Option<Counts>, seconds: f32) {
+        let before = self.topics.get(name).map(|track| track.last).unwrap_or_default();
+        self.sum = self.sum.with_change(before, counts.unwrap_or_default());
+        let Some(counts) = counts else {
+            self.topics.remove(name);
+            return;
+        };
         if let Some(track) = self.topics.get_mut(name) {
             track.sample(counts, seconds);
-        } else if counts != Counts::default() {
+        } else if counts != before {
             // Start from the current counts, because it is unknown when the earlier traffic occurred.
             self.topics.insert(Arc::clone(name), Track::begin(counts));
+        }
+        if counts != before {
+            self.moving.insert(Arc::clone(name));
+            self.to_draw.insert(Arc::clone(name));
         }
     }
 
     fn draw_topics(&mut self, seconds: f32) {
-        let mut charts = self.topics.values().filter(|track| track.has_points()).count();
-        for track in self.topics.values_mut() {
+        let Self { topics, to_draw, .. } = self;
+        let tracks = to_draw.iter().filter_map(|name| topics.get(name));
+        let mut charts = tracks.filter(|track| track.has_points()).count();
+        to_draw.retain(|name| {
+            let Some(track) = topics.get_mut(name) else { return false };
             if track.has_points() {
                 track.draw(seconds);
                 if track.is_flat() {
@@ -189,7 +224,13 @@ impl History {
             } else {
                 track.skip();
             }
-        }
+            track.has_points()
+        });
+    }
+
+    /// Returns the topics that the next sample must include even if they have become idle.
+    pub(crate) fn moving_topics(&self) -> impl Iterator<Item = &Arc<str>> {
+        self.moving.iter()
     }
 
     /// Returns the track of the whole broker.
@@ -199,8 +240,8 @@ impl History {
 
     /// Returns the current rates of the topics that have traffic.
     pub(crate) fn busy_topics(&self) -> BTreeMap<Arc<str>, Rates> {
-        let busy = self.topics.iter().filter(|(_, track)| track.now != Rates::default());
-        busy.map(|(name, track)| (Arc::clone(name), track.now)).collect()
+        let rates = |name: &Arc<str>| Some((Arc::clone(name), self.topics.get(name)?.now));
+        self.moving.iter().filter_map(rates).filter(|(_, now)| *now != Rates::default()).collect()
     }
 
     /// Returns the track of a topic, if it had any traffic.
@@ -242,12 +283,12 @@ mod tests {
     fn a_topic_is_tracked_from_its_first_traffic_until_its_deletion() {
         let mut history = History::default();
         let name: Arc<str> = "a".into();
-        history.sample(1.0, counts(0), &[(name.clone(), counts(0))]);
+        history.sample(1.0, counts(0), &[(name.clone(), Some(counts(0)))]);
         assert!(history.topic("a").is_none());
-        history.sample(1.0, counts(7), &[(name.clone(), counts(7))]);
-        history.sample(1.0, counts(9), &[(name.clone(), counts(9))]);
+        history.sample(1.0, counts(7), &[(name.clone(), Some(counts(7)))]);
+        history.sample(1.0, counts(9), &[(name.clone(), Some(counts(9)))]);
         assert_eq!(history.topic("a").map(|track| track.now().records_in), Some(2.0));
-        history.sample(1.0, counts(9), &[]);
+        history.sample(1.0, counts(9), &[(name, None)]);
         assert!(history.topic("a").is_none());
     }
 
@@ -259,7 +300,7 @@ mod tests {
         let mut point = |history: &mut History, busy: std::ops::Range<usize>| {
             sent[busy].iter_mut().for_each(|records| *records += 1);
             let topics: Vec<_> =
-                names.iter().cloned().zip(sent.iter().copied().map(counts)).collect();
+                names.iter().cloned().zip(sent.iter().copied().map(counts).map(Some)).collect();
             (0..SAMPLES_PER_POINT).for_each(|_| history.sample(2.0, counts(0), &topics));
         };
         let has_chart =

@@ -11,8 +11,9 @@ use super::history::{POINT, POINTS};
 
 /// The maximum number of groups with a history on one broker. Each history takes about 10 KB.
 const GROUPS_MAX: usize = 1000;
-/// The longest gap that a chart bridges, in points. The chart begins after a longer one.
-const GAP_MAX: i64 = 12;
+/// The longest gap that a chart bridges, in points. The chart begins after a longer one. Groups without members may wait
+/// minutes for their next sample.
+const GAP_MAX: i64 = 60;
 
 /// The lag of a group, by the number of the point.
 pub(crate) type Samples = BTreeMap<i64, i64>;
@@ -26,7 +27,8 @@ impl LagHistory {
     pub(crate) fn add(&mut self, now: TimestampMs, lags: BTreeMap<String, i64>) {
         let point = point(now);
         self.0.retain(|_, samples| {
-            samples.retain(|at, _| (0..POINTS as i64).contains(&(point - at)));
+            samples.extract_if(..=point - POINTS as i64, |_, _| true).for_each(drop);
+            samples.extract_if(point + 1.., |_, _| true).for_each(drop);
             !samples.is_empty()
         });
         for (group, lag) in lags {

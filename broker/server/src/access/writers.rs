@@ -4,6 +4,7 @@
 //! writer is charged to its tenant. The rhythm of a topic as a whole does not depend on that.
 
 use std::collections::BTreeMap;
+use std::ops::Bound;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -24,10 +25,16 @@ use crate::telemetry::choices::Holding;
 const WRITER_BYTES: usize = 512;
 /// The time for which a writer that is not steady is remembered.
 const KEPT_FOR: Duration = Duration::from_secs(600);
+/// The number of topics in one review. Further ones take turns.
+const REVIEWED_MAX: usize = 1_000;
 
 /// The writers of the topics that this broker leads, or has led.
 #[derive(Debug, Default)]
-pub(crate) struct Writers(SharedMutex<BTreeMap<TopicId, Written>>);
+pub(crate) struct Writers {
+    topics: SharedMutex<BTreeMap<TopicId, Written>>,
+    /// The topic after which the next review begins.
+    reviewed: SharedMutex<Option<TopicId>>,
+}
 
 /// The writes to one topic.
 #[derive(Clone, Debug)]
@@ -50,7 +57,7 @@ impl Writers {
             return;
         }
         let account = activity.account();
-        let mut topics = self.0.lock();
+        let mut topics = self.topics.lock();
         let written = topics.entry(topic).or_insert_with(|| Written::new(now));
         written.all.note(now, PERIOD);
         if let Some((writer, _)) = written.writers.get_mut(client) {
@@ -65,14 +72,21 @@ impl Writers {
 
     /// Notes the changes of leaders, and forgets deleted topics and old writers.
     pub(crate) fn review(&self, image: &Image, now: Instant) {
-        self.0.lock().retain(|id, written| {
-            image.topics().by_id(*id).inspect(|topic| written.review(topic, now)).is_some()
-        });
+        let (mut reviewed, mut topics) = (self.reviewed.lock(), self.topics.lock());
+        let rest = (reviewed.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded);
+        let ids = Vec::from_iter(topics.range(rest).map(|(id, _)| *id).take(REVIEWED_MAX));
+        *reviewed = ids.get(REVIEWED_MAX - 1).copied();
+        for id in ids {
+            match image.topics().by_id(id).zip(topics.get_mut(&id)) {
+                Some((topic, written)) => written.review(topic, now),
+                None => drop(topics.remove(&id)),
+            }
+        }
     }
 
     /// Describes the writes to one topic, if it has any.
     pub(crate) fn of(&self, topic: &Topic, now: Instant) -> Option<TopicWrites> {
-        let mut written = self.0.lock().get(&topic.id)?.clone();
+        let mut written = self.topics.lock().get(&topic.id)?.clone();
         written.review(topic, now);
         Some(written.describe(topic, now))
     }
@@ -80,7 +94,7 @@ impl Writers {
     /// Describes the writes to each topic.
     pub(crate) fn list(&self, image: &Image, now: Instant) -> Vec<TopicWrites> {
         // Producers wait for the lock, so the names are copied without it.
-        let topics = self.0.lock().clone();
+        let topics = self.topics.lock().clone();
         let describe = |(id, mut written): (TopicId, Written)| {
             let topic = image.topics().by_id(id)?;
             written.review(topic, now);

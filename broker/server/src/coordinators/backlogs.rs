@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
+use engine::group::{GroupState, ListedGroup};
 use futures::future::BoxFuture;
 use protocol::extension::{Backlog, Pace};
 use protocol::ids::{Offset, PartitionIndex, TopicName};
@@ -19,24 +20,38 @@ const LEADERS_WAIT: Duration = Duration::from_secs(2);
 const PACE_WINDOW_MS: i64 = 60_000;
 /// The minimum time between two samples of the lag, and thus the shortest measurement.
 const SAMPLE_MS: i64 = 2_000;
-/// The time for which a group that is missing from the samples is remembered. Its coordinator may only have been slow.
+/// The time for which a group that is missing from the lists is remembered. Its coordinator may only have been slow.
 const MEMORY_MS: i64 = 300_000;
 /// The time for which a group must have been active to be more than an experiment.
 const BRIEF_MS: i64 = 45_000;
+/// The time for which a group counts as active after it was seen to have members, or to commit.
+const ACTIVE_MS: i64 = 600_000;
 
 impl Broker {
     /// Returns the groups that this broker coordinates, with their lag in each partition whose leader responds within `wait`.
     /// Each call is a sample for the pace of the groups, and reports the records that they have lost since the last one.
     pub fn groups_with_lag(self: &Arc<Self>, wait: Duration) -> BoxFuture<'_, Vec<Group>> {
         Box::pin(async move {
-            let mut groups = positions::snapshot(self).await;
-            self.coordinators.backlogs.lock().add_first_ends(&mut groups);
-            tails::fill(self, &mut groups, wait).await;
-            let now = self.date().get();
-            let report_loss = |backlog: &Backlog, records| self.report_loss(backlog, records);
-            self.coordinators.backlogs.lock().fill(&mut groups, now, report_loss);
+            let mut groups = positions::describe(self, self.list_sampled_groups().await).await;
+            self.add_lag(&mut groups, wait).await;
             groups
         })
+    }
+
+    /// Lists the groups that this broker coordinates, and begins to forget all others.
+    pub(super) async fn list_sampled_groups(&self) -> Vec<ListedGroup> {
+        let listed = positions::list(self).await;
+        self.coordinators.backlogs.lock().keep_only(&listed, self.date().get());
+        listed
+    }
+
+    /// Takes a sample of these groups.
+    pub(super) async fn add_lag(self: &Arc<Self>, groups: &mut [Group], wait: Duration) {
+        self.coordinators.backlogs.lock().add_first_ends(groups);
+        tails::fill(self, groups, wait).await;
+        let now = self.date().get();
+        let report_loss = |backlog: &Backlog, records| self.report_loss(backlog, records);
+        self.coordinators.backlogs.lock().fill(groups, now, report_loss);
     }
 
     /// Returns the backlogs of the groups that this broker coordinates. Concurrent requests share one measurement.
@@ -70,18 +85,24 @@ impl Broker {
 #[derive(Debug, Default)]
 pub(super) struct Backlogs {
     groups: BTreeMap<String, GroupMemory>,
-    /// The troubled backlogs of the last sample.
-    troubled: Vec<Backlog>,
 }
 
 #[derive(Debug, Default)]
 struct GroupMemory {
+    /// The time of its last sample.
     seen_at: i64,
+    /// The time since which the lists of groups have lacked it.
+    missing_since: Option<i64>,
     /// The time of its first sample, if it was active then. Otherwise its past is unknown.
     began_at: Option<i64>,
     /// The last time at which it had a member, or committed an offset.
     active_at: i64,
-    topics: BTreeMap<TopicName, TopicMemory>,
+    /// The time of the last sample that found a member, or a commit since the sample before.
+    seen_active_at: Option<i64>,
+    /// Boxed, because a node of the map has room for eleven topics, and most groups have one.
+    topics: BTreeMap<TopicName, Box<TopicMemory>>,
+    /// The troubled backlogs of its last sample.
+    troubled: Box<[Backlog]>,
 }
 
 #[derive(Debug, Default)]
@@ -111,9 +132,28 @@ struct PartitionMemory {
 }
 
 impl Backlogs {
-    /// Returns the troubled backlogs of the last sample.
+    /// Returns the troubled backlogs of each group's last sample.
     pub(super) fn troubled(&self) -> Vec<Backlog> {
-        self.troubled.clone()
+        self.groups.values().flat_map(|memory| memory.troubled.iter().cloned()).collect()
+    }
+
+    /// Returns whether a group has members, or has recently had members or committed.
+    pub(super) fn is_active(&self, listed: &ListedGroup, now: i64) -> bool {
+        let seen_at = self.groups.get(&*listed.group).and_then(|memory| memory.seen_active_at);
+        listed.state != GroupState::Empty.name()
+            || seen_at.is_some_and(|at| (now - at).abs() < ACTIVE_MS)
+    }
+
+    /// Drops the troubles of the groups that a sorted list lacks, and their memory after a while.
+    fn keep_only(&mut self, listed: &[ListedGroup], now: i64) {
+        self.groups.retain(|id, memory| {
+            if listed.binary_search_by(|it| it.group.as_str().cmp(id.as_str())).is_ok() {
+                memory.missing_since = None;
+                return true;
+            }
+            memory.troubled = Box::default();
+            (now - *memory.missing_since.get_or_insert(now)).abs() < MEMORY_MS
+        });
     }
 
     /// Sets the first end of each position without an offset, if an earlier sample has seen it.
@@ -130,7 +170,6 @@ impl Backlogs {
     /// Sets the backlogs of the groups, and removes their uncommitted positions. `report_loss` gets a group, a topic and the number of
     /// records that it has just lost there.
     fn fill(&mut self, groups: &mut [Group], now: i64, mut report_loss: impl FnMut(&Backlog, i64)) {
-        self.troubled.clear();
         for group in groups {
             let memory = self.groups.entry(group.id.to_string()).or_default();
             memory.note_activity(group, now);
@@ -141,9 +180,9 @@ impl Backlogs {
                 group.backlogs = memory.backlogs(group, now, &mut report_loss);
             }
             group.positions.retain(|it| it.is_committed);
-            self.troubled.extend(group.backlogs.iter().filter(|it| it.is_troubled()).cloned());
+            memory.troubled =
+                group.backlogs.iter().filter(|it| it.is_troubled()).cloned().collect();
         }
-        self.groups.retain(|_, memory| (now - memory.seen_at).abs() < MEMORY_MS);
     }
 }
 
@@ -155,6 +194,9 @@ impl GroupMemory {
             position.committed_at = now;
         }
         let committed_at = group.positions.iter().map(|it| it.committed_at).max().unwrap_or(0);
+        if group.members > 0 || (self.seen_at != 0 && committed_at > self.active_at) {
+            self.seen_active_at = Some(now);
+        }
         self.active_at = if group.members > 0 { now } else { self.active_at.max(committed_at) };
         if self.seen_at == 0 && now - self.active_at < BRIEF_MS {
             self.began_at = Some(now);

@@ -5,6 +5,7 @@ mod charges;
 mod config_shares;
 pub(crate) mod coordinator_map;
 pub mod groups;
+pub mod lag_sampler;
 mod loading;
 mod markers;
 mod pipelines;

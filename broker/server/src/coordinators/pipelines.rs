@@ -49,7 +49,7 @@ impl Broker {
         Pipelines { topics, ..Pipelines::default() }
     }
 
-    /// Returns this broker's facts. The backlogs are those of the last call of [`Self::groups_with_lag`].
+    /// Returns this broker's facts. The backlogs are those of each group's last sample.
     pub(crate) fn describe_pipelines(&self) -> Pipelines {
         let now = self.platform.clock.instant();
         let backlogs = self.coordinators.backlogs.lock().troubled();

@@ -1,7 +1,6 @@
 //! The groups that this broker coordinates, with their offsets.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use std::time::Duration;
 
 use engine::group::consumer::ConsumerGroupState;
@@ -119,12 +118,17 @@ impl Position {
 }
 
 /// Returns all groups of this broker, sorted by name. Groups whose coordinator is loading or does not respond in time are left out.
-pub(super) async fn snapshot(broker: &Arc<Broker>) -> Vec<Group> {
+pub(super) async fn list(broker: &Broker) -> Vec<ListedGroup> {
     let listed = broker.groups().call_all(&ListGroups::default()).into_iter();
     let listed = in_turn(listed.map(|reply| timeout(COORDINATOR_TIMEOUT, reply))).await;
     let groups = listed.into_iter().flatten().flat_map(|reply| reply.groups);
     let mut listed: Vec<_> = groups.collect();
     listed.sort_by(|a, b| a.group.cmp(&b.group));
+    listed
+}
+
+/// Returns these groups with their positions, without those that are gone, or whose coordinator does not respond in time.
+pub(super) async fn describe(broker: &Broker, listed: Vec<ListedGroup>) -> Vec<Group> {
     // Send all requests before waiting for a reply, so that they all wait for the same sync.
     let groups: Vec<_> = listed.into_iter().map(|listed| group(broker, listed)).collect();
     let (mut groups, rosters): (Vec<_>, Vec<_>) =

@@ -224,7 +224,7 @@ impl Partitions {
 
     /// Prepares an open partition for the registry.
     pub(crate) fn host(&self, partition: Partition, log_dir: LogDirId) -> Arc<HostedPartition> {
-        let metrics = self.services.metrics.topics.of(&partition.id().topic);
+        let metrics = self.services.metrics.of_topic(&partition.id().topic);
         let monitors = self.dirs.monitors();
         HostedPartition::new(partition, log_dir, metrics, monitors, &self.by_dir, &self.agendas)
     }

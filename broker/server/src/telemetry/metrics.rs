@@ -1,5 +1,6 @@
 //! The counted metrics of a broker, and the page that reports them.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::page::Page;
@@ -10,14 +11,16 @@ use super::rows::{
     BUILD_INFO, CLIENT_CONNECTIONS, DROPPED_SERIES, ListenerMetrics, TopicMetrics, Totals,
 };
 use super::software::Software;
+use super::traffic::ChangedTopics;
 
 /// All counted metrics.
 #[derive(Debug, Default)]
 pub struct Metrics {
     /// The metrics of the whole broker.
     pub totals: Totals,
-    /// The metrics of each topic. A partition gets its topic's handle once and keeps it.
+    /// The metrics of each topic. A partition gets its topic's handle once from [`Metrics::of_topic`], and keeps it.
     pub topics: Registry<TopicMetrics>,
+    changed_topics: ChangedTopics,
     /// The metrics of each listener. A connection gets its listener's handle once and keeps it.
     pub listeners: Registry<ListenerMetrics>,
     /// The metrics of each share group in each topic, by `topic:group`.
@@ -27,9 +30,28 @@ pub struct Metrics {
 }
 
 impl Metrics {
+    /// Returns the metrics of a topic.
+    pub fn of_topic(&self, name: &str) -> Arc<TopicMetrics> {
+        self.topics.get_or_create(name, |metrics, name| {
+            metrics.bytes_in.report_to(&self.changed_topics, name);
+            metrics.bytes_out.report_to(&self.changed_topics, name);
+        })
+    }
+
+    /// Returns the topics that have had traffic since the last call, or were deleted.
+    pub fn take_changed_topics(&self) -> BTreeSet<Arc<str>> {
+        let changed = std::mem::take(&mut *self.changed_topics.lock());
+        for metrics in changed.iter().filter_map(|name| self.topics.get(name)) {
+            metrics.bytes_in.rearm();
+            metrics.bytes_out.rearm();
+        }
+        changed
+    }
+
     /// Removes a deleted topic. Its counts stay in the totals.
     pub fn forget_topic(&self, name: &str) {
         self.topics.remove(name, |unnamed, gone| unnamed.absorb(gone));
+        self.changed_topics.lock().insert(name.into());
         self.forget_queues(|_, topic| topic == name);
     }
 
@@ -104,6 +126,20 @@ mod tests {
             ]
         );
         assert_eq!(lines(&page, "sapwood_topic_records_in_total").len(), 2);
+    }
+
+    #[test]
+    fn only_topics_with_new_traffic_and_deleted_ones_have_changed() {
+        let metrics = Metrics::default();
+        let [written, read, _idle] = ["a", "b", "c"].map(|name| metrics.of_topic(name));
+        let changed = || Vec::from_iter(metrics.take_changed_topics()).join(" ");
+        written.bytes_in.add(1);
+        read.bytes_out.add(1);
+        assert_eq!([changed(), changed()], ["a b", ""]);
+        written.bytes_in.add(1);
+        read.bytes_out.add(0);
+        metrics.forget_topic("c");
+        assert_eq!(changed(), "a c");
     }
 
     #[test]

@@ -30,6 +30,7 @@ mod registry;
 mod row;
 pub mod rows;
 mod software;
+mod traffic;
 
 pub use counter::{Counter, Gauge, Sharded};
 pub use family::{ByApi, ByChoice, ByError, Choice, Metric};
@@ -43,3 +44,4 @@ pub use registry::Registry;
 pub use row::{Alias, Compat, MetricKind, MetricRow};
 pub use rows::{LinkMetrics, ListenerMetrics, TopicMetrics, Totals};
 pub use software::{Software, SoftwareGuard};
+pub use traffic::TrafficCounter;

@@ -23,6 +23,11 @@ pub struct Registry<T> {
 impl<T: Default> Registry<T> {
     /// Returns the handle of this name, and creates it if necessary.
     pub fn of(&self, name: &str) -> Arc<T> {
+        self.get_or_create(name, |_, _| ())
+    }
+
+    /// Like [`Self::of`], but calls `prepare` with new metrics and their name.
+    pub(super) fn get_or_create(&self, name: &str, prepare: impl FnOnce(&T, &Arc<str>)) -> Arc<T> {
         let mut names = self.names.lock();
         if let Some(handle) = names.get(name) {
             return Arc::clone(handle);
@@ -30,9 +35,15 @@ impl<T: Default> Registry<T> {
         if names.len() >= NAMES_MAX {
             return Arc::clone(&self.unnamed);
         }
-        let handle = Arc::new(T::default());
-        names.insert(name.into(), Arc::clone(&handle));
+        let (name, handle) = (Arc::<str>::from(name), Arc::new(T::default()));
+        prepare(&handle, &name);
+        names.insert(name, Arc::clone(&handle));
         handle
+    }
+
+    /// Returns the handle of this name, if it has one.
+    pub fn get(&self, name: &str) -> Option<Arc<T>> {
+        self.names.lock().get(name).cloned()
     }
 
     /// Removes a name. Calls `absorb` to add its metrics (the second argument) to the unnamed metrics (the first).

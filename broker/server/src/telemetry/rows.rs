@@ -13,6 +13,7 @@ use super::queues::{self, QueueMetrics};
 use super::row::{
     MetricKind, MetricRow, counted, exporter, exporter_as, jmx, jmx_as, jmx_untyped, observed,
 };
+use super::traffic::TrafficCounter;
 
 counted! {
     /// The counters of a topic, which all its partitions share.
@@ -21,9 +22,9 @@ counted! {
     /// Records appended by producers.
     records_in: Counter = "sapwood_topic_records_in_total", jmx("kafka_server_brokertopicmetrics_messagesin_total");
     /// Bytes of record batches appended by producers, as they are stored.
-    bytes_in: Counter = "sapwood_topic_bytes_in_total", jmx("kafka_server_brokertopicmetrics_bytesin_total");
+    bytes_in: TrafficCounter = "sapwood_topic_bytes_in_total", jmx("kafka_server_brokertopicmetrics_bytesin_total");
     /// Bytes of record batches sent to consumers, excluding replication.
-    bytes_out: Counter = "sapwood_topic_bytes_out_total", jmx("kafka_server_brokertopicmetrics_bytesout_total");
+    bytes_out: TrafficCounter = "sapwood_topic_bytes_out_total", jmx("kafka_server_brokertopicmetrics_bytesout_total");
     /// Bytes of record batches that were rejected because they were too large.
     bytes_rejected: Counter = "sapwood_topic_bytes_rejected_total", jmx("kafka_server_brokertopicmetrics_bytesrejected_total");
     /// Produce requests, counted once per partition.

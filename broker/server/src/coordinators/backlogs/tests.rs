@@ -169,3 +169,32 @@ fn a_new_coordinator_tells_a_crashed_group_from_an_abandoned_one() {
     let pace = |second| sample(&mut Backlogs::default(), second, 0, [0, 100, 200], 100).pace();
     assert_eq!([130, 1_000, 100_000].map(pace), [Pace::Reading, Pace::Stopped, Pace::Abandoned]);
 }
+
+fn empty_group() -> ListedGroup {
+    let group = GroupId::new("g");
+    ListedGroup { group, protocol_type: "".into(), state: "Empty", kind: "classic" }
+}
+
+#[test]
+fn a_group_without_members_is_active_only_after_it_was_seen_to_commit() {
+    let backlogs = &mut Backlogs::default();
+    let mut is_active = |second, committed_at| {
+        sample(backlogs, second, 0, [0, 100, 200], committed_at);
+        backlogs.is_active(&empty_group(), second * 1000)
+    };
+    let samples = [(100, 99), (110, 99), (120, 115), (700, 115), (720, 115)];
+    assert_eq!(samples.map(|(now, at)| is_active(now, at)), [false, false, true, true, false]);
+}
+
+#[test]
+fn a_group_keeps_its_troubles_between_its_turns_until_it_is_gone() {
+    let backlogs = &mut Backlogs::default();
+    sample(backlogs, 1_000, 0, [0, 100, 200], 100);
+    backlogs.fill(&mut [], 5_000_000, |_, _| {});
+    backlogs.keep_only(&[empty_group()], 5_000_000);
+    assert_eq!(backlogs.troubled().len(), 1);
+    backlogs.keep_only(&[], 5_010_000);
+    assert_eq!((backlogs.troubled().len(), backlogs.groups.len()), (0, 1));
+    backlogs.keep_only(&[], 5_010_000 + MEMORY_MS);
+    assert!(backlogs.groups.is_empty());
+}
