@@ -342,17 +342,20 @@ groups:
 
       # Counts the partitions in which the group has not reached the high watermark of ten minutes ago, unless it reads 10% faster
       # than producers write. It allows for ten offsets, because some clients do not commit past transaction markers. A threshold
-      # for sapwood_group_lag would suit only one rate of traffic.
+      # for sapwood_group_lag would suit only one rate of traffic. If no broker lists a partition (metrics.partitions.max), its high
+      # watermark is a group's offset plus its lag.
       - alert: SapwoodGroupLagging
         expr: |
           count by (job, namespace, cluster, group) (
-            max by (job, namespace, cluster, topic, partition) (sapwood_partition_high_watermark offset 10m)
+            (max by (job, namespace, cluster, topic, partition) (sapwood_partition_high_watermark offset 10m)
+              or max by (job, namespace, cluster, topic, partition) (sapwood_group_committed_offset offset 10m + sapwood_group_lag offset 10m))
               - on (job, namespace, cluster, topic, partition) group_right ()
             max by (job, namespace, cluster, group, topic, partition) (sapwood_group_committed_offset) > 10
             unless
             max by (job, namespace, cluster, group, topic, partition) (delta(sapwood_group_committed_offset[10m]))
               > on (job, namespace, cluster, topic, partition) group_left ()
-            1.1 * max by (job, namespace, cluster, topic, partition) (delta(sapwood_partition_high_watermark[10m]))
+            1.1 * (max by (job, namespace, cluster, topic, partition) (delta(sapwood_partition_high_watermark[10m]))
+              or max by (job, namespace, cluster, topic, partition) (delta(sapwood_group_committed_offset[10m]) + delta(sapwood_group_lag[10m])))
           )
           and on (job, namespace, cluster, group) sapwood_group_members > 0
         for: 15m

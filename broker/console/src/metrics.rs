@@ -8,18 +8,18 @@ use axum::response::{IntoResponse, Response};
 use client::health::{PipelineFacts, ProblemKind};
 use protocol::impersonation::Impersonation;
 use server::Broker;
-use server::coordinators::positions::Group;
 use server::link;
 use server::telemetry::rows::*;
-use server::telemetry::{Compat, Page};
+use server::telemetry::{Compat, OTHERS, Page, PageLimits};
 use tokio::task::JoinError;
 
 use super::allowance::Allowance;
 use super::derived::Threads;
 use super::observer::ANSWER_WAIT;
+use super::partition_metrics::{PartitionMetrics, reporter};
 use super::search::Turns;
 use super::state::Console;
-use super::{observe, transactions};
+use super::{group_metrics, observe, transactions};
 
 /// The maximum number of subjects of one kind of problem that get a series of their own.
 const SUBJECTS_MAX: usize = 10;
@@ -62,12 +62,22 @@ pub(crate) async fn text(console: &Console, compat: &[Compat]) -> Result<String,
     let threads = Threads::now();
     // This looks at every partition and at the file systems, which could block a thread that serves clients.
     let write = move || {
-        broker.metrics().page(&compat, |page| {
+        let (image, config) = (broker.image(), broker.config());
+        let (partitions_max, offsets_max) =
+            (config.telemetry.metrics_partitions_max, config.telemetry.metrics_group_offsets_max);
+        let partitions = PartitionMetrics::read(&broker, &image, partitions_max);
+        let limits = PageLimits {
+            topics_max: partitions_max,
+            chosen_topics: partitions.topics(),
+            queues_max: offsets_max,
+        };
+        broker.metrics().page(&compat, &limits, |page| {
             observe::process(&console, page);
-            observe::broker(&broker, page);
+            observe::broker(&broker, &image, page);
+            partitions.write(page);
             link::metrics::observe(&broker, page);
-            observe::groups(&groups, page);
-            pipeline(&broker, &groups, page);
+            group_metrics::write(&groups, offsets_max, page);
+            quotas(&broker, page);
             if let Some(facts) = &facts {
                 problems(facts, page);
             }
@@ -80,7 +90,7 @@ pub(crate) async fn text(console: &Console, compat: &[Compat]) -> Result<String,
 
 /// Returns the facts about pipelines on the one broker that reports their problems, so that a round of scrapes collects them once.
 async fn facts_to_report(console: &Console, broker: &Broker) -> Option<Arc<PipelineFacts>> {
-    let reporter = broker.image().brokers().active().map(|it| it.id).min()?;
+    let reporter = reporter(&broker.image())?;
     if reporter == broker.node_id() { Some(console.pipelines(ANSWER_WAIT).await) } else { None }
 }
 
@@ -97,35 +107,13 @@ fn problems(facts: &PipelineFacts, page: &mut Page) {
             page.sample(&PIPELINE_PROBLEMS, &[kind.name(), &problem.subject], 1.0);
         }
         if let others @ 1.. = found.count() {
-            page.sample(&PIPELINE_PROBLEMS, &[kind.name(), "(others)"], others as f64);
+            page.sample(&PIPELINE_PROBLEMS, &[kind.name(), OTHERS], others as f64);
         }
     }
 }
 
-/// Adds the lag of groups as a time, and the use of quotas.
-fn pipeline(broker: &Broker, groups: &[Group], page: &mut Page) {
-    let seconds = |ms: i64| ms as f64 / 1000.0;
-    for group in groups {
-        group
-            .backlogs
-            .first()
-            .into_iter()
-            .for_each(|it| page.sample(&GROUP_IDLE, &[&it.group], seconds(it.idle_ms)));
-        for it in &group.backlogs {
-            let labels = [&*it.group, &*it.topic];
-            let times = [
-                (&GROUP_LAG_SECONDS, it.age_ms.or(Some(0))),
-                (&GROUP_STALLED, Some(it.stalled_ms)),
-                (&GROUP_CATCH_UP, it.catch_up_ms),
-                (&GROUP_EXPIRES, it.expires_ms),
-            ];
-            times
-                .into_iter()
-                .filter_map(|(row, ms)| Some((row, ms?)))
-                .for_each(|(row, ms)| page.sample(row, &labels, seconds(ms)));
-            page.sample(&GROUP_DELETED_UNREAD, &labels, it.deleted_unread as f64);
-        }
-    }
+/// Adds the use of quotas.
+fn quotas(broker: &Broker, page: &mut Page) {
     for it in broker.quota_usage() {
         let (labels, (limit, used)) = (
             [&it.key, &it.user, &it.client_id, &it.address, &it.topic].map(String::as_str),
@@ -133,6 +121,6 @@ fn pipeline(broker: &Broker, groups: &[Group], page: &mut Page) {
         );
         page.sample(&QUOTA_LIMIT, &labels, limit);
         page.sample(&QUOTA_USED, &labels, used);
-        page.sample(&QUOTA_THROTTLED, &labels, seconds(it.throttled_ms));
+        page.sample(&QUOTA_THROTTLED, &labels, it.throttled_ms as f64 / 1000.0);
     }
 }

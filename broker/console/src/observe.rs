@@ -1,23 +1,20 @@
 //! Observed metrics: values that are read when `/metrics` is requested.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use engine::group::GroupState;
-use engine::group::consumer::ConsumerGroupState;
-use engine::metadata::{Image, Partition};
+use engine::metadata::Image;
 use engine::txn;
 use protocol::ids::NodeId;
 use server::Broker;
-use server::coordinators::positions::Group;
 use server::logs::dirs::space::space;
-use server::logs::hosted::HostedPartition;
 use server::peers::clock_check::Skew;
 use server::telemetry::foreign::*;
 use server::telemetry::queues::{
     SHARE_ARCHIVING, SHARE_BLOCKED, SHARE_HELD, SHARE_SESSIONS, SHARE_WAITING,
 };
 use server::telemetry::rows::*;
-use server::telemetry::{MetricRow, Page, observe_process};
+use server::telemetry::{Page, observe_process};
 
 use super::condition::replicas_of;
 use super::state::Console;
@@ -31,96 +28,15 @@ pub(crate) fn process(console: &Console, page: &mut Page) {
     observe_process(page);
 }
 
-/// Adds all other metrics of the broker, except those of groups and transactions.
-pub(crate) fn broker(broker: &Broker, page: &mut Page) {
-    let image = broker.image();
-    hosted(broker, &image, page);
+/// Adds all other metrics of the broker, except those of partitions, groups and transactions.
+pub(crate) fn broker(broker: &Broker, image: &Image, page: &mut Page) {
     log_dirs(broker, page);
     clock(broker, page);
     queues(broker, page);
-    cluster(broker, &image, page);
-    for topic in image.topics().iter() {
-        page.sample(&TOPIC_PARTITIONS, &[&topic.name], topic.partitions.len() as f64);
-        for (index, partition) in topic.numbered() {
-            replicas(&[&topic.name, &index.to_string()], partition, page);
-        }
-    }
+    cluster(broker, image, page);
     quorum(broker, page);
     // There is no request queue: the thread that reads a request also handles it.
     page.sample(&REQUEST_QUEUE, &[], 0.0);
-}
-
-/// Adds the metrics of the partitions on this broker.
-fn hosted(broker: &Broker, image: &Image, page: &mut Page) {
-    let all = broker.registry().partitions();
-    let mut leaders = 0;
-    let mut lag = 0;
-    let (mut under_replicated, mut reassigning, mut under_min, mut at_min) = (0, 0, 0, 0);
-    for hosted in &all {
-        let known = image.partition(&hosted.id.topic, hosted.id.partition);
-        let adding = known.map_or(&[][..], |known| &known.reassignment.adding);
-        let Some(leads) = partition(broker, hosted, adding, &mut lag, page) else { continue };
-        if !leads {
-            continue;
-        }
-        leaders += 1;
-        let Some(known) = known else { continue };
-        let topics = broker.registry().topics();
-        let min_isr = topics.by_id(hosted.topic_id).map_or(1, |it| it.config().min_insync_replicas);
-        let replicas = replicas_of(known);
-        let is_under = replicas.is_under_min_isr(min_isr);
-        let is_at = replicas.is_at_min_isr(min_isr);
-        under_replicated += usize::from(replicas.is_under_replicated(|_| false));
-        reassigning += usize::from(!known.reassignment.is_none());
-        under_min += usize::from(is_under);
-        at_min += usize::from(is_at);
-        let labels: [&str; 2] = [&hosted.id.topic, &hosted.id.partition.to_string()];
-        page.sample(&PARTITION_UNDER_MIN_ISR, &labels, f64::from(is_under));
-        page.sample(&PARTITION_AT_MIN_ISR, &labels, f64::from(is_at));
-    }
-    page.sample(&FOLLOWER_LAG, &[], lag as f64);
-    page.sample(&PARTITIONS, &[], all.len() as f64);
-    page.sample(&LEADERS, &[], f64::from(leaders));
-    page.sample(&UNDER_REPLICATED, &[], under_replicated as f64);
-    page.sample(&REASSIGNING, &[], reassigning as f64);
-    page.sample(&UNDER_MIN_ISR, &[], under_min as f64);
-    page.sample(&AT_MIN_ISR, &[], at_min as f64);
-}
-
-/// Adds the metrics of a partition. Returns whether this broker leads it, and raises `most_lag` to its largest follower lag. The
-/// replicas in `adding` are expected to lag.
-fn partition(
-    broker: &Broker,
-    hosted: &HostedPartition,
-    adding: &[NodeId],
-    most_lag: &mut i64,
-    page: &mut Page,
-) -> Option<bool> {
-    let partition = broker.partitions().observe(hosted)?;
-    let (offsets, leads) = (partition.offsets(), partition.leader().is_ok());
-    let (size, segments) = (partition.log().size_bytes(), partition.log().segments().count());
-    let lost = partition.log().lost();
-    for (id, end) in partition.leader().iter().flat_map(|leader| leader.replicas().ends()) {
-        if !adding.contains(&id) {
-            *most_lag = (offsets.end.get() - end.get()).max(*most_lag);
-        }
-    }
-    drop(partition);
-    let labels: [&str; 2] = [&hosted.id.topic, &hosted.id.partition.to_string()];
-    page.sample(&PARTITION_SIZE, &labels, size as f64);
-    page.sample(&PARTITION_SEGMENTS, &labels, segments as f64);
-    if let Some(lost) = lost {
-        page.sample(&PARTITION_LOST, &labels, (lost.up_to.get() - lost.from.get()) as f64);
-    }
-    for (row, offset) in [
-        (&PARTITION_START, offsets.start),
-        (&PARTITION_END, offsets.end),
-        (&PARTITION_HIGH_WATERMARK, offsets.high_watermark),
-        (&PARTITION_FLUSHED, offsets.durable),
-    ] {
-        page.sample(row, &labels, offset.get() as f64);
-    }
-    Some(leads)
 }
 
 fn log_dirs(broker: &Broker, page: &mut Page) {
@@ -157,6 +73,9 @@ fn queues(broker: &Broker, page: &mut Page) {
         let sum = sums.entry((group, it.topic)).or_default();
         *sum = [sum[0] + it.held, sum[1] + it.waiting, sum[2] + it.blocked, sum[3] + it.archiving];
     }
+    let mut sums = Vec::from_iter(sums);
+    sums.sort_by_key(|(_, sum)| Reverse(sum.iter().sum::<i64>()));
+    sums.truncate(broker.config().telemetry.metrics_group_offsets_max);
     for ((group, topic), sum) in sums {
         for (row, count) in
             [&SHARE_HELD, &SHARE_WAITING, &SHARE_BLOCKED, &SHARE_ARCHIVING].into_iter().zip(sum)
@@ -197,19 +116,6 @@ fn cluster(broker: &Broker, image: &Image, page: &mut Page) {
     }
 }
 
-fn replicas(labels: &[&str], partition: &Partition, page: &mut Page) {
-    let replicas = replicas_of(partition);
-    for (row, value) in [
-        (&PARTITION_LEADER, f64::from(replicas.leader.map_or(-1, NodeId::get))),
-        (&PARTITION_LEADER_PREFERRED, f64::from(replicas.has_preferred_leader())),
-        (&PARTITION_REPLICAS, replicas.assigned.len() as f64),
-        (&PARTITION_IN_SYNC, replicas.in_sync.len() as f64),
-        (&PARTITION_UNDER_REPLICATED, f64::from(replicas.is_under_replicated(|_| false))),
-    ] {
-        page.sample(row, labels, value);
-    }
-}
-
 fn quorum(broker: &Broker, page: &mut Page) {
     let quorum = broker.controller().quorum();
     let leads = quorum.leader == Some(broker.node_id());
@@ -236,64 +142,6 @@ fn quorum(broker: &Broker, page: &mut Page) {
     }
 }
 
-/// The states of groups, and the JMX exporter's metric for each.
-const STATES: [(GroupState, &MetricRow); 5] = [
-    (GroupState::Empty, &GROUPS_EMPTY),
-    (GroupState::PreparingRebalance, &GROUPS_PREPARING),
-    (GroupState::CompletingRebalance, &GROUPS_COMPLETING),
-    (GroupState::Stable, &GROUPS_STABLE),
-    (GroupState::Dead, &GROUPS_DEAD),
-];
-
-/// Adds the metrics of groups: their states, members and offsets.
-pub(crate) fn groups(groups: &[Group], page: &mut Page) {
-    let mut states: BTreeMap<&str, usize> = BTreeMap::new();
-    for group in groups {
-        *states.entry(group.state).or_default() += 1;
-        page.sample(&GROUP_MEMBERS, &[&group.id], group.members as f64);
-        let mut by_topic: BTreeMap<&str, (i64, Option<i64>)> = BTreeMap::new();
-        for position in &group.positions {
-            let labels = [&*group.id, &*position.topic, &*position.partition.to_string()];
-            // The start offset of a share group says little about its progress: one slow record holds it back.
-            if !group.is_share() {
-                page.sample(&GROUP_OFFSET, &labels, position.committed.get() as f64);
-            }
-            let (committed, lag) = by_topic.entry(&position.topic).or_insert((0, Some(0)));
-            *committed += position.committed.get();
-            if let Some(behind) = position.lag {
-                page.sample(&GROUP_LAG, &labels, behind as f64);
-            }
-            *lag = lag.zip(position.lag).map(|(sum, behind)| sum + behind);
-        }
-        for (topic, (committed, lag)) in by_topic {
-            if !group.is_share() {
-                page.sample(&GROUP_OFFSET_SUM, &[&group.id, topic], committed as f64);
-            }
-            if let Some(lag) = lag {
-                page.sample(&GROUP_LAG_SUM, &[&group.id, topic], lag as f64);
-            }
-        }
-    }
-    for state in
-        [ConsumerGroupState::Assigning.name(), ConsumerGroupState::Reconciling.name(), "NotReady"]
-    {
-        page.sample(&GROUPS, &[state], states.get(state).copied().unwrap_or_default() as f64);
-    }
-    for kind in ["classic", "consumer", "share", "streams"] {
-        page.sample(
-            &GROUPS_BY_TYPE,
-            &[kind],
-            groups.iter().filter(|group| group.kind == kind).count() as f64,
-        );
-    }
-    for (state, row) in STATES {
-        let count = states.get(state.name()).copied().unwrap_or_default() as f64;
-        page.sample(&GROUPS, &[state.name()], count);
-        page.sample(row, &[], count);
-    }
-    page.sample(&GROUPS_ALL, &[], groups.len() as f64);
-}
-
 /// Adds the number of transactional ids by state, and the open transactions that block consumers.
 pub(crate) fn transactions(broker: &Broker, known: &Coordinated, page: &mut Page) {
     for state in txn::State::NAMES {
@@ -301,7 +149,7 @@ pub(crate) fn transactions(broker: &Broker, known: &Coordinated, page: &mut Page
         page.sample(&TRANSACTIONS, &[state], count as f64);
     }
     let blocking_transactions = blocking_transactions(broker);
-    for one in &blocking_transactions {
+    for one in blocking_transactions.iter().take(broker.config().telemetry.metrics_partitions_max) {
         let labels: [&str; 2] = [&one.partition.topic, &one.partition.partition.to_string()];
         page.sample(&OPEN_TRANSACTION, &labels, one.idle.as_secs_f64());
     }

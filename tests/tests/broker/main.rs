@@ -32,6 +32,7 @@ mod log_files;
 mod logs;
 mod many_topics;
 mod metrics;
+mod metrics_limits;
 mod moving_groups;
 mod pipelines;
 mod queues;

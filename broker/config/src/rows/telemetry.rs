@@ -4,7 +4,7 @@ use super::reasons::{NO_PUSH, PLAIN_COUNTERS};
 use crate::check::{Check, at_least};
 use crate::listeners::{GraphiteAddress, HttpListener, OptionalListener};
 use crate::row::{CLUSTER_WIDE, READ_ONLY, section};
-use crate::value::Ms;
+use crate::value::{Count, Ms};
 
 section! {
     /// Prometheus metrics, health checks and web pages are served over HTTP. Metrics can also be pushed to Graphite.
@@ -28,6 +28,12 @@ section! {
     /// The sets of additional metric names that existing dashboards use: `jmx` for the JMX exporter with Strimzi's rules, `exporter` for
     /// kafka_exporter. Sapwood-specific.
     metrics_compat: Vec<String> = "metrics.compat", "jmx,exporter", Check::Among(&["jmx", "exporter"]), READ_ONLY;
+    /// The maximum number of partitions, and of topics, that have series of their own in this broker's metrics. Beyond it, unhealthy and busy
+    /// ones are [preferred](../operating/monitoring.md#many-partitions-and-groups). Sapwood-specific.
+    metrics_partitions_max: Count<i32> = "metrics.partitions.max", "2000", at_least(0), CLUSTER_WIDE;
+    /// The maximum number of committed offsets that have series of their own in this broker's metrics. It also limits the pairs of a group
+    /// and a topic. Groups with members, problems or lag are preferred. Sapwood-specific.
+    metrics_group_offsets_max: Count<i32> = "metrics.group.offsets.max", "5000", at_least(0), CLUSTER_WIDE;
 
     /// The address of a Graphite server to which metrics are pushed, as `host:port`; empty for none. It must accept Carbon's plaintext
     /// protocol. Metrics are sent under Sapwood's own names, and their labels become parts of the path. Sapwood-specific.

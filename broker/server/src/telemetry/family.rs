@@ -28,12 +28,21 @@ pub trait Metric: Default {
         true
     }
 
+    /// Returns the count, for the kinds of metrics that topics and share groups have. All others return 0.
+    fn total(&self) -> u64 {
+        0
+    }
+
     /// Adds the counts of another metric. Does nothing for metrics whose sum would be meaningless, such as gauges.
     fn absorb(&self, other: &Self);
 }
 
 impl Metric for Counter {
     const KIND: MetricKind = MetricKind::Counter;
+
+    fn total(&self) -> u64 {
+        self.get()
+    }
 
     fn is_used(&self) -> bool {
         self.get() > 0
@@ -123,6 +132,10 @@ impl<C: Choice, T: Default> Default for ByChoice<C, T> {
 impl<C: Choice, T: Metric> Metric for ByChoice<C, T> {
     const KIND: MetricKind = T::KIND;
     const LABELS: &'static [&'static str] = C::LABELS;
+
+    fn total(&self) -> u64 {
+        self.metrics.iter().map(T::total).sum()
+    }
 
     fn write(&self, row: &'static MetricRow, labels: &[&str], page: &mut Page) {
         for choice in C::ALL {

@@ -1,14 +1,19 @@
 //! The counted metrics of a broker, and the page that reports them.
 
-use std::collections::BTreeSet;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::page::Page;
+use parking_lot::Mutex;
+
+use super::family::Metric;
+use super::other_topics::OtherTopics;
+use super::page::{OTHERS, Page};
 use super::queues::QueueMetrics;
 use super::registry::Registry;
 use super::row::Compat;
 use super::rows::{
-    BUILD_INFO, CLIENT_CONNECTIONS, DROPPED_SERIES, ListenerMetrics, TopicMetrics, Totals,
+    BUILD_INFO, CLIENT_CONNECTIONS, DROPPED_SERIES, ListenerMetrics, OMITTED, TopicMetrics, Totals,
 };
 use super::software::Software;
 use super::traffic::ChangedTopics;
@@ -21,12 +26,25 @@ pub struct Metrics {
     /// The metrics of each topic. A partition gets its topic's handle once from [`Metrics::of_topic`], and keeps it.
     pub topics: Registry<TopicMetrics>,
     changed_topics: ChangedTopics,
+    /// `None` if the last page has listed all topics.
+    other_topics: Mutex<Option<OtherTopics>>,
     /// The metrics of each listener. A connection gets its listener's handle once and keeps it.
     pub listeners: Registry<ListenerMetrics>,
     /// The metrics of each share group in each topic, by `topic:group`.
     queues: Registry<QueueMetrics>,
     /// The number of connections by client software.
     pub software: Arc<Software>,
+}
+
+/// The limits on the counted metrics of a page.
+#[derive(Debug)]
+pub struct PageLimits<'a> {
+    /// The number of topics up to which all are listed.
+    pub topics_max: usize,
+    /// The topics that are listed if there are more.
+    pub chosen_topics: BTreeSet<&'a str>,
+    /// The maximum number of pairs of a share group and a topic.
+    pub queues_max: usize,
 }
 
 impl Metrics {
@@ -70,29 +88,68 @@ impl Metrics {
     }
 
     /// Returns the page of `/metrics`. `observe` adds the observed metrics.
-    pub fn page(&self, compat: &[Compat], observe: impl FnOnce(&mut Page)) -> String {
+    pub fn page(
+        &self,
+        compat: &[Compat],
+        limits: &PageLimits<'_>,
+        observe: impl FnOnce(&mut Page),
+    ) -> String {
         let mut page = Page::new(compat);
         self.totals.write(&[], &mut page);
         for (listener, metrics) in self.listeners.all() {
             metrics.write(&[&listener], &mut page);
         }
-        for (name, metrics) in self.queues.all() {
-            name.split_once(':')
-                .into_iter()
-                .for_each(|(topic, group)| metrics.write(&[group, topic], &mut page));
-        }
-        let sum = TopicMetrics::default();
-        sum.absorb(self.topics.unnamed());
-        for (topic, metrics) in self.topics.all() {
-            metrics.write(&[&topic], &mut page);
-            sum.absorb(&metrics);
-        }
-        // The JMX exporter also reports the sum over all topics, without the label.
-        page.aliases_only(|page| sum.write(&[], page));
+        self.write_queues(limits.queues_max, &mut page);
+        self.write_topics(limits, &mut page);
         self.software.write(&CLIENT_CONNECTIONS, &mut page);
         page.sample(&BUILD_INFO, &[env!("CARGO_PKG_VERSION")], 1.0);
         observe(&mut page);
         page.finish(&DROPPED_SERIES)
+    }
+
+    /// Lists the queues with failures first, and then the busiest ones.
+    fn write_queues(&self, listed_max: usize, page: &mut Page) {
+        let mut all = self.queues.all();
+        all.sort_by_cached_key(|(_, it)| {
+            Reverse((it.dead_letter_failures.get(), it.abandoned.total(), it.delivered.get()))
+        });
+        for (name, metrics) in all.iter().take(listed_max) {
+            if let Some((topic, group)) = name.split_once(':') {
+                metrics.write(&[group, topic], page);
+            }
+        }
+        page.sample(&OMITTED, &["queue"], all.len().saturating_sub(listed_max) as f64);
+    }
+
+    fn write_topics(&self, limits: &PageLimits<'_>, page: &mut Page) {
+        // Concurrent pages must read the counters in the order in which they advance the sums.
+        let mut other_topics = self.other_topics.lock();
+        let sum = TopicMetrics::default();
+        sum.absorb(self.topics.unnamed());
+        let all = self.topics.all();
+        let all_fit = all.len() <= limits.topics_max;
+        let mut listed = BTreeMap::new();
+        for (topic, metrics) in &all {
+            let copy = TopicMetrics::default();
+            copy.absorb(metrics);
+            sum.absorb(&copy);
+            if all_fit || limits.chosen_topics.contains(&**topic) {
+                copy.write(&[topic], page);
+                listed.insert(Arc::clone(topic), copy.row_totals());
+            }
+        }
+        // The JMX exporter also reports the sum over all topics, without the label.
+        page.aliases_only(|page| sum.write(&[], page));
+        page.sample(&OMITTED, &["topic"], (all.len() - listed.len()) as f64);
+        if all_fit {
+            *other_topics = None;
+            return;
+        }
+        let rows = TopicMetrics::ROWS;
+        let others = other_topics.get_or_insert_with(|| OtherTopics::new(&listed, rows.len()));
+        for (row, count) in rows.iter().zip(others.next(listed, &sum.row_totals())) {
+            page.sample(row, &[OTHERS], *count as f64);
+        }
     }
 }
 
@@ -109,6 +166,26 @@ mod tests {
         text.lines().filter(|line| line.starts_with(start)).map(str::to_owned).collect()
     }
 
+    fn limits<'a>(topics_max: usize, chosen: &[&'a str]) -> PageLimits<'a> {
+        PageLimits { topics_max, chosen_topics: chosen.iter().copied().collect(), queues_max: 9 }
+    }
+
+    #[test]
+    fn the_sum_of_other_topics_neither_falls_nor_jumps_when_the_list_changes() {
+        let metrics = Metrics::default();
+        let others = |chosen: &str| {
+            metrics.of_topic("a").records_in.add(100);
+            metrics.of_topic("b").records_in.add(1);
+            let page = metrics.page(&[], &limits(1, &[chosen]), |_| ());
+            let found = lines(&page, "sapwood_topic_records_in_total{topic=\"(others)\"}");
+            found.concat().rsplit(' ').next().and_then(|value| value.parse::<u64>().ok())
+        };
+        assert_eq!(
+            ["a", "a", "b", "b", "a", "a"].map(others),
+            [1, 2, 103, 203, 304, 305].map(Some)
+        );
+    }
+
     #[test]
     fn topics_are_counted_by_name_and_in_the_sum_that_dashboards_expect() {
         let metrics = Metrics::default();
@@ -116,7 +193,7 @@ mod tests {
         metrics.topics.of("b").records_in.add(4);
         metrics.forget_topic("b");
         metrics.topics.of("b").records_in.add(1);
-        let page = metrics.page(Compat::ALL, |_| ());
+        let page = metrics.page(Compat::ALL, &limits(9, &[]), |_| ());
         assert_eq!(
             lines(&page, "kafka_server_brokertopicmetrics_messagesin_total"),
             [
@@ -148,7 +225,7 @@ mod tests {
         metrics.totals.requests.of(ApiKey::Produce).increment();
         metrics.totals.request_seconds.of(ApiKey::Produce).record(Duration::from_millis(1));
         metrics.totals.errors.of(ErrorCode::NotLeaderOrFollower).increment();
-        let page = metrics.page(Compat::ALL, |_| ());
+        let page = metrics.page(Compat::ALL, &limits(9, &[]), |_| ());
         assert_eq!(
             lines(&page, "sapwood_requests_total"),
             ["sapwood_requests_total{api=\"Produce\"} 1"]

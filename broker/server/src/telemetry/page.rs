@@ -8,6 +8,9 @@ use std::fmt::Write;
 
 use super::row::{Compat, MetricKind, MetricRow};
 
+/// The label value of a series that stands for everything that is not listed. No topic can have this name.
+pub const OTHERS: &str = "(others)";
+
 /// The maximum number of series for a name. Further ones are dropped and counted.
 const SERIES_MAX: usize = 100_000;
 

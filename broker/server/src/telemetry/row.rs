@@ -157,6 +157,11 @@ macro_rules! counted {
                 $(self.$field.write(rows.next().expect("each field has a row"), outer, page);)+
             }
 
+            /// Returns the [total](Metric::total) of each row.
+            pub fn row_totals(&self) -> Vec<u64> {
+                vec![$(self.$field.total()),+]
+            }
+
             /// Adds the counts of `other`, where they can be added.
             pub fn absorb(&self, other: &Self) {
                 $(self.$field.absorb(&other.$field);)+

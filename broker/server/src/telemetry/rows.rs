@@ -171,6 +171,9 @@ observed! {
     TASK_RESTARTS: Counter [] = "sapwood_task_restarts_total";
     /// Series that are missing from this page because a metric had too many.
     DROPPED_SERIES: Gauge [] = "sapwood_dropped_series";
+    /// Items that have no series on this page because of `metrics.partitions.max` or `metrics.group.offsets.max`, by kind:
+    /// `partition`, `topic`, `group`, `offset` (of a group) or `queue` (a share group in a topic).
+    OMITTED: Gauge ["kind"] = "sapwood_omitted_items";
     /// The state of the broker: 2 starting or recovering, 3 running, 6 stopping, as in Kafka.
     BROKER_STATE: Gauge [] = "sapwood_broker_state", jmx("kafka_server_kafkaserver_brokerstate");
 
@@ -251,9 +254,10 @@ observed! {
     BROKER_INFO: Gauge ["id", "address"] = "sapwood_cluster_broker_info", exporter("kafka_broker_info");
     /// 1 if a registered broker is fenced, otherwise 0.
     BROKER_FENCED: Gauge ["id"] = "sapwood_cluster_broker_fenced";
-    /// Partitions of a topic.
+    /// Partitions of a topic. The broker that reports its first partition reports this too.
     TOPIC_PARTITIONS: Gauge ["topic"] = "sapwood_cluster_topic_partitions", exporter("kafka_topic_partitions");
-    /// The ID of the broker that leads a partition; −1 if there is none.
+    /// The ID of the broker that leads a partition; −1 if there is none. The leader reports this metric and the next four, or else the live
+    /// broker with the lowest id.
     PARTITION_LEADER: Gauge ["topic", "partition"] = "sapwood_partition_leader", exporter("kafka_topic_partition_leader");
     /// 1 if a partition is led by its preferred replica, otherwise 0.
     PARTITION_LEADER_PREFERRED: Gauge ["topic", "partition"] = "sapwood_partition_leader_is_preferred", exporter("kafka_topic_partition_leader_is_preferred");

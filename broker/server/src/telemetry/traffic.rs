@@ -54,6 +54,10 @@ impl TrafficCounter {
 impl Metric for TrafficCounter {
     const KIND: MetricKind = MetricKind::Counter;
 
+    fn total(&self) -> u64 {
+        self.get()
+    }
+
     fn write(&self, row: &'static MetricRow, labels: &[&str], page: &mut Page) {
         self.count.write(row, labels, page);
     }

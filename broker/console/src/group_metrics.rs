@@ -1,0 +1,137 @@
+//! The metrics of groups: totals over all of them, and series for those that matter most.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use engine::group::GroupState;
+use engine::group::consumer::ConsumerGroupState;
+use protocol::extension::Backlog;
+use server::coordinators::positions::{Group, Position};
+use server::telemetry::foreign::*;
+use server::telemetry::rows::*;
+use server::telemetry::{MetricRow, OTHERS, Page};
+
+/// The states of groups, and the JMX exporter's metric for each.
+const STATES: [(GroupState, &MetricRow); 5] = [
+    (GroupState::Empty, &GROUPS_EMPTY),
+    (GroupState::PreparingRebalance, &GROUPS_PREPARING),
+    (GroupState::CompletingRebalance, &GROUPS_COMPLETING),
+    (GroupState::Stable, &GROUPS_STABLE),
+    (GroupState::Dead, &GROUPS_DEAD),
+];
+
+/// Adds the metrics of groups. They name at most `listed_max` pairs of a group and a topic, and as many offsets.
+pub(crate) fn write(groups: &[Group], listed_max: usize, page: &mut Page) {
+    totals(groups, page);
+    let mut ranked = Vec::from_iter(groups);
+    ranked.sort_by_cached_key(|group| {
+        let is_troubled = group.backlogs.iter().any(Backlog::is_troubled);
+        Reverse((group.members > 0, is_troubled, group.lag()))
+    });
+    let (mut topics_left, mut offsets_left) = (listed_max, listed_max);
+    let (mut omitted, mut omitted_offsets) = (Vec::new(), 0);
+    for group in ranked {
+        let topics = by_topic(group).count().max(group.backlogs.len()).max(1);
+        let is_listed = take(&mut topics_left, topics);
+        let has_partitions = is_listed && take(&mut offsets_left, group.positions.len());
+        if !has_partitions {
+            omitted_offsets += group.positions.len();
+        }
+        if !is_listed {
+            omitted.push(group);
+            continue;
+        }
+        page.sample(&GROUP_MEMBERS, &[&group.id], group.members as f64);
+        by_topic(group).for_each(|positions| offsets(group, positions, has_partitions, page));
+        times(group, page);
+    }
+    page.sample(&OMITTED, &["group"], omitted.len() as f64);
+    page.sample(&OMITTED, &["offset"], omitted_offsets as f64);
+    if !omitted.is_empty() {
+        let lag: i64 = omitted.iter().map(|group| group.lag()).sum();
+        page.sample(&GROUP_LAG, &[OTHERS; 3], lag as f64);
+        page.sample(&GROUP_LAG_SUM, &[OTHERS; 2], lag as f64);
+    }
+}
+
+/// Takes `needed` from `left`, if that is enough.
+fn take(left: &mut usize, needed: usize) -> bool {
+    let fits = needed <= *left;
+    if fits {
+        *left -= needed;
+    }
+    fits
+}
+
+fn by_topic(group: &Group) -> impl Iterator<Item = &[Position]> {
+    group.positions.chunk_by(|one, other| one.topic == other.topic)
+}
+
+fn totals(groups: &[Group], page: &mut Page) {
+    let mut states: BTreeMap<&str, usize> = BTreeMap::new();
+    for group in groups {
+        *states.entry(group.state).or_default() += 1;
+    }
+    for state in
+        [ConsumerGroupState::Assigning.name(), ConsumerGroupState::Reconciling.name(), "NotReady"]
+    {
+        page.sample(&GROUPS, &[state], states.get(state).copied().unwrap_or_default() as f64);
+    }
+    for kind in ["classic", "consumer", "share", "streams"] {
+        let count = groups.iter().filter(|group| group.kind == kind).count();
+        page.sample(&GROUPS_BY_TYPE, &[kind], count as f64);
+    }
+    for (state, row) in STATES {
+        let count = states.get(state.name()).copied().unwrap_or_default() as f64;
+        page.sample(&GROUPS, &[state.name()], count);
+        page.sample(row, &[], count);
+    }
+    page.sample(&GROUPS_ALL, &[], groups.len() as f64);
+}
+
+/// Adds a group's offsets and lag in one topic.
+fn offsets(group: &Group, positions: &[Position], has_partitions: bool, page: &mut Page) {
+    let (id, topic) = (&*group.id, &*positions[0].topic);
+    // The start offset of a share group says little about its progress: one slow record holds it back.
+    let has_offsets = !group.is_share();
+    for position in positions.iter().filter(|_| has_partitions) {
+        let labels = [id, topic, &*position.partition.to_string()];
+        if has_offsets {
+            page.sample(&GROUP_OFFSET, &labels, position.committed.get() as f64);
+        }
+        if let Some(lag) = position.lag {
+            page.sample(&GROUP_LAG, &labels, lag as f64);
+        }
+    }
+    if has_offsets {
+        let committed: f64 = positions.iter().map(|it| it.committed.get() as f64).sum();
+        page.sample(&GROUP_OFFSET_SUM, &[id, topic], committed);
+    }
+    if let Some(lag) = positions.iter().map(|it| it.lag).sum::<Option<i64>>() {
+        page.sample(&GROUP_LAG_SUM, &[id, topic], lag as f64);
+        if !has_partitions {
+            page.sample(&GROUP_LAG, &[id, topic, OTHERS], lag as f64);
+        }
+    }
+}
+
+/// Adds the lag of a group as a time.
+fn times(group: &Group, page: &mut Page) {
+    if let Some(backlog) = group.backlogs.first() {
+        page.sample(&GROUP_IDLE, &[&backlog.group], backlog.idle_ms as f64 / 1000.0);
+    }
+    for backlog in &group.backlogs {
+        let labels = [&*backlog.group, &*backlog.topic];
+        for (row, ms) in [
+            (&GROUP_LAG_SECONDS, backlog.age_ms.or(Some(0))),
+            (&GROUP_STALLED, Some(backlog.stalled_ms)),
+            (&GROUP_CATCH_UP, backlog.catch_up_ms),
+            (&GROUP_EXPIRES, backlog.expires_ms),
+        ] {
+            if let Some(ms) = ms {
+                page.sample(row, &labels, ms as f64 / 1000.0);
+            }
+        }
+        page.sample(&GROUP_DELETED_UNREAD, &labels, backlog.deleted_unread as f64);
+    }
+}
