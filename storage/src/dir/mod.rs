@@ -6,6 +6,7 @@
 //! sapwood-log-dirs                   all dirs of this broker            (siblings)
 //! sapwood-last-process               the last process that used it      (last_process)
 //! sapwood-generations                counters that reveal a stale copy  (generations)
+//! sapwood-scrub-position             the next segment to check          (scrub_position)
 //! sapwood-journal/                   the newest records of all logs     (crate::journal)
 //! .kafka_cleanshutdown               the last shutdown was clean        (clean_shutdown)
 //! *-offset-checkpoint                one offset for each partition      (crate::checkpoint)
@@ -37,6 +38,7 @@ mod identity;
 mod last_process;
 mod moves;
 mod release;
+mod scrub_position;
 mod siblings;
 #[cfg(test)]
 mod tests;
@@ -60,6 +62,7 @@ pub use self::identity::{ClusterId, DirectoryId, Identity, IdentityError};
 pub use self::last_process::{Freshness, Process};
 pub use self::moves::{Move, recover_moves};
 pub use self::release::{begin_release, finish_release, pending_release, undo_adoption};
+pub use self::scrub_position::ScrubPosition;
 pub use self::siblings::{
     SIBLINGS_FILE_NAME, SiblingsError, check_siblings, missing_sibling, note_siblings,
 };

@@ -20,7 +20,7 @@ use super::apache_kafka::{
 };
 use super::checkpoint_file::convert_for_kafka;
 use super::last_process::LAST_PROCESS_FILE_NAME;
-use super::{SIBLINGS_FILE_NAME, generations};
+use super::{SIBLINGS_FILE_NAME, generations, scrub_position};
 use crate::checkpoint::replace;
 use crate::checkpoint::start_checksum;
 use crate::disk::{AnyDisk, Disk, OpenMode, if_exists};
@@ -113,6 +113,7 @@ fn remove_own_files(disk: &AnyDisk, dirs: &[PathBuf]) -> io::Result<()> {
             SIBLINGS_FILE_NAME,
             LAST_PROCESS_FILE_NAME,
             generations::FILE_NAME,
+            scrub_position::FILE_NAME,
             start_checksum::FILE_NAME,
         ] {
             if_exists(disk.remove_file(&dir.join(name)))?;

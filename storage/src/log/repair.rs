@@ -177,6 +177,11 @@ impl Inspection {
         Ok(true)
     }
 
+    /// Returns the number of bytes that it has read.
+    pub fn position(&self) -> u64 {
+        self.batches.position()
+    }
+
     /// Returns the first offsets that the segment lacks. Only another replica can tell whether they are lost, because the topic may
     /// have been compacted earlier, or in another cluster.
     pub fn gap(&self) -> Option<Range<Offset>> {

@@ -6,4 +6,5 @@
 pub(crate) mod conditions;
 pub(crate) mod read_checks;
 pub(super) mod repair;
+mod round;
 pub(super) mod scrubber;

@@ -14,6 +14,7 @@ use engine::controller::Condition;
 use engine::partition::Doubt;
 use platform::Tasks;
 use protocol::ids::Offset;
+use storage::dir::ScrubPosition;
 use storage::disk::has_run_out;
 use storage::log::{Damage, SegmentSnapshot};
 use tokio::time::{Instant, sleep};
@@ -21,7 +22,9 @@ use tracing::{error, info, warn};
 
 use super::read_checks::Scrutiny;
 use super::repair::{self, RepairError};
+use super::round::{ALL_OFFSETS, Round};
 use crate::logs::Partitions;
+use crate::logs::dirs::LogDirId;
 use crate::logs::hosted::HostedPartition;
 
 /// The delay of the first round after a start, unless the configured interval is shorter.
@@ -41,10 +44,12 @@ struct Scrubber {
     partitions: Arc<Partitions>,
 }
 
-/// Starts its two tasks.
+/// Starts its tasks. Each log dir has its own rounds, so that a slow disk does not delay the others.
 pub(in crate::logs) fn start(partitions: &Arc<Partitions>, tasks: &Tasks) {
     let scrubber = Scrubber { partitions: Arc::clone(partitions) };
-    tasks.restarted("the scrubber", &scrubber, scrub_regularly);
+    for log_dir in partitions.dirs.ids() {
+        tasks.restarted("the scrubber", &scrubber, move |it| scrub_regularly(it, log_dir));
+    }
     tasks.restarted("the inspection of suspicious reads", &scrubber, scrub_suspects);
 }
 
@@ -57,7 +62,8 @@ async fn scrub_suspects(scrubber: Scrubber) {
     }
     loop {
         for (hosted, offset) in scrubber.partitions.read_checks.next().await {
-            let is_beyond_repair = scrubber.scrub(&hosted, offset, false).await;
+            let offsets = offset.map_or(ALL_OFFSETS, |at| at..at.next());
+            let is_beyond_repair = scrubber.scrub(&hosted, offsets, None).await;
             *hosted.scrutiny.lock() =
                 if is_beyond_repair { Scrutiny::Off } else { Scrutiny::Sample };
         }
@@ -65,7 +71,7 @@ async fn scrub_suspects(scrubber: Scrubber) {
     }
 }
 
-async fn scrub_regularly(scrubber: Scrubber) {
+async fn scrub_regularly(scrubber: Scrubber, log_dir: LogDirId) {
     let mut next = Instant::now() + FIRST.min(scrubber.interval());
     loop {
         let interval = scrubber.interval();
@@ -77,8 +83,11 @@ async fn scrub_regularly(scrubber: Scrubber) {
             continue;
         }
         next = Instant::now() + interval;
-        for hosted in scrubber.partitions.registry.partitions() {
-            scrubber.scrub(&hosted, None, true).await;
+        let Some((mut round, turns)) = Round::begin(&scrubber.partitions, log_dir).await else {
+            continue;
+        };
+        for (hosted, offsets) in turns {
+            scrubber.scrub(&hosted, offsets, Some(&mut round)).await;
         }
     }
 }
@@ -88,19 +97,24 @@ impl Scrubber {
         self.partitions.config().log.verify_interval
     }
 
-    /// Checks all segments of a partition, or the one with a suspicious offset. Returns whether a flaw remains for good.
+    /// Checks the segments with these offsets, at once or in a round. Returns whether a flaw remains for good.
     async fn scrub(
         &self,
         hosted: &Arc<HostedPartition>,
-        suspect: Option<Offset>,
-        is_throttled: bool,
+        offsets: Range<Offset>,
+        mut round: Option<&mut Round>,
     ) -> bool {
         let Some((mut segments, truncations)) = self.segments(hosted) else { return false };
         self.repair_txn_indexes(hosted, segments.clone()).await;
-        segments.retain(|one| suspect.is_none_or(|at| (one.base()..one.end()).contains(&at)));
+        segments.retain(|one| offsets.start < one.end() && one.base() < offsets.end);
         let mut is_flawed = false;
         for segment in segments {
-            let damage = match self.inspect(&segment, is_throttled).await {
+            if let Some(round) = round.as_deref_mut() {
+                round
+                    .reach(ScrubPosition { partition: hosted.id.clone(), offset: segment.base() })
+                    .await;
+            }
+            let damage = match self.inspect(&segment, round.as_deref_mut()).await {
                 Ok(None) => continue,
                 Ok(Some(gap)) => match repair::has_records(&self.partitions, hosted, &gap).await {
                     Ok(true) => Damage::Missing(gap.start),
@@ -167,30 +181,31 @@ impl Scrubber {
         Some((used.collect(), log.truncations()))
     }
 
-    /// Reads a segment, and returns its first gap. A throttled read keeps to `log.verify.io.max.bytes.per.second`.
+    /// Reads a segment, and returns its first gap.
     async fn inspect(
         &self,
         segment: &SegmentSnapshot,
-        is_throttled: bool,
+        mut round: Option<&mut Round>,
     ) -> Result<Option<Range<Offset>>, Damage> {
         let begun = segment.clone();
         let failed = |error| Damage::Unreadable(std::io::Error::other(error));
         let work = self.partitions.blocking(move |_| begun.inspect());
         let mut inspection = work.await.map_err(failed)??;
         loop {
+            let before = inspection.position();
             let read = move |_: &Arc<Partitions>| {
                 let outcome = inspection.advance(CHUNK_BYTES);
                 (inspection, outcome)
             };
             let (read, outcome) = self.partitions.blocking(read).await.map_err(failed)?;
-            if !outcome? {
+            let has_more = outcome?;
+            if let Some(round) = round.as_deref_mut() {
+                round.pace(read.position() - before).await;
+            }
+            if !has_more {
                 return Ok(read.gap());
             }
             inspection = read;
-            if is_throttled {
-                let rate = self.partitions.config().log.verify_io_max_bytes_per_second.max(1);
-                sleep(Duration::from_secs_f64(CHUNK_BYTES as f64 / rate as f64)).await;
-            }
         }
     }
 

@@ -1,0 +1,127 @@
+//! A round of the scrubber through one log dir: its order, its pace and its stored position.
+//!
+//! A round begins at the stored position, and wraps around. So after a restart, the segments that
+//! have waited the longest come first.
+
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+
+use protocol::ids::Offset;
+use storage::dir::ScrubPosition;
+use tokio::time::{Instant, sleep_until};
+
+use crate::logs::Partitions;
+use crate::logs::dirs::LogDirId;
+use crate::logs::hosted::HostedPartition;
+
+/// The offsets of a whole log.
+pub(super) const ALL_OFFSETS: Range<Offset> = Offset::ZERO..Offset(i64::MAX);
+
+/// The rate of a round that has plenty of time, in bytes per second.
+const RATE_MIN: f64 = 10.0 * 1024.0 * 1024.0;
+/// The part of the interval that a round plans to take. The rest is for repairs and new records.
+const PLANNED_SHARE: f64 = 0.75;
+/// The minimum time between two writes of the position, unless rounds are more frequent.
+const SAVE_INTERVAL: Duration = Duration::from_secs(10);
+
+/// A replica, and the offsets whose segments are checked next.
+pub(super) type Turn = (Arc<HostedPartition>, Range<Offset>);
+
+/// A round in progress.
+#[derive(Debug)]
+pub(super) struct Round {
+    partitions: Arc<Partitions>,
+    log_dir: LogDirId,
+    /// The size of the logs when it began.
+    bytes: u64,
+    /// The time before which it reads no more.
+    due: Instant,
+    saved_at: Instant,
+}
+
+impl Round {
+    /// Begins a round, and returns it with its turns.
+    pub(super) async fn begin(
+        partitions: &Arc<Partitions>,
+        log_dir: LogDirId,
+    ) -> Option<(Self, Vec<Turn>)> {
+        let plan = move |partitions: &Arc<Partitions>| {
+            let hosted = partitions.registry.partitions_in(log_dir);
+            let sizes = hosted.iter().filter_map(|one| Some(one.lock().ok()?.log().size_bytes()));
+            let bytes: u64 = sizes.sum();
+            (bytes, turns(hosted, partitions.dirs[log_dir].store.scrub_position()))
+        };
+        let (bytes, turns) = partitions.blocking(plan).await.ok()?;
+        let (partitions, now) = (Arc::clone(partitions), Instant::now());
+        Some((Self { partitions, log_dir, bytes, due: now, saved_at: now }, turns))
+    }
+
+    /// Notes the next segment, and stores its position from time to time.
+    pub(super) async fn reach(&mut self, position: ScrubPosition) {
+        let interval = SAVE_INTERVAL.min(self.partitions.config().log.verify_interval);
+        if self.saved_at.elapsed() < interval {
+            return;
+        }
+        self.saved_at = Instant::now();
+        let log_dir = self.log_dir;
+        let save = move |partitions: &Arc<Partitions>| {
+            if let Err(error) = partitions.dirs[log_dir].store.save_scrub_position(&position) {
+                tracing::debug!(%error, "cannot store the position of the scrubber");
+            }
+        };
+        drop(self.partitions.blocking(save).await);
+    }
+
+    /// Waits until it may read on, after it has read this number of bytes.
+    pub(super) async fn pace(&mut self, bytes: u64) {
+        let config = self.partitions.config();
+        let rate = rate(self.bytes, config.log.verify_interval)
+            .min(config.log.verify_io_max_bytes_per_second.max(1) as f64);
+        let now = Instant::now();
+        self.due = now.max(self.due + Duration::from_secs_f64(bytes as f64 / rate));
+        if self.due > now {
+            sleep_until(self.due).await;
+        }
+    }
+}
+
+/// Returns the rate at which this number of bytes is read in time, in bytes per second.
+fn rate(bytes: u64, interval: Duration) -> f64 {
+    match interval.is_zero() {
+        true => RATE_MIN,
+        false => (bytes as f64 / (interval.as_secs_f64() * PLANNED_SHARE)).max(RATE_MIN),
+    }
+}
+
+/// Orders the replicas by name, beginning at the position. The earlier segments of its partition come last.
+fn turns(mut hosted: Vec<Arc<HostedPartition>>, position: Option<ScrubPosition>) -> Vec<Turn> {
+    hosted.sort_by(|one, other| one.id.cmp(&other.id));
+    let mut turns = Vec::from_iter(hosted.into_iter().map(|one| (one, ALL_OFFSETS)));
+    let Some(ScrubPosition { partition, offset }) = position else { return turns };
+    let earlier = turns.partition_point(|(one, _)| one.id < partition);
+    turns.rotate_left(earlier);
+    if let Some((first, offsets)) = turns.first_mut().filter(|(one, _)| one.id == partition) {
+        offsets.start = offset;
+        let last = (Arc::clone(first), Offset::ZERO..offset);
+        turns.push(last);
+    }
+    turns
+}
+
+#[cfg(test)]
+mod tests {
+    use config::BrokerConfig;
+
+    use super::*;
+
+    #[test]
+    fn the_default_settings_cover_sixty_terabytes_within_the_interval() {
+        let log = BrokerConfig::default().log;
+        for bytes in [1_000_000, 20_000_000_000_000, 60_000_000_000_000] {
+            let rate =
+                rate(bytes, log.verify_interval).min(log.verify_io_max_bytes_per_second as f64);
+            assert!(bytes as f64 / rate < log.verify_interval.as_secs_f64(), "{bytes} bytes");
+        }
+    }
+}
